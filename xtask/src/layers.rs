@@ -1,4 +1,4 @@
-//! Checks that each module of `agent` imports only from lower layers.
+//! Checks that each module of `agent` and `crates/raft` imports only from lower layers.
 
 use std::fs;
 use std::path::Path;
@@ -7,9 +7,22 @@ use anyhow::{Context, Result, ensure};
 
 use crate::step::root;
 
-/// The directories of `agent/src` from the lowest layer to the highest, as its lib.rs describes them. Each entry is one
-/// layer, whose directories may import each other only if it is marked `Allowed`.
-const LAYERS: [(&[&str], PeerImports); 8] = [
+/// The top-level modules of a crate from the lowest layer to the highest, as its lib.rs describes them. Each entry is
+/// one layer, whose modules may import each other only if it is marked `Allowed`.
+type Layers = [(&'static [&'static str], PeerImports)];
+
+const RAFT: &Layers = &[
+    (&["model"], PeerImports::Forbidden),
+    (&["log"], PeerImports::Forbidden),
+    (&["state_machine"], PeerImports::Forbidden),
+    (&["peer"], PeerImports::Forbidden),
+    (&["consensus"], PeerImports::Forbidden),
+    (&["membership"], PeerImports::Forbidden),
+    (&["bootstrap"], PeerImports::Forbidden),
+    (&["node"], PeerImports::Forbidden),
+];
+
+const AGENT: &Layers = &[
     (&["config", "logging"], PeerImports::Allowed),
     (&["metrics"], PeerImports::Forbidden),
     (&["member"], PeerImports::Forbidden),
@@ -32,40 +45,46 @@ enum PeerImports {
 /// # Errors
 /// Lists each forbidden import with its file and line.
 pub(crate) fn check() -> Result<()> {
-    let source = root().join("agent/src");
+    check_crate("agent/src", AGENT)?;
+    check_crate("crates/raft/src", RAFT)
+}
+
+fn check_crate(source: &str, layers: &Layers) -> Result<()> {
     let mut wrong = Vec::new();
-    for entry in fs::read_dir(&source).context("cannot read agent/src")? {
+    for entry in
+        fs::read_dir(root().join(source)).with_context(|| format!("cannot read {source}"))?
+    {
         let path = entry?.path();
         let name = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
         if !["lib", "main", "tests"].contains(&name.as_str()) {
-            check_path(&path, &name, &mut wrong)?;
+            check_path(&path, layers, &name, &mut wrong)?;
         }
     }
     wrong.sort();
     ensure!(
         wrong.is_empty(),
-        "a module of the member may import only from lower layers (see agent/src/lib.rs):\n{}",
+        "a module may import only from lower layers (see {source}/lib.rs):\n{}",
         wrong.join("\n")
     );
     Ok(())
 }
 
-fn check_path(path: &Path, layer: &str, wrong: &mut Vec<String>) -> Result<()> {
+fn check_path(path: &Path, layers: &Layers, layer: &str, wrong: &mut Vec<String>) -> Result<()> {
     if path.is_dir() {
         for entry in fs::read_dir(path)? {
-            check_path(&entry?.path(), layer, wrong)?;
+            check_path(&entry?.path(), layers, layer, wrong)?;
         }
         return Ok(());
     }
     let is_test = path.components().any(|part| part.as_os_str() == "tests")
-        || path.file_name().is_some_and(|name| name == "tests.rs");
+        || path.file_name().is_some_and(|name| name.to_string_lossy().ends_with("tests.rs"));
     if is_test || path.extension().is_none_or(|ending| ending != "rs") {
         return Ok(());
     }
     let text = fs::read_to_string(path)?;
     let place = path.strip_prefix(root()).unwrap_or(path).display().to_string();
     for (line, used) in uses(&text) {
-        if !may_use(layer, used) {
+        if !may_use(layers, layer, used) {
             wrong.push(format!("{place}:{line}: {layer} uses {used}"));
         }
     }
@@ -117,13 +136,13 @@ fn word(path: &str) -> &str {
     &path[..end.unwrap_or(path.len())]
 }
 
-/// Whether `layer` may import `used`. A name missing from `LAYERS` is a violation, so the table must list every
+/// Whether `layer` may import `used`. A name missing from `layers` is a violation, so the table must list every
 /// directory.
-fn may_use(layer: &str, used: &str) -> bool {
-    let place = |name: &str| LAYERS.iter().position(|(names, _)| names.contains(&name));
+fn may_use(layers: &Layers, layer: &str, used: &str) -> bool {
+    let place = |name: &str| layers.iter().position(|(names, _)| names.contains(&name));
     match (place(layer), place(used)) {
         (Some(own), Some(other)) if own == other => {
-            layer == used || LAYERS[own].1 == PeerImports::Allowed
+            layer == used || layers[own].1 == PeerImports::Allowed
         }
         (Some(own), Some(other)) => other < own,
         _ => false,
@@ -135,12 +154,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_member_follows_the_layering_rules() {
+    fn the_crates_follow_the_layering_rules() {
         check().unwrap();
     }
 
     #[test]
     fn a_layer_may_import_only_from_lower_layers() {
+        let may_use = |layer, used| may_use(AGENT, layer, used);
         assert!(may_use("services", "member") && may_use("roles", "config"));
         assert!(may_use("logging", "config") && may_use("admin", "process"));
         assert!(!may_use("member", "services") && !may_use("metrics", "member"));

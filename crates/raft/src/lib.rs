@@ -4,99 +4,73 @@
 //! The only crate that names openraft; nothing of openraft is visible outside. The agent calls it
 //! and is called back through [`Hooks`]. It must never acknowledge a command before it is on the
 //! disks of a quorum and applied here, and never send a command to a leader twice.
+//!
+//! The modules are layers. Each imports only from those above it in this table; `cargo xtask lint` checks that.
+//!
+//! | Layer | Holds |
+//! |---|---|
+//! | `model` | plain data and encodings |
+//! | `log` | openraft's log traits over the segment log |
+//! | `state_machine` | openraft's state machine over the store |
+//! | `peer` | the peer protocol: frames, messages, dialling, the connection pool |
+//! | `consensus` | a running raft member: proposals, reads, leadership |
+//! | `membership` | the leader's membership controller |
+//! | `bootstrap` | from a directory to a member: bootstrap, join, recover |
+//! | `node` | assembly, the public handle, the handlers of peer requests |
 
 // The test harness refers to this crate by its external name.
 #[cfg(test)]
 extern crate self as quorate_raft;
 
-mod calls;
-mod candidacy;
-mod check;
-mod codec;
-mod command_support;
-mod config;
-mod controller;
-mod controller_config;
-mod departure;
-mod durations;
-mod fail_point;
-mod failover;
-mod group_commit;
+mod bootstrap;
+mod consensus;
 #[cfg(test)]
 #[allow(dead_code, reason = "the integration tests use the rest")]
 #[path = "../tests/members/common/mod.rs"]
 mod harness;
-mod hooks;
-mod ids;
-mod join;
-mod leader_transfer;
-mod leadership;
 mod log;
-mod machine;
-mod marker;
-mod members;
-mod new_cluster;
+mod membership;
+mod model;
 mod node;
-mod observers;
-mod owner;
 mod peer;
-mod proposal;
-mod proposals;
-mod read_index;
-mod recovery;
-mod restored;
-mod retention;
-mod runtime;
-mod snapshot_trigger;
-mod start;
-mod start_fault;
-mod stop_reason;
-mod successor;
-#[cfg(test)]
-mod suite;
-mod tasks;
-mod timers;
-mod types;
-mod url;
-mod voting_status;
-mod waiters;
-mod waits;
-mod watchdog;
-mod witness;
+mod state_machine;
 
-pub use check::check;
-pub use config::{Config, DiskSettings, PeerListener, ReverseLookup};
-pub use controller::{
-    LeaveError, MoveRefused, Operation, OperationKind, RemovalReason, RemoveError, Tombstone,
+pub use bootstrap::check::check;
+pub use bootstrap::config::{Config, DiskSettings};
+pub use bootstrap::join::{
+    Backup, Backups, BootSettings, JoinProgress, JoinSettings, RestartCause, join,
 };
-pub use controller_config::{ControllerConfig, Platform};
-pub use durations::{DurationCounts, DurationHistogram};
-pub use fail_point::fail_point;
-pub use hooks::{CallFuture, Hooks};
-pub use ids::initial_member_id;
-pub use join::{
-    Backup, Backups, BootSettings, JoinProgress, JoinSettings, RestartCause, SeedSource, join,
-};
-pub use leadership::Leadership;
-pub use machine::FrozenState;
-pub use members::MemberInfo;
-pub use new_cluster::BootstrapPolicy;
-pub use node::{Node, Status};
-pub use observers::{Observer, Observers};
-pub use peer::{ForkStatus, PeerSocket, PeerStats, TransferProgress, TransferStats};
-pub use recovery::{
+pub use bootstrap::new_cluster::BootstrapPolicy;
+pub use bootstrap::recovery::{
     MemberCondition, PeerStatus, QuorumAssessment, REVISIONS_SKIPPED, RecoverError, Recovered,
     RecoveryPlan, RecoveryVerdict, SurveyedMember, Survivor, SurvivorSummary, finish_interrupted,
 };
-pub use restored::{RestoredMember, restored_cluster_id, restored_membership, restored_position};
-pub use start::StartError;
-pub use start_fault::StartFault;
-pub use stop_reason::StopReason;
-pub use timers::Timers;
-pub use url::each_address;
-pub use voting_status::VotingStatus;
-pub use waits::{OperatorWait, OperatorWaits};
-pub use witness::{Witness, WitnessReading};
+pub use bootstrap::start::StartError;
+pub use bootstrap::start_fault::StartFault;
+pub use consensus::leadership::Leadership;
+pub use membership::{LeaveError, MoveRefused, RemoveError};
+pub use model::controller_config::{ControllerConfig, Platform};
+pub use model::durations::{DurationCounts, DurationHistogram};
+pub use model::fail_point::fail_point;
+pub use model::hooks::{CallFuture, Hooks};
+pub use model::ids::initial_member_id;
+pub use model::member_info::MemberInfo;
+pub use model::observers::{Observer, Observers};
+pub use model::operation::{Operation, OperationKind, RemovalReason, Tombstone};
+pub use model::seeds::SeedSource;
+pub use model::stop_reason::StopReason;
+pub use model::timers::Timers;
+pub use model::url::each_address;
+pub use model::waits::{OperatorWait, OperatorWaits};
+pub use model::witness::{Witness, WitnessReading};
+pub use node::{Node, Status};
+pub use peer::{ForkStatus, PeerSocket, PeerStats, TransferProgress, TransferStats};
+pub use peer::{PeerListener, ReverseLookup};
+pub use state_machine::FrozenState;
+pub use state_machine::restored::{
+    RestoredMember, restored_cluster_id, restored_membership, restored_position,
+};
+pub use state_machine::voting_status::VotingStatus;
 
 /// Method numbers from this value up are reserved for this crate; the agent uses lower ones.
 pub const RESERVED_METHODS: u8 = peer::Method::FIRST;

@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use storage::LogPosition;
 use store::CommandId;
 
-use crate::codec::{DecodeError, Wire};
+use crate::model::codec::{DecodeError, Wire};
 
 /// Terms remembered. A fork is detected as long as fewer terms than this have passed on both sides.
 pub(super) const TERMS_MAX: usize = 64;

@@ -4,6 +4,7 @@ mod history;
 mod reader;
 mod recent;
 mod scan;
+pub(crate) mod snapshot_trigger;
 mod store;
 mod write_progress;
 

@@ -12,8 +12,8 @@ use parking_lot::Mutex;
 use storage::{Log, LogRecord};
 
 use super::recent::RecentEntries;
-use crate::codec::{decode_payload, log_id};
-use crate::types::{Entry, TypeConfig, Vote};
+use crate::model::codec::{decode_payload, log_id};
+use crate::model::types::{Entry, TypeConfig, Vote};
 
 /// Maximum size of one replication request. openraft limits only the number of entries, and 300 entries of 1.5 MiB
 /// would make a request of 450 MiB.
@@ -148,7 +148,7 @@ mod tests {
 
     use super::*;
     use crate::log::LogStore;
-    use crate::snapshot_trigger::SnapshotTrigger;
+    use crate::log::snapshot_trigger::SnapshotTrigger;
 
     /// A log of the entries 0 to 9, of which those up to 4 were purged.
     async fn purged() -> (TempDir, LogReader) {

@@ -5,8 +5,8 @@
 
 use std::collections::VecDeque;
 
-use crate::codec::encode_payload;
-use crate::types::Entry;
+use crate::model::codec::encode_payload;
+use crate::model::types::Entry;
 
 /// Maximum payload bytes in the cache. Older entries are evicted and then read from the segment log.
 const RECENT_BYTES_MAX: usize = 1 << 20;
@@ -91,7 +91,7 @@ mod tests {
     use openraft::EntryPayload;
 
     use super::*;
-    use crate::codec::log_id;
+    use crate::model::codec::log_id;
 
     fn recent(range: std::ops::Range<u64>) -> RecentEntries {
         let mut recent = RecentEntries::default();

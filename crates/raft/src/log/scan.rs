@@ -4,7 +4,7 @@ use storage::{Log, LogError, LogPosition};
 use store::Command;
 
 use super::history::{LogHistory, TERMS_MAX};
-use crate::codec::ENTRY_COMMAND;
+use crate::model::codec::ENTRY_COMMAND;
 
 /// Entries at the start of a term that are searched for its first command. Only the leader's blank entry and
 /// membership changes can precede that command.

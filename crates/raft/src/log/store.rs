@@ -13,9 +13,9 @@ use tokio::sync::oneshot;
 use super::history::LogHistory;
 use super::reader::LogReader;
 use super::write_progress::{VoteWrite, WriteProgress};
-use crate::codec::{Wire, encode_payload, log_id};
-use crate::snapshot_trigger::SnapshotTrigger;
-use crate::types::{Entry, LogId, TypeConfig, Vote};
+use crate::log::snapshot_trigger::SnapshotTrigger;
+use crate::model::codec::{Wire, encode_payload, log_id};
+use crate::model::types::{Entry, LogId, TypeConfig, Vote};
 
 /// The raft log of this member.
 ///

@@ -12,30 +12,36 @@ use tokio::sync::{Mutex, mpsc, watch};
 use tokio::task::JoinSet;
 use transport::scheduling::in_turn;
 
-use super::{Node, Shared};
-use crate::candidacy::{Candidacy, pause_after_votes};
-use crate::config::{Config, PeerListener};
-use crate::controller::{
+use super::Node;
+use super::call_back::{CALLS_QUEUED_MAX, Call, answer_calls};
+use super::server::serve;
+use crate::bootstrap::config::Config;
+use crate::bootstrap::start::{OpenedStorage, StartError};
+use crate::consensus::Shared;
+use crate::consensus::candidacy::{Candidacy, pause_after_votes};
+use crate::consensus::contact::monitor_peers;
+use crate::consensus::departure::Departure;
+use crate::consensus::failover::{Failover, replace_exited_leaders};
+use crate::consensus::forks::track_forks;
+use crate::consensus::group_commit::GroupCommit;
+use crate::consensus::leader_transfer::LEADER_TRANSFER_TIMEOUT;
+use crate::consensus::leadership::{Leadership, observe};
+use crate::consensus::peer_urls::note_peers;
+use crate::consensus::read_index::{ReadIndex, ReadIndexTask};
+use crate::consensus::retention::{LogLimits, make_snapshots};
+use crate::consensus::watchdog::watch_disk;
+use crate::membership::Controller;
+use crate::membership::tasks;
+use crate::membership::{
     MoveHold, SlowSyncs, announce_addresses, ask_seeds_when_forgotten, run_leader_loop,
     watch_first_sync,
 };
-use crate::departure::Departure;
-use crate::failover::{Failover, replace_exited_leaders};
-use crate::group_commit::GroupCommit;
-use crate::hooks::Hooks;
-use crate::leader_transfer::LEADER_TRANSFER_TIMEOUT;
-use crate::leadership::{Leadership, observe};
-use crate::machine::Machine;
-use crate::peer::{
-    CALLS_QUEUED_MAX, Call, InstallLock, LinkPool, LocalMember, Notice, answer_calls, keep_notes,
-    monitor_peers, note_peers, serve, track_forks,
-};
-use crate::read_index::{ReadIndex, ReadIndexTask};
-use crate::retention::{LogLimits, make_snapshots};
-use crate::start::{OpenedStorage, StartError};
-use crate::tasks;
-use crate::types::{Peer, Raft};
-use crate::watchdog::watch_disk;
+use crate::model::hooks::Hooks;
+use crate::model::types::Peer;
+use crate::peer::PeerListener;
+use crate::peer::{InstallLock, LinkPool, LocalMember, Notice, keep_notes};
+use crate::state_machine::Machine;
+use crate::state_machine::Raft;
 
 impl Node {
     /// Opens the data directory, joins or bootstraps the cluster, and starts serving peers.
@@ -104,36 +110,44 @@ impl Node {
             caught_up_alone: AtomicU64::new(0),
             snapshot_trigger,
             gate: InstallLock::default(),
-            changing: Mutex::default(),
             departure: Departure::default(),
-            hold: MoveHold::new(&config),
             leading: SyncMutex::default(),
             request_timeout: config.request_timeout(),
             election_timeout: config.election_timeout,
-            max_learners: config.max_learners,
-            strict_reconfig_check: config.strict_reconfig_check,
-            controller_config: config.controller_config.clone(),
-            is_self_managing: config.join.is_some(),
-            slow_syncs,
-            newcomer_progress: SyncMutex::default(),
+            waits: config.controller_config.waits.clone(),
             stopping: AtomicBool::new(false),
         });
+        let controller = Arc::new(Controller {
+            shared: shared.clone(),
+            changing: Mutex::default(),
+            hold: MoveHold::new(
+                config.advertise_peer_urls.clone(),
+                config.join.as_ref().map(|join| join.seeds.clone()),
+            ),
+            max_learners: config.max_learners,
+            strict_reconfig_check: config.strict_reconfig_check,
+            config: config.controller_config.clone(),
+            is_self_managing: config.join.is_some(),
+            joining_progress: SyncMutex::default(),
+            slow_syncs,
+        });
         let (read_index, reads) = ReadIndex::new();
-        shared.learn_members(&config).await?;
+        learn_members(&controller, &config).await?;
         shared.local.data_dir.forget_refusal();
-        let monitor = crate::join::BootMonitor::new(&shared, &config);
-        let log_limits = LogLimits::of(&config);
-        let mut tasks = spawn_tasks(&shared, leadership, reads, config.peer_listeners);
+        let monitor = crate::bootstrap::join::BootMonitor::new(&shared, &config);
+        let log_limits =
+            LogLimits { entries: config.snapshot_catchup_entries, bytes: config.log_bytes_max };
+        let mut tasks = spawn_tasks(&controller, leadership, reads, config.peer_listeners);
         tasks.spawn(in_turn(proposals.run(shared.clone())));
         tasks.spawn(make_snapshots(shared.clone(), log_limits));
-        tasks.spawn(answer_calls(shared.clone(), calls));
-        tasks.spawn(announce_addresses(shared.clone()));
+        tasks.spawn(answer_calls(controller.clone(), calls));
+        tasks.spawn(announce_addresses(controller.clone()));
         if let Some((join, notes)) = config.join.zip(notes) {
             tasks.spawn(notes);
             tasks.spawn(note_peers(shared.clone()));
-            tasks.spawn(run_leader_loop(shared.clone()));
+            tasks.spawn(run_leader_loop(controller.clone()));
             tasks.spawn(ask_seeds_when_forgotten(shared.clone(), join.seeds.clone()));
-            tasks.spawn(watch_first_sync(shared.clone(), join.seeds));
+            tasks.spawn(watch_first_sync(controller.clone(), join.seeds));
         }
         if let Some(monitor) = monitor {
             tasks.spawn(monitor.run());
@@ -142,7 +156,7 @@ impl Node {
             found(&shared, founders).await?;
         }
         let tasks = Arc::new(Mutex::new(tasks));
-        Ok(Self { shared, read_index, leadership: leadership_seen, tasks })
+        Ok(Self { shared, controller, read_index, leadership: leadership_seen, tasks })
     }
 
     /// Transfers leadership, stops, and makes everything applied durable. Further calls do nothing.
@@ -152,7 +166,8 @@ impl Node {
             return;
         }
         // Let a membership change in progress finish: no other member may be left to send the removal notice.
-        let finished = tokio::time::timeout(LEADER_TRANSFER_TIMEOUT, shared.changing.lock()).await;
+        let finished =
+            tokio::time::timeout(LEADER_TRANSFER_TIMEOUT, self.controller.changing.lock()).await;
         shared.hand_over().await;
         drop(finished);
         // Anything that a full disk keeps out of the database is still in the log.
@@ -170,41 +185,40 @@ impl Node {
     }
 }
 
-impl Shared {
-    /// Loads the members and their incarnations from the log, before any peer may connect.
-    ///
-    /// # Errors
-    /// If the membership records a different incarnation for this member.
-    async fn learn_members(&self, config: &Config) -> Result<(), StartError> {
-        let newest = self
-            .raft
-            .with_raft_state(|state| state.membership_state.effective().as_ref().clone())
-            .await
-            .map_err(|error| StartError::Raft(error.to_string()))?;
-        for (id, peer) in newest.nodes() {
-            self.pool.learn(*id, peer);
-        }
-        if let Some(reason) = self.local.incarnation_mismatch(&newest) {
-            return Err(StartError::IncarnationMismatch(reason));
-        }
-        self.release_unless_moved(&newest, config);
-        Ok(())
+/// Loads the members and their incarnations from the log, before any peer may connect.
+///
+/// # Errors
+/// If the membership records a different incarnation for this member.
+async fn learn_members(controller: &Controller, config: &Config) -> Result<(), StartError> {
+    let shared = &controller.shared;
+    let newest = shared
+        .raft
+        .with_raft_state(|state| state.membership_state.effective().as_ref().clone())
+        .await
+        .map_err(|error| StartError::Raft(error.to_string()))?;
+    for (id, peer) in newest.nodes() {
+        shared.pool.learn(*id, peer);
     }
+    if let Some(reason) = shared.local.incarnation_mismatch(&newest) {
+        return Err(StartError::IncarnationMismatch(reason));
+    }
+    controller.release_unless_moved(&newest, &config.peer_listeners);
+    Ok(())
 }
 
 fn spawn_tasks(
-    shared: &Arc<Shared>,
+    controller: &Arc<Controller>,
     leadership: watch::Sender<Leadership>,
     reads: ReadIndexTask,
     listeners: Vec<PeerListener>,
 ) -> JoinSet<()> {
-    let mut tasks = JoinSet::new();
+    let (shared, mut tasks) = (&controller.shared, JoinSet::new());
     tasks.spawn(observe(shared.clone(), leadership));
     tasks.spawn(replace_exited_leaders(shared.clone()));
     tasks.spawn(pause_after_votes(shared.clone()));
     tasks.spawn(reads.run(shared.clone()));
     tasks.spawn(tasks::expire_proposals(shared.clone()));
-    tasks.spawn(tasks::maintain_members(shared.clone()));
+    tasks.spawn(tasks::maintain_members(controller.clone()));
     tasks.spawn(tasks::follow_membership(shared.clone()));
     tasks.spawn(tasks::follow_removals(shared.clone()));
     tasks.spawn(tasks::ask_when_forgotten(shared.clone()));
@@ -212,7 +226,7 @@ fn spawn_tasks(
     tasks.spawn(track_forks(shared.clone()));
     tasks.spawn(watch_disk(shared.clone()));
     for listener in listeners {
-        tasks.spawn(serve(shared.clone(), listener));
+        tasks.spawn(serve(controller.clone(), listener));
     }
     tasks
 }

@@ -19,7 +19,7 @@ use super::opening::OpenedConnection;
 use super::path::{InUse, Path};
 use super::recall::SentProposals;
 use super::traffic::Traffic;
-use crate::codec::Wire;
+use crate::model::codec::Wire;
 
 /// Frames that may wait to be written. Replication keeps at most 64 requests of about 1 MiB in
 /// flight; forwarded proposals are small and bounded by the clients' own limit.
@@ -41,7 +41,7 @@ pub(crate) enum Notice {
 }
 
 /// The callback that receives notices.
-pub(super) type Notices = Arc<dyn Fn(Notice) + Send + Sync>;
+pub(crate) type Notices = Arc<dyn Fn(Notice) + Send + Sync>;
 
 /// Why a request has no reply.
 #[derive(Debug)]
@@ -87,19 +87,19 @@ struct Waiting {
 }
 
 /// A connection after its hand-shake.
-pub(super) struct Connection {
+pub(crate) struct Connection {
     queue: mpsc::Sender<Frame>,
     state: Arc<State>,
     /// See [`OpenedConnection::number`].
     number: u64,
     /// See [`super::message::Hello::answers_echo`], of the other end.
-    pub(super) answers_echo: bool,
+    pub(crate) answers_echo: bool,
     /// See [`OpenedConnection::is_called_back`].
-    pub(super) is_called_back: bool,
+    pub(crate) is_called_back: bool,
 }
 
 /// What a connection and the tasks that serve it share.
-pub(super) struct State {
+pub(crate) struct State {
     pending: PendingReplies,
     closed: AtomicBool,
     /// When the last frame came in, or the connection was opened.
@@ -116,7 +116,7 @@ pub(super) struct State {
 impl Connection {
     /// Starts the two tasks that serve the socket; they end with it, or when the connection is
     /// dropped.
-    pub(super) fn start(
+    pub(crate) fn start(
         opened: OpenedConnection,
         path: &Path,
         notices: Notices,
@@ -150,17 +150,17 @@ impl Connection {
     }
 
     /// Whether the connection can no longer send requests.
-    pub(super) fn is_closed(&self) -> bool {
+    pub(crate) fn is_closed(&self) -> bool {
         self.state.closed.load(Ordering::Acquire) || self.queue.is_closed()
     }
 
     /// Whether this connection has carried proposals and the peer can report how many it accepted.
-    pub(super) fn can_be_recalled(&self) -> bool {
+    pub(crate) fn can_be_recalled(&self) -> bool {
         self.answers_echo && !self.state.proposals.is_empty()
     }
 
     /// Asks the peer how many proposals it accepted from the `lost` connection, and has the rest proposed again.
-    pub(super) async fn recall(&self, lost: &Self) {
+    pub(crate) async fn recall(&self, lost: &Self) {
         if !self.answers_echo {
             return;
         }
@@ -173,7 +173,7 @@ impl Connection {
     }
 
     /// Queues a request; the receiver resolves with its reply.
-    pub(super) async fn send(
+    pub(crate) async fn send(
         &self,
         kind: Kind,
         payload: Bytes,
@@ -194,7 +194,7 @@ impl Connection {
     }
 
     /// Queues a message that has no reply.
-    pub(super) async fn notify(
+    pub(crate) async fn notify(
         &self,
         kind: Kind,
         number: u64,
@@ -209,17 +209,17 @@ impl Connection {
 
 impl State {
     /// Whether requests can still get a reply.
-    pub(super) fn is_open(&self) -> bool {
+    pub(crate) fn is_open(&self) -> bool {
         !self.closed.load(Ordering::Acquire)
     }
 
     /// Whether anything has come in since `then`.
-    pub(super) fn has_heard_since(&self, then: Instant) -> bool {
+    pub(crate) fn has_heard_since(&self, then: Instant) -> bool {
         *self.heard.lock() >= then
     }
 
     /// Rejects new requests and fails all pending ones.
-    pub(super) fn close(&self) {
+    pub(crate) fn close(&self) {
         self.closed.store(true, Ordering::Release);
         self.pending.lock().clear();
     }
@@ -244,7 +244,7 @@ impl State {
 }
 
 /// Waits for a reply no longer than `limit`.
-pub(super) async fn reply(receiver: oneshot::Receiver<Reply>, limit: Duration) -> Reply {
+pub(crate) async fn reply(receiver: oneshot::Receiver<Reply>, limit: Duration) -> Reply {
     match tokio::time::timeout(limit, receiver).await {
         Ok(Ok(reply)) => reply,
         Ok(Err(_)) => Err(LinkError::Unknown("the connection was lost")),
@@ -293,7 +293,7 @@ async fn write_all(mut socket: WriteHalf, frames: &mut mpsc::Receiver<Frame>, st
 }
 
 /// Writes and flushes `bytes`. TLS may buffer the end until the flush.
-pub(super) async fn written(socket: &mut WriteHalf, bytes: &[u8]) -> io::Result<()> {
+pub(crate) async fn written(socket: &mut WriteHalf, bytes: &[u8]) -> io::Result<()> {
     socket.write_all(bytes).await?;
     socket.flush().await
 }

@@ -10,7 +10,7 @@ use tls::Stream;
 
 use super::resolver::Resolver;
 use super::socket;
-use crate::url::PeerAddress;
+use crate::model::url::PeerAddress;
 
 /// Maximum addresses whose last failure is remembered. Beyond that all are forgotten and logged again.
 const WARNINGS_MAX: usize = 64;

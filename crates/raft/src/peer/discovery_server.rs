@@ -17,12 +17,12 @@ use tokio::sync::{Notify, watch};
 
 use super::discover::{BootstrapStatus, Discovered, InitialMemberIdentity, Responder};
 use super::frame::{self, Frame, Kind, PREFACE};
+use super::listener::{ConnectionChecks, first_frame};
 use super::message::Hello;
 use super::presence::{Presence, TAG};
-use super::server::{ConnectionChecks, first_frame};
-use crate::codec::Wire;
-use crate::config::PeerListener;
-use crate::machine::Lineage;
+use crate::model::codec::Wire;
+use crate::peer::PeerListener;
+use crate::state_machine::Lineage;
 
 /// Maximum concurrent connections: a few per initial member, plus headroom for stray connections.
 const CONNECTIONS_MAX: usize = 256;

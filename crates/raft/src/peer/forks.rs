@@ -13,26 +13,22 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::{Bytes, BytesMut};
-use openraft::raft::{AppendEntriesRequest, VoteRequest};
+use openraft::raft::AppendEntriesRequest;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use storage::{BootRecord, DataDirError, Log, LogPosition, Note};
+use storage::{DataDirError, Log, LogPosition, Note};
 use store::MemberId;
 use tokio::sync::watch;
 
 use super::message::HandshakeRejection;
 use super::pool::LocalMember;
-use crate::codec::{DecodeError, Wire};
 use crate::log::{LogHistory, scan_history, to_position};
-use crate::machine::blocking;
-use crate::node::Shared;
-use crate::types::TypeConfig;
+use crate::model::codec::{DecodeError, Wire};
+use crate::model::types::TypeConfig;
+use crate::state_machine::blocking;
 
 /// Peers that are tracked: far more than a cluster has members.
 const PEERS_MAX: usize = 64;
-
-/// The kind under which a fork is reported as an operator wait.
-const WAIT_KIND: &str = "fork";
 
 /// The forks that a member has detected.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -45,7 +41,7 @@ pub struct ForkStatus {
 
 /// A member's relation to a quorum.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-enum QuorumRole {
+pub(crate) enum QuorumRole {
     Leader,
     Follower,
     #[default]
@@ -54,10 +50,10 @@ enum QuorumRole {
 
 /// What a member tells its peers about its log.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct HistoryReport {
+pub(crate) struct HistoryReport {
     /// The sender leads, and a quorum has answered it recently.
     leads: bool,
-    pub(super) history: LogHistory,
+    pub(crate) history: LogHistory,
 }
 
 impl Wire for HistoryReport {
@@ -105,7 +101,7 @@ impl ForkStatus {
     }
 
     /// The fact and the remedy, for the operator.
-    fn advice(&self) -> Option<String> {
+    pub(crate) fn advice(&self) -> Option<String> {
         if let Some(index) = self.fenced_at {
             return Some(format!(
                 "this member is fenced: its history and the cluster's have forked at log index {index}, probably \
@@ -124,29 +120,29 @@ impl ForkStatus {
 
 /// The content of the `history` note.
 #[derive(Default, Serialize, Deserialize)]
-struct SavedState {
-    history: LogHistory,
-    fenced_at: Option<u64>,
+pub(crate) struct SavedState {
+    pub(crate) history: LogHistory,
+    pub(crate) fenced_at: Option<u64>,
 }
 
 /// A member's own history and what it knows about the histories of its peers.
 #[derive(Default)]
 pub(crate) struct ForkDetector {
     /// Updated by the log store, in the order of the log's writes.
-    pub(super) history: Arc<Mutex<LogHistory>>,
+    pub(crate) history: Arc<Mutex<LogHistory>>,
     /// What should be on disk; see [`LogHistory::checkpoint`].
-    checkpoint: watch::Sender<LogHistory>,
+    pub(crate) checkpoint: watch::Sender<LogHistory>,
     pub(crate) status: watch::Sender<ForkStatus>,
     /// Mirrors whether `status` lists any peer, so that the check for each frame takes no lock.
     has_forked_peers: AtomicBool,
     /// Refreshed with every round of echoes.
-    role: Mutex<QuorumRole>,
+    pub(crate) role: Mutex<QuorumRole>,
     /// The commit index that each peer with the same history has reported.
-    peer_commits: Mutex<BTreeMap<u64, u64>>,
+    pub(crate) peer_commits: Mutex<BTreeMap<u64, u64>>,
 }
 
 impl ForkDetector {
-    pub(super) fn report(&self) -> HistoryReport {
+    pub(crate) fn report(&self) -> HistoryReport {
         let leads = *self.role.lock() == QuorumRole::Leader;
         HistoryReport { leads, history: self.history.lock().clone() }
     }
@@ -157,12 +153,12 @@ impl ForkDetector {
             && self.status.borrow().peers.contains_key(&MemberId(peer))
     }
 
-    pub(super) fn retain(&self, keep: impl Fn(u64) -> bool) {
+    pub(crate) fn retain(&self, keep: impl Fn(u64) -> bool) {
         self.peer_commits.lock().retain(|peer, _| keep(*peer));
         self.update(|status| status.peers.retain(|peer, _| keep(peer.0)));
     }
 
-    fn update(&self, change: impl FnOnce(&mut ForkStatus)) {
+    pub(crate) fn update(&self, change: impl FnOnce(&mut ForkStatus)) {
         self.status.send_if_modified(|status| {
             let before = status.clone();
             change(status);
@@ -194,7 +190,7 @@ impl LocalMember {
     ///
     /// # Errors
     /// When the two must not exchange raft messages.
-    pub(super) fn check_history(
+    pub(crate) fn check_history(
         &self,
         peer: u64,
         report: Option<&HistoryReport>,
@@ -223,7 +219,7 @@ impl LocalMember {
 
     /// Whether an append puts an entry of a newer term at an index that this member has applied. openraft would
     /// acknowledge it without comparing. This covers the time between two echoes, and leaders of earlier releases.
-    pub(super) fn overwrites_applied(
+    pub(crate) fn overwrites_applied(
         &self,
         from: u64,
         request: &AppendEntriesRequest<TypeConfig>,
@@ -241,89 +237,5 @@ impl LocalMember {
         }
         let entries = request.entries.iter().map(|entry| entry.log_id);
         request.prev_log_id.into_iter().chain(entries).any(|id| overwrites(&to_position(id)))
-    }
-}
-
-impl Shared {
-    /// Gives the fork detector this member's current role, and schedules a checkpoint if the terms have changed.
-    pub(super) fn refresh_fork_detector(&self) {
-        let forks = &self.local.forks;
-        let role = match (self.leads_undisputed(), self.sees_quorum()) {
-            (true, _) => QuorumRole::Leader,
-            (false, true) => QuorumRole::Follower,
-            (false, false) => QuorumRole::None,
-        };
-        *forks.role.lock() = role;
-        if role == QuorumRole::Leader {
-            forks.update(|status| status.fenced_at = None);
-        }
-        let checkpoint = forks.history.lock().checkpoint();
-        forks.checkpoint.send_if_modified(|saved| std::mem::replace(saved, checkpoint) != *saved);
-    }
-
-    /// Whether a reachable voter has committed entries that both the candidate and this member lack. Such a
-    /// candidate can win only with the vote of a disk that was rolled back, and would fork the history.
-    pub(super) fn lacks_committed_entries(&self, candidate: &VoteRequest<TypeConfig>) -> bool {
-        let forks = &self.local.forks;
-        let own = forks.history.lock().last().map(|last| last.index);
-        let longer = own.max(candidate.last_log_id.map(|last| last.index));
-        let commits = forks.peer_commits.lock().clone();
-        self.membership().voter_ids().any(|voter| {
-            commits.get(&voter).copied() > longer
-                && self.local.unanswered(voter).is_some_and(|it| it < 2 * self.election_timeout)
-        })
-    }
-}
-
-/// Reports forks to the operator and keeps the history and the fence on disk, until the node stops.
-pub(crate) async fn track_forks(shared: Arc<Shared>) {
-    let local = &shared.local;
-    let (mut status, mut checkpoint) =
-        (local.forks.status.subscribe(), local.forks.checkpoint.subscribe());
-    let mut reported = ForkStatus::default();
-    let mut saved = None;
-    loop {
-        let now = status.borrow_and_update().clone();
-        log_changes(&reported, &now);
-        shared.controller_config.waits.set(WAIT_KIND, now.advice());
-        let due = (checkpoint.borrow_and_update().clone(), now.fenced_at);
-        reported = now;
-        // Nothing is written before there is something to remember.
-        if saved.as_ref().map_or(due != Default::default(), |saved| *saved != due) {
-            let state = SavedState { history: due.0.clone(), fenced_at: due.1 };
-            let line = serde_json::to_string(&state).expect("numbers are JSON") + "\n";
-            let (directory, fence) = (&local.data_dir, due.1.map(|index| index.to_string()));
-            let save = || {
-                directory.write_note(Note::History, &line)?;
-                match directory.boot_record(BootRecord::Forked).is_ok_and(|known| known == fence) {
-                    true => Ok(()),
-                    false => directory.set_boot_record(BootRecord::Forked, fence.as_deref()),
-                }
-            };
-            match blocking(save) {
-                Ok(()) => saved = Some(due),
-                // A full or failing disk is reported by the log and the database.
-                Err(error) => tracing::debug!(%error, "cannot save the log history"),
-            }
-        }
-        // The senders live as long as `shared`.
-        tokio::select! {
-            _ = status.changed() => {}
-            _ = checkpoint.changed() => {}
-        }
-    }
-}
-
-fn log_changes(before: &ForkStatus, now: &ForkStatus) {
-    for (peer, index) in now.peers.iter().filter(|(peer, _)| !before.peers.contains_key(peer)) {
-        tracing::error!(%peer, index, "forked history: a peer's log contradicts this member's");
-    }
-    match (before.fenced_at, now.fenced_at) {
-        (None, Some(index)) => tracing::error!(
-            index,
-            "forked history: the leader contradicts this member, which is fenced and keeps its data"
-        ),
-        (Some(_), None) => tracing::info!("this member's history has a quorum again: fence lifted"),
-        _ => {}
     }
 }

@@ -15,14 +15,14 @@ use bytes::{BufMut, Bytes, BytesMut};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
 /// The first bytes of a connection: the protocol's name and version.
-pub(super) const PREFACE: &[u8; 8] = b"QUORATE\x01";
+pub(crate) const PREFACE: &[u8; 8] = b"QUORATE\x01";
 
 const HEADER_BYTES: usize = 17;
 const CHECKED_FROM: usize = 8;
 
 /// The largest payload accepted. An entry is at most 16 MiB; a frame holds one entry of that size
 /// or about 1 MiB of small ones.
-pub(super) const FRAME_BYTES_MAX: usize = 20 << 20;
+pub(crate) const FRAME_BYTES_MAX: usize = 20 << 20;
 
 const ANSWERED_IN_HTTP: &str = "the peer URL answers in HTTP, but the peer protocol is not HTTP: \
     a proxy in front of the peer port must be a TCP proxy, and the URL must not be a client URL or \
@@ -61,7 +61,7 @@ pub(crate) enum Kind {
 
 impl Kind {
     /// Whether it hands a command to the leader.
-    pub(super) fn is_proposal(self) -> bool {
+    pub(crate) fn is_proposal(self) -> bool {
         matches!(self, Self::Propose | Self::ProposeInTerm)
     }
 
@@ -104,9 +104,9 @@ impl Kind {
 /// One frame, decoded.
 #[derive(Clone, Debug)]
 pub(crate) struct Frame {
-    pub(super) kind: Kind,
-    pub(super) number: u64,
-    pub(super) payload: Bytes,
+    pub(crate) kind: Kind,
+    pub(crate) number: u64,
+    pub(crate) payload: Bytes,
 }
 
 impl Frame {
@@ -115,7 +115,7 @@ impl Frame {
     }
 
     /// Length on the wire.
-    pub(super) fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         HEADER_BYTES + self.payload.len()
     }
 
@@ -131,7 +131,7 @@ impl Frame {
     }
 
     /// Appends the frame to a buffer that is written out later.
-    pub(super) fn put(&self, buffer: &mut BytesMut) {
+    pub(crate) fn put(&self, buffer: &mut BytesMut) {
         buffer.reserve(self.len());
         buffer.put_slice(&self.header());
         buffer.put_slice(&self.payload);
@@ -139,7 +139,7 @@ impl Frame {
 }
 
 /// Writes one frame at once; for the hand-shake.
-pub(super) async fn write(stream: &mut (impl AsyncWrite + Unpin), frame: &Frame) -> io::Result<()> {
+pub(crate) async fn write(stream: &mut (impl AsyncWrite + Unpin), frame: &Frame) -> io::Result<()> {
     let mut buffer = BytesMut::new();
     frame.put(&mut buffer);
     stream.write_all(&buffer).await?;
@@ -147,12 +147,12 @@ pub(super) async fn write(stream: &mut (impl AsyncWrite + Unpin), frame: &Frame)
 }
 
 /// Reads the next frame; `None` when the other side closed between two frames.
-pub(super) async fn read(stream: &mut (impl AsyncRead + Unpin)) -> io::Result<Option<Frame>> {
+pub(crate) async fn read(stream: &mut (impl AsyncRead + Unpin)) -> io::Result<Option<Frame>> {
     read_at_most(stream, FRAME_BYTES_MAX).await
 }
 
 /// As [`read`], for a frame whose payload has at most `bytes_max`.
-pub(super) async fn read_at_most(
+pub(crate) async fn read_at_most(
     stream: &mut (impl AsyncRead + Unpin),
     bytes_max: usize,
 ) -> io::Result<Option<Frame>> {

@@ -5,13 +5,13 @@ use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio_util::either::Either;
 
 /// The read half of a plain or TLS connection.
-pub(super) type ReadHalf = Either<OwnedReadHalf, tokio::io::ReadHalf<Stream>>;
+pub(crate) type ReadHalf = Either<OwnedReadHalf, tokio::io::ReadHalf<Stream>>;
 
 /// The write half. Written data may be buffered until it is flushed.
-pub(super) type WriteHalf = Either<OwnedWriteHalf, tokio::io::WriteHalf<Stream>>;
+pub(crate) type WriteHalf = Either<OwnedWriteHalf, tokio::io::WriteHalf<Stream>>;
 
 /// Divides a connection. A plain socket needs no lock between its halves; TLS does.
-pub(super) fn split(stream: Stream) -> (ReadHalf, WriteHalf) {
+pub(crate) fn split(stream: Stream) -> (ReadHalf, WriteHalf) {
     match stream {
         Stream::Plain(socket) => {
             let (read, write) = socket.into_split();

@@ -9,7 +9,6 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::{Bytes, BytesMut};
-use openraft::async_runtime::watch::WatchReceiver;
 use parking_lot::Mutex;
 use storage::{BootRecord, Incarnation, LogPosition, MembershipStatus};
 use tokio::sync::Notify;
@@ -17,20 +16,19 @@ use tokio::sync::Notify;
 use super::forks::HistoryReport;
 use super::message::HandshakeRejection;
 use super::pool::LocalMember;
-use crate::codec::{DecodeError, Wire};
 use crate::log::to_position;
-use crate::machine::blocking;
-use crate::node::Shared;
+use crate::model::codec::{DecodeError, Wire};
+use crate::state_machine::blocking;
 
 /// Marks kept: far more than a cluster has members.
 const MARKS_MAX: usize = 64;
 
 /// A data directory had the committed log up to `index`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct HighWaterMark {
-    member: u64,
-    incarnation: Incarnation,
-    index: u64,
+pub(crate) struct HighWaterMark {
+    pub(crate) member: u64,
+    pub(crate) incarnation: Incarnation,
+    pub(crate) index: u64,
 }
 
 impl Wire for HighWaterMark {
@@ -62,9 +60,9 @@ impl HighWaterMark {
 
 /// The highest marks that this member has heard of.
 #[derive(Default)]
-pub(super) struct HighWaterMarks {
+pub(crate) struct HighWaterMarks {
     indexes: Mutex<BTreeMap<(u64, [u8; 16]), u64>>,
-    pub(super) changed: Notify,
+    pub(crate) changed: Notify,
     /// Set in a self-healing member, which rejoins after a rollback. Any other member catches up in place.
     is_enforced: AtomicBool,
     /// A rollback that is not enforced has been logged.
@@ -74,12 +72,12 @@ pub(super) struct HighWaterMarks {
 
 impl HighWaterMarks {
     /// Restores the marks that [`Self::lines`] saved. From now on a rollback stops this member.
-    pub(super) fn enforce(&self, lines: &str) {
+    pub(crate) fn enforce(&self, lines: &str) {
         self.raise(lines.lines().filter_map(HighWaterMark::of_line));
         self.is_enforced.store(true, Ordering::Release);
     }
 
-    pub(super) fn lines(&self) -> String {
+    pub(crate) fn lines(&self) -> String {
         let line = |mark: &HighWaterMark| {
             format!("{:016x} {} {}\n", mark.member, mark.incarnation, mark.index)
         };
@@ -91,7 +89,7 @@ impl HighWaterMarks {
         self.marks().to_bytes()
     }
 
-    pub(super) fn retain(&self, keep: impl Fn(u64) -> bool) {
+    pub(crate) fn retain(&self, keep: impl Fn(u64) -> bool) {
         self.indexes.lock().retain(|(member, _), _| keep(*member));
     }
 
@@ -104,7 +102,7 @@ impl HighWaterMarks {
         self.indexes.lock().iter().map(mark).collect()
     }
 
-    fn raise(&self, marks: impl IntoIterator<Item = HighWaterMark>) {
+    pub(crate) fn raise(&self, marks: impl IntoIterator<Item = HighWaterMark>) {
         let mut indexes = self.indexes.lock();
         for mark in marks {
             let key = (mark.member, mark.incarnation.0);
@@ -118,7 +116,7 @@ impl HighWaterMarks {
 
 impl LocalMember {
     /// The high-water marks and the log history, as every handshake and echo carries them.
-    pub(super) fn log_summary(&self) -> Bytes {
+    pub(crate) fn log_summary(&self) -> Bytes {
         [self.high_water.encoded(), self.forks.report().to_bytes()].concat().into()
     }
 
@@ -127,7 +125,7 @@ impl LocalMember {
     /// # Errors
     /// When the histories have forked, or this member's disk was rolled back. In the second case the member is
     /// about to stop, and refuses every peer until then.
-    pub(super) fn hear_log_summary(
+    pub(crate) fn hear_log_summary(
         &self,
         peer: u64,
         mut payload: Bytes,
@@ -150,7 +148,7 @@ impl LocalMember {
         Err(HandshakeRejection { removed: false, text, heir: None })
     }
 
-    pub(super) fn is_rolled_back(&self) -> bool {
+    pub(crate) fn is_rolled_back(&self) -> bool {
         self.high_water.is_rolled_back.load(Ordering::Acquire)
     }
 
@@ -187,23 +185,7 @@ impl LocalMember {
             tracing::warn!(%error, "cannot record the disk rollback; the peers will report it again");
         }
         self.machine.waiters.give_up();
-        self.hooks.fatal(crate::StopReason::RolledBack);
-    }
-}
-
-impl Shared {
-    /// On the leader, raises the marks to the indexes that the members have acknowledged.
-    pub(super) fn note_high_water(&self) {
-        let metrics = self.raft.metrics();
-        let now = metrics.borrow_watched();
-        let (Some(progress), Some(committed)) = (&now.replication, now.local_committed) else {
-            return;
-        };
-        self.local.high_water.raise(progress.iter().filter_map(|(member, matching)| {
-            let incarnation = Incarnation(now.membership_config.get_node(member)?.incarnation?);
-            let index = matching.as_ref()?.index.min(committed.index);
-            Some(HighWaterMark { member: *member, incarnation, index })
-        }));
+        self.hooks.fatal(crate::model::stop_reason::StopReason::RolledBack);
     }
 }
 

@@ -14,9 +14,8 @@ use openraft::errors::Fatal;
 use openraft::raft::AppendEntriesRequest;
 use tokio::sync::{Mutex, OwnedRwLockReadGuard, RwLock};
 
-use crate::log::to_position;
-use crate::node::Shared;
-use crate::types::{LogId, Raft, Snapshot, TypeConfig, Vote};
+use crate::model::types::{LogId, TypeConfig, Vote};
+use crate::state_machine::{Raft, Snapshot};
 
 /// A lock that excludes appends during a snapshot installation. Clones share it.
 #[derive(Clone, Default)]
@@ -29,7 +28,7 @@ pub(crate) struct InstallLock {
 
 impl InstallLock {
     /// Held by an append until raft has answered it.
-    pub(super) async fn pass(&self) -> OwnedRwLockReadGuard<()> {
+    pub(crate) async fn pass(&self) -> OwnedRwLockReadGuard<()> {
         self.appends.clone().read_owned().await
     }
 
@@ -83,22 +82,6 @@ async fn known(raft: &Raft, last: Option<LogId>) -> Result<(), Fatal<TypeConfig>
 
 fn nothing(vote: Vote) -> AppendEntriesRequest<TypeConfig> {
     AppendEntriesRequest { vote, prev_log_id: None, leader_commit: None, entries: Vec::new() }
-}
-
-/// As [`InstallLock::install`]; goes on when the connection that brought the snapshot ends meanwhile.
-pub(super) async fn install(
-    shared: Arc<Shared>,
-    vote: Vote,
-    snapshot: Snapshot,
-) -> io::Result<Vote> {
-    let installing = tokio::spawn(async move {
-        let is_held = |last: LogId| {
-            let found = tokio::task::block_in_place(|| shared.log.position_of(last.index));
-            matches!(found, Ok(Some(position)) if position == to_position(last))
-        };
-        shared.gate.install(&shared.raft, vote, snapshot, is_held).await
-    });
-    installing.await.map_err(io::Error::other)?
 }
 
 #[cfg(test)]

@@ -19,12 +19,13 @@ use tempfile::TempDir;
 use tokio::time::Instant;
 
 use super::*;
-use crate::codec::{Wire, log_id};
-use crate::hooks::{CallFuture, Hooks};
-use crate::machine::{ClusterMembership, Machine, MachineState, SnapshotData};
+use crate::log::to_position;
+use crate::model::codec::{Wire, log_id};
+use crate::model::hooks::{CallFuture, Hooks};
+use crate::model::types::{Entry, Membership, Peer, SnapshotMeta, StoredMembership};
+use crate::node::suite::parts;
 use crate::peer::{LinkPool, LocalMember, NetworkFactory};
-use crate::suite::parts;
-use crate::types::{Entry, Membership, Peer, SnapshotMeta, StoredMembership};
+use crate::state_machine::{ClusterMembership, Machine, MachineState, SnapshotData};
 
 /// The follower under test.
 const OWN: u64 = 2;

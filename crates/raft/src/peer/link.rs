@@ -16,7 +16,7 @@ use super::frame::Kind;
 use super::opening::{OpenedConnection, Opener};
 use super::pool::LocalMember;
 use super::traffic::Traffic;
-use crate::codec::Wire;
+use crate::model::codec::Wire;
 
 /// An unfinished connection attempt older than this is restarted, because the peer has closed it by then.
 const OPENING_KEPT: Duration = Duration::from_secs(5);

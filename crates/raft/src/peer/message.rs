@@ -9,8 +9,8 @@ use openraft::raft::{
 
 use storage::Incarnation;
 
-use crate::codec::{DecodeError, Wire};
-use crate::types::{Entry, LogId, SnapshotMeta, StoredMembership, TypeConfig, Vote};
+use crate::model::codec::{DecodeError, Wire};
+use crate::model::types::{Entry, LogId, SnapshotMeta, StoredMembership, TypeConfig, Vote};
 
 type Result<T> = std::result::Result<T, DecodeError>;
 
@@ -54,15 +54,15 @@ pub(crate) const TRUSTS_FOR: u8 = 209;
 
 /// The handshake message, which identifies both ends.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Hello {
-    pub(super) cluster: u64,
-    pub(super) from: u64,
+pub(crate) struct Hello {
+    pub(crate) cluster: u64,
+    pub(crate) from: u64,
     /// Identifies the sender's data directory. A directory that was wiped gets a new incarnation.
-    pub(super) incarnation: Incarnation,
-    pub(super) to: u64,
+    pub(crate) incarnation: Incarnation,
+    pub(crate) to: u64,
     /// The sender knows the frames Echo, CallBack and Recall; members of the first release do not, and
     /// must not get them.
-    pub(super) answers_echo: bool,
+    pub(crate) answers_echo: bool,
 }
 
 /// The last flag was added later; older releases stop reading before it.
@@ -87,11 +87,11 @@ impl Wire for Hello {
 
 /// Why a connection is not accepted.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct HandshakeRejection {
-    pub(super) removed: bool,
-    pub(super) text: String,
+pub(crate) struct HandshakeRejection {
+    pub(crate) removed: bool,
+    pub(crate) text: String,
     /// Set if the caller's cluster was recovered: the ID of the cluster that supersedes it.
-    pub(super) heir: Option<u64>,
+    pub(crate) heir: Option<u64>,
 }
 
 /// `heir` was added later. An older release reads only that it was removed, which is also true.
@@ -148,7 +148,7 @@ const UNIMPLEMENTED: u64 = 12;
 const INTERNAL: u64 = 13;
 const UNAVAILABLE: u64 = 14;
 
-pub(super) fn put_append(request: &AppendEntriesRequest<TypeConfig>) -> Bytes {
+pub(crate) fn put_append(request: &AppendEntriesRequest<TypeConfig>) -> Bytes {
     let size: usize = request
         .entries
         .iter()
@@ -172,7 +172,7 @@ const APPEND_OVERHEAD: usize = 64;
 
 /// Decodes an append, and rejects it if its entries are not consecutive after `prev_log_id`. A faulty sender must
 /// not be able to create a gap in the log.
-pub(super) fn take_append(bytes: &mut Bytes) -> Result<AppendEntriesRequest<TypeConfig>> {
+pub(crate) fn take_append(bytes: &mut Bytes) -> Result<AppendEntriesRequest<TypeConfig>> {
     let request = AppendEntriesRequest {
         vote: Vote::parse(bytes)?,
         prev_log_id: Option::parse(bytes)?,
@@ -185,7 +185,7 @@ pub(super) fn take_append(bytes: &mut Bytes) -> Result<AppendEntriesRequest<Type
     if consecutive { Ok(request) } else { Err(DecodeError::Undefined("the entry order")) }
 }
 
-pub(super) fn put_append_result(result: &StreamAppendResult<TypeConfig>) -> Bytes {
+pub(crate) fn put_append_result(result: &StreamAppendResult<TypeConfig>) -> Bytes {
     let mut buffer = BytesMut::new();
     match result {
         Ok(matching) => {
@@ -204,7 +204,7 @@ pub(super) fn put_append_result(result: &StreamAppendResult<TypeConfig>) -> Byte
     buffer.freeze()
 }
 
-pub(super) fn take_append_result(bytes: &mut Bytes) -> Result<StreamAppendResult<TypeConfig>> {
+pub(crate) fn take_append_result(bytes: &mut Bytes) -> Result<StreamAppendResult<TypeConfig>> {
     Ok(match u8::parse(bytes)? {
         0 => Ok(Option::parse(bytes)?),
         1 => Err(StreamAppendError::Conflict(LogId::parse(bytes)?)),
@@ -213,7 +213,7 @@ pub(super) fn take_append_result(bytes: &mut Bytes) -> Result<StreamAppendResult
     })
 }
 
-pub(super) fn put_vote_request(request: &VoteRequest<TypeConfig>) -> Bytes {
+pub(crate) fn put_vote_request(request: &VoteRequest<TypeConfig>) -> Bytes {
     let mut buffer = BytesMut::new();
     request.vote.put(&mut buffer);
     request.last_log_id.put(&mut buffer);
@@ -221,13 +221,13 @@ pub(super) fn put_vote_request(request: &VoteRequest<TypeConfig>) -> Bytes {
     buffer.freeze()
 }
 
-pub(super) fn take_vote_request(bytes: &mut Bytes) -> Result<VoteRequest<TypeConfig>> {
+pub(crate) fn take_vote_request(bytes: &mut Bytes) -> Result<VoteRequest<TypeConfig>> {
     let mut request = VoteRequest::new(Vote::parse(bytes)?, Option::parse(bytes)?);
     request.leadership_transfer = bool::parse(bytes)?;
     Ok(request)
 }
 
-pub(super) fn put_vote_response(response: &VoteResponse<TypeConfig>) -> Bytes {
+pub(crate) fn put_vote_response(response: &VoteResponse<TypeConfig>) -> Bytes {
     let mut buffer = BytesMut::new();
     response.vote.put(&mut buffer);
     response.last_log_id.put(&mut buffer);
@@ -235,12 +235,12 @@ pub(super) fn put_vote_response(response: &VoteResponse<TypeConfig>) -> Bytes {
     buffer.freeze()
 }
 
-pub(super) fn take_vote_response(bytes: &mut Bytes) -> Result<VoteResponse<TypeConfig>> {
+pub(crate) fn take_vote_response(bytes: &mut Bytes) -> Result<VoteResponse<TypeConfig>> {
     let (vote, last) = (Vote::parse(bytes)?, Option::parse(bytes)?);
     Ok(VoteResponse::new(vote, last, bool::parse(bytes)?))
 }
 
-pub(super) fn put_transfer(request: &TransferLeaderRequest<TypeConfig>) -> Bytes {
+pub(crate) fn put_transfer(request: &TransferLeaderRequest<TypeConfig>) -> Bytes {
     let mut buffer = BytesMut::new();
     request.from_leader().put(&mut buffer);
     request.to_node_id().put(&mut buffer);
@@ -248,12 +248,12 @@ pub(super) fn put_transfer(request: &TransferLeaderRequest<TypeConfig>) -> Bytes
     buffer.freeze()
 }
 
-pub(super) fn take_transfer(bytes: &mut Bytes) -> Result<TransferLeaderRequest<TypeConfig>> {
+pub(crate) fn take_transfer(bytes: &mut Bytes) -> Result<TransferLeaderRequest<TypeConfig>> {
     Ok(TransferLeaderRequest::new(Vote::parse(bytes)?, u64::parse(bytes)?, Option::parse(bytes)?))
 }
 
 /// Earlier releases ignore `bytes_expected`, which comes last.
-pub(super) fn put_snapshot_begin(vote: &Vote, meta: &SnapshotMeta, bytes_expected: u64) -> Bytes {
+pub(crate) fn put_snapshot_begin(vote: &Vote, meta: &SnapshotMeta, bytes_expected: u64) -> Bytes {
     let mut buffer = BytesMut::new();
     vote.put(&mut buffer);
     meta.last_log_id.put(&mut buffer);
@@ -262,14 +262,14 @@ pub(super) fn put_snapshot_begin(vote: &Vote, meta: &SnapshotMeta, bytes_expecte
     buffer.freeze()
 }
 
-pub(super) fn take_snapshot_begin(bytes: &mut Bytes) -> Result<(Vote, SnapshotMeta, Option<u64>)> {
+pub(crate) fn take_snapshot_begin(bytes: &mut Bytes) -> Result<(Vote, SnapshotMeta, Option<u64>)> {
     let vote = Vote::parse(bytes)?;
     let last_log_id = Option::parse(bytes)?;
     let last_membership = StoredMembership::parse(bytes)?;
     Ok((vote, SnapshotMeta { last_log_id, last_membership }, u64::parse(bytes).ok()))
 }
 
-pub(super) fn take_snapshot_response(bytes: &mut Bytes) -> Result<SnapshotResponse<TypeConfig>> {
+pub(crate) fn take_snapshot_response(bytes: &mut Bytes) -> Result<SnapshotResponse<TypeConfig>> {
     Vote::parse(bytes).map(SnapshotResponse::new)
 }
 
@@ -278,7 +278,7 @@ mod tests {
     use openraft::EntryPayload;
 
     use super::*;
-    use crate::codec::log_id;
+    use crate::model::codec::log_id;
 
     #[test]
     fn errors_reach_the_client_of_another_member_unchanged() {

@@ -25,10 +25,11 @@ use super::frame::Kind;
 use super::link::Link;
 use super::message as wire;
 use super::pool::LinkPool;
-use crate::codec::DecodeError;
-use crate::machine::SnapshotData;
-use crate::runtime::with_own_deadline;
-use crate::types::{Peer, Snapshot, TypeConfig, Vote};
+use crate::model::codec::DecodeError;
+use crate::model::runtime::with_own_deadline;
+use crate::model::types::{Peer, TypeConfig, Vote};
+use crate::state_machine::Snapshot;
+use crate::state_machine::SnapshotData;
 
 /// How long a follower may take to fsync one append. A slow disk must not make the leader resend the same entries
 /// repeatedly. Heartbeats separately detect a loss of leadership.

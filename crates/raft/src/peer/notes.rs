@@ -3,14 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use openraft::async_runtime::watch::WatchReceiver;
 use storage::Note;
 use tokio::sync::Notify;
 
 use super::pool::LocalMember;
 use super::resolver::Resolver;
-use crate::machine::blocking;
-use crate::node::Shared;
+use crate::state_machine::blocking;
 
 /// Loads the saved high-water marks and addresses immediately. The returned future saves each when it changes, at
 /// most once per `pause`, until it is dropped.
@@ -30,41 +28,14 @@ pub(crate) fn keep_notes(
     }
 }
 
-/// Saves the other members' peer URLs, so that this member can rejoin later without seeds.
-pub(crate) async fn note_peers(shared: Arc<Shared>) {
-    let (local, changed) = (&shared.local, Notify::new());
-    let membership = || shared.raft.server_metrics().borrow_watched().membership_config.clone();
-    let lines = || {
-        let members = membership();
-        let others = members.nodes().filter(|(id, _)| **id != local.member);
-        others
-            .flat_map(|(_, peer)| &peer.peer_urls)
-            .map(|url| url.clone() + "\n")
-            .collect::<String>()
-    };
-    let follow = async {
-        let (mut metrics, mut noted) = (shared.raft.server_metrics(), read(local, Note::Peers));
-        loop {
-            let knows_members = membership().nodes().next().is_some();
-            if knows_members && std::mem::replace(&mut noted, lines()) != noted {
-                changed.notify_one();
-            }
-            if metrics.changed().await.is_err() {
-                return;
-            }
-        }
-    };
-    tokio::join!(follow, keep(local, Note::Peers, &changed, &lines, shared.election_timeout));
-}
-
-pub(super) fn read(local: &LocalMember, note: Note) -> String {
+pub(crate) fn read(local: &LocalMember, note: Note) -> String {
     blocking(|| local.data_dir.note(note)).unwrap_or_else(|error| {
         tracing::warn!(?note, %error, "cannot read cached peer state; it will be learned again from the peers");
         String::new()
     })
 }
 
-async fn keep(
+pub(crate) async fn keep(
     local: &LocalMember,
     note: Note,
     changed: &Notify,

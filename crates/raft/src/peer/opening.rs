@@ -13,53 +13,53 @@ use super::frame::{self, Frame, Kind, PREFACE};
 use super::message::{HandshakeRejection, Hello};
 use super::path::Path;
 use super::pool::LocalMember;
-use crate::codec::Wire;
-use crate::machine::blocking;
-use crate::url::PeerAddress;
+use crate::model::codec::Wire;
+use crate::model::url::PeerAddress;
+use crate::state_machine::blocking;
 
 /// How long opening a connection may take, hand-shake included.
-pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
+pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// How long this member dials before it also requests a call-back. Longer than a handshake on a local network; with
 /// distant peers the call-back is sometimes unnecessary.
 const HEAD_START: Duration = Duration::from_millis(100);
 
 /// A connection that has completed the handshake.
-pub(super) struct OpenedConnection {
-    pub(super) stream: Stream,
+pub(crate) struct OpenedConnection {
+    pub(crate) stream: Stream,
     /// The number by which the requesting side identifies this connection to its peer.
-    pub(super) number: u64,
+    pub(crate) number: u64,
     /// The peer opened this connection as a call-back.
-    pub(super) is_called_back: bool,
+    pub(crate) is_called_back: bool,
     /// See [`Hello::answers_echo`], of the other end.
-    pub(super) answers_echo: bool,
+    pub(crate) answers_echo: bool,
 }
 
 /// Opens connections to one peer. Cheap to clone.
 #[derive(Clone)]
-pub(super) struct Opener {
+pub(crate) struct Opener {
     local: Arc<LocalMember>,
     target: u64,
     path: Arc<Path>,
 }
 
 impl Opener {
-    pub(super) fn new(local: Arc<LocalMember>, target: u64) -> Self {
+    pub(crate) fn new(local: Arc<LocalMember>, target: u64) -> Self {
         let path = local.path(target);
         Self { local, target, path }
     }
 
     /// The payload of an echo request.
-    pub(super) fn marks(&self) -> bytes::Bytes {
+    pub(crate) fn marks(&self) -> bytes::Bytes {
         self.local.log_summary()
     }
 
-    pub(super) fn path(&self) -> &Path {
+    pub(crate) fn path(&self) -> &Path {
         &self.path
     }
 
     /// Opens a connection on which this member asks and the peer answers.
-    pub(super) async fn open(self) -> io::Result<OpenedConnection> {
+    pub(crate) async fn open(self) -> io::Result<OpenedConnection> {
         let dialled = self.dial(Kind::Hello, self.path.next_number());
         if !self.path.can_call() {
             return dialled.await;
@@ -74,7 +74,7 @@ impl Opener {
 
     /// Tries the peer's addresses in the order of its URLs. The first frame says what the connection is
     /// for: [`Kind::Hello`], or [`Kind::CalledBack`] with the number that the peer gave it.
-    pub(super) async fn dial(&self, first: Kind, number: u64) -> io::Result<OpenedConnection> {
+    pub(crate) async fn dial(&self, first: Kind, number: u64) -> io::Result<OpenedConnection> {
         self.local.check_released()?;
         let mut last = io::Error::new(io::ErrorKind::NotFound, "the peer has no known address");
         for address in self.local.addresses(self.target) {

@@ -13,7 +13,7 @@ use futures::{FutureExt, StreamExt};
 use tls::PeerCertificate;
 use tokio::sync::Semaphore;
 
-use crate::config::ReverseLookup;
+use crate::peer::ReverseLookup;
 
 /// Maximum DNS SANs looked up per connection. Further ones are ignored.
 const NAMES_MAX: usize = 16;

@@ -37,15 +37,15 @@ pub(crate) struct Path {
     /// The next connection number.
     numbered: AtomicU64,
     /// The counts of proposals accepted on the peer's connections.
-    pub(super) tallies: ProposalCounters,
+    pub(crate) tallies: ProposalCounters,
 }
 
 /// A connection and the tasks that serve it.
-pub(super) struct InUse {
-    pub(super) state: Weak<State>,
-    pub(super) tasks: [AbortHandle; 2],
+pub(crate) struct InUse {
+    pub(crate) state: Weak<State>,
+    pub(crate) tasks: [AbortHandle; 2],
     /// See [`super::opening::OpenedConnection::is_called_back`].
-    pub(super) is_called_back: bool,
+    pub(crate) is_called_back: bool,
 }
 
 impl Default for Path {
@@ -64,32 +64,32 @@ impl Default for Path {
 
 impl Path {
     /// A number for the next connection to the peer.
-    pub(super) fn next_number(&self) -> u64 {
+    pub(crate) fn next_number(&self) -> u64 {
         self.numbered.fetch_add(1, Relaxed)
     }
 
     /// Registers a connection until it closes or is abandoned.
-    pub(super) fn is_used(&self, connection: InUse) {
+    pub(crate) fn is_used(&self, connection: InUse) {
         let mut in_use = self.in_use.lock();
         in_use.retain(|known| known.state.strong_count() > 0);
         in_use.push(connection);
     }
 
     /// Whether any open connection is a call-back (if `called_back`) or was dialled directly (if not).
-    pub(super) fn uses(&self, called_back: bool) -> bool {
+    pub(crate) fn uses(&self, called_back: bool) -> bool {
         let is_open = |known: &InUse| known.state.upgrade().is_some_and(|state| state.is_open());
         let in_use = self.in_use.lock();
         in_use.iter().any(|known| known.is_called_back == called_back && is_open(known))
     }
 
     /// Abandons every connection to the peer. New requests use new connections, and pending requests fail.
-    pub(super) fn give_up(&self) {
+    pub(crate) fn give_up(&self) {
         self.give_up_those(|_| true);
     }
 
     /// Abandons the call-back connections (if `called_back`) or the dialled ones, except any that received data
     /// since `then`: a snapshot transfer may be running on it.
-    pub(super) fn give_up_way(&self, called_back: bool, then: Instant) {
+    pub(crate) fn give_up_way(&self, called_back: bool, then: Instant) {
         let is_alive =
             |known: &InUse| known.state.upgrade().is_some_and(|state| state.has_heard_since(then));
         self.give_up_those(|known| known.is_called_back == called_back && !is_alive(known));
@@ -109,7 +109,7 @@ impl Path {
     }
 
     /// Records the reply channel of the connection on which the peer has just sent an echo.
-    pub(super) fn is_heard_over(&self, replies: &mpsc::Sender<Frame>) {
+    pub(crate) fn is_heard_over(&self, replies: &mpsc::Sender<Frame>) {
         self.way_back.send_if_modified(|known| {
             let is_new = known.as_ref().is_none_or(|known| !known.same_channel(replies));
             if is_new {
@@ -120,13 +120,13 @@ impl Path {
     }
 
     /// Whether the peer can be asked to open a connection.
-    pub(super) fn can_call(&self) -> bool {
+    pub(crate) fn can_call(&self) -> bool {
         self.way_back.borrow().as_ref().is_some_and(|way| !way.is_closed())
     }
 
     /// Requests a call-back and waits for the connection. The connection that carries the request may be dead too;
     /// the peer then opens a new one, and the request is repeated on it.
-    pub(super) async fn call(&self) -> io::Result<OpenedConnection> {
+    pub(crate) async fn call(&self) -> io::Result<OpenedConnection> {
         let number = self.next_number();
         let (arrived, awaited) = oneshot::channel();
         {
@@ -156,7 +156,7 @@ impl Path {
     }
 
     /// Delivers a call-back connection to its waiter.
-    pub(super) fn is_called_back(&self, number: u64, opened: OpenedConnection) {
+    pub(crate) fn is_called_back(&self, number: u64, opened: OpenedConnection) {
         if let Some(caller) = self.awaited.lock().remove(&number) {
             // The waiter may have dialled a connection itself in the meantime.
             let _ = caller.send(opened);

@@ -19,12 +19,12 @@ use super::link::Link;
 use super::message::{HandshakeRejection, Hello};
 use super::path::Path;
 use super::traffic::{PeerStats, Traffic};
-use crate::codec::Wire;
-use crate::hooks::Hooks;
-use crate::machine::{MachineState, blocking};
-use crate::stop_reason::StopReason;
-use crate::types::{Peer, StoredMembership};
-use crate::url::PeerAddress;
+use crate::model::codec::Wire;
+use crate::model::hooks::Hooks;
+use crate::model::stop_reason::StopReason;
+use crate::model::types::{Peer, StoredMembership};
+use crate::model::url::PeerAddress;
+use crate::state_machine::{MachineState, blocking};
 
 /// The error message for a member whose incarnation differs from the one that the cluster has recorded.
 fn other_incarnation(member: u64, pinned: Incarnation) -> String {
@@ -61,7 +61,7 @@ pub(crate) struct LocalMember {
     /// This process may be such a copy, and neither opens nor accepts raft connections.
     pub(crate) is_held: AtomicBool,
     /// This member is the leader but has no quorum, so it sends no heartbeats.
-    pub(super) is_cut_off: AtomicBool,
+    pub(crate) is_cut_off: AtomicBool,
     /// A peer has reported that this member was removed.
     is_dismissed: AtomicBool,
     /// A peer, or the log, says that this member has been removed.
@@ -72,7 +72,7 @@ pub(crate) struct LocalMember {
     traffic: Mutex<HashMap<u64, Arc<Traffic>>>,
     /// The state shared by all connections to each peer.
     paths: Mutex<HashMap<u64, Arc<Path>>>,
-    pub(super) high_water: HighWaterMarks,
+    pub(crate) high_water: HighWaterMarks,
     pub(crate) forks: ForkDetector,
     /// Completes when the recovered cluster that replaces this one has been recorded on disk.
     superseded: Once,
@@ -121,7 +121,7 @@ impl LocalMember {
     }
 
     /// Fails while this member [is held](Self::is_held).
-    pub(super) fn check_released(&self) -> std::io::Result<()> {
+    pub(crate) fn check_released(&self) -> std::io::Result<()> {
         match self.is_held.load(Ordering::Acquire) {
             true => Err(std::io::Error::other("this member's new address is not confirmed")),
             false => Ok(()),
@@ -129,7 +129,7 @@ impl LocalMember {
     }
 
     /// Records a message from a member that claims to be the leader.
-    pub(super) fn hears(&self) {
+    pub(crate) fn hears(&self) {
         *self.heard.lock() = Instant::now();
     }
 
@@ -217,12 +217,12 @@ impl LocalMember {
     }
 
     /// Counters of a peer, the same ones for all its connections.
-    pub(super) fn traffic(&self, peer: u64) -> Arc<Traffic> {
+    pub(crate) fn traffic(&self, peer: u64) -> Arc<Traffic> {
         self.traffic.lock().entry(peer).or_default().clone()
     }
 
     /// The state shared by all connections to a peer.
-    pub(super) fn path(&self, peer: u64) -> Arc<Path> {
+    pub(crate) fn path(&self, peer: u64) -> Arc<Path> {
         self.paths.lock().entry(peer).or_default().clone()
     }
 
@@ -236,7 +236,7 @@ impl LocalMember {
     }
 
     /// The handshake payload for `target`: this member's identity, followed by its log summary.
-    pub(super) fn hello(&self, target: u64) -> Bytes {
+    pub(crate) fn hello(&self, target: u64) -> Bytes {
         let hello = Hello {
             cluster: self.cluster,
             from: self.member,
@@ -258,7 +258,7 @@ impl LocalMember {
     /// Verifies a peer's identity: it belongs to this cluster, was not removed, and has the incarnation in the
     /// membership. While the membership has none, the first incarnation seen for that member ID is required. That
     /// pin is made durable before any message from the peer is processed.
-    pub(super) fn check_peer(&self, hello: &Hello) -> Result<(), HandshakeRejection> {
+    pub(crate) fn check_peer(&self, hello: &Hello) -> Result<(), HandshakeRejection> {
         let refuse = |removed, text| Err(HandshakeRejection { removed, text, heir: None });
         if hello.cluster != self.cluster {
             let (theirs, ours) = (hello.cluster, self.cluster);
@@ -306,7 +306,7 @@ impl LocalMember {
     }
 
     /// Handles a removal notice from a peer, with the same effect as applying the removal from the log.
-    pub(super) fn handle_removal_notice(&self) {
+    pub(crate) fn handle_removal_notice(&self) {
         self.is_dismissed.store(true, Ordering::Release);
         self.machine.membership_applied.notify_one();
     }
@@ -353,7 +353,7 @@ impl LocalMember {
 
     /// Handles a rejected handshake. A removal or recovery stops this member; other reasons are logged for the
     /// operator.
-    pub(super) fn refused_by(&self, target: u64, refusal: &HandshakeRejection) {
+    pub(crate) fn refused_by(&self, target: u64, refusal: &HandshakeRejection) {
         if let Some(heir) = refusal.heir {
             let peer_urls = self.addresses(target).iter().map(ToString::to_string).collect();
             self.record_successor(KnownCluster { cluster: heir, peer_urls });
@@ -417,17 +417,17 @@ impl LinkPool {
     }
 
     /// Whether this member has a CORRUPT alarm.
-    pub(super) fn is_fenced(&self) -> bool {
+    pub(crate) fn is_fenced(&self) -> bool {
         self.local.machine.fenced().contains(&MemberId(self.local.member))
     }
 
     /// See [`LocalMember::is_cut_off`].
-    pub(super) fn is_cut_off(&self) -> bool {
+    pub(crate) fn is_cut_off(&self) -> bool {
         self.local.is_cut_off.load(Ordering::Relaxed)
     }
 
     /// The size of this member's database, from which a receiver estimates the size of a snapshot.
-    pub(super) fn database_bytes(&self) -> u64 {
+    pub(crate) fn database_bytes(&self) -> u64 {
         self.local.machine.backend.size_bytes()
     }
 

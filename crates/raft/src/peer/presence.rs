@@ -4,18 +4,13 @@
 //! with the same tag.
 
 use bytes::{Buf, Bytes, BytesMut};
-use openraft::async_runtime::watch::WatchReceiver;
 use serde::{Deserialize, Serialize};
 
 use super::discover::Discovered;
-use crate::codec::{DecodeError, Wire};
-use crate::controller::RemovalReason;
-use crate::machine::blocking;
-use crate::marker::ProcessIdentity;
-use crate::node::Shared;
-use crate::owner::Owner;
+use crate::model::codec::{DecodeError, Wire};
+use crate::model::marker::ProcessIdentity;
 
-pub(super) const TAG: &[u8] = b"quorate presence";
+pub(crate) const TAG: &[u8] = b"quorate presence";
 
 /// The responding process and the state of its disk.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -71,42 +66,7 @@ pub(crate) struct Running {
 }
 
 impl Presence {
-    /// Describes this running member.
-    pub(crate) fn of(shared: &Shared) -> Self {
-        let owner = blocking(|| Owner::of(&shared.local.data_dir));
-        let listed = shared.members().into_iter().find(|it| it.id.0 == shared.local.member);
-        let listed = listed.unwrap_or_default();
-        let name = if owner.name.is_empty() { listed.name } else { owner.name };
-        let tombstones = shared.tombstones();
-        let removed = |reason| {
-            let named = tombstones.iter().filter(|it| it.reason == reason && !it.name.is_empty());
-            named.map(|it| it.id.0).collect()
-        };
-        let last = shared.raft.data_metrics().borrow_watched().last_log;
-        let voters = shared.members().into_iter().filter(|it| it.votes);
-        let holding = DiskState::Running(Running {
-            has_quorum: shared.sees_quorum(),
-            last: last.map(|last| (last.leader_id.term, last.index)),
-            scaled_in: removed(RemovalReason::ScaleIn),
-            dismissed: removed(RemovalReason::Operator),
-            process: Some(shared.local.process),
-            is_copy: shared.is_known_copy(),
-            announced: shared.local.hinted(),
-            keeps_predecessor: shared.keeps_predecessor(),
-            database_bytes: shared.local.machine.backend.size_bytes(),
-            in_use_bytes: shared.local.machine.store.read(|store| store.bytes_in_use()),
-            voters: voters
-                .map(|it| ProcessIdentity { name: it.name, peer_urls: it.peer_urls })
-                .collect(),
-        });
-        Self {
-            agent: ProcessIdentity { name, peer_urls: listed.peer_urls },
-            token: owner.token,
-            holding,
-        }
-    }
-
-    pub(super) fn before(&self, found: &Discovered) -> Bytes {
+    pub(crate) fn before(&self, found: &Discovered) -> Bytes {
         let mut buffer = BytesMut::from(TAG);
         serde_json::to_string(self).expect("numbers and text are JSON").put(&mut buffer);
         found.put(&mut buffer);
@@ -114,25 +74,12 @@ impl Presence {
     }
 
     /// Decodes a presence from the front of a response, if it has one.
-    pub(super) fn take(answer: &mut Bytes) -> Result<Option<Self>, DecodeError> {
+    pub(crate) fn take(answer: &mut Bytes) -> Result<Option<Self>, DecodeError> {
         if !answer.starts_with(TAG) {
             return Ok(None);
         }
         answer.advance(TAG.len());
         let presence = serde_json::from_str(&String::parse(answer)?);
         presence.map(Some).map_err(|_| DecodeError::Undefined("a peer's disk state"))
-    }
-}
-
-impl Shared {
-    /// Whether this member is a leader with a quorum, or has recently heard from a leader.
-    pub(crate) fn sees_quorum(&self) -> bool {
-        let leadership = *self.leadership.borrow();
-        match leadership.is_self {
-            true => self.leads_undisputed(),
-            false => {
-                leadership.leader.is_some() && self.local.silence() < 2 * self.election_timeout
-            }
-        }
     }
 }

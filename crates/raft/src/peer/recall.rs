@@ -12,7 +12,7 @@ use std::sync::atomic::Ordering::{AcqRel, Acquire};
 
 use parking_lot::Mutex;
 
-use crate::waiters::PROPOSALS_IN_FLIGHT_MAX;
+use crate::state_machine::waiters::PROPOSALS_IN_FLIGHT_MAX;
 
 /// Connections of one peer whose counts are kept. It uses about five at a time.
 const COUNTERS_MAX: usize = 64;
@@ -22,11 +22,11 @@ const FINAL: u64 = 1 << 63;
 
 /// Counts the proposals accepted from one connection.
 #[derive(Debug, Default)]
-pub(super) struct ProposalCounter(AtomicU64);
+pub(crate) struct ProposalCounter(AtomicU64);
 
 impl ProposalCounter {
     /// Counts one more proposal. Returns false if the count is final and the proposal must be rejected.
-    pub(super) fn take(&self) -> bool {
+    pub(crate) fn take(&self) -> bool {
         let count = |count| (count & FINAL == 0).then_some(count + 1);
         self.0.fetch_update(AcqRel, Acquire, count).is_ok()
     }
@@ -39,11 +39,11 @@ impl ProposalCounter {
 
 /// The counts of a peer's connections, by the peer's number for each; the newest last.
 #[derive(Default)]
-pub(super) struct ProposalCounters(Mutex<VecDeque<(u64, Arc<ProposalCounter>)>>);
+pub(crate) struct ProposalCounters(Mutex<VecDeque<(u64, Arc<ProposalCounter>)>>);
 
 impl ProposalCounters {
     /// Begins to count for a connection.
-    pub(super) fn begin(&self, connection: u64) -> Arc<ProposalCounter> {
+    pub(crate) fn begin(&self, connection: u64) -> Arc<ProposalCounter> {
         let mut tallies = self.0.lock();
         if tallies.len() == COUNTERS_MAX {
             // Evict the count of a closed connection if there is one.
@@ -57,7 +57,7 @@ impl ProposalCounters {
 
     /// Makes a connection's count final and returns it. `None` if the connection is unknown: an earlier process
     /// served it, or its count was evicted.
-    pub(super) fn close(&self, connection: u64) -> Option<u64> {
+    pub(crate) fn close(&self, connection: u64) -> Option<u64> {
         let tallies = self.0.lock();
         let (_, tally) = tallies.iter().rev().find(|(number, _)| *number == connection)?;
         Some(tally.close())
@@ -66,7 +66,7 @@ impl ProposalCounters {
 
 /// The proposals that were given to a connection, by their sequence numbers, in order.
 #[derive(Default)]
-pub(super) struct SentProposals(Mutex<SentSequences>);
+pub(crate) struct SentProposals(Mutex<SentSequences>);
 
 #[derive(Default)]
 struct SentSequences {
@@ -78,7 +78,7 @@ struct SentSequences {
 
 impl SentProposals {
     /// Records a proposal that is about to be sent. Returns false if the peer no longer accepts any.
-    pub(super) fn note(&self, sequence: u64) -> bool {
+    pub(crate) fn note(&self, sequence: u64) -> bool {
         let mut notes = self.0.lock();
         if notes.is_recalled {
             return false;
@@ -92,12 +92,12 @@ impl SentProposals {
     }
 
     /// Whether no proposal is recorded.
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.0.lock().sequences.is_empty()
     }
 
     /// Given the peer's final count of accepted proposals, returns the sequence numbers of the rest.
-    pub(super) fn recall(&self, taken: u64) -> VecDeque<u64> {
+    pub(crate) fn recall(&self, taken: u64) -> VecDeque<u64> {
         let mut notes = self.0.lock();
         notes.is_recalled = true;
         let known = usize::try_from(taken.saturating_sub(notes.forgotten)).unwrap_or(usize::MAX);

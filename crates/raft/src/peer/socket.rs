@@ -11,7 +11,7 @@ use std::sync::Once;
 
 use tokio::net::{TcpListener, TcpSocket, TcpStream, UnixListener, UnixStream};
 
-use crate::url::PeerAddress;
+use crate::model::url::PeerAddress;
 
 /// An open socket for peers.
 #[derive(Debug)]

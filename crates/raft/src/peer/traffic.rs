@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use store::MemberId;
 
 use super::transfer::{TransferStats, Transfers};
-use crate::durations::{DurationCounts, DurationHistogram};
+use crate::model::durations::{DurationCounts, DurationHistogram};
 
 /// Upper bound of the first bucket of round trips, as etcd has it; the longest is 3.3 s.
 const ROUND_TRIP_FIRST: Duration = Duration::from_micros(100);
@@ -23,8 +23,8 @@ pub(crate) struct Traffic {
     round_trips: DurationHistogram,
     opened: AtomicU64,
     closed: AtomicU64,
-    pub(super) snapshots_sent: Arc<Transfers>,
-    pub(super) snapshots_received: Arc<Transfers>,
+    pub(crate) snapshots_sent: Arc<Transfers>,
+    pub(crate) snapshots_received: Arc<Transfers>,
     born: Instant,
     /// Milliseconds from `born` to the peer's last raft message, plus one; 0 before the first.
     heard_ms: AtomicU64,
@@ -53,40 +53,40 @@ impl Default for Traffic {
 
 impl Traffic {
     /// Bytes were handed to the socket.
-    pub(super) fn sent(&self, bytes: usize) {
+    pub(crate) fn sent(&self, bytes: usize) {
         self.sent_bytes.fetch_add(bytes as u64, Relaxed);
     }
 
     /// A frame came in.
-    pub(super) fn received(&self, bytes: usize) {
+    pub(crate) fn received(&self, bytes: usize) {
         self.received_bytes.fetch_add(bytes as u64, Relaxed);
     }
 
     /// Records a message from the peer's raft. Echoes do not count: a process sends them even if its raft is
     /// stalled.
-    pub(super) fn heard(&self) {
+    pub(crate) fn heard(&self) {
         self.heard_ms.store(self.now_ms() + 1, Relaxed);
     }
 
     /// Records an echo response, which shows only that the peer's process is running.
-    pub(super) fn answered(&self) {
+    pub(crate) fn answered(&self) {
         self.answered_ms.store(self.now_ms() + 1, Relaxed);
     }
 
     /// Time since the last echo response, or since these counters were created.
-    pub(super) fn unanswered(&self) -> Duration {
+    pub(crate) fn unanswered(&self) -> Duration {
         let last = self.answered_ms.load(Relaxed).saturating_sub(1);
         self.born.elapsed().saturating_sub(Duration::from_millis(last))
     }
 
     /// Time since the peer's last raft message; `None` before the first.
-    pub(super) fn last_heard(&self) -> Option<Duration> {
+    pub(crate) fn last_heard(&self) -> Option<Duration> {
         let at = self.heard_ms.load(Relaxed).checked_sub(1)?;
         Some(self.born.elapsed().saturating_sub(Duration::from_millis(at)))
     }
 
     /// Like [`Self::last_heard`], or else the time since these counters were created.
-    pub(super) fn silence(&self) -> Duration {
+    pub(crate) fn silence(&self) -> Duration {
         self.last_heard().unwrap_or_else(|| self.born.elapsed())
     }
 
@@ -96,33 +96,33 @@ impl Traffic {
     }
 
     /// Something could not be sent, or a connection broke while writing.
-    pub(super) fn send_failed(&self) {
+    pub(crate) fn send_failed(&self) {
         self.send_failures.fetch_add(1, Relaxed);
     }
 
     /// A connection broke while reading, or what came in was no frame.
-    pub(super) fn receive_failed(&self) {
+    pub(crate) fn receive_failed(&self) {
         self.receive_failures.fetch_add(1, Relaxed);
     }
 
     /// A heartbeat was answered.
-    pub(super) fn round_trip(&self, took: Duration) {
+    pub(crate) fn round_trip(&self, took: Duration) {
         self.round_trips.observe(took);
     }
 
     /// A connection was opened, by either side; it is closed when the guard is dropped.
-    pub(super) fn open(self: &Arc<Self>) -> OpenConnectionGuard {
+    pub(crate) fn open(self: &Arc<Self>) -> OpenConnectionGuard {
         self.opened.fetch_add(1, Relaxed);
         OpenConnectionGuard(self.clone())
     }
 
     /// Whether there were connections, and all have ended.
-    pub(super) fn has_disconnected(&self) -> bool {
+    pub(crate) fn has_disconnected(&self) -> bool {
         let closed = self.closed.load(Relaxed);
         closed > 0 && closed == self.opened.load(Relaxed)
     }
 
-    pub(super) fn stats(&self, peer: MemberId) -> PeerStats {
+    pub(crate) fn stats(&self, peer: MemberId) -> PeerStats {
         PeerStats {
             peer,
             sent_bytes: self.sent_bytes.load(Relaxed),
@@ -141,13 +141,13 @@ impl Traffic {
 #[cfg(test)]
 impl Traffic {
     /// Counters that appear to have been created `age` ago.
-    pub(super) fn aged(age: Duration) -> Self {
+    pub(crate) fn aged(age: Duration) -> Self {
         let born = Instant::now().checked_sub(age).expect("the host's uptime is long enough");
         Self { born, ..Self::default() }
     }
 
     /// As if nothing had ever been heard.
-    pub(super) fn forget(&self) {
+    pub(crate) fn forget(&self) {
         self.heard_ms.store(0, Relaxed);
     }
 }
@@ -178,7 +178,7 @@ pub struct PeerStats {
 }
 
 /// An open connection.
-pub(super) struct OpenConnectionGuard(Arc<Traffic>);
+pub(crate) struct OpenConnectionGuard(Arc<Traffic>);
 
 impl Drop for OpenConnectionGuard {
     fn drop(&mut self) {

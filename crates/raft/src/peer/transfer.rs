@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 use store::MemberId;
 
-use crate::durations::{DurationCounts, DurationHistogram};
+use crate::model::durations::{DurationCounts, DurationHistogram};
 
 /// Upper bound of the first bucket of durations, as in etcd; the last is 51 s.
 const DURATION_FIRST: Duration = Duration::from_millis(100);
@@ -46,7 +46,7 @@ pub struct TransferProgress {
 
 /// Collects [`TransferStats`].
 #[derive(Debug)]
-pub(super) struct Transfers {
+pub(crate) struct Transfers {
     /// For the log: "sending" or "receiving".
     direction: &'static str,
     begun: AtomicU64,
@@ -58,7 +58,7 @@ pub(super) struct Transfers {
 }
 
 impl Transfers {
-    pub(super) fn new(direction: &'static str) -> Arc<Self> {
+    pub(crate) fn new(direction: &'static str) -> Arc<Self> {
         Arc::new(Self {
             direction,
             begun: AtomicU64::new(0),
@@ -70,7 +70,7 @@ impl Transfers {
     }
 
     /// Starts to track the transfer of a snapshot up to log index `index`.
-    pub(super) fn begin(
+    pub(crate) fn begin(
         self: &Arc<Self>,
         peer: MemberId,
         index: u64,
@@ -95,7 +95,7 @@ impl Transfers {
         }
     }
 
-    pub(super) fn stats(&self) -> TransferStats {
+    pub(crate) fn stats(&self) -> TransferStats {
         // Read before `begun`, so that a transfer that ends meanwhile is not subtracted without being added.
         let (failed, took) = (self.failed.load(Relaxed), self.took.counts());
         let succeeded = took.count();
@@ -105,7 +105,7 @@ impl Transfers {
 }
 
 /// A transfer in progress. Dropping it before [`Transfer::done`] counts as a failure.
-pub(super) struct Transfer {
+pub(crate) struct Transfer {
     all: Arc<Transfers>,
     peer: MemberId,
     progress: TransferProgress,
@@ -118,7 +118,7 @@ pub(super) struct Transfer {
 
 impl Transfer {
     /// Counts one more chunk.
-    pub(super) fn advance(&mut self, chunk_bytes: usize) {
+    pub(crate) fn advance(&mut self, chunk_bytes: usize) {
         self.progress.bytes += chunk_bytes as u64;
         *self.all.newest.lock() = Some(self.progress);
         if self.logged.elapsed() >= PROGRESS_LOG_PERIOD {
@@ -130,13 +130,13 @@ impl Transfer {
     }
 
     /// Records that the last chunk has been transferred.
-    pub(super) fn installing(&mut self) {
+    pub(crate) fn installing(&mut self) {
         self.progress.is_installing = true;
         *self.all.newest.lock() = Some(self.progress);
     }
 
     /// Records that the receiver has installed the snapshot.
-    pub(super) fn done(mut self) {
+    pub(crate) fn done(mut self) {
         self.is_done = true;
     }
 }

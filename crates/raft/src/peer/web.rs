@@ -9,18 +9,18 @@ use std::io;
 use tls::Stream;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-use crate::members::MemberInfo;
+use crate::model::member_info::MemberInfo;
 
 /// Longest request that is read, in bytes; a proxy's has some two hundred.
 const REQUEST_BYTES_MAX: usize = 8 * 1024;
 
 /// Whether the first bytes of a connection start an HTTP GET request.
-pub(super) fn is_request(first: &[u8]) -> bool {
+pub(crate) fn is_request(first: &[u8]) -> bool {
     first.starts_with(b"GET ")
 }
 
 /// The data that the HTTP endpoints report.
-pub(super) struct HttpInfo {
+pub(crate) struct HttpInfo {
     /// The cluster's id.
     pub cluster: u64,
     /// The cluster version.
@@ -29,7 +29,7 @@ pub(super) struct HttpInfo {
 }
 
 /// Answers the request that begins with `first`.
-pub(super) async fn answer(stream: &mut Stream, first: &[u8], facts: &HttpInfo) -> io::Result<()> {
+pub(crate) async fn answer(stream: &mut Stream, first: &[u8], facts: &HttpInfo) -> io::Result<()> {
     let mut request = first.to_vec();
     let mut chunk = [0; 512];
     // Read all headers: closing a connection with unread bytes resets it, which could discard the response.

@@ -3,6 +3,8 @@ use std::process::Command;
 
 use tempfile::TempDir;
 
+use openraft::raft::VoteRequest;
+
 use super::*;
 use crate::harness::{
     Member, Plan, cluster, config, get, introduce, leader, listen_at, put, start_with, until,
@@ -149,8 +151,9 @@ async fn a_candidate_that_lacks_what_a_reachable_voter_has_committed_gets_no_vot
     let peer = shared.membership().voter_ids().find(|id| *id != shared.local.member).unwrap();
     let refuses = |index| {
         shared.local.traffic(peer).answered();
-        let last = Some(crate::codec::log_id(last.term, index));
-        shared.lacks_committed_entries(&VoteRequest::new(crate::types::Vote::new(9, 1), last))
+        let last = Some(crate::model::codec::log_id(last.term, index));
+        shared
+            .lacks_committed_entries(&VoteRequest::new(crate::model::types::Vote::new(9, 1), last))
     };
     assert!(!refuses(last.index));
     let mut history = shared.local.forks.report().history;

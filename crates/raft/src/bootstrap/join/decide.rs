@@ -1,0 +1,246 @@
+//! The next action for a data directory: a pure function of its state and of the peers, witness and platform.
+//!
+//! The first matching rule applies; the numbers are those in docs/self-healing.md. A missing response never counts
+//! as proof that a member does not exist.
+//!
+//! - [`mod@used`]: a directory that has or had a member, rules 2 to 11.
+//! - here: an empty one and a cluster that answers, rules 12 to 15.
+//! - [`mod@empty_directory`]: an empty one and no such cluster, rules 16 to 20.
+
+mod empty_directory;
+#[cfg(test)]
+mod rule_tests;
+#[cfg(test)]
+mod tests;
+mod used;
+
+use std::collections::BTreeSet;
+
+use storage::{KnownCluster, PriorMembership};
+use store::MemberId;
+
+use super::directory::DirectoryState;
+use super::probe::SeedResponse;
+use crate::bootstrap::new_cluster::BootstrapPolicy;
+use crate::model::controller_config::Platform;
+use crate::model::marker::{Marker, ProcessIdentity};
+use crate::model::owner::Owner;
+
+/// The inputs of the decision.
+pub(super) struct JoinInputs<'a> {
+    pub(super) state: DirectoryState,
+    /// `--initial-cluster-state new`.
+    pub(super) may_bootstrap: bool,
+    /// The cluster ID and member ID that this member would have as an initial member.
+    pub(super) founder: (u64, MemberId),
+    /// This member is configured as the only initial member.
+    pub(super) is_lone: bool,
+    pub(super) has_seeds: bool,
+    /// The directory's earlier membership or join attempt.
+    pub(super) past: Option<PriorMembership>,
+    /// The cluster and the member that the directory belongs to.
+    pub(super) own: Option<(u64, MemberId)>,
+    pub(super) answers: &'a [SeedResponse],
+    pub(super) boot: Option<&'a BootInputs>,
+}
+
+/// The additional inputs under `quorate boot`.
+#[derive(Clone, Debug, Default)]
+pub(super) struct BootInputs {
+    pub(super) agent: ProcessIdentity,
+    pub(super) token: Option<String>,
+    /// The name and token that the directory last ran with.
+    pub(super) owner: Owner,
+    /// The directory's incarnation, if it may be an initial member.
+    pub(super) offer: Option<[u8; 16]>,
+    pub(super) founders: Vec<ProcessIdentity>,
+    /// Why this member cannot bootstrap: it is not an initial member, or the initial members are unknown.
+    pub(super) fault: Option<String>,
+    pub(super) policy: BootstrapPolicy,
+    pub(super) memory: ClusterRecord,
+    pub(super) platform: Platform,
+    /// `--quorum-loss-policy auto`.
+    pub(super) recovers: bool,
+    pub(super) has_backup: bool,
+    /// Only a backup shows that the cluster exists. A backup does not list the members, so the marker contains the
+    /// configured initial members instead.
+    pub(super) is_backup_only: bool,
+    /// The clusters that are trying to reach a member at this address.
+    pub(super) callers: Vec<u64>,
+}
+
+/// What the witness and the backups record about the cluster.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) enum ClusterRecord {
+    /// There is no witness, and no backup.
+    #[default]
+    None,
+    /// The witness or the backup store is inconclusive now. Holds the reason.
+    Unknown(String),
+    /// The witness knows of no cluster.
+    Absent { is_durable: bool },
+    /// A cluster exists or has existed.
+    Formed(Marker),
+}
+
+impl ClusterRecord {
+    pub(super) fn marker(&self) -> Option<&Marker> {
+        match self {
+            Self::Formed(marker) => Some(marker),
+            _ => None,
+        }
+    }
+}
+
+impl JoinInputs<'_> {
+    fn marker(&self) -> Option<&Marker> {
+        self.boot?.memory.marker()
+    }
+
+    /// Whether `cluster` has been superseded by another cluster.
+    fn is_over(&self, cluster: u64) -> bool {
+        self.answers.iter().any(|it| it.found.lineage.is_recovered_from(cluster))
+            || self.marker().is_some_and(|marker| marker.supersedes(cluster))
+    }
+
+    /// Why no cluster may be bootstrapped here, even though no member with data responds.
+    fn veto(&self) -> Option<String> {
+        let boot = self.boot?;
+        if let Some(cluster) = boot.callers.iter().filter(|it| !self.is_over(**it)).min() {
+            return Some(format!(
+                "cluster {cluster:x} is running and expects a member at this address; name one of its \
+                 members with --join-seeds"
+            ));
+        }
+        let reason = "the backed-up cluster may have grown and still be running without this member; name its members \
+         with --join-seeds, or set --cluster-size";
+        (boot.is_backup_only && boot.platform.desired_size.is_none()).then(|| reason.to_owned())
+    }
+
+    fn quorate(&self, cluster: u64) -> Option<&SeedResponse> {
+        self.answers.iter().find(|it| it.found.cluster == cluster && it.has_quorum())
+    }
+}
+
+/// The next action for the data directory.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum JoinAction {
+    /// Start as the existing member.
+    Resume,
+    /// Bootstrap a cluster once the other initial members agree.
+    Bootstrap,
+    /// Propose these initial members and their incarnations to the witness.
+    Propose(Vec<(ProcessIdentity, [u8; 16])>),
+    /// Start as this initial member of the cluster that the witness records.
+    Begin(MemberId),
+    /// Recreate, as its only member, a cluster that has lost all its disks.
+    Recreate,
+    /// Record that the member was removed, then decide again.
+    Retire,
+    /// Record that this cluster supersedes the member's own, then decide again.
+    Supersede(KnownCluster),
+    /// No member of the superseding cluster responds: keep the data. With `recovers`, all its disks are known to be
+    /// lost.
+    AwaitRecoveredCluster { recovers: bool },
+    /// The directory belongs to another member or cluster. Holds the evidence.
+    Foreign(String),
+    /// The token belongs to a cluster that never had this member and does not respond.
+    UsedToken(String),
+    /// The data are corrupt and there is no other copy.
+    Unrecoverable,
+    /// Send a join request to this cluster.
+    JoinRequest { cluster: u64 },
+    /// Archive the existing data, then decide again.
+    Archive,
+    /// The member has left or was removed, and is not wanted back.
+    StayOut,
+    /// Try again later.
+    Wait(String),
+    /// The seeds lead to another cluster.
+    Refuse { found: u64, own: u64 },
+}
+
+/// Returns the next action for the data directory.
+pub(super) fn decide(now: &JoinInputs<'_>) -> JoinAction {
+    match now.state {
+        DirectoryState::Valid | DirectoryState::Corrupt | DirectoryState::RolledBack { .. } => {
+            used::of_member(now)
+        }
+        DirectoryState::Removed | DirectoryState::Left => used::of_former_member(now),
+        DirectoryState::Superseded { heir } => used::of_superseded(now, heir),
+        DirectoryState::New => begin(now),
+    }
+}
+
+/// Decides for a directory that belongs to no member.
+fn begin(now: &JoinInputs<'_>) -> JoinAction {
+    if let Some(member) = empty_directory::agreed_member_id(now) {
+        return JoinAction::Begin(member);
+    }
+    // A peer with an empty member list has not bootstrapped its cluster and cannot admit members.
+    let mut clusters: Vec<u64> = now
+        .answers
+        .iter()
+        .filter(|answer| !answer.found.members.is_empty())
+        .map(|answer| answer.found.cluster)
+        .collect();
+    clusters.sort_unstable();
+    clusters.dedup();
+    // Ignore members that have not yet learned that their cluster was recovered without them.
+    clusters.retain(|cluster| !now.is_over(*cluster));
+    // A leftover member next to a restored cluster has no quorum and cannot admit members.
+    if now.boot.is_some() && clusters.iter().any(|cluster| now.quorate(*cluster).is_some()) {
+        clusters.retain(|cluster| now.quorate(*cluster).is_some());
+    }
+    match clusters[..] {
+        [] => empty_directory::decide(now),
+        [found] => match now
+            .past
+            .and_then(|past| past.cluster)
+            .filter(|own| *own != found && !now.is_over(*own))
+        {
+            Some(own) => JoinAction::Refuse { found, own },
+            None if now.may_bootstrap && is_awaited_initial_member(now, found) => {
+                JoinAction::Bootstrap
+            }
+            None if now.boot.is_some() && now.quorate(found).is_none() => no_quorum(now, found),
+            None => JoinAction::JoinRequest { cluster: found },
+        },
+        [one, other, ..] => JoinAction::Wait(format!(
+            "the seeds belong to different clusters, {one:x} and {other:x}; correct --join-seeds"
+        )),
+    }
+}
+
+fn no_quorum(now: &JoinInputs<'_>, cluster: u64) -> JoinAction {
+    let running = || {
+        now.answers.iter().filter(|it| it.found.cluster == cluster && !it.found.members.is_empty())
+    };
+    let all = running().map(|it| it.found.members.len()).max().unwrap_or_default();
+    let up: BTreeSet<_> = running().map(|it| it.found.responder.map(|it| it.member)).collect();
+    let remedy = match now.boot.is_some_and(|boot| boot.recovers) {
+        true => {
+            "it recovers automatically once all members have been reachable for --quorum-loss-after"
+        }
+        false => {
+            "if the others are permanently lost, stop a member that has data and run quorate recover"
+        }
+    };
+    JoinAction::Wait(format!(
+        "cluster {cluster:x} has no quorum: {} of {all} members are up with data; {remedy}",
+        up.len()
+    ))
+}
+
+/// Whether the peers have already bootstrapped the cluster and await this member's first start. A lagging peer may
+/// report that although others have seen or removed this member, so their responses take priority.
+fn is_awaited_initial_member(now: &JoinInputs<'_>, found: u64) -> bool {
+    let (cluster, member) = now.founder;
+    let is_awaited = |answer: &SeedResponse| answer.found.expects(member);
+    let knows_better =
+        |answer: &SeedResponse| !answer.found.members.is_empty() && !is_awaited(answer);
+    cluster == found
+        && now.past.is_none()
+        && now.answers.iter().any(is_awaited)
+        && !now.answers.iter().any(knows_better)
+}

@@ -1,0 +1,149 @@
+//! Decides for an empty data directory that finds no running cluster, depending on whether one ever existed.
+
+use std::collections::BTreeSet;
+
+use store::MemberId;
+
+use super::{BootInputs, ClusterRecord, JoinAction, JoinInputs};
+use crate::bootstrap::join::loss::absentee;
+use crate::bootstrap::join::probe::SeedResponse;
+use crate::bootstrap::new_cluster::BootstrapPolicy;
+use crate::model::marker::{Marker, ProcessIdentity};
+use crate::peer::DiskState;
+
+/// The ID of the initial member that the witness records with this directory's incarnation.
+pub(super) fn agreed_member_id(now: &JoinInputs<'_>) -> Option<MemberId> {
+    let marker = now.marker().filter(|marker| !now.is_over(marker.cluster.0))?;
+    let offer = now.boot?.offer?;
+    marker.founders.iter().find(|it| it.incarnation == offer).map(|it| MemberId(it.id.0))
+}
+
+pub(super) fn decide(now: &JoinInputs<'_>) -> JoinAction {
+    if let Some(holder) = now.answers.iter().find(|answer| answer.has_data()) {
+        let (at, cluster) = (&holder.address, holder.found.cluster);
+        return JoinAction::Wait(format!(
+            "{at} has data of cluster {cluster:x}, which has no quorum; start its other members, or run quorate recover on the one with the newest data"
+        ));
+    }
+    if let Some((boot, marker)) = now.boot.zip(now.marker()) {
+        return formed(now, boot, marker);
+    }
+    if !now.may_bootstrap {
+        return JoinAction::Wait(nobody(now));
+    }
+    if now.past.is_some() {
+        return JoinAction::Wait(format!(
+            "{}; this data directory has joined or tried to join a cluster before, so it cannot bootstrap \
+             one: to bootstrap, use an empty data directory",
+            nobody(now)
+        ));
+    }
+    if let Some(answer) = now.answers.iter().find(|answer| is_of_a_cluster(now, answer)) {
+        return JoinAction::Wait(format!(
+            "not bootstrapping: {} belongs to cluster {:x} and has no member list yet; start that cluster, \
+             or empty that member's data directory",
+            answer.address, answer.found.cluster
+        ));
+    }
+    if let Some(reason) = now.veto() {
+        return JoinAction::Wait(reason);
+    }
+    now.boot.map_or(JoinAction::Bootstrap, |boot| first_bootstrap(now, boot))
+}
+
+/// Whether the response shows an existing cluster. A peer with an empty member list is either another initial
+/// member that is starting now, or was admitted to an existing cluster, possibly one that this member bootstrapped
+/// before it lost its disk.
+fn is_of_a_cluster(now: &JoinInputs<'_>, answer: &SeedResponse) -> bool {
+    !answer.is_empty() && (now.is_lone || answer.found.cluster != now.founder.0)
+}
+
+/// Decides when a cluster has existed and no responding member has its data.
+fn formed(now: &JoinInputs<'_>, boot: &BootInputs, marker: &Marker) -> JoinAction {
+    let used = format!(
+        "the token was used by cluster {:x}, and no member with its data answers",
+        marker.cluster.0
+    );
+    let is_forced = boot.policy == BootstrapPolicy::Force && !marker.is_forced;
+    if !(is_forced || boot.recovers) || !now.may_bootstrap {
+        let reason = format!(
+            "{used}; start its members, restore a backup (quoratectl backup restore), use a new token or \
+             witness, or discard its data with --bootstrap-policy force (which works once)"
+        );
+        let was_member = marker.members.iter().any(|member| boot.agent.stands_for(member));
+        return if was_member { JoinAction::Wait(reason) } else { JoinAction::UsedToken(reason) };
+    }
+    let present: Vec<&ProcessIdentity> =
+        now.answers.iter().filter_map(SeedResponse::agent).chain([&boot.agent]).collect();
+    let founders = if is_forced && boot.fault.is_none() { &boot.founders[..] } else { &[] };
+    let absent = |awaited| absentee(awaited, &present, &boot.platform);
+    if let Some(absent) = absent(&marker.members).or_else(|| absent(founders)) {
+        return JoinAction::Wait(format!(
+            "{used}; {absent} does not answer and may have the data; start it, or restore a backup"
+        ));
+    }
+    let empty = now.answers.iter().filter(|it| it.is_empty()).filter_map(SeedResponse::agent);
+    match empty.map(|it| &it.name).min().filter(|first| **first <= boot.agent.name) {
+        Some(first) => {
+            JoinAction::Wait(format!("{used}; waiting for {first} to recreate the cluster"))
+        }
+        None => now.veto().map_or(JoinAction::Recreate, JoinAction::Wait),
+    }
+}
+
+fn first_bootstrap(now: &JoinInputs<'_>, boot: &BootInputs) -> JoinAction {
+    let by_witness = matches!(boot.policy, BootstrapPolicy::Witness | BootstrapPolicy::Force);
+    match (&boot.memory, &boot.fault) {
+        (ClusterRecord::Unknown(reason), _) => {
+            JoinAction::Wait(format!("{reason}; check --witness and --restore-from"))
+        }
+        (_, Some(fault)) => JoinAction::Wait(format!(
+            "no cluster answers, and this member cannot bootstrap one: {fault}"
+        )),
+        (ClusterRecord::Absent { is_durable }, None) if by_witness => {
+            propose(now, boot, *is_durable)
+        }
+        _ => JoinAction::Bootstrap,
+    }
+}
+
+/// Proposes the initial members to the witness. A durable witness needs a majority of them, a volatile one all.
+fn propose(now: &JoinInputs<'_>, boot: &BootInputs, is_durable: bool) -> JoinAction {
+    let offer_of = |founder: &ProcessIdentity| {
+        if founder.name == boot.agent.name {
+            return boot.offer;
+        }
+        let told = now.answers.iter().filter_map(|answer| answer.presence.as_ref());
+        told.filter(|it| it.agent.name == founder.name).find_map(|it| match it.holding {
+            DiskState::Empty { offer } => offer,
+            _ => None,
+        })
+    };
+    let ready: Vec<_> =
+        boot.founders.iter().filter_map(|it| Some((it.clone(), offer_of(it)?))).collect();
+    // Copies of one empty directory share an incarnation and would all take the same member ID.
+    let distinct: BTreeSet<_> = ready.iter().map(|(_, offer)| offer).collect();
+    if distinct.len() < ready.len() {
+        return JoinAction::Wait("several initial members have copies of the same data directory; empty those directories".to_owned());
+    }
+    let all = boot.founders.len();
+    if ready.len() > all / 2 && (is_durable || ready.len() == all) {
+        return JoinAction::Propose(ready);
+    }
+    let missing = boot.founders.iter().filter(|it| offer_of(it).is_none());
+    let missing: Vec<&str> = missing.map(|it| it.name.as_str()).collect();
+    JoinAction::Wait(format!(
+        "waiting for initial members: {}; start them, or correct --initial-cluster",
+        missing.join(", ")
+    ))
+}
+
+fn nobody(now: &JoinInputs<'_>) -> String {
+    if now.has_seeds {
+        "no member of the cluster answers at the seeds yet; check that one is running and that --join-seeds \
+         has its peer URL"
+            .to_owned()
+    } else {
+        "there are no seeds yet; name peer URLs of members with --join-seeds".to_owned()
+    }
+}

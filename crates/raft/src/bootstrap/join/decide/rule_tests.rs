@@ -1,0 +1,427 @@
+//! The rules of docs/self-healing.md, by number, for member `a` of the initial members `a`, `b` and `c`. The first
+//! two are in `refusal`.
+
+use super::tests::{INITIAL_MEMBER, answer};
+use super::*;
+use crate::bootstrap::join::loss::{LeaderlessMember, LossVerdict};
+use crate::bootstrap::join::space::SpaceNeeded;
+use crate::model::marker::{HexId, InitialMember};
+use crate::peer::{BootstrapStatus, DiskState, Presence, Responder, Running};
+use crate::state_machine::Lineage;
+use DirectoryState::{Corrupt, Left, New, Removed, Valid};
+
+const CLUSTER: u64 = INITIAL_MEMBER.0;
+const CLAIM: JoinAction = JoinAction::JoinRequest { cluster: CLUSTER };
+const ABSENT: ClusterRecord = ClusterRecord::Absent { is_durable: true };
+
+fn agent(name: &str) -> ProcessIdentity {
+    ProcessIdentity { name: name.to_owned(), peer_urls: vec![format!("http://{name}:1")] }
+}
+
+fn agents() -> Vec<ProcessIdentity> {
+    ["a", "b", "c"].map(agent).to_vec()
+}
+
+fn names(names: &str) -> Option<BTreeSet<String>> {
+    Some(names.chars().map(String::from).collect())
+}
+
+fn holder(name: &str, holding: DiskState) -> SeedResponse {
+    SeedResponse {
+        presence: Some(Presence { agent: agent(name), token: None, holding }),
+        ..answer(0, &[])
+    }
+}
+
+fn empty(name: &str) -> SeedResponse {
+    holder(name, DiskState::Empty { offer: Some([name.as_bytes()[0]; 16]) })
+}
+
+/// The response of member 2, `b`, which lists these members.
+fn running(members: &[u64], running: Running) -> SeedResponse {
+    let members: Vec<_> = members.iter().map(|id| (*id, true)).collect();
+    let mut found = answer(CLUSTER, &members).found;
+    found.responder = Some(Responder { member: 2, bootstrap_status: BootstrapStatus::None });
+    SeedResponse { found, ..holder("b", DiskState::Running(running)) }
+}
+
+fn quorum() -> Running {
+    Running { has_quorum: true, ..Running::default() }
+}
+
+fn quorate() -> SeedResponse {
+    running(&[1, 2, 3], quorum())
+}
+
+fn leaderless() -> SeedResponse {
+    running(&[1, 2, 3], Running::default())
+}
+
+fn marker() -> Marker {
+    Marker { cluster: HexId(CLUSTER), members: agents(), ..Marker::default() }
+}
+
+fn decided(
+    state: DirectoryState,
+    answers: &[SeedResponse],
+    change: impl FnOnce(&mut BootInputs),
+) -> JoinAction {
+    let mut boot = BootInputs {
+        agent: agent("a"),
+        offer: Some([1; 16]),
+        founders: agents(),
+        ..BootInputs::default()
+    };
+    change(&mut boot);
+    decide(&JoinInputs {
+        state,
+        may_bootstrap: boot.policy != BootstrapPolicy::Never,
+        founder: INITIAL_MEMBER,
+        is_lone: boot.founders.len() == 1,
+        has_seeds: boot.founders.len() > 1,
+        past: None,
+        own: (state != New).then_some(INITIAL_MEMBER),
+        answers,
+        boot: Some(&boot),
+    })
+}
+
+fn plainly(state: DirectoryState, answers: &[SeedResponse]) -> JoinAction {
+    decided(state, answers, |_| {})
+}
+
+fn witnessed(memory: ClusterRecord, answers: &[SeedResponse]) -> JoinAction {
+    decided(New, answers, |it| (it.policy, it.memory) = (BootstrapPolicy::Witness, memory))
+}
+
+#[track_caller]
+fn waits(action: &JoinAction, reason: &str) {
+    assert!(matches!(action, JoinAction::Wait(said) if said.contains(reason)), "{action:?}");
+}
+
+#[test]
+fn rule_2_a_disk_of_another_member_token_or_cluster_is_foreign() {
+    let mut other = quorate();
+    other.found.cluster = 9;
+    assert_eq!(plainly(Valid, std::slice::from_ref(&other)), JoinAction::Resume, "one of three");
+    other.found.members.truncate(1);
+    for state in [Valid, Corrupt, Removed] {
+        for action in [
+            decided(state, &[], |it| it.owner.name = "b".into()),
+            decided(state, &[], |it| {
+                (it.token, it.owner.token) = (Some("x".into()), Some("y".into()))
+            }),
+            plainly(state, std::slice::from_ref(&other)),
+        ] {
+            assert!(matches!(action, JoinAction::Foreign(_)), "{state:?}: {action:?}");
+        }
+    }
+    assert_eq!(decided(Valid, &[], |it| it.owner.name = "7f3d".into()), JoinAction::Resume);
+    assert_eq!(plainly(Valid, &[other, leaderless()]), JoinAction::Resume);
+}
+
+#[test]
+fn rule_3_member_that_left_rejoins_only_when_named() {
+    assert_eq!(plainly(Left, &[quorate()]), JoinAction::StayOut);
+    assert_eq!(
+        decided(Left, &[quorate()], |it| it.platform.desired_names = names("ab")),
+        JoinAction::Archive
+    );
+}
+
+#[test]
+fn rule_4_superseded_data_is_kept_until_the_recovered_cluster_admits_the_member() {
+    let mut heir = quorate();
+    (heir.found.cluster, heir.found.lineage) =
+        (9, Lineage::default().after(CLUSTER, std::iter::empty()));
+    let noted = plainly(Valid, &[quorate(), heir.clone()]);
+    assert!(matches!(noted, JoinAction::Supersede(KnownCluster { cluster: 9, .. })), "{noted:?}");
+    let fence = ClusterRecord::Formed(Marker { superseded: vec![HexId(CLUSTER)], ..marker() });
+    waits(&decided(Valid, &[], |it| it.memory = fence), "keeps its data");
+    let superseded = DirectoryState::Superseded { heir: 9 };
+    assert_eq!(plainly(superseded, &[quorate(), heir]), JoinAction::JoinRequest { cluster: 9 });
+    assert_eq!(
+        plainly(superseded, &[quorate()]),
+        JoinAction::AwaitRecoveredCluster { recovers: false }
+    );
+}
+
+#[test]
+fn rule_4_auto_recovers_from_superseded_data_only_if_it_is_the_last_copy() {
+    let recovers = |answers: &[SeedResponse], has_backup| {
+        let action = decided(DirectoryState::Superseded { heir: 9 }, answers, |it| {
+            it.memory = ClusterRecord::Formed(Marker { cluster: HexId(9), ..marker() });
+            (it.recovers, it.has_backup) = (true, has_backup);
+        });
+        action == JoinAction::AwaitRecoveredCluster { recovers: true }
+    };
+    assert!(recovers(&[empty("b"), empty("c")], false));
+    assert!(!recovers(&[empty("b"), empty("c")], true));
+    assert!(!recovers(&[empty("b")], false));
+    assert!(!recovers(&[empty("b"), holder("c", DiskState::Corrupt)], false));
+}
+
+#[test]
+fn rule_9_archives_are_deleted_only_if_two_other_members_have_the_data() {
+    let sized = Running { database_bytes: 120, in_use_bytes: 100, ..quorum() };
+    let needed = |own: &ProcessIdentity, voters: &[&str]| {
+        let voters = voters.iter().copied().map(agent).collect();
+        let answer = running(&[1, 2, 3], Running { voters, ..sized.clone() });
+        SpaceNeeded::of(CLUSTER, own, &[answer], 0)
+    };
+    let of_three = needed(&agent("a"), &["a", "b", "c"]);
+    assert_eq!(of_three.wanted_bytes, 270);
+    assert_eq!((of_three.missing_bytes(80, 110), of_three.missing_bytes(80, 0)), (0, 20));
+    // The third member is a learner, and `a` is replaced by name or by address.
+    for (name, at) in [("a", "a"), ("a", "x"), ("x", "a")] {
+        let own = ProcessIdentity { name: name.to_owned(), ..agent(at) };
+        assert_eq!(needed(&own, &["a", "b"]).missing_bytes(80, 110), 20);
+    }
+    let of_released = SpaceNeeded::of(CLUSTER, &agent("a"), &[quorate()], 100);
+    assert!(!of_released.may_empty_archives);
+    assert_eq!((of_released.least_bytes, of_released.wanted_bytes), (0, 225));
+}
+
+#[test]
+fn rule_5_scaled_in_member_does_not_rejoin() {
+    let mut told = [running(&[2, 3], Running { scaled_in: vec![1], ..quorum() })];
+    told[0].found.removed.push(1);
+    assert_eq!(plainly(Valid, &told), JoinAction::Retire);
+    assert_eq!(plainly(Removed, &told), JoinAction::StayOut);
+    assert_eq!(
+        decided(Removed, &told, |it| it.platform.desired_names = names("a")),
+        JoinAction::Archive
+    );
+}
+
+#[test]
+fn rule_6_removed_member_rejoins_when_desired() {
+    let told = [running(&[2, 3], Running { dismissed: vec![1], ..quorum() })];
+    assert_eq!(plainly(Removed, &told), JoinAction::Archive);
+    assert_eq!(decided(Removed, &told, |it| it.founders.truncate(1)), JoinAction::StayOut);
+    assert_eq!(
+        decided(Removed, &told, |it| it.platform.desired_size = Some(2)),
+        JoinAction::StayOut
+    );
+    assert_eq!(
+        decided(Removed, &told, |it| it.platform.desired_size = Some(3)),
+        JoinAction::Archive
+    );
+}
+
+#[test]
+fn rule_7_rolled_back_disk_is_kept_until_the_join_is_accepted() {
+    let state = DirectoryState::RolledBack { last: (1, 1) };
+    waits(&plainly(state, &[leaderless()]), "keeps its data");
+    assert_eq!(plainly(state, &[quorate()]), CLAIM);
+}
+
+#[test]
+fn rule_8_a_valid_disk_resumes_without_witness_or_peers() {
+    let stranger = ClusterRecord::Formed(Marker { cluster: HexId(9), ..marker() });
+    for memory in [ClusterRecord::Unknown(String::new()), ABSENT, stranger] {
+        assert_eq!(decided(Valid, &[empty("b")], |it| it.memory = memory), JoinAction::Resume);
+    }
+}
+
+#[test]
+fn rule_9_corrupt_member_requests_to_join_before_archiving() {
+    assert_eq!(plainly(Corrupt, &[quorate()]), CLAIM);
+}
+
+#[test]
+fn rule_10_corrupt_data_is_kept_without_a_quorum() {
+    waits(&plainly(Corrupt, &[leaderless()]), "keeping it");
+    waits(&decided(Corrupt, &[], |it| (it.recovers, it.has_backup) = (true, true)), "keeping it");
+}
+
+#[test]
+fn rule_11_only_member_needs_a_backup_and_permission_to_restore() {
+    let alone = |recovers, has_backup| {
+        decided(Corrupt, &[], |it| {
+            (it.founders, it.recovers, it.has_backup) = (vec![agent("a")], recovers, has_backup)
+        })
+    };
+    assert_eq!(
+        [alone(true, false), alone(false, true)],
+        [JoinAction::Unrecoverable, JoinAction::Unrecoverable]
+    );
+    assert_eq!(alone(true, true), JoinAction::Archive);
+}
+
+#[test]
+fn rule_12_a_listed_member_starts_as_itself_only_on_the_disk_that_was_agreed() {
+    let agreed = |incarnation| {
+        let founders = vec![InitialMember { id: HexId(7), peer_urls: Vec::new(), incarnation }];
+        witnessed(ClusterRecord::Formed(Marker { founders, ..marker() }), &[quorate()])
+    };
+    assert_eq!(agreed([1; 16]), JoinAction::Begin(MemberId(7)));
+    assert_eq!(agreed([2; 16]), CLAIM);
+}
+
+#[test]
+fn rule_13_new_member_requests_to_join_regardless_of_the_witness() {
+    for memory in [ABSENT, ClusterRecord::Unknown(String::new())] {
+        assert_eq!(witnessed(memory, &[running(&[2], quorum()), empty("c")]), CLAIM);
+    }
+}
+
+#[test]
+fn rule_13_of_two_clusters_only_one_may_have_a_quorum() {
+    let other = answer(9, &[(4, true)]);
+    assert_eq!(
+        plainly(New, &[leaderless(), other.clone()]),
+        JoinAction::JoinRequest { cluster: 9 }
+    );
+    waits(&plainly(New, &[quorate(), other]), "different clusters");
+}
+
+#[test]
+fn rule_14_leader_decides_whether_a_full_cluster_has_a_vacancy() {
+    let full = [running(&[2, 3, 4], quorum())];
+    assert_eq!(decided(New, &full, |it| it.platform.desired_size = Some(3)), CLAIM);
+}
+
+#[test]
+fn rule_15_no_bootstrap_while_any_peer_has_data() {
+    waits(&plainly(New, &[leaderless(), empty("c")]), "1 of 3 members");
+    let old = holder("b", DiskState::RolledBack { last: (1, 1) });
+    for peer in
+        [leaderless(), old, holder("b", DiskState::Corrupt), holder("b", DiskState::Starting)]
+    {
+        for memory in [ClusterRecord::None, ABSENT, ClusterRecord::Formed(marker())] {
+            let eager = |it: &mut BootInputs| {
+                (it.policy, it.recovers, it.memory) = (BootstrapPolicy::Force, true, memory)
+            };
+            waits(&decided(New, &[peer.clone(), empty("c")], eager), "no quorum");
+        }
+    }
+}
+
+#[test]
+fn rule_16_existing_cluster_is_awaited() {
+    waits(
+        &witnessed(ClusterRecord::Formed(marker()), &[empty("b"), empty("c")]),
+        "used by cluster c",
+    );
+    let of_others = ClusterRecord::Formed(Marker { members: vec![agent("x")], ..marker() });
+    assert!(matches!(witnessed(of_others, &[]), JoinAction::UsedToken(_)));
+}
+
+#[test]
+fn rule_16_auto_and_force_recreate_on_the_first_member_when_all_are_empty() {
+    let all = [empty("b"), empty("c")];
+    let auto = |name, answers: &[SeedResponse]| {
+        decided(New, answers, |it| {
+            (it.agent, it.recovers, it.memory) =
+                (agent(name), true, ClusterRecord::Formed(marker()))
+        })
+    };
+    assert_eq!(auto("a", &all), JoinAction::Recreate);
+    waits(&auto("a", &all[..1]), "c at http://c:1 does not answer");
+    waits(&auto("b", &[empty("a"), empty("c")]), "waiting for a to recreate");
+    let forced = |is_forced| {
+        let memory = ClusterRecord::Formed(Marker { is_forced, ..marker() });
+        decided(New, &all, |it| (it.policy, it.memory) = (BootstrapPolicy::Force, memory))
+    };
+    assert_eq!(forced(false), JoinAction::Recreate);
+    waits(&forced(true), "works once");
+}
+
+#[test]
+fn rule_16_force_waits_for_all_members_of_the_marker() {
+    for (fault, superseded) in
+        [(None, vec![]), (Some(String::new()), vec![]), (None, vec![HexId(CLUSTER)])]
+    {
+        let action = decided(New, &[], |it| {
+            (it.policy, it.founders, it.fault) = (BootstrapPolicy::Force, vec![agent("a")], fault);
+            it.memory = ClusterRecord::Formed(Marker { superseded, ..marker() });
+        });
+        waits(&action, "b at http://b:1 does not answer");
+    }
+}
+
+#[test]
+fn rules_11_and_16_backup_is_restored_only_with_a_size_and_no_cluster_contact() {
+    for (state, step) in [(New, JoinAction::Recreate), (Corrupt, JoinAction::Archive)] {
+        let alone = |size, callers| {
+            decided(state, &[], |it| {
+                it.founders.truncate(1);
+                it.memory =
+                    ClusterRecord::Formed(Marker { members: it.founders.clone(), ..marker() });
+                (it.recovers, it.has_backup, it.is_backup_only) = (true, true, true);
+                (it.platform.desired_size, it.callers) = (size, callers);
+            })
+        };
+        waits(&alone(None, vec![]), "--cluster-size");
+        waits(&alone(Some(1), vec![CLUSTER]), "expects a member");
+        assert_eq!(alone(Some(1), vec![]), step);
+    }
+}
+
+#[test]
+fn rule_17_no_bootstrap_when_the_policy_forbids_it() {
+    let action = decided(New, &[empty("b"), empty("c")], |it| {
+        (it.policy, it.memory) = (BootstrapPolicy::Never, ABSENT)
+    });
+    waits(&action, "no member of the cluster answers");
+}
+
+#[test]
+fn rule_18_bootstrap_needs_a_witness_and_a_majority_or_all_members() {
+    let ready = vec![(agent("a"), [1; 16]), (agent("b"), [b'b'; 16])];
+    assert_eq!(witnessed(ABSENT, &[empty("b")]), JoinAction::Propose(ready));
+    assert_eq!(plainly(New, &[empty("b"), empty("c")]), JoinAction::Bootstrap);
+}
+
+#[test]
+fn rule_19_unknown_state_permits_no_bootstrap() {
+    waits(&witnessed(ClusterRecord::Unknown("away".into()), &[empty("b"), empty("c")]), "away");
+    waits(&witnessed(ABSENT, &[empty("x")]), "initial members: b, c");
+    waits(
+        &witnessed(ClusterRecord::Absent { is_durable: false }, &[empty("b")]),
+        "initial members: c",
+    );
+}
+
+#[test]
+fn rule_20_unlisted_member_does_not_bootstrap() {
+    waits(
+        &decided(New, &[empty("b"), empty("c")], |it| it.fault = Some("unlisted".into())),
+        "unlisted",
+    );
+}
+
+#[test]
+fn quorum_loss_needs_every_response_and_the_longest_log_recovers() {
+    let recovers = |voters: u64, answers: &[SeedResponse], platform: &Platform| {
+        let voters = vec![(1..=voters).collect()];
+        let own = LeaderlessMember {
+            cluster: CLUSTER,
+            member: 1,
+            agent: agent("a"),
+            last: (2, 5),
+            voters,
+            members: agents(),
+            witnessed: Vec::new(),
+        };
+        own.verdict(answers, platform) == LossVerdict::Recover
+    };
+    let unknown = Platform::default();
+    assert!(recovers(3, &[empty("b"), holder("c", DiskState::Corrupt)], &unknown));
+    assert!(!recovers(3, &[empty("b"), holder("c", DiskState::Starting)], &unknown));
+    assert!(!recovers(3, &[leaderless(), empty("c")], &unknown), "two are a quorum");
+    assert!(!recovers(3, &[empty("b"), empty("x")], &unknown), "c is silent");
+    for (last, is_best) in [((2, 5), true), ((2, 6), false)] {
+        let old = holder("c", DiskState::RolledBack { last });
+        assert_eq!(recovers(3, &[empty("b"), old], &unknown), is_best);
+    }
+    let renamed =
+        Platform { existing_names: names("abx"), desired_size: Some(3), ..unknown.clone() };
+    assert!(recovers(3, &[empty("b"), empty("x")], &renamed));
+    assert!(!recovers(3, &[empty("b"), empty("b")], &renamed));
+    for (last, is_best) in [((1, 9), true), ((2, 5), false), ((2, 6), false)] {
+        let other = running(&[1, 2], Running { last: Some(last), ..Running::default() });
+        assert_eq!(recovers(4, &[other, empty("c")], &unknown), is_best, "{last:?}");
+    }
+}

@@ -1,0 +1,267 @@
+//! Gathers the inputs of the join decision from the directory, the peers, the witness and the backups.
+
+use std::time::Duration;
+
+use storage::{BootRecord, DataDir, Identity, Note, PriorMembership};
+
+use super::decide::{BootInputs, ClusterRecord, JoinInputs};
+use super::directory::{DirectoryState, state_of};
+use super::probe::{PROBE_TIMEOUT, SeedResponse, probe};
+use super::{BootSettings, JoinProcedure, RestartCause};
+use crate::bootstrap::config::Config;
+use crate::bootstrap::new_cluster::BootstrapPolicy;
+use crate::bootstrap::start::{StartError, initial_member_identity, initial_members_of, peers};
+use crate::model::marker::{self, HexId, Marker, ProcessIdentity};
+use crate::model::owner::{Owner, tokens_differ};
+use crate::model::url::PeerAddress;
+use crate::model::witness::WitnessReading;
+use crate::peer::{DiskState, InitialMemberIdentity, Presence};
+use crate::state_machine::blocking;
+
+/// How long a valid directory waits for the witness, and then for its peers. The running member learns anything
+/// that this misses.
+const RESUME_PROBE_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Minimum uptime, before scaling, of a volatile witness. A live leader publishes the marker three times in it.
+const VOLATILE_UPTIME_MIN: Duration = Duration::from_secs(90);
+
+/// For this many election timeouts, an incoming connection attempt proves that its cluster is running. A member
+/// retries several times per timeout.
+const CONTACT_VALID_FOR: u32 = 5;
+
+/// The facts gathered in one round.
+pub(super) struct JoinFacts {
+    pub(super) state: DirectoryState,
+    identity: Option<Identity>,
+    may_bootstrap: bool,
+    has_seeds: bool,
+    past: Option<PriorMembership>,
+    pub(super) answers: Vec<SeedResponse>,
+    pub(super) boot: Option<BootInputs>,
+    /// The expected value for a compare-and-swap at the witness.
+    pub(super) reading: WitnessReading,
+}
+
+impl JoinFacts {
+    pub(super) fn situation(&self, config: &Config) -> JoinInputs<'_> {
+        JoinInputs {
+            state: self.state,
+            may_bootstrap: self.may_bootstrap,
+            founder: initial_member_identity(config),
+            is_lone: config.initial_cluster.len() == 1,
+            has_seeds: self.has_seeds,
+            past: self.past,
+            own: self.identity.map(|it| (it.cluster_id, it.member_id)),
+            answers: &self.answers,
+            boot: self.boot.as_ref(),
+        }
+    }
+
+    /// A former peer's address may have been reassigned. Unless it is a seed, keep only responses from our cluster.
+    fn drop_reused_addresses(&mut self, seeds: &[String]) {
+        let own = self.identity.map(|it| it.cluster_id).or(self.past.and_then(|it| it.cluster));
+        let seeds: Vec<_> = seeds.iter().filter_map(|url| PeerAddress::parse(url)).collect();
+        self.answers.retain(|SeedResponse { address, found, .. }| {
+            seeds.contains(address)
+                || own
+                    .is_some_and(|own| found.cluster == own || found.lineage.is_recovered_from(own))
+        });
+    }
+
+    pub(super) fn marker(&self) -> Option<&Marker> {
+        self.boot.as_ref()?.memory.marker()
+    }
+}
+
+impl JoinProcedure<'_> {
+    pub(super) async fn gather(&self, directory: &DataDir) -> Result<JoinFacts, StartError> {
+        let config = self.config;
+        let identity = directory.identity();
+        let is_corrupt = matches!(self.settings.finding, Some(RestartCause::Corrupt(_)));
+        let heir = blocking(|| directory.heir())?;
+        let rollback = blocking(|| directory.boot_record(BootRecord::RolledBack))?;
+        let mut facts = JoinFacts {
+            state: state_of(
+                identity.as_ref(),
+                rollback.as_deref(),
+                heir.as_ref().map(|it| it.cluster),
+                is_corrupt,
+            ),
+            identity,
+            may_bootstrap: self.may_bootstrap() && heir.is_none(),
+            has_seeds: false,
+            past: blocking(|| directory.past())?,
+            answers: Vec::new(),
+            boot: None,
+            reading: WitnessReading::default(),
+        };
+        let own = self.as_initial_member(directory, &facts)?;
+        let limit =
+            if facts.state == DirectoryState::Valid { RESUME_PROBE_TIMEOUT } else { PROBE_TIMEOUT };
+        if let Some(settings) = &self.settings.boot {
+            let mut boot = self.boot_inputs(settings, directory, own);
+            self.show(&facts, &boot);
+            (facts.reading, boot.memory) = self.ask_witness(settings, limit).await;
+            facts.boot = Some(boot);
+        }
+        let mut seeds = blocking(|| (self.settings.seeds)());
+        seeds.extend(heir.into_iter().flat_map(|heir| heir.peer_urls));
+        seeds.extend(facts.marker().into_iter().flat_map(Marker::peer_urls));
+        facts.has_seeds = seeds.iter().any(|url| !config.advertise_peer_urls.contains(url));
+        // An initial member may know of a cluster that no seed points to.
+        if facts.may_bootstrap || facts.boot.is_some() || is_corrupt || rollback.is_some() {
+            seeds.extend(peers(config));
+        }
+        let needs_member_id = facts.state.needs_member_id();
+        if needs_member_id || facts.boot.is_some() {
+            let former = former_peers(directory, facts.state);
+            facts.has_seeds |= !former.is_empty();
+            let (all, urls) = ([&seeds[..], &former].concat(), &config.advertise_peer_urls);
+            facts.answers = probe(&self.dialer, &all, urls, own.as_ref(), limit).await;
+            facts.drop_reused_addresses(&seeds);
+        }
+        if let Some((settings, boot)) = self.settings.boot.as_ref().zip(facts.boot.as_mut()) {
+            drop_foreign_peers(&mut facts.answers, boot);
+            if needs_member_id && !facts.answers.iter().any(SeedResponse::has_data) {
+                ask_backups(settings, boot).await;
+            }
+            boot.callers =
+                self.discovery_server.callers(CONTACT_VALID_FOR * config.election_timeout);
+        }
+        Ok(facts)
+    }
+
+    pub(super) fn may_bootstrap(&self) -> bool {
+        !self.config.join_existing && self.config.bootstrap_policy != BootstrapPolicy::Never
+    }
+
+    /// This member's identity as an initial member, for peers that may have bootstrapped the cluster without it.
+    fn as_initial_member(
+        &self,
+        directory: &DataDir,
+        facts: &JoinFacts,
+    ) -> Result<Option<InitialMemberIdentity>, StartError> {
+        let (cluster, member) = initial_member_identity(self.config);
+        let is_listed = initial_members_of(self.config).any(|(id, ..)| id == member);
+        if !facts.may_bootstrap || !is_listed || facts.past.is_some() || facts.identity.is_some() {
+            return Ok(None);
+        }
+        let incarnation = blocking(|| directory.founder())?;
+        Ok(Some(InitialMemberIdentity { cluster, member: member.0, incarnation }))
+    }
+
+    fn boot_inputs(
+        &self,
+        settings: &BootSettings,
+        directory: &DataDir,
+        own: Option<InitialMemberIdentity>,
+    ) -> BootInputs {
+        let config = self.config;
+        let agent = |name: &str, urls: &[String]| ProcessIdentity {
+            name: name.to_owned(),
+            peer_urls: urls.to_vec(),
+        };
+        BootInputs {
+            agent: agent(&config.name, &config.advertise_peer_urls),
+            token: settings.token.clone(),
+            owner: blocking(|| Owner::of(directory)),
+            offer: own.map(|own| own.incarnation.0),
+            founders: config.initial_cluster.iter().map(|(name, urls)| agent(name, urls)).collect(),
+            fault: config.bootstrap_fault.clone(),
+            policy: config.bootstrap_policy,
+            memory: ClusterRecord::None,
+            platform: config.controller_config.platform.borrow().clone(),
+            recovers: settings.recovers_after.is_some(),
+            ..BootInputs::default()
+        }
+    }
+
+    fn show(&self, facts: &JoinFacts, boot: &BootInputs) {
+        let holding = match facts.state {
+            DirectoryState::New => {
+                DiskState::Empty { offer: boot.offer.filter(|_| boot.fault.is_none()) }
+            }
+            DirectoryState::Valid => DiskState::Starting,
+            // Unusable data: no peer may bootstrap an empty cluster next to it, and no recovery waits for it.
+            DirectoryState::Corrupt | DirectoryState::Superseded { .. } => DiskState::Corrupt,
+            DirectoryState::RolledBack { last } => DiskState::RolledBack { last },
+            DirectoryState::Removed | DirectoryState::Left => DiskState::Retired,
+        };
+        let presence = Presence { agent: boot.agent.clone(), token: boot.token.clone(), holding };
+        self.discovery_server.show(facts.identity.map_or(0, |it| it.cluster_id), presence);
+    }
+
+    async fn ask_witness(
+        &self,
+        settings: &BootSettings,
+        limit: Duration,
+    ) -> (WitnessReading, ClusterRecord) {
+        let Some(witness) = settings.witness.as_deref() else { return Default::default() };
+        let (reading, marker) = match marker::read(witness, limit).await {
+            Ok(read) => read,
+            Err(reason) => return (WitnessReading::default(), ClusterRecord::Unknown(reason)),
+        };
+        let uptime_min = self.config.controller_config.timers.scaled(VOLATILE_UPTIME_MIN);
+        let memory = match (marker, reading.volatile_uptime) {
+            (Some(marker), _) => ClusterRecord::Formed(marker),
+            (None, _) if reading.doubt.is_some() => {
+                ClusterRecord::Unknown(reading.doubt.clone().unwrap_or_default())
+            }
+            (None, Some(uptime)) if uptime < uptime_min => ClusterRecord::Unknown(format!(
+                "the witness {} has just started and may have forgotten a cluster; it is trusted after \
+                 {uptime_min:.0?} of uptime",
+                witness.place()
+            )),
+            (None, uptime) => ClusterRecord::Absent { is_durable: uptime.is_none() },
+        };
+        (reading, memory)
+    }
+}
+
+/// The peer URLs from this directory's last run. Empty for a valid directory, which has them in its log.
+fn former_peers(directory: &DataDir, state: DirectoryState) -> Vec<String> {
+    if state == DirectoryState::Valid {
+        return Vec::new();
+    }
+    let note = blocking(|| directory.note(Note::Peers)).unwrap_or_default();
+    note.lines().map(str::to_owned).collect()
+}
+
+/// Drops responses from peers with a different token. The difference may be a typo, so it also prevents a
+/// bootstrap.
+fn drop_foreign_peers(answers: &mut Vec<SeedResponse>, boot: &mut BootInputs) {
+    answers.retain(|answer| {
+        let token = answer.presence.as_ref().and_then(|it| it.token.as_ref());
+        let is_stranger = tokens_differ(token, boot.token.as_ref());
+        if is_stranger {
+            boot.fault = Some(format!("{} has another --initial-cluster-token", answer.address));
+        }
+        !is_stranger
+    });
+}
+
+/// Like a marker, a backup proves that a cluster has existed.
+async fn ask_backups(settings: &BootSettings, boot: &mut BootInputs) {
+    match settings.newest_backup().await {
+        Ok(None) => {}
+        Ok(Some(backup)) => {
+            boot.has_backup = true;
+            if matches!(boot.memory, ClusterRecord::None | ClusterRecord::Absent { .. }) {
+                boot.is_backup_only = true;
+                boot.memory = match &boot.fault {
+                    // Without the initial members, it is unknown which members may still have data.
+                    Some(fault) => ClusterRecord::Unknown(fault.clone()),
+                    None => ClusterRecord::Formed(Marker {
+                        cluster: HexId(backup.cluster),
+                        members: boot.founders.clone(),
+                        revision: backup.revision,
+                        ..Marker::default()
+                    }),
+                };
+            }
+        }
+        Err(error) => {
+            boot.memory = ClusterRecord::Unknown(format!("waiting for the backup store: {error}"))
+        }
+    }
+}

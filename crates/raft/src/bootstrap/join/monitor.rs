@@ -1,0 +1,256 @@
+//! Background checks of a running member under `quorate boot`: updating the witness and detecting quorum loss.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use storage::{BootRecord, KnownCluster};
+
+use super::debounce::Debounce;
+use super::long_wait::{LongWait, STUCK_AFTER};
+use super::loss::{LeaderlessMember, LossVerdict};
+use super::probe::{PROBE_TIMEOUT, probe};
+use super::{BootSettings, PAUSE_MIN};
+use crate::bootstrap::config::Config;
+use crate::bootstrap::new_cluster::BootstrapPolicy;
+use crate::consensus::Shared;
+use crate::membership::Controller;
+use crate::model::controller_config::ControllerConfig;
+use crate::model::marker::{self, HexId, Marker, ProcessIdentity, WITNESS_TIMEOUT};
+use crate::model::owner::tokens_differ;
+use crate::model::seeds::SeedSource;
+use crate::model::stop_reason::StopReason;
+use crate::model::witness::Witness;
+use crate::peer::{DiskState, Presence};
+use crate::state_machine::blocking;
+
+/// Intervals, before scaling, between witness updates and between checks of the cluster.
+const PUBLISH_EVERY: Duration = Duration::from_secs(30);
+const CHECK_INTERVAL: Duration = Duration::from_secs(2);
+
+/// The marker's revision is rounded down to a multiple of this, so that the witness is rarely written. A recovery
+/// skips a thousand times as many revisions.
+const REVISION_STEP: i64 = 1_000_000;
+
+pub(crate) struct BootMonitor {
+    shared: Arc<Shared>,
+    boot: BootSettings,
+    seeds: SeedSource,
+    controller_config: ControllerConfig,
+    is_forced: bool,
+}
+
+impl BootMonitor {
+    /// `None` without `boot`.
+    pub(crate) fn new(shared: &Arc<Shared>, config: &Config) -> Option<Self> {
+        let join = config.join.as_ref()?;
+        Some(Self {
+            shared: shared.clone(),
+            boot: join.boot.clone()?,
+            seeds: join.seeds.clone(),
+            controller_config: config.controller_config.clone(),
+            is_forced: config.bootstrap_policy == BootstrapPolicy::Force,
+        })
+    }
+
+    pub(crate) async fn run(self) {
+        tokio::join!(self.update_witness(), self.watch_for_loss());
+    }
+
+    async fn pause(&self) {
+        tokio::time::sleep(self.controller_config.timers.scaled(CHECK_INTERVAL).max(2 * PAUSE_MIN))
+            .await;
+    }
+
+    fn members(&self) -> Vec<ProcessIdentity> {
+        let members = self.shared.members().into_iter();
+        members.map(|it| ProcessIdentity { name: it.name, peer_urls: it.peer_urls }).collect()
+    }
+
+    /// Checks the witness periodically, and whenever the members or this member's leadership change.
+    async fn update_witness(&self) {
+        let Some(witness) = self.boot.witness.as_deref() else { return };
+        let (mut shown, mut complaint) = (None, None);
+        let mut due = tokio::time::Instant::now();
+        loop {
+            let members = self.shared.leads_undisputed().then(|| self.members());
+            let now = tokio::time::Instant::now();
+            if members != shown || now >= due {
+                let error = self.visit(witness, members.clone()).await.err();
+                if let Some(error) = error.as_ref().filter(|_| error != complaint) {
+                    tracing::warn!(error, "cannot update the witness; the cluster keeps running");
+                }
+                (shown, complaint) = (members, error);
+                due = now + self.controller_config.timers.scaled(PUBLISH_EVERY);
+            }
+            self.pause().await;
+        }
+    }
+
+    /// Reads the witness and, on the leader, updates it. `members` is `Some` only on the leader.
+    async fn visit(
+        &self,
+        witness: &dyn Witness,
+        members: Option<Vec<ProcessIdentity>>,
+    ) -> Result<(), String> {
+        let local = &self.shared.local;
+        let (reading, known) = marker::read(witness, WITNESS_TIMEOUT).await?;
+        if let Some(heir) = known.as_ref().filter(|known| known.supersedes(local.cluster)) {
+            local.record_successor(KnownCluster {
+                cluster: heir.cluster.0,
+                peer_urls: heir.peer_urls().collect(),
+            });
+            return Ok(());
+        }
+        let Some(members) = members else { return Ok(()) };
+        let parents = local.machine.membership.read().lineage.parents.clone();
+        let own = Marker {
+            cluster: HexId(local.cluster),
+            members,
+            founders: Vec::new(),
+            revision: local.machine.store.current_revision() / REVISION_STEP * REVISION_STEP,
+            superseded: parents.into_iter().map(HexId).collect(),
+            is_forced: self.is_forced,
+        };
+        let next = renewed(own, known.as_ref())?;
+        if known.as_ref() != Some(&next) {
+            marker::swap(witness, &reading, &next).await?;
+        }
+        Ok(())
+    }
+
+    async fn watch_for_loss(&self) {
+        let Some(after) = self.boot.recovers_after else { return };
+        let mut debounce = Debounce::default();
+        loop {
+            self.pause().await;
+            debounce.next_round();
+            let limit = self.controller_config.timers.scaled(after);
+            let verdict = if self.shared.sees_quorum() { None } else { self.loss_verdict().await };
+            let wait = match verdict {
+                Some(LossVerdict::Recover) if debounce.has_lasted("quorum loss", limit) => {
+                    return self.shared.stopped(StopReason::QuorumLost);
+                }
+                Some(LossVerdict::Await(member)) if debounce.has_lasted(&member, limit) => {
+                    Some(format!(
+                        "no quorum, and no automatic recovery because {member} does not answer and may still \
+                         have data; start it, or run quorate admin recover if its disk is lost"
+                    ))
+                }
+                _ => None,
+            };
+            self.controller_config.waits.set("quorum_loss", wait);
+        }
+    }
+
+    /// `None` when the facts cannot be gathered.
+    async fn loss_verdict(&self) -> Option<LossVerdict> {
+        let (shared, members, mut witnessed) = (&self.shared, self.members(), Vec::new());
+        let cluster = shared.local.cluster;
+        if let Some(witness) = self.boot.witness.as_deref() {
+            // The witness must be reachable to fence the old cluster, and it may list members unknown to this one.
+            let (_, known) = marker::read(witness, WITNESS_TIMEOUT).await.ok()?;
+            witnessed.extend(
+                known.into_iter().filter(|it| it.cluster.0 == cluster).flat_map(|it| it.members),
+            );
+        }
+        let mut seeds = blocking(|| (self.seeds)());
+        seeds.extend(members.iter().chain(&witnessed).flat_map(|member| member.peer_urls.clone()));
+        let mut answers = probe(&shared.local.dialer, &seeds, &[], None, PROBE_TIMEOUT).await;
+        let Presence { agent, token, holding: DiskState::Running(own) } = shared.presence() else {
+            return None;
+        };
+        answers.retain(|it| {
+            it.presence.iter().all(|it| !tokens_differ(it.token.as_ref(), token.as_ref()))
+        });
+        let last = own.last?;
+        let voters = shared.membership().get_joint_config().clone();
+        let own = LeaderlessMember {
+            cluster,
+            member: shared.local.member,
+            agent,
+            last,
+            voters,
+            members,
+            witnessed,
+        };
+        Some(own.verdict(&answers, &self.controller_config.platform.borrow()))
+    }
+}
+
+/// The marker that the leader of `own` writes over `known`. An unrelated cluster's marker is never replaced. A
+/// marker with our addresses belongs to a cluster that an operator has replaced with a backup.
+fn renewed(mut own: Marker, known: Option<&Marker>) -> Result<Marker, String> {
+    let Some(known) = known else { return Ok(own) };
+    let urls: Vec<String> = known.peer_urls().collect();
+    if known.cluster == own.cluster {
+        own.founders.clone_from(&known.founders);
+    } else if !own.supersedes(known.cluster.0) && !own.members.iter().any(|it| it.is_at(&urls)) {
+        return Err(format!(
+            "the witness belongs to cluster {:x}; give each cluster its own witness",
+            known.cluster.0
+        ));
+    }
+    // An initial member that has not started has not published its name.
+    for member in own.members.iter_mut().filter(|member| member.name.is_empty()) {
+        let named = known.members.iter().find(|it| it.is_at(&member.peer_urls));
+        member.name = named.map(|it| it.name.clone()).unwrap_or_default();
+    }
+    for parent in std::mem::replace(&mut own.superseded, known.superseded.clone()) {
+        own.supersede(parent.0);
+    }
+    own.revision = own.revision.max(known.revision);
+    // A member other than the leader may still have the flag.
+    own.is_forced |= known.is_forced;
+    Ok(own)
+}
+
+impl Controller {
+    /// See [`crate::Node::leave_quarantine`].
+    pub(crate) async fn leave_quarantine(&self) {
+        let directory = &self.shared.local.data_dir;
+        let record = blocking(|| directory.boot_record(BootRecord::Quarantine)).ok().flatten();
+        let Some(voters) = record.and_then(|line| line.parse::<usize>().ok()) else { return };
+        tracing::info!(voters, "not serving clients until the recovered cluster has enough voters");
+        let mut long_wait = LongWait::new(&self.config);
+        let reason = format!(
+            "the recovered cluster serves no clients until it has {voters} voters; start more members"
+        );
+        while self.shared.local.machine.membership.read().stored.voter_ids().count() < voters {
+            if self.shared.open_operation().is_some() {
+                long_wait.end();
+            } else {
+                long_wait.note(&reason, STUCK_AFTER);
+            }
+            tokio::time::sleep(PAUSE_MIN).await;
+        }
+        if let Err(error) = blocking(|| directory.set_boot_record(BootRecord::Quarantine, None)) {
+            tracing::warn!(%error, "cannot clear the recovery quarantine on disk; the next start will wait for the same number of \
+             voters");
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn force_stays_consumed_under_a_leader_without_the_flag() {
+        let known = Marker { is_forced: true, ..Marker::default() };
+        assert_eq!(renewed(Marker::default(), Some(&known)), Ok(known));
+    }
+
+    #[test]
+    fn leader_replaces_the_parent_marker_but_never_another_clusters() {
+        let marker = |cluster, superseded: &[u64], revision| Marker {
+            cluster: HexId(cluster),
+            superseded: superseded.iter().copied().map(HexId).collect(),
+            revision,
+            ..Marker::default()
+        };
+        assert_eq!(renewed(marker(3, &[], 1), None), Ok(marker(3, &[], 1)));
+        let known = marker(2, &[1], 9);
+        assert_eq!(renewed(marker(3, &[2], 1), Some(&known)), Ok(marker(3, &[1, 2], 9)));
+        assert!(renewed(marker(3, &[], 1), Some(&known)).is_err());
+    }
+}

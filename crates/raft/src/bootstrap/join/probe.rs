@@ -1,0 +1,119 @@
+//! Queries the seeds and sends the join request.
+
+use std::io;
+use std::time::Duration;
+
+use futures::future::join_all;
+
+use crate::model::codec::Wire;
+use crate::model::join_request::{JoinRequest, JoinResponse};
+use crate::model::marker::ProcessIdentity;
+use crate::model::url::PeerAddress;
+use crate::peer::{
+    Dialer, Discovered, DiskState, InitialMemberIdentity, Kind, Presence, Running, ask, survey,
+};
+
+/// Seeds asked in one round.
+const SEEDS_MAX: usize = 64;
+
+/// Timeout of one round of queries. Each connection and each response also has its own timeout.
+pub(super) const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Timeout of a join request, which is forwarded to the leader and needs several log entries.
+const JOIN_REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// A seed's response.
+#[derive(Clone, Debug)]
+pub(super) struct SeedResponse {
+    /// The address that was queried.
+    pub(super) address: PeerAddress,
+    pub(super) found: Discovered,
+    /// Not sent by earlier releases, or by initial members that were started without `boot`.
+    pub(super) presence: Option<Presence>,
+}
+
+impl SeedResponse {
+    pub(super) fn agent(&self) -> Option<&ProcessIdentity> {
+        self.presence.as_ref().map(|presence| &presence.agent)
+    }
+
+    pub(super) fn holding(&self) -> Option<&DiskState> {
+        self.presence.as_ref().map(|presence| &presence.holding)
+    }
+
+    pub(super) fn running(&self) -> Option<&Running> {
+        match self.holding() {
+            Some(DiskState::Running(running)) => Some(running),
+            _ => None,
+        }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        matches!(self.holding(), Some(DiskState::Empty { .. }))
+    }
+
+    /// Whether it has data of a cluster, usable or not.
+    pub(super) fn has_data(&self) -> bool {
+        !self.found.members.is_empty()
+            || self.holding() == Some(&DiskState::Starting)
+            || self.running().is_some_and(|it| it.keeps_predecessor)
+            || self.is_damaged()
+    }
+
+    /// Whether the peer has unusable data, which it keeps until there is a quorum.
+    pub(super) fn is_damaged(&self) -> bool {
+        matches!(self.holding(), Some(DiskState::Corrupt | DiskState::RolledBack { .. }))
+    }
+
+    /// Whether the peer's cluster has a quorum and can grant a join request. Assumed if the peer does not report
+    /// it.
+    pub(super) fn has_quorum(&self) -> bool {
+        !self.found.members.is_empty() && self.running().is_none_or(|it| it.has_quorum)
+    }
+}
+
+/// Queries all seeds concurrently, as `founder` if this is an initial member. Returns the responses that arrived in
+/// time, in seed order.
+pub(super) async fn probe(
+    dialer: &Dialer,
+    seeds: &[String],
+    own: &[String],
+    founder: Option<&InitialMemberIdentity>,
+    limit: Duration,
+) -> Vec<SeedResponse> {
+    let mut addresses: Vec<PeerAddress> = Vec::new();
+    for address in
+        seeds.iter().filter(|url| !own.contains(url)).filter_map(|url| PeerAddress::parse(url))
+    {
+        if !addresses.contains(&address) && addresses.len() < SEEDS_MAX {
+            addresses.push(address);
+        }
+    }
+    let asked = addresses.into_iter().map(|address| async move {
+        let asking = tokio::time::timeout(limit, survey(dialer, &address, founder)).await;
+        match asking.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())) {
+            Ok((found, presence)) => Some(SeedResponse { address, found, presence }),
+            Err(error) => {
+                tracing::debug!(%address, %error, "seed does not respond");
+                None
+            }
+        }
+    });
+    // A different spelling of this member's own address leads back to this process.
+    let is_other = |it: &SeedResponse| {
+        it.running().is_some() || it.agent().is_none_or(|it| it.peer_urls != own)
+    };
+    join_all(asked).await.into_iter().flatten().filter(is_other).collect()
+}
+
+/// Sends the join request to one member, which forwards it to the leader.
+pub(super) async fn request_join_at(
+    dialer: &Dialer,
+    address: &PeerAddress,
+    join_request: &JoinRequest,
+) -> io::Result<JoinResponse> {
+    let mut payload =
+        ask(dialer, address, Kind::JoinRequest, join_request.to_bytes(), JOIN_REQUEST_TIMEOUT)
+            .await?;
+    JoinResponse::parse(&mut payload).map_err(io::Error::other)
+}

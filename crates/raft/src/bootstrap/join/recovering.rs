@@ -1,0 +1,175 @@
+//! `--quorum-loss-policy auto`: the member performs the equivalent of `quorate recover` by itself.
+
+use std::time::Duration;
+
+use storage::DataDir;
+
+use super::decide::{JoinAction, decide};
+use super::facts::JoinFacts;
+use super::probe::{PROBE_TIMEOUT, SeedResponse, probe};
+use super::{Backup, BootSettings, JoinProcedure, RestartCause, RoundOutcome, now_s};
+use crate::bootstrap::new_cluster::BootstrapPolicy;
+use crate::bootstrap::recovery::{
+    self, QuorumAssessment, REVISIONS_SKIPPED, Survivor, SurvivorSummary,
+};
+use crate::bootstrap::start::StartError;
+use crate::model::fail_point::fail_point;
+use crate::state_machine::blocking;
+
+impl JoinProcedure<'_> {
+    /// Recovers the cluster from this member's data, if the member stopped for that and the quorum is still lost.
+    pub(super) async fn recover_if_due(&self) -> Result<(), StartError> {
+        if self.settings.finding != Some(RestartCause::QuorumLost) {
+            return Ok(());
+        }
+        // Any other problem with the directory is reported when the node starts.
+        let open = || blocking(|| Survivor::open(self.config));
+        let Ok(found) = open().map(|survivor| survivor.findings()) else { return Ok(()) };
+        // Checking the backup may take long, so query the peers afterwards.
+        let prefers_backup = self.prefers_backup(&found).await;
+        let Ok(survivor) = open() else { return Ok(()) };
+        let others = survivor.ask_others(self.config).await;
+        if survivor.situation(&others) != QuorumAssessment::Lost {
+            return Ok(());
+        }
+        if prefers_backup {
+            // Once no member has data, the backup is restored.
+            drop(survivor);
+            return self.archive(self.open().await?).map(drop);
+        }
+        self.recover_from(survivor, 0, others.len() + 1).await
+    }
+
+    async fn prefers_backup(&self, found: &SurvivorSummary) -> bool {
+        let Some(boot) = self.settings.boot.as_ref().filter(|_| self.may_bootstrap()) else {
+            return false;
+        };
+        self.has_newer_backup(boot, found).await.unwrap_or_else(|error| {
+            tracing::warn!(
+                error,
+                "recovering from this member's data, although a backup may be newer"
+            );
+            false
+        })
+    }
+
+    /// Checks by restoring the backup: the newest one listed may be damaged, in which case an older one is
+    /// restored.
+    async fn has_newer_backup(
+        &self,
+        boot: &BootSettings,
+        found: &SurvivorSummary,
+    ) -> Result<bool, String> {
+        let reached = found.revision.saturating_add_unsigned(found.entries_after_database);
+        let is_newer = |it: Backup| it.cluster == found.cluster && it.revision > reached;
+        if !boot.newest_backup().await?.is_some_and(is_newer) {
+            return Ok(false);
+        }
+        self.check_may_recreate(boot, found).await?;
+        self.wait("verifying the newest backup".to_owned());
+        let directory = self.open().await.map_err(|error| error.to_string())?;
+        let clear = || blocking(|| directory.clear_scratch()).map_err(|error| error.to_string());
+        let restored = boot.restore_backup(clear()?).await;
+        clear()?;
+        restored.map(is_newer)
+    }
+
+    /// Fails if the backup could not be restored after this member's data has been archived.
+    async fn check_may_recreate(
+        &self,
+        boot: &BootSettings,
+        found: &SurvivorSummary,
+    ) -> Result<(), String> {
+        let config = self.config;
+        let has_size = config.controller_config.platform.borrow().desired_size.is_some();
+        if boot.witness.is_none() && (!has_size || config.bootstrap_fault.is_some()) {
+            return Err("an automatic restore needs --witness, or the list of initial members and --cluster-size".to_owned());
+        }
+        let mut seeds = blocking(|| (self.settings.seeds)());
+        seeds.extend(found.others.iter().flat_map(|member| member.peer_urls.clone()));
+        let answers =
+            probe(&self.dialer, &seeds, &config.advertise_peer_urls, None, PROBE_TIMEOUT).await;
+        match answers.iter().find(|answer| answer.is_damaged()) {
+            Some(peer) => {
+                Err(format!("{} is keeping corrupt data until there is a quorum", peer.address))
+            }
+            None => Ok(()),
+        }
+    }
+
+    /// Recreates the cluster from the newest backup, or empty, once all disks have been empty for long enough.
+    pub(super) async fn recreate_cluster(
+        &mut self,
+        directory: DataDir,
+        facts: &JoinFacts,
+    ) -> Result<RoundOutcome, StartError> {
+        let settings = self.settings.boot.as_ref().expect("only quorate boot recreates a cluster");
+        let boot = facts.boot.as_ref().expect("only quorate boot recreates a cluster");
+        let mut marker = facts.marker().expect("the marker of the lost cluster exists").clone();
+        let parent = marker.cluster.0;
+        let is_forced = boot.policy == BootstrapPolicy::Force && !marker.is_forced;
+        let limit = settings.recovers_after.filter(|_| !is_forced).unwrap_or(Duration::ZERO);
+        let limit = self.config.controller_config.timers.scaled(limit);
+        if !self.debounce.has_lasted(&marker.to_text(), limit) {
+            return Ok(RoundOutcome::after(format!(
+                "all disks of cluster {parent:x} are lost; recreating the cluster if that lasts for \
+                 {limit:.0?}"
+            )));
+        }
+        if boot.has_backup {
+            self.wait("restoring the newest backup".to_owned());
+            let scratch = blocking(|| directory.clear_scratch())?;
+            if let Err(error) = settings.restore_backup(scratch).await {
+                return Ok(RoundOutcome::after(format!("cannot restore a backup: {error}")));
+            }
+            // The restore took time, during which a member with data may have appeared.
+            if decide(&self.gather(&directory).await?.situation(self.config))
+                != JoinAction::Recreate
+            {
+                blocking(|| directory.clear_scratch())?;
+                return Ok(RoundOutcome::AtOnce);
+            }
+        }
+        // Fence the old cluster: it never runs again, and no other member recreates it while this one is
+        // unresponsive.
+        marker.supersede(parent);
+        let present = facts.answers.iter().filter_map(SeedResponse::agent).chain([&boot.agent]);
+        marker.members = present.cloned().collect();
+        marker.members.sort_by(|one, other| one.name.cmp(&other.name));
+        marker.members.dedup();
+        if let Err(reason) = self.swap(facts, &marker).await {
+            return Ok(RoundOutcome::after(reason));
+        }
+        fail_point("recovery:fenced");
+        blocking(|| recovery::placeholder(self.config, directory, parent, boot.has_backup))?;
+        fail_point("recovery:prepared");
+        let survivor = blocking(|| Survivor::open(self.config))?;
+        self.recover_from(survivor, marker.revision, marker.members.len()).await?;
+        Ok(RoundOutcome::Done)
+    }
+
+    /// Recovers the cluster from `survivor`. The old cluster had `size` members and is known to have reached
+    /// revision `reached`.
+    pub(super) async fn recover_from(
+        &self,
+        mut survivor: Survivor,
+        reached: i64,
+        size: usize,
+    ) -> Result<(), StartError> {
+        let found = survivor.findings();
+        self.wait(format!("recovering cluster {:x}", found.cluster));
+        let skipped = REVISIONS_SKIPPED.saturating_add((reached - found.revision).max(0));
+        let size = self.config.controller_config.platform.borrow().admitted_size().unwrap_or(size);
+        survivor.quarantine = Some(size / 2 + 1);
+        let recovered = survivor.recover(self.config.store.clone(), skipped, now_s()).await?;
+        fail_point("recovery:replaced");
+        tracing::error!(
+            parent = format!("{:x}", found.cluster),
+            cluster = format!("{:x}", recovered.cluster),
+            last_revision = recovered.last_revision,
+            revision = recovered.revision,
+            "recovered from the loss of quorum: writes after last_revision are lost"
+        );
+        recovery::check_parent(self.config).await
+    }
+}

@@ -1,0 +1,52 @@
+//! Rejoining a cluster that was recovered without this member. The member sends a join request with its existing
+//! settings; no operator has to add it.
+
+use std::sync::Arc;
+
+use storage::{DataDir, KnownCluster};
+use store::MemberId;
+
+use super::JoinSettings;
+use crate::bootstrap::config::Config;
+use crate::bootstrap::start::{StartError, initial_member_identity, peers};
+use crate::model::url::PeerAddress;
+use crate::peer::{discover, discover_at};
+use crate::state_machine::blocking;
+
+/// Join settings for a member without seeds. The other initial members serve as seeds.
+pub(super) fn settings(config: &Config) -> JoinSettings {
+    let seeds = peers(config);
+    JoinSettings {
+        name: config.name.clone(),
+        client_urls: Vec::new(),
+        seeds: Arc::new(move || seeds.clone()),
+        finding: None,
+        boot: None,
+    }
+}
+
+/// This member's ID as listed by the peer at `at`. After rejoining a recovered cluster, it differs from the ID that
+/// it had as an initial member.
+pub(super) async fn own_id(config: &Config, at: &PeerAddress) -> MemberId {
+    let own = &config.advertise_peer_urls;
+    let found = discover_at(&config.dialer(), at).await.ok();
+    let mut members = found.into_iter().flat_map(|found| found.members);
+    let listed = members.find(|member| member.peer_urls.iter().any(|url| own.contains(url)));
+    listed.map_or_else(|| initial_member_identity(config).1, |member| MemberId(member.id))
+}
+
+/// Whether the existing cluster was recovered and lost a member with this member's peer URLs. If so, records that
+/// in the empty data directory. Returns false if no peer responds; the start then reports the error.
+///
+/// # Errors
+/// When the directory cannot be written.
+pub(super) async fn is_missed(config: &Config, directory: &DataDir) -> Result<bool, StartError> {
+    let own = &config.advertise_peer_urls;
+    let Ok(answers) = discover(&config.dialer(), &peers(config)).await else { return Ok(false) };
+    // No member has ID 0, so this matches by URL only.
+    let heir = answers.into_iter().find(|(_, found)| found.lineage.misses(0, own));
+    let Some((at, found)) = heir else { return Ok(false) };
+    let heir = KnownCluster { cluster: found.cluster, peer_urls: vec![at.to_string()] };
+    blocking(|| directory.record_successor(&heir))?;
+    Ok(true)
+}

@@ -1,0 +1,186 @@
+//! Sends the join request and handles the leader's response.
+
+use std::time::Duration;
+
+use storage::{DataDir, Incarnation, KnownCluster};
+use store::MemberId;
+
+use super::probe::{SeedResponse, request_join_at};
+use super::space::SpaceNeeded;
+use super::{JoinProcedure, JoinProgress, RoundOutcome};
+use crate::bootstrap::start::StartError;
+use crate::bootstrap::start_fault::StartFault;
+use crate::membership::INCARNATION_TAKEN;
+use crate::model::fail_point::fail_point;
+use crate::model::join_request::{JoinRequest, JoinRequestKind, JoinResponse};
+use crate::model::marker::ProcessIdentity;
+use crate::state_machine::blocking;
+
+/// Election timeouts after which `boot` treats a rejection as final. A member that has just died counts as alive
+/// for two.
+const REFUSED_FOR: u32 = 5;
+
+impl JoinProcedure<'_> {
+    /// Sends the join request to each responding member in turn, until the leader's response arrives.
+    pub(super) async fn join_request(
+        &mut self,
+        directory: DataDir,
+        cluster: u64,
+        answers: &[SeedResponse],
+    ) -> Result<RoundOutcome, StartError> {
+        // A member that sends a join request no longer offers to bootstrap.
+        self.discovery_server.present(None);
+        let disk = blocking(|| directory.disk_space(cluster))?;
+        let own = ProcessIdentity {
+            name: self.settings.name.clone(),
+            peer_urls: self.config.advertise_peer_urls.clone(),
+        };
+        let space = SpaceNeeded::of(cluster, &own, answers, disk.former_bytes);
+        if space.missing_bytes(disk.free_bytes, disk.redundant_bytes) > 0 {
+            return Ok(RoundOutcome::after(format!(
+                "not enough disk space in {} for the data of cluster {cluster:x}; enlarge the disk, or \
+                 move old data (member, member.old-*) elsewhere",
+                directory.path().display()
+            )));
+        }
+        let join_request = JoinRequest {
+            name: self.settings.name.clone(),
+            peer_urls: self.config.advertise_peer_urls.clone(),
+            client_urls: self.settings.client_urls.clone(),
+            incarnation: self.incarnation(&directory)?,
+            kind: self.kind(answers),
+        };
+        let mut last = "no member responded to the join request".to_owned();
+        let mut members: Vec<_> = answers.iter().filter(|it| it.found.cluster == cluster).collect();
+        members.sort_by_key(|member| !member.has_quorum());
+        for answer in members {
+            let reason = format!("requesting to join cluster {cluster:x} at {}", answer.address);
+            self.tell(JoinProgress::Requesting { reason });
+            match request_join_at(&self.dialer, &answer.address, &join_request).await {
+                Ok(JoinResponse::Granted { cluster: granted, member, members }) => {
+                    // A leader of a released version grants by incarnation alone.
+                    let listed = members.iter().find(|it| it.id == member);
+                    if listed.is_some_and(|it| !join_request.is_at(&it.peer_urls)) {
+                        return self.renew_incarnation(&directory);
+                    }
+                    if granted == cluster {
+                        tracing::info!(members = members.len(), "join request accepted");
+                        return self
+                            .granted(directory, &join_request, cluster, MemberId(member), space)
+                            .await;
+                    }
+                    last = format!("the join request was accepted by another cluster, {granted:x}");
+                }
+                Ok(JoinResponse::Wait { reason, after_ms }) => {
+                    let pause = Duration::from_millis(after_ms);
+                    return Ok(match answer.has_quorum() {
+                        true => RoundOutcome::Deferred { reason, pause },
+                        false => {
+                            let reason = format!("{reason}; start the cluster's other members");
+                            RoundOutcome::After { reason, hint: Some(pause) }
+                        }
+                    });
+                }
+                Ok(JoinResponse::Refuse { reason }) if reason == INCARNATION_TAKEN => {
+                    return self.renew_incarnation(&directory);
+                }
+                Ok(JoinResponse::Refuse { reason }) => return self.refused(&reason),
+                Err(error) => {
+                    last =
+                        format!("{} did not respond to the join request: {error}", answer.address)
+                }
+            }
+        }
+        Ok(RoundOutcome::after(last))
+    }
+
+    /// A replacement if a responding member lists one of this member's peer URLs, otherwise a plain join.
+    fn kind(&self, answers: &[SeedResponse]) -> JoinRequestKind {
+        let is_known = answers
+            .iter()
+            .flat_map(|answer| &answer.found.members)
+            .flat_map(|member| &member.peer_urls)
+            .any(|url| self.config.advertise_peer_urls.contains(url));
+        if is_known { JoinRequestKind::ReplaceSelf } else { JoinRequestKind::Join }
+    }
+
+    /// The incarnation for the join request. Damaged data stays in place until the request is granted, so in that
+    /// case the incarnation is not on disk. After a crash the cluster sees a joining member that never started.
+    fn incarnation(&mut self, directory: &DataDir) -> Result<Incarnation, StartError> {
+        if directory.identity().is_none() {
+            return Ok(blocking(|| directory.claimant())?);
+        }
+        Ok(*self.successor.get_or_insert(Incarnation::random()?))
+    }
+
+    async fn granted(
+        &self,
+        mut directory: DataDir,
+        join_request: &JoinRequest,
+        cluster: u64,
+        member: MemberId,
+        space: SpaceNeeded,
+    ) -> Result<RoundOutcome, StartError> {
+        if let Some(former) = directory.identity() {
+            // The archive has to name the cluster that replaces it, which may have been recovered once more.
+            if let Some(heir) =
+                blocking(|| directory.heir())?.filter(|_| former.cluster_id != cluster)
+            {
+                blocking(|| directory.record_successor(&KnownCluster { cluster, ..heir }))?;
+            }
+            self.archive(directory)?;
+            self.free_space(cluster, space)?;
+            directory = self.open().await?;
+            blocking(|| directory.adopt_claim(join_request.incarnation))?;
+        } else {
+            self.free_space(cluster, space)?;
+        }
+        fail_point("claimant:granted");
+        self.identify(&directory, cluster, member)?;
+        fail_point("claimant:identified");
+        Ok(RoundOutcome::Done)
+    }
+
+    fn free_space(&self, cluster: u64, space: SpaceNeeded) -> Result<(), StartError> {
+        if space.may_empty_archives {
+            let path = &self.config.data_dir;
+            let bytes = blocking(|| DataDir::empty_archives(path, cluster, space.wanted_bytes))?;
+            if bytes > 0 {
+                tracing::warn!(
+                    bytes,
+                    "deleted archived data to free disk space; a quorum holds the cluster's data"
+                );
+            }
+        }
+        Ok(())
+    }
+
+    /// Generates a new incarnation, because the current one has already joined: from the directory that this one
+    /// was copied from, or from this one at an earlier address. No member has run here, so it can join as a new
+    /// one.
+    fn renew_incarnation(&mut self, directory: &DataDir) -> Result<RoundOutcome, StartError> {
+        self.successor = None;
+        if directory.identity().is_none() {
+            let incarnation = Incarnation::random()?;
+            blocking(|| directory.adopt_claim(incarnation))?;
+        }
+        let reason = "this data directory's incarnation has already joined from another address; retrying with a new \
+         incarnation";
+        Ok(RoundOutcome::after(reason.to_owned()))
+    }
+
+    /// Handles a rejection. It may be temporary: the member with the same name may stop, or a member may be
+    /// removed. Under `boot` a lasting rejection terminates the process, but only once, to avoid a restart loop.
+    fn refused(&mut self, reason: &str) -> Result<RoundOutcome, StartError> {
+        let reason = format!("join request rejected: {reason}");
+        let is_final =
+            self.debounce.has_lasted("refused", REFUSED_FOR * self.config.election_timeout);
+        if is_final
+            && self.settings.boot.is_some()
+            && !blocking(|| DataDir::note_refusal(&self.config.data_dir))
+        {
+            return Err(StartError::Refused { fault: StartFault::Settings, reason });
+        }
+        Ok(RoundOutcome::after(reason))
+    }
+}

@@ -1,0 +1,104 @@
+//! etcd's `--force-new-cluster`: the member keeps its cluster ID, member ID and revisions, and becomes the only
+//! member. The other members count as removed by an operator, and are told so when they come back.
+
+use storage::{Identity, Log, LogRecord, LogState};
+
+use super::rebuild::{only_member, wait};
+use super::survivor::{READ_BYTES_MAX, newest_membership};
+use super::{PeerStatus, QuorumAssessment, RecoverError, SurveyedMember, Survivor};
+use crate::bootstrap::config::Config;
+use crate::bootstrap::start::StartError;
+use crate::log::to_position;
+use crate::model::codec::{Wire, encode_payload};
+use crate::model::types::{Peer, Vote};
+use crate::state_machine::{ClusterMembership, blocking};
+
+/// Rejects `--force-new-cluster` while the cluster has a quorum. The flag may have been left in a unit file, where
+/// etcd would create a second cluster at every start.
+///
+/// # Errors
+/// If the responding members form a quorum, have removed this member or have already recovered the cluster.
+pub(crate) async fn check_lost(config: &Config) -> Result<(), StartError> {
+    // Any other problem with the directory is reported when the node starts.
+    let Ok(survivor) = blocking(|| Survivor::open(config)) else { return Ok(()) };
+    let others = survivor.ask_others(config).await;
+    let reason = match survivor.situation(&others) {
+        QuorumAssessment::Alone | QuorumAssessment::Lost => return Ok(()),
+        QuorumAssessment::HasQuorum { with_this } if with_this && !others.iter().any(runs) => {
+            return Ok(());
+        }
+        QuorumAssessment::HasQuorum { .. } => {
+            let running: Vec<_> = others.iter().filter(|it| runs(it)).map(name).collect();
+            format!(
+                "the running members ({}) form a quorum, alone or together with this member",
+                running.join(", ")
+            )
+        }
+        QuorumAssessment::Removed => "the other members have removed this member".to_owned(),
+        QuorumAssessment::RecoveredAs(cluster) => {
+            format!("the cluster was already recovered as cluster {cluster:x}")
+        }
+    };
+    Err(StartError::QuorumNotLost(format!("{reason}; remove the flag and restart this member")))
+}
+
+fn runs(other: &SurveyedMember) -> bool {
+    other.says == PeerStatus::Runs
+}
+
+fn name(other: &SurveyedMember) -> String {
+    let member = &other.member;
+    if member.name.is_empty() { format!("{:x}", member.id.0) } else { member.name.clone() }
+}
+
+/// Appends a membership with only this member and marks the whole log as committed, so that it is applied before
+/// any peer can connect. Does nothing if there are no other members.
+///
+/// # Errors
+/// When the log cannot be read or written, or this member was removed.
+pub(crate) fn become_only_member(
+    config: &Config,
+    identity: &Identity,
+    log: &Log,
+    state: LogState,
+    applied: &ClusterMembership,
+) -> Result<LogState, StartError> {
+    let own = identity.member_id.0;
+    let read = |from, to| log.read(from, to, READ_BYTES_MAX);
+    let position = applied.stored.log_id().map(to_position);
+    let newest = newest_membership(applied.clone(), position, &[], read)?;
+    let is_alone = newest.stored.nodes().all(|(id, _)| *id == own);
+    let Some(last) = state.last.filter(|_| !is_alone) else { return Ok(state) };
+    if newest.has_tombstone(own) {
+        return Err(StartError::Removed);
+    }
+    let others = newest.stored.nodes().filter(|(id, _)| **id != own).count();
+    tracing::warn!(
+        others,
+        "starting as the only member because of --force-new-cluster; remove that flag before the next start"
+    );
+
+    let voted = state.vote.clone().and_then(|mut vote| Vote::parse(&mut vote).ok());
+    let term = voted.map_or(0, |vote| vote.leader_id().term).max(last.term) + 1;
+    let vote = Vote::new(term, own).to_bytes();
+    let addressed = || Peer { peer_urls: config.advertise_peer_urls.clone(), ..Peer::default() };
+    let peer = newest.stored.get_node(&own).cloned().unwrap_or_else(addressed);
+    let peer = Peer { incarnation: Some(identity.incarnation.0), ..peer };
+    let (entry, log_id) = only_member(own, peer, term, last);
+    let (kind, payload) = encode_payload(&entry.payload);
+    let position = to_position(log_id);
+    wait(|done| log.save_vote(vote.clone(), done))?;
+    wait(|done| log.append(vec![LogRecord { position, kind, payload }], done))?;
+    log.save_committed(position);
+    Ok(LogState { vote: Some(vote), committed: Some(position), last: Some(position), ..state })
+}
+
+impl From<RecoverError> for StartError {
+    fn from(error: RecoverError) -> Self {
+        match error {
+            RecoverError::DataDir(error) => error.into(),
+            RecoverError::Backend(error) => error.into(),
+            other => StartError::Stored(std::io::Error::other(other)),
+        }
+    }
+}

@@ -1,0 +1,235 @@
+//! Making a directory for the recovered cluster out of the survivor's.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, mpsc};
+
+use api::Error;
+use bytes::Bytes;
+use futures::stream;
+use openraft::EntryPayload;
+use openraft::storage::RaftStateMachine;
+use rand::RngExt;
+use storage::{Backend, BackendOptions, BootRecord, DataDir, Done, Log, LogPosition, Replacement};
+use store::{Change, MemberId, SharedStore};
+
+use super::survivor::READ_BYTES_MAX;
+use super::{RecoverError, Survivor};
+use crate::log::snapshot_trigger::SnapshotTrigger;
+use crate::log::{decode, to_position};
+use crate::model::codec::{Wire, log_id};
+use crate::model::hooks::{CallFuture, Hooks};
+use crate::model::types::{Entry, LogId, Membership, Peer, Vote};
+use crate::state_machine::waiters::Waiters;
+use crate::state_machine::{Machine, MachineState, stored_membership};
+
+/// The default revision bump of a recovery: more revisions than the lost members can have been ahead.
+pub const REVISIONS_SKIPPED: i64 = 1_000_000_000;
+
+/// The result of a recovery.
+#[derive(Clone, Debug)]
+pub struct Recovered {
+    /// The id of the cluster from now on.
+    pub cluster: u64,
+    /// The last revision that the survivor had.
+    pub last_revision: i64,
+    /// The revision that the cluster begins with.
+    pub revision: i64,
+    /// The archive that holds the old data.
+    pub kept: PathBuf,
+}
+
+/// Finishes a recovery that was interrupted at its last step; false when there is none.
+///
+/// # Errors
+/// If another process is using the directory, or it cannot be written.
+pub fn finish_interrupted(data_dir: &Path) -> Result<bool, RecoverError> {
+    Ok(DataDir::finish_replacement(data_dir)?)
+}
+
+impl Survivor {
+    /// Checks that there is enough disk space for the new directory next to the old one.
+    ///
+    /// # Errors
+    /// [`RecoverError::NoDiskSpace`], with the number of missing bytes.
+    pub fn check_disk_space(&self) -> Result<(), RecoverError> {
+        match self.directory.missing_space_bytes(self.database.bytes) {
+            0 => Ok(()),
+            missing_bytes => {
+                Err(RecoverError::NoDiskSpace { path: self.path.clone(), missing_bytes })
+            }
+        }
+    }
+
+    /// Makes the survivor the only member of a new cluster that supersedes the old one, keeping every entry in its
+    /// log. If `revisions_skipped` is positive, the revision is bumped by that much and earlier history is
+    /// compacted, so that clients notice: they may have seen revisions that only the lost members had. `now_s` is
+    /// the time in Unix seconds. An interruption leaves either the old directory or a state that
+    /// [`finish_interrupted`] completes.
+    ///
+    /// # Errors
+    /// When something cannot be read or written; the old data are untouched then.
+    pub async fn recover(
+        self,
+        store: store::Options,
+        revisions_skipped: i64,
+        now_s: u64,
+    ) -> Result<Recovered, RecoverError> {
+        self.check_disk_space()?;
+        let cluster = self.unused_cluster_id();
+        let own = self.identity.member_id.0;
+        let others = self.membership.stored.nodes().filter(|(id, _)| **id != own);
+        let peer_urls = others.filter_map(|(_, peer)| peer.peer_urls.first().cloned()).collect();
+        let made = self.directory.begin_replacement(cluster, peer_urls)?;
+        let (last, last_revision) = self.fill_database(&made, store).await?;
+        let mut revision = last_revision;
+        if revisions_skipped > 0 {
+            revision = last_revision.saturating_add(revisions_skipped);
+            Backend::raise_revision(&made.database_directory(), revision)?;
+        }
+        begin_log(&made, last)?;
+        if let Some(voters) = self.quarantine {
+            made.set_boot_record(BootRecord::Quarantine, &voters.to_string())?;
+        }
+        let kept = self.directory.replace(made, now_s)?;
+        Ok(Recovered { cluster, last_revision, revision, kept })
+    }
+
+    fn unused_cluster_id(&self) -> u64 {
+        let is_used = |id: u64| {
+            id == 0
+                || id == self.identity.cluster_id
+                || self.membership.lineage.is_recovered_from(id)
+        };
+        loop {
+            // With 64 random bits, the first attempt almost always succeeds.
+            let id = rand::rng().random();
+            if !is_used(id) {
+                return id;
+            }
+        }
+    }
+
+    /// Applies the remaining log entries to the copy of the database, then a membership with only this member.
+    /// Returns the resulting position and revision.
+    async fn fill_database(
+        &self,
+        made: &Replacement,
+        options: store::Options,
+    ) -> Result<(LogId, i64), RecoverError> {
+        let backend = Backend::open(BackendOptions::new(made.database_directory()))?;
+        let store = SharedStore::new(backend.load(options.clone())?, Arc::new(backend.clone()));
+        let membership = stored_membership(backend.membership())?;
+        let machine = Arc::new(MachineState::new(
+            Arc::new(store),
+            options,
+            backend,
+            Waiters::new(self.identity.member_id),
+            Arc::new(NoopHooks),
+            membership,
+            Arc::new(SnapshotTrigger::new(u64::MAX, 0)),
+        ));
+        self.apply_log(&mut Machine(machine.clone())).await?;
+        let last = self.apply_recovery(&machine, made).await?;
+        machine.flush().await?;
+        machine.backend.close();
+        Ok((last, machine.store.current_revision()))
+    }
+
+    async fn apply_log(&self, machine: &mut Machine) -> Result<(), RecoverError> {
+        let mut next = self.database.position.map_or(0, |position| position.index + 1);
+        loop {
+            let records = self.log.read(next, u64::MAX, READ_BYTES_MAX)?;
+            let (Some(first), Some(last)) = (records.first(), records.last()) else {
+                return Ok(());
+            };
+            // The very first entry may have any index.
+            if self.database.position.is_some() && first.position.index != next {
+                let gap = format!("entry {next} is in neither the raft log nor the database");
+                return Err(io::Error::other(gap).into());
+            }
+            next = last.position.index + 1;
+            let entries: Vec<Entry> = records.into_iter().map(decode).collect::<io::Result<_>>()?;
+            let entries = entries.into_iter().map(|entry| Ok((entry, None)));
+            machine.apply(stream::iter(entries)).await?;
+        }
+    }
+
+    async fn apply_recovery(
+        &self,
+        machine: &Arc<MachineState>,
+        made: &Replacement,
+    ) -> Result<LogId, RecoverError> {
+        let own = self.identity.member_id.0;
+        let heir = self.directory.heir()?;
+        {
+            let mut known = machine.membership.write();
+            // Any open operation concerned members that are now lost.
+            known.operation = None;
+            let stored = known.stored.clone();
+            let lost = stored.nodes().filter(|(id, _)| **id != own).map(|(id, peer)| (*id, peer));
+            known.lineage = known.lineage.after(self.identity.cluster_id, lost);
+            // The cluster of an earlier recovery was lost. Supersede it too, so that its remaining members stop.
+            if let Some(heir) = heir {
+                known.lineage = known.lineage.after(heir.cluster, std::iter::empty());
+            }
+        }
+        let known = self.membership.stored.get_node(&own).cloned().unwrap_or_default();
+        let incarnation = Some(made.identity().incarnation.0);
+        let (entry, log_id) =
+            only_member(own, Peer { incarnation, ..known }, self.next_term(), self.last());
+        Machine(machine.clone()).apply(stream::iter([Ok((entry, None))])).await?;
+        Ok(log_id)
+    }
+
+    /// A term higher than any that the survivor has seen.
+    fn next_term(&self) -> u64 {
+        let vote = self.log.state().vote.clone();
+        let voted = vote.and_then(|mut vote| Vote::parse(&mut vote).ok());
+        voted.map_or(0, |vote| vote.leader_id().term).max(self.last().term) + 1
+    }
+}
+
+/// The membership entry after `last` that makes `own` the only member.
+pub(super) fn only_member(own: u64, peer: Peer, term: u64, last: LogPosition) -> (Entry, LogId) {
+    let peer = Peer { becomes_voter: true, ..peer };
+    let voters = vec![BTreeSet::from([own])];
+    let membership = Membership::new(voters, BTreeMap::from([(own, peer)]));
+    let payload = EntryPayload::Membership(membership.expect("the voter has a node"));
+    let log_id = log_id(term, last.index + 1);
+    (Entry { log_id, payload }, log_id)
+}
+
+/// Creates a log that is purged up to `last`, because the database contains all entries.
+fn begin_log(made: &Replacement, last: LogId) -> Result<(), RecoverError> {
+    let (log, _) = Log::open(made.log_options())?;
+    let vote = Vote::new_committed(last.leader_id.term, made.identity().member_id.0);
+    wait(|done| log.save_vote(vote.to_bytes(), done))?;
+    wait(|done| log.purge(to_position(last), done))?;
+    log.close();
+    Ok(())
+}
+
+/// Submits a write to the log and waits until it is durable.
+pub(super) fn wait(write: impl FnOnce(Done)) -> io::Result<()> {
+    let (sender, receiver) = mpsc::sync_channel(1);
+    write(Box::new(move |outcome| {
+        // The receiver waits below.
+        let _ = sender.send(outcome);
+    }));
+    receiver.recv().unwrap_or_else(|_| Err(io::Error::other("the log thread has stopped")))
+}
+
+/// Hooks that do nothing.
+struct NoopHooks;
+
+impl Hooks for NoopHooks {
+    fn applied(&self, _: &[Change], _: i64) {}
+    fn replaced(&self) {}
+    fn call(&self, _: MemberId, _: u8, _: Bytes) -> CallFuture<'_> {
+        Box::pin(std::future::ready(Err(Error::Stopped)))
+    }
+    // The database reports its errors directly to the caller that waits for it.
+    fn fatal(&self, _: crate::model::stop_reason::StopReason) {}
+}

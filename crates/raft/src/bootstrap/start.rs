@@ -1,0 +1,485 @@
+//! Opens a member's storage and builds its components from the configuration.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::Arc;
+
+use storage::{
+    Backend, BackendOptions, BootRecord, DataDir, Identity, Incarnation, Log, LogOptions,
+    LowSpaceObserver, MembershipStatus,
+};
+use store::{MemberId, SharedStore};
+use thiserror::Error;
+
+use crate::bootstrap::config::Config;
+use crate::bootstrap::new_cluster::BootstrapPolicy;
+use crate::bootstrap::recovery;
+use crate::bootstrap::start_fault::StartFault;
+use crate::log::snapshot_trigger::SnapshotTrigger;
+use crate::log::{LogStore, WriteProgress};
+use crate::model::hooks::Hooks;
+use crate::model::ids::{cluster_id, initial_member_id};
+use crate::model::marker::Marker;
+use crate::model::member_info::{MemberInfo, listed};
+use crate::model::owner::Owner;
+use crate::model::types::Peer;
+use crate::model::url::PeerAddress;
+use crate::peer::{DiscoverError, Discovered, DiscoveredMember, discover};
+use crate::state_machine::waiters::Waiters;
+use crate::state_machine::{ClusterMembership, MachineState, stored_membership};
+
+/// Why a member does not start. Each variant displays as one line for the operator.
+#[derive(Debug, Error)]
+pub enum StartError {
+    /// The data directory cannot be used.
+    #[error(transparent)]
+    DataDir(#[from] storage::DataDirError),
+    /// The database cannot be used.
+    #[error(transparent)]
+    Backend(#[from] storage::BackendError),
+    /// Something stored does not have its documented form.
+    #[error(
+        "the stored raft state cannot be read: {0}; replace this member (its data is left untouched)"
+    )]
+    Stored(#[from] io::Error),
+    /// The existing cluster does not answer.
+    #[error(transparent)]
+    Discover(#[from] DiscoverError),
+    /// The existing cluster does not expect this member.
+    #[error(
+        "no member of cluster {cluster:x} has the peer URLs {urls}; add this member first (etcdctl member add) and start it with the same --initial-advertise-peer-urls"
+    )]
+    NotAMember {
+        /// The cluster that was asked.
+        cluster: u64,
+        /// What this member advertises.
+        urls: String,
+    },
+    /// The data directory belongs to a different member than the one being started.
+    #[error(
+        "data directory {} belongs to member {owner}, but this member is named {name}; start {name} with its \
+         own --data-dir, or use this directory with --name {owner}", path.display()
+    )]
+    OtherMember {
+        /// The data directory.
+        path: std::path::PathBuf,
+        /// The name of the member that owns the directory.
+        owner: String,
+        /// `--name`.
+        name: String,
+    },
+    /// This member was removed before its last shutdown.
+    #[error("{}", crate::model::stop_reason::StopReason::Removed)]
+    Removed,
+    /// This member left the cluster before its last shutdown.
+    #[error(
+        "this member has left the cluster; to join again, start it with --join-seeds, or add it as a new member and start it with a new data directory"
+    )]
+    Left,
+    /// The membership records a different incarnation for this member.
+    #[error("{0}")]
+    IncarnationMismatch(String),
+    /// The seeds belong to a different cluster than this data directory.
+    #[error(
+        "the cluster at the seeds is {found:x}, but this directory belonged to a member of {own:x}; correct --join-seeds, or choose an empty data directory"
+    )]
+    OtherCluster {
+        /// The cluster ID that the seeds report.
+        found: u64,
+        /// The cluster ID in the data directory.
+        own: u64,
+    },
+    /// The data directory is empty, but the cluster has already seen this member with other data.
+    #[error(
+        "member {member} has already been bootstrapped: {at} has seen it with data, but this data directory \
+         is empty; remove the member (etcdctl member remove {member}), add it again (etcdctl member add) and \
+         start it with --initial-cluster-state existing, or start it with --join-seeds={at}"
+    )]
+    Bootstrapped {
+        /// This member.
+        member: MemberId,
+        /// The URL of the peer that reported the conflict.
+        at: String,
+    },
+    /// The directory is empty and [`Config::bootstrap_fault`] is set.
+    #[error("{0}")]
+    Bootstrap(String),
+    /// The data directory is configured to bootstrap a cluster, but has belonged to a member before.
+    #[error(
+        "{} holds the archived data of an earlier member and must not bootstrap a cluster again; join the \
+         existing cluster (--join-seeds, --initial-cluster-state existing), or choose an empty data directory", path.display()
+    )]
+    PreviouslyUsed {
+        /// The data directory.
+        path: std::path::PathBuf,
+    },
+    /// The data directory was initialized for joining and has no data yet, but is now configured to bootstrap.
+    #[error(
+        "{} was initialized to join an existing cluster and has no data yet; start it with \
+         --initial-cluster-state existing, or choose an empty data directory", path.display()
+    )]
+    NotAnInitialMember {
+        /// The data directory.
+        path: std::path::PathBuf,
+    },
+    /// A quorum of the original cluster came back before the recovered member started.
+    #[error(
+        "{running} members of the original cluster are running again and form a quorum, so that cluster may \
+         have accepted writes since the recovery. To keep the recovered cluster, stop those members and \
+         start this one; to keep the original cluster, replace member with member.before-recovery-... in \
+         this data directory"
+    )]
+    OriginalClusterRunning {
+        /// How many members of the original cluster are running.
+        running: usize,
+    },
+    /// `--force-new-cluster` was given, but the cluster has not lost its quorum.
+    #[error("--force-new-cluster would create a second cluster: {0}")]
+    QuorumNotLost(String),
+    /// A self-managing member cannot continue without an operator.
+    #[error("{reason}")]
+    Refused {
+        /// The class of the failure.
+        fault: StartFault,
+        /// What is wrong and what to do.
+        reason: String,
+    },
+    /// Joining must restart with a new configuration.
+    #[error("the initial members have changed")]
+    Outdated,
+    /// The settings contradict each other.
+    #[error("invalid raft settings: {0}")]
+    Settings(String),
+    /// openraft failed to start.
+    #[error("cannot start raft: {0}")]
+    Raft(String),
+}
+
+/// A member's opened storage and the state loaded from it.
+pub(crate) struct OpenedStorage {
+    pub(crate) cluster: u64,
+    pub(crate) member: MemberId,
+    pub(crate) incarnation: Incarnation,
+    pub(crate) data_dir: Arc<DataDir>,
+    pub(crate) log: Log,
+    pub(crate) log_store: LogStore,
+    pub(crate) write_progress: Arc<WriteProgress>,
+    pub(crate) machine: Arc<MachineState>,
+    pub(crate) raft_config: Arc<openraft::Config>,
+    pub(crate) snapshot_trigger: Arc<SnapshotTrigger>,
+    /// The initial membership, if this member is bootstrapping a cluster.
+    pub(crate) founders: Option<BTreeMap<u64, Peer>>,
+}
+
+impl OpenedStorage {
+    pub(crate) async fn open(config: &Config, hooks: Arc<dyn Hooks>) -> Result<Self, StartError> {
+        let data_dir = DataDir::open(&config.data_dir)?;
+        let (identity, may_bootstrap) = match data_dir.identity() {
+            Some(identity) => (identity, data_dir.has_offered_to_bootstrap()?),
+            None => (new_identity(config, &data_dir).await?, true),
+        };
+        match identity.standing {
+            MembershipStatus::Member if recovery::is_placeholder(&data_dir)? => {
+                return Err(StartError::Removed);
+            }
+            MembershipStatus::Member => {}
+            MembershipStatus::Removed => return Err(StartError::Removed),
+            MembershipStatus::Left => return Err(StartError::Left),
+        }
+        let snapshot_trigger = Arc::new(SnapshotTrigger::new(config.snapshot_count, 0));
+        let on_short: LowSpaceObserver = {
+            let trigger = snapshot_trigger.clone();
+            Arc::new(move || trigger.hurry())
+        };
+        let options = LogOptions {
+            sync_observer: config.observers.log_synced.clone(),
+            on_short: Some(on_short.clone()),
+            ..LogOptions::new(data_dir.log_directory())
+        };
+        let (log, log_state) = data_dir.open_log(config.disk.log_dir.as_deref(), options)?;
+        let fatal = hooks.clone();
+        let backend = Backend::open(BackendOptions {
+            on_fatal: Some(Arc::new(move |error| fatal.fatal(error.into()))),
+            commit_observer: config.observers.database_committed.clone(),
+            batching: config.disk.batching,
+            on_short: Some(on_short),
+            ..BackendOptions::new(data_dir.database_directory())
+        })?;
+        data_dir.check_agreement(&log_state, &backend)?;
+        let history = Arc::new(backend.clone());
+        let store = Arc::new(SharedStore::new(backend.load(config.store.clone())?, history));
+        snapshot_trigger.reset(backend.position().map_or(0, |position| position.index));
+        let membership = stored_membership(backend.membership())?;
+        if membership.has_tombstone(identity.member_id.0) {
+            data_dir.retire(MembershipStatus::Removed)?;
+            return Err(StartError::Removed);
+        }
+        let members = listed(&membership.stored, &store.read(|store| store.members()));
+        check_name(config, identity.member_id, &members)?;
+        if let Some(boot) = config.join.as_ref().and_then(|join| join.boot.as_ref()) {
+            Owner::record(&data_dir, &config.name, boot.token.as_ref());
+        }
+        let log_state = match config.force_new_cluster {
+            true => recovery::become_only_member(config, &identity, &log, log_state, &membership)?,
+            false => log_state,
+        };
+        let founders = match log_state.last.is_none() && membership == ClusterMembership::default()
+        {
+            true => witnessed(&data_dir, &identity)?.or_else(|| founders(config, &identity)),
+            false => None,
+        };
+        // The peers would mistake this member for its former self from before the disk loss, or for a new member.
+        if !may_bootstrap && founders.as_ref().is_some_and(|founders| founders.len() > 1) {
+            return Err(StartError::NotAnInitialMember { path: config.data_dir.clone() });
+        }
+        let machine = Arc::new(MachineState::new(
+            store,
+            config.store.clone(),
+            backend,
+            Waiters::new(identity.member_id),
+            hooks,
+            membership,
+            snapshot_trigger.clone(),
+        ));
+        let alone = machine.clone();
+        let raft_config = config
+            .openraft(format!("{:x}", identity.cluster_id))
+            .validate()
+            .map_err(|error| StartError::Settings(error.to_string()))?;
+        let log_store = LogStore::new(log.clone(), &log_state, snapshot_trigger.clone())?
+            .waiting_if(move || alone.is_alone_with_one_client());
+        Ok(Self {
+            cluster: identity.cluster_id,
+            member: identity.member_id,
+            incarnation: identity.incarnation,
+            data_dir: Arc::new(data_dir),
+            write_progress: log_store.write_progress(),
+            log_store,
+            log,
+            machine,
+            raft_config: Arc::new(raft_config),
+            snapshot_trigger,
+            founders,
+        })
+    }
+}
+
+/// Creates the identity of a new data directory. It is durable before raft writes anything.
+async fn new_identity(config: &Config, data_dir: &DataDir) -> Result<Identity, StartError> {
+    let (cluster, member) = if config.join_existing {
+        check_listed(config)?;
+        joiner(config, &discover(&config.dialer(), &peers(config)).await?)?
+    } else {
+        check_may_bootstrap(config, data_dir)?;
+        initial_member_identity(config)
+    };
+    Ok(data_dir.create_identity(cluster, member)?)
+}
+
+/// Checks that the configuration is valid for an empty data directory.
+pub(crate) fn check_listed(config: &Config) -> Result<(), StartError> {
+    match &config.bootstrap_fault {
+        Some(fault) => Err(StartError::Bootstrap(fault.clone())),
+        None => Ok(()),
+    }
+}
+
+/// Checks that this data directory, which belongs to no member, may bootstrap a cluster if the peers agree.
+pub(crate) fn check_may_bootstrap(config: &Config, data_dir: &DataDir) -> Result<(), StartError> {
+    check_listed(config)?;
+    if config.bootstrap_policy == BootstrapPolicy::Never {
+        let fault =
+            "the data directory is empty and --bootstrap-policy is never; give --join-seeds";
+        return Err(StartError::Bootstrap(fault.to_owned()));
+    }
+    match data_dir.past()? {
+        Some(_) => Err(StartError::PreviouslyUsed { path: config.data_dir.clone() }),
+        None => Ok(()),
+    }
+}
+
+/// Finds this member in the cluster's member list by its peer URLs. A member that has started before must have lost
+/// its disk, and fails here: the peers would reject its new incarnation anyway.
+fn joiner(
+    config: &Config,
+    answers: &[(PeerAddress, Discovered)],
+) -> Result<(u64, MemberId), StartError> {
+    let own = sorted(&config.advertise_peer_urls);
+    // A lagging peer may list a member that has since been removed.
+    let is_gone = |id| answers.iter().any(|(_, found)| found.removed.contains(&id));
+    let places = answers.iter().filter_map(|(at, found)| {
+        let is_own =
+            |member: &&DiscoveredMember| sorted(&member.peer_urls) == own && !is_gone(member.id);
+        found.members.iter().find(is_own).map(|member| (at, found.cluster, member))
+    });
+    let places: Vec<_> = places.collect();
+    if let Some((at, _, member)) = places.iter().find(|(.., member)| member.is_pinned) {
+        let (member, at) = (MemberId(member.id), at.to_string());
+        return Err(StartError::Bootstrapped { member, at });
+    }
+    let place = places.first().map(|(_, cluster, member)| (*cluster, MemberId(member.id)));
+    place.ok_or_else(|| StartError::NotAMember {
+        cluster: answers.first().map_or(0, |(_, found)| found.cluster),
+        urls: config.advertise_peer_urls.join(", "),
+    })
+}
+
+/// Detects a start on another member's data directory, which would give two members one identity. Renaming and
+/// moving a member are allowed. Starting under another member's name is not, nor is starting with a new name and a
+/// new address in a directory that is named after the old member.
+pub(crate) fn check_name(
+    config: &Config,
+    own: MemberId,
+    members: &[MemberInfo],
+) -> Result<(), StartError> {
+    let owner = listed_owner(config, own).or_else(|| recorded_owner(config, own, members));
+    match owner {
+        None => Ok(()),
+        Some(owner) => Err(StartError::OtherMember {
+            path: config.data_dir.clone(),
+            owner: owner.to_owned(),
+            name: config.name.clone(),
+        }),
+    }
+}
+
+/// The directory's owner according to `--initial-cluster`, if that lists this member's name under another ID.
+fn listed_owner(config: &Config, own: MemberId) -> Option<&str> {
+    let is_other = initial_members_of(config).any(|(id, name, _)| name == config.name && id != own);
+    let mut founders = initial_members_of(config);
+    let (_, owner, _) = founders.find(|(id, name, _)| *id == own && *name != config.name)?;
+    is_other.then_some(owner)
+}
+
+/// The directory's owner according to the members' published names, if it is another member.
+fn recorded_owner<'a>(
+    config: &Config,
+    own: MemberId,
+    members: &'a [MemberInfo],
+) -> Option<&'a str> {
+    let owner = members.iter().find(|member| member.id == own)?;
+    if owner.name == config.name || owner.name.is_empty() || config.name.is_empty() {
+        return None;
+    }
+    // A member that has not started yet has no name, so compare its peer URLs too.
+    let is_taken = members.iter().any(|member| {
+        let is_there = || is_any_of(&member.peer_urls, &config.advertise_peer_urls);
+        member.name == config.name || (member.id != own && is_there())
+    });
+    let is_in_place = is_any_of(&owner.peer_urls, &config.advertise_peer_urls);
+    let is_called_after_owner = config
+        .data_dir
+        .file_name()
+        .is_some_and(|folder| *folder == *format!("{}.etcd", owner.name));
+    (is_taken || (!is_in_place && is_called_after_owner)).then_some(&owner.name)
+}
+
+fn is_any_of(urls: &[String], others: &[String]) -> bool {
+    urls.iter().any(|url| others.contains(url))
+}
+
+/// The initial membership, if this member is an initial member. Used while no raft state is on disk, which includes
+/// a restart after a crash between writing the identity and the first entry.
+fn founders(config: &Config, identity: &Identity) -> Option<BTreeMap<u64, Peer>> {
+    if config.join_existing {
+        return None;
+    }
+    // All initial members must write the same entry, and they do not know each other's incarnations. Only a
+    // single-member cluster can record one.
+    let is_alone = config.initial_cluster.len() == 1;
+    let founders: BTreeMap<u64, Peer> = initial_members_of(config)
+        .map(|(id, _, urls)| {
+            let incarnation = is_alone.then_some(identity.incarnation.0);
+            (id.0, Peer { peer_urls: urls.clone(), becomes_voter: true, incarnation })
+        })
+        .collect();
+    let ids: Vec<MemberId> = founders.keys().map(|id| MemberId(*id)).collect();
+    (cluster_id(&ids) == identity.cluster_id && founders.contains_key(&identity.member_id.0))
+        .then_some(founders)
+}
+
+/// Like [`founders`], for initial members that were agreed through a witness.
+fn witnessed(
+    data_dir: &DataDir,
+    identity: &Identity,
+) -> Result<Option<BTreeMap<u64, Peer>>, StartError> {
+    let Some(line) = data_dir.boot_record(BootRecord::Genesis)? else { return Ok(None) };
+    let marker: Marker = serde_json::from_str(&line).map_err(io::Error::other)?;
+    Ok(Some(marker.first_membership())
+        .filter(|founders| founders.contains_key(&identity.member_id.0)))
+}
+
+/// The cluster ID and member ID that this member has as an initial member.
+pub(crate) fn initial_member_identity(config: &Config) -> (u64, MemberId) {
+    let ids: Vec<MemberId> = initial_members_of(config).map(|(id, ..)| id).collect();
+    // Prefer the URLs in `--initial-cluster`: the advertised URLs may spell the same address differently.
+    let listed =
+        initial_members_of(config).find(|(_, name, _)| *name == config.name).map(|(id, ..)| id);
+    let advertised =
+        || initial_member_id(&config.advertise_peer_urls, &config.initial_cluster_token);
+    (cluster_id(&ids), listed.unwrap_or_else(advertised))
+}
+
+/// The IDs, names and peer URLs of the initial members.
+pub(crate) fn initial_members_of(
+    config: &Config,
+) -> impl Iterator<Item = (MemberId, &str, &Vec<String>)> {
+    let founders = config.initial_cluster.iter();
+    founders.map(|(name, urls)| {
+        (initial_member_id(urls, &config.initial_cluster_token), name.as_str(), urls)
+    })
+}
+
+/// The peer URLs in `--initial-cluster`, except this member's.
+pub(crate) fn peers(config: &Config) -> Vec<String> {
+    config
+        .initial_cluster
+        .iter()
+        .flat_map(|(_, urls)| urls)
+        .filter(|url| !config.advertise_peer_urls.contains(url))
+        .cloned()
+        .collect()
+}
+
+fn sorted(urls: &[String]) -> Vec<String> {
+    let mut urls = urls.to_vec();
+    urls.sort_unstable();
+    urls
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::*;
+    use crate::harness::{Plan, config, listeners};
+
+    #[tokio::test]
+    async fn directory_may_change_name_and_address_but_not_become_another_member() {
+        let (listener, url) = listeners(1).await.pop().expect("one");
+        let plan = Plan { founders: Vec::new(), join: true, snapshot_count: 1, catchup: 1 };
+        let member = |id, name: &str, url: &str| MemberInfo {
+            id: MemberId(id),
+            name: name.to_owned(),
+            peer_urls: vec![url.to_owned()],
+            client_urls: Vec::new(),
+            is_learner: false,
+            votes: true,
+            is_to_vote: true,
+        };
+        let members = [member(1, "a", "http://127.0.0.1:1"), member(2, "b", "http://127.0.0.1:2")];
+        let mut config = config(&plan, Path::new("/var/lib/data"), listener, &url);
+        let mut owner = |name: &str, folder: &str| {
+            (config.name, config.data_dir) = (name.to_owned(), folder.into());
+            recorded_owner(&config, MemberId(1), &members).map(str::to_owned)
+        };
+        assert_eq!(owner("7f3d776b", "/var/lib/data"), None, "a container recreated on its volume");
+        assert_eq!(owner("b", "/var/lib/data").as_deref(), Some("a"), "there is a member b");
+        assert_eq!(owner("c", "a.etcd").as_deref(), Some("a"), "the directory is named after a");
+        assert_eq!(owner("a", "a.etcd"), None);
+        config.advertise_peer_urls = vec!["http://127.0.0.1:2".to_owned()];
+        config.name = "d".to_owned();
+        let owner = recorded_owner(&config, MemberId(1), &members);
+        assert_eq!(owner, Some("a"), "it would serve at another member's address");
+    }
+}

@@ -1,0 +1,173 @@
+//! Peer liveness checks: every member periodically sends an echo request to every other member.
+//!
+//! This opens each connection before it is needed, which pins the peer's incarnation. Two followers may otherwise
+//! not talk until an election. If they first met then, a disk that was wiped in between would be accepted as the
+//! old member, and its vote could elect a leader that lacks acknowledged writes. The echoes also detect dead
+//! connections, and produce one log line when a member becomes unreachable and one when it is back.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
+
+use openraft::async_runtime::watch::WatchReceiver;
+use storage::Incarnation;
+use store::MemberId;
+use tokio::task::JoinSet;
+
+use crate::consensus::Shared;
+use crate::peer::high_water::HighWaterMark;
+
+/// Echo requests per election timeout, so that a dead connection is replaced before the followers that wait on it
+/// for heartbeats start an election.
+const ECHOES_PER_TIMEOUT: u32 = 4;
+
+/// Runs the liveness checks for all other members, until the node stops.
+pub(crate) async fn monitor_peers(shared: Arc<Shared>) {
+    let mut membership = shared.raft.server_metrics();
+    let (mut known, mut tasks) = (HashSet::new(), JoinSet::new());
+    loop {
+        let members = membership.borrow_watched().membership_config.clone();
+        for (id, _) in members.nodes() {
+            if *id != shared.local.member && known.insert(*id) {
+                tasks.spawn(monitor_peer(shared.clone(), *id));
+            }
+        }
+        tokio::select! {
+            Some(gone) = tasks.join_next() => {
+                if let Ok(gone) = gone {
+                    known.remove(&gone);
+                }
+            }
+            changed = membership.changed() => {
+                if changed.is_err() {
+                    return;
+                }
+            }
+        }
+    }
+}
+
+/// Checks one peer until it is no longer a member, then returns its ID.
+async fn monitor_peer(shared: Arc<Shared>, id: u64) -> u64 {
+    let pause = shared.election_timeout / ECHOES_PER_TIMEOUT;
+    let mut contact = Contact::new(Instant::now(), 2 * shared.election_timeout);
+    while shared.is_member(id) {
+        shared.note_high_water();
+        shared.refresh_fork_detector();
+        let answers = shared.pool.requests(id).is_answered(pause).await;
+        if answers {
+            shared.local.traffic(id).answered();
+            shared.pool.proposals(id).recover().await;
+        }
+        shared.local.is_cut_off.store(shared.is_cut_off(), Ordering::Relaxed);
+        match contact.note(Instant::now(), answers) {
+            Some(ContactChange::Away) => report_unreachable(&shared, id),
+            Some(ContactChange::Back) => {
+                tracing::info!(peer = %MemberId(id), "member is reachable again")
+            }
+            None => {}
+        }
+        tokio::time::sleep(pause).await;
+    }
+    id
+}
+
+fn report_unreachable(shared: &Shared, id: u64) {
+    // A member's name is known only after its first start.
+    let member = shared.members().into_iter().find(|member| member.id.0 == id);
+    let name = member.map(|member| member.name).filter(|name| !name.is_empty());
+    let membership = shared.membership();
+    let peer_urls = membership.get_node(&id).map(|peer| peer.peer_urls.join(","));
+    tracing::warn!(
+        peer = %MemberId(id),
+        name,
+        peer_urls,
+        "member is unreachable; retrying until it responds"
+    );
+}
+
+impl Shared {
+    /// Whether this member is the leader and has lost its quorum. openraft does not step down then, and its
+    /// heartbeats would keep the followers that it still reaches from voting for another leader and from telling
+    /// their clients that there is no leader. Echoes continue, and end this state as soon as the quorum is back.
+    fn is_cut_off(&self) -> bool {
+        let leadership = *self.leadership.borrow();
+        if !leadership.is_self || leadership.leader.is_some() {
+            return false;
+        }
+        let answers = |id: &&u64| {
+            **id == self.local.member
+                || self.local.unanswered(**id).is_some_and(|it| it < 2 * self.election_timeout)
+        };
+        let membership = self.membership();
+        let mut sets = membership.get_joint_config().iter();
+        sets.any(|voters| voters.iter().filter(answers).count() <= voters.len() / 2)
+    }
+
+    /// On the leader, raises the marks to the indexes that the members have acknowledged.
+    fn note_high_water(&self) {
+        let metrics = self.raft.metrics();
+        let now = metrics.borrow_watched();
+        let (Some(progress), Some(committed)) = (&now.replication, now.local_committed) else {
+            return;
+        };
+        self.local.high_water.raise(progress.iter().filter_map(|(member, matching)| {
+            let incarnation = Incarnation(now.membership_config.get_node(member)?.incarnation?);
+            let index = matching.as_ref()?.index.min(committed.index);
+            Some(HighWaterMark { member: *member, incarnation, index })
+        }));
+    }
+
+    fn is_member(&self, id: u64) -> bool {
+        self.raft.metrics().borrow_watched().membership_config.get_node(&id).is_some()
+    }
+}
+
+/// A peer's reachability as last logged.
+struct Contact {
+    answered: Instant,
+    /// Time without a response after which the peer is logged as unreachable.
+    limit: Duration,
+    is_unreachable: bool,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+enum ContactChange {
+    Away,
+    Back,
+}
+
+impl Contact {
+    fn new(now: Instant, limit: Duration) -> Self {
+        Self { answered: now, limit, is_unreachable: false }
+    }
+
+    fn note(&mut self, now: Instant, answers: bool) -> Option<ContactChange> {
+        if answers {
+            self.answered = now;
+            return std::mem::take(&mut self.is_unreachable).then_some(ContactChange::Back);
+        }
+        let is_news = !self.is_unreachable && now.duration_since(self.answered) >= self.limit;
+        self.is_unreachable |= is_news;
+        is_news.then_some(ContactChange::Away)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn unreachable_member_is_logged_once_and_again_when_it_returns() {
+        let (now, second) = (Instant::now(), Duration::from_secs(1));
+        let mut contact = Contact::new(now, 2 * second);
+        assert_eq!(contact.note(now + second, false), None);
+        assert_eq!(contact.note(now + second, true), None);
+        assert_eq!(contact.note(now + 2 * second, false), None);
+        assert_eq!(contact.note(now + 3 * second, false), Some(ContactChange::Away));
+        assert_eq!(contact.note(now + 9 * second, false), None);
+        assert_eq!(contact.note(now + 10 * second, true), Some(ContactChange::Back));
+        assert_eq!(contact.note(now + 11 * second, true), None);
+    }
+}

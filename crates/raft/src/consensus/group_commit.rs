@@ -1,0 +1,156 @@
+//! Group commit: proposals of concurrent clients are appended to the log together.
+//!
+//! A replication round costs every member an fsync and several wake-ups, whether it carries one command or fifty.
+//! The leader therefore delays proposals briefly while it expects more (docs/decisions/0019).
+
+mod pace;
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use api::Error;
+use openraft::errors::ClientWriteError;
+use openraft::raft::ClientWriteResult;
+use store::Command;
+use tokio::sync::{Notify, mpsc};
+use tokio::task::coop::unconstrained;
+use tokio::time::{Instant, sleep_until};
+
+use crate::consensus::Shared;
+use crate::model::proposal::ProposalResponder;
+use crate::model::types::TypeConfig;
+use crate::state_machine::waiters::BACK_TO_BACK;
+use pace::GroupPacer;
+
+/// Capacity of the proposal queue. `TAKEN_MAX` is how many proposals the task dequeues at once.
+const QUEUED_MAX: usize = 65_536;
+const TAKEN_MAX: usize = 4_096;
+
+/// A command to be appended to this member's log.
+pub(crate) struct Proposal {
+    pub(crate) command: Command,
+    /// If set, the command is accepted only while this member is the leader of that term.
+    pub(crate) term: Option<u64>,
+    /// Called if the command certainly did not enter the log.
+    pub(crate) refuse: Box<dyn FnOnce() + Send>,
+}
+
+/// The sending side of the proposal queue.
+pub(crate) struct GroupCommit(mpsc::Sender<Proposal>);
+
+impl GroupCommit {
+    /// The queue and the task that serves it.
+    pub(crate) fn new() -> (Self, GroupCommitTask) {
+        let (sender, queue) = mpsc::channel(QUEUED_MAX);
+        (
+            Self(sender),
+            GroupCommitTask {
+                queue,
+                in_raft: Arc::default(),
+                pace: GroupPacer::new(Instant::now()),
+            },
+        )
+    }
+
+    /// Queues a proposal behind all earlier ones.
+    ///
+    /// # Errors
+    /// [`Error::Stopped`] if raft has stopped.
+    pub(crate) async fn propose(&self, proposal: Proposal) -> Result<(), Error> {
+        self.0.send(proposal).await.map_err(|_| Error::Stopped)
+    }
+}
+
+/// The serving side of [`GroupCommit`].
+pub(crate) struct GroupCommitTask {
+    queue: mpsc::Receiver<Proposal>,
+    in_raft: Arc<InFlightProposals>,
+    pace: GroupPacer,
+}
+
+impl GroupCommitTask {
+    /// Submits groups of proposals until raft stops.
+    pub(crate) async fn run(mut self, shared: Arc<Shared>) {
+        let mut group = Vec::new();
+        while self.queue.recv_many(&mut group, TAKEN_MAX).await > 0 {
+            self.gather(&mut group, shared.local.machine.is_alone()).await;
+            // If this task yielded, raft would start a round with only part of the group.
+            if unconstrained(self.submit(&shared, &mut group)).await.is_err() {
+                break;
+            }
+        }
+        self.queue.close();
+        shared.local.machine.waiters.give_up();
+    }
+
+    async fn gather(&mut self, group: &mut Vec<Proposal>, is_alone: bool) {
+        loop {
+            let in_raft = self.in_raft.count.load(Ordering::Relaxed);
+            // Without replication a round is so cheap that waiting for more proposals does not pay.
+            let is_urgent =
+                is_alone || group.iter().any(|it| it.command.id().sequence & BACK_TO_BACK != 0);
+            if self.pace.releases(group.len(), in_raft, is_urgent, Instant::now()) {
+                return;
+            }
+            tokio::select! {
+                biased;
+                1.. = self.queue.recv_many(group, TAKEN_MAX) => {}
+                () = self.in_raft.fewer.notified() => {}
+                () = sleep_until(self.pace.deadline()) => {}
+            }
+        }
+    }
+
+    async fn submit(&self, shared: &Shared, group: &mut Vec<Proposal>) -> Result<(), Error> {
+        let size = group.len();
+        for (number, Proposal { command, term, refuse }) in (1..).zip(group.drain(..)) {
+            let counted = (number == size).then(|| InFlightGuard::new(self.in_raft.clone(), size));
+            let responder = ProposalResponder::new(move |result| {
+                drop(counted);
+                if rejected(&result) {
+                    refuse();
+                }
+            });
+            let write = shared.raft.write(command).responder(responder);
+            let write = match term {
+                Some(term) => write.with_leader(term),
+                None => write,
+            };
+            write.await.map_err(|_| Error::Stopped)?;
+        }
+        Ok(())
+    }
+}
+
+/// Proposals that were submitted to raft and have not completed.
+#[derive(Default)]
+struct InFlightProposals {
+    count: AtomicUsize,
+    fewer: Notify,
+}
+
+/// Counts a group as in flight until raft completes or drops its last proposal.
+struct InFlightGuard(Arc<InFlightProposals>, usize);
+
+impl InFlightGuard {
+    fn new(in_raft: Arc<InFlightProposals>, size: usize) -> Self {
+        in_raft.count.fetch_add(size, Ordering::Relaxed);
+        Self(in_raft, size)
+    }
+}
+
+impl Drop for InFlightGuard {
+    fn drop(&mut self) {
+        self.0.count.fetch_sub(self.1, Ordering::Relaxed);
+        self.0.fewer.notify_one();
+    }
+}
+
+/// Whether a command certainly did not enter the log. A discarded entry may still come back through
+/// another leader, so it does not count.
+fn rejected(result: &ClientWriteResult<TypeConfig>) -> bool {
+    matches!(
+        result,
+        Err(ClientWriteError::ForwardToLeader(_) | ClientWriteError::ChangeMembershipError(_))
+    )
+}

@@ -1,0 +1,43 @@
+//! Leadership transfer.
+
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use api::Error;
+use openraft::async_runtime::watch::WatchReceiver;
+use store::MemberId;
+
+use crate::consensus::Shared;
+
+/// How long a leader that is shutting down waits for a membership change in progress, and then for its successor.
+pub(crate) const LEADER_TRANSFER_TIMEOUT: Duration = Duration::from_secs(2);
+
+impl Shared {
+    /// Transfers leadership if this member is the leader and a suitable successor exists.
+    pub(crate) async fn hand_over(&self) {
+        if !self.leadership.borrow().is_self {
+            return;
+        }
+        let Some(successor) = self.best_successor(&[]) else { return };
+        if let Err(error) = self.transfer(successor, LEADER_TRANSFER_TIMEOUT).await {
+            tracing::warn!(%successor, %error, "leadership transfer failed");
+        }
+    }
+
+    /// Transfers leadership to `target`. openraft then accepts no proposals and sends no heartbeats for the rest of
+    /// the term, so if the transfer fails the other members hold an election.
+    pub(crate) async fn transfer(&self, target: MemberId, limit: Duration) -> Result<(), Error> {
+        // Record this before another member can be elected, so that nothing relies on this member's leadership any
+        // more.
+        let term = self.raft.metrics().borrow_watched().current_term;
+        self.stall_until_transfer.fetch_max(term, Ordering::AcqRel);
+        self.raft.trigger().transfer_leader(target.0).await.map_err(|_| Error::Stopped)?;
+        let mut leadership = self.leadership.subscribe();
+        let moved = leadership.wait_for(|now| now.leader == Some(target));
+        match tokio::time::timeout(limit, moved).await {
+            Ok(Ok(_)) => Ok(()),
+            Ok(Err(_)) => Err(Error::Stopped),
+            Err(_) => Err(Error::TransferTookTooLong),
+        }
+    }
+}

@@ -1,0 +1,200 @@
+//! This member's view of the current leader.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant as StdInstant};
+
+use openraft::Instant;
+use openraft::async_runtime::watch::WatchReceiver;
+use store::MemberId;
+use tokio::sync::watch;
+
+use crate::consensus::Shared;
+use crate::consensus::failover::trusted_for;
+use crate::model::stop_reason::StopReason;
+
+/// The leader and its term.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Leadership {
+    /// The leader, when one is known.
+    pub leader: Option<MemberId>,
+    /// The newest term seen.
+    pub term: u64,
+    /// Whether this member is the leader.
+    pub is_self: bool,
+}
+
+/// Since when this member has been the leader. A process that was suspended or starved of CPU hears from no peer
+/// during that time, which says nothing about the peers' health. The time therefore restarts when the process
+/// resumes.
+#[derive(Debug, Default)]
+pub(crate) struct LeaderTenure {
+    since: Option<StdInstant>,
+    /// Deadline for the next update. If it is missed, the process is assumed to have been suspended.
+    next_look: Option<StdInstant>,
+}
+
+impl LeaderTenure {
+    fn note(&mut self, now: StdInstant, leads: bool, next_look_in: Duration) {
+        let since = self.since(now).unwrap_or(now);
+        self.since = leads.then_some(since);
+        self.next_look = now.checked_add(next_look_in);
+    }
+
+    fn since(&self, now: StdInstant) -> Option<StdInstant> {
+        self.since.filter(|_| self.next_look.is_none_or(|by| now < by))
+    }
+}
+
+impl Shared {
+    /// openraft reports storage errors as text, so the log is asked whether it has found damage. The
+    /// database reports its own before openraft learns of it.
+    fn why_ended(&self) -> Option<StopReason> {
+        let error = self.raft.metrics().borrow_watched().running_state.clone().err()?;
+        Some(
+            self.log
+                .damage()
+                .map_or_else(|| StopReason::Failed(error.to_string()), StopReason::Corrupt),
+        )
+    }
+
+    /// Reports that raft has stopped, if the report was suppressed while the stop might have been intentional.
+    pub(crate) fn report_if_ended(&self) {
+        if let Some(reason) = self.why_ended() {
+            self.stopped(reason);
+        }
+    }
+
+    /// Since when this member has been the leader without being suspended.
+    pub(crate) fn leads_since(&self) -> Option<StdInstant> {
+        self.leading.lock().since(StdInstant::now())
+    }
+
+    /// Whether this member is the leader and no other leader can exist now, because the quorum that last
+    /// acknowledged it is still bound by its lease. A leadership transfer ends that guarantee.
+    pub(crate) fn leads_undisputed(&self) -> bool {
+        let metrics = self.raft.metrics();
+        let now = metrics.borrow_watched();
+        let own = self.local.member;
+        let gave_away = self.stall_until_transfer.load(Ordering::Acquire);
+        if now.current_leader != Some(own) || now.current_term <= gave_away {
+            return false;
+        }
+        let lease = trusted_for(self.election_timeout);
+        now.last_quorum_acked.is_some_and(|at| at.elapsed() < lease)
+            || now.membership_config.voter_ids().eq([own])
+    }
+
+    /// Returns the leader as soon as one is known.
+    pub(crate) async fn wait_for_leader(&self) -> u64 {
+        self.wait_for_leader_and_term().await.0
+    }
+
+    /// Returns the leader, and the term in which it leads, as soon as one is known.
+    pub(crate) async fn wait_for_leader_and_term(&self) -> (u64, u64) {
+        let mut leadership = self.leadership.subscribe();
+        loop {
+            let now = *leadership.borrow_and_update();
+            if let Some(leader) = now.leader {
+                return (leader.0, now.term);
+            }
+            if leadership.changed().await.is_err() {
+                // The node is shutting down; the caller's deadline ends the wait.
+                std::future::pending::<()>().await;
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+impl Shared {
+    /// Backdates the start of this member's leadership by `age`.
+    pub(crate) fn pretend_to_lead_for(&self, age: Duration) {
+        let since = StdInstant::now().checked_sub(age);
+        self.leading.lock().since = Some(since.expect("the host's uptime is long enough"));
+    }
+}
+
+/// Tracks openraft's leader, term and membership until raft stops. An unrequested stop is fatal. Log progress
+/// metrics are not watched: they change with every write, and each change would wake this task.
+pub(crate) async fn observe(shared: Arc<Shared>, leadership: watch::Sender<Leadership>) {
+    let mut metrics = shared.raft.server_metrics();
+    loop {
+        let alone = {
+            let now = metrics.borrow_watched();
+            let membership = &now.membership_config;
+            let leader = now.current_leader.map(MemberId);
+            let is_self = leader == Some(MemberId(shared.local.member));
+            let alone = is_self && membership.nodes().count() == 1;
+            let is_only_voter = is_self && membership.voter_ids().eq([shared.local.member]);
+            let current = Leadership {
+                // A single voter always has a quorum, even if a learner never connects.
+                leader: leader.filter(|_| is_only_voter || shared.has_leader_contact(is_self)),
+                term: now.vote.leader_id().term,
+                is_self,
+            };
+            leadership.send_if_modified(|known| {
+                let changed = *known != current;
+                *known = current;
+                changed
+            });
+            let next_look_in = if alone { FOREVER } else { 3 * shared.election_timeout / 2 };
+            shared.leading.lock().note(StdInstant::now(), is_self, next_look_in);
+            if is_self {
+                shared.local.machine.members_to_tend.notify_one();
+            }
+            alone
+        };
+        // A single-member cluster needs no heartbeats or elections. Disable the tick so that an idle member sleeps.
+        shared.raft.runtime_config().tick(!alone);
+        let limit = if alone { FOREVER } else { shared.election_timeout };
+        if let Ok(Err(_)) = tokio::time::timeout(limit, metrics.changed()).await {
+            let reason = shared
+                .why_ended()
+                .unwrap_or_else(|| StopReason::Failed("raft has stopped".to_owned()));
+            return shared.stopped(reason);
+        }
+    }
+}
+
+/// Longer than any process lives.
+const FOREVER: Duration = Duration::from_secs(100 * 365 * 86_400);
+
+impl Shared {
+    /// Whether the leader that openraft reports is alive: within two election timeouts, a follower must have heard
+    /// from the leader, and a leader from a quorum. openraft keeps reporting a dead leader until another is
+    /// elected.
+    fn has_leader_contact(&self, is_self: bool) -> bool {
+        let silence = if is_self {
+            let acked = self.raft.metrics().borrow_watched().last_quorum_acked;
+            // Without this fallback, a leader whose voters failed before their first acknowledgement would consider
+            // itself the leader forever.
+            let led = || self.leads_since().map_or(Duration::ZERO, |since| since.elapsed());
+            acked.map_or_else(led, |at| at.elapsed())
+        } else {
+            self.local.silence()
+        };
+        silence < 2 * self.election_timeout
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn suspension_restarts_the_leaders_tenure() {
+        let second = Duration::from_secs(1);
+        let (began, mut leading) = (StdInstant::now(), LeaderTenure::default());
+        assert_eq!(leading.since(began), None);
+        leading.note(began, true, second);
+        leading.note(began + second / 2, true, second);
+        assert_eq!(leading.since(began + second), Some(began));
+        // The deadline for the next update has passed.
+        assert_eq!(leading.since(began + 2 * second), None);
+        leading.note(began + 2 * second, true, second);
+        assert_eq!(leading.since(began + 2 * second), Some(began + 2 * second));
+        leading.note(began + 2 * second, false, second);
+        assert_eq!(leading.since(began + 2 * second), None);
+    }
+}

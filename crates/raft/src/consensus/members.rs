@@ -1,0 +1,52 @@
+//! The membership as this member knows it.
+
+use openraft::async_runtime::watch::WatchReceiver;
+
+use crate::consensus::Shared;
+use crate::model::member_info::{MemberInfo, listed};
+use crate::model::operation::{OpenOperation, Tombstone};
+use crate::model::types::StoredMembership;
+
+impl Shared {
+    /// The members, by id.
+    pub(crate) fn members(&self) -> Vec<MemberInfo> {
+        let membership = self.local.machine.membership.read().stored.clone();
+        listed(&membership, &self.local.machine.store.read(|store| store.members()))
+    }
+
+    /// The newest membership in the log.
+    pub(crate) fn membership(&self) -> StoredMembership {
+        self.raft.metrics().borrow_watched().membership_config.as_ref().clone()
+    }
+
+    /// The operation that is open as far as this member has applied.
+    pub(crate) fn open_operation(&self) -> Option<OpenOperation> {
+        self.local.machine.membership.read().operation.clone()
+    }
+
+    /// The removed members, ordered by ID.
+    pub(crate) fn tombstones(&self) -> Vec<Tombstone> {
+        self.local.machine.membership.read().tombstones.values().cloned().collect()
+    }
+
+    /// Whether this member is the leader, has a quorum and has applied all entries of earlier terms. Its view of
+    /// the membership is then complete.
+    pub(crate) fn leads_for_certain(&self) -> bool {
+        let leadership = *self.leadership.borrow();
+        let leads = leadership.is_self && leadership.leader.is_some();
+        let applied = self.local.machine.applied();
+        leads && applied.is_some_and(|applied| applied.leader_id.term == leadership.term)
+    }
+
+    /// Returns the member's match index and the leader's last log index.
+    pub(crate) fn progress_of(&self, id: u64) -> (u64, u64) {
+        let metrics = self.raft.metrics();
+        let metrics = metrics.borrow_watched();
+        let matching = metrics
+            .replication
+            .as_ref()
+            .and_then(|progress| progress.get(&id).copied().flatten())
+            .map_or(0, |log_id| log_id.index);
+        (matching, metrics.last_log_index.unwrap_or_default())
+    }
+}

@@ -1,0 +1,23 @@
+//! A running raft member: proposals, reads, leadership and log retention.
+
+mod calls;
+pub(crate) mod candidacy;
+mod command_support;
+pub(crate) mod contact;
+pub(crate) mod departure;
+pub(crate) mod failover;
+pub(crate) mod forks;
+pub(crate) mod group_commit;
+pub(crate) mod leader_transfer;
+pub(crate) mod leadership;
+mod members;
+pub(crate) mod peer_urls;
+mod presence;
+mod proposals;
+pub(crate) mod read_index;
+pub(crate) mod retention;
+mod shared;
+mod successor;
+pub(crate) mod watchdog;
+
+pub(crate) use shared::Shared;

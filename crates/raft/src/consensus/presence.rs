@@ -1,0 +1,71 @@
+//! What a running member reports about itself in a discovery response.
+
+use openraft::async_runtime::watch::WatchReceiver;
+use storage::BootRecord;
+
+use crate::consensus::Shared;
+use crate::model::marker::ProcessIdentity;
+use crate::model::operation::RemovalReason;
+use crate::model::owner::Owner;
+use crate::peer::{DiskState, Presence, Running};
+use crate::state_machine::blocking;
+
+impl Shared {
+    /// Describes this running member.
+    pub(crate) fn presence(&self) -> Presence {
+        let owner = blocking(|| Owner::of(&self.local.data_dir));
+        let listed = self.members().into_iter().find(|it| it.id.0 == self.local.member);
+        let listed = listed.unwrap_or_default();
+        let name = if owner.name.is_empty() { listed.name } else { owner.name };
+        let tombstones = self.tombstones();
+        let removed = |reason| {
+            let named = tombstones.iter().filter(|it| it.reason == reason && !it.name.is_empty());
+            named.map(|it| it.id.0).collect()
+        };
+        let last = self.raft.data_metrics().borrow_watched().last_log;
+        let voters = self.members().into_iter().filter(|it| it.votes);
+        let holding = DiskState::Running(Running {
+            has_quorum: self.sees_quorum(),
+            last: last.map(|last| (last.leader_id.term, last.index)),
+            scaled_in: removed(RemovalReason::ScaleIn),
+            dismissed: removed(RemovalReason::Operator),
+            process: Some(self.local.process),
+            is_copy: self.is_known_copy(),
+            announced: self.local.hinted(),
+            keeps_predecessor: self.keeps_predecessor(),
+            database_bytes: self.local.machine.backend.size_bytes(),
+            in_use_bytes: self.local.machine.store.read(|store| store.bytes_in_use()),
+            voters: voters
+                .map(|it| ProcessIdentity { name: it.name, peer_urls: it.peer_urls })
+                .collect(),
+        });
+        Presence {
+            agent: ProcessIdentity { name, peer_urls: listed.peer_urls },
+            token: owner.token,
+            holding,
+        }
+    }
+
+    /// Whether this member is a leader with a quorum, or has recently heard from a leader.
+    pub(crate) fn sees_quorum(&self) -> bool {
+        let leadership = *self.leadership.borrow();
+        match leadership.is_self {
+            true => self.leads_undisputed(),
+            false => {
+                leadership.leader.is_some() && self.local.silence() < 2 * self.election_timeout
+            }
+        }
+    }
+
+    /// Whether this data directory was marked as a copy because its original was found running. An unreadable
+    /// record counts as a mark.
+    pub(crate) fn is_known_copy(&self) -> bool {
+        !matches!(blocking(|| self.local.data_dir.boot_record(BootRecord::Copy)), Ok(None))
+    }
+
+    /// Whether this member has no data yet but has an archive of the cluster's data from before a recovery.
+    pub(crate) fn keeps_predecessor(&self) -> bool {
+        self.membership().nodes().next().is_none()
+            && matches!(blocking(|| self.local.data_dir.unreplaced_archive()), Ok(Some(_)))
+    }
+}

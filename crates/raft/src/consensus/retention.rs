@@ -1,0 +1,154 @@
+//! How much of the raft log is kept: when a snapshot is made, and what is purged after it.
+//!
+//! The log is purged up to what every member has. While a member is down, it is kept up to [`LogLimits`]. A member
+//! that is catching up overrides those limits as far as disk space allows: otherwise the entries that follow its
+//! snapshot would be gone by the time the snapshot is installed, and it would need another one, for ever.
+
+mod catch_up;
+#[cfg(test)]
+mod tests;
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use openraft::async_runtime::watch::WatchReceiver;
+use storage::Health;
+
+use self::catch_up::{CatchUpTracker, Follower};
+use crate::consensus::Shared;
+
+/// Snapshots are at least this far apart: each is a commit of the database.
+const SNAPSHOT_PAUSE: Duration = Duration::from_millis(20);
+
+/// How long to wait for a snapshot, even on a full disk.
+const SNAPSHOT_LIMIT: Duration = Duration::from_secs(4);
+
+/// Entries that a follower keeps while all members are up, in case it becomes the leader. Same as in etcd.
+const FOLLOWER_ENTRIES: u64 = 5_000;
+
+/// A log that exceeds its limits must leave this much free disk space, plus its own size.
+const FREE_BYTES_MIN: u64 = 256 << 20;
+
+/// The kind of operator wait for a member that cannot catch up, and how often it is checked without writes.
+const DISK_SPACE_WAIT: &str = "catch_up_disk_space";
+const STARVED_CHECK_INTERVAL: Duration = Duration::from_secs(5);
+
+/// How much log is kept for a member that is down.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct LogLimits {
+    /// Entries before the newest snapshot.
+    pub(crate) entries: u64,
+    /// Bytes on disk.
+    pub(crate) bytes: u64,
+}
+
+/// Makes a snapshot whenever one is due and purges the log behind it, until the node stops.
+pub(crate) async fn make_snapshots(shared: Arc<Shared>, limits: LogLimits) {
+    let mut catch_ups = CatchUpTracker::default();
+    loop {
+        let is_starved = catch_ups.is_any_starved(shared.log.state().0.map(|purged| purged.index));
+        tokio::select! {
+            () = shared.snapshot_trigger.wait() => {}
+            () = tokio::time::sleep(STARVED_CHECK_INTERVAL), if is_starved => {}
+        }
+        let applied = shared.local.machine.applied_index();
+        shared.snapshot_trigger.reset(applied.unwrap_or_default());
+        let before = snapshot_index(&shared);
+        if shared.raft.trigger().snapshot().await.is_err() {
+            return;
+        }
+        // If no newer snapshot completes in time, the purge is limited by the previous one.
+        if applied > before {
+            let newer = shared.raft.wait(Some(SNAPSHOT_LIMIT));
+            let _ =
+                newer.metrics(|now| now.snapshot.map(|id| id.index) > before, "a snapshot").await;
+        }
+        let beyond_limits = beyond_limits(&shared, limits, &mut catch_ups);
+        let wanted = for_disk_space(&shared).max(beyond_limits).max(needed_by_nobody(&shared));
+        if let Some(upto) = wanted.min(snapshot_index(&shared))
+            && shared.raft.trigger().purge_log(upto).await.is_err()
+        {
+            return;
+        }
+        tokio::time::sleep(SNAPSHOT_PAUSE).await;
+    }
+}
+
+fn snapshot_index(shared: &Shared) -> Option<u64> {
+    shared.raft.metrics().borrow_watched().snapshot.map(|id| id.index)
+}
+
+/// The whole log when disk space is low; a follower that still needs it gets a snapshot.
+fn for_disk_space(shared: &Shared) -> Option<u64> {
+    let health = shared.local.machine.backend.health();
+    (shared.log.is_low_on_space() || health != Health::Good).then_some(u64::MAX)
+}
+
+/// The last index that the limits allow to be purged and that no member that is catching up needs.
+fn beyond_limits(
+    shared: &Shared,
+    limits: LogLimits,
+    catch_ups: &mut CatchUpTracker,
+) -> Option<u64> {
+    let slowest = catch_ups.slowest(&followers(shared), Instant::now());
+    if !catch_ups.is_any_starved(shared.log.state().0.map(|purged| purged.index)) {
+        shared.waits.clear(DISK_SPACE_WAIT);
+    }
+    let by_entries = snapshot_index(shared).and_then(|index| index.checked_sub(limits.entries));
+    let upto = by_entries.max(by_bytes(shared, limits.bytes))?;
+    let Some(slowest) = slowest.filter(|slowest| slowest.has() < Some(upto)) else {
+        return Some(upto);
+    };
+    let (log_bytes, free_bytes) = (shared.log.bytes_on_disk(), shared.log.free_bytes());
+    if log_bytes <= limits.bytes.min(free_bytes) || free_bytes >= log_bytes + FREE_BYTES_MIN {
+        return slowest.has();
+    }
+    catch_ups.give_up(slowest.member);
+    let member = slowest.member;
+    shared.waits.report(
+        DISK_SPACE_WAIT,
+        format!(
+            "not enough disk space to keep the raft log that member {member} needs to catch up; \
+             free disk space in {} or reduce the write rate",
+            shared.log.directory().display()
+        ),
+    );
+    Some(upto)
+}
+
+/// The older half of a log that takes more than `bytes_max`.
+fn by_bytes(shared: &Shared, bytes_max: u64) -> Option<u64> {
+    let (purged, last) = shared.log.state();
+    let middle = purged.map_or(0, |position| position.index).midpoint(last?.index);
+    (shared.log.bytes_on_disk() > bytes_max).then_some(middle)
+}
+
+/// The connected followers of this member; none unless it leads.
+fn followers(shared: &Shared) -> Vec<Follower> {
+    let matched = shared.raft.metrics().borrow_watched().replication.clone().unwrap_or_default();
+    let connected = shared.local.peer_stats().into_iter().filter(|peer| peer.connections > 0);
+    let follower = |peer: crate::peer::PeerStats| {
+        let sent = peer.snapshots_sent;
+        Some(Follower {
+            member: peer.peer,
+            matched: matched.get(&peer.peer.0)?.map(|id| id.index),
+            snapshot: sent.newest,
+            is_installing: sent.under_way > 0 && sent.newest.is_some_and(|it| it.is_installing),
+        })
+    };
+    connected.filter_map(follower).collect()
+}
+
+/// The last index that every member has. The leader knows it; a follower estimates it if all members are up.
+fn needed_by_nobody(shared: &Shared) -> Option<u64> {
+    let metrics = shared.raft.metrics().borrow_watched().clone();
+    if let Some(matched) = metrics.replication {
+        return matched.values().map(|id| id.map(|id| id.index)).min()?;
+    }
+    let is_there = |id: u64| {
+        let unanswered = shared.local.unanswered(id);
+        id == shared.local.member || unanswered.is_some_and(|time| time < shared.election_timeout)
+    };
+    let are_all_there = metrics.membership_config.nodes().all(|(id, _)| is_there(*id));
+    metrics.snapshot.filter(|_| are_all_there)?.index.checked_sub(FOLLOWER_ENTRIES)
+}

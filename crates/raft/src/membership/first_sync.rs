@@ -1,0 +1,58 @@
+//! Watches over a joining member until it has received the cluster's data.
+
+use std::sync::Arc;
+
+use futures::future::join_all;
+
+use super::Controller;
+use super::moves::seed_addresses;
+use crate::consensus::Shared;
+use crate::model::seeds::SeedSource;
+use crate::model::stop_reason::StopReason;
+use crate::peer::discover_at;
+
+/// The kind of the operator wait that this module reports.
+const WAIT: &str = "first_snapshot";
+
+/// Failed snapshot transfers after which further attempts no longer count as progress.
+pub(super) const SNAPSHOT_FAILURES_MAX: u64 = 3;
+
+/// Reports snapshot transfers that keep failing. Abandons the membership if the cluster disappears before it has
+/// sent any data and the previous member's archive may be the last copy. The next start restores that archive.
+pub(crate) async fn watch_first_sync(controller: Arc<Controller>, seeds: SeedSource) {
+    let (local, controller_config) = (&controller.shared.local, &controller.config);
+    while controller.shared.membership().nodes().next().is_none() {
+        let failures: u64 = local.peer_stats().iter().map(|it| it.snapshots_received.failed).sum();
+        if failures >= SNAPSHOT_FAILURES_MAX {
+            let path = local.data_dir.path().display();
+            controller_config.waits.report(
+                WAIT,
+                format!(
+                    "the leader's snapshot has failed repeatedly; check the network and the disk space of \
+                     {path}, where old member.old-* archives can be deleted"
+                ),
+            );
+        }
+        // A leader without contact for this long would have removed this member anyway.
+        let is_abandoned = local.silence() >= controller_config.timers.joining_member_silence();
+        if is_abandoned
+            && controller.shared.keeps_predecessor()
+            && !cluster_answers(&controller.shared, &seeds).await
+        {
+            tracing::warn!(
+                "the cluster became unreachable before this member received its data; restoring the archived \
+                 data"
+            );
+            local.learn_of_removal();
+            return controller.shared.stopped(StopReason::Removed);
+        }
+        tokio::time::sleep(controller_config.timers.tick()).await;
+    }
+    controller_config.waits.clear(WAIT);
+}
+
+async fn cluster_answers(shared: &Shared, seeds: &SeedSource) -> bool {
+    let addresses = seed_addresses(seeds).await;
+    let answers = join_all(addresses.iter().map(|at| discover_at(&shared.local.dialer, at))).await;
+    answers.iter().flatten().any(|it| it.cluster == shared.local.cluster && !it.members.is_empty())
+}

@@ -1,0 +1,355 @@
+//! Keeps a member that starts at a new address out of raft, until [`super::relocation`] releases it.
+
+use std::collections::BTreeSet;
+use std::io;
+use std::sync::atomic::Ordering;
+
+use futures::future::join_all;
+use storage::BootRecord;
+use thiserror::Error;
+use tokio::sync::Mutex;
+use tokio::time::Instant;
+
+use super::Controller;
+use super::moves::{
+    ADDRESSES_MAX, AddressAnnouncement, AnnounceReply, SURVEY_TIMEOUT, WAIT, seed_addresses,
+};
+use super::relocation::{MoveDecision, MoveFacts, OldAddress, decide};
+use crate::model::seeds::SeedSource;
+use crate::model::types::StoredMembership;
+use crate::model::url::PeerAddress;
+use crate::peer::PeerListener;
+use crate::peer::{Discovered, DiskState, Presence, Running, survey};
+use crate::state_machine::blocking;
+
+/// Election timeouts after which an unconfirmed move is reported.
+const REPORTED_AFTER: u32 = 10;
+
+/// A running member of this cluster and its response in one round.
+struct ObservedMember {
+    address: PeerAddress,
+    member: u64,
+    found: Discovered,
+    running: Running,
+}
+
+/// What the search for this member's original needs.
+pub(crate) struct MoveHold {
+    /// The peer URLs of this process.
+    pub(super) advertised: Vec<String>,
+    /// `None` without self-healing: such a member announces nothing and, as in etcd, may run with stale flags,
+    /// so only a running original holds it.
+    pub(super) seeds: Option<SeedSource>,
+    /// The original was found running, even if the mark could not be written. Locked for a whole search, so that
+    /// the operator's confirmation cannot overtake a search that finds the original.
+    is_copy: Mutex<bool>,
+}
+
+impl MoveHold {
+    pub(crate) fn new(advertised: Vec<String>, seeds: Option<SeedSource>) -> Self {
+        Self { advertised, seeds, is_copy: Mutex::new(false) }
+    }
+}
+
+/// Why [`crate::Node::confirm_move`] leaves the member out of raft, with the remedy.
+#[derive(Debug, Error)]
+#[error("cannot confirm the move: {0}")]
+pub struct MoveRefused(String);
+
+impl Controller {
+    /// See [`crate::Node::confirm_move`].
+    pub(crate) async fn confirm_move(&self) -> Result<bool, MoveRefused> {
+        let mut is_copy = self.hold.is_copy.lock().await;
+        if !self.shared.local.is_held.load(Ordering::Acquire) {
+            return Ok(false);
+        }
+        let listed = self.listed_urls(self.shared.local.member);
+        let refusal = match self.check_move(&mut is_copy, true).await {
+            MoveDecision::Unconfirmed(_) => Some(format!(
+                "a member of this cluster is starting at the old address {listed}; retry when it has started"
+            )),
+            decision => self.explain(&decision, &listed),
+        };
+        if let Some(reason) = refusal {
+            return Err(MoveRefused(reason));
+        }
+        tracing::warn!(old_address = %listed, "the operator confirmed that this member has moved");
+        Ok(true)
+    }
+
+    /// Opens the peer connections, unless this member may run somewhere else than `membership` says: it advertises
+    /// other URLs, or only IP addresses that it does not listen on. A member without peers cannot disturb any.
+    /// Called once, before the peer port is served.
+    pub(crate) fn release_unless_moved(
+        &self,
+        membership: &StoredMembership,
+        listeners: &[PeerListener],
+    ) {
+        let advertised = &self.hold.advertised;
+        let is_elsewhere = |url: &String| {
+            let address = PeerAddress::parse(url).and_then(|it| it.authority.parse().ok());
+            address.is_some_and(|at| !listeners.iter().any(|it| it.socket.is_at(at)))
+        };
+        let may_have_moved = membership.get_node(&self.shared.local.member).is_some_and(|listed| {
+            BTreeSet::from_iter(&listed.peer_urls) != BTreeSet::from_iter(advertised)
+                || advertised.iter().all(is_elsewhere)
+        });
+        if membership.nodes().count() < 2 || !may_have_moved {
+            self.release();
+        }
+    }
+
+    fn release(&self) {
+        if self.shared.is_known_copy()
+            && let Err(error) =
+                blocking(|| self.shared.local.data_dir.set_boot_record(BootRecord::Copy, None))
+        {
+            tracing::warn!(%error, "cannot clear the mark that this data directory is a copy");
+        }
+        self.shared.local.is_held.store(false, Ordering::Release);
+        self.config.waits.clear(WAIT);
+    }
+
+    /// Returns once this member takes part in raft.
+    pub(super) async fn wait_for_release(&self) {
+        let began = Instant::now();
+        loop {
+            let mut is_copy = self.hold.is_copy.lock().await;
+            let decision = self.check_move(&mut is_copy, false).await;
+            if decision == MoveDecision::Release {
+                return;
+            }
+            if *is_copy || began.elapsed() >= REPORTED_AFTER * self.shared.election_timeout {
+                let listed = self.listed_urls(self.shared.local.member);
+                self.config.waits.set(WAIT, self.explain(&decision, &listed));
+            }
+            let pause = self.shared.election_timeout / if *is_copy { 1 } else { 4 };
+            drop(is_copy);
+            tokio::time::sleep(pause).await;
+        }
+    }
+
+    /// Looks for the original once, and releases this member or marks it as a copy if the facts say so.
+    /// `is_copy` is the locked [`MoveHold::is_copy`].
+    async fn check_move(&self, is_copy: &mut bool, is_operator_confirmed: bool) -> MoveDecision {
+        if !self.shared.local.is_held.load(Ordering::Acquire) {
+            return MoveDecision::Release;
+        }
+        *is_copy |= self.shared.is_known_copy();
+        let (listed, advertised) =
+            (self.listed_urls(self.shared.local.member), &self.hold.advertised);
+        // Behind a forwarded port the listed address is its own, and there is nothing to announce.
+        let seeds = self.hold.seeds.as_ref().filter(|_| listed != advertised.join(","));
+        let mut facts = MoveFacts {
+            member: self.shared.local.member,
+            voters: self.shared.membership().get_joint_config().clone(),
+            old_address: self
+                .probe_old_address(self.shared.local.member, Some(self.shared.local.process))
+                .await,
+            confirmed: BTreeSet::new(),
+            is_known_copy: *is_copy,
+            is_among_copies: false,
+            is_decided: seeds.is_none(),
+            is_operator_confirmed,
+        };
+        let is_open = !*is_copy && facts.old_address <= OldAddress::Silent;
+        if let Some(seeds) = seeds.filter(|_| is_open) {
+            self.ask_peers(&mut facts, advertised, seeds).await;
+        }
+        let decision = decide(&facts);
+        match &decision {
+            MoveDecision::Release => self.release(),
+            MoveDecision::Copy => {
+                *is_copy = true;
+                self.record_copy(&listed);
+            }
+            MoveDecision::AmongCopies | MoveDecision::Unconfirmed(_) => {}
+        }
+        decision
+    }
+
+    fn record_copy(&self, listed: &str) {
+        if !self.shared.is_known_copy() {
+            let directory = &self.shared.local.data_dir;
+            if let Err(error) =
+                blocking(|| directory.set_boot_record(BootRecord::Copy, Some(listed)))
+            {
+                tracing::debug!(%error, "cannot mark this data directory as a copy; will retry");
+            }
+        }
+    }
+
+    fn explain(&self, decision: &MoveDecision, listed: &str) -> Option<String> {
+        Some(match decision {
+            MoveDecision::Release => return None,
+            MoveDecision::Copy => format!(
+                "this data directory is a copy of the member that ran at {listed} at the same time, and stays \
+                 out of the cluster; stop this process. To move the member, stop it before copying its \
+                 directory; for a test cluster, restore a snapshot"
+            ),
+            MoveDecision::AmongCopies => format!(
+                "this member is listed at {listed}, and its seeds lead to copies of running members; stop the \
+                 copies, or name a real member in --join-seeds"
+            ),
+            MoveDecision::Unconfirmed(missing) => {
+                let names: Vec<_> = missing.iter().map(|id| self.name_of(*id)).collect();
+                format!(
+                    "this member may still run at its old address {listed}, and too few voters confirm the \
+                     move; make these reachable: {}. Or, if you are certain that it no longer runs there, run \
+                     quorate admin confirm-move on this member",
+                    if names.is_empty() { listed.to_owned() } else { names.join(", ") }
+                )
+            }
+        })
+    }
+
+    pub(super) fn listed_urls(&self, member: u64) -> String {
+        self.shared
+            .membership()
+            .get_node(&member)
+            .map(|peer| peer.peer_urls.join(","))
+            .unwrap_or_default()
+    }
+
+    /// Finds out which process runs at the URLs that the membership lists for `member`. `mover` is the process that
+    /// now claims to be that member; released versions do not send a process ID.
+    pub(super) async fn probe_old_address(&self, member: u64, mover: Option<u64>) -> OldAddress {
+        let membership = self.shared.membership();
+        let urls = membership.get_node(&member).into_iter().flat_map(|peer| &peer.peer_urls);
+        let probes = urls.filter_map(|url| PeerAddress::parse(url)).map(async |address| {
+            classify(
+                self.survey(&address).await,
+                &address,
+                self.shared.local.cluster,
+                member,
+                mover,
+            )
+        });
+        join_all(probes).await.into_iter().max().unwrap_or(OldAddress::Vacated)
+    }
+
+    async fn survey(&self, address: &PeerAddress) -> io::Result<(Discovered, Option<Presence>)> {
+        let asking =
+            tokio::time::timeout(SURVEY_TIMEOUT, survey(&self.shared.local.dialer, address, None));
+        asking.await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
+    }
+
+    /// Announces the move to the running members, each of which also probes for the original.
+    async fn ask_peers(&self, facts: &mut MoveFacts, advertised: &[String], seeds: &SeedSource) {
+        let seeds = seed_addresses(seeds).await;
+        self.shared.local.held_hints.lock().insert(facts.member, advertised.to_vec());
+        let peers = self.find_peers(&seeds).await;
+        let at_seeds = || peers.iter().filter(|it| seeds.contains(&it.address));
+        facts.is_among_copies =
+            at_seeds().any(|it| it.running.is_copy) && !at_seeds().any(|it| it.running.has_quorum);
+        if facts.is_among_copies {
+            return;
+        }
+        let announcement = AddressAnnouncement { is_held: true, ..self.announcement(advertised) };
+        let peers = || peers.iter().filter(|it| !it.running.is_copy);
+        let replies =
+            join_all(peers().map(|it| self.announce_at(&it.address, &announcement))).await;
+        for (peer, reply) in peers().zip(replies) {
+            match reply {
+                Some(AnnounceReply::Noted) => drop(facts.confirmed.insert(peer.member)),
+                Some(AnnounceReply::OriginalRuns) => facts.old_address = OldAddress::Occupied,
+                None => {}
+            }
+            let mut listed = peer.found.members.iter().filter(|it| it.id == facts.member);
+            facts.is_decided |= peer.found.removed.contains(&facts.member)
+                || listed.any(|it| it.peer_urls == advertised);
+        }
+    }
+
+    /// Finds the other running members at the seeds, at known addresses, and at the new addresses that those relay.
+    async fn find_peers(&self, seeds: &BTreeSet<PeerAddress>) -> Vec<ObservedMember> {
+        let known = self.with_members(seeds);
+        let mut sightings = join_all(known.iter().map(|at| self.sight(at.clone()))).await;
+        let relayed = sightings.iter().flatten().flat_map(|it| &it.running.announced);
+        let relayed: BTreeSet<_> = relayed.filter_map(|url| PeerAddress::parse(url)).collect();
+        let more = relayed.difference(&known).take(ADDRESSES_MAX).map(|at| self.sight(at.clone()));
+        sightings.extend(join_all(more).await);
+        sightings.into_iter().flatten().filter(|it| it.member != self.shared.local.member).collect()
+    }
+
+    async fn sight(&self, address: PeerAddress) -> Option<ObservedMember> {
+        let (found, presence) = self.survey(&address).await.ok()?;
+        let running = match presence.map(|it| it.holding) {
+            Some(DiskState::Running(running)) => running,
+            Some(_) => return None,
+            None => Running::default(),
+        };
+        // The first release does not identify the responding member.
+        let is_there = |url: &String| PeerAddress::parse(url).as_ref() == Some(&address);
+        let listed = found.members.iter().find(|it| it.peer_urls.iter().any(is_there));
+        let member = found.responder.map(|it| it.member).or(listed.map(|it| it.id))?;
+        (found.cluster == self.shared.local.cluster).then_some(ObservedMember {
+            address,
+            member,
+            found,
+            running,
+        })
+    }
+}
+
+/// Classifies the response from the old address of `member`.
+fn classify(
+    answer: io::Result<(Discovered, Option<Presence>)>,
+    address: &PeerAddress,
+    cluster: u64,
+    member: u64,
+    mover: Option<u64>,
+) -> OldAddress {
+    let (found, presence) = match answer {
+        Ok(answer) => answer,
+        Err(error) => {
+            // A failed TLS handshake has the same error kind, but no OS error number.
+            let is_closed =
+                matches!(error.kind(), io::ErrorKind::ConnectionRefused | io::ErrorKind::NotFound);
+            let is_vacated = is_closed && error.raw_os_error().is_some();
+            return if is_vacated { OldAddress::Vacated } else { OldAddress::Silent };
+        }
+    };
+    let is_member = found.responder.map(|it| it.member == member);
+    let others = found.members.iter().filter(|it| it.id != member);
+    let is_taken_over = others
+        .flat_map(|it| &it.peer_urls)
+        .any(|url| PeerAddress::parse(url).as_ref() == Some(address));
+    match (presence.map(|it| it.holding), is_member) {
+        _ if found.cluster != cluster => OldAddress::Vacated,
+        (Some(DiskState::Starting), _) => OldAddress::Starting,
+        (Some(DiskState::Running(it)), Some(true)) if mover.is_some() && it.process == mover => {
+            OldAddress::Own
+        }
+        (Some(DiskState::Running(_)), Some(true)) => OldAddress::Occupied,
+        // The first release does not say which member answers; it is most likely the one that it lists there.
+        (None, None) if !found.members.is_empty() && !is_taken_over => OldAddress::Occupied,
+        _ => OldAddress::Vacated,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::peer::DiscoveredMember;
+    use crate::state_machine::Lineage;
+
+    #[test]
+    fn a_first_release_member_is_the_original_unless_it_lists_another_member_at_the_address() {
+        const OLD: &str = "http://127.0.0.1:1";
+        let address = PeerAddress::parse(OLD).expect("a URL");
+        let with_second_at = |url| {
+            let members = [(1, OLD), (2, url)].map(|(id, url): (u64, &str)| DiscoveredMember {
+                id,
+                peer_urls: vec![url.to_owned()],
+                is_pinned: true,
+            });
+            let (members, lineage) = (members.to_vec(), Lineage::default());
+            let found =
+                Discovered { cluster: 7, members, removed: vec![], responder: None, lineage };
+            classify(Ok((found, None)), &address, 7, 1, Some(9))
+        };
+        assert_eq!(with_second_at("http://127.0.0.1:2"), OldAddress::Occupied);
+        assert_eq!(with_second_at(OLD), OldAddress::Vacated);
+    }
+}

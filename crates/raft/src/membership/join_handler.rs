@@ -1,0 +1,178 @@
+//! Handles join requests: gathers the inputs for [`super::admission`] and carries out its decision.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use api::Error;
+use openraft::ChangeMembers;
+use store::MemberId;
+
+use super::Controller;
+use super::admission::{AdmissionDecision, ClusterView, Liveness, MemberView, ProbeNeeded, decide};
+use super::drive::new_operation;
+use super::step::Step;
+use crate::model::join_request::{JoinRequest, JoinResponse, STANDBY, known_members};
+use crate::model::operation::{OpenOperation, OperationKind};
+use crate::model::types::{Peer, StoredMembership};
+
+/// The retry delay sent to a requester that has to wait.
+const JOIN_RETRY_MS: u64 = 500;
+
+impl Controller {
+    /// Handles a join request. The caller holds `changing`.
+    pub(crate) async fn handle_join_request(&self, join_request: &JoinRequest) -> JoinResponse {
+        let decision = self.decide_join_request(join_request).await;
+        let granted = match decision {
+            AdmissionDecision::Granted(member) => self.admitted(member),
+            AdmissionDecision::Resume => self.resume_join(join_request).await,
+            AdmissionDecision::Adopt(member) => self.adopt(member, join_request).await,
+            AdmissionDecision::Join => self.admit(None, join_request).await,
+            AdmissionDecision::Replace(old) => self.admit(Some(old), join_request).await,
+            AdmissionDecision::Evict(joining_member) => return self.evict(joining_member).await,
+            AdmissionDecision::Standby(why) => {
+                let after_ms = self.config.timers.standby_pause().as_millis() as u64;
+                return JoinResponse::Wait { reason: format!("{STANDBY}{why}"), after_ms };
+            }
+            AdmissionDecision::Wait(reason) => return wait(reason),
+            AdmissionDecision::Refuse(reason) => return JoinResponse::Refuse { reason },
+        };
+        match granted {
+            Ok(member) => JoinResponse::Granted {
+                cluster: self.shared.local.cluster,
+                member,
+                members: known_members(&self.shared.membership()),
+            },
+            // After any error, a repeated request resumes the operation.
+            Err(error) => wait(format!("the join has not completed yet: {error}")),
+        }
+    }
+
+    /// Runs the decision, probing each member that it asks for. It never asks for the same member twice.
+    async fn decide_join_request(&self, join_request: &JoinRequest) -> AdmissionDecision {
+        let mut probed = BTreeMap::new();
+        loop {
+            match decide(join_request, &self.cluster_view(), &probed) {
+                Ok(decision) => return decision,
+                Err(ProbeNeeded(member)) => probed.insert(member, self.probe(member).await),
+            };
+        }
+    }
+
+    pub(super) fn cluster_view(&self) -> ClusterView {
+        let membership = self.shared.membership();
+        let platform = self.config.platform.borrow().clone();
+        ClusterView {
+            members: self.candidates(&membership),
+            leader: self.shared.local.member,
+            operation: self.shared.open_operation(),
+            leads_for_certain: self.shared.leads_for_certain(),
+            is_changing: membership.get_joint_config().len() > 1,
+            platform,
+            timers: self.config.timers,
+            is_paused: self.config.is_paused,
+        }
+    }
+
+    /// Like [`Self::liveness_of`], but a member that was only just added is `Unknown` rather than `Silent`.
+    fn liveness_since_added(&self, member: u64) -> Liveness {
+        match self.liveness_of(member) {
+            Liveness::Silent if self.silence_of(member) < 2 * self.shared.election_timeout => {
+                Liveness::Unknown
+            }
+            liveness => liveness,
+        }
+    }
+
+    /// Rolls back the open operation, so that a repeated join request finds a vacancy.
+    async fn evict(&self, joining_member: u64) -> JoinResponse {
+        let evicting = async {
+            let open = self.shared.open_operation().ok_or(Error::MemberNotFound)?;
+            self.take(&open, Step::RollBack(joining_member)).await?;
+            self.drive().await
+        };
+        wait(match evicting.await {
+            Ok(_) => format!("member {joining_member:x} failed while joining and has been removed"),
+            Err(error) => {
+                format!("cannot remove the failed joining member {joining_member:x} yet: {error}")
+            }
+        })
+    }
+
+    fn candidates(&self, membership: &StoredMembership) -> Vec<MemberView> {
+        let voters: BTreeSet<u64> = membership.voter_ids().collect();
+        let fenced = self.shared.fenced();
+        let attributes = self.shared.local.machine.store.read(|store| store.members());
+        membership
+            .nodes()
+            .map(|(id, peer)| {
+                let known = attributes.iter().find(|known| known.member.0 == *id);
+                MemberView {
+                    id: *id,
+                    name: known.map(|known| known.name.clone()).unwrap_or_default(),
+                    peer_urls: peer.peer_urls.clone(),
+                    incarnation: self.shared.local.incarnation_of(*id, peer).map(|known| known.0),
+                    liveness: self.liveness_since_added(*id),
+                    silence: self.silence_of(*id),
+                    is_corrupt: fenced.contains(&MemberId(*id)),
+                    votes: voters.contains(id),
+                    is_to_vote: voters.contains(id) || peer.becomes_voter,
+                }
+            })
+            .collect()
+    }
+
+    /// Assigns the requester to a member that was added manually and never started.
+    async fn adopt(&self, member: u64, join_request: &JoinRequest) -> Result<u64, Error> {
+        let membership = self.shared.membership();
+        let known = membership.get_node(&member).ok_or(Error::MemberNotFound)?;
+        let peer = Peer {
+            peer_urls: join_request.peer_urls.clone(),
+            incarnation: Some(join_request.incarnation.0),
+            ..known.clone()
+        };
+        self.change_membership(ChangeMembers::SetNodes(BTreeMap::from([(member, peer)]))).await?;
+        tracing::info!(
+            member = format!("{member:x}"),
+            name = join_request.name,
+            "join request matches a member that was added but never started"
+        );
+        Ok(member)
+    }
+
+    /// Starts a join or replace operation and drives it until the new member has been added.
+    async fn admit(&self, replaces: Option<u64>, join_request: &JoinRequest) -> Result<u64, Error> {
+        let kind = if replaces.is_some() { OperationKind::Replace } else { OperationKind::Join };
+        let operation = OpenOperation {
+            replaces,
+            incarnation: Some(join_request.incarnation.0),
+            peer_urls: join_request.peer_urls.clone(),
+            ..new_operation(kind, self.unused_id(&join_request.peer_urls), &join_request.name)
+        };
+        let member = operation.member;
+        self.begin(operation).await?;
+        self.drive().await?;
+        self.admitted(member)
+    }
+
+    async fn resume_join(&self, join_request: &JoinRequest) -> Result<u64, Error> {
+        let open = self.shared.open_operation();
+        let member = open.map(|open| open.member).ok_or(Error::MemberNotFound)?;
+        tracing::info!(
+            member = format!("{member:x}"),
+            name = join_request.name,
+            "resuming an interrupted join"
+        );
+        self.drive().await?;
+        self.admitted(member)
+    }
+
+    /// Checks the applied membership. A newer one in the log may be rolled back, and a requester that was told it
+    /// is a member would then wait forever for the leader.
+    fn admitted(&self, member: u64) -> Result<u64, Error> {
+        let membership = self.shared.local.machine.membership.read();
+        membership.stored.get_node(&member).map(|_| member).ok_or(Error::MemberNotFound)
+    }
+}
+
+fn wait(reason: String) -> JoinResponse {
+    JoinResponse::Wait { reason, after_ms: JOIN_RETRY_MS }
+}

@@ -1,0 +1,57 @@
+//! The membership controller. It runs on the leader and performs one membership operation at a time, recording each
+//! in the log before it acts (self-healing by join requests; docs/decisions/0008).
+//!
+//! - [`step`]: what an open operation needs next, a pure function.
+//! - [`admission`], [`quorum`]: whether a join request is granted and a removal is safe, pure functions.
+//! - [`removals`]: which members to remove automatically, pure; [`probe`], [`report`]: the other voters' input.
+//! - [`join_handler`], [`leader_loop`], [`slow_leader`]: gathering the facts for these, and acting.
+//! - [`relocation`]: whether a member at a new address is a copy, pure; [`hold`]: gathering the facts for it.
+//! - [`first_sync`]: a joining member that has no data yet.
+//! - [`voting`]: when a new member is promoted.
+//! - [`drive`]: executes the steps; [`removal_notice`]: notifies a removed member; [`leave`], [`moves`], [`pinning`]: the
+//!   events that start a change.
+
+mod admission;
+#[cfg(test)]
+mod copy_tests;
+#[cfg(test)]
+mod crash_tests;
+mod drive;
+mod first_sync;
+mod hold;
+mod join_handler;
+#[cfg(test)]
+mod joining_member_tests;
+mod leader_loop;
+mod leave;
+mod members;
+mod moves;
+mod pinning;
+mod probe;
+mod quorum;
+mod relocation;
+mod removal_check;
+mod removal_notice;
+mod removals;
+mod report;
+mod slow_leader;
+mod stability_timer;
+mod state;
+mod step;
+pub(crate) mod tasks;
+mod voting;
+#[cfg(test)]
+mod voting_tests;
+
+pub(crate) use admission::INCARNATION_TAKEN;
+pub(crate) use first_sync::watch_first_sync;
+pub(crate) use hold::MoveHold;
+pub use hold::MoveRefused;
+pub(crate) use leader_loop::run_leader_loop;
+pub(crate) use leave::RemovalRequest;
+pub use leave::{LeaveError, RemoveError};
+pub(crate) use moves::{AddressAnnouncement, announce_addresses};
+pub(crate) use removal_check::ask_seeds_when_forgotten;
+pub(crate) use slow_leader::SlowSyncs;
+pub(crate) use stability_timer::StabilityTimer;
+pub(crate) use state::Controller;

@@ -1,0 +1,131 @@
+//! Chooses members for automatic removal: pure functions of the leader's view.
+//!
+//! A member is never removed just for being down. It takes an alarm, the platform reporting the member as gone, or
+//! more voters than desired. The other voters must then confirm, because the leader's own view may be wrong.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::admission::{ClusterView, Liveness, MemberView};
+use super::probe::Reachability;
+use super::quorum::check_removal;
+use super::report::VoterReport;
+use crate::model::operation::RemovalReason;
+
+#[cfg(test)]
+mod tests;
+
+/// Why a member is due for automatic removal.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum RemovalCause {
+    /// Its data differs from the majority's. It rejoins and receives a fresh copy.
+    Corrupt,
+    /// It is silent, and the platform says that it does not exist.
+    Gone,
+    /// There are more voters than desired.
+    Surplus,
+}
+
+/// A removal that is due, once it [`is_confirmed`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Removal {
+    pub(super) member: u64,
+    pub(super) cause: RemovalCause,
+    pub(super) reason: RemovalReason,
+}
+
+/// The removals that are due, most urgent first. The caller performs at most one. `steady_for` is the time since
+/// the leader, the members, the alarms or the desired state last changed.
+pub(super) fn due(now: &ClusterView, steady_for: Duration) -> Vec<Removal> {
+    let is_busy = now.operation.is_some() || now.is_changing;
+    let is_steady = now.leads_for_certain && steady_for >= now.timers.steady_after();
+    // A cluster scaled to zero is suspended: all its members are expected to come back with their disks.
+    if now.is_paused || is_busy || !is_steady || now.platform.desired_size == Some(0) {
+        return Vec::new();
+    }
+    let removal = |cause| {
+        move |member: &MemberView| Removal {
+            member: member.id,
+            cause,
+            reason: reason(now, member, cause),
+        }
+    };
+    let corrupt =
+        voters(now).filter(|member| is_to_rebuild(now, member)).map(removal(RemovalCause::Corrupt));
+    let gone = voters(now).filter(|member| is_gone(now, member)).map(removal(RemovalCause::Gone));
+    let all = corrupt.chain(gone).chain(surplus(now).map(removal(RemovalCause::Surplus)));
+    let lives: Vec<_> = voters(now).map(|member| (member.id, member.liveness)).collect();
+    all.filter(|removal| check_removal(&lives, removal.member).is_ok()).collect()
+}
+
+/// Whether the other voters confirm a removal. `reach` is the result of their probes of the member, and `reports`
+/// has their own settings and state.
+pub(super) fn is_confirmed(
+    removal: Removal,
+    now: &ClusterView,
+    reach: Reachability,
+    reports: &BTreeMap<u64, VoterReport>,
+) -> bool {
+    // A wrong size on the one member that happens to lead must not shrink the cluster.
+    let size = now.platform.desired_size.map(|size| size as u64);
+    let agrees = |voter: &MemberView| match reports.get(&voter.id) {
+        Some(report) => report.desired_size == size,
+        None => voter.liveness == Liveness::Silent,
+    };
+    let is_borne_out = match removal.cause {
+        RemovalCause::Corrupt => reports.get(&removal.member).is_some_and(|report| report.rejoins),
+        RemovalCause::Gone => reach == Reachability::Unreached,
+        RemovalCause::Surplus => voters(now).all(agrees),
+    };
+    is_borne_out && !reports.values().any(|report| report.is_paused)
+}
+
+fn voters(now: &ClusterView) -> impl Iterator<Item = &MemberView> {
+    now.members.iter().filter(|member| member.votes)
+}
+
+fn has_surplus(now: &ClusterView) -> bool {
+    now.platform.desired_size.is_some_and(|size| voters(now).count() > size)
+}
+
+/// Allows at most one vacancy, so that an outage cannot shrink the cluster step by step. If the desired size is
+/// unknown, an even number of voters counts as a vacancy.
+fn may_vacate(now: &ClusterView) -> bool {
+    let count = voters(now).count();
+    now.platform.desired_size.map_or(count % 2 == 1, |size| count >= size)
+}
+
+fn reason(now: &ClusterView, member: &MemberView, cause: RemovalCause) -> RemovalReason {
+    match cause {
+        RemovalCause::Corrupt => RemovalReason::Replaced,
+        _ if has_surplus(now) || now.platform.excludes(&member.name) => RemovalReason::ScaleIn,
+        _ => RemovalReason::Operator,
+    }
+}
+
+/// A corrupt member is rebuilt only if a majority of the voters is alive and not corrupt.
+fn is_to_rebuild(now: &ClusterView, member: &MemberView) -> bool {
+    let sound =
+        voters(now).filter(|other| !other.is_corrupt && other.liveness == Liveness::Alive).count();
+    member.is_corrupt && may_vacate(now) && sound > voters(now).count() / 2
+}
+
+fn is_gone(now: &ClusterView, member: &MemberView) -> bool {
+    now.is_absent(member) && now.seems_dead(member) && may_vacate(now)
+}
+
+/// Picks a surplus voter. If the desired names are known, only voters outside them are eligible. Unresponsive
+/// voters go first and the leader last; ties go to the highest ordinal. If the names are unknown and a voter is
+/// unresponsive, none is picked until that voter is back or counts as dead.
+fn surplus(now: &ClusterView) -> Option<&MemberView> {
+    let knows_names = now.platform.desired_names.is_some();
+    let eligible = voters(now).filter(|member| !knows_names || now.platform.excludes(&member.name));
+    let chosen = eligible.max_by_key(|member| {
+        let ordinal = (member.name.len(), &member.name);
+        (member.liveness != Liveness::Alive, member.id != now.leader, ordinal)
+    })?;
+    let is_certain = chosen.liveness == Liveness::Alive
+        || now.seems_dead(chosen)
+        || (knows_names && !chosen.name.is_empty());
+    (has_surplus(now) && is_certain).then_some(chosen)
+}

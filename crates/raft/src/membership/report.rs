@@ -1,0 +1,62 @@
+//! The state that the leader collects from each voter before it takes an automatic action.
+
+use std::collections::BTreeMap;
+use std::time::Instant;
+
+use bytes::{Bytes, BytesMut};
+use futures::future::join_all;
+
+use super::Controller;
+use crate::model::codec::{DecodeError, Wire};
+use crate::peer::REPORT;
+
+/// A member's own settings and state.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct VoterReport {
+    /// After a removal, the member rejoins automatically.
+    pub(super) rejoins: bool,
+    pub(super) is_paused: bool,
+    /// The member's log had a slow fsync recently.
+    pub(super) was_slow: bool,
+    pub(super) desired_size: Option<u64>,
+}
+
+impl Wire for VoterReport {
+    fn put(&self, buffer: &mut BytesMut) {
+        self.rejoins.put(buffer);
+        self.is_paused.put(buffer);
+        self.was_slow.put(buffer);
+        self.desired_size.put(buffer);
+    }
+    fn parse(bytes: &mut Bytes) -> Result<Self, DecodeError> {
+        Ok(Self {
+            rejoins: bool::parse(bytes)?,
+            is_paused: bool::parse(bytes)?,
+            was_slow: bool::parse(bytes)?,
+            desired_size: Option::parse(bytes)?,
+        })
+    }
+}
+
+impl Controller {
+    pub(crate) fn report(&self) -> VoterReport {
+        VoterReport {
+            rejoins: self.is_self_managing,
+            is_paused: self.config.is_paused,
+            was_slow: self
+                .slow_syncs
+                .any_within(self.config.timers.slow_remembered(), Instant::now()),
+            desired_size: self.config.platform.borrow().desired_size.map(|size| size as u64),
+        }
+    }
+
+    /// Collects the reports of the voters that respond, by member ID.
+    pub(super) async fn reports(&self) -> BTreeMap<u64, VoterReport> {
+        let own = self.shared.local.member;
+        let others: Vec<u64> =
+            self.shared.membership().voter_ids().filter(|id| *id != own).collect();
+        let ask = |id| async move { Some((id, self.ask(id, REPORT, Bytes::new()).await?)) };
+        let given = join_all(others.into_iter().map(ask)).await;
+        given.into_iter().flatten().chain([(own, self.report())]).collect()
+    }
+}

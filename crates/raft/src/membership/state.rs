@@ -1,0 +1,26 @@
+//! The state of the membership controller.
+
+use std::sync::Arc;
+
+use parking_lot::Mutex as SyncMutex;
+use tokio::sync::Mutex;
+
+use super::{MoveHold, SlowSyncs, StabilityTimer};
+use crate::consensus::Shared;
+use crate::model::controller_config::ControllerConfig;
+
+/// Changes the membership of a running member's cluster. The consensus core does not know it.
+pub(crate) struct Controller {
+    pub(crate) shared: Arc<Shared>,
+    /// Membership changes happen one at a time.
+    pub(crate) changing: Mutex<()>,
+    pub(crate) hold: MoveHold,
+    pub(crate) max_learners: usize,
+    pub(crate) strict_reconfig_check: bool,
+    pub(crate) config: ControllerConfig,
+    /// The member is self-managing: it joins by sending join requests.
+    pub(crate) is_self_managing: bool,
+    pub(crate) slow_syncs: Arc<SlowSyncs>,
+    /// Detects a stalled learner: the term, the joining member's ID and its progress.
+    pub(crate) joining_progress: SyncMutex<StabilityTimer<[u64; 4]>>,
+}

@@ -1,0 +1,61 @@
+//! The membership controller's inputs from the operator and the platform.
+
+use std::collections::BTreeSet;
+
+use tokio::sync::watch;
+
+use crate::model::timers::Timers;
+use crate::model::waits::OperatorWaits;
+
+/// The platform's view of the members, by name. `None` means unknown, for example while the platform is
+/// unreachable, and never causes a removal.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Platform {
+    /// The desired number of voters.
+    pub desired_size: Option<usize>,
+    /// The cluster size of the discovery token. The cluster may have grown since, so this never causes a removal.
+    pub founding_size: Option<usize>,
+    /// The names of the desired members.
+    pub desired_names: Option<BTreeSet<String>>,
+    /// The members whose pod, unit or container exists.
+    pub existing_names: Option<BTreeSet<String>>,
+    /// The members that are running and ready.
+    pub ready_names: Option<BTreeSet<String>>,
+}
+
+impl Platform {
+    /// The cluster size up to which joining members are admitted.
+    pub fn admitted_size(&self) -> Option<usize> {
+        self.desired_size.or(self.founding_size)
+    }
+
+    /// Whether the desired members are known and `name` is not among them.
+    pub(crate) fn excludes(&self, name: &str) -> bool {
+        self.desired_names.as_ref().is_some_and(|names| !names.contains(name))
+    }
+}
+
+/// The settings of the membership controller.
+#[derive(Clone, Debug)]
+pub struct ControllerConfig {
+    /// The controller's timeouts and intervals.
+    pub timers: Timers,
+    /// The platform's latest state. The last value stays in effect if the sender is dropped.
+    pub platform: watch::Receiver<Platform>,
+    /// If true, the controller starts no operation on its own but still serves operator requests.
+    pub is_paused: bool,
+    /// Where every part of the member reports a condition that needs an operator.
+    pub waits: OperatorWaits,
+}
+
+impl Default for ControllerConfig {
+    fn default() -> Self {
+        let (_, platform) = watch::channel(Platform::default());
+        Self {
+            timers: Timers::default(),
+            platform,
+            is_paused: false,
+            waits: OperatorWaits::default(),
+        }
+    }
+}

@@ -1,0 +1,203 @@
+//! The join request ([`JoinRequest`]), with which a data directory that has no member asks to join a cluster.
+
+use bytes::{Bytes, BytesMut};
+use storage::Incarnation;
+
+use crate::model::codec::{DecodeError, Wire};
+use crate::model::types::StoredMembership;
+
+/// The strings and lists in a join request are bounded, because anyone who can reach the peer port may send one.
+const NAME_BYTES_MAX: usize = 256;
+pub(crate) const URLS_MAX: usize = 32;
+pub(crate) const URL_BYTES_MAX: usize = 1024;
+
+/// Starts the reason of a [`JoinResponse::Wait`] to a member for which the cluster has no vacancy.
+pub(crate) const STANDBY: &str = "standby: ";
+
+/// The requester's own view of its request. Informational only: the leader decides from its own state.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum JoinRequestKind {
+    /// No member has the requester's name or addresses.
+    Join,
+    /// The requester was a member and has lost its disk.
+    ReplaceSelf,
+}
+
+/// A join request.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct JoinRequest {
+    pub(crate) name: String,
+    pub(crate) peer_urls: Vec<String>,
+    pub(crate) client_urls: Vec<String>,
+    pub(crate) incarnation: Incarnation,
+    pub(crate) kind: JoinRequestKind,
+}
+
+impl JoinRequest {
+    /// Whether the request contains any of these peer URLs.
+    pub(crate) fn is_at(&self, peer_urls: &[String]) -> bool {
+        peer_urls.iter().any(|url| self.peer_urls.contains(url))
+    }
+
+    /// Validates the request by itself, without regard to the membership. Returns the reason if it is invalid.
+    pub(crate) fn fault(&self) -> Option<&'static str> {
+        let urls = || self.peer_urls.iter().chain(&self.client_urls);
+        if self.name.is_empty() || self.name.len() > NAME_BYTES_MAX {
+            return Some("the member name is empty or longer than 256 bytes");
+        }
+        if self.peer_urls.is_empty() {
+            return Some("there is no peer URL");
+        }
+        (urls().count() > URLS_MAX || urls().any(|url| url.len() > URL_BYTES_MAX))
+            .then_some("there are more than 32 URLs, or one is longer than 1024 bytes")
+    }
+}
+
+/// The response to a join request.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum JoinResponse {
+    /// The requester is now a member, possibly a learner at first.
+    Granted { cluster: u64, member: u64, members: Vec<KnownMember> },
+    /// The requester should retry after `after_ms`.
+    Wait { reason: String, after_ms: u64 },
+    /// The request is rejected.
+    Refuse { reason: String },
+}
+
+/// A member as listed in the response to a join request.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct KnownMember {
+    pub(crate) id: u64,
+    pub(crate) peer_urls: Vec<String>,
+    pub(crate) incarnation: Option<[u8; 16]>,
+}
+
+/// Lists the members for the response to a join request.
+pub(crate) fn known_members(membership: &StoredMembership) -> Vec<KnownMember> {
+    membership
+        .nodes()
+        .map(|(id, peer)| KnownMember {
+            id: *id,
+            peer_urls: peer.peer_urls.clone(),
+            incarnation: peer.incarnation,
+        })
+        .collect()
+}
+
+impl Wire for KnownMember {
+    fn put(&self, buffer: &mut BytesMut) {
+        self.id.put(buffer);
+        self.peer_urls.put(buffer);
+        self.incarnation.put(buffer);
+    }
+    fn parse(bytes: &mut Bytes) -> Result<Self, DecodeError> {
+        Ok(Self {
+            id: u64::parse(bytes)?,
+            peer_urls: Vec::parse(bytes)?,
+            incarnation: Option::parse(bytes)?,
+        })
+    }
+}
+
+impl Wire for JoinRequest {
+    fn put(&self, buffer: &mut BytesMut) {
+        self.name.put(buffer);
+        self.peer_urls.put(buffer);
+        self.client_urls.put(buffer);
+        self.incarnation.0.put(buffer);
+        u8::from(self.kind == JoinRequestKind::ReplaceSelf).put(buffer);
+    }
+    fn parse(bytes: &mut Bytes) -> Result<Self, DecodeError> {
+        Ok(Self {
+            name: String::parse(bytes)?,
+            peer_urls: Vec::parse(bytes)?,
+            client_urls: Vec::parse(bytes)?,
+            incarnation: Incarnation(Wire::parse(bytes)?),
+            kind: match u8::parse(bytes)? {
+                0 => JoinRequestKind::Join,
+                1 => JoinRequestKind::ReplaceSelf,
+                _ => return Err(DecodeError::Undefined("the join request kind")),
+            },
+        })
+    }
+}
+
+impl Wire for JoinResponse {
+    fn put(&self, buffer: &mut BytesMut) {
+        match self {
+            Self::Granted { cluster, member, members } => {
+                0u8.put(buffer);
+                cluster.put(buffer);
+                member.put(buffer);
+                members.put(buffer);
+            }
+            Self::Wait { reason, after_ms } => {
+                1u8.put(buffer);
+                reason.put(buffer);
+                after_ms.put(buffer);
+            }
+            Self::Refuse { reason } => {
+                2u8.put(buffer);
+                reason.put(buffer);
+            }
+        }
+    }
+    fn parse(bytes: &mut Bytes) -> Result<Self, DecodeError> {
+        Ok(match u8::parse(bytes)? {
+            0 => Self::Granted {
+                cluster: u64::parse(bytes)?,
+                member: u64::parse(bytes)?,
+                members: Vec::parse(bytes)?,
+            },
+            1 => Self::Wait { reason: String::parse(bytes)?, after_ms: u64::parse(bytes)? },
+            2 => Self::Refuse { reason: String::parse(bytes)? },
+            _ => return Err(DecodeError::Undefined("the join response")),
+        })
+    }
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use super::*;
+
+    pub(crate) fn join_request() -> JoinRequest {
+        JoinRequest {
+            name: "new".to_owned(),
+            peer_urls: vec!["http://127.0.0.1:7".to_owned()],
+            client_urls: Vec::new(),
+            incarnation: Incarnation([7; 16]),
+            kind: JoinRequestKind::Join,
+        }
+    }
+
+    #[test]
+    fn join_requests_and_responses_round_trip() {
+        let replace = JoinRequest { kind: JoinRequestKind::ReplaceSelf, ..join_request() };
+        for join_request in [join_request(), replace] {
+            assert_eq!(JoinRequest::parse(&mut join_request.to_bytes()), Ok(join_request));
+        }
+        let known = KnownMember { id: 1, peer_urls: Vec::new(), incarnation: Some([1; 16]) };
+        for answer in [
+            JoinResponse::Granted { cluster: 1, member: 2, members: vec![known] },
+            JoinResponse::Wait { reason: "a".to_owned(), after_ms: 3 },
+            JoinResponse::Refuse { reason: "b".to_owned() },
+        ] {
+            assert_eq!(JoinResponse::parse(&mut answer.to_bytes()), Ok(answer));
+        }
+    }
+
+    #[test]
+    fn join_request_without_name_or_url_or_over_the_limits_is_invalid() {
+        assert_eq!(join_request().fault(), None);
+        let url = "http://127.0.0.1:7".to_owned();
+        for faulty in [
+            JoinRequest { name: String::new(), ..join_request() },
+            JoinRequest { name: "n".repeat(NAME_BYTES_MAX + 1), ..join_request() },
+            JoinRequest { peer_urls: Vec::new(), ..join_request() },
+            JoinRequest { client_urls: vec![url; URLS_MAX], ..join_request() },
+            JoinRequest { peer_urls: vec!["u".repeat(URL_BYTES_MAX + 1)], ..join_request() },
+        ] {
+            assert!(faulty.fault().is_some(), "{faulty:?}");
+        }
+    }
+}

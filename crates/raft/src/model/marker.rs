@@ -1,0 +1,142 @@
+//! The marker: a witness's record that a cluster exists. The format is in docs/formats/boot.md.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::types::Peer;
+use crate::model::witness::{Witness, WitnessReading};
+
+/// Maximum number of superseded cluster IDs in a marker. The oldest are dropped.
+const SUPERSEDED_MAX: usize = 64;
+
+/// How long a witness may take to answer.
+pub(crate) const WITNESS_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// An id, in JSON as hexadecimal text: many readers round large numbers.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub(crate) struct HexId(pub(crate) u64);
+
+impl TryFrom<String> for HexId {
+    type Error = std::num::ParseIntError;
+
+    fn try_from(text: String) -> Result<Self, Self::Error> {
+        u64::from_str_radix(&text, 16).map(Self)
+    }
+}
+
+impl From<HexId> for String {
+    fn from(id: HexId) -> Self {
+        format!("{:x}", id.0)
+    }
+}
+
+/// A process's name and peer URLs, which identify it regardless of what its disk contains.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct ProcessIdentity {
+    pub(crate) name: String,
+    pub(crate) peer_urls: Vec<String>,
+}
+
+impl ProcessIdentity {
+    pub(crate) fn is_at(&self, peer_urls: &[String]) -> bool {
+        self.peer_urls.iter().any(|url| peer_urls.contains(url))
+    }
+
+    /// Whether the two share a name or a peer URL.
+    pub(crate) fn stands_for(&self, other: &Self) -> bool {
+        (self.name == other.name && !self.name.is_empty()) || self.is_at(&other.peer_urls)
+    }
+}
+
+/// An initial member of the cluster.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct InitialMember {
+    pub(crate) id: HexId,
+    pub(crate) peer_urls: Vec<String>,
+    pub(crate) incarnation: [u8; 16],
+}
+
+/// Records that a cluster exists and where its members are.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Marker {
+    pub(crate) cluster: HexId,
+    #[serde(default)]
+    pub(crate) members: Vec<ProcessIdentity>,
+    /// Empty unless the cluster was bootstrapped through this witness.
+    #[serde(default)]
+    pub(crate) founders: Vec<InitialMember>,
+    /// A revision that the cluster has reached.
+    #[serde(default)]
+    pub(crate) revision: i64,
+    /// Clusters that must never run again.
+    #[serde(default)]
+    pub(crate) superseded: Vec<HexId>,
+    /// A leader has run with `--bootstrap-policy force`, which takes effect only once.
+    #[serde(default)]
+    pub(crate) is_forced: bool,
+}
+
+impl Marker {
+    pub(crate) fn to_text(&self) -> String {
+        serde_json::to_string(self).expect("numbers and text are JSON")
+    }
+
+    pub(crate) fn supersedes(&self, cluster: u64) -> bool {
+        self.superseded.contains(&HexId(cluster))
+    }
+
+    pub(crate) fn supersede(&mut self, cluster: u64) {
+        if !self.supersedes(cluster) {
+            self.superseded.push(HexId(cluster));
+            self.superseded.drain(..self.superseded.len().saturating_sub(SUPERSEDED_MAX));
+        }
+    }
+
+    pub(crate) fn peer_urls(&self) -> impl Iterator<Item = String> {
+        self.members.iter().flat_map(|member| member.peer_urls.clone())
+    }
+
+    /// The membership that every initial member writes as its first log entry.
+    pub(crate) fn first_membership(&self) -> BTreeMap<u64, Peer> {
+        let peer = |founder: &InitialMember| Peer {
+            peer_urls: founder.peer_urls.clone(),
+            becomes_voter: true,
+            incarnation: Some(founder.incarnation),
+        };
+        self.founders.iter().map(|founder| (founder.id.0, peer(founder))).collect()
+    }
+}
+
+/// Reads the marker from a witness. Content that cannot be parsed is an error and never counts as a missing marker.
+pub(crate) async fn read(
+    witness: &dyn Witness,
+    limit: Duration,
+) -> Result<(WitnessReading, Option<Marker>), String> {
+    let reading = in_time(witness, limit, witness.read()).await?;
+    let marker = reading.text.as_deref().map(serde_json::from_str).transpose();
+    let unknown =
+        |error| format!("the witness {} holds an invalid marker: {error}", witness.place());
+    Ok((reading, marker.map_err(unknown)?))
+}
+
+/// Stores the marker by compare-and-swap. Returns false if the witness has changed since `seen` was read.
+pub(crate) async fn swap(
+    witness: &dyn Witness,
+    seen: &WitnessReading,
+    marker: &Marker,
+) -> Result<bool, String> {
+    in_time(witness, WITNESS_TIMEOUT, witness.swap(seen, &marker.to_text())).await
+}
+
+async fn in_time<T>(
+    witness: &dyn Witness,
+    limit: Duration,
+    asking: impl Future<Output = Result<T, String>>,
+) -> Result<T, String> {
+    let answer = tokio::time::timeout(limit, asking).await;
+    let answer = answer.unwrap_or_else(|_| Err("timed out".to_owned()));
+    answer.map_err(|error| format!("waiting for the witness {}: {error}", witness.place()))
+}

@@ -1,0 +1,216 @@
+//! Applying committed entries.
+
+use std::io;
+use std::time::{Duration, Instant};
+
+use api::Error;
+use futures::{Stream, TryStreamExt};
+use openraft::EntryPayload;
+use openraft::storage::{ApplyResponder, EntryResponder};
+use storage::Batch;
+use store::{Change, Command, MemberId, Op, Outcome, Reply};
+
+use super::snapshot::blocking;
+use super::state::MachineState;
+use crate::log::to_position;
+use crate::model::codec::Wire;
+use crate::model::operation::Record;
+use crate::model::types::{LogId, Membership, StoredMembership, TypeConfig};
+
+/// Maximum commands applied per acquisition of the store's lock, so that readers can run in between.
+const COMMANDS_PER_LOCK: usize = 256;
+
+/// How long to wait for the lock before handing this thread's tasks to another. A compaction step is usually
+/// quicker than that handover.
+const LOCK_TIMEOUT: Duration = Duration::from_millis(2);
+
+/// The error for a membership record that lost its compare-and-swap.
+const OPERATION_CONFLICT: &str = "etcdserver: another membership operation was recorded first";
+
+/// Bytes of commands after which they are applied, however few they are.
+const COMMAND_BYTES_PER_LOCK: usize = 4 << 20;
+
+/// An entry that changes the stored membership state.
+enum MembershipEntry {
+    Membership(Membership),
+    Record(Command),
+}
+
+/// Entries taken from the stream that are applied as one batch.
+#[derive(Default)]
+struct ApplyBatch {
+    last: Option<LogId>,
+    /// The first of these entries is the first of its term.
+    begins_term: bool,
+    commands: Vec<Command>,
+    bytes: usize,
+    responders: Vec<ApplyResponder<TypeConfig>>,
+}
+
+impl ApplyBatch {
+    fn is_full(&self) -> bool {
+        self.commands.len() >= COMMANDS_PER_LOCK || self.bytes >= COMMAND_BYTES_PER_LOCK
+    }
+}
+
+impl MachineState {
+    /// Applies entries in order until the stream ends.
+    pub(super) async fn apply_all<S>(&self, mut entries: S) -> io::Result<()>
+    where
+        S: Stream<Item = Result<EntryResponder<TypeConfig>, io::Error>> + Unpin,
+    {
+        let mut pending = ApplyBatch::default();
+        let mut term = self.applied().map(|id| id.leader_id.term);
+        while let Some((entry, responder)) = entries.try_next().await? {
+            if term.replace(entry.log_id.leader_id.term) != term {
+                self.apply_commands(&mut pending, None)?;
+                pending.begins_term = true;
+            }
+            pending.last = Some(entry.log_id);
+            pending.responders.extend(responder);
+            match entry.payload {
+                EntryPayload::Blank => {}
+                EntryPayload::Normal(command)
+                    if matches!(command.op(), Op::MembershipRecord(_)) =>
+                {
+                    self.apply_commands(&mut pending, Some(MembershipEntry::Record(command)))?;
+                }
+                EntryPayload::Normal(command) => {
+                    pending.bytes += command.memory_bytes();
+                    // The size of this command does not bound its output, which stays in memory until the batch is
+                    // handed to the database.
+                    if command.op().copies_values() {
+                        pending.bytes += COMMAND_BYTES_PER_LOCK;
+                    }
+                    pending.commands.push(command);
+                }
+                EntryPayload::Membership(membership) => {
+                    self.apply_commands(
+                        &mut pending,
+                        Some(MembershipEntry::Membership(membership)),
+                    )?;
+                }
+            }
+            if pending.is_full() {
+                self.apply_commands(&mut pending, None)?;
+            }
+        }
+        self.apply_commands(&mut pending, None)
+    }
+
+    /// Applies the pending commands, then the membership entry that ended the batch, if any.
+    fn apply_commands(
+        &self,
+        pending: &mut ApplyBatch,
+        special: Option<MembershipEntry>,
+    ) -> io::Result<()> {
+        let Some(last) = pending.last.take() else { return Ok(()) };
+        let is_special = special.is_some();
+        let (commands, begin) = (pending.commands.len(), Instant::now());
+        let mut recorded = None;
+        let mut outcomes: Vec<Outcome> = Vec::with_capacity(pending.commands.len());
+        let mut changes: Vec<Change> = Vec::with_capacity(pending.commands.len());
+        let mut ends: Vec<Instant> = Vec::with_capacity(pending.commands.len());
+        let first;
+        {
+            let _no_compaction = self
+                .changing
+                .try_lock_for(LOCK_TIMEOUT)
+                .unwrap_or_else(|| blocking(|| self.changing.lock()));
+            if std::mem::take(&mut pending.begins_term) {
+                self.store.begin_term(&mut changes);
+            }
+            first = Instant::now();
+            let applied = || ends.push(Instant::now());
+            let delivery = |command: &Command| self.waiters.delivery(command.id());
+            self.store
+                .apply_each(&pending.commands, &mut outcomes, &mut changes, delivery, applied)
+                .map_err(io::Error::other)?;
+            // Apply this after the commands, in log order: one of them may come from a member that is being
+            // removed.
+            let membership = match special {
+                None => None,
+                Some(MembershipEntry::Membership(membership)) => {
+                    Some(self.advance_membership(last, membership, &mut changes))
+                }
+                Some(MembershipEntry::Record(command)) => {
+                    let (outcome, stored) = self.apply_record(&command)?;
+                    recorded = Some((command, outcome));
+                    Some(stored)
+                }
+            };
+            // The store keeps the rows of this slice in memory until they are with the database.
+            let position = to_position(last);
+            self.hand_over(Batch { position, membership, changes: changes.clone() });
+            if !changes.is_empty() {
+                self.hooks.applied(&changes, self.store.current_revision());
+            }
+            self.advance(last);
+        }
+        if is_special {
+            self.membership_applied.notify_one();
+            self.members_to_tend.notify_one();
+        }
+        pending.bytes = 0;
+        self.hooks.apply_took(commands, begin.elapsed());
+        let begins = std::iter::once(&first).chain(&ends);
+        for ((command, outcome), (begin, end)) in
+            pending.commands.iter().zip(&outcomes).zip(begins.zip(&ends))
+        {
+            self.hooks.command_took(command.op(), outcome, *end - *begin);
+        }
+        for (command, outcome) in pending.commands.drain(..).zip(outcomes) {
+            self.waiters.complete(command.id(), outcome);
+        }
+        if let Some((command, outcome)) = recorded {
+            self.waiters.complete(command.id(), outcome);
+        }
+        // Must come after all outcomes up to `last` have been delivered.
+        self.waiters.applied_in(last.leader_id.term);
+        pending.responders.drain(..).for_each(|responder| responder.send(()));
+        Ok(())
+    }
+
+    /// Queues a batch for the database. A slow database or a full disk blocks applying, but not the heartbeats that
+    /// share this thread.
+    fn hand_over(&self, batch: Batch) {
+        if self.backend.has_room_for(&batch) {
+            self.backend.enqueue(batch);
+        } else {
+            blocking(|| self.backend.enqueue(batch));
+        }
+    }
+
+    /// Changes the open operation. Returns the proposer's outcome and the encoded membership state to store.
+    fn apply_record(&self, command: &Command) -> io::Result<(Outcome, bytes::Bytes)> {
+        let Op::MembershipRecord(body) = command.op() else {
+            return Err(io::Error::other("a command classified as a membership record is not one"));
+        };
+        let record = Record::parse(&mut body.clone()).map_err(io::Error::other)?;
+        let mut current = self.membership.write();
+        let outcome = if current.record(record) {
+            Ok(Reply::Empty)
+        } else {
+            Err(Error::Unavailable(OPERATION_CONFLICT.to_owned()))
+        };
+        Ok((outcome, current.to_bytes()))
+    }
+
+    /// Applies a new membership and returns the encoded membership state to store.
+    fn advance_membership(
+        &self,
+        log_id: LogId,
+        membership: Membership,
+        changes: &mut Vec<Change>,
+    ) -> bytes::Bytes {
+        let mut current = self.membership.write();
+        let attributes = self.store.read(|store| store.members());
+        let name_of = |id: MemberId| {
+            attributes.iter().find(|known| known.member == id).map(|known| known.name.clone())
+        };
+        current.advance(StoredMembership::new(Some(log_id), membership), name_of);
+        let keep: Vec<MemberId> = current.stored.nodes().map(|(id, _)| MemberId(*id)).collect();
+        self.store.members_retain(&keep, changes);
+        current.to_bytes()
+    }
+}

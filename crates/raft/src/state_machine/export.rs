@@ -1,0 +1,133 @@
+//! The state of this member at one moment, for a backup.
+
+use std::io;
+use std::sync::mpsc;
+use std::time::Duration;
+
+use storage::Export;
+use store::MemberId;
+
+use super::snapshot::stored_membership;
+use super::state::MachineState;
+use crate::model::member_info::{MemberInfo, listed};
+
+/// Timeout for the database to commit and fsync earlier applied entries. On a full disk it would never finish.
+const FLUSH_LIMIT: Duration = Duration::from_secs(60);
+
+/// A consistent view of a member's applied state: the rows and the membership.
+pub struct FrozenState {
+    /// Keys, leases, users, alarms.
+    pub rows: Export,
+    /// The members at that moment, by id.
+    pub members: Vec<MemberInfo>,
+    /// The IDs of removed members, which are never reused.
+    pub removed: Vec<MemberId>,
+}
+
+impl MachineState {
+    /// Freezes the state, with everything that was acknowledged here before the call. Blocks.
+    pub(crate) fn freeze(&self) -> io::Result<FrozenState> {
+        let trimmed_at = self.trimmed_at();
+        self.flush_here()?;
+        let rows = self.backend.export(trimmed_at).map_err(io::Error::other)?;
+        let membership = stored_membership(rows.membership())?;
+        let attributes = rows.members().map_err(io::Error::other)?;
+        Ok(FrozenState {
+            members: listed(&membership.stored, &attributes),
+            removed: membership.tombstones.keys().copied().map(MemberId).collect(),
+            rows,
+        })
+    }
+
+    /// The compacted revision, if the removal of every compacted row has been queued for the database.
+    fn trimmed_at(&self) -> Option<i64> {
+        let removals = self.changing.lock();
+        self.store
+            .read(|store| store.is_trimmed().then(|| store.compact_revision()))
+            .filter(|_| removals.is_empty())
+    }
+
+    /// A blocking version of [`MachineState::flush`].
+    fn flush_here(&self) -> io::Result<()> {
+        let (sender, receiver) = mpsc::sync_channel(1);
+        self.backend.flush(Box::new(move |outcome| {
+            // The receiver is gone after the timeout.
+            let _ = sender.send(outcome);
+        }));
+        match receiver.recv_timeout(FLUSH_LIMIT) {
+            Ok(outcome) => outcome.map(drop).map_err(io::Error::other),
+            Err(mpsc::RecvTimeoutError::Timeout) => {
+                Err(io::Error::other("timed out flushing the database; check its disk"))
+            }
+            Err(mpsc::RecvTimeoutError::Disconnected) => {
+                Err(io::Error::other("the database thread has stopped"))
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+pub(super) mod tests {
+    use std::collections::BTreeMap;
+
+    use api::etcdserverpb::CompactionRequest;
+    use openraft::EntryPayload;
+    use storage::{BackendError, ExportedRow, LogPosition};
+    use store::Op;
+
+    use super::*;
+    use crate::model::codec::log_id;
+    use crate::model::types::{Entry, Membership, Peer};
+    use crate::state_machine::tests::{Compactor, apply, entry, machine, put};
+
+    fn members(index: u64, ids: &[u64]) -> Entry {
+        let peer = |id: u64| Peer { peer_urls: vec![format!("http://{id}")], ..Peer::default() };
+        let nodes: BTreeMap<u64, Peer> = ids.iter().map(|id| (*id, peer(*id))).collect();
+        let membership =
+            Membership::new(vec![ids.iter().copied().collect()], nodes).expect("all have nodes");
+        Entry { log_id: log_id(1, index), payload: EntryPayload::Membership(membership) }
+    }
+
+    pub(in crate::state_machine) fn mains(frozen: &FrozenState) -> Vec<i64> {
+        let mut mains = Vec::new();
+        let note = |row: ExportedRow<'_>| {
+            mains.push(row.revision.main);
+            Ok::<_, BackendError>(())
+        };
+        frozen.rows.each_row(note).expect("readable");
+        mains
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn frozen_state_lists_current_and_removed_members() {
+        let directory = tempfile::tempdir().expect("a temporary directory");
+        let machine = machine(directory.path());
+        let empty = machine.freeze().expect("frozen");
+        assert!(empty.members.is_empty() && empty.removed.is_empty() && mains(&empty).is_empty());
+        apply(&machine, [members(1, &[1, 2]), put(2), members(3, &[1])]).await;
+        let frozen = machine.freeze().expect("frozen");
+        let ids: Vec<MemberId> = frozen.members.iter().map(|member| member.id).collect();
+        assert_eq!((ids, &frozen.removed[..]), (vec![MemberId(1)], &[MemberId(2)][..]));
+        assert_eq!(frozen.members[0].peer_urls, ["http://1"]);
+        assert_eq!(frozen.rows.position(), Some(LogPosition::new(1, 3)));
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn frozen_state_has_applied_rows_without_compacted_ones() {
+        let directory = tempfile::tempdir().expect("a temporary directory");
+        let machine = machine(directory.path());
+        let compactor = Compactor::start(&machine, 3);
+        let mut index = 0;
+        for round in 1..40 {
+            let puts: Vec<Entry> = (index + 1..=index + 20).map(put).collect();
+            index += 21;
+            let compaction = CompactionRequest { revision: round * 20 - 5, physical: false };
+            apply(&machine, puts).await;
+            apply(&machine, [entry(index, Op::Compact(compaction))]).await;
+            let frozen = machine.freeze().expect("frozen");
+            let expected: Vec<i64> = (round * 20 - 5..=round * 20 + 1).collect();
+            assert_eq!(mains(&frozen), expected, "round {round}");
+        }
+        compactor.stop();
+    }
+}

@@ -1,0 +1,25 @@
+//! openraft's state-machine trait over the store and the database behind it.
+
+mod apply;
+mod compact;
+mod export;
+mod lineage;
+mod membership;
+pub(crate) mod restored;
+mod snapshot;
+mod state;
+pub(crate) mod voting_status;
+pub(crate) mod waiters;
+
+use crate::model::types::TypeConfig;
+
+pub(crate) type Snapshot = openraft::type_config::alias::SnapshotOf<TypeConfig, SnapshotData>;
+pub(crate) type Raft = openraft::Raft<TypeConfig, Machine>;
+#[cfg(test)]
+mod tests;
+
+pub use export::FrozenState;
+pub(crate) use lineage::Lineage;
+pub(crate) use membership::ClusterMembership;
+pub(crate) use snapshot::{SnapshotData, blocking, stored_membership};
+pub(crate) use state::{Machine, MachineState};

@@ -1,0 +1,154 @@
+//! Snapshots: a position and a handle; bytes flow only when a follower asks.
+
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use openraft::storage::RaftSnapshotBuilder;
+use storage::{FlushDone, LogPosition, SnapshotReader, SnapshotWriter};
+use tokio::sync::oneshot;
+use tokio::task::spawn_blocking;
+
+use super::compact::PendingRowDeletions;
+use super::membership::ClusterMembership;
+use super::state::MachineState;
+use crate::log::from_position;
+use crate::model::codec::Wire;
+use crate::model::types::{SnapshotMeta, TypeConfig};
+use crate::state_machine::Snapshot;
+
+/// A snapshot on the sending or the receiving side.
+pub(crate) enum SnapshotData {
+    /// A frozen view to stream to a follower. After a local snapshot only its position matters:
+    /// the log may be purged up to it.
+    Outgoing(Box<SnapshotReader>),
+    /// A complete, verified database received from the leader.
+    Incoming(Box<SnapshotWriter>),
+}
+
+/// Makes the state durable up to a position, so that the log before it is no longer needed.
+pub(crate) struct SnapshotBuilder(pub(super) Arc<MachineState>);
+
+impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
+    type SnapshotData = SnapshotData;
+
+    async fn build_snapshot(&mut self) -> Result<Snapshot, io::Error> {
+        self.0.frozen_view().await
+    }
+}
+
+impl MachineState {
+    /// Makes everything applied durable and returns the position reached.
+    pub(crate) async fn flush(&self) -> io::Result<Option<LogPosition>> {
+        self.position_of(|done| self.backend.flush(done)).await
+    }
+
+    /// Makes the database's committed transactions durable, even on a full disk, and returns the position reached.
+    async fn sync(&self) -> io::Result<Option<LogPosition>> {
+        self.position_of(|done| self.backend.sync(done)).await
+    }
+
+    async fn position_of(&self, ask: impl FnOnce(FlushDone)) -> io::Result<Option<LogPosition>> {
+        let (sender, receiver) = oneshot::channel();
+        ask(Box::new(move |result| {
+            let _ = sender.send(result);
+        }));
+        match receiver.await {
+            Ok(result) => result.map_err(io::Error::other),
+            Err(_) => Err(io::Error::other("the database thread has stopped")),
+        }
+    }
+
+    /// A frozen view for a follower, `None` before anything was applied.
+    pub(super) async fn current_snapshot(&self) -> io::Result<Option<Snapshot>> {
+        if self.applied().is_none() {
+            return Ok(None);
+        }
+        self.frozen_view().await.map(Some)
+    }
+
+    /// The log may be purged up to the view's position, so the whole view must be durable. The second sync covers
+    /// transactions committed between the first sync and opening the view.
+    async fn frozen_view(&self) -> io::Result<Snapshot> {
+        let synced = match tokio::time::timeout(FLUSH_TIMEOUT, self.flush()).await {
+            Ok(outcome) => outcome?,
+            Err(_) => self.sync().await?,
+        };
+        let backend = self.backend.clone();
+        let reader = spawn_blocking(move || backend.snapshot()).await?.map_err(io::Error::other)?;
+        if reader.position() > synced {
+            self.sync().await?;
+        }
+        let meta = meta_of(&reader)?;
+        Ok(Snapshot { meta, snapshot: SnapshotData::Outgoing(Box::new(reader)) })
+    }
+
+    /// Replaces the whole state by what the leader sent.
+    pub(super) async fn install(
+        &self,
+        meta: &SnapshotMeta,
+        snapshot: SnapshotData,
+    ) -> io::Result<()> {
+        let mut removals = blocking(|| self.changing.lock());
+        *removals = PendingRowDeletions::default();
+        let replacement = blocking(|| self.store.begin_replacement());
+        let loaded = blocking(|| {
+            let writer = match snapshot {
+                SnapshotData::Incoming(writer) => *writer,
+                SnapshotData::Outgoing(reader) => self.copy(*reader)?,
+            };
+            self.backend.install(writer).map_err(io::Error::other)?;
+            self.backend.load(self.store_options.clone()).map_err(io::Error::other)
+        })?;
+        *self.membership.write() = stored_membership(self.backend.membership())?;
+        self.waiters.may_be_in_snapshot();
+        self.store.replace(loaded);
+        drop(replacement);
+        self.hooks.replaced();
+        if let Some(last) = meta.last_log_id {
+            self.advance(last);
+        }
+        self.membership_applied.notify_one();
+        Ok(())
+    }
+
+    /// Copies a snapshot locally, as the peer protocol does between two members.
+    fn copy(&self, mut reader: SnapshotReader) -> io::Result<SnapshotWriter> {
+        let mut writer = self.backend.receive().map_err(io::Error::other)?;
+        while let Some(chunk) = reader.next_chunk(COPY_CHUNK_BYTES).map_err(io::Error::other)? {
+            writer.write(&chunk).map_err(io::Error::other)?;
+        }
+        writer.finish().map_err(io::Error::other)?;
+        Ok(writer)
+    }
+}
+
+/// How long a snapshot waits for queued database writes. On a full disk those entries must stay in the log, and
+/// purging the rest of the log may be the only way to free disk space.
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
+
+const COPY_CHUNK_BYTES: usize = 1 << 20;
+
+/// The position and membership a frozen view stands for.
+fn meta_of(reader: &SnapshotReader) -> io::Result<SnapshotMeta> {
+    Ok(SnapshotMeta {
+        last_log_id: reader.position().map(from_position),
+        last_membership: stored_membership(reader.membership())?.stored,
+    })
+}
+
+/// Reads the blob stored beside the applied position.
+pub(crate) fn stored_membership(blob: Option<bytes::Bytes>) -> io::Result<ClusterMembership> {
+    blob.map_or_else(
+        || Ok(ClusterMembership::default()),
+        |mut bytes| ClusterMembership::parse(&mut bytes).map_err(io::Error::other),
+    )
+}
+
+/// Runs something that waits for the disk without holding up the tasks of this thread.
+pub(crate) fn blocking<T>(work: impl FnOnce() -> T) -> T {
+    match tokio::runtime::Handle::current().runtime_flavor() {
+        tokio::runtime::RuntimeFlavor::MultiThread => tokio::task::block_in_place(work),
+        _ => work(),
+    }
+}
