@@ -14,7 +14,7 @@ use super::client_seeds::ClientSeeds;
 use super::platform::Platform;
 use crate::config::{Config, Discovery};
 use crate::member::lifecycle::Lifecycle;
-use crate::roles::member::discovery::{self, CompleteCluster};
+use crate::roles::discovery::{self, CompleteCluster};
 use crate::roles::member::joining::{self, Joined};
 use crate::roles::member::{Supervisor, settings};
 

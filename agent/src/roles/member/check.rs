@@ -8,13 +8,13 @@ use anyhow::Context;
 use raft::StartError;
 use storage::DataDirError;
 
-use super::bind::{self, CLIENTS, PEERS};
 use super::{importing, seeds, settings};
 use crate::admin;
 use crate::config::{Config, Url};
 use crate::logging::Log;
 use crate::member::auth::Authenticator;
 use crate::process::mlock;
+use crate::roles::bind::{self, CLIENTS, PEERS};
 use transport::threads;
 
 /// The name of the runtime directory (`/run`, also within a container or another root). It is emptied at

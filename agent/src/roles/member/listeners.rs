@@ -7,9 +7,9 @@ use std::sync::Arc;
 use anyhow::Context;
 use raft::{PeerListener, PeerSocket};
 
-use super::bind::{self, BoundSocket, CLIENTS, PEERS};
 use crate::config::{Config, Url};
 use crate::member::certificates::Certificates;
+use crate::roles::bind::{self, BoundSocket, CLIENTS, PEERS};
 use transport::listener::{Listener, Port};
 use transport::socket::Listening;
 

@@ -1,8 +1,6 @@
 //! The member process: starts the components in order, waits for a reason to stop, and stops them in order.
 
-pub(super) mod bind;
 mod check;
-pub(super) mod discovery;
 mod importing;
 pub(super) mod joining;
 mod listeners;
@@ -28,7 +26,6 @@ use raft::{StartError, StartFault, StopReason};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
-use self::discovery::CompleteCluster;
 use self::probes::Probes;
 use self::restart::Restart;
 use self::serving::ServeOutcome;
@@ -40,9 +37,8 @@ use crate::member::certificates::Certificates;
 use crate::member::lifecycle::{LeaveRequest, Lifecycle, State};
 use crate::process::signals::Signals;
 use crate::process::systemd;
+use crate::roles::discovery::CompleteCluster;
 use crate::roles::{logged, proxy};
-pub(super) use discovery::find_members;
-pub(super) use settings::http2;
 pub use start::{Running, Started, start};
 use transport::threads::{self, ConnectionThreads};
 

@@ -11,9 +11,9 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 use super::listeners::Sockets;
-use super::settings;
 use crate::config::Config;
 use crate::member::lifecycle::Lifecycle;
+use crate::roles::bind;
 use crate::routes::http::{metrics, reply};
 use transport::listener::{Acceptor, Listener, Port, Service};
 use transport::rpc::caller::Connection;
@@ -45,7 +45,7 @@ impl Probes {
         let (stop, stopped) = watch::channel(false);
         let (service, threads) =
             (StartupProbeService(lifecycle.clone()), Arc::new(ConnectionThreads::start(0)?));
-        let acceptor = Acceptor::new(service, settings::http2(config), stopped, threads);
+        let acceptor = Acceptor::new(service, bind::http2(config), stopped, threads);
         let mut probes = Self { stop, acceptors: JoinSet::new() };
         for (port, listener) in listeners.iter().filter(|_| config.join.is_some()) {
             let (Port::Metrics, Listening::Tcp(socket)) = (port, &listener.socket) else {

@@ -8,13 +8,9 @@ use super::seeds;
 use crate::config::limits::{Limits, lease_ttl_min_s};
 use crate::config::{ClusterState, Config, Quota, Url};
 use crate::member::{http_rules, watch};
-use transport::http2;
 
 /// Maximum bytes of raft log kept for lagging members, regardless of the number of entries.
 const LOG_BYTES_MAX: u64 = 512 << 20;
-
-/// For "never" where a duration is wanted: longer than any process lives.
-const NEVER: Duration = Duration::from_secs(100 * 365 * 86_400);
 
 /// The services' limits.
 pub fn limits(config: &Config) -> Limits {
@@ -28,16 +24,6 @@ pub fn limits(config: &Config) -> Limits {
         slow_request: config.slow.unary,
         lease_ttl_min_s: lease_ttl_min_s(config.timing.election_ms),
         election_ms: config.timing.election_ms,
-    }
-}
-
-/// HTTP/2 settings of client connections.
-pub fn http2(config: &Config) -> http2::Settings {
-    http2::Settings {
-        streams_max: config.limits.concurrent_streams_max,
-        keepalive_min_time: config.keepalive.min_time,
-        keepalive_interval: config.keepalive.interval,
-        keepalive_timeout: config.keepalive.timeout.unwrap_or(NEVER),
     }
 }
 

@@ -14,7 +14,7 @@ use super::joining::{self, Joined};
 use super::listeners::Sockets;
 use super::probes::Probes;
 use super::supervisor::Supervisor;
-use super::{discovery, importing, publish, readiness, restart, settings};
+use super::{importing, publish, readiness, restart, settings};
 use crate::background::{
     cluster_version, compaction, corruption, disk_full, fork_alarm, latency_samples, leader_log,
     lease_expiry, quota_alarm, stale_alarms, v2_expiry,
@@ -30,6 +30,7 @@ use crate::member::{Member, SharedComponents};
 use crate::metrics::Metrics;
 use crate::process::signals;
 use crate::process::systemd;
+use crate::roles::{bind, discovery};
 use crate::routes::Routes;
 use crate::routes::peer::AgentHooks;
 use crate::services::watch::MemberSource;
@@ -137,7 +138,7 @@ pub async fn start(
     tasks.spawn(member.watchers.clone().run(source));
     spawn_background_tasks(&mut tasks, &member, &config);
     let (routes, stop) = (Routes(member.clone()), member.stop.subscribe());
-    let acceptor = Acceptor::new(routes, settings::http2(&config), stop, Arc::new(threads));
+    let acceptor = Acceptor::new(routes, bind::http2(&config), stop, Arc::new(threads));
     let (opens, opened) = watch::channel(OpenPorts::Nothing);
     let mut acceptors = JoinSet::new();
     let addresses = clients.iter().filter_map(|(_, listener)| listener.socket.address()).collect();

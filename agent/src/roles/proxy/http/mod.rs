@@ -29,8 +29,9 @@ use super::upstream::{Security, Upstream};
 use super::{forward, process};
 use crate::config::{Config, ProxyMode, ProxySettings};
 use crate::member::certificates::Certificates;
+use crate::roles::bind::{self, http2};
+use crate::roles::discovery::find_members;
 use crate::roles::logged;
-use crate::roles::member::{bind, find_members, http2};
 
 /// The proxy's own page, with the members that it knows.
 const OWN_PAGE: &str = "/v2/config/local/proxy";

@@ -34,7 +34,7 @@ pub struct OwnRegistration {
 
 impl OwnRegistration {
     fn new(config: &Config, token: &str) -> Self {
-        let urls = super::settings::texts(&config.urls.advertise_peer);
+        let urls = config.urls.advertise_peer.iter().map(ToString::to_string).collect::<Vec<_>>();
         let parts: Vec<String> = urls.iter().map(|url| format!("{}={url}", config.name)).collect();
         Self {
             id: raft::initial_member_id(&urls, token).to_string(),
@@ -127,7 +127,11 @@ pub async fn find_members(config: &Config) -> anyhow::Result<Vec<String>> {
         }
         Some(Discovery::Keys(keys)) => keys::initial_members(keys.clone(), None, progress).await?,
         Some(Discovery::Records { domain, name }) => {
-            return Ok(super::settings::texts(&records::urls(domain, name).await?));
+            return Ok(records::urls(domain, name)
+                .await?
+                .iter()
+                .map(ToString::to_string)
+                .collect());
         }
     };
     let urls = found.iter().flat_map(|member| &member.peer_urls);

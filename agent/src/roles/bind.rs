@@ -2,6 +2,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
+use std::time::Duration;
 
 use anyhow::Context;
 use tls::AcceptPolicy;
@@ -11,6 +12,9 @@ use crate::member::certificates::Certificates;
 use transport::listener::{bind, bind_one_family};
 use transport::socket::Listening;
 use transport::unix_socket::{self, Purpose};
+
+/// For "never" where a duration is wanted: longer than any process lives.
+const NEVER: Duration = Duration::from_secs(100 * 365 * 86_400);
 
 /// The client unix socket. As in etcd, the process's umask determines who may connect.
 pub const CLIENTS: Purpose = Purpose {
@@ -120,6 +124,16 @@ async fn resolve(url: &Url) -> anyhow::Result<SocketAddr> {
     let best = found.iter().find(|address| address.is_ipv4()).or(found.first());
     best.copied()
         .with_context(|| format!("cannot listen on {url}: the host name resolves to no address"))
+}
+
+/// HTTP/2 settings of client connections.
+pub fn http2(config: &crate::config::Config) -> transport::http2::Settings {
+    transport::http2::Settings {
+        streams_max: config.limits.concurrent_streams_max,
+        keepalive_min_time: config.keepalive.min_time,
+        keepalive_interval: config.keepalive.interval,
+        keepalive_timeout: config.keepalive.timeout.unwrap_or(NEVER),
+    }
 }
 
 #[cfg(test)]
