@@ -19,13 +19,16 @@ pub struct Session {
     client: Client,
     call_max: Duration,
     request_bytes_max: usize,
+    /// The credentials with which snapshots ask for v2 data.
+    pub v2_login: Option<Login>,
 }
 
 impl Session {
     /// Calls through `client` with the limits of `target`.
     pub fn new(client: Client, target: &Target) -> Self {
         let request_bytes_max = target.request_bytes_max;
-        Self { client, call_max: target.call_max, request_bytes_max }
+        let v2_login = target.v2_login.clone().or_else(|| target.login.clone());
+        Self { client, call_max: target.call_max, request_bytes_max, v2_login }
     }
 
     /// Authenticates as this user for all later requests. Succeeds if the cluster has authentication disabled.
@@ -97,7 +100,7 @@ impl Session {
 
 impl From<Session> for backup::stores::Session {
     fn from(session: Session) -> Self {
-        Self::new(session.client, session.call_max)
+        Self::new(session.client, session.call_max).with_v2_login(session.v2_login)
     }
 }
 

@@ -29,6 +29,8 @@ pub struct Target {
     pub secure: bool,
     /// The user name and password, if any.
     pub login: Option<Login>,
+    /// The name and password of a v2 user, if they differ from `login`.
+    pub v2_login: Option<Login>,
     /// An auth token obtained elsewhere (`--auth-jwt-token`).
     pub token: Option<String>,
     /// How long connecting and the login may take.
@@ -65,6 +67,7 @@ impl Target {
             secure: named || !global.insecure_transport,
             files,
             login: password::login(&global.user, global.password.as_deref(), "Password: ")?,
+            v2_login: password::login(&global.v2_user, None, "v2 Password: ")?,
             token: Some(global.auth_jwt_token.clone()).filter(|token| !token.is_empty()),
             dial_max: global.dial_timeout,
             call_max: global.command_timeout.unwrap_or(CALL_MAX),

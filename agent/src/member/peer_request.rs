@@ -16,16 +16,19 @@ pub enum PeerRequest {
     HasRoom = 18,
     /// Get the member's status report.
     Report = 19,
+    /// Get the hash of the v2 keys at an index.
+    HashV2 = 24,
 }
 
 impl PeerRequest {
-    const ALL: [Self; 6] = [
+    const ALL: [Self; 7] = [
         Self::RenewLeases,
         Self::LeaseTimeToLive,
         Self::HashKv,
         Self::Version,
         Self::HasRoom,
         Self::Report,
+        Self::HashV2,
     ];
 
     /// The request type with this number; `None` if this release does not know it.

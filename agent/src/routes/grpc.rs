@@ -90,7 +90,7 @@ async fn answer(
     let access = admit(member, method, caller, &raw).await?;
     match method {
         Method::Range => kv::range(member, &access, raw).await,
-        _ => respond_admitted(member, method, &access, raw).await,
+        _ => respond_admitted(member, method, caller, &access, raw).await,
     }
 }
 
@@ -120,13 +120,14 @@ pub async fn respond(
     let access = admit(member, method, caller, &raw).await?;
     match method {
         Method::Range => kv::range_whole(member, &access, raw).await,
-        _ => respond_admitted(member, method, &access, raw).await?.whole().await,
+        _ => respond_admitted(member, method, caller, &access, raw).await?.whole().await,
     }
 }
 
 async fn respond_admitted(
     member: &Member,
     method: Method,
+    caller: &Caller<'_>,
     access: &Access,
     raw: Bytes,
 ) -> Result<Reply, Failure> {
@@ -135,13 +136,14 @@ async fn respond_admitted(
         Method::Put => Box::pin(kv::put(member, access, raw)).await,
         Method::Txn => Box::pin(kv::txn(member, access, raw)).await,
         Method::DeleteRange => Box::pin(kv::delete_range(member, access, raw)).await,
-        rare => Box::pin(respond_rare(member, rare, access, raw)).await.map(Reply::Whole),
+        rare => Box::pin(respond_rare(member, rare, caller, access, raw)).await.map(Reply::Whole),
     }
 }
 
 async fn respond_rare(
     member: &Member,
     method: Method,
+    caller: &Caller<'_>,
     access: &Access,
     raw: Bytes,
 ) -> Result<Frame, Failure> {
@@ -157,7 +159,7 @@ async fn respond_rare(
         Method::MemberList => cluster::list(member, raw).await,
         Method::MemberPromote => cluster::promote(member, access, raw).await,
         Method::Alarm => maintenance::alarm(member, access, raw).await,
-        Method::Status => maintenance::status(member),
+        Method::Status => maintenance::status(member, caller, raw).await,
         Method::Defragment => maintenance::defragment(member).await,
         Method::Hash => maintenance::hash(member).await,
         Method::HashKv => maintenance::hash_kv(member, raw).await,
@@ -243,7 +245,7 @@ async fn open_admitted(
     let access = permissions::admit(member, method, caller).await?;
     match method {
         Method::RangeStream => kv::range_stream(member, &access, body).await,
-        Method::Snapshot => maintenance::snapshot(member, &access, body).await,
+        Method::Snapshot => maintenance::snapshot(member, caller, &access, body).await,
         Method::HealthWatch => health::watch(member, body).await,
         Method::ElectionObserve => election::observe(member, &access, body).await,
         Method::LeaseKeepAlive => Ok(lease::keep_alive(member, access, body)),

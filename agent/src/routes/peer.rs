@@ -147,6 +147,7 @@ impl Hooks for AgentHooks {
             let lessor = &self.parts.lessor;
             match PeerRequest::of(method).ok_or_else(unknown)? {
                 PeerRequest::HashKv => self.hashing.answer(store, payload).await,
+                PeerRequest::HashV2 => PeerHasher::answer_v2(store, payload).await,
                 PeerRequest::Version => Ok(version::answer()),
                 // Report no space when fenced: a fenced member would transfer leadership again at once.
                 PeerRequest::HasRoom => {

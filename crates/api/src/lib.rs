@@ -5,6 +5,7 @@
 
 mod error;
 pub mod schema;
+pub mod v2_backup;
 mod version;
 
 pub use error::{Error, grpc_code};

@@ -1,6 +1,7 @@
 //! The `snapshot restore` and `snapshot status` commands, with etcdutl's flags and defaults. A binary offers them by
 //! including [`Snapshot`] among its subcommands.
 
+use std::io::{self, Write};
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
@@ -80,7 +81,7 @@ pub struct StatusFlags {
 }
 
 impl Snapshot {
-    /// Runs the command and returns its output. Blocks.
+    /// Runs the command and returns its output. Prints warnings on stderr. Blocks.
     ///
     /// # Errors
     /// When the command fails. The error is one line with the problem and the remedy.
@@ -88,6 +89,10 @@ impl Snapshot {
         match self {
             Self::Restore(flags) => {
                 let restored = flags.member.restore(flags.file.clone())?.run()?;
+                for warning in &restored.warnings {
+                    // The restore has succeeded even if stderr is closed.
+                    let _ = writeln!(io::stderr(), "warning: {warning}");
+                }
                 Ok(flags.member.summary(&restored))
             }
             Self::Status(flags) => Ok(Status::of(&flags.file)?.to_text(flags.write_out)),
@@ -123,9 +128,10 @@ impl MemberFlags {
     /// The summary line printed after a successful restore.
     pub fn summary(&self, restored: &Restored) -> String {
         format!(
-            "restored revision {} ({} key versions) into {}: member {} ({}) of cluster {:x}\n",
+            "restored revision {} ({} key versions{}) into {}: member {} ({}) of cluster {:x}\n",
             restored.revision,
             restored.rows,
+            restored.v2,
             self.data_dir.display(),
             self.name,
             restored.member,

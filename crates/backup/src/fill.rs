@@ -57,6 +57,7 @@ pub(crate) fn fill(
     users.iter().try_for_each(|user| database.user(user))?;
     roles.iter().try_for_each(|role| database.role(role))?;
     database.auth(source.auth.is_enabled, source.auth.revision)?;
+    database.v2(&source.v2.tree)?;
     if initial_state.has_alarms {
         source.file.alarms()?.into_iter().try_for_each(|alarm| database.alarm(alarm))?;
     }

@@ -2,7 +2,7 @@
 //! Consecutive files may be concatenated. docs/formats/backup-store.md has the byte layout.
 
 use std::fs::File;
-use std::io::{self, BufRead, BufReader, Read, Write};
+use std::io::{self, BufRead, BufReader, Read, Seek, Write};
 use std::path::{Path, PathBuf};
 
 use api::authpb;
@@ -11,6 +11,7 @@ use prost::Message;
 use store::{Record, RecordView, Revision, Role, RowKind, User};
 
 use crate::read::{BackupFile, ReadError, Row};
+use crate::v2::V2Changes;
 
 const PUT: u8 = 1;
 const DELETE: u8 = 2;
@@ -40,6 +41,9 @@ pub struct Trailer {
     /// Users and roles, present only if they changed since the previous backup.
     #[prost(message, optional, tag = "4")]
     pub auth: Option<AuthState>,
+    /// The changes of v2 data; absent if the server does not provide them.
+    #[prost(message, optional, tag = "5")]
+    pub v2: Option<V2Changes>,
 }
 
 /// All users and roles.
@@ -142,6 +146,13 @@ pub(crate) struct Frames {
 impl Frames {
     pub(crate) fn open(path: &Path) -> Result<Self, ReadError> {
         let file = File::open(path).map_err(|error| ReadError::io("opening", path, error))?;
+        Ok(Self { path: path.to_owned(), file: BufReader::new(file), last: None })
+    }
+
+    /// Reads an open file from its start. Moves the offset of `file`.
+    pub(crate) fn reread(mut file: &File, path: &Path) -> Result<Self, ReadError> {
+        let file = file.rewind().and_then(|()| file.try_clone());
+        let file = file.map_err(|error| ReadError::io("reading", path, error))?;
         Ok(Self { path: path.to_owned(), file: BufReader::new(file), last: None })
     }
 

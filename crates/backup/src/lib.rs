@@ -33,6 +33,7 @@ mod source;
 mod status;
 #[cfg(feature = "stores")]
 pub mod stores;
+mod v2;
 mod write;
 
 pub use disk_space::bytes_free;
@@ -45,4 +46,5 @@ pub use restore::{Restore, Restored};
 pub use source::{PointInTime, UNKNOWN_LEASE_TTL_S};
 pub use status::print::size;
 pub use status::{Format, Status};
-pub use write::{WriteError, storage_version, write};
+pub use v2::{V2Changes, V2Gap, V2Scope, V2Summary, position_of as v2_position_of};
+pub use write::{WriteError, storage_version, write, write_for};

@@ -16,6 +16,7 @@ use crate::fill::{InitialState, fill};
 use crate::initial_members::InitialCluster;
 use crate::read::{BackupFile, ReadError};
 use crate::source::{PointInTime, Source};
+use crate::v2::V2Summary;
 use crate::{database_copy, disk_space};
 
 /// Hex digits in the name of a member's subdirectory of the WAL directory.
@@ -52,6 +53,10 @@ pub struct Restored {
     pub rows: u64,
     /// Leases of restored keys that no backup lists; they got [`crate::UNKNOWN_LEASE_TTL_S`].
     pub unknown_leases: Vec<i64>,
+    /// The restored v2 data.
+    pub v2: V2Summary,
+    /// What the restore lacks, one line each, for the operator.
+    pub warnings: Vec<String>,
 }
 
 impl Restore {
@@ -81,7 +86,8 @@ impl Restore {
         self.check_directories()?;
         let (file, staged) = self.open()?;
         let sum = file.sum(self.skip_hash_check)?;
-        let source = Source::open(&file, point)?;
+        let mut source = Source::open(&file, point)?;
+        let warnings = Vec::from_iter(source.v2.finish(self.bump_revision));
         disk_space::check(&source, &self.data_dir, disk_space::bytes_free(&self.data_dir)?)??;
 
         let staged = staged.map_or_else(|| StagedDir::begin(&self.data_dir), Ok)?;
@@ -118,6 +124,8 @@ impl Restore {
             revision: filled.revision,
             rows: filled.rows,
             unknown_leases,
+            v2: V2Summary::of(&source.v2.tree),
+            warnings,
         })
     }
 

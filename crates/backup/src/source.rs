@@ -1,6 +1,7 @@
 //! What a restore reads: a full backup, alone or with incremental ones up to a revision.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::fs::File;
 use std::hash::{BuildHasher, RandomState};
 use std::path::PathBuf;
 
@@ -8,6 +9,7 @@ use store::{LeaseId, RecordView, Role, User};
 
 use crate::increment::{AuthState, Frame, Frames};
 use crate::read::{BackupFile, ReadError, Row};
+use crate::v2::V2State;
 
 /// TTL in seconds for a lease that was granted and ended between two backups, so that neither records its TTL.
 pub const UNKNOWN_LEASE_TTL_S: i64 = 60;
@@ -35,6 +37,9 @@ pub(crate) struct Source<'a> {
     pub unknown_leases: BTreeSet<i64>,
     pub auth: AuthState,
     pub compacted: Option<i64>,
+    pub v2: V2State,
+    /// Opened once, because the thread that writes the data directory may run as a user who cannot open it.
+    increments: Option<File>,
 }
 
 impl<'a> Source<'a> {
@@ -42,10 +47,15 @@ impl<'a> Source<'a> {
         file: &'a BackupFile,
         point: Option<&'a PointInTime>,
     ) -> Result<Self, ReadError> {
+        file.check_storage_version()?;
         let leases = file.leases()?.into_iter().map(|(id, ttl_s)| (id.0, ttl_s)).collect();
         let (auth, compacted) = (AuthState::of(file)?, file.compacted_revision()?);
+        let v2 = V2State::of(file, file.v2()?)?;
+        let open = |path| File::open(path).map_err(|error| ReadError::io("opening", path, error));
+        let increments = point.map(|point| open(&point.increments)).transpose()?;
+        let unknown_leases = BTreeSet::new();
         let mut source =
-            Self { file, point, leases, unknown_leases: BTreeSet::new(), auth, compacted };
+            Self { file, point, leases, unknown_leases, auth, compacted, v2, increments };
         if let Some(point) = point {
             let mut nearby = point.earlier_leases.clone();
             nearby.extend(source.apply_trailers(point)?);
@@ -56,8 +66,7 @@ impl<'a> Source<'a> {
 
     /// Every version of every key, in order of revision.
     pub(crate) fn rows(&self) -> Result<impl Iterator<Item = Result<Row, ReadError>>, ReadError> {
-        let frames = self.point.map(|point| Frames::open(&point.increments)).transpose()?;
-        let later = frames.into_iter().flatten().filter_map(|frame| match frame {
+        let later = self.frames()?.into_iter().flatten().filter_map(|frame| match frame {
             Ok(Frame::Row(row)) => Some(Ok(row)),
             Ok(Frame::Trailer(_)) => None,
             Err(error) => Some(Err(error)),
@@ -74,11 +83,16 @@ impl<'a> Source<'a> {
         users.zip(roles).ok_or_else(damaged)
     }
 
-    /// Adopts the leases, auth state and compaction revision of the last backup that is restored completely. Returns
-    /// the leases of the next backup, or of the previous one if there is no next.
+    fn frames(&self) -> Result<Option<Frames>, ReadError> {
+        let increments = self.increments.as_ref().zip(self.point);
+        increments.map(|(file, point)| Frames::reread(file, &point.increments)).transpose()
+    }
+
+    /// Adopts the leases, auth state, v2 data and compaction revision of the last backup that is restored completely.
+    /// Returns the leases of the next backup, or of the previous one if there is no next.
     fn apply_trailers(&mut self, point: &PointInTime) -> Result<BTreeMap<i64, i64>, ReadError> {
         let mut before = BTreeMap::new();
-        for frame in Frames::open(&point.increments)? {
+        for frame in self.frames()?.into_iter().flatten() {
             let Frame::Trailer(trailer) = frame? else { continue };
             if trailer.revision > point.revision {
                 return Ok(trailer.leases);
@@ -88,6 +102,9 @@ impl<'a> Source<'a> {
             if let Some(auth) = trailer.auth {
                 self.auth = auth;
             }
+            self.v2
+                .apply(trailer.v2)
+                .map_err(|what| ReadError::content(&point.increments, what))?;
         }
         Ok(before)
     }

@@ -1,6 +1,7 @@
 //! Maps each request message to its method and response type.
 
 use api::etcdserverpb::*;
+use api::v2_backup::{V2Request, V2Response};
 use api::{v3electionpb, v3lockpb};
 use bytes::Bytes;
 use prost::Message;
@@ -44,6 +45,7 @@ requests! { true:
     LeaseLeasesRequest => LeaseLeases, LeaseLeasesResponse;
     MemberListRequest => MemberList, MemberListResponse;
     StatusRequest => Status, StatusResponse;
+    V2Request => Status, V2Response;
     HashKvRequest => HashKv, HashKvResponse;
     AuthStatusRequest => AuthStatus, AuthStatusResponse;
     AuthenticateRequest => Authenticate, AuthenticateResponse;

@@ -2,6 +2,7 @@
 
 #[cfg(test)]
 mod tests;
+mod v2;
 
 use std::collections::HashMap;
 use std::fs::File;

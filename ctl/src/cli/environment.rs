@@ -48,7 +48,7 @@ pub fn flags(typed: &ArgMatches) -> Vec<OsString> {
 
 /// Prints the effective global flags on stderr, except secrets.
 pub fn show(matches: &ArgMatches) {
-    const SECRETS: [&str; 3] = ["user", "password", "auth-jwt-token"];
+    const SECRETS: [&str; 4] = ["user", "v2-user", "password", "auth-jwt-token"];
     for flag in Global::augment_args(Command::new("flags")).get_arguments() {
         let Some(name) = flag.get_long().filter(|name| !SECRETS.contains(name)) else { continue };
         let values = matches.get_raw(flag.get_id().as_str()).into_iter().flatten();

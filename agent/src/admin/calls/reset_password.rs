@@ -16,7 +16,7 @@ use crate::member::Member;
 use crate::member::auth::passwords::Password;
 use crate::member::lifecycle::Lifecycle;
 use crate::services::v2::Principal;
-use crate::services::v2::auth::User;
+use crate::services::v2::auth::{ROOT, User, is_enabled};
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -72,9 +72,15 @@ async fn reset_v3(member: &Member, name: &str, password: &str) -> Result<(), Adm
 }
 
 async fn reset_v2(member: &Arc<Member>, name: &str, password: &str) -> Result<(), AdminError> {
-    User::find(member, name).ok_or_else(|| not_found("v2", name))?;
     let change = User { user: name.to_owned(), password: password.to_owned(), ..User::default() };
-    let changed = change.change(member, &Principal::Operator).await;
+    let changed = match User::find(member, name) {
+        Some(_) => change.change(member, &Principal::Operator).await,
+        // After a restore from a backup without v2 data, authentication is on but has no users.
+        None if name == ROOT && is_enabled(member) => {
+            change.create(member, &Principal::Operator).await
+        }
+        None => return Err(not_found("v2", name)),
+    };
     changed.map(drop).map_err(|error| AdminError::failed(error.text))
 }
 

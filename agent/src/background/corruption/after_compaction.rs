@@ -52,6 +52,7 @@ async fn look(member: &Member, open: &mut Option<(i64, HashCheck)>) -> Result<Op
         if member.node.members().len() < 2 {
             return Ok(Some(revision));
         }
+        HashCheck::compare_v2(member).await?;
         let own = peer_hash::of_store(member.store.clone(), revision).await?;
         if own.compact_revision != revision {
             return Ok(None);

@@ -11,7 +11,7 @@ use thiserror::Error as ThisError;
 
 use super::ask_all::ask_all;
 use super::majority::{HashComparison, are_comparable, compare_hashes, voters};
-use super::peer_hash::{self, HASH_TIMEOUT};
+use super::peer_hash::{self, HASH_TIMEOUT, Keyspace};
 
 /// Minimum timeout for the other members' hashes.
 const RESPONSE_TIMEOUT_MIN: Duration = Duration::from_secs(10);
@@ -25,13 +25,14 @@ const RETRY_DELAY: Duration = Duration::from_millis(500);
 /// This member's data differs from that of other members.
 #[derive(Debug, ThisError)]
 #[error(
-    "data inconsistency: the hash of this member ({own}) at revision {revision} differs from that of \
+    "data inconsistency: the hash of this member ({own}) at {counter} {revision} differs from that of \
      {others}, and no majority shares it; replace this member, or start it without InitialCorruptCheck if \
      the other members are the corrupt ones; the data was not modified"
 )]
 pub struct HashMismatch {
     own: MemberId,
     others: String,
+    counter: &'static str,
     revision: i64,
 }
 
@@ -41,9 +42,25 @@ pub struct HashMismatch {
 /// # Errors
 /// [`HashMismatch`], as [`anyhow::Error`]; and when the own data cannot be read.
 pub async fn check(node: &Node) -> anyhow::Result<()> {
-    let begin = Instant::now();
-    let own = peer_hash::of_store(node.store().clone(), 0).await?;
-    let hashes = gather(node, own, response_timeout(begin.elapsed())).await;
+    let v2 = async {
+        let Some(own) = peer_hash::of_v2(node.store()) else { return Ok(()) };
+        compare(node, Keyspace::V2, own, RESPONSE_TIMEOUT_MIN).await
+    };
+    let v3 = async {
+        let begin = Instant::now();
+        let own = peer_hash::of_store(node.store().clone(), 0).await?;
+        compare(node, Keyspace::V3, own, response_timeout(begin.elapsed())).await
+    };
+    tokio::try_join!(v2, v3).map(drop)
+}
+
+async fn compare(
+    node: &Node,
+    keyspace: Keyspace,
+    own: HashKv,
+    limit: Duration,
+) -> anyhow::Result<()> {
+    let hashes = gather(node, keyspace, own, limit).await;
     let others: Vec<String> = hashes
         .iter()
         .filter(|(_, digest)| digest.hash != own.hash)
@@ -57,12 +74,13 @@ pub async fn check(node: &Node) -> anyhow::Result<()> {
         HashComparison::Differ(_) | HashComparison::NoMajority => Err(HashMismatch {
             own: node.member_id(),
             others: others.join(", "),
+            counter: if keyspace == Keyspace::V2 { "v2 index" } else { "revision" },
             revision: own.hash_revision,
         }
         .into()),
         HashComparison::Same => {
             let compared = hashes.len() - 1;
-            tracing::info!(compared, "initial corruption check passed");
+            tracing::info!(compared, ?keyspace, "initial corruption check passed");
             Ok(())
         }
     }
@@ -74,14 +92,19 @@ fn response_timeout(own_took: Duration) -> Duration {
 
 /// Collects comparable hashes. While hashes differ and none has a majority, retries the missing members:
 /// one that is merely restarting may break the tie.
-async fn gather(node: &Node, own: HashKv, limit: Duration) -> BTreeMap<MemberId, HashKv> {
+async fn gather(
+    node: &Node,
+    keyspace: Keyspace,
+    own: HashKv,
+    limit: Duration,
+) -> BTreeMap<MemberId, HashKv> {
     let mut hashes = BTreeMap::from([(node.member_id(), own)]);
     let begin = Instant::now();
     loop {
         let members = node.members();
         let unknown = members.iter().map(|member| member.id).filter(|id| !hashes.contains_key(id));
         let left = limit.saturating_sub(begin.elapsed());
-        let ask = |id| peer_hash::of_member(node, id, own.hash_revision);
+        let ask = |id| peer_hash::of_member(node, id, keyspace, own.hash_revision);
         for (member, answer) in ask_all(unknown.collect::<Vec<_>>(), left, ask).await {
             match answer.unwrap_or(Err(Error::Timeout)) {
                 Ok(hash) if are_comparable(&hash, &own) => drop(hashes.insert(member, hash)),
@@ -89,7 +112,7 @@ async fn gather(node: &Node, own: HashKv, limit: Duration) -> BTreeMap<MemberId,
                     tracing::info!(%member, "corruption check skipped a member that is at a different revision");
                 }
                 Err(error) => {
-                    tracing::warn!(%member, %error, "corruption check skipped a member that returned no hash")
+                    tracing::warn!(%member, ?keyspace, %error, "corruption check skipped a member that returned no hash")
                 }
             }
         }

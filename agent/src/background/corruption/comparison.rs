@@ -9,7 +9,7 @@ use api::etcdserverpb::{AlarmMember, AlarmRequest, AlarmType};
 use store::{HashKv, MemberId, Op, WHOLE_CLUSTER};
 
 use super::majority::{HashComparison, are_comparable, compare_hashes, voters};
-use super::peer_hash;
+use super::peer_hash::{self, Keyspace};
 use crate::member::Member;
 
 /// How long to retry unresponsive members while hashes differ and none has a majority. A lagging or
@@ -20,6 +20,7 @@ const RETRY_DELAY: Duration = Duration::from_millis(500);
 /// The hashes of one revision and compaction, as far as they are known.
 #[derive(Debug)]
 pub struct HashCheck {
+    keyspace: Keyspace,
     own: HashKv,
     hashes: BTreeMap<MemberId, HashKv>,
 }
@@ -27,7 +28,18 @@ pub struct HashCheck {
 impl HashCheck {
     /// Begins with this member's own hash.
     pub fn new(member: &Member, own: HashKv) -> Self {
-        Self { own, hashes: BTreeMap::from([(MemberId(member.id()), own)]) }
+        Self { keyspace: Keyspace::V3, own, hashes: BTreeMap::from([(MemberId(member.id()), own)]) }
+    }
+
+    /// Compares the v2 data of all members that can answer, and raises alarms.
+    ///
+    /// # Errors
+    /// Those of a proposal.
+    pub async fn compare_v2(member: &Member) -> Result<(), Error> {
+        let Some(own) = peer_hash::of_v2(&member.store) else { return Ok(()) };
+        let mut check = Self { keyspace: Keyspace::V2, ..Self::new(member, own) };
+        check.ask(member).await;
+        check.conclude(member).await
     }
 
     /// Requests the missing hashes, retrying while no hash has a majority. Returns true if all are known.
@@ -51,7 +63,9 @@ impl HashCheck {
             if self.hashes.contains_key(id) {
                 continue;
             }
-            match peer_hash::of_member(&member.node, *id, self.own.hash_revision).await {
+            match peer_hash::of_member(&member.node, *id, self.keyspace, self.own.hash_revision)
+                .await
+            {
                 Ok(hash) if are_comparable(&hash, &self.own) => drop(self.hashes.insert(*id, hash)),
                 // That member has compacted since; the next comparison covers it.
                 Ok(_) => {}
@@ -78,6 +92,7 @@ impl HashCheck {
         for suspect in suspects {
             if suspect.0 == WHOLE_CLUSTER {
                 tracing::error!(
+                    keyspace = ?self.keyspace,
                     revision,
                     "data inconsistency: the members' hashes differ and no majority agrees, so the cluster \
                      rejects requests; compare the members and restore a backup"
@@ -85,6 +100,7 @@ impl HashCheck {
             } else {
                 tracing::error!(
                     member = %suspect,
+                    keyspace = ?self.keyspace,
                     revision,
                     "data inconsistency: this member's data differs from the majority's, so it rejects \
                      client requests; replace this member"

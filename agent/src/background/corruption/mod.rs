@@ -7,6 +7,8 @@
 //! is elected; the others keep serving. Without a majority the alarm applies to the whole cluster, and all
 //! members reject requests (decision 0010).
 //!
+//! The v2 keys have a hash of their own, at a v2 index, which every check compares in the same way.
+//!
 //! - [`majority`]: which members are right, from their hashes
 //! - [`peer_hash`]: how members ask each other for a hash
 //! - [`comparison`]: one comparison with all members

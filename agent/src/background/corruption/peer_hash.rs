@@ -5,7 +5,7 @@
 //! | revision (8) | hash (4), compact revision (8), hash revision (8) |
 //!
 //! Numbers are little endian. The answer may be an error of HashKV: compacted, or a revision that is
-//! still to come.
+//! still to come. A request for the v2 hash has the v2 index in the place of the revision.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,6 +13,7 @@ use std::time::Duration;
 use api::Error;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use raft::Node;
+use store::v2::Index;
 use store::{HashKv, MemberId, SharedStore};
 use tokio::sync::Semaphore;
 
@@ -24,6 +25,19 @@ pub const HASH_TIMEOUT: Duration = Duration::from_secs(300);
 
 const REQUEST_BYTES: usize = 8;
 const RESPONSE_BYTES: usize = 4 + 8 + 8;
+
+/// How long a member waits until it has applied the v2 index that it is asked about.
+const V2_WAIT_MAX: Duration = Duration::from_secs(1);
+const V2_WAIT_STEP: Duration = Duration::from_millis(20);
+
+/// The data that a hash covers. The two are compared separately: earlier releases have no v2 hash, and are skipped.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Keyspace {
+    /// The v3 keys, up to a revision.
+    V3,
+    /// The v2 keys, users and roles, at a v2 index.
+    V2,
+}
 
 /// Computes hashes for other members, one at a time.
 #[derive(Debug)]
@@ -55,6 +69,37 @@ impl PeerHasher {
         drop(permit);
         digest.map(encode)
     }
+
+    /// Handles another member's request for the v2 hash.
+    ///
+    /// # Errors
+    /// `FutureRevision` or `Compacted` if the hash at that index is unknown; `Internal` for a malformed request.
+    pub async fn answer_v2(
+        store: Option<Arc<SharedStore>>,
+        mut question: Bytes,
+    ) -> Result<Bytes, Error> {
+        if question.len() != REQUEST_BYTES {
+            return Err(Error::Internal("malformed hash request".to_owned()));
+        }
+        let (index, store) = (Index(question.get_u64_le()), store.ok_or(Error::Stopped)?);
+        let applied = async {
+            while store.read(|store| store.v2().index()) < index {
+                tokio::time::sleep(V2_WAIT_STEP).await;
+            }
+        };
+        tokio::time::timeout(V2_WAIT_MAX, applied).await.map_err(|_| Error::FutureRevision)?;
+        store.read(|store| v2_hash(store.v2(), index)).map(encode).ok_or(Error::Compacted)
+    }
+}
+
+/// The current hash of a store's v2 data; `None` if there has been no v2 write.
+pub fn of_v2(store: &SharedStore) -> Option<HashKv> {
+    store.read(|store| v2_hash(store.v2(), store.v2().index())).filter(|it| it.hash_revision > 0)
+}
+
+fn v2_hash(tree: &store::v2::Tree, index: Index) -> Option<HashKv> {
+    let hash_revision = index.0.cast_signed();
+    tree.hash_at(index).map(|hash| HashKv { hash, compact_revision: 0, hash_revision })
 }
 
 /// The hash of a store; 0 is the current revision.
@@ -70,9 +115,18 @@ pub async fn of_store(store: Arc<SharedStore>, revision: i64) -> Result<HashKv, 
 ///
 /// # Errors
 /// The member's error, or a timeout or connection error.
-pub async fn of_member(node: &Node, id: MemberId, revision: i64) -> Result<HashKv, Error> {
+pub async fn of_member(
+    node: &Node,
+    id: MemberId,
+    keyspace: Keyspace,
+    revision: i64,
+) -> Result<HashKv, Error> {
+    let request = match keyspace {
+        Keyspace::V3 => PeerRequest::HashKv,
+        Keyspace::V2 => PeerRequest::HashV2,
+    };
     let question = Bytes::copy_from_slice(&revision.to_le_bytes());
-    decode(node.call_member(id, PeerRequest::HashKv as u8, question, HASH_TIMEOUT).await?)
+    decode(node.call_member(id, request as u8, question, HASH_TIMEOUT).await?)
 }
 
 fn encode(digest: HashKv) -> Bytes {

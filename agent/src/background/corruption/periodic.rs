@@ -30,6 +30,7 @@ async fn compare(member: &Member) -> Result<(), Error> {
     }
     // Hash only committed data, which the other members have or will have shortly.
     member.node.read_index().await?;
+    HashCheck::compare_v2(member).await?;
     let own = peer_hash::of_store(member.store.clone(), 0).await?;
     let mut check = HashCheck::new(member, own);
     check.ask(member).await;

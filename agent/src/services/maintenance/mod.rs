@@ -8,6 +8,7 @@ mod hash_kv;
 mod move_leader;
 mod snapshot;
 mod status;
+mod v2_backup;
 
 pub use alarm::{alarm, disarm};
 pub use defragment::{defragment, shrink_database};

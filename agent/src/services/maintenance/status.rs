@@ -1,10 +1,14 @@
 //! Status: this member's local status, without contacting other members.
 
 use api::etcdserverpb::{AlarmMember, AlarmType, DowngradeInfo, StatusResponse};
+use api::v2_backup::V2Request;
 use api::{ETCD_VERSION, Error};
+use bytes::Bytes;
 use store::MemberId;
 
-use crate::member::Member;
+use super::v2_backup;
+use crate::member::{Member, decode};
+use transport::rpc::caller::Caller;
 use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;
 
@@ -18,8 +22,11 @@ const OPERATOR_NEEDED: &str = "operator needed: ";
 /// Answers a `StatusRequest`.
 ///
 /// # Errors
-/// Never fails; the return type matches the other handlers.
-pub fn status(member: &Member) -> Result<Frame, Failure> {
+/// If the request is malformed. A request about v2 data also fails without a quorum.
+pub async fn status(member: &Member, caller: &Caller<'_>, raw: Bytes) -> Result<Frame, Failure> {
+    if let V2Request { query: Some(query) } = decode(raw)? {
+        return v2_backup::status(member, caller, &query).await;
+    }
     let status = member.node.status();
     let in_use = member.applied.size_in_use();
     let alarms = member.store.read(|store| store.alarms());

@@ -48,6 +48,17 @@ pub enum ReadError {
         /// The SHA-256 computed from the database, in hex.
         found: String,
     },
+    /// A later etcd release wrote the file.
+    #[error(
+        "{} has storage version {found}, but this release reads only up to {}; upgrade Quorate, or downgrade that \
+         etcd first (etcdctl downgrade enable)", path.display(), api::ETCD_CLUSTER_VERSION
+    )]
+    StorageVersion {
+        /// The file.
+        path: PathBuf,
+        /// The version in the file.
+        found: String,
+    },
     /// A page is corrupt, or the file is not a bbolt database.
     #[error(transparent)]
     Bolt(#[from] bolt::ReadError),

@@ -15,8 +15,8 @@ use std::io::Read;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
-use api::authpb;
 use api::etcdserverpb::AlarmMember;
+use api::{Version, authpb};
 use bolt::Reader;
 use prost::Message;
 use ring::digest::{Context, SHA256, SHA256_OUTPUT_LEN};
@@ -30,6 +30,9 @@ use crate::records::{self, Lease, StoredMember};
 /// A backup is this much longer than a multiple of [`SECTOR_BYTES`]; etcd's rule.
 const CHECKSUM_BYTES: u64 = SHA256_OUTPUT_LEN as u64;
 const SECTOR_BYTES: u64 = 512;
+
+/// The most that an error quotes of a storage version.
+const VERSION_BYTES_MAX: usize = 32;
 
 /// Read buffer size for computing the checksum.
 const BLOCK_BYTES: usize = 1 << 20;
@@ -242,6 +245,16 @@ impl BackupFile {
     pub(crate) fn storage_version(&self) -> Result<Option<String>, ReadError> {
         let version = self.value("meta", b"storageVersion")?;
         Ok(version.and_then(|version| String::from_utf8(version).ok()))
+    }
+
+    /// Rejects a file of a later etcd release, which may hold data that a restore would silently drop.
+    pub(crate) fn check_storage_version(&self) -> Result<(), ReadError> {
+        let Some(found) = self.value("meta", b"storageVersion")? else { return Ok(()) };
+        let found = found[..found.len().min(VERSION_BYTES_MAX)].escape_ascii().to_string();
+        match Version::parse(&found).is_some_and(|version| version <= Version::own()) {
+            true => Ok(()),
+            false => Err(ReadError::StorageVersion { path: self.path.clone(), found }),
+        }
     }
 
     pub(crate) fn reader(&self) -> &Reader {

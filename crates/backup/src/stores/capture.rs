@@ -4,8 +4,9 @@ use std::io;
 use std::path::Path;
 use std::time::Duration;
 
-use crate::{AuthState, BackupFile, Change, Trailer};
+use crate::{AuthState, BackupFile, Change, Trailer, V2Changes, V2Gap};
 use api::etcdserverpb::ResponseHeader;
+use api::v2_backup::{V2Query, V2Status};
 use tokio::task::spawn_blocking;
 
 use super::entry::{Entry, Timeline, now_ms};
@@ -16,6 +17,7 @@ use super::samples::Samples;
 use super::scratch::TempBackupFile;
 use super::session::Session;
 use super::store::Store;
+use super::v2::{self, V2Mark};
 use super::{cluster, history};
 
 /// What is needed to take one backup.
@@ -36,6 +38,8 @@ pub struct Captured {
     pub head: Head,
     /// Whether it holds nothing that its parent lacks.
     pub is_unchanged: bool,
+    /// Why it lacks the v2 data, if it does.
+    pub v2_gap: Option<V2Gap>,
     data: TempBackupFile,
 }
 
@@ -53,14 +57,17 @@ struct Start {
     /// The auth version, read before the users themselves, so that a concurrent change is captured twice rather than
     /// missed.
     auth: String,
+    /// Read after `header`, so that the v2 data is at least as new as the revision.
+    v2: Option<V2Status>,
 }
 
 impl Capture<'_> {
     /// The backup that follows `head`: incremental where that is allowed and possible.
     pub async fn next(&self, head: Option<&Head>) -> Result<Captured, Error> {
         let header = cluster::header(self.session).await?;
-        let start =
-            Start { header, time_ms: now_ms(), auth: cluster::auth_version(self.session).await? };
+        let (time_ms, auth) = (now_ms(), cluster::auth_version(self.session).await?);
+        let v2 = v2::status(self.session, head.and_then(|head| head.manifest.v2)).await?;
+        let start = Start { header, time_ms, auth, v2 };
         let captured = match head.filter(|head| head.entry.line.cluster == header.cluster_id) {
             Some(head) => self.after(head, &start).await?,
             None => self.full(None, &start).await?,
@@ -103,7 +110,7 @@ impl Capture<'_> {
 
     async fn relation(&self, head: &Head, start: &Start) -> Result<Relation, Error> {
         let revision = head.entry.revision;
-        if start.header.revision < revision {
+        if start.header.revision < revision || start.v2.is_some_and(|v2| v2.diverges) {
             return Ok(Relation::Diverged);
         } else if cluster::is_compacted(self.session, revision).await? {
             return self.relation_by_samples(head).await;
@@ -143,6 +150,7 @@ impl Capture<'_> {
         compacted: i64,
     ) -> Result<Option<Captured>, Error> {
         let (last, before, revision) = (head.entry, &head.manifest, start.header.revision);
+        let v2 = self.v2_changes(start, before.v2).await?;
         let leases = cluster::leases(self.session).await?;
         let (mut data, mut tail) = (TempBackupFile::new(self.directory, 0)?, before.tail.clone());
         let mut samples = before.samples.clone();
@@ -154,37 +162,54 @@ impl Capture<'_> {
         if !reading.await? {
             return Ok(None);
         }
-        let mut trailer = Trailer { revision, compacted, leases, auth: None };
+        let mut trailer = Trailer { revision, compacted, leases, auth: None, v2 };
         if start.auth != before.auth {
             // Only a snapshot contains the password hashes.
-            trailer.auth = Some(self.snapshot(|file| Ok(AuthState::of(file)?)).await?.1);
+            trailer.auth =
+                Some(self.snapshot(V2Query::default(), |file| Ok(AuthState::of(file)?)).await?.1);
         }
         trailer.write(&mut data)?;
-        let manifest = describe(&data, start, &trailer, tail, samples);
-        let is_unchanged =
-            revision == last.revision && trailer.auth.is_none() && manifest.leases == before.leases;
+        let manifest = describe(&data, start, &trailer, tail, samples, before.v2);
+        let is_unchanged = revision == last.revision
+            && trailer.auth.is_none()
+            && manifest.leases == before.leases
+            && manifest.v2.unwrap_or_default() == before.v2.unwrap_or_default();
         let (sequence, parent) = (last.sequence + 1, Some(last.id));
         let entry = Entry { revision, sequence, time_ms: start.time_ms, parent, ..last };
         let head = Head { entry, manifest, full_time_ms: head.full_time_ms };
-        Ok(Some(Captured { is_unchanged, ..Captured::seal(head, data) }))
+        Ok(Some(Captured { is_unchanged, ..Captured::seal(head, data, &trailer) }))
+    }
+
+    async fn v2_changes(
+        &self,
+        start: &Start,
+        mark: Option<V2Mark>,
+    ) -> Result<Option<V2Changes>, Error> {
+        let Some(status) = start.v2 else { return Ok(None) };
+        if let Some(changes) = v2::without_download(status, mark) {
+            return Ok(Some(changes));
+        }
+        Ok(self.snapshot(v2::since(self.session, mark), |file| Ok(file.v2()?)).await?.1)
     }
 
     async fn full(&self, last: Option<&Entry>, start: &Start) -> Result<Captured, Error> {
-        let (data, (state, tail, samples)) = self.snapshot(inspect).await?;
+        let (data, (state, tail, samples)) =
+            self.snapshot(v2::everything(self.session), inspect).await?;
         let new = Timeline { number: self.next_timeline, cluster: start.header.cluster_id };
         let (line, sequence) = last.map_or((new, 1), |last| (last.line, last.sequence + 1));
         let (revision, time_ms) = (state.revision, now_ms());
         let entry = Entry { line, revision, sequence, time_ms, bytes: 0, parent: None, id: 0 };
-        let manifest = describe(&data, start, &state, tail, samples);
-        Ok(Captured::seal(Head { entry, manifest, full_time_ms: Some(time_ms) }, data))
+        let manifest = describe(&data, start, &state, tail, samples, None);
+        Ok(Captured::seal(Head { entry, manifest, full_time_ms: Some(time_ms) }, data, &state))
     }
 
     /// Downloads a snapshot, verifies its checksum, and returns it with the result of `read`.
     async fn snapshot<T: Send + 'static>(
         &self,
+        query: V2Query,
         read: fn(&BackupFile) -> Result<T, Error>,
     ) -> Result<(TempBackupFile, T), Error> {
-        let mut data = cluster::snapshot(self.session, self.directory).await?;
+        let mut data = cluster::snapshot(self.session, self.directory, query).await?;
         let reading = spawn_blocking(move || {
             let file = BackupFile::open(&data.path()?)?;
             file.sum(false)?;
@@ -201,10 +226,10 @@ impl Captured {
     }
 
     /// Fills in the backup's size and ID.
-    fn seal(mut head: Head, data: TempBackupFile) -> Self {
+    fn seal(mut head: Head, data: TempBackupFile, state: &Trailer) -> Self {
         head.entry.bytes = data.bytes;
         head.entry.id = manifest::id(&head.entry, &head.manifest.encode());
-        Self { head, is_unchanged: false, data }
+        Self { head, is_unchanged: false, v2_gap: V2Gap::of(state.v2.as_ref()), data }
     }
 }
 
@@ -214,9 +239,11 @@ fn describe(
     state: &Trailer,
     tail: Tail,
     samples: Samples,
+    v2_before: Option<V2Mark>,
 ) -> Manifest {
+    let v2 = V2Mark::after(v2_before, state.v2.as_ref());
     let (sha256, auth, leases) = (data.sha256(), start.auth.clone(), leases_sum(&state.leases));
-    Manifest { format: FORMAT, sha256, compacted: state.compacted, auth, leases, tail, samples }
+    Manifest { format: FORMAT, sha256, compacted: state.compacted, auth, leases, tail, samples, v2 }
 }
 
 /// Reads all that a restore will read, so that a snapshot that cannot be restored is never stored.
@@ -233,5 +260,15 @@ fn inspect(file: &BackupFile) -> Result<(Trailer, Tail, Samples), Error> {
         }
     }
     let leases = file.leases()?.into_iter().map(|(id, ttl_s)| (id.0, ttl_s)).collect();
-    Ok((Trailer { revision, compacted, leases, auth: Some(AuthState::of(file)?) }, tail, samples))
+    Ok((
+        Trailer {
+            revision,
+            compacted,
+            leases,
+            auth: Some(AuthState::of(file)?),
+            v2: file.v2_header()?,
+        },
+        tail,
+        samples,
+    ))
 }

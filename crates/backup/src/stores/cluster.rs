@@ -6,6 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use api::etcdserverpb::*;
+use api::v2_backup::{V2Query, V2Request};
 use client::{CallError, Method, Stream, encode};
 use futures::StreamExt;
 use prost::Message;
@@ -88,9 +89,13 @@ pub async fn auth_version(session: &Session) -> Result<String, CallError> {
 }
 
 /// Downloads a snapshot.
-pub async fn snapshot(session: &Session, directory: &Path) -> Result<TempBackupFile, Error> {
+pub async fn snapshot(
+    session: &Session,
+    directory: &Path,
+    query: V2Query,
+) -> Result<TempBackupFile, Error> {
     let mut stream = session.stream(Method::Snapshot).await?;
-    stream.send(encode(&SnapshotRequest {}))?;
+    stream.send(encode(&V2Request::from(query)))?;
     stream.finish()?;
     let mut piece: Option<SnapshotResponse> = next(&mut stream, SNAPSHOT_SILENCE_MAX).await?;
     let bytes = piece.as_ref().map_or(0, |first| first.blob.len() as u64 + first.remaining_bytes);

@@ -9,6 +9,7 @@ use sha2::{Digest, Sha256};
 use super::entry::Entry;
 use super::error::Error;
 use super::samples::Samples;
+use super::v2::V2Mark;
 
 /// The format version, covering object names, manifest and data.
 pub const FORMAT: u32 = 1;
@@ -37,6 +38,9 @@ pub struct Manifest {
     /// Sampled keys, which identify the history after a compaction.
     #[serde(default, skip_serializing_if = "Samples::is_empty")]
     pub samples: Samples,
+    /// How far the chain has the v2 data; absent if the server or the writer does not support that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub v2: Option<V2Mark>,
 }
 
 /// A CRC of each of the last revisions. Detects a cluster that was restored or wiped but kept its ID.

@@ -22,6 +22,7 @@ mod selection;
 mod session;
 mod spool;
 mod store;
+mod v2;
 
 pub use capture::{Capture, Captured};
 pub use catalog::Catalog;

@@ -54,6 +54,8 @@ pub struct Runner<'a> {
     success_s: u64,
     /// The last reported store error, while the store is unavailable.
     outage: Option<String>,
+    /// The last reported reason why backups lack the v2 data.
+    v2_gap: Option<crate::V2Gap>,
 }
 
 impl<'a> Runner<'a> {
@@ -74,6 +76,7 @@ impl<'a> Runner<'a> {
             damaged_fulls: 0,
             success_s: 0,
             outage: None,
+            v2_gap: None,
         })
     }
 
@@ -142,6 +145,9 @@ impl<'a> Runner<'a> {
             let directory = &self.policy.spool_dir;
             let capture = Capture { session, directory, full_every, next_timeline };
             let mut captured = capture.next(head.as_ref()).await?;
+            if std::mem::replace(&mut self.v2_gap, captured.v2_gap) != self.v2_gap {
+                note(self.v2_gap.map_or("backups include the v2 data again", |gap| gap.warning()));
+            }
             if !captured.is_unchanged {
                 self.keep(&mut captured).await?;
                 head = Some(captured.head);

@@ -8,12 +8,19 @@ use client::{Answer, CallError, Client, Method, Request, Stream};
 pub struct Session {
     pub(super) client: Client,
     call_max: Duration,
+    pub(super) v2_login: Option<(String, String)>,
 }
 
 impl Session {
     /// Calls through `client`, and waits `call_max` for each response.
     pub fn new(client: Client, call_max: Duration) -> Self {
-        Self { client, call_max }
+        Self { client, call_max, v2_login: None }
+    }
+
+    /// Asks for v2 data with this name and password.
+    #[must_use]
+    pub fn with_v2_login(self, v2_login: Option<(String, String)>) -> Self {
+        Self { v2_login, ..self }
     }
 
     pub(super) async fn ask<R: Request>(

@@ -11,6 +11,7 @@ use store::{LeaseId, Revision};
 use thiserror::Error;
 
 use crate::records::{self, Lease};
+use crate::v2::{self, V2Scope};
 
 /// The highest cluster version recorded in the file. etcd 3.5 and later read it and refuse to start if they are older.
 /// Newer releases raise it, as after an upgrade.
@@ -35,12 +36,30 @@ pub fn storage_version(cluster: Option<&str>) -> String {
     cluster.unwrap_or(ETCD_CLUSTER_VERSION).to_owned()
 }
 
-/// Writes the whole state as a database file of etcd. Blocks.
+/// Writes the whole state as a database file of etcd, with all v2 data: for the local operator. Blocks.
 ///
 /// # Errors
 /// When writing to the sink fails, the database cannot be read, or something does not fit the format.
 pub fn write<W: Write + Seek>(state: &FrozenState, sink: W) -> Result<Finished<W>, WriteError> {
+    write_for(state, &V2Scope { is_v2_root: true, ..V2Scope::default() }, sink)
+}
+
+/// As [`write()`], for a client that has asked for `scope`.
+///
+/// # Errors
+/// As [`write()`].
+pub fn write_for<W: Write + Seek>(
+    state: &FrozenState,
+    scope: &V2Scope,
+    sink: W,
+) -> Result<Finished<W>, WriteError> {
     let mut file = Writer::new(sink).map_err(bolt::WriteError::Io)?;
+    fill(&mut file, v2::BUCKET, |bucket| v2::write(&state.rows, scope, bucket))?;
+    if scope.is_v2_only {
+        fill(&mut file, "key", |_| Ok(()))?;
+        fill(&mut file, "meta", |bucket| meta(state, bucket))?;
+        return Ok(file.finish()?);
+    }
     fill(&mut file, "key", |bucket| keys(state, bucket))?;
     fill(&mut file, "lease", |bucket| leases(state, bucket))?;
     fill(&mut file, "alarm", |bucket| alarms(state, bucket))?;

@@ -38,8 +38,21 @@ impl Reader {
     pub fn open(path: impl AsRef<Path>) -> Result<Self, ReadError> {
         let path = path.as_ref();
         let file = File::open(path).map_err(|error| ReadError::io("opening", path, error))?;
+        Self::from_file(file, path)
+    }
+
+    /// As [`Self::open`], for an open file. `path` appears in errors.
+    ///
+    /// # Errors
+    /// As [`Self::open`].
+    pub fn from_file(file: File, path: &Path) -> Result<Self, ReadError> {
         let meta = open::newest_meta(&file, path)?;
         Ok(Self { file, path: path.to_owned(), meta })
+    }
+
+    /// Whether bbolt has committed a transaction to the file, as opposed to [`crate::Writer`] having written all of it.
+    pub fn has_commits(&self) -> bool {
+        self.meta.transaction > 1
     }
 
     /// Bytes of the pages that the database has; the file may be longer.

@@ -13,7 +13,7 @@ use store::{LeaseId, MemberAttributes, Revision, Role, RowKind, User};
 use super::error::BackendError;
 use super::tables::Tables;
 use super::transaction::{insert_alarm, insert_lease, insert_member, member_message};
-use super::{auth, files, rows, schema};
+use super::{auth, files, rows, schema, v2};
 use crate::position::LogPosition;
 
 /// Number of the only database in its directory.
@@ -159,6 +159,20 @@ impl DatabaseBuilder {
         self.run(|connection| {
             auth::set_enabled(connection, is_enabled)?;
             auth::set_revision(connection, revision)
+        })
+    }
+
+    /// Adds the v2 keys and their events. An unused tree adds nothing, so the database keeps format 1.
+    ///
+    /// # Errors
+    /// On an I/O error.
+    pub fn v2(&self, tree: &store::v2::Tree) -> Result<(), BackendError> {
+        self.run(|connection| {
+            for (path, node) in tree.nodes() {
+                v2::receive_node(connection, path.as_str(), &node.to_bytes())?;
+            }
+            let mut events = tree.events();
+            events.try_for_each(|it| v2::receive_event(connection, it.index().0, &it.to_bytes()))
         })
     }
 

@@ -33,6 +33,11 @@ impl History {
         self.events.front().map_or(Index(1), |event| event.index())
     }
 
+    /// The events, oldest first.
+    pub fn iter(&self) -> impl DoubleEndedIterator<Item = &Arc<Event>> {
+        self.events.iter()
+    }
+
     /// Appends the next event and drops the oldest ones that exceed the limits.
     ///
     /// # Panics

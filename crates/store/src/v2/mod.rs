@@ -16,6 +16,8 @@
 //!
 //! The contract is what etcd 3.4 does: the tests replay its responses.
 
+pub mod auth_paths;
+mod digest;
 mod encoding;
 mod error;
 mod event;
@@ -26,6 +28,7 @@ pub mod json;
 mod listing;
 mod node;
 mod path;
+mod rebuild;
 mod request;
 mod tree;
 mod write;

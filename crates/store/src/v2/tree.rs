@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 use std::sync::Arc;
 
+use super::digest::Digest;
 use super::encoding::Malformed;
 use super::error::{Error, ErrorCode};
 use super::event::Event;
@@ -22,6 +23,7 @@ pub struct Tree {
     ends: BTreeSet<(UnixNanos, Path)>,
     pub(super) history: History,
     bytes: u64,
+    pub(super) digest: Digest,
 }
 
 /// The effects of one write, for the database and for watchers.
@@ -57,6 +59,21 @@ impl Tree {
     /// Counts the successful writes so far.
     pub fn index(&self) -> Index {
         self.history.last()
+    }
+
+    /// The hash of all nodes as of `index`; `None` if that index is in the future or no longer remembered.
+    pub fn hash_at(&self, index: Index) -> Option<u32> {
+        if index == self.index() { Some(self.digest.current) } else { self.digest.earlier(index) }
+    }
+
+    /// All nodes except the root, hidden ones included, in path order.
+    pub fn nodes(&self) -> impl Iterator<Item = (&Path, &Node)> {
+        self.nodes.iter()
+    }
+
+    /// The events that are kept, oldest first.
+    pub fn events(&self) -> impl DoubleEndedIterator<Item = &Arc<Event>> {
+        self.history.iter()
     }
 
     /// Files and directories, the root not counted.
@@ -176,8 +193,9 @@ impl Tree {
         next.is_none_or(|(path, _)| !path.is_below(directory))
     }
 
-    /// Inserts a node, replacing any node at `path`.
-    pub(super) fn put(&mut self, path: Path, node: Node) {
+    /// Inserts a node, replacing any node at `path`. Records no event and creates no parent directory.
+    pub fn put(&mut self, path: Path, node: Node) {
+        self.digest.add(&path, &node);
         let end = node.expires;
         self.bytes += cost(&path, &node);
         if let Some(before) = self.nodes.insert(path.clone(), node) {
@@ -202,8 +220,9 @@ impl Tree {
         gone
     }
 
-    /// Removes a deleted or replaced node from the size total and the expiry index.
+    /// Removes a deleted or replaced node from the size total, the hash and the expiry index.
     fn forget(&mut self, path: Path, node: &Node) {
+        self.digest.remove(&path, node);
         self.bytes -= cost(&path, node);
         if let Some(end) = node.expires {
             self.ends.remove(&(end, path));

@@ -18,6 +18,7 @@ impl Tree {
     /// `DirectoryNotEmpty`, as etcd has them.
     pub fn apply(&mut self, request: &Request) -> Result<Vec<Applied>, Error> {
         let at = request.at;
+        self.digest.remember(self.index());
         let applied = match &request.write {
             Write::Set(path, new) => self.set(path, new, at),
             Write::Create(path, new) => self.create(path.clone(), new, at),

@@ -48,6 +48,7 @@ impl Create {
         };
         let mut captured = capture.next(head.as_ref()).await?;
         captured.put(&store).await?;
+        captured.v2_gap.iter().for_each(|gap| backup::stores::note(gap.warning()));
         let entry = captured.head.entry;
         context.printer.line(&match context.printer.format {
             Format::Json => entry.json().to_string(),

@@ -61,6 +61,10 @@ impl Restore {
             object["unknown_leases"] =
                 restored.unknown_leases.iter().copied().map(report_lease).collect();
         }
+        if !restored.warnings.is_empty() {
+            restored.warnings.iter().for_each(|warning| note(format!("warning: {warning}")));
+            object["warnings"] = restored.warnings.clone().into();
+        }
         if last < wanted {
             object["lost"] = report_loss(&last, &wanted);
         }

@@ -5,8 +5,10 @@ mod inspect;
 
 use std::path::PathBuf;
 
-use api::etcdserverpb::{SnapshotRequest, SnapshotResponse};
+use api::etcdserverpb::SnapshotResponse;
+use api::v2_backup::{V2Query, V2Request};
 use backup::command::RestoreFlags;
+use backup::{BackupFile, V2Gap};
 use clap::{Args, Subcommand};
 use client::{CallError, Method, encode};
 use prost::Message;
@@ -15,6 +17,7 @@ use tokio::time::timeout;
 use super::wrong;
 use crate::context::Context;
 use crate::failure::{Failure, without_errno};
+use crate::output::complain;
 use crate::program::usage;
 use crate::progress;
 use crate::session::{NO_TIMEOUT, Session};
@@ -77,6 +80,10 @@ impl Save {
                 CallError::Late("the snapshot did not finish within --command-timeout".to_owned());
             Err(Failure::Interrupted(text.to_string()))
         })?;
+        let v2 = BackupFile::open(path).and_then(|file| file.v2_header());
+        if let Some(gap) = v2.ok().and_then(|header| V2Gap::of(header.as_ref())) {
+            complain(gap.warning())?;
+        }
         context.printer.line(&format!("Snapshot saved at {}", path.display()))?;
         if !version.is_empty() {
             context.printer.line(&format!("Server version {version}"))?;
@@ -87,6 +94,15 @@ impl Save {
 
 /// Downloads a snapshot into `part`. Returns its storage version, which is empty for members older than 3.6.
 pub async fn fetch(session: &Session, part: PartialFile) -> Result<String, Failure> {
+    fetch_with(session, part, V2Query::with_login(session.v2_login.as_ref())).await
+}
+
+/// As [`fetch`], with the given request for v2 data.
+pub async fn fetch_with(
+    session: &Session,
+    part: PartialFile,
+    query: V2Query,
+) -> Result<String, Failure> {
     let way = |error: CallError| Failure::mid_operation(&error);
     let written = |error: std::io::Error| {
         Failure::Interrupted(format!(
@@ -95,7 +111,7 @@ pub async fn fetch(session: &Session, part: PartialFile) -> Result<String, Failu
         ))
     };
     let mut stream = session.stream(Method::Snapshot).await.map_err(way)?;
-    stream.send(encode(&SnapshotRequest {})).map_err(way)?;
+    stream.send(encode(&V2Request::from(query))).map_err(way)?;
     stream.finish().map_err(way)?;
     let (mut part, mut bar, mut version) = (part.writer(), None, String::new());
     while let Some(message) = stream.next().await.map_err(way)? {

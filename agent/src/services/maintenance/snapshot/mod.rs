@@ -19,8 +19,9 @@ use std::time::{Duration, Instant};
 use std::{io, thread};
 
 use api::Error;
-use api::etcdserverpb::{SnapshotRequest, SnapshotResponse};
-use backup::storage_version;
+use api::etcdserverpb::SnapshotResponse;
+use api::v2_backup::V2Request;
+use backup::{V2Scope, storage_version};
 use futures::stream::try_unfold;
 use storage::Health;
 use store::{AuthInfo, Store};
@@ -31,8 +32,11 @@ use tonic::Code;
 use self::blocks::Block;
 use self::error::SnapshotError;
 use self::scratch::Scratch;
+use super::v2_backup::v2_root;
 use crate::member::auth::{Access, Permit};
 use crate::member::{Member, decode};
+use crate::services::v2::{Permission, Principal};
+use transport::rpc::caller::Caller;
 use transport::rpc::frame::Frame;
 use transport::rpc::method::Method;
 use transport::rpc::read_message;
@@ -56,17 +60,26 @@ const NICE: i32 = 10;
 /// If the request is malformed or the user lacks the root role. Later errors end the stream.
 pub async fn snapshot(
     member: &Arc<Member>,
+    caller: &Caller<'_>,
     access: &Access,
     mut body: RequestBody,
 ) -> Result<Frames, Failure> {
     let raw = read_message::read(&mut body, member.limits.message_bytes_max()).await?;
     member.metrics.grpc.received(Method::Snapshot, 1, raw.len());
-    let _nothing_to_choose: SnapshotRequest = decode(raw)?;
+    let query = decode::<V2Request>(raw)?.query.unwrap_or_default();
     let is_root = |store: &Store, who: Option<&AuthInfo>| store.auth().check_admin(who);
     let right =
         access.lasting(member, is_root)?.permit(member, Box::new(is_root) as PermissionCheck)?;
     let version = member.store.read(|store| storage_version(store.cluster_version()));
-    let stream = Stream { member: member.clone(), right, stage: Stage::Asked, version };
+    if query.is_v2_only {
+        // An incremental backup must not go back behind the previous one, whichever member answers.
+        member.read_index().await?;
+    }
+    let v2_root = v2_root(member, caller, &query).await;
+    let scope =
+        V2Scope { is_v2_root: v2_root.is_some(), is_v2_only: query.is_v2_only, since: query.since };
+    let stream =
+        Stream { member: member.clone(), right, v2_root, stage: Stage::Asked(scope), version };
     Ok(frames(try_unfold(stream, Stream::next)))
 }
 
@@ -79,7 +92,7 @@ type BlockResult = Result<Block, SnapshotError>;
 /// How far a stream has come.
 enum Stage {
     /// Nothing was done yet.
-    Asked,
+    Asked(V2Scope),
     /// Blocks come from a thread.
     Flowing(mpsc::Receiver<BlockResult>),
     /// The digest was sent.
@@ -91,6 +104,8 @@ struct Stream {
     member: Arc<Member>,
     /// Confirmed for each block: waiting and sending take as long as the client likes.
     right: Permit<PermissionCheck>,
+    /// The v2 user for whom protected v2 data is included. Also confirmed for each block.
+    v2_root: Option<Principal>,
     stage: Stage,
     /// The storage version.
     version: String,
@@ -100,12 +115,18 @@ impl Stream {
     /// Sends what the thread made next.
     async fn next(self) -> Result<Option<(Frame, Self)>, Failure> {
         let mut blocks = match self.stage {
-            Stage::Asked => unless_stopped(&self.member, begin(self.member.clone())).await?,
+            Stage::Asked(scope) => {
+                unless_stopped(&self.member, begin(self.member.clone(), scope)).await?
+            }
             Stage::Flowing(blocks) => blocks,
             Stage::Complete => return Ok(None),
         };
         let made = unless_stopped(&self.member, blocks.recv()).await?;
         self.right.confirm(&self.member)?;
+        if self.v2_root.as_ref().is_some_and(|it| it.check(&self.member, Permission::Root).is_err())
+        {
+            return Err(Error::PermissionDenied.into());
+        }
         let (remaining_bytes, blob, stage) = match made {
             Some(Ok(Block::Piece { remaining_bytes, bytes })) => {
                 (remaining_bytes, bytes, Stage::Flowing(blocks))
@@ -140,14 +161,14 @@ async fn unless_stopped<T>(
 }
 
 /// Waits for a snapshot permit and starts the worker thread.
-async fn begin(member: Arc<Member>) -> mpsc::Receiver<BlockResult> {
+async fn begin(member: Arc<Member>, scope: V2Scope) -> mpsc::Receiver<BlockResult> {
     let place = member.snapshots.clone().acquire_owned().await;
     let (sender, blocks) = mpsc::channel(BLOCKS_AHEAD);
     tokio::task::spawn_blocking(move || {
         let _place = place;
         let begin = Instant::now();
         let blocks = Blocks { sender, runtime: Handle::current() };
-        match make(&member, &blocks) {
+        match make(&member, &scope, &blocks) {
             Ok(()) | Err(SnapshotError::ClientDisconnected) => {}
             // Fails only if the client is gone or stalled.
             Err(error) => _ = blocks.hand_over(Err(error)),
@@ -158,7 +179,7 @@ async fn begin(member: Arc<Member>) -> mpsc::Receiver<BlockResult> {
 }
 
 /// Makes the file and hands it over, unless the client goes away meanwhile.
-fn make(member: &Member, blocks: &Blocks) -> Result<(), SnapshotError> {
+fn make(member: &Member, scope: &V2Scope, blocks: &Blocks) -> Result<(), SnapshotError> {
     // Freezing would wait for acknowledged writes to be flushed, which needs free disk space.
     if member.node.backend().health() == Health::DiskFull {
         return Err(SnapshotError::NoDiskSpace);
@@ -167,7 +188,7 @@ fn make(member: &Member, blocks: &Blocks) -> Result<(), SnapshotError> {
     let file = member.node.backend().scratch_file()?;
     let sink = Scratch::new(file, || !blocks.sender.is_closed(), scratch::bytes_free)?;
     at_low_priority(move || {
-        let file = backup::write(&frozen, sink)?;
+        let file = backup::write_for(&frozen, scope, sink)?;
         drop(frozen);
         blocks::send(file.sink.into_file(), file.size_bytes, |block| blocks.hand_over(Ok(block)))
     })?

@@ -4,6 +4,7 @@ use std::sync::{Arc, LazyLock};
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use store::v2::auth_paths::{ENABLED, ROLES, SWITCH_VERSION, USERS, place};
 use store::v2::{DeleteScope, Error, ErrorCode, Expected, Index, New, Path, Write};
 
 use super::{GUEST, ROOT, Refusal, Role, User};
@@ -12,15 +13,6 @@ use crate::member::auth::passwords::Password;
 use crate::member::v2::now;
 use crate::services::v2::{Principal, write};
 
-/// It begins with `_`, so that lists and watches leave it out; requests for it are refused.
-const AUTH_DIRECTORY: &str = "_\u{1}auth";
-const ENABLED: &str = "enabled";
-const USERS: &str = "users";
-const ROLES: &str = "roles";
-
-/// The value of [`SWITCH`]. Earlier releases wrote `true` and look only at whether the node exists.
-const SWITCH_VERSION: u32 = 2;
-
 /// Maximum number of retries after a conflicting concurrent change.
 const ATTEMPTS_MAX: usize = 8;
 
@@ -28,10 +20,6 @@ const ATTEMPTS_MAX: usize = 8;
 /// because every request needs them.
 static ALL: LazyLock<Path> = LazyLock::new(|| place(&[]));
 static SWITCH: LazyLock<Path> = LazyLock::new(|| place(&[ENABLED]));
-
-fn place(parts: &[&str]) -> Path {
-    parts.iter().fold(Path::root().child(AUTH_DIRECTORY), |path, part| path.child(part))
-}
 
 /// Whether `path` is within the auth records.
 pub fn is_hidden(path: &Path) -> bool {

@@ -1,0 +1,62 @@
+//! The v2 data of a backup. It has no revisions, so each backup records the v2 position that it reaches.
+
+use api::v2_backup::{V2Position, V2Query, V2Request, V2Status};
+use client::CallError;
+use serde::{Deserialize, Serialize};
+
+use super::session::Session;
+use crate::V2Changes;
+
+/// The v2 state after a backup, in its manifest.
+#[derive(Clone, Copy, Debug, Default, Deserialize, Serialize, PartialEq, Eq)]
+pub struct V2Mark {
+    /// The index of the last v2 write in the chain.
+    pub index: u64,
+    /// The time of that write.
+    pub time_ns: i64,
+    /// The member withheld any later writes.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub withheld: bool,
+}
+
+impl V2Mark {
+    /// The mark of a backup with `changes`, whose parent has the mark `before`.
+    pub(super) fn after(before: Option<Self>, changes: Option<&V2Changes>) -> Option<Self> {
+        let Some(changes) = changes else { return before };
+        let V2Position { index, time_ns } = changes.position;
+        Some(match changes.is_withheld {
+            true => Self { withheld: true, ..before.unwrap_or_default() },
+            false => Self { index, time_ns, withheld: false },
+        })
+    }
+
+    fn position(self) -> V2Position {
+        V2Position { index: self.index, time_ns: self.time_ns }
+    }
+}
+
+/// The request for a whole snapshot.
+pub(super) fn everything(session: &Session) -> V2Query {
+    V2Query::with_login(session.v2_login.as_ref())
+}
+
+/// The request for the v2 changes after a backup.
+pub(super) fn since(session: &Session, mark: Option<V2Mark>) -> V2Query {
+    V2Query { since: mark.map(V2Mark::position), is_v2_only: true, ..everything(session) }
+}
+
+/// The cluster's v2 state compared with a backup; `None` for etcd and earlier releases.
+pub(super) async fn status(
+    session: &Session,
+    mark: Option<V2Mark>,
+) -> Result<Option<V2Status>, CallError> {
+    Ok(session.ask(&V2Request::from(since(session, mark))).await?.message.status)
+}
+
+/// The changes after a backup, if `status` shows that there is nothing to download.
+pub(super) fn without_download(status: V2Status, mark: Option<V2Mark>) -> Option<V2Changes> {
+    let V2Status { position, is_withheld, .. } = status;
+    let is_delta = !is_withheld && mark.is_some_and(|mark| mark.position() == position);
+    let changes = V2Changes { position, is_withheld, is_delta, ..V2Changes::default() };
+    (is_withheld || is_delta || position.index == 0).then_some(changes)
+}

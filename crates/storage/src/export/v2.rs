@@ -1,0 +1,59 @@
+//! The v2 keys of an export.
+
+use rusqlite::Row;
+use store::v2::{Event, Path};
+
+use super::{Export, damaged};
+use crate::backend::tables::Table;
+use crate::backend::{BackendError, v2};
+
+impl Export {
+    /// Every v2 node: its path and its encoding.
+    ///
+    /// # Errors
+    /// Any error from `visit`; also if the database cannot be read or has a damaged row.
+    pub fn each_v2_node<E: From<BackendError>>(
+        &self,
+        mut visit: impl FnMut(&str, &[u8]) -> Result<(), E>,
+    ) -> Result<(), E> {
+        self.each_v2(Table::V2_NODE, "SELECT * FROM v2_node ORDER BY path", |row| {
+            Ok(visit(row.get_ref(0)?.as_str()?, row.get_ref(1)?.as_blob()?))
+        })
+    }
+
+    /// The most recent v2 events, oldest first.
+    ///
+    /// # Errors
+    /// Any error from `visit`; also if the database cannot be read or has a damaged row.
+    pub fn each_v2_event<E: From<BackendError>>(
+        &self,
+        mut visit: impl FnMut(Event) -> Result<(), E>,
+    ) -> Result<(), E> {
+        self.each_v2(Table::V2_EVENT, "SELECT * FROM v2_event ORDER BY idx", |row| {
+            Ok(visit(Event::from_bytes(row.get_ref(1)?.as_blob()?).map_err(damaged(1))?))
+        })
+    }
+
+    /// Whether there is a v2 node at `path`.
+    ///
+    /// # Errors
+    /// When the database cannot be read.
+    pub fn has_v2_node(&self, path: &Path) -> Result<bool, BackendError> {
+        let find = || {
+            let sql = "SELECT 1 FROM v2_node WHERE path = ?1";
+            Ok(v2::is_there(&self.connection)?
+                && self.connection.prepare(sql)?.exists([path.as_str()])?)
+        };
+        find().map_err(|error| self.failed(&error))
+    }
+
+    fn each_v2<E: From<BackendError>>(
+        &self,
+        table: Table,
+        query: &str,
+        visit: impl FnMut(&Row<'_>) -> rusqlite::Result<Result<(), E>>,
+    ) -> Result<(), E> {
+        let has_tables = v2::is_there(&self.connection).map_err(|error| self.failed(&error))?;
+        if has_tables { self.each_pair(table, &[query], visit) } else { Ok(()) }
+    }
+}

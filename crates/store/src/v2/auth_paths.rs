@@ -1,0 +1,21 @@
+//! Where v2 users and roles are kept in the tree. Clients cannot access these paths.
+
+use super::path::Path;
+
+/// It begins with `_`, so that lists and watches leave it out.
+const DIRECTORY: &str = "_\u{1}auth";
+
+/// The file that exists while v2 authentication is enabled.
+pub const ENABLED: &str = "enabled";
+/// The directory of users, each a file of JSON.
+pub const USERS: &str = "users";
+/// The directory of roles, each a file of JSON.
+pub const ROLES: &str = "roles";
+
+/// The value of [`ENABLED`]. Earlier releases wrote `true` and look only at whether the node exists.
+pub const SWITCH_VERSION: u32 = 2;
+
+/// The path of `parts` below the directory of all auth records.
+pub fn place(parts: &[&str]) -> Path {
+    parts.iter().fold(Path::root().child(DIRECTORY), |path, part| path.child(part))
+}
