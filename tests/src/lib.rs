@@ -24,6 +24,7 @@ mod server;
 mod session;
 mod suite;
 mod tmpfs;
+pub mod v2;
 mod wait;
 mod web;
 

@@ -27,10 +27,11 @@ const DEPTH_MAX: usize = 6;
 const OTHERS_ENTER: u32 = 0o001;
 const OTHERS_WRITE: u32 = 0o002;
 
-/// Re-executes this process as an unprivileged user, if the image asks for that. If it has to stay root,
+/// Re-executes this process as an unprivileged user, if the image asks for that, or if it is about to import another
+/// user's etcd data. If it has to stay root,
 /// adds the reason to the warnings.
 pub fn drop_root(config: &mut Config) {
-    let Ok(uid) = env::var(VARIABLE) else { return };
+    let Some(uid) = env::var(VARIABLE).ok().or_else(|| etcd_user(config)) else { return };
     if uid.is_empty() || uid == "0" || !rustix::process::geteuid().is_root() {
         return;
     }
@@ -39,6 +40,12 @@ pub fn drop_root(config: &mut Config) {
         "running as root: {reason:#}; chown the member's files to a non-root user and select that user with \
          --user or runAsUser, or set {VARIABLE}=0"
     ));
+}
+
+/// The owner of etcd's database in the data directory. A member that stayed root would add files that this user cannot
+/// open to the imported directory.
+fn etcd_user(config: &Config) -> Option<String> {
+    Some(fs::symlink_metadata(config.data_dir.join("member/snap/db")).ok()?.uid().to_string())
 }
 
 fn exec_as_user(config: &Config, uid: &str) -> Result<Infallible> {

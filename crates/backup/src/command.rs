@@ -23,9 +23,12 @@ pub enum Snapshot {
 /// The arguments of `snapshot restore`.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub struct RestoreFlags {
-    /// Snapshot file
+    /// Snapshot file, also in a gzip, zip or tar archive; or member/snap/db in the data directory of a stopped etcd
     #[arg(value_name = "file")]
     file: PathBuf,
+    /// With member/snap/db of an etcd that ran with --wal-dir: that directory
+    #[arg(long, value_name = "path")]
+    etcd_wal_dir: Option<PathBuf>,
     #[command(flatten)]
     member: MemberFlags,
 }
@@ -88,7 +91,10 @@ impl Snapshot {
     pub fn run(&self) -> Result<String, RestoreError> {
         match self {
             Self::Restore(flags) => {
-                let restored = flags.member.restore(flags.file.clone())?.run()?;
+                let restored = flags
+                    .member
+                    .restore(flags.file.clone())?
+                    .run_with_etcd_wal(flags.etcd_wal_dir.as_deref())?;
                 for warning in &restored.warnings {
                     // The restore has succeeded even if stderr is closed.
                     let _ = writeln!(io::stderr(), "warning: {warning}");

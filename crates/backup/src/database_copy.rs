@@ -5,7 +5,7 @@ use std::fs::File;
 use std::path::Path;
 
 use raft::FrozenState;
-use storage::Backend;
+use storage::{Backend, BackendOptions};
 
 use crate::error::RestoreError;
 use crate::read::{BackupFile, ReadError};
@@ -14,11 +14,22 @@ use crate::write::write;
 /// Converts the database `file` to a backup inside the empty directory `scratch`. Equal databases give equal
 /// backups, so all members that are restored from one copy get the same cluster ID.
 pub(crate) fn to_backup(file: &Path, scratch: &Path) -> Result<BackupFile, RestoreError> {
+    convert(&Backend::open_copy(file, scratch)?, file, scratch)
+}
+
+/// Converts the database in `directory` to a backup inside `scratch`.
+pub(crate) fn directory_to_backup(
+    directory: &Path,
+    scratch: &Path,
+) -> Result<BackupFile, RestoreError> {
+    convert(&Backend::open(BackendOptions::new(directory))?, directory, scratch)
+}
+
+fn convert(backend: &Backend, file: &Path, scratch: &Path) -> Result<BackupFile, RestoreError> {
     let path = scratch.join("backup");
-    let backend = Backend::open_copy(file, scratch)?;
     // Closing must not wait for free space on a full disk.
     backend.drain();
-    let written = write_backup(&backend, file, &path);
+    let written = write_backup(backend, file, &path);
     backend.close();
     written?;
     Ok(BackupFile::open(&path)?)

@@ -28,6 +28,11 @@ pub enum RestoreError {
     /// A copy of a member's database cannot be converted.
     #[error("cannot convert the copied database: {0}")]
     Convert(#[from] WriteError),
+    /// The WAL or raft snapshot next to etcd's database cannot be used.
+    #[error(
+        "{0}; to restore the database alone, without its WAL and v2 keys, copy it to another directory"
+    )]
+    EtcdFiles(Box<crate::ImportError>),
     /// There is not enough disk space; nothing was written.
     #[error(
         "not enough disk space: {} needs about {needed_mb} MB, but only {free_mb} MB are free; free some \

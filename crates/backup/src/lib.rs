@@ -11,6 +11,8 @@
 //! - [`Restore`]: builds a data directory from a backup; [`Status`]: summarizes a backup
 //! - [`Change`], [`Trailer`]: the incremental backup format; [`PointInTime`]: the revision to restore to
 //! - [`EtcdDir`]: imports the data directory of a stopped etcd
+//! - [`V2Changes`]: v2 keys and users in snapshots and incremental backups
+//! - [`Owner`]: lets root write into another user's directory as that user
 //! - [`offline`]: hashes, buckets and defragmentation while no member runs
 //! - [`command`]: the command-line interface
 //! - `stores` (a cargo feature, off in the member): backups in a directory or bucket, their schedule and retention
@@ -24,6 +26,8 @@ mod fill;
 mod increment;
 mod initial_members;
 pub mod offline;
+mod owner;
+mod plan;
 #[cfg(feature = "stores")]
 pub mod progress;
 mod read;
@@ -41,10 +45,11 @@ pub use error::RestoreError;
 pub use etcd_dir::{EtcdDir, ImportError, Imported};
 pub use increment::{AuthState, Change, Trailer};
 pub use initial_members::{InitialCluster, InitialClusterError, InitialMember};
+pub use owner::Owner;
 pub use read::{AuthSummary, BackupFile, ReadError, Row, Rows};
 pub use restore::{Restore, Restored};
 pub use source::{PointInTime, UNKNOWN_LEASE_TTL_S};
 pub use status::print::size;
 pub use status::{Format, Status};
-pub use v2::{V2Changes, V2Gap, V2Scope, V2Summary, position_of as v2_position_of};
+pub use v2::{V2Changes, V2Gap, V2Node, V2Scope, V2Summary, position_of as v2_position_of};
 pub use write::{WriteError, storage_version, write, write_for};

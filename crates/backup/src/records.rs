@@ -80,6 +80,8 @@ pub(crate) struct StoredMember {
     pub name: String,
     #[serde(rename = "clientURLs")]
     pub client_urls: Vec<String>,
+    #[serde(rename = "isLearner")]
+    pub is_learner: bool,
 }
 
 /// The value of a member, in JSON.

@@ -12,8 +12,10 @@ use storage::{Backend, StagedDir};
 use store::{MemberAttributes, MemberId};
 
 use crate::error::RestoreError;
-use crate::fill::{InitialState, fill};
+use crate::fill::InitialState;
 use crate::initial_members::InitialCluster;
+use crate::owner::Owner;
+use crate::plan::Plan;
 use crate::read::{BackupFile, ReadError};
 use crate::source::{PointInTime, Source};
 use crate::v2::V2Summary;
@@ -25,7 +27,8 @@ const LOG_FOLDER_DIGITS: usize = 32;
 /// The parameters of a restore, named after the command-line flags.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Restore {
-    /// The backup, or a copy of a database.
+    /// The backup, an archive with one, or a copy of a database. For `member/snap/db` in etcd's data directory, the
+    /// WAL and the v2 keys are restored too.
     pub file: PathBuf,
     /// Where the data directory is to be; missing or empty.
     pub data_dir: PathBuf,
@@ -83,14 +86,81 @@ impl Restore {
     /// # Errors
     /// Also when the backups do not hold that revision.
     pub fn run_to(&self, point: Option<&PointInTime>) -> Result<Restored, RestoreError> {
-        self.check_directories()?;
-        let (file, staged) = self.open()?;
-        let sum = file.sum(self.skip_hash_check)?;
-        let mut source = Source::open(&file, point)?;
-        let warnings = Vec::from_iter(source.v2.finish(self.bump_revision));
-        disk_space::check(&source, &self.data_dir, disk_space::bytes_free(&self.data_dir)?)??;
+        self.restore(point, None)
+    }
 
-        let staged = staged.map_or_else(|| StagedDir::begin(&self.data_dir), Ok)?;
+    /// As [`run`](Self::run). If the file is `member/snap/db` of an etcd whose WAL is elsewhere, `etcd_wal_dir` has it.
+    ///
+    /// # Errors
+    /// As [`run`](Self::run).
+    pub fn run_with_etcd_wal(&self, etcd_wal_dir: Option<&Path>) -> Result<Restored, RestoreError> {
+        self.restore(None, etcd_wal_dir)
+    }
+
+    fn restore(
+        &self,
+        point: Option<&PointInTime>,
+        etcd_wal_dir: Option<&Path>,
+    ) -> Result<Restored, RestoreError> {
+        self.check_directories()?;
+        let owner = Owner::of(&self.data_dir);
+        let owner = owner.map_err(|error| ReadError::io("opening", &self.data_dir, error))?;
+        if Backend::is_database_file(&self.file) {
+            if !self.skip_hash_check {
+                return Err(ReadError::MissingChecksum { path: self.file.clone() }.into());
+            }
+            return self.run_as(&owner, || self.restore_database_copy(point));
+        }
+        let nearest = self.data_dir.ancestors().find(|it| it.is_dir()).unwrap_or(Path::new("."));
+        let file = BackupFile::open_or_unpack(&self.file, nearest)?;
+        let mut plan = self.plan(&file, point)?;
+        if !file.has_sum() && point.is_none() {
+            plan.add_etcd_files(etcd_wal_dir)?;
+        }
+        self.check_disk_space(&plan)?;
+        self.run_as(&owner, || self.write(plan, StagedDir::begin(&self.data_dir)?))
+    }
+
+    fn run_as(
+        &self,
+        owner: &Owner,
+        work: impl FnOnce() -> Result<Restored, RestoreError> + Send,
+    ) -> Result<Restored, RestoreError> {
+        if let Some(wal_dir) = &self.wal_dir {
+            owner.provide(wal_dir).map_err(|error| ReadError::io("making", wal_dir, error))?;
+        }
+        owner.run(work)
+    }
+
+    /// Converts a copy of a member's database to a backup inside the new data directory, and restores that.
+    fn restore_database_copy(&self, point: Option<&PointInTime>) -> Result<Restored, RestoreError> {
+        let staged = StagedDir::begin(&self.data_dir)?;
+        let file = database_copy::to_backup(&self.file, &staged.make_scratch_directory()?)?;
+        let mut plan = self.plan(&file, point)?;
+        let warning =
+            "if the member was not stopped cleanly, writes that are only in its raft log are lost";
+        plan.warnings.push(warning.to_owned());
+        self.check_disk_space(&plan)?;
+        self.write(plan, staged)
+    }
+
+    fn plan<'a>(
+        &self,
+        file: &'a BackupFile,
+        point: Option<&'a PointInTime>,
+    ) -> Result<Plan<'a>, RestoreError> {
+        let origin = self.origin(&file.sum(self.skip_hash_check)?, point);
+        Ok(Plan { source: Source::open(file, point)?, etcd: None, origin, warnings: Vec::new() })
+    }
+
+    fn check_disk_space(&self, plan: &Plan<'_>) -> Result<(), RestoreError> {
+        let pending_bytes = plan.etcd.as_ref().map_or(0, |(etcd, _)| etcd.pending_bytes());
+        let free_bytes = disk_space::bytes_free(&self.data_dir)?.saturating_sub(pending_bytes);
+        Ok(disk_space::check(&plan.source, &self.data_dir, free_bytes)??)
+    }
+
+    fn write(&self, mut plan: Plan<'_>, staged: StagedDir) -> Result<Restored, RestoreError> {
+        plan.warnings.extend(plan.source.v2.finish(self.bump_revision));
         let members = &self.initial_members.members;
         // A single member has no peer that could confirm its incarnation, so record the incarnation now.
         let incarnation = if members.len() == 1 { Some(staged.incarnation()?) } else { None };
@@ -110,37 +180,23 @@ impl Restore {
             bump: self.bump_revision,
             has_alarms: false,
         };
-        let filled = fill(&source, &staged.database_directory(), &initial_state)?;
+        let filled = plan.fill(&staged, &initial_state)?;
 
         let ids: Vec<MemberId> = members.iter().map(|member| member.id).collect();
-        let cluster = restored_cluster_id(&ids, &self.origin(&sum, point));
+        let cluster = restored_cluster_id(&ids, &plan.origin);
         staged.identify(cluster, self.initial_members.own, self.wal_dir.as_deref())?;
         staged.put_in_place()?;
         let member = self.initial_members.own;
-        let unknown_leases = source.unknown_leases.into_iter().collect();
+        let unknown_leases = plan.source.unknown_leases.into_iter().collect();
         Ok(Restored {
             cluster,
             member,
             revision: filled.revision,
             rows: filled.rows,
             unknown_leases,
-            v2: V2Summary::of(&source.v2.tree),
-            warnings,
+            v2: V2Summary::of(&plan.source.v2.tree),
+            warnings: plan.warnings,
         })
-    }
-
-    /// Opens the backup. A copy of a member's database is converted first, inside the new data directory, which is
-    /// then returned too.
-    fn open(&self) -> Result<(BackupFile, Option<StagedDir>), RestoreError> {
-        if !Backend::is_database_file(&self.file) {
-            return Ok((BackupFile::open(&self.file)?, None));
-        }
-        if !self.skip_hash_check {
-            return Err(ReadError::MissingChecksum { path: self.file.clone() }.into());
-        }
-        let staged = StagedDir::begin(&self.data_dir)?;
-        let file = database_copy::to_backup(&self.file, &staged.make_scratch_directory()?)?;
-        Ok((file, Some(staged)))
     }
 
     /// The restore inputs that go into the cluster ID: checksum, revision bump and point in time.

@@ -3,9 +3,10 @@
 #![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::fs;
+use std::io::Write;
 use std::path::{Path, PathBuf};
 
-use backup::{InitialCluster, Restore, RestoreError, Restored};
+use backup::{InitialCluster, Restore, RestoreError, Restored, Status};
 use bolt::Writer;
 use ring::digest::{SHA256, digest};
 use storage::{Backend, BackendOptions, DataDir};
@@ -188,4 +189,73 @@ fn occupied_directory_is_left_unchanged() {
     assert!(matches!(error, RestoreError::DataDir(_)), "{error}");
     assert!(error.to_string().contains("belongs to a member already"), "{error}");
     drop(running);
+}
+
+fn gzip(bytes: &[u8]) -> Vec<u8> {
+    let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+    encoder.write_all(bytes).unwrap();
+    encoder.finish().unwrap()
+}
+
+fn tar(entries: &[(&str, &[u8])]) -> Vec<u8> {
+    let mut builder = tar::Builder::new(Vec::new());
+    for (name, bytes) in entries {
+        let mut header = tar::Header::new_gnu();
+        header.set_size(bytes.len() as u64);
+        builder.append_data(&mut header, name, *bytes).unwrap();
+    }
+    builder.into_inner().unwrap()
+}
+
+fn zip(name: &str, bytes: &[u8]) -> Vec<u8> {
+    let mut writer = zip::ZipWriter::new(std::io::Cursor::new(Vec::new()));
+    writer.start_file(name, zip::write::SimpleFileOptions::default()).unwrap();
+    writer.write_all(bytes).unwrap();
+    writer.finish().unwrap().into_inner()
+}
+
+#[test]
+fn archived_snapshot_restores_like_the_plain_one() {
+    let place = Fixture::new();
+    let plain = place.file(&[put("a", 2, 1, 0)], None);
+    let status = Status::of(&place.path("backup.db")).unwrap();
+    let cluster = place.restore().run().unwrap().cluster;
+    for archive in [
+        gzip(&plain),
+        zip("../../etcd-snapshot-1", &plain),
+        tar(&[("README", b"text"), (&"long/".repeat(40)[..199], &plain)]),
+        gzip(&tar(&[("./db", &plain[..plain.len() - 32])])),
+    ] {
+        fs::remove_dir_all(place.path("data")).unwrap();
+        fs::write(place.path("backup.db"), archive).unwrap();
+        assert_eq!(Status::of(&place.path("backup.db")).unwrap(), status);
+        assert_eq!(place.restore().run().unwrap().cluster, cluster);
+    }
+}
+
+#[test]
+fn damaged_ambiguous_or_oversized_archive_is_refused() {
+    let place = Fixture::new();
+    let plain = place.file(&[put("a", 2, 1, 0)], None);
+    let mut wrong_crc = gzip(&tar(&[("db", &plain[..plain.len() - 32])]));
+    let crc_at = wrong_crc.len() - 8;
+    wrong_crc[crc_at] ^= 1;
+    let mut huge = plain.clone();
+    huge[56..64].fill(0xff);
+    let padded = [gzip(&plain), gzip(&[0; 1 << 20]).repeat(70)].concat();
+    for (archive, expected) in [
+        (wrong_crc, "checksum"),
+        (gzip(&plain)[..60].to_vec(), "cannot unpack"),
+        (gzip(&plain[..plain.len() - 32]), "--skip-hash-check"),
+        (gzip(&gzip(&plain)), "no etcd snapshot"),
+        (tar(&[("a", &plain), ("b", &plain)]), "more than one database"),
+        (tar(&[("member/snap/db", &plain), ("member/wal/0-0.wal", b"")]), "a data directory"),
+        (tar(&[("a", &b""[..]); 10_001]), "more than 10000 entries"),
+        (zip("db", &huge), "exceeds 256 GiB"),
+        (padded, "much longer"),
+    ] {
+        fs::write(place.path("backup.db"), archive).unwrap();
+        let error = place.restore().run().unwrap_err().to_string();
+        assert!(error.contains(expected) && !place.path("data").exists(), "{expected}: {error}");
+    }
 }

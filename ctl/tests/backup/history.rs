@@ -13,7 +13,7 @@ fn assert_lease(fixture: &Fixture, lease: &str, ttl_s: u32, key: &str) {
     assert!(told.contains(&format!("TTL({ttl_s}s)")) && told.contains(key), "{told}");
 }
 
-async fn wipe(fixture: &mut Fixture) {
+pub async fn wipe(fixture: &mut Fixture) {
     let member = &mut fixture.cluster.members[0];
     member.kill();
     std::fs::remove_dir_all(member.data_dir()).unwrap();

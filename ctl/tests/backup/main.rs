@@ -8,6 +8,7 @@ mod fixture;
 mod history;
 mod s3;
 mod schedule;
+mod v2;
 
 use std::process::ExitCode;
 
@@ -20,6 +21,8 @@ fn main() -> ExitCode {
     suite.on_each("only_a_compaction_past_the_backup_makes_it_full", history::compaction);
     suite.on_each("a_wiped_cluster_with_the_old_id_begins_a_new_line", history::lines);
     suite.on_ours("a_compaction_does_not_hide_a_wipe", None, history::wiped_and_compacted);
+    suite.on_ours("v2_keys_and_users_are_restored_and_stay_protected", None, v2::keys_and_users);
+    suite.on_ours("a_wiped_v2_cluster_begins_a_new_line", None, v2::wiped);
     suite.on_ours("an_expired_time_takes_no_earlier_line", None, history::expired_time);
     suite.on_ours("a_revoked_lease_is_restored_with_its_ttl", None, history::revoked_leases);
     suite.on_ours("retention_runs_when_the_store_takes_nothing", None, schedule::refusing_store);

@@ -154,6 +154,22 @@ pub async fn follower(server: Server) {
     .await;
 }
 
+pub async fn v2_keys(server: Server) {
+    let mut cluster = Cluster::start(&server, checked_often()).await;
+    quorate_tests::v2::write(&cluster.members[0], "PUT keys/a?value=right").await;
+    let follower = cluster.follower().await;
+    let member = &mut cluster.members[follower];
+    quorate_tests::v2::write(member, "GET keys/a?quorum=true").await;
+    let corrupt = id(&member.client()).await;
+    stop(member).await;
+    // As an earlier release would leave it: no row checksum, and outdated table digests.
+    let damage = "UPDATE v2_node SET node = CAST(substr(node, 1, length(node) - 5) || 'wrong' AS BLOB), sum = NULL;
+        UPDATE meta SET value = x'', sum = NULL WHERE name = 'digests'";
+    Connection::open(database(member)).unwrap().execute_batch(damage).unwrap();
+    member.start();
+    named(&member.client(), &[corrupt]).await;
+}
+
 /// The corrupt member has the last acknowledged write, and the only other live member does not.
 pub async fn needed(server: Server) {
     let mut cluster = Cluster::start(&server, checked_often()).await;

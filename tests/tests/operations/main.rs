@@ -8,8 +8,10 @@ mod corruption;
 mod database;
 mod downgrade;
 mod import;
+mod import_wal;
 mod load;
 mod offline;
+mod ownership;
 mod quota;
 mod restore;
 mod sizes;
@@ -44,6 +46,7 @@ fn main() -> ExitCode {
         corruption::initial_check,
     );
     suite.on_ours("identical_members_raise_no_alarm", None, corruption::no_false_alarm);
+    suite.on_ours("a_member_with_other_v2_keys_is_fenced", None, corruption::v2_keys);
     stored::cases(&mut suite);
     suite.on_ours("downgrade_responses_match_etcd", None, downgrade::answers);
     suite.on_references(
@@ -111,6 +114,18 @@ fn restores(suite: &mut Suite) {
     with_etcd(suite, "others_join_a_member_restored_from_one_of_three_of", restore::one_of_three);
     with_etcd(suite, "imports_the_data_dir_of_a_killed", import::killed);
     with_etcd(suite, "imports_the_data_dir_of_a_stopped", import::stopped);
+    with_etcd(suite, "restores_the_unapplied_wal_of", import_wal::unapplied);
+    with_etcd(suite, "outdated_v2_data_does_not_return_through", import_wal::v2_through_etcd);
+    for etcd in Server::references().into_iter().filter(|etcd| !etcd.at_least(3, 6)) {
+        let name = format!("imports_v2_keys_and_users_of_{}", etcd.label());
+        let skipped = etcdctl().is_none().then(|| "no etcdctl installed".to_owned());
+        suite.on_ours(&name, skipped, move |ours| import_wal::v2(ours, etcd));
+    }
+    suite.on_ours(
+        "root_writes_as_the_directory_owner",
+        ownership::needs_root(),
+        ownership::commands,
+    );
     with_etcd(suite, "takes_over_at_the_second_start_from", import::interrupted);
     with_etcd(suite, "opens_what_the_tool_restored_for", import::restored);
     with_etcd(suite, "leaves_alone_a_running_or_larger", import::refused);

@@ -3,7 +3,7 @@
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::Context;
-use backup::EtcdDir;
+use backup::{EtcdDir, Owner};
 
 use super::settings::texts;
 use crate::config::Config;
@@ -26,7 +26,10 @@ pub async fn import(config: &Config, lifecycle: &Lifecycle) -> anyhow::Result<()
     tracing::info!(found = found_text, "found an etcd data directory; importing it");
     lifecycle.enter(State::Starting, format!("importing the data of {found_text}"));
     let (wal_dir, now_s) = (config.wal_dir.clone(), now_s());
-    let importing = tokio::task::spawn_blocking(move || found.import(wal_dir.as_deref(), now_s));
+    let owner = owner(config)?;
+    wal_dir.iter().try_for_each(|wal_dir| owner.provide(wal_dir)).context(IMPORT_CONTEXT)?;
+    let import = move || found.import(wal_dir.as_deref(), now_s);
+    let importing = tokio::task::spawn_blocking(move || owner.run(import));
     let imported = importing.await?.context(IMPORT_CONTEXT)?;
     tracing::info!(
         revision = imported.revision,
@@ -34,8 +37,8 @@ pub async fn import(config: &Config, lifecycle: &Lifecycle) -> anyhow::Result<()
         kept = %imported.kept.display(),
         "imported the etcd data; delete the archived etcd files once you no longer need to roll back"
     );
-    if imported.lacks_v2_keys {
-        tracing::warn!("etcd had keys of the v2 API, which were not imported");
+    for warning in imported.warnings {
+        tracing::warn!("{warning}");
     }
     Ok(())
 }
@@ -53,7 +56,10 @@ pub fn describe_pending_import(config: &Config) -> anyhow::Result<Option<String>
         )));
     }
     let found = find(config)?;
-    Ok(found.map(|found| format!("{data_dir} contains {found}: the next start imports it")))
+    Ok(found.map(|found| {
+        let warnings: String = found.warnings().iter().map(|it| format!("; {it}")).collect();
+        format!("{data_dir} contains {found}: the next start imports it{warnings}")
+    }))
 }
 
 /// Detects etcd data in the data directory by reading its WAL. Read-only.
@@ -61,8 +67,17 @@ pub fn describe_pending_import(config: &Config) -> anyhow::Result<Option<String>
 /// # Errors
 /// When it cannot be imported.
 fn find(config: &Config) -> anyhow::Result<Option<EtcdDir>> {
+    if !config.data_dir.join("member/snap/db").exists() {
+        return Ok(None);
+    }
     let peer_urls = texts(&config.urls.advertise_peer);
-    EtcdDir::find(&config.data_dir, config.wal_dir.as_deref(), &peer_urls).context(IMPORT_CONTEXT)
+    let find = || EtcdDir::find(&config.data_dir, config.wal_dir.as_deref(), &peer_urls);
+    owner(config)?.run(find).context(IMPORT_CONTEXT)
+}
+
+/// The user whose etcd data it is. Root reads and converts it as that user.
+fn owner(config: &Config) -> anyhow::Result<Owner> {
+    Owner::of(&config.data_dir.join("member")).context(IMPORT_CONTEXT)
 }
 
 const IMPORT_CONTEXT: &str = "cannot import the etcd data";

@@ -12,6 +12,7 @@ use std::process::ExitCode;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, bail};
+use backup::Owner;
 use raft::{Observers, PeerStatus, QuorumAssessment, Survivor, SurvivorSummary};
 
 #[cfg(test)]
@@ -34,15 +35,17 @@ pub fn run(config: &Config, options: &Options) -> ExitCode {
 }
 
 fn recover(config: &Config, options: &Options) -> anyhow::Result<()> {
+    // A directory that a root member has written stays root's, whoever owns the directory above it.
+    let owner = Owner::of(&config.data_dir.join("member")).context("cannot recover")?;
     if !options.is_dry_run
-        && raft::finish_interrupted(&config.data_dir).context("cannot recover")?
+        && owner.run(|| raft::finish_interrupted(&config.data_dir)).context("cannot recover")?
     {
         tell(&format!("Finished an interrupted recovery.\n{}", report::NEXT));
         return Ok(());
     }
     let certificates = Certificates::open(&config.certificates)?;
     let raft = settings::raft(config, Vec::new(), certificates.outgoing(), Observers::default());
-    let survivor = Survivor::open(&raft).context("cannot recover")?;
+    let survivor = owner.run(|| Survivor::open(&raft)).context("cannot recover")?;
     let found = survivor.findings();
     let runtime = threads::runtime().context("cannot start the threads")?;
     let others = runtime.block_on(survivor.ask_others(&raft));
@@ -66,9 +69,12 @@ fn recover(config: &Config, options: &Options) -> anyhow::Result<()> {
         ask()?;
     }
     let now_s = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs());
-    let recovered = survivor.recover(raft.store.clone(), options.revisions_skipped, now_s);
-    let recovered =
-        runtime.block_on(recovered).context("recovery failed; the data is unchanged")?;
+    let recovered = owner.run(|| {
+        // A runtime of its own, so that the threads that write are the owner's too.
+        let runtime = threads::runtime().context("cannot start the threads")?;
+        let recovered = survivor.recover(raft.store.clone(), options.revisions_skipped, now_s);
+        runtime.block_on(recovered).context("recovery failed; the data is unchanged")
+    })?;
     tell(&report::done(&recovered));
     Ok(())
 }

@@ -33,15 +33,17 @@ fn op_of(mut request: Request) -> Option<(Origin, Op)> {
     if let Some(request) = request.alarm {
         return Some((Origin::Member, Op::Alarm(request)));
     }
+    // etcd 3.4 and 3.5 grant a lease to any client, even one without credentials.
+    if let Some(request) = request.lease_grant {
+        let ttl = request.ttl.max(LEASE_TTL_S_MIN);
+        return Some((Origin::Member, Op::LeaseGrant(LeaseGrantRequest { ttl, ..request })));
+    }
     let op = if let Some(request) = request.put {
         Op::Put(request)
     } else if let Some(request) = request.delete_range {
         Op::DeleteRange(request)
     } else if let Some(request) = request.txn {
         Op::Txn(request)
-    } else if let Some(request) = request.lease_grant {
-        let ttl = request.ttl.max(LEASE_TTL_S_MIN);
-        Op::LeaseGrant(LeaseGrantRequest { ttl, ..request })
     } else if let Some(request) = request.lease_revoke {
         Op::LeaseRevoke(vec![LeaseId(request.id)])
     } else {

@@ -27,22 +27,8 @@ pub enum ImportError {
     #[error("data directory {} is in use by a running etcd; stop etcd first", .0.display())]
     Running(PathBuf),
     /// The member belongs to a multi-member cluster, which cannot be imported in place.
-    #[error(
-        "data directory {path} holds the data of {name}, one of the {members} members of an etcd cluster; \
-         import one member as a single-member cluster, then add the others to it: quorate snapshot restore \
-         {path}/member/snap/db --skip-hash-check --data-dir NEW --name {name} --initial-cluster {name}={url} \
-         --initial-advertise-peer-urls {url}", path = path.display()
-    )]
-    MultiMember {
-        /// The data directory.
-        path: PathBuf,
-        /// The member's name.
-        name: String,
-        /// The member's peer URLs, separated by commas.
-        url: String,
-        /// The number of members in the etcd cluster.
-        members: usize,
-    },
+    #[error(transparent)]
+    MultiMember(Box<MultiMember>),
     /// No WAL segments were found.
     #[error(
         "data directory {} holds the data of an etcd member, but not its WAL; pass the --wal-dir that etcd \
@@ -50,6 +36,9 @@ pub enum ImportError {
         .0.display()
     )]
     NoLog(PathBuf),
+    /// The directory that was named for the WAL has no segments.
+    #[error("{} holds no WAL of etcd; check --etcd-wal-dir", .0.display())]
+    NoSegments(PathBuf),
     /// The WAL is corrupt.
     #[error(
         "{} is damaged: {what}; start etcd on it once more, or restore a backup (quorate snapshot restore)",
@@ -67,6 +56,27 @@ pub enum ImportError {
     /// Reading a row back from the new database failed.
     #[error(transparent)]
     History(#[from] HistoryError),
+}
+
+/// The refusal for a member of a larger cluster, with the command that converts it.
+#[derive(Debug, Error)]
+#[error(
+    "data directory {path} holds the data of {name}, one of the {members} members of an etcd cluster, up to term \
+     {term}, index {index}; convert the member with the highest term, then index, to a single-member cluster, and add \
+     the others to it: quorate snapshot restore {path}/member/snap/db{wal_flag} --skip-hash-check --data-dir NEW \
+     --name {name} --initial-cluster {name}={url} --initial-advertise-peer-urls {url}",
+    path = path.display(), term = end.0, index = end.1
+)]
+pub struct MultiMember {
+    pub(super) path: PathBuf,
+    /// Names a separate WAL directory; otherwise empty.
+    pub(super) wal_flag: String,
+    pub(super) name: String,
+    /// The member's peer URLs, separated by commas.
+    pub(super) url: String,
+    pub(super) members: usize,
+    /// The term and index of the last WAL entry.
+    pub(super) end: (u64, u64),
 }
 
 impl ImportError {

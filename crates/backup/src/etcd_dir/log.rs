@@ -1,7 +1,6 @@
-//! Reads etcd's WAL: the member and cluster IDs, the membership, and the positions of the entries that are not yet in
+//! Reads etcd's WAL: the member and cluster IDs, the membership changes, and the positions of the entries that are not yet in
 //! etcd's database.
 
-use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 
@@ -9,12 +8,11 @@ use prost::Message;
 
 use super::error::ImportError;
 use super::messages::{
-    CONF_CHANGE, ConfChange, ConfState, ENTRY, Entry, METADATA, Metadata, REMOVE, SNAPSHOT,
-    Snapshot, SnapshotFile, SnapshotMark,
+    CONF_CHANGE, ConfChange, ENTRY, Entry, HardState, METADATA, Metadata, SNAPSHOT, STATE,
+    SnapshotMark,
 };
 use super::segment::{RecordLocation, Segment, SegmentError, read_again};
-use super::v2;
-use crate::records::StoredMember;
+use super::{v2, v2_store};
 
 const SUFFIX: &str = ".wal";
 
@@ -22,13 +20,23 @@ const SUFFIX: &str = ".wal";
 pub(super) struct EtcdLog {
     pub member: u64,
     pub cluster: u64,
-    /// Each member's attributes from the entry that added it; empty if that entry is no longer in the WAL.
-    pub members: BTreeMap<u64, StoredMember>,
+    /// The newest snapshot record. etcd's v2 store and membership start from that snapshot.
+    pub snapshot: SnapshotMark,
+    /// Proposed membership changes with their indexes, including those that etcd rejected when it applied them.
+    pub changes: Vec<(u64, ConfChange)>,
     /// The retained WAL contains writes to v2 keys.
     pub has_v2_writes: bool,
-    segments: Vec<PathBuf>,
+    /// False for a directory that `etcdutl snapshot restore` wrote and no etcd has been started on.
+    pub has_run: bool,
+    /// The term and index of the last entry.
+    pub end: (u64, u64),
+    /// The last index that is known to be committed.
+    pub commit: u64,
+    /// Kept open, because the thread that replays them may run as a user who cannot open them.
+    segments: Vec<(PathBuf, File)>,
     /// Positions of the entries after the applied index, in order.
     pending: Vec<RecordLocation>,
+    v2_entries: Vec<(u64, RecordLocation)>,
 }
 
 /// The WAL segments in `directory`, in order; empty if the directory does not exist.
@@ -107,20 +115,19 @@ impl EtcdLog {
         &self,
         mut visit: impl FnMut(Entry) -> Result<(), ImportError>,
     ) -> Result<(), ImportError> {
-        let mut open: Option<(usize, File)> = None;
-        for place in &self.pending {
-            let path = &self.segments[place.segment];
-            let at = |error| ImportError::io("reading", path, error);
-            let file = match open.take().filter(|(number, _)| *number == place.segment) {
-                Some((_, file)) => file,
-                None => File::open(path).map_err(at)?,
-            };
-            let record = read_again(&file, *place).map_err(at)?;
-            let entry = Entry::decode(record.data);
-            visit(entry.map_err(|error| ImportError::log(path, error.to_string()))?)?;
-            open = Some((place.segment, file));
-        }
-        Ok(())
+        self.pending.iter().try_for_each(|place| visit(self.entry(*place)?))
+    }
+
+    /// The entries after the raft snapshot that may change etcd's v2 store, in order.
+    pub fn v2_entries(&self) -> impl Iterator<Item = Result<Entry, ImportError>> {
+        let later = self.v2_entries.iter().filter(|(index, _)| *index > self.snapshot.index);
+        later.map(|(_, place)| self.entry(*place))
+    }
+
+    fn entry(&self, place: RecordLocation) -> Result<Entry, ImportError> {
+        let (path, file) = &self.segments[place.segment];
+        let record = read_again(file, place).map_err(|it| ImportError::io("reading", path, it))?;
+        Entry::decode(record.data).map_err(|error| ImportError::log(path, error.to_string()))
     }
 }
 
@@ -133,6 +140,10 @@ struct WalScan {
     snapshot: SnapshotMark,
     changes: Vec<(u64, ConfChange)>,
     has_v2_writes: bool,
+    has_run: bool,
+    end: (u64, u64),
+    commit: u64,
+    v2_entries: Vec<(u64, RecordLocation)>,
     /// Index of the first of `pending`.
     first: Option<u64>,
     pending: Vec<RecordLocation>,
@@ -149,6 +160,7 @@ impl WalScan {
                     self.snapshot = mark;
                 }
             }
+            STATE => self.commit = HardState::decode(data).map_err(wrong)?.commit,
             ENTRY => self.take_entry(Entry::decode(data).map_err(wrong)?, place)?,
             _ => {}
         }
@@ -158,11 +170,18 @@ impl WalScan {
     /// An entry that repeats an earlier index replaces that entry and discards all later ones.
     fn take_entry(&mut self, entry: Entry, place: RecordLocation) -> Result<(), String> {
         self.changes.retain(|(index, _)| *index < entry.index);
+        self.v2_entries
+            .truncate(self.v2_entries.partition_point(|(index, _)| *index < entry.index));
+        if entry.kind == CONF_CHANGE || v2_store::request_of(&entry.data).is_some() {
+            self.v2_entries.push((entry.index, place));
+        }
+        self.end = (entry.term, entry.index);
         if entry.kind == CONF_CHANGE {
             let change = ConfChange::decode(entry.data)
                 .map_err(|error| format!("cannot decode entry {}: {error}", entry.index))?;
             self.changes.push((entry.index, change));
         } else {
+            self.has_run = true;
             self.has_v2_writes |= v2::is_write(&entry.data);
         }
         if entry.index <= self.applied.unwrap_or(0) {
@@ -196,43 +215,24 @@ impl WalScan {
             );
             return Err(ImportError::log(newest, what));
         }
-        let mut members: BTreeMap<u64, StoredMember> = BTreeMap::new();
-        let known = match self.snapshot.members {
-            Some(known) => known,
-            None if self.snapshot.index == 0 => ConfState::default(),
-            None => members_in(snapshots, &self.snapshot)?,
+        let open = |path: PathBuf| match File::open(&path) {
+            Ok(file) => Ok((path, file)),
+            Err(error) => Err(ImportError::io("opening", &path, error)),
         };
-        for id in known.voters.into_iter().chain(known.learners) {
-            members.insert(id, StoredMember::default());
-        }
-        for (index, change) in self.changes {
-            let told = serde_json::from_slice(&change.context).unwrap_or_default();
-            if index <= self.snapshot.index {
-                members.entry(change.member).and_modify(|member| *member = told);
-            } else if change.kind == REMOVE {
-                members.remove(&change.member);
-            } else {
-                members.insert(change.member, told);
-            }
-        }
-        let Metadata { member, cluster } = metadata;
-        let (has_v2_writes, pending) = (self.has_v2_writes, self.pending);
-        Ok(EtcdLog { member, cluster, members, has_v2_writes, segments, pending })
+        Ok(EtcdLog {
+            member: metadata.member,
+            cluster: metadata.cluster,
+            snapshot: self.snapshot,
+            changes: self.changes,
+            has_v2_writes: self.has_v2_writes,
+            has_run: self.has_run,
+            end: self.end,
+            commit: self.commit,
+            segments: segments.into_iter().map(open).collect::<Result<_, _>>()?,
+            pending: self.pending,
+            v2_entries: self.v2_entries,
+        })
     }
-}
-
-/// Reads the membership from a `.snap` file, because etcd 3.4 does not record it in the WAL's snapshot record.
-fn members_in(snapshots: &Path, mark: &SnapshotMark) -> Result<ConfState, ImportError> {
-    let path = snapshots.join(format!("{:016x}-{:016x}.snap", mark.term, mark.index));
-    let bytes = super::v2::read_snapshot(&path);
-    let bytes = bytes.map_err(|error| ImportError::io("reading", &path, error))?;
-    let read = || {
-        let file = SnapshotFile::decode(&bytes[..]).ok()?;
-        Snapshot::decode(file.snapshot).ok()?.metadata?.members
-    };
-    read().ok_or_else(|| {
-        ImportError::log(&path, "cannot read the member list from the raft snapshot")
-    })
 }
 
 /// Segments are numbered without a gap.

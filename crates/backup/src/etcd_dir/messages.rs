@@ -14,6 +14,7 @@ use prost::Message;
 /// Types of a [`Record`].
 pub(super) const METADATA: i64 = 1;
 pub(super) const ENTRY: i64 = 2;
+pub(super) const STATE: i64 = 3;
 pub(super) const CHECKSUM: i64 = 4;
 pub(super) const SNAPSHOT: i64 = 5;
 
@@ -36,6 +37,13 @@ pub(super) struct Metadata {
     pub member: u64,
     #[prost(uint64, tag = "2")]
     pub cluster: u64,
+}
+
+/// Raft's persistent state. etcd does not sync it when only the commit index changes, so that index may be behind.
+#[derive(Clone, PartialEq, Message)]
+pub(super) struct HardState {
+    #[prost(uint64, tag = "3")]
+    pub commit: u64,
 }
 
 /// Types of an [`Entry`].
@@ -75,8 +83,9 @@ pub(super) struct ConfState {
     pub learners: Vec<u64>,
 }
 
-/// The [`ConfChange`] type that removes a member. All other types add or update one.
+/// Types of a [`ConfChange`]. The others add a voter or a learner, or promote a learner.
 pub(super) const REMOVE: i32 = 1;
+pub(super) const UPDATE: i32 = 2;
 
 /// A membership change.
 #[derive(Clone, PartialEq, Message)]
@@ -93,13 +102,19 @@ pub(super) struct ConfChange {
 /// The contents of a `.snap` file.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct SnapshotFile {
+    /// CRC32C of `snapshot`.
+    #[prost(uint32, tag = "1")]
+    pub checksum: u32,
     #[prost(bytes = "bytes", tag = "2")]
     pub snapshot: Bytes,
 }
 
-/// The raft snapshot in a `.snap` file. Its data, the v2 store, is not decoded.
+/// The raft snapshot in a `.snap` file.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct Snapshot {
+    /// The v2 store, in JSON.
+    #[prost(bytes = "bytes", tag = "1")]
+    pub data: Bytes,
     #[prost(message, optional, tag = "2")]
     pub metadata: Option<SnapshotMetadata>,
 }
@@ -164,4 +179,44 @@ pub(super) struct Request {
     pub role_grant_permission: Option<AuthRoleGrantPermissionRequest>,
     #[prost(message, optional, tag = "1204")]
     pub role_revoke_permission: Option<AuthRoleRevokePermissionRequest>,
+}
+
+/// A request of the v2 API, alone in an entry or inside a [`Request`]. etcd does not require its strings to be UTF-8.
+#[derive(Clone, PartialEq, Message)]
+pub(super) struct V2Request {
+    #[prost(bytes = "bytes", tag = "2")]
+    pub method: Bytes,
+    #[prost(bytes = "bytes", tag = "3")]
+    pub path: Bytes,
+    #[prost(bytes = "bytes", tag = "4")]
+    pub value: Bytes,
+    #[prost(bool, tag = "5")]
+    pub dir: bool,
+    #[prost(bytes = "bytes", tag = "6")]
+    pub prev_value: Bytes,
+    #[prost(uint64, tag = "7")]
+    pub prev_index: u64,
+    #[prost(bool, optional, tag = "8")]
+    pub prev_exist: Option<bool>,
+    /// Nanoseconds since 1970; 0 without a TTL.
+    #[prost(int64, tag = "9")]
+    pub expiration: i64,
+    #[prost(bool, tag = "12")]
+    pub recursive: bool,
+    /// For `SYNC`: keys that expire up to this time are deleted.
+    #[prost(int64, tag = "15")]
+    pub time: i64,
+    #[prost(bool, tag = "17")]
+    pub refresh: bool,
+}
+
+/// The fields of etcd's `InternalRaftRequest` that write to the v2 store.
+#[derive(Clone, PartialEq, Message)]
+pub(super) struct V2Envelope {
+    #[prost(message, optional, tag = "2")]
+    pub v2: Option<V2Request>,
+    #[prost(bytes = "bytes", optional, tag = "1300")]
+    pub cluster_version_set: Option<Bytes>,
+    #[prost(bytes = "bytes", optional, tag = "1301")]
+    pub member_attributes_set: Option<Bytes>,
 }

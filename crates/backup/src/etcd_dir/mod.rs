@@ -1,13 +1,16 @@
 //! Converts the data directory of a stopped etcd, shut down cleanly or not, to a Quorate data directory in place.
 //!
 //! - [`mod@log`], [`segment`], [`messages`]: read etcd's WAL, which may have entries that its database lacks
-//! - [`v2`]: detects v2 keys, which are not imported
+//! - [`data`], [`membership`], [`v2_store`]: rebuild the members and the v2 keys from the raft snapshot and the WAL
+//! - [`v2`], [`v2_check`]: detect v2 keys, for `check v2store`
 //! - [`commands`], [`mod@replay`]: apply the pending WAL entries with Quorate's store
 //! - this module: detects the directory and runs the steps of the import
 
 mod commands;
+mod data;
 mod error;
 mod log;
+mod membership;
 mod messages;
 mod replay;
 mod segment;
@@ -15,6 +18,7 @@ mod segment;
 mod tests;
 mod v2;
 mod v2_check;
+mod v2_store;
 
 use std::fmt;
 use std::fs::File;
@@ -26,9 +30,9 @@ use rustix::io::Errno;
 use storage::StagedDir;
 use store::{MemberAttributes, MemberId};
 
+pub(crate) use data::EtcdData;
 pub use error::ImportError;
-use log::EtcdLog;
-use replay::replay;
+use error::MultiMember;
 
 use crate::disk_space;
 use crate::error::RestoreError;
@@ -36,15 +40,15 @@ use crate::fill::{InitialState, fill};
 use crate::read::BackupFile;
 use crate::records::StoredMember;
 use crate::source::Source;
+use crate::v2::V2Summary;
 
 /// An etcd data directory, holding the same lock that a running etcd takes.
 pub struct EtcdDir {
     path: PathBuf,
     database: BackupFile,
-    log: EtcdLog,
+    data: EtcdData,
     own: StoredMember,
     version: Option<String>,
-    has_v2_keys: bool,
     _lock: File,
 }
 
@@ -57,8 +61,8 @@ pub struct Imported {
     pub revision: i64,
     /// Entries of etcd's log that its database did not have.
     pub replayed: usize,
-    /// etcd had v2 keys. They were not imported and remain only in `kept`.
-    pub lacks_v2_keys: bool,
+    /// What was not imported and remains only in `kept`, one line each.
+    pub warnings: Vec<String>,
 }
 
 impl EtcdDir {
@@ -74,36 +78,34 @@ impl EtcdDir {
         peer_urls: &[String],
     ) -> Result<Option<Self>, ImportError> {
         let member = path.join("member");
-        let snapshots = member.join("snap");
-        let database = snapshots.join("db");
+        let database = member.join("snap/db");
         if member.join("identity").exists() || !database.exists() {
             return Ok(None);
         }
         let lock = lock(path, &database)?;
         let database = BackupFile::open(&database)?;
-        let mut segments = log::segments(&member.join("wal"))?;
-        if let Some(wal_dir) = wal_dir.filter(|_| segments.is_empty()) {
-            segments = log::segments(wal_dir)?;
-        }
-        if segments.is_empty() {
-            return Err(ImportError::NoLog(path.to_owned()));
-        }
-        let log = EtcdLog::read(segments, database.applied_index()?, &snapshots)?;
-        let own = own(&database, &log, peer_urls)?;
-        if log.members.len() > 1 {
-            return Err(ImportError::MultiMember {
+        let data = EtcdData::read(&member, wal_dir, &database)?;
+        let mut data = data.ok_or_else(|| ImportError::NoLog(path.to_owned()))?;
+        let own = own(&database, &data, peer_urls)?;
+        if data.members.len() > 1 {
+            let wal_flag = wal_dir.map(|it| format!(" --etcd-wal-dir {}", it.display()));
+            return Err(ImportError::MultiMember(Box::new(MultiMember {
                 path: path.to_owned(),
+                wal_flag: wal_flag.unwrap_or_default(),
                 name: own.name,
                 url: own.peer_urls.join(","),
-                members: log.members.len(),
-            });
+                members: data.members.len(),
+                end: data.end(),
+            })));
         }
+        data.warnings.extend(data.v2.finish(None));
         let version = database.storage_version()?.or(database.cluster_version()?);
-        let has_v2_keys = log.has_v2_writes
-            || v2::snapshot_has_keys(&snapshots)
-                .map_err(|error| ImportError::io("reading", &snapshots, error))?;
-        let path = path.to_owned();
-        Ok(Some(Self { path, database, log, own, version, has_v2_keys, _lock: lock }))
+        Ok(Some(Self { path: path.to_owned(), database, data, own, version, _lock: lock }))
+    }
+
+    /// What an import would leave out, one line each.
+    pub fn warnings(&self) -> &[String] {
+        &self.data.warnings
     }
 
     /// Builds a Quorate data directory with the same name, IDs, URLs and revisions next to etcd's data, then swaps the
@@ -112,13 +114,14 @@ impl EtcdDir {
     ///
     /// # Errors
     /// When the import fails, which leaves the directory unchanged.
-    pub fn import(self, wal_dir: Option<&Path>, now_s: u64) -> Result<Imported, ImportError> {
+    pub fn import(mut self, wal_dir: Option<&Path>, now_s: u64) -> Result<Imported, ImportError> {
         let free_bytes = disk_space::bytes_free(&self.path)?;
-        let free_bytes = free_bytes.saturating_sub(self.log.pending_bytes());
-        let source = Source::open(&self.database, None)?;
+        let free_bytes = free_bytes.saturating_sub(self.data.log.pending_bytes());
+        let mut source = Source::open(&self.database, None)?;
+        source.v2 = std::mem::take(&mut self.data.v2);
         disk_space::check(&source, &self.path, free_bytes)?.map_err(RestoreError::from)?;
         let staged = StagedDir::begin(&self.path)?;
-        let id = MemberId(self.log.member);
+        let id = MemberId(self.data.log.member);
         let member = RestoredMember {
             id,
             peer_urls: self.own.peer_urls.clone(),
@@ -129,7 +132,7 @@ impl EtcdDir {
             name: self.own.name.clone(),
             client_urls: self.own.client_urls.clone(),
         };
-        let replayed = self.log.pending();
+        let replayed = self.data.log.pending();
         let initial_state = InitialState {
             membership: restored_membership(&[member]),
             members: &[attributes],
@@ -138,14 +141,13 @@ impl EtcdDir {
             has_alarms: replayed > 0,
         };
         let directory = staged.database_directory();
-        let mut revision =
-            fill(&Source::open(&self.database, None)?, &directory, &initial_state)?.revision;
+        let mut revision = fill(&source, &directory, &initial_state)?.revision;
         if replayed > 0 {
-            revision = replay(&self.log, &directory)?;
+            revision = self.data.replay(&directory)?.revision;
         }
-        staged.identify(self.log.cluster, id, wal_dir)?;
+        staged.identify(self.data.log.cluster, id, wal_dir)?;
         let kept = staged.replace_etcd_member(now_s)?;
-        Ok(Imported { kept, revision, replayed, lacks_v2_keys: self.has_v2_keys })
+        Ok(Imported { kept, revision, replayed, warnings: self.data.warnings })
     }
 
     /// Whether [`Self::resume`] has something to do. Changes nothing.
@@ -171,29 +173,42 @@ impl fmt::Display for EtcdDir {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let version = self.version.as_deref().unwrap_or("3");
         let mb = self.database.database_bytes().div_ceil(1_000_000);
-        write!(f, "member {} ({:x}) of etcd {version}, {mb} MB", self.own.name, self.log.member)
+        let (id, v2) = (self.data.log.member, V2Summary::of(&self.data.v2.tree));
+        write!(f, "member {} ({id:x}) of etcd {version}, {mb} MB{v2}", self.own.name)
     }
 }
 
 /// Takes the lock that a running etcd has on its database.
 fn lock(path: &Path, database: &Path) -> Result<File, ImportError> {
+    lock_with(path, database, FlockOperation::NonBlockingLockExclusive)
+}
+
+/// Keeps etcd from starting, but lets several restores read its files at once.
+pub(crate) fn lock_shared(path: &Path, database: &Path) -> Result<File, ImportError> {
+    lock_with(path, database, FlockOperation::NonBlockingLockShared)
+}
+
+fn lock_with(path: &Path, database: &Path, operation: FlockOperation) -> Result<File, ImportError> {
     let file = File::open(database).map_err(|error| ImportError::io("opening", database, error))?;
-    match rustix::fs::flock(&file, FlockOperation::NonBlockingLockExclusive) {
+    match rustix::fs::flock(&file, operation) {
         Ok(()) => Ok(file),
         Err(Errno::WOULDBLOCK) => Err(ImportError::Running(path.to_owned())),
         Err(error) => Err(ImportError::io("locking", database, error.into())),
     }
 }
 
-/// This member's name and URLs: from the database if present, otherwise from the WAL.
+/// This member's name and URLs. The WAL has the newest peer URLs, and the database has the rest if etcd has run.
 fn own(
     database: &BackupFile,
-    log: &EtcdLog,
+    data: &EtcdData,
     peer_urls: &[String],
 ) -> Result<StoredMember, ImportError> {
-    let stored = database.members()?.into_iter().find(|member| member.id == log.member);
-    let mut own = stored.or_else(|| log.members.get(&log.member).cloned()).unwrap_or_default();
-    if own.peer_urls.is_empty() {
+    let logged = data.members.get(&data.log.member).cloned().unwrap_or_default();
+    let stored = database.members()?.into_iter().find(|member| member.id == data.log.member);
+    let mut own = stored.unwrap_or_else(|| logged.clone());
+    if !logged.peer_urls.is_empty() {
+        own.peer_urls = logged.peer_urls;
+    } else if own.peer_urls.is_empty() {
         own.peer_urls = peer_urls.to_vec();
     }
     Ok(own)

@@ -14,6 +14,7 @@ use super::commands::command_of;
 use super::error::ImportError;
 use super::log::EtcdLog;
 use super::messages::NORMAL;
+use crate::fill::FillSummary;
 
 /// A batch of commands is applied when it reaches this count or `COMMAND_BYTES`.
 const COMMANDS_MAX: usize = 256;
@@ -22,17 +23,18 @@ const COMMAND_BYTES: usize = 4 << 20;
 /// Bytes of values that the store keeps in memory meanwhile.
 const VALUE_BYTES_MAX: u64 = 16 << 20;
 
-/// Applies the pending entries to the database in a directory, and returns the revision after them.
+/// Applies the pending entries to the database in a directory, and returns the rows that they add and the
+/// revision after them.
 ///
 /// # Errors
 /// When an entry cannot be read, or writing the database fails.
-pub(super) fn replay(log: &EtcdLog, directory: &Path) -> Result<i64, ImportError> {
+pub(super) fn replay(log: &EtcdLog, directory: &Path) -> Result<FillSummary, ImportError> {
     let backend = Backend::open(BackendOptions::new(directory))?;
     // Fail on a full disk instead of waiting for free space.
     backend.drain();
     let options = Options { value_bytes_max: VALUE_BYTES_MAX, ..Options::default() };
     let store = SharedStore::new(backend.load(options)?, Arc::new(backend.clone()));
-    let mut replay = Replay { store, backend, waiting: Vec::new(), bytes: 0 };
+    let mut replay = Replay { store, backend, waiting: Vec::new(), bytes: 0, rows: 0 };
     log.each_pending(|entry| {
         if entry.kind != NORMAL || entry.data.is_empty() {
             return Ok(());
@@ -50,6 +52,7 @@ struct Replay {
     backend: Backend,
     waiting: Vec<Command>,
     bytes: usize,
+    rows: u64,
 }
 
 impl Replay {
@@ -69,6 +72,7 @@ impl Replay {
         self.store.apply_each(&self.waiting, &mut outcomes, &mut changes, discard, || {})?;
         self.waiting.clear();
         self.bytes = 0;
+        self.rows += changes.iter().filter(|it| matches!(it, store::Change::Row(_))).count() as u64;
         let position = raft::restored_position();
         self.backend.enqueue(Batch { position, membership: None, changes });
         Ok(())
@@ -90,7 +94,7 @@ impl Replay {
         self.apply()
     }
 
-    fn finish(self) -> Result<i64, ImportError> {
+    fn finish(self) -> Result<FillSummary, ImportError> {
         let (sender, receiver) = sync_channel(1);
         self.backend.flush(Box::new(move |outcome| {
             // The receiver waits below.
@@ -98,6 +102,6 @@ impl Replay {
         }));
         receiver.recv().unwrap_or(Err(BackendError::Closed))?;
         self.backend.close();
-        Ok(self.store.current_revision())
+        Ok(FillSummary { rows: self.rows, revision: self.store.current_revision() })
     }
 }

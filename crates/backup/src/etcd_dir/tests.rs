@@ -7,6 +7,8 @@ use prost::Message;
 use store::CommandId;
 
 use super::commands::command_of;
+use super::log::EtcdLog;
+use super::membership::Membership;
 use super::messages::{
     CHECKSUM, CONF_CHANGE, ConfChange, ENTRY, Entry, METADATA, Metadata, REMOVE, Record, Request,
     RequestHeader, SNAPSHOT, SnapshotMark,
@@ -98,19 +100,43 @@ fn entries_after_applied_index_are_pending_in_order_and_later_entries_overwrite(
     })
     .expect("readable");
     assert_eq!(data, [(3, "old".into()), (4, "four".into()), (5, "five".into())]);
-    assert_eq!(log.members[&7].name, "m7");
 }
 
 #[test]
-fn conf_changes_add_and_remove_members() {
+fn later_entries_replace_conf_changes() {
     let mut written = WalBuilder::new();
     written.change(2, 0, 8);
     written.change(3, 3, 6);
-    assert_eq!(written.read(None).expect("whole").members.len(), 3);
     written.change(4, REMOVE, 8);
-    // An entry that replaces an earlier one discards all later entries.
     written.change(3, 2, 7);
-    assert_eq!(written.read(None).expect("whole").members.len(), 2);
+    let changes = written.read(None).expect("whole").changes;
+    assert_eq!(Vec::from_iter(changes.iter().map(|(_, change)| change.member)), [7, 8, 7]);
+}
+
+#[test]
+fn member_changes_that_etcd_rejects_are_ignored() {
+    let mut membership = Membership::default();
+    for (kind, member, url, extra, is_accepted) in [
+        (0, 1, "a", "", true),
+        (0, 2, "a", "", false),
+        (0, 1, "b", "", false),
+        (3, 2, "b", r#","isLearner":true"#, true),
+        (3, 3, "c", r#","isLearner":true"#, false),
+        (0, 4, "d", r#","isPromote":true"#, false),
+        (0, 1, "", r#","isPromote":true"#, false),
+        (0, 2, "", r#","isPromote":true"#, true),
+        (2, 1, "b", "", false),
+        (2, 5, "e", "", false),
+        (2, 1, "f", "", true),
+        (REMOVE, 5, "", "", false),
+        (REMOVE, 2, "", "", true),
+        (0, 2, "b", "", false),
+    ] {
+        let context = format!(r#"{{"id":{member},"peerURLs":["{url}"]{extra}}}"#).into();
+        let change = ConfChange { kind, member, context };
+        assert_eq!(membership.apply(&change, false), is_accepted, "{change:?}");
+    }
+    assert_eq!(Vec::from_iter(membership.members.values().map(|it| &it.peer_urls[0])), ["f"]);
 }
 
 #[test]
@@ -153,9 +179,11 @@ fn commands_keep_their_user_and_v2_requests_are_skipped() {
     let id = CommandId { member: MemberId(7), sequence: 1 };
     let header = Some(RequestHeader { user: "ann".to_owned(), auth_revision: 4 });
     let grant = api::etcdserverpb::LeaseGrantRequest { ttl: 1, id: 3 };
-    let request = Request { header, lease_grant: Some(grant), ..Request::default() };
+    let request = Request { header, put: Some(Default::default()), ..Request::default() };
     let command = command_of(id, request.encode_to_vec().into()).expect("a command");
     assert_eq!(command.auth().expect("a user").revision, 4);
+    let request = Request { lease_grant: Some(grant), ..Request::default() };
+    let command = command_of(id, request.encode_to_vec().into()).expect("a command");
     assert!(matches!(command.op(), store::Op::LeaseGrant(grant) if grant.ttl == 2));
     // The entry that etcd 3.4 writes when a member publishes its attributes.
     let bare = b"\x08\x01\x12\x03PUT\x1a\x17/0/members/7/attributes";

@@ -1,4 +1,4 @@
-//! Detects v2 keys in etcd's data. They are not imported, so the operator must be warned.
+//! Detects traces of v2 keys in etcd's data, as `etcdutl check v2store` does.
 
 use std::fs;
 use std::io;

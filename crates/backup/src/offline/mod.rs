@@ -16,15 +16,18 @@ pub use database::{Database, Pair};
 pub use error::OfflineError;
 pub use store::HashKv;
 
+use crate::owner::Owner;
+use crate::read::ReadError;
+
 /// Gives the free pages of a data directory, etcd's or ours, back to the file system.
 ///
 /// # Errors
 /// When the member is running, the database is corrupt, or a write fails. The data is unchanged.
 pub fn defragment(data_dir: &Path) -> Result<(), OfflineError> {
-    match own::is_quorate_dir(data_dir) {
+    owner(data_dir)?.run(|| match own::is_quorate_dir(data_dir) {
         true => own::defragment(data_dir),
         false => defrag::defragment(data_dir),
-    }
+    })
 }
 
 /// Computes the HashKV response of a member with this file or data directory. Revision 0 means the newest.
@@ -33,7 +36,12 @@ pub fn defragment(data_dir: &Path) -> Result<(), OfflineError> {
 /// When its member runs, it is damaged, or it does not have the revision.
 pub fn hash_kv(path: &Path, revision: i64) -> Result<HashKv, OfflineError> {
     match own::is_quorate_dir(path) {
-        true => own::hash_kv(path, revision),
+        // Opening the database creates files next to it.
+        true => owner(path)?.run(|| own::hash_kv(path, revision)),
         false => Database::open(path)?.hash_kv(revision),
     }
+}
+
+fn owner(data_dir: &Path) -> Result<Owner, ReadError> {
+    Owner::of(&data_dir.join("member")).map_err(|error| ReadError::io("opening", data_dir, error))
 }

@@ -48,6 +48,14 @@ pub enum ReadError {
         /// The SHA-256 computed from the database, in hex.
         found: String,
     },
+    /// An archive cannot be unpacked to one database.
+    #[error("cannot unpack {}: {what}", path.display())]
+    Archive {
+        /// The archive.
+        path: PathBuf,
+        /// The problem, and the remedy if there is one.
+        what: String,
+    },
     /// A later etcd release wrote the file.
     #[error(
         "{} has storage version {found}, but this release reads only up to {}; upgrade Quorate, or downgrade that \

@@ -4,6 +4,7 @@
 //! - [`BackupFile`]: the file, its checksum, and all state other than keys
 //! - [`Rows`]: every version of every key, in order of revision
 
+mod archive;
 mod error;
 mod file_type;
 mod rows;
@@ -11,7 +12,7 @@ mod rows;
 mod tests;
 
 use std::fs::File;
-use std::io::Read;
+use std::io::{Read, Seek};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
@@ -44,10 +45,13 @@ pub(crate) type Sum = [u8; SHA256_OUTPUT_LEN];
 #[derive(Debug)]
 pub struct BackupFile {
     path: PathBuf,
+    file: File,
     reader: Reader,
     /// File size without the trailing checksum.
     database_bytes: u64,
     sum: Option<Sum>,
+    /// A compressed tar held it under the name `db`, as the earlier etcd charm packs a database without a checksum.
+    is_charm_archive: bool,
 }
 
 /// Whether authentication is enabled, and the auth revision.
@@ -65,6 +69,23 @@ impl BackupFile {
     /// # Errors
     /// When it cannot be read, is no database, or not one of etcd; the error says what it looks like.
     pub fn open(path: &Path) -> Result<Self, ReadError> {
+        Self::from_file(Self::open_regular(path)?, path)
+    }
+
+    /// As [`Self::open`], but first unpacks a gzip, zip or tar archive into an unnamed file in `scratch`.
+    ///
+    /// # Errors
+    /// Also when the archive is damaged, does not hold exactly one database, or does not fit.
+    pub fn open_or_unpack(path: &Path, scratch: &Path) -> Result<Self, ReadError> {
+        let file = Self::open_regular(path)?;
+        let Some(unpacked) = archive::unpack(&file, path, scratch)? else {
+            return Self::from_file(file, path);
+        };
+        let is_charm_archive = unpacked.is_charm_archive;
+        Ok(Self { is_charm_archive, ..Self::from_file(unpacked.file, path)? })
+    }
+
+    fn open_regular(path: &Path) -> Result<File, ReadError> {
         let at = |doing| move |error| ReadError::io(doing, path, error);
         if path.is_dir() {
             let file_type =
@@ -73,7 +94,12 @@ impl BackupFile {
         }
         // Before opening it: a pipe without a writer would block.
         bounded::check_regular_file(path, u64::MAX).map_err(at("opening"))?;
-        let file = File::open(path).map_err(at("opening"))?;
+        File::open(path).map_err(at("opening"))
+    }
+
+    fn from_file(mut file: File, path: &Path) -> Result<Self, ReadError> {
+        let at = |doing| move |error| ReadError::io(doing, path, error);
+        file.rewind().map_err(at("reading"))?;
         let found = file.metadata().map_err(at("reading the metadata of"))?;
         let mut start = Vec::new();
         (&file)
@@ -89,12 +115,18 @@ impl BackupFile {
         if has_sum {
             file.read_exact_at(&mut sum, database_bytes).map_err(at("reading"))?;
         }
-        let reader = Reader::open(path)?;
+        let reader = Reader::from_file(file.try_clone().map_err(at("opening"))?, path)?;
         if reader.bucket(b"key")?.is_none() {
             let file_type = "a bolt database of another program: it has no bucket \"key\"";
             return Err(ReadError::Other { path: path.to_owned(), file_type });
         }
-        Ok(Self { path: path.to_owned(), reader, database_bytes, sum: has_sum.then_some(sum) })
+        let (path, sum) = (path.to_owned(), has_sum.then_some(sum));
+        Ok(Self { path, file, reader, database_bytes, sum, is_charm_archive: false })
+    }
+
+    /// Whether a checksum follows the database. Without one, the file is a copy from a data directory.
+    pub(crate) fn has_sum(&self) -> bool {
+        self.sum.is_some()
     }
 
     /// The path that the file was opened with.
@@ -113,7 +145,10 @@ impl BackupFile {
     /// # Errors
     /// When the checksum is missing or wrong, or the file cannot be read.
     pub fn sum(&self, may_be_wrong: bool) -> Result<Sum, ReadError> {
-        if self.sum.is_none() && !may_be_wrong {
+        if self.sum.is_none() && self.is_charm_archive && !may_be_wrong {
+            // gzip's checksum covers the transport. The page check covers a copy that was torn while etcd wrote.
+            self.reader.check()?;
+        } else if self.sum.is_none() && !may_be_wrong {
             return Err(ReadError::MissingChecksum { path: self.path.clone() });
         }
         let found = self.digest().map_err(|error| ReadError::io("reading", &self.path, error))?;
@@ -130,7 +165,8 @@ impl BackupFile {
     }
 
     fn digest(&self) -> std::io::Result<Sum> {
-        let mut database = File::open(&self.path)?.take(self.database_bytes);
+        (&self.file).rewind()?;
+        let mut database = (&self.file).take(self.database_bytes);
         let mut digest = Context::new(&SHA256);
         let mut block = vec![0; BLOCK_BYTES];
         loop {
@@ -233,6 +269,15 @@ impl BackupFile {
             );
         }
         Ok(members)
+    }
+
+    /// The IDs of the removed members that the database records.
+    pub(crate) fn removed_members(&self) -> Result<Vec<u64>, ReadError> {
+        let mut ids = Vec::new();
+        for pair in self.reader.bucket(b"members_removed")?.into_iter().flatten() {
+            ids.extend(u64::from_str_radix(&String::from_utf8_lossy(&pair?.0), 16));
+        }
+        Ok(ids)
     }
 
     /// The cluster version, for display; `None` if it is not recorded.

@@ -137,6 +137,19 @@ fn metadata_buckets_are_read() {
 }
 
 #[test]
+fn unknown_storage_version_is_rejected() {
+    let place = tempfile::tempdir().expect("a directory");
+    for (version, is_known) in [("3.6.0", true), ("3.7.0", true), ("3.10.0", false), ("4", false)] {
+        let meta: Pairs<'_> = &[(b"storageVersion", version.as_bytes())];
+        let file = BackupFile::open(&file(&place, &[("key", &[]), ("meta", meta)], false));
+        let file = file.expect("a database");
+        let error = crate::source::Source::open(&file, None).err().map(|it| it.to_string());
+        assert_eq!(error.is_none(), is_known, "{error:?}");
+        assert!(error.is_none_or(|it| it.contains(&format!("storage version {version}"))));
+    }
+}
+
+#[test]
 fn error_says_what_a_foreign_file_looks_like() {
     let place = tempfile::tempdir().expect("a directory");
     let path = file(&place, &[("pictures", &[])], false);

@@ -32,12 +32,13 @@ pub struct Status {
 }
 
 impl Status {
-    /// Verifies the file's pages, then reads all of it. As in etcd, the trailing checksum is not verified.
+    /// Verifies the file's pages, then reads all of it. As in etcd, the trailing checksum is not verified. An
+    /// archive is unpacked into `TMPDIR` first.
     ///
     /// # Errors
     /// When it is no backup, or is damaged.
     pub fn of(path: &Path) -> Result<Self, ReadError> {
-        let file = BackupFile::open(path)?;
+        let file = BackupFile::open_or_unpack(path, &std::env::temp_dir())?;
         let reader = file.reader();
         reader.check()?;
         let mut status = Self {

@@ -1,9 +1,11 @@
 //! v2 keys, users and roles in backups. Users and roles are hidden nodes of the same tree, so they need no code here.
 //!
 //! - [`bucket`]: the additional bucket of a snapshot file
+//! - [`nodes`]: the same data in plain form
 //! - [`state`]: the tree that a restore builds from a snapshot and its incremental backups
 
 mod bucket;
+mod nodes;
 mod state;
 #[cfg(test)]
 mod tests;
@@ -14,6 +16,7 @@ use store::v2::Event;
 
 pub use bucket::V2Scope;
 pub(crate) use bucket::{BUCKET, write};
+pub use nodes::V2Node;
 pub(crate) use state::V2State;
 pub use state::V2Summary;
 

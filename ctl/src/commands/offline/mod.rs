@@ -113,8 +113,8 @@ impl V2Store {
         drop(Database::open(&self.data_dir)?);
         let found = EtcdDir::has_v2_keys(&self.data_dir, self.wal_dir.as_deref());
         if found.map_err(|error| Failure::Other(error.to_string()))? {
-            let text = "detected custom content in v2store (the snapshot or WAL has v2 API keys, which backups do not \
-             include: copy the keys you need)";
+            let text = "detected custom content in v2store (the snapshot or WAL has v2 API keys, which etcd's \
+             snapshots do not include; Quorate imports them from the data directory)";
             return Err(Failure::Other(text.to_owned()));
         }
         Ok(context.printer.line("No custom content found in both v2store and WAL records.")?)

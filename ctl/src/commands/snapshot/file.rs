@@ -42,7 +42,15 @@ impl PartialFile {
         path.push(".part");
         let path = PathBuf::from(path);
         let mut options = OpenOptions::new();
-        let file = options.write(true).create(true).truncate(true).mode(0o600).open(&path);
+        options.write(true).create_new(true).mode(0o600);
+        let create = || {
+            // Replace a leftover instead of opening it: it may be a symlink.
+            let _ = fs::remove_file(&path);
+            options.open(&path)
+        };
+        let directory = path.parent().filter(|parent| !parent.as_os_str().is_empty());
+        let file = backup::Owner::of(directory.unwrap_or(Path::new(".")))
+            .and_then(|owner| owner.run(create));
         let file = file.map_err(|error| {
             let (name, why) = (path.display(), without_errno(&error.to_string()).to_lowercase());
             format!("could not open {name} (open {name}: {why})")

@@ -30,7 +30,7 @@ pub enum Snapshot {
     /// Save a snapshot of one member to a file
     Save(Save),
     /// Restore a member's data directory from an etcd or Quorate snapshot
-    Restore(RestoreFlags),
+    Restore(Box<RestoreFlags>),
     /// Print the hash, revision, key count and size of a snapshot file
     Status(Inspect),
 }
@@ -49,7 +49,7 @@ impl Snapshot {
         match self {
             Self::Save(command) => command.run(context).await,
             Self::Restore(flags) => {
-                let restore = backup::command::Snapshot::Restore(flags);
+                let restore = backup::command::Snapshot::Restore(*flags);
                 let restored = progress::during("restoring", || restore.run());
                 let told = restored.map_err(|error| Failure::Other(error.to_string()))?;
                 Ok(context.printer.line(told.trim_end())?)

@@ -1,5 +1,6 @@
 //! Snapshots whose client stops reading.
 
+use api::etcdserverpb::SnapshotRequest;
 use bytes::Buf;
 use http_body_util::BodyExt;
 use tokio::runtime::{Builder, Runtime};
