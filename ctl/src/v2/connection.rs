@@ -29,6 +29,9 @@ const SMALL_BODY_BYTES_MAX: usize = 16 << 20;
 /// Longest path and query that the HTTP library takes.
 const TARGET_BYTES_MAX: usize = 65_534;
 
+/// The error of [`Connection::exchange`] after the time limit.
+pub const DEADLINE_EXCEEDED: &str = "context deadline exceeded";
+
 const FORM: &str = "application/x-www-form-urlencoded";
 const JSON: &str = "application/json";
 
@@ -72,6 +75,11 @@ impl Request {
     /// A request without a body.
     pub fn new(method: Method, target: String) -> Self {
         Self { method, target, content_type: FORM, body: String::new(), is_watch: false }
+    }
+
+    /// The HTTP method.
+    pub fn method(&self) -> &Method {
+        &self.method
     }
 
     /// Adds a query parameter.
@@ -152,6 +160,45 @@ impl Connection {
             total_timeout: global.total_timeout,
             is_debug: global.debug,
         })
+    }
+
+    /// A connection with the endpoints, certificates and request timeout of a v3 command.
+    pub fn to(target: &target::Target) -> Self {
+        let url = |endpoint: &String| match (endpoint.contains("://"), target.is_tls(endpoint)) {
+            (false, true) => format!("https://{endpoint}"),
+            _ => endpoint.clone(),
+        };
+        Self {
+            endpoints: target.endpoints.iter().map(url).collect(),
+            files: target.files.clone(),
+            authorization: None,
+            header_timeout: Duration::ZERO,
+            total_timeout: target.call_max,
+            is_debug: false,
+        }
+    }
+
+    /// Returns the response of the first endpoint that gives one, whatever its status. The request may be sent twice.
+    pub async fn exchange(
+        &mut self,
+        request: &Request,
+        authorization: Option<HeaderValue>,
+    ) -> Result<(StatusCode, Reply), String> {
+        if request.target.len() > TARGET_BYTES_MAX {
+            let body = format!("a key exceeds {TARGET_BYTES_MAX} bytes in a URL").into();
+            return Ok((StatusCode::URI_TOO_LONG, Reply { index: 0, body }));
+        }
+        self.authorization = authorization;
+        let mut cause = String::new();
+        for _ in 0..self.endpoints.len() {
+            match within(self.total_timeout, self.send_to(&self.endpoints[0], request)).await {
+                Some(Ok(response)) => return Ok(response),
+                Some(Err(attempt)) => cause = attempt.cause,
+                None => cause = DEADLINE_EXCEEDED.to_owned(),
+            }
+            self.endpoints.rotate_left(1);
+        }
+        Err(cause)
     }
 
     /// Sends a request to the first endpoint that responds. A write that may have arrived is never sent again.

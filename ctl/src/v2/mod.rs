@@ -8,7 +8,7 @@
 
 mod auth;
 mod cli;
-mod connection;
+pub mod connection;
 mod error;
 mod health;
 mod keys;

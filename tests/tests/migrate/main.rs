@@ -10,6 +10,7 @@ mod secured;
 mod speed;
 mod storage_version;
 mod tool;
+mod v2;
 
 use std::process::ExitCode;
 
@@ -22,6 +23,10 @@ fn main() -> ExitCode {
     suite.on_ours(name, extended().filter(|_| !references.is_empty()), round_trip::there_and_back);
     suite.on_references(name, |_| None, round_trip::there_and_back);
     suite.on_each("a_target_with_tls_gets_users_and_passwords", secured::users);
+    let no_v2 = |etcd: &Server| etcd.at_least(3, 6).then(|| "etcd 3.6 has no v2 API".to_owned());
+    suite.on_ours("v2_keys_and_users_move_to_ours", None, v2::to_ours);
+    suite.on_references("v2_keys_and_users_move_to_ours", no_v2, v2::to_ours);
+    suite.on_references("v2_keys_and_users_move_to_etcd", no_v2, v2::to_etcd);
     suite.on_ours("the_tool_and_either_side_are_killed", None, interruptions::killed);
     suite.on_ours(
         "leases_outlive_a_dead_tool_and_expire_after_the_switch",

@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep};
 use super::marker::Marker;
 use super::replay::{Replay, moved};
 use super::side::{AttemptError, ClusterClient, SOURCE, TARGET};
-use super::{Migrate, auth, say, verify};
+use super::{Migrate, auth, say, v2, verify};
 use crate::failure::Failure;
 use crate::target::Target;
 
@@ -154,6 +154,9 @@ impl<'a> Migration<'a> {
     ) -> Result<bool, AttemptError> {
         say("writes to the source have stopped: comparing users, roles, leases and keys")?;
         let login = auth::copy(source, target, &self.snapshot, self.flags.keep_passwords).await?;
+        if !v2::copy(source, target, &self.snapshot, self.flags.keep_passwords).await? {
+            return Ok(false);
+        }
         replay.leases.compare().await?;
         let verified = verify::position(source, target).await?;
         // Leases go on expiring without clients: deletions alone do not start the comparison again.

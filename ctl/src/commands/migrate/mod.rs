@@ -16,6 +16,7 @@ mod rewrite;
 mod seed;
 mod side;
 mod storage_version;
+mod v2;
 mod verify;
 
 use std::path::PathBuf;

@@ -72,12 +72,10 @@ pub fn rewrite(original: &Path, edit: &Edit) -> Result<Temporary, Failure> {
     check_disk_space(copy.path(), reader.database_bytes())?;
     let writing = || {
         let like = fs::metadata(original)?;
-        let file = File::options()
-            .write(true)
-            .create(true)
-            .truncate(true)
-            .mode(like.mode())
-            .open(copy.path())?;
+        // Replace a leftover instead of opening it: it may be a symlink.
+        let _ = fs::remove_file(copy.path());
+        let file =
+            File::options().write(true).create_new(true).mode(like.mode()).open(copy.path())?;
         fchown(&file, Some(like.uid()), Some(like.gid()))?;
         write(&reader, file, edit)
     };

@@ -4,14 +4,15 @@ use std::path::Path;
 
 use api::authpb::Role;
 use api::etcdserverpb::StatusRequest;
-use backup::{BackupFile, Restore};
+use api::v2_backup::V2Query;
+use backup::{BackupFile, Restore, V2Gap};
 use client::MIGRATION_ROLE;
 use prost::Message;
 
 use super::rewrite::{Edit, Temporary, check_disk_space, rewrite};
 use super::side::{AttemptError, ClusterClient};
 use super::{blocking, failed, say};
-use crate::commands::snapshot::{PartialFile, fetch};
+use crate::commands::snapshot::{PartialFile, fetch_with};
 use crate::failure::Failure;
 
 /// Saves and restores the snapshot, skipping the steps that an earlier run completed, and prints what to do next.
@@ -38,6 +39,10 @@ pub async fn prepare(
         blocking(move || marked(downloaded)?.rename(&path)).await?;
         say(&format!("snapshot saved at {shown}"))?;
     }
+    let header = BackupFile::open(snapshot).and_then(|file| file.v2_header()).map_err(failed)?;
+    if V2Gap::of(header.as_ref()) == Some(V2Gap::Withheld) {
+        say(&format!("{}, remove {shown} and start over", V2Gap::Withheld.warning()))?;
+    }
     let Some(restore) = restore else {
         return say(&format!(
             "if you have not yet, restore {shown} for each member with `quoratectl snapshot restore` (for \
@@ -55,11 +60,23 @@ pub async fn download(
     beside: &Path,
     suffix: &str,
 ) -> Result<Temporary, AttemptError> {
+    download_with(side, beside, suffix, V2Query::with_login(side.session.v2_login.as_ref())).await
+}
+
+/// As [`download`], with the given request for v2 data.
+pub async fn download_with(
+    side: &ClusterClient,
+    beside: &Path,
+    suffix: &str,
+    query: V2Query,
+) -> Result<Temporary, AttemptError> {
     let file = Temporary::beside(beside, suffix);
     let part = PartialFile::create(file.path())
         .map_err(|why| failed(format!("{why} (see --snapshot)")))?;
-    check_disk_space(file.path(), side.ask(&StatusRequest {}).await?.db_size.unsigned_abs())?;
-    fetch(&side.session, part).await.map_err(|why| {
+    if !query.is_v2_only {
+        check_disk_space(file.path(), side.ask(&StatusRequest {}).await?.db_size.unsigned_abs())?;
+    }
+    fetch_with(&side.session, part, query).await.map_err(|why| {
         Failure::Interrupted(format!(
             "cannot take a snapshot of {}: {why} (rerun the same command to resume)",
             side.name

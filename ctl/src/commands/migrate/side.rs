@@ -78,6 +78,8 @@ pub struct ClusterClient {
     pub cluster: u64,
     /// The user name, if logged in with a password.
     pub user: Option<String>,
+    /// The connection settings, for the v2 API.
+    pub target: Target,
 }
 
 impl ClusterClient {
@@ -94,7 +96,7 @@ impl ClusterClient {
         })?;
         session.require_leader();
         let user = cluster.login.clone().map(|(user, _)| user);
-        let mut side = Self { name, session, cluster: 0, user };
+        let mut side = Self { name, session, cluster: 0, user, target: cluster.clone() };
         side.cluster = side.head().await?.cluster_id;
         Ok(side)
     }
