@@ -12,7 +12,7 @@ use std::ffi::OsString;
 
 use crate::admin;
 use crate::config::words::{self, Invocation};
-use crate::config::{self, Config, ConfigError, Parsed, ReadFile, read_text};
+use crate::config::{self, Config, ConfigError, Parsed, ReadFile, read_text, subcommand_help};
 use crate::roles::boot::{self, environment::Entry};
 use crate::roles::proxy::{self, gateway, grpc};
 use crate::roles::recover;
@@ -86,9 +86,9 @@ pub fn parse(
     environment: &[(String, String)],
     read_file: ReadFile<'_>,
 ) -> Result<Request, ConfigError> {
-    let (flags, request): (_, fn(Box<Config>) -> Request) = match words::read(args)? {
-        Invocation::Start(flags) => (flags, Request::Start),
-        Invocation::Check(flags) => (flags, Request::Check),
+    let (flags, is_check) = match words::read(args)? {
+        Invocation::Start(flags) => (flags, false),
+        Invocation::Check(flags) => (flags, true),
         Invocation::Discovery(flags) => {
             return container_entry_request(Entry::Discovery, flags, environment, read_file);
         }
@@ -104,17 +104,19 @@ pub fn parse(
             }));
         }
         Invocation::Snapshot(args) => return snapshot::parse(args),
-        Invocation::AdminHelp => {
-            return admin_request(&["--help".to_owned()], environment, read_file);
+        Invocation::HelpOf(word) => {
+            return parse(&[word, "--help"].map(str::to_owned), environment, read_file);
         }
         Invocation::Help => return Ok(Request::Print(config::help())),
         Invocation::Version => return Ok(Request::Print(config::version())),
     };
     Ok(match config::load(flags, environment, read_file)? {
-        Parsed::Print(text) => Request::Print(text),
+        Parsed::Help if is_check => Request::Print(subcommand_help::check()),
+        Parsed::Help => Request::Print(config::help()),
+        Parsed::Version => Request::Print(config::version()),
         Parsed::Config(mut config) => {
             config.select_mode()?;
-            request(config)
+            if is_check { Request::Check(config) } else { Request::Start(config) }
         }
     })
 }
@@ -129,7 +131,8 @@ fn recover_request(
         recover::Parsed::Recover(options, flags) => (options, flags),
     };
     Ok(match config::load(&flags, environment, read_file)? {
-        Parsed::Print(text) => Request::Print(text),
+        Parsed::Help => Request::Print(config::help()),
+        Parsed::Version => Request::Print(config::version()),
         Parsed::Config(config) => Request::Recover(config, options),
     })
 }
@@ -143,7 +146,13 @@ fn container_entry_request(
 ) -> Result<Request, ConfigError> {
     let (flags, environment) = boot::environment::prepare(entry, flags, environment)?;
     let mut config = match config::load(&flags, &environment, read_file)? {
-        Parsed::Print(text) => return Ok(Request::Print(text)),
+        Parsed::Help => {
+            return Ok(Request::Print(match entry {
+                Entry::Boot => subcommand_help::boot(),
+                Entry::Discovery => subcommand_help::discovery(),
+            }));
+        }
+        Parsed::Version => return Ok(Request::Print(config::version())),
         Parsed::Config(config) => config,
     };
     match entry {

@@ -31,7 +31,8 @@ const MAY_BE_EMPTY: [&str; 7] = [
 
 /// The result of parsing the command line.
 pub(super) enum Line {
-    Print(String),
+    Help,
+    Version,
     Settings(Settings),
 }
 
@@ -44,10 +45,10 @@ pub(super) fn parse(args: &[String]) -> Result<Line, ConfigError> {
         Err(error) => return Err(translate(&error)),
     };
     if matches.get_flag(HELP) {
-        return Ok(Line::Print(help()));
+        return Ok(Line::Help);
     }
     if matches.get_one::<String>(VERSION).is_some_and(|text| text != "false") {
-        return Ok(Line::Print(version()));
+        return Ok(Line::Version);
     }
     let mut settings = Settings::default();
     for name in flags::all().map(|flag| flag.name).chain([CONFIG_FILE]) {
@@ -136,7 +137,8 @@ pub(crate) fn command() -> Command {
         .override_usage(
             "quorate [flags]\n       quorate check [flags]\n       quorate admin [command]\n       \
              quorate boot [flags]\n       \
-             quorate recover [flags]\n       quorate discovery [flags]\n       quorate gateway start [flags]\n       \
+             quorate recover [flags]\n       quorate snapshot [command]\n       \
+             quorate discovery [flags]\n       quorate gateway start [flags]\n       \
              quorate grpc-proxy start [flags]",
         )
         .after_long_help(AFTER_HELP)
@@ -246,16 +248,19 @@ in default.etcd. etcd's flags, environment variables and configuration files wor
   ETCD_NAME=a ETCD_DATA_DIR=/var/lib/quorate quorate
   quorate --config-file /etc/quorate.yaml
 
-Subcommands:
+Subcommands, each with its own --help:
 
   quorate check       Validate the configuration without starting a member
   quorate boot        Run in self-healing mode: bootstrap, join and rejoin automatically
   quorate admin       Inspect and operate a running member through its admin socket
-  quorate recover     Recover from quorum loss (see quorate recover --help)
+  quorate recover     Recover a stopped member from quorum loss
   quorate snapshot    Restore or inspect a snapshot file
   quorate discovery   Run a discovery service for bootstrapping other clusters
   quorate gateway     Forward TCP connections to members
   quorate grpc-proxy  Forward gRPC requests to members
+
+Use quoratectl or etcdctl for keys, users and backups, from any machine. Use quorate admin on a
+member's own host: it needs no credentials, and its status works without quorum.
 
 Each flag --some-flag can also be set as the environment variable ETCD_SOME_FLAG or the
 configuration key some-flag. Setting both a flag and its variable is an error. With a configuration

@@ -27,6 +27,7 @@ mod memory;
 mod paths;
 mod settings;
 mod similar;
+pub mod subcommand_help;
 mod substitutes;
 mod text;
 mod types;
@@ -65,8 +66,10 @@ pub type ReadFile<'a> = &'a dyn Fn(&Path) -> io::Result<String>;
 /// The result of parsing the flags.
 #[derive(Debug)]
 pub enum Parsed {
-    /// This text is to be printed: they ask for help or for the version.
-    Print(String),
+    /// The flags ask for help.
+    Help,
+    /// The flags ask for the version.
+    Version,
     /// What a member is to run with.
     Config(Box<Config>),
 }
@@ -82,7 +85,8 @@ pub fn load(
     read_file: ReadFile<'_>,
 ) -> Result<Parsed, ConfigError> {
     let line = match command_line::parse(flags)? {
-        command_line::Line::Print(text) => return Ok(Parsed::Print(text)),
+        command_line::Line::Help => return Ok(Parsed::Help),
+        command_line::Line::Version => return Ok(Parsed::Version),
         command_line::Line::Settings(settings) => settings,
     };
     let settings =

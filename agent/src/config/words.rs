@@ -30,8 +30,8 @@ pub enum Invocation<'a> {
     Version,
     /// To print the flags.
     Help,
-    /// To print what a running member can be asked.
-    AdminHelp,
+    /// To print the help of this subcommand.
+    HelpOf(&'a str),
 }
 
 const BOOT: &str = "boot";
@@ -44,6 +44,9 @@ const GRPC_PROXY: &str = "grpc-proxy";
 const SNAPSHOT: &str = "snapshot";
 const VERSION: &str = "version";
 const HELP: &str = "help";
+
+const SUBCOMMANDS: [&str; 8] =
+    [BOOT, CHECK, ADMIN, RECOVER, DISCOVERY, GATEWAY, GRPC_PROXY, SNAPSHOT];
 
 /// Words that just start a member. Many container commands have `etcd` before their flags.
 const START: [&str; 6] = ["start", "server", "serve", "run", "etcd", "quorate"];
@@ -104,8 +107,9 @@ pub fn read(args: &[String]) -> Result<Invocation<'_>, ConfigError> {
     };
     let next = rest.first().map(|word| word.to_lowercase());
     Ok(match (word.to_lowercase().as_str(), next.as_deref()) {
-        (HELP, Some(ADMIN)) | (ADMIN, Some(HELP)) => Invocation::AdminHelp,
-        (HELP, _) | (CHECK | BOOT, Some(HELP)) => Invocation::Help,
+        (HELP, Some(next)) if SUBCOMMANDS.contains(&next) => Invocation::HelpOf(&rest[0]),
+        (first, Some(HELP)) if SUBCOMMANDS.contains(&first) => Invocation::HelpOf(word),
+        (HELP, _) => Invocation::Help,
         (VERSION, _) => Invocation::Version,
         (ADMIN, _) => Invocation::Admin(rest),
         (BOOT, _) => Invocation::Boot(rest),
@@ -114,7 +118,6 @@ pub fn read(args: &[String]) -> Result<Invocation<'_>, ConfigError> {
         (GRPC_PROXY, _) => Invocation::GrpcProxy(rest),
         // `snapshot save` needs a running member, so it is a client command.
         (SNAPSHOT, next) if next != Some("save") => Invocation::Snapshot(rest),
-        (DISCOVERY, Some(HELP)) => Invocation::Help,
         (DISCOVERY, Some(word)) if is_start(word) => Invocation::Discovery(&rest[1..]),
         (DISCOVERY, _) => Invocation::Discovery(rest),
         (CHECK, Some(word)) if is_start(word) => Invocation::Check(&rest[1..]),
@@ -167,11 +170,6 @@ fn remedy(word: &str, rest: &[String]) -> Option<String> {
     if FILES.iter().any(|ending| name.ends_with(ending)) {
         return Some(format!("to read settings from this file, use --config-file {word}"));
     }
-    let meant = closest(
-        name,
-        [BOOT, CHECK, ADMIN, RECOVER, DISCOVERY, GATEWAY, GRPC_PROXY, SNAPSHOT, VERSION, HELP]
-            .into_iter()
-            .chain(START),
-    )?;
+    let meant = closest(name, SUBCOMMANDS.into_iter().chain([VERSION, HELP]).chain(START))?;
     Some(format!("did you mean quorate {meant}?"))
 }

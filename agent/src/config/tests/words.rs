@@ -27,9 +27,23 @@ fn empty_flag_value_means_the_default_where_etcd_accepts_it() {
 fn version_and_help_work_as_subcommands() {
     assert_eq!(printed(&["version"]), printed(&["--version"]));
     assert_eq!(printed(&["help"]), printed(&["--help"]));
-    assert_eq!(printed(&["check", "help"]), printed(&["--help"]));
-    assert_eq!(printed(&["help", "admin"]), printed(&["admin", "--help"]));
-    assert_eq!(printed(&["admin", "help"]), printed(&["admin", "--help"]));
+}
+
+#[test]
+fn each_subcommand_is_in_the_usage_and_has_its_own_help() {
+    let general = printed(&["--help"]);
+    let usage = general.split("\n\n").find(|part| part.starts_with("Usage:")).unwrap();
+    for word in
+        ["boot", "check", "admin", "recover", "discovery", "gateway", "grpc-proxy", "snapshot"]
+    {
+        assert!(usage.contains(&format!("quorate {word} ")), "{word} is not in {usage}");
+        let own = printed(&[word, "--help"]);
+        assert!(own.contains(&format!("Usage: quorate {word}")), "{own}");
+        assert_eq!(printed(&["help", word]), own);
+        assert_eq!(printed(&[word, "help"]), own);
+    }
+    assert!(printed(&["boot", "--name=a", "-h"]).contains("--bootstrap-policy"));
+    assert_eq!(printed(&["boot", "--version"]), printed(&["--version"]));
 }
 
 #[test]
