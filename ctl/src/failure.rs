@@ -186,7 +186,7 @@ const REMEDIES: [(Known, &str); 15] = [
     (Known::UserEmpty, "authentication is enabled: pass --user NAME[:PASSWORD]"),
     (Known::AuthFailed, "see --user and --password"),
     (Known::PermissionDenied, "use another --user, or grant this user a role with the permission"),
-    (Known::RootUserNotExist, "run user add root first"),
+    (Known::RootUserNotExist, "run user add root first, or auth enable --create-root"),
     (
         Known::NoSpace,
         "delete keys and compact; the alarm clears itself (on etcd, also: defrag, alarm disarm)",

@@ -1,7 +1,8 @@
 //! `del`
 
 use std::ffi::OsString;
-use std::io::{self, Write};
+use std::io::{self, IsTerminal, Write};
+use std::time::Duration;
 
 use api::etcdserverpb::{DeleteRangeRequest, DeleteRangeResponse};
 use clap::Args;
@@ -10,9 +11,13 @@ use super::get::{both, range_end_conflict};
 use super::{bytes, wrong};
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::output::{MESSAGE, Pairs, field, pair_fields};
+use crate::output::{MESSAGE, Pairs, complain, field, pair_fields};
 use crate::program::usage;
+use crate::quote::quoted;
 use crate::ranges;
+
+/// The time to cancel the deletion of a range, as in etcdctl 3.6.
+const RANGE_DELAY: Duration = Duration::from_secs(2);
 
 /// Deletes keys and prints how many were deleted.
 #[derive(Args, Debug)]
@@ -26,7 +31,7 @@ pub struct Del {
     /// Delete all keys greater than or equal to the key
     #[arg(long)]
     from_key: bool,
-    /// Delete a range of keys; implied by range_end
+    /// Confirm that range_end is meant: skips the warning, and the 2s delay at a terminal
     #[arg(long)]
     range: bool,
     /// Print the deleted key-value pairs
@@ -38,7 +43,11 @@ impl Del {
     /// Deletes the keys and prints their number.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         context.printer.takes(MESSAGE)?;
+        let is_unconfirmed_range = self.words.len() == 2 && !self.range;
         let request = self.request()?;
+        if is_unconfirmed_range {
+            warn_of_range(&request).await?;
+        }
         let answer = context.session().await?.ask(&request).await?;
         let pairs = Pairs { hex: context.printer.hex, ..Pairs::default() };
         Ok(context.printer.answer(&answer, |out, gone| simple(out, gone, pairs), fields)?)
@@ -65,6 +74,18 @@ impl Del {
         };
         Ok(DeleteRangeRequest { key, range_end, prev_kv: self.prev_kv })
     }
+}
+
+/// Warns that `del a b` deletes a range and not two keys. Only a person can cancel, so scripts are not delayed.
+async fn warn_of_range(request: &DeleteRangeRequest) -> io::Result<()> {
+    let (from, to) = (quoted(&request.key), quoted(&request.range_end));
+    let warning = format!("Warning: deleting all keys in the range [{from}, {to})");
+    if !io::stderr().is_terminal() {
+        return complain(&format!("{warning}; --range silences this warning"));
+    }
+    complain(&format!("{warning} in {RANGE_DELAY:?}; Ctrl-C cancels, --range skips the delay"))?;
+    tokio::time::sleep(RANGE_DELAY).await;
+    Ok(())
 }
 
 /// Prints the response in the `simple` format.

@@ -1,6 +1,7 @@
-//! Endless input is refused. No server is needed: nothing is sent.
+//! Checks that precede any request: endless input, unconfirmed ranges and lockouts. No server is needed.
 
 use std::fs::File;
+use std::path::Path;
 use std::process::Command;
 
 use quorate_tests::Suite;
@@ -8,7 +9,53 @@ use quorate_tests::Suite;
 use crate::fixture::QUORATECTL;
 
 pub fn add(suite: &mut Suite) {
-    crate::add_cases!(suite, None, [endless_input_is_refused_in_one_line]);
+    crate::add_cases!(
+        suite,
+        None,
+        [
+            endless_input_is_refused_in_one_line,
+            del_warns_of_a_range_unless_it_is_confirmed,
+            root_without_a_password_needs_its_certificate
+        ]
+    );
+}
+
+/// Runs a command against an endpoint that does not exist, and returns its standard error.
+fn errors_of(directory: &Path, words: &str) -> String {
+    let mut command = Command::new(QUORATECTL);
+    command.env_clear().env("ETCDCTL_ENDPOINTS", "unix://no").current_dir(directory);
+    let output = command.arg("--command-timeout=10ms").args(words.split(' ')).output().unwrap();
+    String::from_utf8(output.stderr).unwrap()
+}
+
+fn del_warns_of_a_range_unless_it_is_confirmed() {
+    let directory = tempfile::tempdir().unwrap();
+    let warned = errors_of(directory.path(), "del a c");
+    assert!(
+        warned.starts_with(r#"Warning: deleting all keys in the range ["a", "c")"#),
+        "{warned}"
+    );
+    for words in ["del --range a c", "del a", "del --range a", "del --prefix a", "del --prefix a c"]
+    {
+        let errors = errors_of(directory.path(), words);
+        assert!(errors.starts_with("Error: "), "{words}: {errors}");
+    }
+}
+
+fn root_without_a_password_needs_its_certificate() {
+    let directory = tempfile::tempdir().unwrap();
+    for name in ["app", "root"] {
+        assert_eq!(errors_of(directory.path(), &format!("tls client {name}")), "");
+    }
+    for (flags, is_refused) in [
+        ("--cacert tls/ca.pem", true),
+        ("--cert tls/app.pem --key tls/app.key", true),
+        ("--cert tls/root.pem --key tls/root.key", false),
+    ] {
+        let words = format!("{flags} auth enable --create-root --no-password");
+        let errors = errors_of(directory.path(), &words);
+        assert_eq!(errors.contains("would lock you out"), is_refused, "{flags}: {errors}");
+    }
 }
 
 fn endless_input_is_refused_in_one_line() {

@@ -1,6 +1,7 @@
 //! `tls`
 
 mod ca_directory;
+mod cluster;
 mod pki;
 
 use std::path::PathBuf;
@@ -21,6 +22,9 @@ const LOOPBACK_SANS: [&str; 2] = ["localhost", "127.0.0.1"];
 /// The subcommands of `tls`.
 #[derive(Subcommand, Debug)]
 pub enum Tls {
+    /// Issue a cluster's certificates and write each host's /etc/quorate, with self-healing and backups
+    #[command(override_usage = usage("tls cluster [flags] [<name>=]<host>..."))]
+    Cluster(New),
     /// Issue a member's certificates and print the settings to start it with
     #[command(override_usage = usage("tls member [flags] <name> <host>..."))]
     Member(NewMember),
@@ -91,6 +95,10 @@ impl Tls {
     /// Runs the selected `tls` subcommand. Contacts no cluster.
     pub fn run(self, context: &mut Context) -> Result<(), Failure> {
         match self {
+            Self::Cluster(new) => {
+                let lines = cluster::write(&new.place.dir, &new.words, new.days)?;
+                lines.iter().try_for_each(|line| Ok(context.printer.line(line)?))
+            }
             Self::Member(new) => member(context, &new),
             Self::Client(new) => client(context, &new),
             Self::Renew(command) => {
@@ -121,8 +129,7 @@ fn member(context: &mut Context, command: &NewMember) -> Result<(), Failure> {
             "tls member requires a name and the member's host names or IP addresses",
         ));
     };
-    let local = LOOPBACK_SANS.iter().map(|name| (*name).to_owned());
-    let hosts: Vec<String> = hosts.iter().cloned().chain(local).collect();
+    let hosts = with_loopback(hosts);
     let pki = Pki::open_or_make(&new.place.dir, command.separate_peer_ca)?;
     let member = pki.issue_member(name, &hosts, new.days)?;
     if member.peer.is_none() {
@@ -146,6 +153,11 @@ fn member(context: &mut Context, command: &NewMember) -> Result<(), Failure> {
         }
     }
     Ok(())
+}
+
+/// The SANs of a member on these hosts.
+fn with_loopback(hosts: &[impl AsRef<str>]) -> Vec<String> {
+    hosts.iter().map(AsRef::as_ref).chain(LOOPBACK_SANS).map(str::to_owned).collect()
 }
 
 fn client(context: &mut Context, new: &New) -> Result<(), Failure> {

@@ -56,6 +56,11 @@ impl Pki {
         Self::open(directory)
     }
 
+    /// Whether peers have a CA of their own.
+    pub fn has_peer_ca(&self) -> bool {
+        self.peers.is_some()
+    }
+
     /// Issues a member's certificates, replacing those of the same name.
     ///
     /// # Errors
