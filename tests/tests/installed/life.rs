@@ -76,6 +76,7 @@ async fn leaves_nothing() {
     system.install();
     let said = system.dpkg("--purge", "quorate");
     assert!(!said.contains(DATA) && !system.path(DATA).exists(), "{said}");
+    assert!(!system.path("var/backups/quorate").exists());
 }
 
 /// The unit file's command, run as systemd would run it but without sandboxing.

@@ -24,9 +24,10 @@ const IN_ARCHIVE: [(&str, &str); 10] = [
 ];
 
 /// Files of the workspace, and their paths in the Debian package. Those whose path there ends in `.gz` are compressed.
-const IN_PACKAGE: [(&str, &str); 11] = [
+const IN_PACKAGE: [(&str, &str); 12] = [
     ("deploy/quorate.yaml", "etc/quorate/quorate.yaml"),
     ("deploy/quorate.service", "lib/systemd/system/quorate.service"),
+    ("deploy/quorate-backup.service", "lib/systemd/system/quorate-backup.service"),
     ("deploy/completions/quorate.bash", "usr/share/bash-completion/completions/quorate"),
     ("deploy/debian/copyright", "usr/share/doc/quorate/copyright"),
     ("CHANGELOG.md", "usr/share/doc/quorate/changelog.gz"),

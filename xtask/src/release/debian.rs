@@ -127,6 +127,7 @@ mod tests {
             ("./usr/bin/quoratectl", 0o755),
             ("./usr/share/man/man1/quoratectl.1.gz", 0o644),
             ("./lib/systemd/system/quorate.service", 0o644),
+            ("./lib/systemd/system/quorate-backup.service", 0o644),
             ("./etc/quorate/quorate.yaml", 0o644),
             ("./usr/share/doc/quorate/copyright", 0o644),
             ("./usr/share/doc/quorate/THIRD-PARTY-NOTICES", 0o644),
