@@ -30,7 +30,7 @@ enum Source {
     PyPi(&'static str),
 }
 
-const TOOLS: [Tool; 9] = [
+const TOOLS: [Tool; 11] = [
     Tool {
         executable: "etcdctl",
         variable: Some("QUORATE_TEST_ETCDCTL"),
@@ -59,6 +59,20 @@ const TOOLS: [Tool; 9] = [
         source: Source::Debian,
         package: "iproute2",
         skipped: "quorate-tests::scenarios (every row)",
+    },
+    Tool {
+        executable: "systemctl",
+        variable: None,
+        source: Source::Debian,
+        package: "systemd",
+        skipped: "quorate-tests::installed (the three-host guide)",
+    },
+    Tool {
+        executable: "scp",
+        variable: None,
+        source: Source::Debian,
+        package: "openssh-client",
+        skipped: "quorate-tests::installed (the three-host guide)",
     },
     Tool {
         executable: "faketime",

@@ -9,7 +9,7 @@ use std::process::{Command, Output, Stdio};
 use tempfile::TempDir;
 
 /// The package to install, which `cargo xtask test` makes.
-const PACKAGE: &str = "QUORATE_TEST_PACKAGE";
+pub const PACKAGE: &str = "QUORATE_TEST_PACKAGE";
 
 /// What the package's scripts call, and `setpriv`, which starts the member as its user.
 const PROGRAMS: [&str; 9] =
@@ -113,7 +113,8 @@ impl System {
     }
 }
 
-fn program(name: &str) -> Option<PathBuf> {
+/// The path of a system program, if it is installed.
+pub fn program(name: &str) -> Option<PathBuf> {
     FOLDERS.iter().map(|folder| Path::new(folder).join(name)).find(|path| path.is_file())
 }
 

@@ -111,7 +111,7 @@ pub fn broken() {
 }
 
 /// Waits until every unit publishes the `count` current members.
-fn every_unit_publishes(etcd: &Etcd, count: usize) {
+pub fn every_unit_publishes(etcd: &Etcd, count: usize) {
     etcd.settle("every unit publishes the members", |etcd| {
         let units = etcd.units();
         let url = |unit: &String| {
@@ -124,12 +124,13 @@ fn every_unit_publishes(etcd: &Etcd, count: usize) {
     });
 }
 
-fn cluster_text(etcd: &Etcd, unit: &str) -> String {
+/// The `cluster` value that a unit publishes on `proxy`.
+pub fn cluster_text(etcd: &Etcd, unit: &str) -> String {
     etcd.model.databag("etcd:proxy", unit).get("cluster").cloned().unwrap_or_default()
 }
 
 /// Reads a key, knowing nothing but `name=peer-url,...`.
-fn read_through(text: &str, key: &str) -> Option<String> {
+pub fn read_through(text: &str, key: &str) -> Option<String> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let mut found = Vec::new();
     for pair in text.split(',') {

@@ -1,0 +1,166 @@
+//! Runs the commands of the README, the getting-started page and the three-host guide as they are printed.
+
+use std::time::Duration;
+
+use quorate_tests::{PrintedCommands, Suite, etcdctl, eventually, eventually_within};
+use serde_json::Value;
+
+use crate::lab::{Lab, missing_hosts, missing_workstation};
+
+/// The guide's three hosts, and the one that it adds later.
+const HOSTS: [&str; 4] = ["10.0.0.1", "10.0.0.2", "10.0.0.3", "10.0.0.4"];
+
+/// The most commands that the guide may take to a finished cluster.
+const GUIDE_COMMANDS_MAX: usize = 15;
+
+const REJOIN_TIMEOUT: Duration = Duration::from_secs(90);
+
+pub fn add(suite: &mut Suite) {
+    let no_etcdctl = || etcdctl().is_none().then(|| "no etcdctl on this machine".to_owned());
+    suite.case("guide_readme_runs_as_printed", missing_workstation().or_else(no_etcdctl), readme);
+    suite.case("guide_getting_started_runs_as_printed", missing_workstation(), getting_started);
+    suite.case("guide_for_three_hosts_runs_as_printed", missing_hosts(), three_hosts);
+}
+
+async fn readme() {
+    let lab = Lab::start(&[]).await;
+    let mut output = String::new();
+    for line in PrintedCommands::of("README.md").lines() {
+        match line.as_str() {
+            // The first runs this test, and has run the second. The charm's suite runs the `juju` commands.
+            "cargo xtask test" | "cargo xtask charm" => {}
+            line if line.starts_with("juju ") => {}
+            // It keeps its terminal; the reader continues in another when the member is ready.
+            "cargo run --release" => {
+                lab.run(&format!("{line} 2>member.log &"));
+                let is_ready = "grep 'ready to serve client requests' member.log";
+                eventually("the member serves", async || lab.try_run(is_ready).ok()).await;
+            }
+            line => output += &lab.run(line),
+        }
+    }
+    for expected in ["OK\ngreeting\nhello\n", "IS LEADER", r#""health":"true""#] {
+        assert!(output.contains(expected), "no {expected:?} in {output}");
+    }
+    lab.run("test -d default.etcd; curl --fail --silent http://127.0.0.1:2379/status/");
+}
+
+async fn getting_started() {
+    let lab = Lab::start(&[]).await;
+    let output = lab.run(&PrintedCommands::of("docs/getting-started.md").script());
+    // Read from the new cluster, without member a, and from a after its disk was lost.
+    assert_eq!(output.matches("greeting\nhello\n").count(), 3, "{output}");
+    assert_eq!(lab.run("ls -d tour/*.etcd"), "tour/a.etcd\ntour/b.etcd\ntour/c.etcd\n");
+}
+
+async fn three_hosts() {
+    let page = PrintedCommands::of("docs/cluster.md");
+    let steps = page.under("Step ");
+    assert!(steps.lines().count() <= GUIDE_COMMANDS_MAX, "{steps}");
+    let lab = Lab::start(&HOSTS).await;
+    lab.run(&steps);
+    assert_eq!(voters(&lab).unwrap().len(), 3);
+    accepts_only_tls_with_a_certificate(&lab);
+
+    let session = format!("{}\nsource tls/root.env\n", steps.lines().next().unwrap());
+    lab.run(&(session.clone() + &page.under("Give an application access")));
+    requires_a_user_with_permission(&lab);
+    lab.run(&(session.clone() + &page.under("Renew the certificates")));
+    every_host_has_a_backup(&lab).await;
+    wiped_member_rejoins(&lab).await;
+
+    lab.run(&(session + &page.under("Add a member")));
+    let has_four = async || voters(&lab).filter(|voters| voters.len() == 4);
+    eventually_within(REJOIN_TIMEOUT, "the fourth member votes", has_four).await;
+    upgrade_restarts_and_removal_stops_both_services(&lab);
+}
+
+fn accepts_only_tls_with_a_certificate(lab: &Lab) {
+    let get = |arguments: &str| lab.try_run(&format!("curl --fail --silent {arguments}/version"));
+    let root = "--cert tls/root.pem --key tls/root.key";
+    for host in &HOSTS[..3] {
+        get(&format!("--cacert tls/ca.pem {root} https://{host}:2379")).unwrap();
+        get(&format!("--cacert tls/ca.pem https://{host}:2379")).unwrap_err();
+        get(&format!("http://{host}:2379")).unwrap_err();
+        get(&format!("http://{host}:2380")).unwrap_err();
+        // From a member's host, because the peer port also checks the caller's address.
+        let as_peer = |name: &str| {
+            let curl = format!("curl -fs --cacert peer-ca.pem --cert {name}.pem --key {name}.key");
+            let command = format!("cd /etc/quorate/tls && {curl} https://{host}:2380/version");
+            lab.try_run(&format!("ssh root@{} '{command}'", HOSTS[0]))
+        };
+        as_peer("peer").unwrap();
+        as_peer("root").unwrap_err();
+    }
+}
+
+fn requires_a_user_with_permission(lab: &Lab) {
+    let as_user = |user: &str, command: &str| {
+        let login = format!("source tls/root.env; eval \"$(quoratectl tls client {user})\"");
+        lab.try_run(&format!("{login}; quoratectl {command}"))
+    };
+    assert_eq!(as_user("app", "get app/greeting").unwrap(), "app/greeting\nhello\n");
+    for (user, command) in [("app", "put other x"), ("stranger", "get app/greeting")] {
+        let refusal = as_user(user, command).unwrap_err();
+        assert!(refusal.contains("permission denied"), "{refusal}");
+    }
+    // The HTTP APIs take no user from a certificate, so these requests are anonymous.
+    let curl = "curl --silent --cacert tls/ca.pem --cert tls/stranger.pem --key tls/stranger.key";
+    for (request, expected) in [
+        (r#"v3/kv/range -d '{"key":"YQ=="}'"#, "send a token"),
+        ("v2/keys", "requires user authentication"),
+    ] {
+        let refusal = lab.run(&format!("{curl} https://{}:2379/{request}", HOSTS[0]));
+        assert!(refusal.contains(expected), "{refusal}");
+    }
+}
+
+/// The backup services were restarted after the first write, so their newest backup has it.
+async fn every_host_has_a_backup(lab: &Lab) {
+    for host in &HOSTS[..3] {
+        let list =
+            format!("ssh root@{host} quoratectl backup list --from /var/backups/quorate -w json");
+        let has_write = |listed: &String| listed.contains(r#""revision":2"#);
+        eventually("a backup has the write", async || lab.try_run(&list).ok().filter(has_write))
+            .await;
+        lab.run(&format!("ssh root@{host} quoratectl backup verify --from /var/backups/quorate"));
+    }
+}
+
+async fn wiped_member_rejoins(lab: &Lab) {
+    let (host, before) = (HOSTS[1], voters(lab).unwrap());
+    lab.run(&format!(
+        "ssh root@{host} 'systemctl stop quorate && rm -r /var/lib/quorate && systemctl start quorate'"
+    ));
+    let is_replaced = async || voters(lab).filter(|now| now.len() == 3 && *now != before);
+    eventually_within(REJOIN_TIMEOUT, "the wiped member votes under a new ID", is_replaced).await;
+    let local = format!("--endpoints https://{host}:2379 --consistency s");
+    let value = lab.run(&format!("source tls/root.env; quoratectl get app/greeting {local}"));
+    assert_eq!(value, "app/greeting\nhello\n");
+    let status = lab.run(&format!("ssh root@{host} quorate admin status"));
+    assert!(status.contains(r#""state":"member""#), "{status}");
+}
+
+fn upgrade_restarts_and_removal_stops_both_services(lab: &Lab) {
+    let on_host = |command: &str| lab.run(&format!("ssh root@{} {command}", HOSTS[3]));
+    let pids = || on_host("systemctl show --property=MainPID --value quorate quorate-backup");
+    let before = pids();
+    on_host("QUORATE_START=false dpkg --install quorate.deb");
+    let after = pids();
+    let is_new = |pid: &&str| *pid != "0" && !before.split_whitespace().any(|old| old == *pid);
+    assert_eq!(after.split_whitespace().filter(is_new).count(), 2, "{before} {after}");
+    assert_eq!(on_host("systemctl is-enabled quorate quorate-backup"), "enabled\nenabled\n");
+    on_host("dpkg --remove quorate");
+    assert_eq!(pids().split_whitespace().collect::<Vec<_>>(), ["0", "0"]);
+}
+
+/// The sorted IDs of the started voters, if the cluster responds.
+fn voters(lab: &Lab) -> Option<Vec<u64>> {
+    let list = lab.try_run("source tls/root.env; quoratectl member list -w json").ok()?;
+    let list: Value = serde_json::from_str(&list).unwrap();
+    let members = list["members"].as_array().unwrap().iter();
+    let voters = members.filter(|member| member["isLearner"] != true && member["name"].is_string());
+    let mut ids: Vec<u64> = voters.map(|member| member["ID"].as_u64().unwrap()).collect();
+    ids.sort_unstable();
+    Some(ids)
+}
