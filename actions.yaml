@@ -108,5 +108,6 @@ restore:
       minimum: 1
       description: |
         The timeline to search for revision or time instead of the newest; list-backups shows its
-        number as "line". Every new application and every restore starts a new timeline.
+        number as "line". Every new application and every restore starts a new timeline. Required if
+        the newest timeline may be the wrong one; the action then fails and lists the candidates.
   additionalProperties: false

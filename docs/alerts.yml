@@ -55,3 +55,27 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} dropped log lines: a log output is too slow"
+      - alert: MemberDown
+        expr: up == 0 and on (job, instance) count_over_time(etcd_server_has_leader[7d])
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "member {{ $labels.instance }} is down or cannot be scraped: start it, or remove it"
+      - alert: BackupLate
+        expr: time() > max by (job) (quorate_backup_deadline_timestamp_seconds > 0)
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "the backup of {{ $labels.job }} is late: read the log of quoratectl backup"
+      - alert: CertificateExpiresSoon
+        expr: quorate_certificate_expiry_seconds - time() < 7 * 86400
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "a certificate of {{ $labels.instance }} ({{ $labels.used_as }}, {{ $labels.used_by }}) expires in {{ $value | humanizeDuration }}: renew it"
+      - alert: MigrationUnfinished
+        expr: max by (job) (quorate_migration_unfinished) == 1
+        for: 6h
+        labels: { severity: warning }
+        annotations:
+          summary: "no lease expires in {{ $labels.job }}: run quoratectl migrate --finish"

@@ -6,14 +6,17 @@ use std::process::ExitCode;
 
 use bytes::Bytes;
 use http::header::{CONTENT_TYPE, HOST};
-use http::{Request, StatusCode};
+use http::{Request, Response, StatusCode};
 use http_body_util::{BodyExt, Full, Limited};
+use hyper::body::Incoming;
 use hyper_util::rt::TokioIo;
 use serde_json::Value;
 use thiserror::Error;
 use tokio::net::UnixStream;
 
 use super::command::Command;
+use super::routes::SNAPSHOT_TIME_MAX;
+use super::snapshot_file::SnapshotFile;
 
 /// Maximum response size: many times the status of the largest cluster.
 const RESPONSE_BYTES_MAX: usize = 4 << 20;
@@ -37,13 +40,18 @@ enum RequestError {
     TimedOut { path: String, seconds: u64 },
     #[error("incomplete response on {path}: {reason}")]
     Incomplete { path: String, reason: String },
+    #[error("{0}")]
+    File(String),
 }
 
 impl RequestError {
     fn exit_code(&self) -> u8 {
         match self {
             Self::Unreachable { .. } => UNREACHABLE,
-            Self::Denied { .. } | Self::TimedOut { .. } | Self::Incomplete { .. } => REFUSED,
+            Self::Denied { .. }
+            | Self::TimedOut { .. }
+            | Self::Incomplete { .. }
+            | Self::File(_) => REFUSED,
         }
     }
 }
@@ -84,15 +92,26 @@ fn request_with_timeout(command: &Command) -> Result<(StatusCode, String), Reque
             RequestError::Incomplete { path: path.clone(), reason: error.to_string() }
         })?;
     runtime.block_on(async {
-        let late = || RequestError::TimedOut { path, seconds: command.timeout.as_secs() };
-        tokio::time::timeout(command.timeout, ask(command)).await.map_err(|_| late())?
+        let limit = if command.file.is_some() { 2 * SNAPSHOT_TIME_MAX } else { command.timeout };
+        let late = || RequestError::TimedOut { path, seconds: limit.as_secs() };
+        tokio::time::timeout(limit, ask(command)).await.map_err(|_| late())?
     })
 }
 
 async fn ask(command: &Command) -> Result<(StatusCode, String), RequestError> {
     let stream = connect(&command.socket).await?;
     let path = command.socket.display().to_string();
-    exchange(command, stream).await.map_err(|reason| RequestError::Incomplete { path, reason })
+    let incomplete = |reason| RequestError::Incomplete { path: path.clone(), reason };
+    let file = command.file.as_deref().map(SnapshotFile::create).transpose();
+    let file = file.map_err(RequestError::File)?;
+    let response = send(command, stream).await.map_err(incomplete)?;
+    let (status, body) = (response.status(), response.into_body());
+    if let Some(file) = file.filter(|_| status.is_success()) {
+        return Ok((status, file.fill(body).await.map_err(RequestError::File)?));
+    }
+    let body = Limited::new(body, RESPONSE_BYTES_MAX).collect().await;
+    let bytes = body.map_err(|error| incomplete(error.to_string()))?.to_bytes();
+    Ok((status, String::from_utf8_lossy(&bytes).into_owned()))
 }
 
 async fn connect(socket: &Path) -> Result<UnixStream, RequestError> {
@@ -105,12 +124,12 @@ async fn connect(socket: &Path) -> Result<UnixStream, RequestError> {
     })
 }
 
-async fn exchange(command: &Command, stream: UnixStream) -> Result<(StatusCode, String), String> {
+async fn send(command: &Command, stream: UnixStream) -> Result<Response<Incoming>, String> {
     let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream))
         .await
         .map_err(|error| error.to_string())?;
-    // The task ends when `sender` is dropped; connection errors surface through the request.
-    let connection = tokio::spawn(connection);
+    // The task ends with the runtime; connection errors surface through the response.
+    tokio::spawn(connection);
     let body = command.body.as_ref().map(Value::to_string).unwrap_or_default();
     let request = Request::builder()
         .method(&command.method)
@@ -119,16 +138,11 @@ async fn exchange(command: &Command, stream: UnixStream) -> Result<(StatusCode, 
         .header(CONTENT_TYPE, "application/json")
         .body(Full::new(Bytes::from(body)))
         .map_err(|error| error.to_string())?;
-    let response = sender.send_request(request).await.map_err(|error| {
+    sender.send_request(request).await.map_err(|error| {
         format!(
             "{error}; the member closes connections from users other than root and its own user"
         )
-    })?;
-    let status = response.status();
-    let body = Limited::new(response.into_body(), RESPONSE_BYTES_MAX);
-    let bytes = body.collect().await.map_err(|error| error.to_string())?.to_bytes();
-    connection.abort();
-    Ok((status, String::from_utf8_lossy(&bytes).into_owned()))
+    })
 }
 
 #[cfg(test)]

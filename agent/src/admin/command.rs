@@ -23,6 +23,8 @@ pub struct Command {
     pub path: String,
     /// The JSON body; `None` for GET and DELETE.
     pub body: Option<Value>,
+    /// The file for the snapshot that the response carries.
+    pub file: Option<PathBuf>,
 }
 
 /// The result of parsing the command line.
@@ -65,6 +67,11 @@ struct CommandLine {
 enum AdminCommand {
     /// Print the member's state, the member list, the leader and alarms.
     Status,
+    /// Save a snapshot of this member's data to a file. Needs neither a quorum nor a password.
+    Snapshot {
+        /// The file to write. It appears only once it is complete.
+        file: PathBuf,
+    },
     /// Transfer leadership and remove this member from the cluster. The process keeps running, idle.
     Leave,
     /// Remove another member, if the cluster keeps its quorum without it.
@@ -179,14 +186,19 @@ pub fn parse(args: &[String], socket: Option<&str>) -> Result<Parsed, ConfigErro
         ConfigError::Usage(text.to_owned())
     })?;
     let timeout = Duration::from_secs(line.timeout_s);
+    let file = match &line.verb {
+        AdminCommand::Snapshot { file } => Some(file.clone()),
+        _ => None,
+    };
     let (method, path, body) = request(line.verb);
-    Ok(Parsed::Command(Command { socket, timeout, method, path, body }))
+    Ok(Parsed::Command(Command { socket, timeout, method, path, body, file }))
 }
 
 fn request(verb: AdminCommand) -> (Method, String, Option<Value>) {
     let post = |path: &str, body| (Method::POST, path.to_owned(), Some(body));
     match verb {
         AdminCommand::Status => (Method::GET, "/v1/status".to_owned(), None),
+        AdminCommand::Snapshot { .. } => (Method::GET, "/v1/snapshot".to_owned(), None),
         AdminCommand::Leave => post("/v1/leave", json!({})),
         AdminCommand::Remove { member, reason } => {
             post("/v1/remove", json!({ "member": member, "reason": reason.as_str() }))

@@ -15,6 +15,7 @@ mod request;
 mod response;
 mod routes;
 mod server;
+mod snapshot_file;
 mod socket;
 mod status;
 

@@ -3,15 +3,16 @@
 use bytes::Bytes;
 use http::header::{ALLOW, CONTENT_TYPE};
 use http::{HeaderValue, Response, StatusCode};
-use http_body_util::Full;
+use http_body_util::combinators::UnsyncBoxBody;
+use http_body_util::{BodyExt, Full};
 use serde::Serialize;
 
 use super::error::AdminError;
 
 const JSON: HeaderValue = HeaderValue::from_static("application/json");
 
-/// A complete HTTP response.
-pub type Reply = Response<Full<Bytes>>;
+/// An HTTP response. An error in its body closes the connection.
+pub type Reply = Response<UnsyncBoxBody<Bytes, String>>;
 
 /// Encodes a result or an error as a JSON response.
 pub fn of<T: Serialize>(outcome: Result<T, AdminError>) -> Reply {
@@ -35,7 +36,7 @@ pub fn method_not_allowed(allowed: &str) -> Reply {
 fn with(status: StatusCode, value: &impl Serialize) -> Reply {
     let body =
         serde_json::to_vec(value).expect("admin responses have string keys and finite numbers");
-    let mut reply = Response::new(Full::from(body));
+    let mut reply = Response::new(Full::from(body).map_err(|never| match never {}).boxed_unsync());
     *reply.status_mut() = status;
     reply.headers_mut().insert(CONTENT_TYPE, JSON);
     reply

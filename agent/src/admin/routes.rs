@@ -14,10 +14,14 @@ use crate::member::lifecycle::Lifecycle;
 /// Longest work on one request; a compaction that waits for its rows may take minutes.
 const CALL_TIME_MAX: Duration = Duration::from_secs(600);
 
+/// Longest wait for a snapshot's first block, which follows the writing of the whole file.
+pub(super) const SNAPSHOT_TIME_MAX: Duration = Duration::from_secs(3600);
+
 /// The admin operations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Call {
     Status,
+    Snapshot,
     Leave,
     Remove,
     Compact,
@@ -34,6 +38,7 @@ enum Call {
 /// Every path, with the methods it takes.
 const ROUTES: &[(&str, &[(Method, Call)])] = &[
     ("/v1/status", &[(Method::GET, Call::Status)]),
+    ("/v1/snapshot", &[(Method::GET, Call::Snapshot)]),
     ("/v1/leave", &[(Method::POST, Call::Leave)]),
     ("/v1/remove", &[(Method::POST, Call::Remove)]),
     ("/v1/compact", &[(Method::POST, Call::Compact)]),
@@ -60,15 +65,13 @@ pub async fn answer(lifecycle: &Arc<Lifecycle>, request: Request<Incoming>) -> R
         let allowed: Vec<&str> = methods.iter().map(|(method, _)| method.as_str()).collect();
         return response::method_not_allowed(&allowed.join(", "));
     };
-    match tokio::time::timeout(CALL_TIME_MAX, dispatch(*call, lifecycle, request)).await {
+    let limit = if *call == Call::Snapshot { SNAPSHOT_TIME_MAX } else { CALL_TIME_MAX };
+    match tokio::time::timeout(limit, dispatch(*call, lifecycle, request)).await {
         Ok(reply) => reply,
         Err(_) => response::of::<()>(Err(AdminError::new(
             StatusCode::GATEWAY_TIMEOUT,
             "timeout",
-            format!(
-                "timed out after {} s; the operation may still be running",
-                CALL_TIME_MAX.as_secs()
-            ),
+            format!("timed out after {} s; the operation may still be running", limit.as_secs()),
         ))),
     }
 }
@@ -76,6 +79,9 @@ pub async fn answer(lifecycle: &Arc<Lifecycle>, request: Request<Incoming>) -> R
 async fn dispatch(call: Call, lifecycle: &Arc<Lifecycle>, request: Request<Incoming>) -> Reply {
     match call {
         Call::Status => response::of(Ok(super::status::status(lifecycle).await)),
+        Call::Snapshot => {
+            calls::snapshot(lifecycle).await.unwrap_or_else(|error| response::of::<()>(Err(error)))
+        }
         Call::Leave => response::of(calls::leave(lifecycle, request).await),
         Call::Remove => response::of(calls::remove(lifecycle, request).await),
         Call::Compact => response::of(calls::compact(lifecycle, request).await),

@@ -49,6 +49,8 @@ pub struct Status {
     certificates: Vec<CertificateStatus>,
     certificates_read_ms: Option<u64>,
     certificate_problems: Vec<String>,
+    last_backup: Option<BackupStatus>,
+    is_migrating: bool,
 }
 
 #[derive(Debug, Serialize)]
@@ -60,6 +62,13 @@ struct MemberStatus {
     is_learner: bool,
     is_leader: bool,
     is_alive: Option<bool>,
+}
+
+#[derive(Debug, Serialize)]
+struct BackupStatus {
+    revision: i64,
+    age_s: u32,
+    interval_s: u32,
 }
 
 /// A condition that needs an operator.
@@ -171,6 +180,12 @@ fn of_member(member: &Member, process: Status, is_ready: bool) -> Status {
         quota_bytes: member.quota.bytes(),
         archives: node.archives(),
         snapshots: SnapshotTransfer::all_of(member),
+        last_backup: member.backup_report().map(|last| BackupStatus {
+            revision: last.revision,
+            age_s: last.age_s,
+            interval_s: last.interval_s,
+        }),
+        is_migrating: member.is_migrating(),
         ..process
     }
 }

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use api::Error;
-use client::MIGRATION_ROLE;
 use store::{LeaseId, Op};
 
 use crate::member::Member;
@@ -82,7 +81,7 @@ pub async fn run(member: Arc<Member>) {
     loop {
         member.lessor.next_deadline().await;
         while let Some((term, expired)) = member.lessor.take_expired(BATCH_MAX) {
-            let is_held = member.store.read(|store| store.auth().role(MIGRATION_ROLE).is_some());
+            let is_held = member.is_migrating();
             if !std::mem::replace(&mut was_held, is_held) && is_held {
                 tracing::warn!(
                     "leases do not expire while this cluster is the target of a migration; run `quoratectl \

@@ -1,5 +1,6 @@
 //! A member's background tasks. Each runs until the node stops.
 
+pub mod backup_record;
 pub mod cluster_version;
 pub mod compaction;
 pub mod corruption;

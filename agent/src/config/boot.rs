@@ -11,13 +11,14 @@ use super::types::{Config, JoinSeeds};
 use super::url::Url;
 
 /// Flags that mean nothing without `quorate boot`.
-const BOOT_ONLY_FLAGS: [&str; 6] = [
+const BOOT_ONLY_FLAGS: [&str; 7] = [
     "other-peers-client-urls",
     "witness",
     "kubernetes-statefulset",
     "quorum-loss-policy",
     "quorum-loss-after",
     "restore-from",
+    "restore-line",
 ];
 
 /// The lower bound, long enough that a rebooting machine is not considered dead.
@@ -46,6 +47,8 @@ pub struct Boot {
     pub recovers_after: Option<Duration>,
     /// The store of the cluster's backups.
     pub restore_from: Option<String>,
+    /// The timeline of that store that an operator has chosen.
+    pub restore_line: Option<u64>,
     /// How long a member may be unreachable before it can be replaced.
     pub dead_after: Duration,
     /// The controller changes nothing.
@@ -141,6 +144,7 @@ pub(super) fn boot(get: &FlagReader<'_>) -> Result<Boot, ConfigError> {
         token: given("initial-cluster-token"),
         recovers_after: is_auto.then_some(get.positive_duration("quorum-loss-after")?),
         restore_from: given("restore-from"),
+        restore_line: Some(get.count("restore-line")?).filter(|line| *line > 0),
         dead_after,
         is_paused: get.bool("agent-pause")?,
         scaled_second: scaled_second(get)?,

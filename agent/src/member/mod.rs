@@ -8,6 +8,7 @@ pub(crate) mod compaction_hashes;
 pub mod fault;
 pub mod health;
 pub(crate) mod http_rules;
+pub mod last_backup;
 pub(crate) mod lessor;
 pub mod lifecycle;
 pub mod list_pace;
@@ -88,6 +89,10 @@ pub struct Member {
     pub certificates: Arc<Certificates>,
     /// HTTP settings of the client port.
     pub web: Arc<http_rules::HttpRules>,
+    /// The last backup that was reported to the cluster.
+    pub last_backup: last_backup::LastBackup,
+    /// `--initial-cluster-token`, if it is set.
+    pub cluster_token: Option<String>,
     /// Turns true when the member stops: no new requests, streams end.
     pub stop: channel::Sender<bool>,
     busy_poll: BusyPoll,
@@ -142,6 +147,8 @@ impl Member {
             authenticator: parts.authenticator,
             certificates: parts.certificates,
             watch,
+            last_backup: last_backup::LastBackup::default(),
+            cluster_token: None,
             stop: channel::Sender::new(false),
         }
     }
@@ -178,6 +185,16 @@ impl Member {
     /// Whether this member knows a leader.
     pub fn has_leader(&self) -> bool {
         self.leadership.borrow().leader.is_some()
+    }
+
+    /// Whether the cluster is the target of an unfinished migration.
+    pub fn is_migrating(&self) -> bool {
+        self.store.read(|store| store.auth().role(client::MIGRATION_ROLE).is_some())
+    }
+
+    /// The last backup that was reported to the cluster, with its current age.
+    pub fn backup_report(&self) -> Option<client::details::BackupReport> {
+        self.last_backup.report(self.cluster_id, certificates::now())
     }
 
     /// Whether this member votes.

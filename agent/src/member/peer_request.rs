@@ -18,10 +18,12 @@ pub enum PeerRequest {
     Report = 19,
     /// Get the hash of the v2 keys at an index.
     HashV2 = 24,
+    /// Exchange the record of the last backup.
+    LastBackup = 32,
 }
 
 impl PeerRequest {
-    const ALL: [Self; 7] = [
+    const ALL: [Self; 8] = [
         Self::RenewLeases,
         Self::LeaseTimeToLive,
         Self::HashKv,
@@ -29,6 +31,7 @@ impl PeerRequest {
         Self::HasRoom,
         Self::Report,
         Self::HashV2,
+        Self::LastBackup,
     ];
 
     /// The request type with this number; `None` if this release does not know it.

@@ -159,7 +159,7 @@ async fn respond_rare(
         Method::MemberList => cluster::list(member, raw).await,
         Method::MemberPromote => cluster::promote(member, access, raw).await,
         Method::Alarm => maintenance::alarm(member, access, raw).await,
-        Method::Status => maintenance::status(member, caller, raw).await,
+        Method::Status => maintenance::status(member, caller, access, raw).await,
         Method::Defragment => maintenance::defragment(member).await,
         Method::Hash => maintenance::hash(member).await,
         Method::HashKv => maintenance::hash_kv(member, raw).await,

@@ -13,6 +13,7 @@ use tokio::sync::watch;
 
 use crate::background::corruption::PeerHasher;
 use crate::background::disk_full;
+use crate::member::certificates::now;
 use crate::member::peer_request::PeerRequest;
 use crate::member::report::Report;
 use crate::member::{Member, SharedComponents, version};
@@ -157,6 +158,11 @@ impl Hooks for AgentHooks {
                 PeerRequest::Report => {
                     let member = self.member.get().and_then(Weak::upgrade).ok_or(Error::Stopped)?;
                     Ok(Report::of(&member).encode())
+                }
+                PeerRequest::LastBackup => {
+                    let member = self.member.get().and_then(Weak::upgrade).ok_or(Error::Stopped)?;
+                    member.last_backup.receive(&payload, now())?;
+                    Ok(member.last_backup.encode(now()))
                 }
                 PeerRequest::RenewLeases => {
                     let member = self.member.get().and_then(Weak::upgrade);

@@ -8,11 +8,13 @@
 //! - [`Channel`]: one connection to one endpoint, with raw frames; used by the load generator.
 //! - [`Credentials`]: certificates and a token. [`dns`]: endpoint discovery through SRV records.
 //! - [`http1`]: plain HTTP requests to the same endpoints.
+//! - [`details`]: Quorate's extension of the Status RPC.
 
 mod channel;
 mod client;
 mod connect;
 mod credentials;
+pub mod details;
 pub mod dns;
 mod error;
 mod fields;

@@ -38,7 +38,7 @@ mod state_machine;
 pub use bootstrap::check::check;
 pub use bootstrap::config::{Config, DiskSettings};
 pub use bootstrap::join::{
-    Backup, Backups, BootSettings, JoinProgress, JoinSettings, RestartCause, join,
+    Backup, BackupOwner, Backups, BootSettings, JoinProgress, JoinSettings, RestartCause, join,
 };
 pub use bootstrap::new_cluster::BootstrapPolicy;
 pub use bootstrap::recovery::{
@@ -53,7 +53,7 @@ pub use model::controller_config::{ControllerConfig, Platform};
 pub use model::durations::{DurationCounts, DurationHistogram};
 pub use model::fail_point::fail_point;
 pub use model::hooks::{CallFuture, Hooks};
-pub use model::ids::initial_member_id;
+pub use model::ids::{cluster_id, initial_member_id};
 pub use model::member_info::MemberInfo;
 pub use model::observers::{Observer, Observers};
 pub use model::operation::{Operation, OperationKind, RemovalReason, Tombstone};

@@ -111,7 +111,12 @@ impl Fixture {
 
     /// Restores a Quorate member and starts it. Also returns the output of the restore.
     pub async fn restore(&self, flags: &str) -> (Self, Value) {
-        let mut cluster = Cluster::prepare(&Server::ours().unwrap(), ClusterConfig::of(1));
+        self.restore_as(ClusterConfig::of(1), flags).await
+    }
+
+    /// As [`Self::restore`], for a member with this configuration.
+    pub async fn restore_as(&self, config: ClusterConfig, flags: &str) -> (Self, Value) {
+        let mut cluster = Cluster::prepare(&Server::ours().unwrap(), config);
         let member = &mut cluster.members[0];
         let (directory, url) = (member.data_dir(), member.peer_url());
         let told = self.json(&format!(

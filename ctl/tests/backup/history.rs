@@ -175,3 +175,17 @@ pub async fn revoked_leases(server: Server) {
         assert_eq!(told["unknown_leases"], serde_json::json!([brief]));
     }
 }
+
+pub async fn doubtful_timeline(server: Server) {
+    let mut fixture = Fixture::start(&server).await;
+    fixture.put("a 1");
+    let first = fixture.back_up("full");
+    wipe(&mut fixture).await;
+    fixture.back_up("full");
+    let restore = "backup restore --from STORE --data-dir d";
+    for flags in ["", "--revision 1", "--time 2999-01-01T01:00+0100"] {
+        fixture.refuses(&format!("{restore} {flags}"), "choose with --line among timeline 1 (");
+        assert!(!fixture.path("d").exists());
+    }
+    assert_eq!(fixture.json(&format!("{restore} --line 1"))["id"], first["id"]);
+}

@@ -3,11 +3,15 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
+mod automatic;
 mod damage;
 mod fixture;
 mod history;
+mod model;
+mod races;
 mod s3;
 mod schedule;
+mod status;
 mod v2;
 
 use std::process::ExitCode;
@@ -31,6 +35,12 @@ fn main() -> ExitCode {
     suite.on_ours("what_is_killed_is_finished_by_the_next_run", None, damage::killed);
     suite.on_ours("mistakes_get_one_line", None, damage::mistakes);
     suite.on_ours("a_full_disk_is_told_before", quorate_tests::cannot_mount(), damage::full_disk);
+    suite.on_ours("a_doubtful_timeline_stops_the_restore", None, history::doubtful_timeline);
+    suite.on_ours("boot_restores_its_own_backups_at_new_revisions", None, automatic::own_backups);
+    suite.on_ours("boot_waits_if_all_backups_are_foreign", None, automatic::only_a_stranger);
+    suite.on_ours("commands_at_once_raise_no_false_alarm", None, races::all_at_once);
+    suite.on_ours("status_shows_the_last_backup_and_a_migration", None, status::last_backup);
+    suite.on_ours("random_histories_restore_as_the_model_says", None, model::random_history);
     suite.on_ours("two_runners_do_no_harm", None, schedule::two_runners);
     suite.on_ours("equal_periods_give_only_full_backups", None, schedule::only_full);
     suite.on_ours("backups_follow_the_leader", None, schedule::only_leader);

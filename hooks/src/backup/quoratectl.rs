@@ -220,6 +220,13 @@ impl Quoratectl {
         }
     }
 
+    /// Records in the store that `revision` is in use. Returns the highest revision that the store knows.
+    pub(crate) fn reserve(&self, revision: u64) -> Result<u64, String> {
+        let revision = format!("--revision={revision}");
+        let command = self.command(&["backup", "reserve", "--from", &self.store, &revision]);
+        parse(&self.run(command, LIST_MAX)?)
+    }
+
     fn list_within(&self, time_max: Duration) -> Result<Vec<Backup>, String> {
         parse(&self.run(self.command(&["backup", "list", "--from", &self.store]), time_max)?)
     }

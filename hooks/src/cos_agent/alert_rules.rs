@@ -25,6 +25,7 @@ pub fn of(model: &Model, app: &str) -> Value {
     let matchers = matchers.join(",");
     for group in alerts["groups"].as_array_mut().into_iter().flatten() {
         let rules = group["rules"].as_array_mut().expect("a group has rules");
+        rules.retain(|rule| rule["alert"] != "MemberDown");
         rules.push(unreachable());
         for rule in rules {
             rule["expr"] = limited(rule["expr"].as_str().unwrap_or_default(), &matchers).into();
@@ -37,7 +38,7 @@ pub fn of(model: &Model, app: &str) -> Value {
     alerts
 }
 
-/// This rule is not in docs/alerts.yml, because without application labels it would match every target.
+/// Replaces `MemberDown` of docs/alerts.yml. With application labels it also covers a member that was never scraped.
 fn unreachable() -> Value {
     let summary = "cannot scrape the metrics of {{ $labels.juju_unit }}: its member is down";
     let labels = Map::from_iter([("severity".to_owned(), json!("critical"))]);

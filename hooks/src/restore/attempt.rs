@@ -54,7 +54,8 @@ pub fn restore(
     let last = Restore::newest(peer);
     let highest = revision_seen
         .max(facts.agent.as_ref().map_or(0, |agent| agent.revision))
-        .max(last.as_ref().map_or(0, |last| last.revision));
+        .max(last.as_ref().map_or(0, |last| last.revision))
+        .max(quoratectl.reserve(0)?);
     let bump = bump(point, highest, &quoratectl.list()?);
 
     drop(unit.tools.action_log("fetching and verifying the backup"));
@@ -62,6 +63,12 @@ pub fn restore(
     files::make_private_folder(&staging(&data.path))?;
     // No --wal-dir: the member creates its log there at its first start, under its own account.
     let backup = quoratectl.restore(point, &staged, peer_url, &facts.fresh_token, bump)?;
+    // Another application may restore the same backup after this one is lost.
+    if let Err(error) = quoratectl.reserve(backup.revision + bump) {
+        let warning =
+            format!("a later restore into a new application may repeat revisions: {error}");
+        drop(unit.tools.action_log(&warning));
+    }
     let cluster_id = DataDir::read(staged.clone())?.cluster_id;
     let cluster_id = cluster_id.ok_or_else(|| format!("no member in {}", staged.display()))?;
     let serial = last.map_or(0, |last| last.serial) + 1;

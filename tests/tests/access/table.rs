@@ -132,6 +132,7 @@ pub const PAGES: &[(&str, &str, Rule, Scope)] = &[
     ("GET", "/proxy/health", Public, Scope::GrpcProxy),
     ("GET", "/proxy/metrics", Public, Scope::GrpcProxy),
     ("GET", "/v1/status", AdminSocket, Scope::Clients),
+    ("GET", "/v1/snapshot", AdminSocket, Scope::Clients),
     ("POST", "/v1/leave", AdminSocket, Scope::Clients),
     ("POST", "/v1/remove", AdminSocket, Scope::Clients),
     ("POST", "/v1/compact", AdminSocket, Scope::Clients),

@@ -23,5 +23,10 @@ fn main() -> ExitCode {
     leave::add(&mut suite);
     join::add(&mut suite);
     suite.on_ours("running_survivors_are_compared_and_recovered", None, recover::running_survivors);
+    suite.on_ours(
+        "a_snapshot_is_saved_without_quorum_or_login",
+        None,
+        recover::snapshot_without_quorum,
+    );
     suite.main()
 }

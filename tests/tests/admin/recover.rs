@@ -58,3 +58,31 @@ pub async fn running_survivors(server: Server) {
     }
     assert!(cluster.members[newest].exited().is_none());
 }
+
+/// With authentication, nobody can log in to a member without a quorum.
+pub async fn snapshot_without_quorum(server: Server) {
+    let mut cluster = cluster_of(&server, 2).await;
+    let url = cluster.members[0].client_url();
+    let tool = |line: &str| {
+        let mut tool = std::process::Command::new(server.path.with_file_name("quoratectl"));
+        tool.args(["--command-timeout=60s", "--endpoints", &url]).args(line.split(' '));
+        tool.output().unwrap()
+    };
+    for line in ["put k v", "user add root:pw", "auth enable"] {
+        assert!(tool(line).status.success(), "{line}");
+    }
+    cluster.members[1].kill();
+    let file = cluster.directory().join("saved.db").display().to_string();
+    let refused = tool(&format!("--user root:pw snapshot save {file}"));
+    assert!(
+        String::from_utf8_lossy(&refused.stderr).contains("quorate admin snapshot"),
+        "{refused:?}"
+    );
+
+    let saved = admin(&server, &cluster.members[0], &format!("snapshot {file}")).await;
+    assert_eq!(saved.json["bytes"], fs::metadata(&file).unwrap().len(), "{saved:?}");
+    let restored = tool(&format!("snapshot restore {file} --data-dir {file}.restored"));
+    assert!(String::from_utf8_lossy(&restored.stdout).contains("revision 2"), "{restored:?}");
+    let refused = admin(&server, &cluster.members[0], &format!("snapshot {file}/below")).await;
+    assert!(refused.code == Some(1) && refused.stderr.contains("cannot save"), "{refused:?}");
+}

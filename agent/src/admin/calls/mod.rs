@@ -9,6 +9,7 @@ mod operator_lock;
 mod recovery;
 mod remove;
 mod reset_password;
+mod snapshot;
 
 use std::sync::Arc;
 
@@ -23,6 +24,7 @@ pub use recovery::{plan_recovery, recover};
 pub use remove::remove;
 pub use reset_password::reset_password;
 use serde::Deserialize;
+pub use snapshot::snapshot;
 
 use super::error::AdminError;
 use crate::member::Member;

@@ -47,6 +47,9 @@ pub(super) const FLAGS: &[Flag] = &[
     Flag::new("restore-from", Kind::Text, "", Works,
         "Backup store of this cluster. If it contains a backup, quorate boot does not bootstrap an empty \
          cluster, and --quorum-loss-policy auto restores the newest backup."),
+    Flag::new("restore-line", COUNT, "0", Works,
+        "Timeline of --restore-from to restore when quorate boot reports that the choice is doubtful; 0 \
+         chooses automatically."),
     Flag::new("self-healing", Kind::Bool, "false", Works,
         "Run in self-healing mode, like quorate boot: rejoin the cluster without an operator after the data \
          directory was lost or corrupted."),

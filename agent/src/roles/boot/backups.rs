@@ -1,18 +1,47 @@
 //! `--restore-from`: accesses a backup store by running `quoratectl`, which has the object store clients.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use raft::{Backup, Backups};
+use parking_lot::Mutex;
+use raft::{Backup, BackupOwner, Backups};
 use serde::Deserialize;
+use serde::de::DeserializeOwned;
+
+use crate::config::Config;
 
 const PROGRAM: &str = "quoratectl";
 
-/// The store at this path or URL.
-pub struct BackupStore(pub String);
+/// The variable in which `backup choose` expects the [`BackupOwner`].
+const OWNER_VARIABLE: &str = "QUORATE_BACKUP_OWNER";
+
+/// A backup store.
+pub struct BackupStore {
+    /// A path or URL.
+    location: String,
+    /// `--restore-line`.
+    line: Option<u64>,
+    /// Where downloads go.
+    data_dir: PathBuf,
+    /// The last choice. A waiting member asks every round, and choosing may download full backups.
+    last_choice: Mutex<Option<(ChoiceInputs, Choice)>>,
+}
+
+/// A choice is made again when the owner or the set of timelines changes.
+type ChoiceInputs = (BackupOwner, BTreeSet<(u64, String)>);
+
+/// The output of `backup choose`.
+#[derive(Clone, Deserialize)]
+struct Choice {
+    line: Option<u64>,
+    cluster_id: Option<String>,
+    doubt: Option<String>,
+}
 
 #[derive(Deserialize)]
 struct ListedBackup {
+    line: u64,
     cluster_id: String,
     revision: i64,
 }
@@ -25,32 +54,72 @@ impl ListedBackup {
     }
 }
 
+impl Choice {
+    /// The number and cluster ID of the timeline; `None` if the store is empty.
+    fn timeline(self) -> Result<Option<(u64, String)>, String> {
+        self.doubt.map_or(Ok(self.line.zip(self.cluster_id)), Err)
+    }
+}
+
 impl Backups for BackupStore {
-    fn newest(&self) -> Result<Option<Backup>, String> {
-        let list = output(self.command("list").args(["-w", "json"]))?;
-        let list: Vec<ListedBackup> =
-            serde_json::from_slice(&list).map_err(|error| error.to_string())?;
-        list.last().map(ListedBackup::backup).transpose()
+    fn newest(&self, owner: &BackupOwner) -> Result<Option<Backup>, String> {
+        let list: Vec<ListedBackup> = parsed(self.command("list").args(["-w", "json"]))?;
+        let timeline_of = |it: &ListedBackup| (it.line, it.cluster_id.clone());
+        let inputs = (owner.clone(), list.iter().map(timeline_of).collect());
+        let known = self.last_choice.lock().clone().filter(|(known, _)| *known == inputs);
+        let choice = known.map_or_else(|| self.choose(owner), |(_, choice)| Ok(choice))?;
+        *self.last_choice.lock() = Some((inputs, choice.clone()));
+        let Some(timeline) = choice.timeline()? else { return Ok(None) };
+        let newest = list.iter().rfind(|it| timeline_of(it) == timeline);
+        newest.ok_or("the backup store changed while it was read")?.backup().map(Some)
     }
 
-    fn restore(&self, data_dir: &Path) -> Result<Backup, String> {
-        let report =
-            output(self.command("restore").args(["-w", "json", "--data-dir"]).arg(data_dir))?;
+    fn reserve(&self, revision: i64, skip: i64) -> Result<i64, String> {
+        parsed(
+            self.command("reserve")
+                .arg(format!("--revision={revision}"))
+                .arg(format!("--skip={skip}")),
+        )
+    }
+
+    fn restore(&self, owner: &BackupOwner, data_dir: &Path) -> Result<Backup, String> {
+        let (line, cluster) = self.choose(owner)?.timeline()?.ok_or("the backup store is empty")?;
+        let mut command = self.command("restore");
+        command.arg(format!("--line={line}")).arg(format!("--cluster-id={cluster}"));
+        let report = output(command.args(["-w", "json", "--data-dir"]).arg(data_dir))?;
         tracing::warn!(report = String::from_utf8_lossy(&report).trim(), "restored a backup");
         serde_json::from_slice::<ListedBackup>(&report).map_err(|error| error.to_string())?.backup()
     }
 }
 
 impl BackupStore {
+    /// The store at `location`, with the other settings from `config`.
+    pub fn new(location: String, config: &Config) -> Self {
+        let (line, data_dir) = (config.boot.restore_line, config.data_dir.clone());
+        Self { location, line, data_dir, last_choice: Mutex::default() }
+    }
+
+    fn choose(&self, owner: &BackupOwner) -> Result<Choice, String> {
+        let owner = BackupOwner { line: self.line, ..owner.clone() };
+        let mut command = self.command("choose");
+        command
+            .env(OWNER_VARIABLE, serde_json::to_string(&owner).expect("numbers and text are JSON"));
+        parsed(command.arg("--spool-dir").arg(&self.data_dir))
+    }
+
     /// Runs the `quoratectl` next to this executable, or else the one in `PATH`.
     fn command(&self, verb: &str) -> Command {
         let beside = std::env::current_exe().ok().map(|own| own.with_file_name(PROGRAM));
         let mut command =
             Command::new(beside.filter(|it| it.exists()).unwrap_or_else(|| PathBuf::from(PROGRAM)));
-        command.args(["backup", verb, "--from", &self.0]).stdin(Stdio::null());
+        command.args(["backup", verb, "--from", &self.location]).stdin(Stdio::null());
         command.env_remove("ETCDCTL_WRITE_OUT").env_remove("ETCDCTL_API");
         command
     }
+}
+
+fn parsed<T: DeserializeOwned>(command: &mut Command) -> Result<T, String> {
+    serde_json::from_slice(&output(command)?).map_err(|error| error.to_string())
 }
 
 fn output(command: &mut Command) -> Result<Vec<u8>, String> {

@@ -96,7 +96,7 @@ impl Boot {
             backups: boot
                 .restore_from
                 .clone()
-                .map(|at| Arc::new(BackupStore(at)) as Arc<dyn Backups>),
+                .map(|at| Arc::new(BackupStore::new(at, &self.config)) as Arc<dyn Backups>),
             recovers_after: boot.recovers_after.filter(|_| !boot.is_paused),
             is_outdated: self.is_outdated.clone(),
         });

@@ -16,8 +16,8 @@ use super::probes::Probes;
 use super::supervisor::Supervisor;
 use super::{importing, publish, readiness, restart, settings};
 use crate::background::{
-    cluster_version, compaction, corruption, disk_full, fork_alarm, latency_samples, leader_log,
-    lease_expiry, quota_alarm, stale_alarms, v2_expiry,
+    backup_record, cluster_version, compaction, corruption, disk_full, fork_alarm, latency_samples,
+    leader_log, lease_expiry, quota_alarm, stale_alarms, v2_expiry,
 };
 use crate::config::Config;
 use crate::member::auth::Authenticator;
@@ -122,7 +122,8 @@ pub async fn start(
     });
     let source = Arc::new(source);
     let watch_service = WatchService::new(parts.watchers.clone(), source.clone());
-    let member = Member::new(node, settings::limits(&config), parts, watch_service);
+    let mut member = Member::new(node, settings::limits(&config), parts, watch_service);
+    member.cluster_token.clone_from(&config.boot.token);
     let member = Arc::new(member);
     hooks.introduce(&member);
     tracing::info!(
@@ -180,6 +181,7 @@ fn spawn_background_tasks(tasks: &mut JoinSet<()>, member: &Arc<Member>, config:
     tasks.spawn(corruption::run_periodic(member.clone(), config.checks.periodic));
     tasks.spawn(corruption::run_at_compactions(member.clone(), config.checks.at_compactions));
     tasks.spawn(corruption::run_fence(member.clone()));
+    tasks.spawn(backup_record::run(member.clone()));
     tasks.spawn(fork_alarm::run(member.clone()));
     tasks.spawn(stale_alarms::run(member.clone()));
     tasks.spawn(disk_full::run(member.clone()));

@@ -2,6 +2,7 @@
 
 mod alarm;
 mod defragment;
+mod details;
 mod downgrade;
 mod hash;
 mod hash_kv;
@@ -16,5 +17,5 @@ pub use downgrade::respond as downgrade;
 pub use hash::hash;
 pub use hash_kv::hash_kv;
 pub use move_leader::move_leader;
-pub use snapshot::snapshot;
+pub use snapshot::{snapshot, snapshot_file};
 pub use status::status;

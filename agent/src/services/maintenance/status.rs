@@ -4,9 +4,11 @@ use api::etcdserverpb::{AlarmMember, AlarmType, DowngradeInfo, StatusResponse};
 use api::v2_backup::V2Request;
 use api::{ETCD_VERSION, Error};
 use bytes::Bytes;
+use prost::Message;
 use store::MemberId;
 
-use super::v2_backup;
+use super::{details, v2_backup};
+use crate::member::auth::Access;
 use crate::member::{Member, decode};
 use transport::rpc::caller::Caller;
 use transport::rpc::frame::Frame;
@@ -22,11 +24,18 @@ const OPERATOR_NEEDED: &str = "operator needed: ";
 /// Answers a `StatusRequest`.
 ///
 /// # Errors
-/// If the request is malformed. A request about v2 data also fails without a quorum.
-pub async fn status(member: &Member, caller: &Caller<'_>, raw: Bytes) -> Result<Frame, Failure> {
-    if let V2Request { query: Some(query) } = decode(raw)? {
+/// If the request is malformed, or its report of a backup is rejected. A request about v2 data also fails without a
+/// quorum.
+pub async fn status(
+    member: &Member,
+    caller: &Caller<'_>,
+    access: &Access,
+    raw: Bytes,
+) -> Result<Frame, Failure> {
+    if let V2Request { query: Some(query) } = decode(raw.clone())? {
         return v2_backup::status(member, caller, &query).await;
     }
+    let details = details::respond(member, access, decode(raw)?).await?;
     let status = member.node.status();
     let in_use = member.applied.size_in_use();
     let alarms = member.store.read(|store| store.alarms());
@@ -52,7 +61,8 @@ pub async fn status(member: &Member, caller: &Caller<'_>, raw: Bytes) -> Result<
         db_size_quota: signed(member.quota.bytes()),
         downgrade_info: Some(downgrade_info(versions.1)),
     };
-    Ok(Frame::encode(&response))
+    // Concatenated protobuf messages decode as one message with the fields of both.
+    Ok(Frame::message([response.encode_to_vec(), details.encode_to_vec()].concat().into()))
 }
 
 /// Where a downgrade goes, if there is one.

@@ -10,6 +10,7 @@ use api::etcdserverpb::{
 };
 
 use super::world::{AuthFixture, Client, DENIED, Nothing, USER_EMPTY};
+use client::details::{BackupReport, DetailsRequest, DetailsResponse};
 use transport::rpc::method::{ALL, Kind, Method};
 
 /// Methods that need no credentials.
@@ -152,5 +153,26 @@ async fn name_too_long_for_a_backup_is_rejected() {
     assert_eq!(root.refused(Method::UserAdd, &user(32_769)).await, too_large);
     root.call::<_, Nothing>(Method::RoleAdd, &role(32_768)).await.expect("fits");
     root.call::<_, Nothing>(Method::UserAdd, &user(32_768)).await.expect("fits");
+    world.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn only_root_reports_a_backup_or_learns_about_the_token() {
+    let world = AuthFixture::with_users(&["--initial-cluster-token=prod"]).await;
+    let (idle, root) = (world.user("idle").await, world.user("root").await);
+    let status = async |client: &Client<'_>, backup| {
+        let request = DetailsRequest { backup, ..DetailsRequest::ASK };
+        let response: Result<DetailsResponse, _> = client.call(Method::Status, &request).await;
+        response.map(|response| response.details.expect("they were asked for"))
+    };
+    let cluster = world.member.node.cluster_id();
+    let report = BackupReport { cluster, revision: 7, ..BackupReport::default() };
+    assert_eq!(status(&idle, Some(report)).await.unwrap_err().1, DENIED);
+    assert!(status(&root, Some(BackupReport { cluster: 1, ..report })).await.is_err());
+    assert_eq!(status(&idle, None).await.unwrap().last_backup, None);
+
+    assert_eq!(status(&root, Some(report)).await.unwrap().token_sha256.len(), 32);
+    let seen = status(&idle, None).await.unwrap();
+    assert_eq!((seen.last_backup.unwrap().revision, seen.token_sha256.len()), (7, 0));
     world.stop().await;
 }

@@ -56,6 +56,8 @@ fn dashboard_can_be_imported() {
     assert_eq!(names, [("prometheusds", "prometheus")]);
     for variable in variables.iter().filter(|variable| variable["type"] == "query") {
         assert_eq!(variable["datasource"]["uid"], SOURCE, "{variable}");
+        // Without `allValue`, "All" stands for the listed members and matches no other target's `up` or `process_*`.
+        assert!(variable.get("allValue").is_none(), "{variable}");
     }
 }
 

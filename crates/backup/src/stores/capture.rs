@@ -13,6 +13,7 @@ use super::entry::{Entry, Timeline, now_ms};
 use super::error::{Error, note};
 use super::head::Head;
 use super::manifest::{self, FORMAT, Manifest, Tail, leases_sum};
+use super::provenance::Provenance;
 use super::samples::Samples;
 use super::scratch::TempBackupFile;
 use super::session::Session;
@@ -59,6 +60,7 @@ struct Start {
     auth: String,
     /// Read after `header`, so that the v2 data is at least as new as the revision.
     v2: Option<V2Status>,
+    provenance: Provenance,
 }
 
 impl Capture<'_> {
@@ -67,7 +69,8 @@ impl Capture<'_> {
         let header = cluster::header(self.session).await?;
         let (time_ms, auth) = (now_ms(), cluster::auth_version(self.session).await?);
         let v2 = v2::status(self.session, head.and_then(|head| head.manifest.v2)).await?;
-        let start = Start { header, time_ms, auth, v2 };
+        let provenance = Provenance::ask(self.session).await;
+        let start = Start { header, time_ms, auth, v2, provenance };
         let captured = match head.filter(|head| head.entry.line.cluster == header.cluster_id) {
             Some(head) => self.after(head, &start).await?,
             None => self.full(None, &start).await?,
@@ -243,7 +246,17 @@ fn describe(
 ) -> Manifest {
     let v2 = V2Mark::after(v2_before, state.v2.as_ref());
     let (sha256, auth, leases) = (data.sha256(), start.auth.clone(), leases_sum(&state.leases));
-    Manifest { format: FORMAT, sha256, compacted: state.compacted, auth, leases, tail, samples, v2 }
+    Manifest {
+        format: FORMAT,
+        sha256,
+        compacted: state.compacted,
+        auth,
+        leases,
+        tail,
+        samples,
+        v2,
+        provenance: start.provenance.clone(),
+    }
 }
 
 /// Reads all that a restore will read, so that a snapshot that cannot be restored is never stored.

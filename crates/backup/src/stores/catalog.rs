@@ -6,7 +6,7 @@ use super::entry::{Entry, Timeline};
 use super::error::Error;
 
 /// The objects that the listing found for one backup.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Objects {
     /// A backup without a manifest is unfinished.
     pub has_manifest: bool,
@@ -16,7 +16,7 @@ pub struct Objects {
 
 /// The backups of a store.
 pub struct Catalog {
-    /// The finished backups, grouped by timeline, oldest first.
+    /// The finished backups, oldest first: by timeline number and revision, never by the clock.
     pub entries: Vec<Entry>,
     listed: BTreeMap<Entry, Objects>,
     /// Maps a backup's ID to the ID of its full backup, if the whole chain exists with the right sizes.
@@ -34,7 +34,6 @@ impl Catalog {
             }
             entries.push(*entry);
         }
-        sort_timelines(&mut entries);
         Self { entries, listed, roots }
     }
 
@@ -64,6 +63,48 @@ impl Catalog {
         self.entries.iter().find(|entry| entry.id == *id)
     }
 
+    /// The newest full backup of a timeline that has its data. Retention never deletes its chain.
+    pub fn newest_full(&self, line: Timeline) -> Option<&Entry> {
+        self.of(line).rfind(|entry| entry.is_full() && self.roots.contains_key(&entry.id))
+    }
+
+    /// The number of timelines from which something can be restored.
+    pub fn timelines_with_a_full_backup(&self) -> usize {
+        let lines = self.entries.chunk_by(|one, next| one.line == next.line);
+        lines.filter(|line| line.iter().any(|entry| self.roots.contains_key(&entry.id))).count()
+    }
+
+    /// Whether `entry` is in the chain of its timeline's newest full backup.
+    pub fn is_in_newest_chain(&self, entry: &Entry) -> bool {
+        let root = self.roots.get(&entry.id);
+        root.is_some() && root == self.newest_full(entry.line).map(|full| &full.id)
+    }
+
+    /// Whether this listing and `other` show `entry` alike. If not, another process is writing or deleting its chain.
+    pub fn agrees_with(&self, other: &Self, entry: &Entry) -> bool {
+        let state = |it: &Self| (it.listed.get(entry).copied(), it.roots.get(&entry.id).copied());
+        state(self) == state(other)
+    }
+
+    /// Whether the start of the chain of `entry` is gone without a trace, as after retention.
+    pub fn is_orphan(&self, entry: &Entry) -> bool {
+        let mut older = self.listed.keys().rev().filter(|it| it.line == entry.line);
+        let mut parent = entry.parent;
+        while let Some(id) = parent {
+            let Some(found) = older.find(|it| it.id == id) else { return true };
+            parent = found.parent;
+        }
+        false
+    }
+
+    /// Whether `entry` was written while retention deleted its chain, and a kept chain has taken its place.
+    pub fn is_leftover(&self, entry: &Entry) -> bool {
+        let whole = || self.of(entry.line).filter(|it| self.roots.contains_key(&it.id));
+        let Some(oldest) = whole().next().filter(|_| self.is_orphan(entry)) else { return false };
+        let covers = |it: &Entry| it > entry && self.roots[&it.id] == oldest.id;
+        entry.sequence <= oldest.sequence || whole().any(covers)
+    }
+
     /// The backups that a restore of `last` reads, the full backup first.
     pub fn chain(&self, last: &Entry) -> Result<Vec<Entry>, Error> {
         let (mut chain, mut older) = (vec![*last], self.of(last.line).rev());
@@ -91,19 +132,6 @@ impl Catalog {
         let listed = self.listed.keys().rev().filter(|entry| entry.line == line);
         listed.filter(is_expired).copied().collect()
     }
-}
-
-/// Orders one cluster's timelines by number. Timelines of different clusters can be ordered only by their timestamps.
-fn sort_timelines(entries: &mut [Entry]) {
-    let mut ends: BTreeMap<Timeline, i64> =
-        entries.iter().map(|it| (it.line, it.time_ms)).collect();
-    let mut latest = HashMap::new();
-    for (line, end) in &mut ends {
-        let latest = latest.entry(line.cluster).or_insert(*end);
-        *end = (*end).max(*latest);
-        *latest = *end;
-    }
-    entries.sort_by_key(|entry| ends[&entry.line]);
 }
 
 #[cfg(test)]
@@ -146,6 +174,20 @@ mod tests {
         assert_eq!(ids(&catalog(&all).expired(LINE, 1)), [4, 2, 1]);
         assert!([0, 2].iter().all(|keep| catalog(&all).expired(LINE, *keep).is_empty()));
         assert_eq!(ids(&catalog(&all).chain(&all[3]).unwrap()), [1, 2, 4]);
+    }
+
+    #[test]
+    fn timelines_are_ordered_by_number_whatever_their_clocks() {
+        let later = Entry { line: Timeline { number: 2, cluster: 3 }, ..entry(9, None) };
+        assert_eq!(ids(&catalog(&[later, entry(2, None)]).entries), [2, 9]);
+    }
+
+    #[test]
+    fn a_backup_that_lost_its_parent_is_harmless_only_if_a_chain_covers_it() {
+        let (full, orphan) = (entry(4, None), entry(6, Some(3)));
+        assert!(!catalog(&[full, orphan]).is_leftover(&orphan));
+        assert!(catalog(&[full, orphan, entry(7, Some(4))]).is_leftover(&orphan));
+        assert!(!catalog(&[full, orphan, entry(8, None)]).is_leftover(&orphan));
     }
 
     #[test]

@@ -7,12 +7,14 @@ use std::time::Duration;
 
 use api::etcdserverpb::*;
 use api::v2_backup::{V2Query, V2Request};
+use client::details::{BackupReport, DetailsRequest};
 use client::{CallError, Method, Stream, encode};
 use futures::StreamExt;
 use prost::Message;
 use sha2::{Digest, Sha256};
 use tokio::time::timeout;
 
+use super::entry::Entry;
 use super::error::Error;
 use super::manifest::hex;
 use super::scratch::TempBackupFile;
@@ -38,6 +40,24 @@ pub async fn header(session: &Session) -> Result<ResponseHeader, CallError> {
 pub async fn is_leader(session: &Session) -> Result<bool, CallError> {
     let status = session.ask(&StatusRequest {}).await?.message;
     Ok(status.header.is_some_and(|header| header.member_id == status.leader))
+}
+
+/// Tells the cluster that the store held its state `age` ago, in `entry`. Only the cluster's status depends on that, so
+/// callers treat a failure as a warning. etcd and earlier releases ignore the report.
+pub async fn report(
+    session: &Session,
+    entry: &Entry,
+    age: Duration,
+    interval: Option<Duration>,
+) -> Result<(), CallError> {
+    let seconds = |time: Duration| u32::try_from(time.as_secs()).unwrap_or(u32::MAX);
+    let backup = Some(BackupReport {
+        cluster: entry.line.cluster,
+        revision: entry.revision,
+        age_s: seconds(age),
+        interval_s: interval.map_or(0, |interval| seconds(interval).max(1)),
+    });
+    session.ask(&DetailsRequest { wants_details: false, backup }).await.map(drop)
 }
 
 /// Whether a compaction has gone past `revision`.

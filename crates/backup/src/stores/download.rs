@@ -1,11 +1,13 @@
 //! Downloads the chain that a restore needs, and falls back to an earlier backup if the chain is damaged.
 
 use std::collections::{BTreeMap, HashSet};
+use std::ops::ControlFlow;
 use std::path::Path;
 
 use super::catalog::Catalog;
 use super::entry::Entry;
 use super::error::{Error, note};
+use super::races::RELISTS_MAX;
 use super::scratch::TempBackupFile;
 use super::selection::Selection;
 use super::store::Store;
@@ -36,6 +38,23 @@ pub struct Download<'a> {
 impl Download<'_> {
     /// Returns the requested backup, and the downloaded chain of the nearest undamaged one.
     pub async fn best(&self, catalog: &Catalog) -> Result<(Entry, Downloaded), Error> {
+        let mut fresh = None;
+        for _ in 0..RELISTS_MAX {
+            match self.best_of(fresh.as_ref().unwrap_or(catalog)).await? {
+                ControlFlow::Break(found) => return Ok(found),
+                ControlFlow::Continue(changed) => fresh = Some(changed),
+            }
+        }
+        let text = "retention keeps deleting the backups that are being restored; stop the backups, or raise --keep";
+        Err(Error::Other(text.to_owned()))
+    }
+
+    /// Continues with a new listing if a chain seems damaged only because another process is changing it.
+    async fn best_of(
+        &self,
+        catalog: &Catalog,
+    ) -> Result<ControlFlow<(Entry, Downloaded), Catalog>, Error> {
+        self.selection.check_timeline(&self.store, catalog).await?;
         let candidates = self.selection.candidates(catalog)?;
         let (mut damaged, mut reasons) = (HashSet::new(), Vec::new());
         for candidate in &candidates {
@@ -46,11 +65,18 @@ impl Download<'_> {
             };
             match outcome {
                 Err(error @ Error::Damaged { id, .. }) => {
+                    let fresh = self.store.catalog().await?;
+                    if !catalog.agrees_with(&fresh, candidate)
+                        || catalog.is_orphan(candidate)
+                            && catalog.entries.last() != fresh.entries.last()
+                    {
+                        return Ok(ControlFlow::Continue(fresh));
+                    }
                     reasons.extend(damaged.insert(id).then(|| error.to_string()));
                 }
                 outcome => {
                     reasons.iter().for_each(|reason| note(format!("warning: {reason}")));
-                    return Ok((candidates[0], outcome?));
+                    return Ok(ControlFlow::Break((candidates[0], outcome?)));
                 }
             }
         }
@@ -84,7 +110,7 @@ impl Download<'_> {
         Ok(leases.into_iter().map(|(id, ttl_s)| (id.0, ttl_s)).collect())
     }
 
-    async fn chain(&self, chain: &[Entry]) -> Result<Downloaded, Error> {
+    pub(super) async fn chain(&self, chain: &[Entry]) -> Result<Downloaded, Error> {
         let (first, rest) = chain.split_first().expect("a chain starts with a full backup");
         let bytes = chain.iter().map(|entry| entry.bytes).sum();
         let (mut full, bar) = (TempBackupFile::new(self.directory, bytes)?, progress::bytes(bytes));

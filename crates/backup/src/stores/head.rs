@@ -8,6 +8,7 @@ use super::catalog::Catalog;
 use super::entry::{Entry, now_ms};
 use super::error::{Error, note};
 use super::manifest::Manifest;
+use super::races::RELISTS_MAX;
 use super::store::Store;
 
 /// A backup, with everything needed to continue its chain while the store is unavailable.
@@ -22,26 +23,49 @@ pub struct Head {
 }
 
 impl Head {
-    /// The newest backup with a readable manifest in a cluster's newest timeline.
-    pub async fn find(
+    /// The backup of `cluster` that the next one continues, and the number for a new timeline.
+    pub async fn find(store: &Store, cluster: u64) -> Result<(Option<Self>, u64), Error> {
+        let mut catalog = store.catalog().await?;
+        for relists_left in (0..RELISTS_MAX).rev() {
+            let Some(newest) = catalog.newest_of(cluster).copied() else { break };
+            let head = Self::within(store, &catalog, &newest).await?;
+            if head.as_ref().is_none_or(|head| head.full_time_ms.is_none()) {
+                let fresh = store.catalog().await?;
+                let is_settled = catalog.agrees_with(&fresh, &newest)
+                    && catalog.newest_full(newest.line) == fresh.newest_full(newest.line);
+                if !is_settled && relists_left > 0 {
+                    catalog = fresh;
+                    continue;
+                } else if !catalog.is_orphan(&newest) {
+                    note(format!(
+                        "warning: the chain of {newest} is damaged; the next backup will be a full backup"
+                    ));
+                }
+            }
+            return Ok((head, catalog.next_timeline()));
+        }
+        Ok((None, catalog.next_timeline()))
+    }
+
+    /// The end of the newest full backup's chain, even if a concurrent writer has taken an older chain further:
+    /// retention may be deleting that one. If `newest` is damaged, the newest backup with a readable manifest.
+    async fn within(
         store: &Store,
         catalog: &Catalog,
-        cluster: u64,
+        newest: &Entry,
     ) -> Result<Option<Self>, Error> {
-        let Some(newest) = catalog.newest_of(cluster) else { return Ok(None) };
-        for entry in catalog.of(newest.line).rev() {
+        let line = || catalog.of(newest.line).rev();
+        let end = line().find(|entry| catalog.is_in_newest_chain(entry));
+        let end = end.filter(|_| catalog.root(newest).is_some());
+        // The next backup must also sort after the damaged ones.
+        let sequence = line().map(|entry| entry.sequence).max().unwrap_or(newest.sequence);
+        for entry in end.into_iter().chain(line()) {
             let manifest = match store.manifest(entry).await {
                 Err(Error::Damaged { .. }) => continue,
                 manifest => manifest?,
             };
-            let root = catalog.root(entry).filter(|_| entry == newest);
-            if root.is_none() {
-                note(format!(
-                    "warning: the chain of {newest} is damaged; the next backup will be a full backup"
-                ));
-            }
-            // The next backup must also sort after the damaged ones.
-            let entry = Entry { sequence: newest.sequence, ..*entry };
+            let root = catalog.root(entry).filter(|_| Some(entry) == end);
+            let entry = Entry { sequence, ..*entry };
             return Ok(Some(Self { entry, manifest, full_time_ms: root.map(|it| it.time_ms) }));
         }
         Ok(None)

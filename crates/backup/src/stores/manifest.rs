@@ -8,6 +8,7 @@ use sha2::{Digest, Sha256};
 
 use super::entry::Entry;
 use super::error::Error;
+use super::provenance::Provenance;
 use super::samples::Samples;
 use super::v2::V2Mark;
 
@@ -41,6 +42,9 @@ pub struct Manifest {
     /// How far the chain has the v2 data; absent if the server or the writer does not support that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub v2: Option<V2Mark>,
+    /// The cluster's members, token and ancestors.
+    #[serde(default, skip_serializing_if = "Provenance::is_empty")]
+    pub provenance: Provenance,
 }
 
 /// A CRC of each of the last revisions. Detects a cluster that was restored or wiped but kept its ID.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::entry::Timeline;
+use super::entry::{Timeline, now_ms};
 use super::error::{Error, note};
 use super::store::Store;
 
@@ -15,10 +15,21 @@ const ABANDONED_AFTER: Duration = Duration::from_secs(3600);
 pub async fn apply(store: &Store, line: Timeline, keep: usize) -> Result<(), Error> {
     store.sweep(ABANDONED_AFTER);
     let catalog = store.catalog().await?;
-    let expired = catalog.expired(line, keep);
+    let mut expired = catalog.expired(line, keep);
+    // Data without a manifest may belong to a writer that is about to finish.
+    let is_recent =
+        |time_ms: i64| Duration::from_millis(now_ms().abs_diff(time_ms)) < ABANDONED_AFTER;
+    let in_progress: Vec<_> = catalog.unfinished().filter(|it| is_recent(it.time_ms)).collect();
+    expired.retain(|entry| !in_progress.contains(&entry));
     let root = catalog.of(line).rev().find_map(|entry| catalog.root(entry));
     let Some(root) = root.filter(|_| !expired.is_empty()) else { return Ok(()) };
-    store.verify(root).await?;
+    match store.verify(root).await {
+        // Another process has stored a newer full backup and applied retention.
+        Err(Error::Damaged { .. }) if !store.catalog().await?.entries.contains(root) => {
+            return Ok(());
+        }
+        verified => verified?,
+    };
     for entry in &expired {
         store.remove(entry).await?;
     }

@@ -13,7 +13,7 @@ use super::head::Head;
 use super::session::Session;
 use super::spool::Spool;
 use super::store::Store;
-use super::{cluster, retention};
+use super::{cluster, races, retention};
 
 /// How many times in a row a full backup is retaken after failing verification.
 const RETAKES_MAX: u32 = 3;
@@ -26,6 +26,8 @@ const ENFORCE_RETENTION_EVERY: Duration = Duration::from_secs(600);
 pub struct Policy {
     /// Time between full backups.
     pub full_every: Duration,
+    /// Time between backups of any kind.
+    pub interval: Duration,
     /// Number of chains to keep; 0 keeps all.
     pub keep: usize,
     /// Directory that holds backups while the store is unavailable.
@@ -105,7 +107,12 @@ impl<'a> Runner<'a> {
         if is_idle {
             return Ok(self.stand_by(&session).await?);
         }
-        let outcome = self.back_up(&session).await;
+        let mut outcome = self.back_up(&session).await;
+        for _ in 0..races::RELISTS_MAX {
+            if matches!(outcome, Ok(false)) {
+                outcome = self.back_up(&session).await;
+            }
+        }
         // If the spool shares a full disk with the store, the spool fails before the store is tried.
         let may_be_full =
             self.is_store_unavailable || matches!(outcome, Err(Error::Local(_) | Error::Other(_)));
@@ -115,7 +122,7 @@ impl<'a> Runner<'a> {
                 note(format!("warning: removal of old backups is postponed: {error}"));
             }
         }
-        Ok(outcome?)
+        Ok(outcome.map(drop)?)
     }
 
     /// Names and values of its metrics.
@@ -136,7 +143,9 @@ impl<'a> Runner<'a> {
         head.map_or(Ok(()), |head| self.spool.remember(&Head { full_time_ms: None, ..head }))
     }
 
-    async fn back_up(&mut self, session: &Session) -> Result<(), Error> {
+    /// Returns false if another process has begun a chain meanwhile, so that the backup must be taken again.
+    async fn back_up(&mut self, session: &Session) -> Result<bool, Error> {
+        let started = Instant::now();
         let (mut head, next_timeline) = self.find_head(session).await?;
         self.is_spool_full &= self.is_store_unavailable;
         let full_every = self.full_every();
@@ -150,6 +159,11 @@ impl<'a> Runner<'a> {
             }
             if !captured.is_unchanged {
                 self.keep(&mut captured).await?;
+                if !self.is_store_unavailable
+                    && !races::is_safe(&self.store, &captured.head.entry).await?
+                {
+                    return Ok(false);
+                }
                 head = Some(captured.head);
             }
         }
@@ -158,7 +172,17 @@ impl<'a> Runner<'a> {
             return Err(Error::Other(format!("{text} (see --spool-max-bytes)")));
         };
         self.spool.remember(&head)?;
-        if self.is_store_unavailable { Ok(()) } else { self.finish(&head).await }
+        if !self.is_store_unavailable {
+            self.finish(&head).await?;
+            // Without incremental backups, most rounds do not bring the store up to date.
+            let age = match self.has_increments {
+                true => started.elapsed(),
+                false => Duration::from_millis(now_ms().abs_diff(head.entry.time_ms)),
+            };
+            // The next round reports again.
+            let _ = cluster::report(session, &head.entry, age, Some(self.policy.interval)).await;
+        }
+        Ok(true)
     }
 
     /// Applies retention to free space: a full store can still list and delete. Spooled backups do not count for
@@ -183,11 +207,7 @@ impl<'a> Runner<'a> {
     async fn find_head(&mut self, session: &Session) -> Result<(Option<Head>, u64), Error> {
         let cluster = cluster::header(session).await?.cluster_id;
         if !self.is_store_unavailable {
-            let found = async {
-                let catalog = self.store.catalog().await?;
-                Ok((Head::find(&self.store, &catalog, cluster).await?, catalog.next_timeline()))
-            };
-            match found.await {
+            match Head::find(&self.store, cluster).await {
                 Err(error @ Error::Store(_)) => self.store_failed(&error),
                 found => return found,
             }

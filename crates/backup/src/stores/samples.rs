@@ -18,7 +18,7 @@ const KEY_BYTES_MAX: usize = 4096;
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 pub struct Samples(Vec<Sample>);
 
-#[derive(Clone, Debug, Deserialize, Serialize)]
+#[derive(Clone, Debug, Deserialize, Serialize, PartialEq)]
 struct Sample {
     /// In base64.
     key: String,
@@ -44,6 +44,11 @@ impl Samples {
         if self.0.len() > SAMPLES_MAX {
             self.0.remove(SAMPLES_MAX / 2);
         }
+    }
+
+    /// Whether both have a key with the same value and revisions.
+    pub fn overlap(&self, other: &Self) -> bool {
+        self.0.iter().any(|sample| other.0.contains(sample))
     }
 
     /// Whether there are no samples.

@@ -87,6 +87,16 @@ impl Store {
 
     /// Lists the store's backups.
     pub async fn catalog(&self) -> Result<Catalog, Error> {
+        let (mut catalog, folders) = self.list_once().await?;
+        // A listing can miss both a chain that is being deleted and the new one that replaces it.
+        if catalog.timelines_with_a_full_backup() < folders {
+            catalog = self.list_once().await?.0;
+        }
+        Ok(catalog)
+    }
+
+    /// Also returns the number of timeline folders.
+    async fn list_once(&self) -> Result<(Catalog, usize), Error> {
         self.check_is_there()?;
         let top = self.objects.list_with_delimiter(None).await.map_err(|it| self.failed(&it))?;
         let is_line = |key: &&Key| key.as_ref().starts_with(|it: char| it.is_ascii_digit());
@@ -104,7 +114,7 @@ impl Store {
             }
         }
         self.check_is_there()?;
-        Ok(Catalog::new(listed))
+        Ok((Catalog::new(listed), top.common_prefixes.iter().filter(is_line).count()))
     }
 
     /// Stores a backup durably. Idempotent.
@@ -131,6 +141,23 @@ impl Store {
             }
         }
         let put = self.objects.put(&entry.manifest_name().into(), manifest.encode().into()).await;
+        put.map(drop).map_err(|error| self.failed(&error))
+    }
+
+    /// The names of the objects in a folder that holds no backups.
+    pub(super) async fn names_in(&self, folder: &str) -> Result<Vec<String>, Error> {
+        let listed = self.objects.list_with_delimiter(Some(&folder.into())).await;
+        let objects = listed.map_err(|error| self.failed(&error))?.objects;
+        Ok(objects.iter().filter_map(|it| it.location.filename()).map(str::to_owned).collect())
+    }
+
+    /// Durably creates an object whose name is all that matters.
+    pub(super) async fn put_name(&self, folder: &str, name: &str) -> Result<(), Error> {
+        if let Some(directory) = &self.directory {
+            self.create_private(&directory.join(folder))?;
+            File::open(directory).and_then(|it| it.sync_all()).map_err(|it| self.failed(&it))?;
+        }
+        let put = self.objects.put(&format!("{folder}/{name}").into(), "\n".into()).await;
         put.map(drop).map_err(|error| self.failed(&error))
     }
 

@@ -38,7 +38,7 @@ use store::MemberId;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-pub use self::boot::{Backup, Backups, BootSettings, RestartCause};
+pub use self::boot::{Backup, BackupOwner, Backups, BootSettings, RestartCause};
 use self::debounce::Debounce;
 use self::decide::{JoinAction, decide};
 use self::long_wait::{DEFERRED_FOR, LongWait, STUCK_AFTER};

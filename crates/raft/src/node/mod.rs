@@ -373,6 +373,11 @@ impl Node {
         MemberId(self.shared.local.member)
     }
 
+    /// The member's data directory.
+    pub fn data_dir(&self) -> &storage::DataDir {
+        &self.shared.local.data_dir
+    }
+
     /// The cluster's id.
     pub fn cluster_id(&self) -> u64 {
         self.shared.local.cluster

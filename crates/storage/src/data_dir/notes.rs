@@ -9,6 +9,8 @@ pub enum Note {
     Acknowledged,
     /// What the names in peer URLs resolved to.
     Addresses,
+    /// The last backup that was reported to the cluster.
+    Backup,
     /// The peer URLs of the other members.
     Peers,
     /// The terms of the committed log, and whether the member is fenced after a fork.
@@ -20,6 +22,7 @@ impl Note {
         match self {
             Self::Acknowledged => "acknowledged",
             Self::Addresses => "addresses",
+            Self::Backup => "backup",
             Self::Peers => "peers",
             Self::History => "history",
         }

@@ -3,12 +3,12 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use backup::stores::{Capture, Head, Session, Store, cluster, retention};
+use backup::stores::{Capture, Head, Session, Store, cluster, note, races, retention};
 use clap::Args;
 
 use super::flags::To;
 use crate::context::Context;
-use crate::failure::Failure;
+use crate::failure::{Failure, explained};
 use crate::output::Format;
 
 /// The flags of `backup create`.
@@ -35,21 +35,32 @@ impl Create {
         let session = Session::from(context.session().await?);
         let cluster = cluster::header(&session).await?.cluster_id;
         store.create()?;
-        let catalog = store.catalog().await?;
-        let head = Head::find(&store, &catalog, cluster).await?;
         let directory = self.spool_dir.or_else(|| store.directory().map(PathBuf::from));
         let directory = directory.unwrap_or_else(std::env::temp_dir);
         Store::local(&directory)?.create()?;
-        let capture = Capture {
-            session: &session,
-            directory: &directory,
-            full_every: if self.incremental { Duration::MAX } else { Duration::ZERO },
-            next_timeline: catalog.next_timeline(),
+        let mut increments_left = if self.incremental { races::RELISTS_MAX } else { 0 };
+        let entry = loop {
+            let (head, next_timeline) = Head::find(&store, cluster).await?;
+            let capture = Capture {
+                session: &session,
+                directory: &directory,
+                full_every: if increments_left > 0 { Duration::MAX } else { Duration::ZERO },
+                next_timeline,
+            };
+            let mut captured = capture.next(head.as_ref()).await?;
+            captured.put(&store).await?;
+            if races::is_safe(&store, &captured.head.entry).await? {
+                captured.v2_gap.iter().for_each(|gap| note(gap.warning()));
+                break captured.head.entry;
+            }
+            increments_left -= 1;
         };
-        let mut captured = capture.next(head.as_ref()).await?;
-        captured.put(&store).await?;
-        captured.v2_gap.iter().for_each(|gap| backup::stores::note(gap.warning()));
-        let entry = captured.head.entry;
+        if let Err(error) = cluster::report(&session, &entry, Duration::ZERO, None).await {
+            note(format!(
+                "warning: the cluster's status will not show this backup: {}",
+                explained(&error)
+            ));
+        }
         context.printer.line(&match context.printer.format {
             Format::Json => entry.json().to_string(),
             _ => format!("stored {entry}"),

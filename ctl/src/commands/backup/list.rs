@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use backup::stores::{Entry, Error};
+use backup::stores::{Entry, Error, races};
 use serde_json::Value;
 
 use super::flags::Origin;
@@ -21,10 +21,15 @@ pub async fn list(origin: &Origin, context: &mut Context) -> Result<(), Failure>
 }
 
 /// Reads every backup. Fails if the store is empty or any backup cannot be restored.
-pub async fn verify(origin: &Origin, context: &mut Context) -> Result<(), Failure> {
+pub async fn verify(
+    origin: &Origin,
+    context: &mut Context,
+    attempts_left: usize,
+) -> Result<(), Failure> {
     context.printer.takes(FORMATS)?;
     let store = origin.open()?;
-    let entries = store.catalog().await?.entries;
+    let catalog = store.catalog().await?;
+    let entries = catalog.entries.clone();
     if entries.is_empty() {
         return Err(Failure::Other("the backup store has no backups (see --from)".to_owned()));
     }
@@ -43,6 +48,15 @@ pub async fn verify(origin: &Origin, context: &mut Context) -> Result<(), Failur
         });
     }
     bar.finish_and_clear();
+    let suspects = entries.iter().filter(|entry| !good.contains(&entry.id)).copied().collect();
+    let damaged = races::confirm_damage(&store, &catalog, suspects).await?;
+    let is_shown = |entry: &Entry| good.contains(&entry.id) || damaged.contains(entry);
+    let (entries, statuses): (Vec<_>, Vec<_>) =
+        entries.into_iter().zip(statuses).filter(|(entry, _)| is_shown(entry)).unzip();
+    if entries.is_empty() && attempts_left > 0 {
+        // Retention has replaced every backup that was listed.
+        return Box::pin(verify(origin, context, attempts_left - 1)).await;
+    }
     print(context, &entries, &statuses)?;
     match (entries.len() - good.len(), entries.len()) {
         (0, _) => Ok(()),

@@ -1,12 +1,13 @@
 //! `backup`: full and incremental backups in a directory or a bucket (docs/formats/backup-store.md).
 
+mod automatic;
 mod create;
 mod flags;
 mod list;
 mod restore;
 mod run;
 
-use backup::stores::Error;
+use backup::stores::{Error, races};
 use clap::Subcommand;
 
 use crate::context::Context;
@@ -25,6 +26,12 @@ pub enum Backup {
     Verify(flags::Origin),
     /// Restore a member's data directory from the newest backup, or to a given revision or time
     Restore(Box<restore::Restore>),
+    /// Find the timeline that an automatic restore may take
+    #[command(hide = true)]
+    Choose(automatic::Choose),
+    /// Record that a restored cluster uses a revision
+    #[command(hide = true)]
+    Reserve(automatic::Reserve),
 }
 
 impl Backup {
@@ -34,8 +41,10 @@ impl Backup {
             Self::Create(command) => command.run(context).await,
             Self::Run(command) => command.run(context).await,
             Self::List(origin) => list::list(&origin, context).await,
-            Self::Verify(origin) => list::verify(&origin, context).await,
+            Self::Verify(origin) => list::verify(&origin, context, races::RELISTS_MAX).await,
             Self::Restore(command) => command.run(context).await,
+            Self::Choose(command) => command.run(context).await,
+            Self::Reserve(command) => command.run(context).await,
         }
     }
 }

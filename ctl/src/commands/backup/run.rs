@@ -70,7 +70,8 @@ impl Run {
         let has_increments = self.increments().is_some();
         let PolicyFlags { full_every, keep, spool_max_bytes, only_leader, .. } = self.policy;
         let spool_dir = self.policy.spool_dir.clone();
-        let policy = Policy { full_every, keep, spool_dir, spool_max_bytes, only_leader };
+        let interval = self.increments().unwrap_or(full_every);
+        let policy = Policy { full_every, interval, keep, spool_dir, spool_max_bytes, only_leader };
         let mut runner = Runner::new(self.store.open()?, &policy, has_increments)?;
         let mut interrupt = Interrupt::new()?;
         tokio::select! {

@@ -12,7 +12,7 @@ use backup::{BackupFile, V2Gap};
 use clap::{Args, Subcommand};
 use client::{CallError, Method, encode};
 use prost::Message;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use super::wrong;
 use crate::context::Context;
@@ -21,6 +21,7 @@ use crate::output::complain;
 use crate::program::usage;
 use crate::progress;
 use crate::session::{NO_TIMEOUT, Session};
+use crate::target::Target;
 pub use file::PartialFile;
 use inspect::Inspect;
 
@@ -71,7 +72,7 @@ impl Save {
             return Err(Failure::Interrupted(format!("{text} [{endpoints}] (see --endpoints)")));
         }
         let part = PartialFile::create(path).map_err(Failure::Interrupted)?;
-        let session = target.open().await?;
+        let session = log_in(&target).await?;
         // A snapshot has no timeout unless `--command-timeout` is given.
         let limit = context.global.command_timeout.unwrap_or(NO_TIMEOUT);
         let version = timeout(limit, fetch(&session, part)).await;
@@ -90,6 +91,25 @@ impl Save {
         }
         Ok(())
     }
+}
+
+/// Opens a session. A member without a quorum serves snapshots but cannot check a password, so the error for a login
+/// that times out names the remaining way.
+async fn log_in(target: &Target) -> Result<Session, Failure> {
+    let session = Target { login: None, ..target.clone() }.open().await?;
+    let Some(login) = &target.login else { return Ok(session) };
+    let started = Instant::now();
+    let Err(failure) = session.login(login, target.dial_max).await else { return Ok(session) };
+    let is_late = started.elapsed() >= target.dial_max;
+    let can_connect = async { target.is_reachable().await.unwrap_or(false) };
+    if is_late && timeout(target.dial_max, can_connect).await.unwrap_or(false) {
+        return Err(Failure::Connection(
+            "the login timed out: a member cannot check a password without a quorum; on the member's machine, \
+             run quorate admin snapshot FILE, which needs neither"
+                .to_owned(),
+        ));
+    }
+    Err(failure)
 }
 
 /// Downloads a snapshot into `part`. Returns its storage version, which is empty for members older than 3.6.

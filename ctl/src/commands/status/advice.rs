@@ -1,6 +1,7 @@
 //! Derives recommended actions from a cluster's status.
 
 use api::etcdserverpb::AlarmType;
+use client::details::MIGRATION_ADVICE;
 
 use super::poller::{ClusterStatus, MemberStatus};
 use crate::output::size;
@@ -56,6 +57,8 @@ pub fn advise(facts: &ClusterStatus, now_s: i64) -> Vec<String> {
         advice.extend(condition(seen, facts, now_s));
         advice.extend(promotion(seen, facts).filter(|_| can_commit));
     }
+    advice.extend(facts.details().any(|it| it.is_migrating).then(|| MIGRATION_ADVICE.to_owned()));
+    advice.extend(facts.last_backup().and_then(|last| last.advice()).map(str::to_owned));
     advice.extend(releases(facts));
     advice
 }
@@ -123,12 +126,13 @@ fn releases(facts: &ClusterStatus) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use api::etcdserverpb::{AlarmMember, Member, StatusResponse};
+    use client::details::{BackupReport, Details};
 
     use super::*;
 
     fn seen(id: u64, status: Option<Result<StatusResponse, String>>) -> MemberStatus {
         let member = Member { id, name: format!("m{id}"), ..Member::default() };
-        MemberStatus { member, status, certificate_end_s: None }
+        MemberStatus { member, status, ..MemberStatus::default() }
     }
 
     fn well(applied: u64) -> Option<Result<StatusResponse, String>> {
@@ -153,6 +157,23 @@ mod tests {
         let facts =
             ClusterStatus { members: vec![seen(1, Some(Ok(status)))], ..ClusterStatus::default() };
         assert_eq!(advise(&facts, 0), ["m1: stop the copy"]);
+    }
+
+    #[test]
+    fn only_a_scheduled_backup_is_ever_late() {
+        let hour_s = 3600;
+        for (age_s, interval_s, is_late) in [
+            (90, 60, false),
+            (hour_s, 60, true),
+            (25 * hour_s, 24 * hour_s, false),
+            (99 * hour_s, 0, false),
+        ] {
+            let last_backup = Some(BackupReport { age_s, interval_s, ..BackupReport::default() });
+            let details = Some(Details { last_backup, ..Details::default() });
+            let members = vec![MemberStatus { details, ..seen(1, well(9)) }];
+            let advice = advise(&ClusterStatus { members, ..ClusterStatus::default() }, 0);
+            assert_eq!(advice.concat().contains("backup is late"), is_late, "{age_s} s");
+        }
     }
 
     #[test]

@@ -5,9 +5,12 @@ use std::time::Duration;
 
 use api::etcdserverpb::alarm_request::AlarmAction;
 use api::etcdserverpb::{
-    AlarmMember, Member, MemberListRequest, MemberListResponse, StatusRequest, StatusResponse,
+    AlarmMember, Member, MemberListRequest, MemberListResponse, StatusResponse,
 };
+use client::CallError;
+use client::details::{BackupReport, Details, DetailsRequest};
 use futures::future::join_all;
+use prost::Message;
 
 use crate::commands::alarm;
 use crate::failure::{Failure, cause};
@@ -40,6 +43,8 @@ pub struct MemberStatus {
     pub status: Option<Result<StatusResponse, String>>,
     /// The earliest expiry of the member's certificates, in seconds since the Unix epoch.
     pub certificate_end_s: Option<i64>,
+    /// What Quorate adds to the status; `None` from etcd and from earlier releases.
+    pub details: Option<Details>,
 }
 
 /// Polls a cluster's status, reusing its connections between polls.
@@ -100,23 +105,28 @@ impl<'a> StatusPoller<'a> {
             return MemberStatus { member, ..MemberStatus::default() };
         };
         let status = match self.members.get(url) {
-            Some(session) => session.ask_within(&StatusRequest {}, RESPONSE_TIMEOUT).await,
+            Some(session) => session.ask_within(&DetailsRequest::ASK, RESPONSE_TIMEOUT).await,
             None => {
                 return MemberStatus {
                     member,
                     status: Some(Err("no connection".into())),
-                    certificate_end_s: None,
+                    ..MemberStatus::default()
                 };
             }
         };
-        let status = status.map(|answer| answer.message).map_err(|error| cause(&error));
+        let details = status.as_ref().ok().and_then(|answer| answer.message.details.clone());
+        let status = status.and_then(|answer| {
+            StatusResponse::decode(answer.bytes)
+                .map_err(|_| CallError::Reply("cannot decode the response"))
+        });
+        let status = status.map_err(|error| cause(&error));
         let mut certificate_end_s = None;
         if url.starts_with("https://") && status.is_ok() {
             let page = metrics::page(self.target, url).await.unwrap_or_default();
             let first = metrics::values(&page, CERTIFICATES).fold(f64::INFINITY, f64::min);
             certificate_end_s = first.is_finite().then_some(first as i64);
         }
-        MemberStatus { member, status: Some(status), certificate_end_s }
+        MemberStatus { member, status: Some(status), certificate_end_s, details }
     }
 }
 
@@ -145,6 +155,16 @@ impl ClusterStatus {
             followers.filter(|status| status.leader == *leader).count()
         })?;
         self.members.iter().find(|seen| seen.member.id == leader)
+    }
+
+    /// The details of the members that send any.
+    pub fn details(&self) -> impl Iterator<Item = &Details> {
+        self.members.iter().filter_map(|seen| seen.details.as_ref())
+    }
+
+    /// The most recent backup that any member knows of.
+    pub fn last_backup(&self) -> Option<BackupReport> {
+        self.details().filter_map(|details| details.last_backup).min_by_key(|last| last.age_s)
     }
 
     /// The highest applied raft index among the reachable members.

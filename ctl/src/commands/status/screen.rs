@@ -19,7 +19,23 @@ pub fn show(facts: &ClusterStatus, advice: &[String], now_s: i64) -> String {
         [] => "Nothing to do.\n".to_owned(),
         lines => lines.iter().map(|line| format!("To do: {line}\n")).collect(),
     };
-    format!("{}\n\n{}\nAlarms: {alarms}\n{advice}", sentence(facts), columns(&rows))
+    let backup = last_backup(facts);
+    format!("{}\n\n{}\nAlarms: {alarms}\n{backup}{advice}", sentence(facts), columns(&rows))
+}
+
+/// One line; empty if no member records backups, as with etcd.
+fn last_backup(facts: &ClusterStatus) -> String {
+    let Some(last) = facts.last_backup() else {
+        let none = facts.details().next().map(|_| "Last backup: none reported\n");
+        return none.unwrap_or_default().to_owned();
+    };
+    let age = match i64::from(last.age_s) {
+        age_s @ ..120 => format!("{age_s} s"),
+        age_s @ ..7200 => format!("{} min", age_s / 60),
+        age_s if age_s < 2 * DAY_S => format!("{} hours", age_s / 3600),
+        age_s => format!("{} days", age_s / DAY_S),
+    };
+    format!("Last backup: {age} ago, at revision {}\n", last.revision)
 }
 
 fn sentence(facts: &ClusterStatus) -> String {

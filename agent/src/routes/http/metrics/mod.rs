@@ -1,5 +1,6 @@
 //! `/metrics`: counters, and values read from the member at scrape time.
 
+mod backup;
 mod certificates;
 mod identity;
 mod member;
@@ -60,6 +61,7 @@ fn collectors(member: &Arc<Member>) -> Vec<Box<dyn Collector>> {
         Box::new(metrics.compaction.clone()),
         Box::new(metrics.maintenance.clone()),
         Box::new(identity::IdentityCollector(member.clone())),
+        Box::new(backup::BackupCollector::of(member)),
         Box::new(peers),
         Box::new(process::ProcessCollector),
         Box::new(certificates::CertificateCollector(member.certificates.clone())),

@@ -2,6 +2,7 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use client::details::BackupReport;
 use store::MemberId;
 
 use crate::member::Member;
@@ -39,6 +40,10 @@ pub struct Facts {
     pub certificates: Vec<FileExpiry>,
     /// The last reload of a certificate file failed.
     pub has_certificate_problem: bool,
+    /// The last backup that was reported to the cluster.
+    pub last_backup: Option<BackupReport>,
+    /// The cluster is the target of an unfinished migration.
+    pub is_migrating: bool,
     /// Latencies of the last hour.
     pub samples: Vec<Sample>,
 }
@@ -105,6 +110,8 @@ impl Facts {
             alarms,
             certificates: member.certificates.expiries(),
             has_certificate_problem: !member.certificates.problems().is_empty(),
+            last_backup: member.backup_report(),
+            is_migrating: member.is_migrating(),
             samples: member.metrics.latency_samples(),
             view,
         }

@@ -77,6 +77,10 @@ fn cluster(page: &mut Html, facts: &Facts) {
     }
     page.markup("</dd><dt>Keys</dt><dd>").text(facts.keys);
     page.markup("</dd><dt>Revision</dt><dd>").text(facts.revision);
+    let backup = facts.last_backup.map_or("none reported".to_owned(), |last| {
+        format!("{} ago, at revision {}", words::span(last.age_s.into()), last.revision)
+    });
+    page.markup("</dd><dt>Last backup</dt><dd>").text(backup);
     let version = facts.cluster_version.as_deref().unwrap_or("not decided yet");
     page.markup("</dd><dt>etcd version</dt><dd>").text(version);
     page.markup("</dd></dl></section>");

@@ -1,5 +1,6 @@
 //! The status page's verdict and advice.
 
+use client::details::MIGRATION_ADVICE;
 use tls::ExpiryStage;
 
 use super::facts::Facts;
@@ -68,6 +69,8 @@ fn notices(facts: &Facts) -> Vec<String> {
         notices.extend(waits.map(|wait| format!("member {name}: {wait}")));
         notices.extend(report.certificate_ends_s.and_then(|end| expiry(name, end, facts.now_s)));
     }
+    notices.extend(facts.is_migrating.then(|| MIGRATION_ADVICE.to_owned()));
+    notices.extend(facts.last_backup.and_then(|last| last.advice()).map(str::to_owned));
     if facts.has_certificate_problem {
         notices.push(
             "cannot reload a certificate, so the previous one stays in use: see this member's log for the \

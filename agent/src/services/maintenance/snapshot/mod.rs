@@ -22,6 +22,7 @@ use api::Error;
 use api::etcdserverpb::SnapshotResponse;
 use api::v2_backup::V2Request;
 use backup::{V2Scope, storage_version};
+use bytes::Bytes;
 use futures::stream::try_unfold;
 use storage::Health;
 use store::{AuthInfo, Store};
@@ -81,6 +82,29 @@ pub async fn snapshot(
     let stream =
         Stream { member: member.clone(), right, v2_root, stage: Stage::Asked(scope), version };
     Ok(frames(try_unfold(stream, Stream::next)))
+}
+
+/// The snapshot with its checksum, for a caller that is already authorized. An error is one line and ends the stream.
+pub fn snapshot_file(
+    member: Arc<Member>,
+) -> impl futures::Stream<Item = Result<Bytes, String>> + Send + 'static {
+    let scope = V2Scope { is_v2_root: true, is_v2_only: false, since: None };
+    try_unfold((member, Stage::Asked(scope)), |(member, stage)| async move {
+        let stopped = |error: Error| error.to_string();
+        let mut blocks = match stage {
+            Stage::Asked(scope) => {
+                unless_stopped(&member, begin(member.clone(), scope)).await.map_err(stopped)?
+            }
+            Stage::Flowing(blocks) => blocks,
+            Stage::Complete => return Ok(None),
+        };
+        let made = unless_stopped(&member, blocks.recv()).await.map_err(stopped)?;
+        let made = made.ok_or_else(|| "the client stopped reading the snapshot".to_owned())?;
+        Ok(Some(match made.map_err(|error| error.to_string())? {
+            Block::Piece { bytes, .. } => (bytes, (member, Stage::Flowing(blocks))),
+            Block::Digest(digest) => (digest, (member, Stage::Complete)),
+        }))
+    })
 }
 
 /// The check for the root role.

@@ -5,9 +5,17 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
 use tokio::task::spawn_blocking;
+use tokio::time::timeout;
 
+use crate::bootstrap::config::Config;
+use crate::bootstrap::start::initial_member_identity;
+use crate::model::marker::Marker;
 use crate::model::witness::Witness;
+
+/// How long a recovery waits for the backup store to record a reservation.
+const RESERVE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The settings that let a member bootstrap and recover without an operator.
 #[derive(Clone)]
@@ -27,14 +35,41 @@ pub struct BootSettings {
 
 /// The backup store may be slow and peers must get responses meanwhile, so it is called on another thread.
 impl BootSettings {
-    pub(super) async fn newest_backup(&self) -> Result<Option<Backup>, String> {
+    pub(super) async fn newest_backup(&self, owner: BackupOwner) -> Result<Option<Backup>, String> {
         let Some(backups) = self.backups.clone() else { return Ok(None) };
-        spawn_blocking(move || backups.newest()).await.map_err(|error| error.to_string())?
+        spawn_blocking(move || backups.newest(&owner)).await.map_err(|error| error.to_string())?
     }
 
-    pub(super) async fn restore_backup(&self, to: PathBuf) -> Result<Backup, String> {
+    pub(super) async fn restore_backup(
+        &self,
+        owner: BackupOwner,
+        to: PathBuf,
+    ) -> Result<Backup, String> {
         let backups = self.backups.clone().ok_or("no backup store is configured")?;
-        spawn_blocking(move || backups.restore(&to)).await.map_err(|error| error.to_string())?
+        spawn_blocking(move || backups.restore(&owner, &to))
+            .await
+            .map_err(|error| error.to_string())?
+    }
+
+    /// See [`Backups::reserve`]. Without a backup store, nothing higher than `revision` is known.
+    pub(super) async fn reserve(&self, revision: i64, skip: i64) -> Result<i64, String> {
+        let Some(backups) = self.backups.clone() else { return Ok(revision.saturating_add(skip)) };
+        let reserving = spawn_blocking(move || backups.reserve(revision, skip));
+        let outcome = timeout(RESERVE_TIMEOUT, reserving).await.map_err(|_| "timed out")?;
+        outcome.map_err(|error| error.to_string())?
+    }
+
+    /// What identifies this cluster's backups. `marker` must come from the witness.
+    pub(super) fn backup_owner(&self, config: &Config, marker: Option<&Marker>) -> BackupOwner {
+        let ids = marker.into_iter().flat_map(|it| it.superseded.iter().chain([&it.cluster]));
+        let initial = config.initial_cluster.iter().flat_map(|(_, urls)| urls);
+        BackupOwner {
+            witnessed: ids.map(|id| id.0).collect(),
+            bootstrap_id: initial_member_identity(config).0,
+            peer_urls: initial.chain(&config.advertise_peer_urls).cloned().collect(),
+            token: self.token.clone(),
+            line: None,
+        }
     }
 }
 
@@ -47,19 +82,40 @@ pub enum RestartCause {
     QuorumLost,
 }
 
-/// A store of backups. Both calls block.
+/// A store of backups. All calls block.
 pub trait Backups: Send + Sync {
-    /// Returns the newest backup, if any.
+    /// Returns the newest backup of `owner`; `None` if the store is empty.
     ///
     /// # Errors
-    /// A one-line message. An error never means that there is no backup.
-    fn newest(&self) -> Result<Option<Backup>, String>;
+    /// A one-line message. An error never means that there is no backup. A doubtful choice is an error too.
+    fn newest(&self, owner: &BackupOwner) -> Result<Option<Backup>, String>;
 
-    /// Restores the newest intact backup into `data_dir` and returns which one that was.
+    /// Restores the newest intact backup of `owner` into `data_dir` and returns which one that was.
     ///
     /// # Errors
     /// A one-line message.
-    fn restore(&self, data_dir: &Path) -> Result<Backup, String>;
+    fn restore(&self, owner: &BackupOwner, data_dir: &Path) -> Result<Backup, String>;
+
+    /// Returns `skip` plus the highest of `revision` and the revisions that the store knows, and records the result.
+    ///
+    /// # Errors
+    /// A one-line message, for example if the store is read-only.
+    fn reserve(&self, revision: i64, skip: i64) -> Result<i64, String>;
+}
+
+/// What tells a cluster's own backups from those of another cluster in the same store.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BackupOwner {
+    /// The cluster's current and former IDs according to the witness; empty without a marker.
+    pub witnessed: Vec<u64>,
+    /// The ID that the initial members get when they bootstrap without a witness.
+    pub bootstrap_id: u64,
+    /// The peer URLs of the initial members and of this member.
+    pub peer_urls: Vec<String>,
+    /// `--initial-cluster-token`, if it is set.
+    pub token: Option<String>,
+    /// The timeline that an operator has chosen.
+    pub line: Option<u64>,
 }
 
 /// Identifies a backup.

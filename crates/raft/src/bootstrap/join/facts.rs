@@ -123,7 +123,7 @@ impl JoinProcedure<'_> {
         if let Some((settings, boot)) = self.settings.boot.as_ref().zip(facts.boot.as_mut()) {
             drop_foreign_peers(&mut facts.answers, boot);
             if needs_member_id && !facts.answers.iter().any(SeedResponse::has_data) {
-                ask_backups(settings, boot).await;
+                ask_backups(settings, config, boot).await;
             }
             boot.callers =
                 self.discovery_server.callers(CONTACT_VALID_FOR * config.election_timeout);
@@ -241,8 +241,12 @@ fn drop_foreign_peers(answers: &mut Vec<SeedResponse>, boot: &mut BootInputs) {
 }
 
 /// Like a marker, a backup proves that a cluster has existed.
-async fn ask_backups(settings: &BootSettings, boot: &mut BootInputs) {
-    match settings.newest_backup().await {
+async fn ask_backups(settings: &BootSettings, config: &Config, boot: &mut BootInputs) {
+    // Without the witness's marker, another cluster's backups could be taken for our own.
+    if matches!(boot.memory, ClusterRecord::Unknown(_)) {
+        return;
+    }
+    match settings.newest_backup(settings.backup_owner(config, boot.memory.marker())).await {
         Ok(None) => {}
         Ok(Some(backup)) => {
             boot.has_backup = true;

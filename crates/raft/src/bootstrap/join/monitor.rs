@@ -31,6 +31,10 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// skips a thousand times as many revisions.
 const REVISION_STEP: i64 = 1_000_000;
 
+/// The leader reserves its revision in the backup store each time it passes a multiple of this. A restore skips ten
+/// times as many revisions.
+const RESERVATION_STEP: i64 = 100_000_000;
+
 pub(crate) struct BootMonitor {
     shared: Arc<Shared>,
     boot: BootSettings,
@@ -53,7 +57,7 @@ impl BootMonitor {
     }
 
     pub(crate) async fn run(self) {
-        tokio::join!(self.update_witness(), self.watch_for_loss());
+        tokio::join!(self.update_witness(), self.watch_for_loss(), self.reserve_revisions());
     }
 
     async fn pause(&self) {
@@ -116,6 +120,30 @@ impl BootMonitor {
             marker::swap(witness, &reading, &next).await?;
         }
         Ok(())
+    }
+
+    /// Covers the revisions that no automatic restore has reserved: those after a manual recovery or restore, and
+    /// those of a cluster that runs for long without backups.
+    async fn reserve_revisions(&self) {
+        let mut reserved = 0;
+        while self.boot.backups.is_some() {
+            let revision = self.shared.local.machine.store.current_revision();
+            let revision = revision / RESERVATION_STEP * RESERVATION_STEP;
+            if revision > reserved && self.shared.leads_undisputed() {
+                match self.boot.reserve(revision, 0).await {
+                    Ok(_) => reserved = revision,
+                    Err(error) => {
+                        tracing::debug!(
+                            error,
+                            "cannot reserve revisions in the backup store; will retry"
+                        );
+                        tokio::time::sleep(self.controller_config.timers.scaled(PUBLISH_EVERY))
+                            .await;
+                    }
+                }
+            }
+            self.pause().await;
+        }
     }
 
     async fn watch_for_loss(&self) {

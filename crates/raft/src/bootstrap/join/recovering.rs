@@ -14,7 +14,11 @@ use crate::bootstrap::recovery::{
 };
 use crate::bootstrap::start::StartError;
 use crate::model::fail_point::fail_point;
+use crate::model::marker::{self, Marker, WITNESS_TIMEOUT};
 use crate::state_machine::blocking;
+
+/// More revisions than any cluster writes in a second. Multiplied by the Unix time, it stays exact in JSON.
+const REVISIONS_PER_S_MAX: i64 = 1_000_000;
 
 impl JoinProcedure<'_> {
     /// Recovers the cluster from this member's data, if the member stopped for that and the quorum is still lost.
@@ -62,14 +66,19 @@ impl JoinProcedure<'_> {
     ) -> Result<bool, String> {
         let reached = found.revision.saturating_add_unsigned(found.entries_after_database);
         let is_newer = |it: Backup| it.cluster == found.cluster && it.revision > reached;
-        if !boot.newest_backup().await?.is_some_and(is_newer) {
+        let marker = match boot.witness.as_deref().filter(|_| boot.backups.is_some()) {
+            Some(witness) => marker::read(witness, WITNESS_TIMEOUT).await?.1,
+            None => None,
+        };
+        let owner = boot.backup_owner(self.config, marker.as_ref());
+        if !boot.newest_backup(owner.clone()).await?.is_some_and(is_newer) {
             return Ok(false);
         }
         self.check_may_recreate(boot, found).await?;
         self.wait("verifying the newest backup".to_owned());
         let directory = self.open().await.map_err(|error| error.to_string())?;
         let clear = || blocking(|| directory.clear_scratch()).map_err(|error| error.to_string());
-        let restored = boot.restore_backup(clear()?).await;
+        let restored = boot.restore_backup(owner, clear()?).await;
         clear()?;
         restored.map(is_newer)
     }
@@ -119,8 +128,13 @@ impl JoinProcedure<'_> {
         if boot.has_backup {
             self.wait("restoring the newest backup".to_owned());
             let scratch = blocking(|| directory.clear_scratch())?;
-            if let Err(error) = settings.restore_backup(scratch).await {
-                return Ok(RoundOutcome::after(format!("cannot restore a backup: {error}")));
+            let witnessed = Some(&marker).filter(|_| !boot.is_backup_only);
+            let owner = settings.backup_owner(self.config, witnessed);
+            match settings.restore_backup(owner, scratch).await {
+                Ok(backup) => marker.revision = marker.revision.max(backup.revision),
+                Err(error) => {
+                    return Ok(RoundOutcome::after(format!("cannot restore a backup: {error}")));
+                }
             }
             // The restore took time, during which a member with data may have appeared.
             if decide(&self.gather(&directory).await?.situation(self.config))
@@ -137,6 +151,8 @@ impl JoinProcedure<'_> {
         marker.members = present.cloned().collect();
         marker.members.sort_by(|one, other| one.name.cmp(&other.name));
         marker.members.dedup();
+        // Recorded before the new cluster serves, because it may be lost before its leader updates the witness.
+        marker.revision = self.first_revision(marker.revision).await;
         if let Err(reason) = self.swap(facts, &marker).await {
             return Ok(RoundOutcome::after(reason));
         }
@@ -144,21 +160,64 @@ impl JoinProcedure<'_> {
         blocking(|| recovery::placeholder(self.config, directory, parent, boot.has_backup))?;
         fail_point("recovery:prepared");
         let survivor = blocking(|| Survivor::open(self.config))?;
-        self.recover_from(survivor, marker.revision, marker.members.len()).await?;
+        self.rebuild(survivor, marker.revision, marker.members.len()).await?;
         Ok(RoundOutcome::Done)
     }
 
-    /// Recovers the cluster from `survivor`. The old cluster had `size` members and is known to have reached
+    /// Recovers the cluster from a real survivor. The old cluster had `size` members and is known to have reached
     /// revision `reached`.
     pub(super) async fn recover_from(
         &self,
-        mut survivor: Survivor,
+        survivor: Survivor,
         reached: i64,
         size: usize,
     ) -> Result<(), StartError> {
         let found = survivor.findings();
+        let reached =
+            reached.max(found.revision.saturating_add_unsigned(found.entries_after_database));
+        let witness = self.settings.boot.as_ref().and_then(|boot| boot.witness.as_deref());
+        let read = match witness {
+            Some(witness) => marker::read(witness, WITNESS_TIMEOUT).await.ok(),
+            None => None,
+        };
+        let (reading, marker) = read.unwrap_or_default();
+        let marker =
+            marker.filter(|it| it.cluster.0 == found.cluster || it.supersedes(found.cluster));
+        let revision =
+            self.first_revision(reached.max(marker.as_ref().map_or(0, |it| it.revision))).await;
+        if let Some((witness, marker)) = witness.zip(marker) {
+            // If this fails, the new cluster's leader records its revision moments later.
+            let _ = marker::swap(witness, &reading, &Marker { revision, ..marker }).await;
+        }
+        self.rebuild(survivor, revision, size).await
+    }
+
+    /// The first revision of the new cluster: far above `reached`, and above those of earlier restores and recoveries.
+    async fn first_revision(&self, reached: i64) -> i64 {
+        let lowest = reached.saturating_add(REVISIONS_SKIPPED);
+        let Some(boot) = &self.settings.boot else { return lowest };
+        boot.reserve(reached, REVISIONS_SKIPPED).await.unwrap_or_else(|error| {
+            tracing::warn!(error, "cannot reserve revisions in the backup store");
+            let now = i64::try_from(now_s()).unwrap_or(0);
+            // Without a witness, only the clock tells this restore from an earlier one of the same backup.
+            if boot.witness.is_some() {
+                lowest
+            } else {
+                lowest.max(now.saturating_mul(REVISIONS_PER_S_MAX))
+            }
+        })
+    }
+
+    /// Makes `survivor` the only member of a new cluster that starts at `revision` or shortly after.
+    async fn rebuild(
+        &self,
+        mut survivor: Survivor,
+        revision: i64,
+        size: usize,
+    ) -> Result<(), StartError> {
+        let found = survivor.findings();
         self.wait(format!("recovering cluster {:x}", found.cluster));
-        let skipped = REVISIONS_SKIPPED.saturating_add((reached - found.revision).max(0));
+        let skipped = REVISIONS_SKIPPED.max(revision - found.revision);
         let size = self.config.controller_config.platform.borrow().admitted_size().unwrap_or(size);
         survivor.quarantine = Some(size / 2 + 1);
         let recovered = survivor.recover(self.config.store.clone(), skipped, now_s()).await?;

@@ -67,6 +67,8 @@ pub fn fresh_application() {
         let line = refusal(params);
         assert!(line.starts_with("nothing was restored: "), "{line}");
     }
+    let line = refusal(json!({ "revision": wanted }));
+    assert!(line.contains("cannot tell which") && line.contains("parameter line"), "{line}");
     all_have(&etcd, "fresh");
     done(&etcd, "etcd/0", "restore", json!({ "revision": wanted, "line": 1 }));
     etcd.model.add_units(APP, 1, &[]).unwrap();

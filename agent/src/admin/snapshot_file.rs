@@ -1,0 +1,52 @@
+//! The client's side of `quorate admin snapshot`: writes the response to a file and verifies it.
+
+use std::fs::File;
+use std::io::Write;
+use std::path::Path;
+
+use backup::BackupFile;
+use http_body_util::BodyExt;
+use hyper::body::Incoming;
+use serde_json::json;
+use tempfile::NamedTempFile;
+
+/// A snapshot file that is not complete yet: private to its owner, and removed on drop.
+pub(super) struct SnapshotFile<'a> {
+    part: NamedTempFile,
+    path: &'a Path,
+}
+
+impl<'a> SnapshotFile<'a> {
+    /// Creates the temporary file beside `path`.
+    pub(super) fn create(path: &'a Path) -> Result<Self, String> {
+        let part = tempfile::Builder::new().suffix(".part").tempfile_in(directory(path));
+        Ok(Self { part: part.map_err(|error| failed(path, &error.kind()))?, path })
+    }
+
+    /// Writes `body`, verifies its checksum and renames the file. Returns the JSON to print.
+    pub(super) async fn fill(mut self, mut body: Incoming) -> Result<String, String> {
+        let (path, mut bytes) = (self.path, 0);
+        while let Some(frame) = body.frame().await {
+            let Ok(block) = frame.map_err(|error| failed(path, &error))?.into_data() else {
+                continue;
+            };
+            self.part.as_file_mut().write_all(&block).map_err(|error| failed(path, &error))?;
+            bytes += block.len();
+        }
+        let checked = BackupFile::open(self.part.path()).and_then(|file| file.sum(false));
+        checked.map_err(|error| failed(path, &error))?;
+        self.part.as_file().sync_all().map_err(|error| failed(path, &error))?;
+        self.part.persist(path).map_err(|error| failed(path, &error.error))?;
+        let synced = File::open(directory(path)).and_then(|directory| directory.sync_all());
+        synced.map_err(|error| failed(path, &error))?;
+        Ok(json!({ "file": path.to_string_lossy(), "bytes": bytes }).to_string())
+    }
+}
+
+fn directory(path: &Path) -> &Path {
+    path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
+}
+
+fn failed(path: &Path, error: &dyn std::fmt::Display) -> String {
+    format!("cannot save the snapshot as {}: {error}", path.display())
+}

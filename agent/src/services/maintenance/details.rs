@@ -1,0 +1,45 @@
+//! Quorate's extension of Status: takes the report of a backup, and tells what etcd's message has no field for.
+
+use api::Error;
+use client::details::{BackupReport, Details, DetailsRequest, DetailsResponse};
+use ring::digest::{SHA256, digest};
+
+use crate::member::Member;
+use crate::member::auth::Access;
+use crate::member::certificates::now;
+
+/// Handles Quorate's fields of a `StatusRequest`. The response is empty unless the client asked for details.
+///
+/// # Errors
+/// If a backup is reported without the root role, or for another cluster.
+pub(super) async fn respond(
+    member: &Member,
+    access: &Access,
+    request: DetailsRequest,
+) -> Result<DetailsResponse, Error> {
+    if let Some(report) = &request.backup {
+        record(member, access, report).await?;
+    }
+    Ok(DetailsResponse { details: request.wants_details.then(|| details(member, access)) })
+}
+
+async fn record(member: &Member, access: &Access, report: &BackupReport) -> Result<(), Error> {
+    access.check_root(member).await?;
+    if report.cluster != member.node.cluster_id() {
+        return Err(Error::Unknown("the reported backup belongs to another cluster".to_owned()));
+    }
+    member.last_backup.record(report, member.node.status().applied_index, now());
+    Ok(())
+}
+
+fn details(member: &Member, access: &Access) -> Details {
+    let is_root = access.ask(member, |store, who| store.auth().check_admin(who)).is_ok();
+    let token = member.cluster_token.as_ref().filter(|_| is_root);
+    let token_sha256 = token.map(|token| digest(&SHA256, token.as_bytes()).as_ref().to_vec());
+    Details {
+        last_backup: member.backup_report(),
+        is_migrating: member.is_migrating(),
+        parents: member.node.parents(),
+        token_sha256: token_sha256.unwrap_or_default(),
+    }
+}

@@ -1,0 +1,220 @@
+//! Which timeline an automatic restore may take. No operator checks this choice, so every doubt stops the restore.
+
+use std::path::Path;
+
+use raft::{BackupOwner, cluster_id, initial_member_id};
+use store::MemberId;
+
+use super::catalog::Catalog;
+use super::download::Download;
+use super::entry::Timeline;
+use super::error::Error;
+use super::provenance::{Provenance, token_sha256};
+use super::selection::Selection;
+use super::store::Store;
+use super::timelines::{Summary, doubt_about_order, doubt_about_owner, list};
+use crate::BackupFile;
+
+/// The default of `--initial-cluster-token`.
+const DEFAULT_TOKEN: &str = "etcd-cluster";
+
+/// The outcome of looking for a cluster's own backups.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Choice {
+    /// The store has no backups.
+    Empty,
+    /// The timeline to restore.
+    Own(Timeline),
+    /// An operator must choose. Holds the reason, the candidates and the remedy.
+    Doubtful(String),
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Ownership {
+    Own,
+    /// Other machines, and no token that tells the clusters apart.
+    Unproven,
+    Foreign,
+}
+
+/// Finds the timeline of `owner`. May download full backups of earlier releases into `directory` to read their members.
+pub async fn choose(store: Store, owner: &BackupOwner, directory: &Path) -> Result<Choice, Error> {
+    let catalog = store.catalog().await?;
+    let mut timelines = Summary::all(&catalog, |_| true);
+    let is_alone = timelines.len() == 1 && owner.token.is_none();
+    let selection = Selection::default();
+    let download = Download { store, directory, selection: &selection, skip_hash_check: false };
+    for timeline in &mut timelines {
+        timeline.read(&download.store, &catalog).await?;
+        let is_decided = is_alone
+            || !owner.witnessed.is_empty()
+            || owner.line >= Some(timeline.number())
+            || timeline.cluster() == owner.bootstrap_id;
+        if timeline.provenance.members.is_empty() && !is_decided {
+            timeline.provenance = read_members(&download, &catalog, timeline).await?;
+        }
+    }
+    Ok(decide(&timelines, owner))
+}
+
+/// Empty if no full backup of the timeline is intact.
+async fn read_members(
+    download: &Download<'_>,
+    catalog: &Catalog,
+    timeline: &Summary,
+) -> Result<Provenance, Error> {
+    for full in catalog.of(timeline.last.line).rev().filter(|entry| entry.is_full()) {
+        match download.chain(&[*full]).await {
+            Err(Error::Damaged { .. }) => {}
+            chain => return Ok(Provenance::read(&BackupFile::open(&chain?.full.path()?)?)?),
+        }
+    }
+    Ok(Provenance::default())
+}
+
+fn decide(timelines: &[Summary], owner: &BackupOwner) -> Choice {
+    if timelines.is_empty() {
+        return Choice::Empty;
+    }
+    match candidates(timelines, owner) {
+        Ok(own) => Choice::Own(own.last().expect("there is a candidate").last.line),
+        Err(reason) => Choice::Doubtful(format!(
+            "not restoring a backup: {reason}; the store has {}; choose one with --restore-line, or give each \
+             cluster its own backup store",
+            list(timelines)
+        )),
+    }
+}
+
+/// The timelines of `owner`, at least one, if the last is the one to restore.
+fn candidates(timelines: &[Summary], owner: &BackupOwner) -> Result<Vec<Summary>, String> {
+    let with = |wanted: Ownership| {
+        let all = timelines.iter().filter(|it| ownership(it, owner) == wanted);
+        all.cloned().collect::<Vec<_>>()
+    };
+    let (mut own, unproven) = (with(Ownership::Own), with(Ownership::Unproven));
+    if let Some(line) = owner.line {
+        let chosen: Vec<_> = timelines.iter().filter(|it| it.number() == line).cloned().collect();
+        let revision = chosen.iter().map(|it| it.last.revision).max();
+        let revision = revision.ok_or_else(|| format!("there is no timeline {line}"))?;
+        // The flag may still be set at the next loss, so the timelines that continue the chosen one win.
+        let restored = revision.saturating_add(raft::REVISIONS_SKIPPED);
+        own.retain(|it| it.number() > line && it.first.revision >= restored);
+        own.splice(..0, chosen);
+    } else if own.is_empty() {
+        // A cluster may be restored onto new machines, if the store is clearly that of one cluster.
+        if unproven.len() < timelines.len() {
+            return Err("no backup is known to belong to this cluster".to_owned());
+        }
+        doubt_about_owner(&unproven).map_or(Ok(()), Err)?;
+        own = unproven;
+    } else if let Some(unknown) = unproven.iter().rfind(|it| it.provenance.members.is_empty())
+        && own.iter().all(|it| it.number() < unknown.number())
+    {
+        return Err(format!("timeline {} is damaged and may be this cluster's", unknown.number()));
+    }
+    doubt_about_order(&own).map_or(Ok(own), Err)
+}
+
+fn ownership(timeline: &Summary, owner: &BackupOwner) -> Ownership {
+    let (cluster, provenance) = (timeline.cluster(), &timeline.provenance);
+    if !owner.witnessed.is_empty() {
+        // The witness records every ID that the cluster has had.
+        let is_own = owner.witnessed.contains(&cluster);
+        return if is_own { Ownership::Own } else { Ownership::Foreign };
+    } else if cluster == owner.bootstrap_id {
+        return Ownership::Own;
+    }
+    let is_here = provenance.peer_urls().any(|url| owner.peer_urls.contains(url));
+    let has_token = |token: &str| {
+        provenance.members.iter().any(|it| initial_member_id(&it.peer_urls, token).0 == it.id)
+    };
+    // While a cluster has its initial members, their IDs show which token it was bootstrapped with.
+    let ids: Vec<MemberId> = provenance.members.iter().map(|it| MemberId(it.id)).collect();
+    let is_initial = cluster_id(&ids) == cluster;
+    let has_other_token = match owner.token.as_deref() {
+        Some(token) => {
+            provenance.has_other_token_than(&token_sha256(token))
+                || is_initial && !has_token(token) && (is_here || !has_token(DEFAULT_TOKEN))
+        }
+        None => is_here && is_initial && !has_token(DEFAULT_TOKEN),
+    };
+    match (has_other_token, is_here) {
+        (true, _) => Ownership::Foreign,
+        (false, true) => Ownership::Own,
+        (false, false) => Ownership::Unproven,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::timelines::tests::timeline;
+    use super::*;
+
+    const SKIPPED: i64 = raft::REVISIONS_SKIPPED;
+
+    fn owner() -> BackupOwner {
+        let (peer_urls, token) = (vec!["http://prod".to_owned()], Some("prod".to_owned()));
+        BackupOwner { bootstrap_id: 7, peer_urls, token, ..BackupOwner::default() }
+    }
+
+    /// A timeline as an earlier release wrote it, of a cluster that still has its initial member.
+    fn bootstrapped(number: u64, host: &str, token: &str) -> Summary {
+        let id = initial_member_id(&[format!("http://{host}")], token);
+        let mut timeline = timeline(number, cluster_id(&[id]), 900, host);
+        timeline.provenance.members[0].id = id.0;
+        timeline
+    }
+
+    fn chosen(timelines: &[Summary], owner: &BackupOwner) -> Option<u64> {
+        match decide(timelines, owner) {
+            Choice::Own(line) => Some(line.number),
+            Choice::Empty | Choice::Doubtful(_) => None,
+        }
+    }
+
+    #[test]
+    fn witness_decides_which_timelines_are_own() {
+        let store = [
+            timeline(1, 7, 5, "prod"),
+            timeline(2, 8, SKIPPED, "moved"),
+            timeline(3, 9, 2 * SKIPPED, "prod"),
+        ];
+        for (witnessed, expected) in [(vec![7], Some(1)), (vec![8, 7], Some(2)), (vec![6], None)] {
+            assert_eq!(chosen(&store, &BackupOwner { witnessed, ..owner() }), expected);
+        }
+    }
+
+    #[test]
+    fn without_a_witness_addresses_and_token_decide() {
+        let first = || timeline(1, 7, 5, "prod");
+        let mut tokened = timeline(2, 8, 900, "prod");
+        tokened.provenance.token_sha256 = token_sha256("staging");
+        let mut damaged = timeline(2, 8, 900, "prod");
+        damaged.provenance.members.clear();
+        for (what, store, expected) in [
+            ("recovered", vec![first(), timeline(2, 8, SKIPPED, "prod")], Some(2)),
+            ("a stranger", vec![first(), timeline(2, 8, 900, "staging")], Some(1)),
+            ("our host names, another token", vec![first(), tokened.clone()], Some(1)),
+            ("the same, unrecorded", vec![first(), bootstrapped(2, "prod", "staging")], Some(1)),
+            ("only another token", vec![tokened], None),
+            ("the same, unrecorded", vec![bootstrapped(1, "staging", "staging")], None),
+            ("one cluster without a token", vec![bootstrapped(1, "old", DEFAULT_TOKEN)], Some(1)),
+            ("two of them", vec![timeline(1, 8, 5, "a"), timeline(2, 9, 6, "b")], None),
+            ("wiped", vec![first(), timeline(2, 7, 1, "prod")], None),
+            ("unreadable", vec![first(), damaged], None),
+        ] {
+            assert_eq!(chosen(&store, &owner()), expected, "{what}");
+        }
+    }
+
+    #[test]
+    fn chosen_timeline_yields_only_to_its_own_continuation() {
+        let owner = BackupOwner { line: Some(1), ..owner() };
+        let mut store = vec![timeline(1, 7, 5, "prod"), timeline(2, 7, 1, "prod")];
+        assert_eq!(chosen(&store, &owner), Some(1));
+        store.push(timeline(3, 8, SKIPPED + 5, "prod"));
+        assert_eq!(chosen(&store, &owner), Some(3));
+        assert_eq!(chosen(&store, &BackupOwner { line: Some(4), ..owner }), None);
+    }
+}

@@ -1,0 +1,100 @@
+//! Quorate's extension of the Status RPC (docs/formats/status.md).
+//!
+//! The field numbers are far above etcd's, so etcd and earlier releases ignore the request's fields and send none of the
+//! response's. A member adds its fields only when asked, so other clients receive exactly etcd's message.
+
+use prost::Message;
+
+use crate::{Method, Request};
+
+/// A `StatusRequest` with Quorate's fields.
+#[derive(Clone, PartialEq, Message)]
+pub struct DetailsRequest {
+    /// Asks for the [`Details`].
+    #[prost(bool, tag = "1100")]
+    pub wants_details: bool,
+    /// Reports a successful backup. Requires the root role.
+    #[prost(message, optional, tag = "1101")]
+    pub backup: Option<BackupReport>,
+}
+
+/// The fields that Quorate appends to a `StatusResponse`.
+#[derive(Clone, PartialEq, Message)]
+pub struct DetailsResponse {
+    /// `None` from etcd and from earlier releases.
+    #[prost(message, optional, tag = "1100")]
+    pub details: Option<Details>,
+}
+
+/// What a member knows beyond etcd's status.
+#[derive(Clone, PartialEq, Message)]
+pub struct Details {
+    /// The last backup that was reported to the cluster.
+    #[prost(message, optional, tag = "1")]
+    pub last_backup: Option<BackupReport>,
+    /// The cluster is the target of an unfinished migration.
+    #[prost(bool, tag = "2")]
+    pub is_migrating: bool,
+    /// The IDs of the clusters from which this one was recovered, newest last.
+    #[prost(uint64, repeated, tag = "3")]
+    pub parents: Vec<u64>,
+    /// The SHA-256 of `--initial-cluster-token`; empty if the flag is not set or the caller lacks the root role.
+    #[prost(bytes = "vec", tag = "4")]
+    pub token_sha256: Vec<u8>,
+}
+
+/// A successful backup. It carries an age and no timestamp, so that the clocks of two machines need not agree.
+#[derive(Clone, Copy, PartialEq, Eq, Message)]
+pub struct BackupReport {
+    /// The ID of the cluster that was backed up.
+    #[prost(uint64, tag = "1")]
+    pub cluster: u64,
+    /// The last revision in the backup.
+    #[prost(int64, tag = "2")]
+    pub revision: i64,
+    /// Seconds since the backup store last held the cluster's current state.
+    #[prost(uint32, tag = "3")]
+    pub age_s: u32,
+    /// Seconds between scheduled backups; 0 for a backup without a schedule.
+    #[prost(uint32, tag = "4")]
+    pub interval_s: u32,
+}
+
+/// How long a scheduled backup may be overdue: time for retries and for the upload of a full backup.
+const GRACE_S: i64 = 15 * 60;
+
+/// A backup without a schedule is presumed to be daily.
+const UNSCHEDULED_LATE_AFTER_S: i64 = 26 * 3600;
+
+/// What to tell an operator about a cluster with [`Details::is_migrating`].
+pub const MIGRATION_ADVICE: &str = "this cluster is the target of an unfinished migration, so no lease expires: \
+     run quoratectl migrate --finish";
+
+impl DetailsRequest {
+    /// Asks for the details and reports nothing.
+    pub const ASK: Self = Self { wants_details: true, backup: None };
+}
+
+impl Request for DetailsRequest {
+    type Response = DetailsResponse;
+    const METHOD: Method = Method::Status;
+    // Repeating a report is harmless.
+    const READS: bool = true;
+}
+
+impl BackupReport {
+    /// The age in seconds from which the next backup is late.
+    pub fn late_after_s(&self) -> i64 {
+        match i64::from(self.interval_s) {
+            0 => UNSCHEDULED_LATE_AFTER_S,
+            interval_s => interval_s + interval_s / 10 + GRACE_S,
+        }
+    }
+
+    /// Advice if scheduled backups have stopped. One backup without a schedule promises no further ones.
+    pub fn advice(&self) -> Option<&'static str> {
+        (self.interval_s > 0 && i64::from(self.age_s) > self.late_after_s()).then_some(
+            "the scheduled backup is late: check that quoratectl backup run is running, and read its log",
+        )
+    }
+}
