@@ -22,6 +22,8 @@ pub(crate) struct CertificateFields {
     pub(crate) issuer: String,
     #[cfg(feature = "connections")]
     pub(crate) subject: String,
+    /// Length of the subject in DER.
+    pub(crate) subject_bytes: usize,
     pub(crate) is_ca: bool,
     /// Whether the certificate may issue others: it is a CA whose key usage, if present, allows certificate signing.
     /// Certificates older than X.509 v3 have no basic constraints and count as CAs.
@@ -56,6 +58,7 @@ impl CertificateFields {
             issuer: certificate.issuer().to_string(),
             #[cfg(feature = "connections")]
             subject: certificate.subject().to_string(),
+            subject_bytes: certificate.subject().as_raw().len(),
             is_ca: certificate.is_ca(),
             may_issue,
             between_max,

@@ -76,10 +76,11 @@ impl Trust {
         self.anchors.iter().map(|anchor| anchor.subject.as_ref())
     }
 
-    /// The earliest expiry among the CAs.
+    /// The earliest expiry among the CAs. Directly trusted leaves count only in a bundle without a CA.
     #[cfg(feature = "connections")]
     pub(crate) fn not_after(&self) -> Option<i64> {
-        self.authorities.iter().map(|authority| authority.not_after).min()
+        let first = self.authorities.iter().min_by_key(|one| (!one.may_issue, one.not_after));
+        first.map(|authority| authority.not_after)
     }
 
     /// Checks that the certificate is valid at `now` for `usage` and chains to a CA in the bundle.

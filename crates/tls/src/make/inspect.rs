@@ -24,6 +24,10 @@ pub struct Inspected {
     pub issuer: String,
     /// Whether this is a CA certificate.
     pub is_ca: bool,
+    /// Whether it could issue others if it were in a CA bundle. Also true for X.509 version 1, which has no CA flag.
+    pub may_issue: bool,
+    /// Length of the subject in DER. A server sends the subjects of its CA bundle in every handshake.
+    pub subject_bytes: usize,
     /// SHA-256 of the public key (SubjectPublicKeyInfo), lower-case hexadecimal.
     pub public_key_sha256: String,
 }
@@ -44,6 +48,8 @@ pub fn inspect(cert_pem: &str) -> Result<Inspected, Error> {
         serial: hex(&facts.serial),
         issuer: facts.issuer,
         is_ca: facts.is_ca,
+        may_issue: facts.may_issue,
+        subject_bytes: facts.subject_bytes,
         public_key_sha256: hex(&Sha256::digest(&facts.public_key)),
     })
 }

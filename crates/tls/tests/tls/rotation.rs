@@ -184,7 +184,9 @@ fn expiry_reports_the_leaf_and_the_earliest_ca() {
     let site = Site::new();
     let soon = tls::make::Validity::days(now(), 3);
     let soon = tls::make::Authority::new("soon", soon).unwrap();
-    site.write("ca.pem", format!("{}{}", site.authority.cert_pem(), soon.cert_pem()));
+    let day = tls::make::Validity::days(now(), 1);
+    let leaf = crate::site::pair_valid(&soon, "leaf", tls::make::Usage::Client, day).cert_pem;
+    site.write("ca.pem", format!("{}{}{leaf}", site.authority.cert_pem(), soon.cert_pem()));
     let ends = tls::make::inspect(soon.cert_pem()).unwrap().not_after;
     let expiry = site.server().expiry();
     assert_eq!(expiry.ca, Some(ends));
