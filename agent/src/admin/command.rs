@@ -105,6 +105,12 @@ enum AdminCommand {
         #[arg(long)]
         v2: bool,
     },
+    /// List the v3 users and roles, or change them. Needs no credentials.
+    Auth {
+        /// A JSON file with the list of changes to apply; see docs/admin.md.
+        #[arg(long, value_name = "file", value_parser = read_changes)]
+        changes: Option<Value>,
+    },
     /// Confirm that this member no longer runs at its old address, so that it can take part in raft from the new one.
     ConfirmMove,
     /// Recover from quorum loss: compare the survivors and print a plan, or carry out a confirmed plan.
@@ -194,6 +200,13 @@ pub fn parse(args: &[String], socket: Option<&str>) -> Result<Parsed, ConfigErro
     Ok(Parsed::Command(Command { socket, timeout, method, path, body, file }))
 }
 
+/// Changes come in a file because they may hold passwords, which must not be in a command line.
+fn read_changes(path: &str) -> Result<Value, String> {
+    let text = bounded::read_text(path, super::request::BODY_BYTES_MAX as u64);
+    let text = text.map_err(|error| error.to_string())?;
+    serde_json::from_str(text.trim_start_matches('\u{feff}')).map_err(|error| error.to_string())
+}
+
 fn request(verb: AdminCommand) -> (Method, String, Option<Value>) {
     let post = |path: &str, body| (Method::POST, path.to_owned(), Some(body));
     match verb {
@@ -214,6 +227,8 @@ fn request(verb: AdminCommand) -> (Method, String, Option<Value>) {
         AdminCommand::ResetPassword { user, v2 } => {
             post("/v1/reset-password", json!({ "user": user, "v2": v2 }))
         }
+        AdminCommand::Auth { changes: None } => (Method::GET, "/v1/auth".to_owned(), None),
+        AdminCommand::Auth { changes } => post("/v1/auth", json!({ "changes": changes })),
         AdminCommand::ConfirmMove => post("/v1/confirm-move", json!({})),
         AdminCommand::Recover { confirm: None, .. } => {
             (Method::GET, "/v1/recovery".to_owned(), None)
@@ -295,6 +310,7 @@ mod tests {
                 "/v1/turn",
                 Some(json!({ "name": "restart", "ttl_s": 5 })),
             ),
+            ("auth", "GET", "/v1/auth", None),
             ("confirm-move", "POST", "/v1/confirm-move", Some(json!({}))),
             ("recover", "GET", "/v1/recovery", None),
             (

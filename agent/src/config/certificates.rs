@@ -35,6 +35,8 @@ pub struct Side {
     pub revoked: Option<PathBuf>,
     /// `--client-cert-auth`: a client certificate is required, and its common name identifies the user.
     pub names_users: bool,
+    /// `--client-cert-optional`: clients may connect without a certificate. Never true for peers.
+    pub is_cert_optional: bool,
     /// A certificate with address SANs is accepted only from those addresses.
     pub checks_origin: bool,
     /// TLS versions, cipher suites and allowed certificate names.
@@ -71,6 +73,7 @@ struct TlsFlagNames {
     cert: &'static str,
     key: &'static str,
     auth: &'static str,
+    optional: Option<&'static str>,
     outgoing_cert: &'static str,
     outgoing_key: &'static str,
     trusted_ca: &'static str,
@@ -86,6 +89,7 @@ const CLIENT: TlsFlagNames = TlsFlagNames {
     cert: "cert-file",
     key: "key-file",
     auth: "client-cert-auth",
+    optional: Some("client-cert-optional"),
     outgoing_cert: "client-cert-file",
     outgoing_key: "client-key-file",
     trusted_ca: "trusted-ca-file",
@@ -100,6 +104,7 @@ const PEER: TlsFlagNames = TlsFlagNames {
     cert: "peer-cert-file",
     key: "peer-key-file",
     auth: "peer-client-cert-auth",
+    optional: None,
     outgoing_cert: "peer-client-cert-file",
     outgoing_key: "peer-client-key-file",
     trusted_ca: "peer-trusted-ca-file",
@@ -190,7 +195,17 @@ impl TlsFlagReader<'_, '_> {
             self.warn_of_unenforced_flags(names, revoked.is_some())?;
         }
         let checks_origin = !self.get.bool("peer-skip-client-san-verification")?;
-        Ok(Some(Side { shown, outgoing, trusted_ca, revoked, names_users, checks_origin, policy }))
+        let is_cert_optional = names.optional.map_or(Ok(false), |flag| self.get.bool(flag))?;
+        Ok(Some(Side {
+            shown,
+            outgoing,
+            trusted_ca,
+            revoked,
+            names_users,
+            is_cert_optional,
+            checks_origin,
+            policy,
+        }))
     }
 
     /// The certificate and key flags must be given together.

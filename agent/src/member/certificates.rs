@@ -245,7 +245,10 @@ fn server(side: &config::Side, pair: &KeyPair, flags: &str) -> anyhow::Result<Se
         key: pair.key.clone(),
         client_ca: side.trusted_ca.clone(),
         crl: side.revoked.clone(),
-        client_auth: ClientAuth::from_options(side.names_users, side.trusted_ca.is_some()),
+        client_auth: match ClientAuth::from_options(side.names_users, side.trusted_ca.is_some()) {
+            ClientAuth::Required if side.is_cert_optional => ClientAuth::Optional,
+            client_auth => client_auth,
+        },
     };
     Server::open(files, side.policy.clone()).with_context(|| format!("certificates ({flags})"))
 }

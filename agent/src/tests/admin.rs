@@ -107,6 +107,50 @@ async fn lost_root_password_is_reset_for_v2_and_v3() {
         );
     }
     assert_eq!(socket.post("/v1/reset-password", json!({ "user": "a" })).await.0, 409);
+    let auth = socket.get("/v1/auth").await;
+    assert_eq!((&auth["v2_users"], &auth["v2_guest_access"]), (&json!(["root"]), &json!(true)));
+    member.running.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn users_and_roles_are_managed_without_credentials() {
+    let member = TestMember::start(&["--bcrypt-cost=4"]).await;
+    let socket = Socket::open(&member.lifecycle).await;
+    let change =
+        async |changes: Value| socket.post("/v1/auth", json!({ "changes": changes })).await;
+    let changes = json!([
+        { "op": "add-user", "user": "root", "password": "one" },
+        { "op": "grant-role", "user": "root", "role": "root" },
+        { "op": "enable" },
+        { "op": "add-user", "user": "app" },
+        { "op": "add-role", "role": "app" },
+        { "op": "grant-prefix", "role": "app", "prefix": "/é" },
+        { "op": "grant-prefix", "role": "app", "prefix": "/old/" },
+        { "op": "revoke-prefix", "role": "app", "prefix": "/old/" },
+        { "op": "grant-role", "user": "app", "role": "app" },
+    ]);
+    assert_eq!(change(changes).await, (200, json!({ "applied": 9 })));
+    let expected = json!({
+        "enabled": true,
+        "users": {
+            "app": { "roles": ["app"], "no_password": true },
+            "root": { "roles": ["root"], "no_password": false },
+        },
+        "roles": { "app": ["/é"] },
+        "v2_users": [],
+        "v2_guest_access": false,
+    });
+    assert_eq!(socket.get("/v1/auth").await, expected);
+    let set =
+        |user, password| json!([{ "op": "set-password", "user": user, "password": password }]);
+    assert_eq!(change(set("root", "one")).await.1["applied"], 0, "tokens stay valid");
+    assert_eq!(change(set("root", "two")).await.1["applied"], 1);
+    assert_eq!(change(set("app", "two")).await.0, 409);
+    let login = json!({ "name": "root", "password": "two" }).to_string();
+    assert_eq!(member.http_with(Method::POST, "/v3/auth/authenticate", &[], &login).await.0, 200);
+    let bad = json!([{ "op": "disable" }, { "op": "grant-prefix", "role": "app", "prefix": "" }]);
+    assert_eq!(change(bad).await.0, 400);
+    assert_eq!(socket.get("/v1/auth").await, expected, "an invalid list changes nothing");
     member.running.stop().await;
 }
 

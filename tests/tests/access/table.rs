@@ -139,6 +139,7 @@ pub const PAGES: &[(&str, &str, Rule, Scope)] = &[
     ("POST", "/v1/defragment", AdminSocket, Scope::Clients),
     ("POST", "/v1/alarms/disarm", AdminSocket, Scope::Clients),
     ("POST", "/v1/reset-password", AdminSocket, Scope::Clients),
+    ("GET POST", "/v1/auth", AdminSocket, Scope::Clients),
     ("POST", "/v1/confirm-move", AdminSocket, Scope::Clients),
     ("GET POST", "/v1/recovery", AdminSocket, Scope::Clients),
     ("POST DELETE", "/v1/turn", AdminSocket, Scope::Clients),

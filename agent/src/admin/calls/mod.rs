@@ -1,5 +1,6 @@
 //! The handlers of the admin API.
 
+mod auth;
 mod compact;
 mod confirm_move;
 mod defragment;
@@ -13,6 +14,7 @@ mod snapshot;
 
 use std::sync::Arc;
 
+pub use auth::{change_auth, list_auth};
 pub use compact::compact;
 pub use confirm_move::confirm_move;
 pub use defragment::defragment;

@@ -22,6 +22,9 @@ pub(super) const FLAGS: &[Flag] = &[
          initial member, or, as in etcd, only those that respond. With majority, losing most disks at once \
          creates a second, empty cluster. With a witness, quorate boot needs the witness and a quorum; force \
          replaces the cluster recorded in the witness, once."),
+    Flag::new("client-cert-optional", Kind::Bool, "false", Works,
+        "Also accept clients without a certificate despite --client-cert-auth or --trusted-ca-file. A \
+         certificate that is presented is still verified."),
     Flag::new("cluster-size", Kind::Integer { min: 0, max: 7 }, "0", Works,
         "Desired number of members; 0 uses the size of the StatefulSet or discovery token, if any."),
     Flag::new("join-seeds", Kind::Urls, "", Works,

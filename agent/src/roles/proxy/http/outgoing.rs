@@ -99,6 +99,7 @@ mod tests {
             trusted_ca: trusted_ca.map(Into::into),
             revoked: None,
             names_users: false,
+            is_cert_optional: false,
             checks_origin: true,
             policy: tls::Policy::default(),
         })

@@ -41,7 +41,8 @@ pub struct ReadWritePatterns {
 }
 
 impl ReadWritePatterns {
-    fn is_empty(&self) -> bool {
+    /// Whether there is no pattern at all.
+    pub fn is_empty(&self) -> bool {
         [&self.read, &self.write].iter().all(|side| side.as_ref().is_none_or(Vec::is_empty))
     }
 }
