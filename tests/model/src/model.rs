@@ -6,6 +6,7 @@ mod faults;
 mod grow;
 mod inspect;
 mod machines;
+mod secrets;
 mod shrink;
 mod time;
 
@@ -136,6 +137,7 @@ impl Model {
             random: Random::new(options.seed),
             clock: Clock::new(options.seed, options.update_status_every),
             model_uuid: format!("00000000-0000-4000-8000-{:012x}", options.seed & 0xffff_ffff_ffff),
+            remote_apps: Default::default(),
             apps: BTreeMap::new(),
             units: BTreeMap::new(),
             machines: BTreeMap::new(),

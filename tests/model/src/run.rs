@@ -164,7 +164,7 @@ impl Runner {
             .env("JUJU_DISPATCH_PATH", format!("{folder}/{}", call.hook))
             .env("JUJU_UNIT_NAME", unit)
             .env("JUJU_MODEL_NAME", MODEL_NAME)
-            .env("JUJU_MODEL_UUID", &state.model_uuid)
+            .env("JUJU_MODEL_UUID", state.model_of(unit))
             .env("JUJU_API_ADDRESSES", "127.0.0.1:17070")
             .env("JUJU_MACHINE_ID", number.to_string())
             .env("JUJU_PRINCIPAL_UNIT", "")

@@ -41,6 +41,8 @@ pub(crate) struct State {
     pub random: Random,
     pub clock: Clock,
     pub model_uuid: String,
+    /// Applications in a second model, which consume offers of this one.
+    pub remote_apps: BTreeSet<String>,
     pub apps: BTreeMap<String, App>,
     pub units: BTreeMap<String, Unit>,
     pub machines: BTreeMap<u32, Machine>,
@@ -204,7 +206,7 @@ pub(crate) fn overlay(values: &mut Bag, writes: &Bag) {
 
 #[derive(Debug)]
 pub(crate) struct Secret {
-    /// Unit or application.
+    /// Unit or application; empty for a user secret, which the model owns.
     pub owner: String,
     pub label: String,
     pub description: String,
@@ -212,6 +214,8 @@ pub(crate) struct Secret {
     pub revisions: BTreeMap<u32, Bag>,
     /// Grants by relation, each optionally restricted to one unit.
     pub grants: BTreeSet<(u32, Option<String>)>,
+    /// The applications that a user secret is granted to.
+    pub granted_apps: BTreeSet<String>,
 }
 
 impl Secret {
@@ -277,6 +281,14 @@ impl State {
     pub(crate) fn unit_mut(&mut self, name: &str) -> Result<&mut Unit> {
         self.unit(name)?;
         Ok(self.units.get_mut(name).expect("found a moment ago, under the same lock"))
+    }
+
+    /// The UUID of the model that an application or unit is in.
+    pub(crate) fn model_of(&self, entity: &str) -> &str {
+        match self.remote_apps.contains(app_of(entity)) {
+            true => "00000000-0000-4000-9000-000000000002",
+            false => &self.model_uuid,
+        }
     }
 
     pub(crate) fn is_leader(&self, unit: &str) -> bool {

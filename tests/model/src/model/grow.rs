@@ -70,6 +70,20 @@ impl Model {
         self.add_units(app, count, &[])
     }
 
+    /// Like [`Model::deploy`], but in a second model, from which the application consumes offers. It cannot share its
+    /// secrets with this model, and finds this model's secrets only by a URI that names the model.
+    pub fn deploy_remote(
+        &self,
+        charm: &Path,
+        app: &str,
+        count: u32,
+        config: &[(&str, &str)],
+    ) -> Result<Vec<String>> {
+        self.deploy_app(charm, app, config)?;
+        lock(&self.state).remote_apps.insert(app.into());
+        self.add_units(app, count, &[])
+    }
+
     pub(super) fn new_app(
         &self,
         name: &str,

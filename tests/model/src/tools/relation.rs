@@ -169,6 +169,7 @@ pub(super) fn set(job: &mut Job<'_>) -> Outcome {
 
 pub(super) fn model(job: &mut Job<'_>) -> Outcome {
     let args = job.args(&[], &["format", "output", "relation"])?;
-    relation_of(job, args.flag("relation"))?;
-    args.print(&json!({"uuid": job.state.model_uuid}), "smart")
+    let id = relation_of(job, args.flag("relation"))?;
+    let remote = job.state.relations[&id].remote_app(app_of(&job.context.unit));
+    args.print(&json!({"uuid": job.state.model_of(remote)}), "smart")
 }

@@ -154,3 +154,19 @@ fn juju_4_removes_a_secret_after_the_commit() {
         assert_eq!(read(), "gone", "{juju}");
     }
 }
+
+#[test]
+fn a_user_secret_is_readable_once_granted_and_its_update_runs_a_hook() {
+    let read = "action-set v=$(secret-get $(config-get word) root --refresh || echo denied)";
+    let model = deployed(&[("action:greet", read)], 1);
+    let value = || model.run_action("tiny/0", "greet", &json!({})).unwrap().results["v"].clone();
+    let uri = model.add_secret(&[("root", "one")]).unwrap();
+    model.set_config("tiny", &[("word", &uri)]).unwrap();
+    assert_eq!(value(), "denied");
+    model.grant_secret(&uri, "tiny").unwrap();
+    assert_eq!(value(), "one");
+    model.update_secret(&uri, &[("root", "two")]).unwrap();
+    model.drain().unwrap();
+    assert!(model.hooks("tiny/0").iter().any(|hook| hook.starts_with("secret-changed")));
+    assert_eq!(value(), "two");
+}

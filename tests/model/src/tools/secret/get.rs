@@ -32,7 +32,17 @@ pub(super) fn get(job: &mut Job<'_>) -> Outcome {
 fn named(job: &Job<'_>, args: &Args, rest: &mut Vec<String>) -> Result<String, ToolError> {
     let is_uri = |arg: &String| arg.starts_with("secret:") || find(job, &bare(arg)).is_some();
     if rest.first().is_some_and(is_uri) {
-        return Ok(bare(&rest.remove(0)));
+        let uri = rest.remove(0);
+        // A URI without a model is looked up in the reader's own.
+        let own = job.state.model_of(&job.context.unit);
+        let model = uri.strip_prefix("secret://").and_then(|rest| rest.split('/').next());
+        let id = bare(&uri);
+        return match find(job, &id) {
+            Some(secret) if job.state.model_of(&secret.owner) != model.unwrap_or(own) => {
+                failed(format!("secret \"{id}\" not found"))
+            }
+            _ => Ok(id),
+        };
     }
     let Some(label) = args.flag("label") else {
         return usage("require either a secret URI or label");
@@ -101,5 +111,7 @@ fn can_read(job: &Job<'_>, secret: &Secret) -> bool {
             .is_some_and(|relation| relation.end(app_of(&job.context.unit)).is_some());
         is_related && unit.as_ref().is_none_or(|unit| *unit == job.context.unit)
     };
-    is_owner(job, secret) || secret.grants.iter().any(granted)
+    is_owner(job, secret)
+        || secret.granted_apps.contains(app_of(&job.context.unit))
+        || secret.grants.iter().any(granted)
 }

@@ -114,8 +114,7 @@ fn add(job: &mut Job<'_>) -> Outcome {
         "unit" => job.context.unit.clone(),
         other => return usage(format!("secret owner \"{other}\" not valid")),
     };
-    job.state.counters.secret += 1;
-    let id = format!("{:020}", job.state.counters.secret).replace('0', "c");
+    let id = new_id(job.state);
     let secret = Secret {
         owner,
         label: args.flag("label").unwrap_or_default().into(),
@@ -123,13 +122,19 @@ fn add(job: &mut Job<'_>) -> Outcome {
         rotate: rotate.into(),
         revisions: BTreeMap::from([(1, values)]),
         grants: BTreeSet::new(),
+        granted_apps: BTreeSet::new(),
     };
     job.context.pending.secrets.push(SecretChange::Add(id.clone(), secret));
     Ok(format!("secret:{id}\n"))
 }
 
+pub(crate) fn new_id(state: &mut State) -> String {
+    state.counters.secret += 1;
+    format!("{:020}", state.counters.secret).replace('0', "c")
+}
+
 /// The id out of `secret:<id>`, `secret://<model>/<id>` or `<id>`.
-fn bare(uri: &str) -> String {
+pub(crate) fn bare(uri: &str) -> String {
     let rest = uri.strip_prefix("secret:").unwrap_or(uri);
     rest.rsplit('/').next().unwrap_or(rest).to_owned()
 }
@@ -216,6 +221,13 @@ fn grant(job: &mut Job<'_>) -> Outcome {
     let args = job.args(&[], &["relation", "unit"])?;
     let id = owned(job, &args)?;
     let Some(relation) = relation_number(&args)? else { return usage("missing relation id") };
+    let app = app_of(&job.context.unit);
+    let Some(remote) = job.state.relations.get(&relation).map(|found| found.remote_app(app)) else {
+        return failed(format!("relation {relation} not found"));
+    };
+    if job.state.remote_apps.contains(app) && !job.state.remote_apps.contains(remote) {
+        return failed("sharing consumer secrets across a cross model relation not supported");
+    }
     job.context.pending.secrets.push(SecretChange::Grant(
         id,
         relation,
