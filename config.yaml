@@ -84,6 +84,21 @@ options:
       Require a certificate from every client (mTLS) once TLS is on. Applications related through
       client, db and proxy receive one over the relation; operators get one from the
       package-client-credentials action. A change causes a rolling restart.
+  auth:
+    type: boolean
+    default: false
+    description: |
+      Enable authentication. Applications on client, db and proxy, which need TLS for this, and the
+      package-client-credentials action get users with the root role. Applications on etcd-client get
+      a user for their prefix. With TLS, a change causes a rolling restart. false disables
+      authentication only if this option enabled it. Needs Juju 3.
+  system-users:
+    type: string
+    default: ""
+    description: |
+      URI of a secret that has root's password under the key root and is granted to this application.
+      Updating the secret changes the password. If empty, the password is generated and kept in the
+      secret labelled quorate-passwords. Used only while option auth is true.
   backup-directory:
     type: string
     default: ""
@@ -111,9 +126,9 @@ options:
     type: string
     default: ""
     description: |
-      User that creates backups while authentication is enabled; it needs the root role. Use the URI
-      of a secret that has the keys username and password and is granted to this application. You
-      can also use name:password, but anyone who can read the options sees it.
+      User that creates backups if authentication was enabled without option auth; it needs the root
+      role. Use the URI of a secret that has the keys username and password and is granted to this
+      application. You can also use name:password, but anyone who can read the options sees it.
   extra-args:
     type: string
     default: ""

@@ -31,6 +31,9 @@ provides:
   proxy:
     interface: etcd-proxy
     optional: true
+  etcd-client:
+    interface: etcd_client
+    optional: true
   cos-agent:
     interface: cos_agent
     limit: 1

@@ -305,6 +305,17 @@ impl Agent {
         self.ask(&["disarm"], REQUEST_TIMEOUT)
     }
 
+    /// Lists users and roles, or applies the changes in a file.
+    ///
+    /// # Errors
+    ///
+    /// When the request fails; code `unknown-path` for a release without this call.
+    pub fn auth(&self, changes: Option<&std::path::Path>) -> Result<Value, AgentError> {
+        let file = changes.map(|file| format!("--changes={}", file.display()));
+        let words: Vec<_> = std::iter::once("auth").chain(file.as_deref()).collect();
+        self.ask(&words, REQUEST_TIMEOUT)
+    }
+
     fn ask(&self, words: &[&str], time_max: Duration) -> Result<Value, AgentError> {
         let mut command = Command::new(&self.program);
         command.env_clear().arg("admin").arg("--socket").arg(&self.socket);

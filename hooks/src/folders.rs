@@ -19,6 +19,7 @@ pub fn settings(paths: &Paths) -> String {
         ("d", paths.certificates(), "0750 root quorate"),
         ("z", paths.member_pem(), "0640 root quorate"),
         ("z", paths.trust_pem(), "0640 root quorate"),
+        ("z", paths.client_trust_pem(), "0640 root quorate"),
         ("z", paths.member_env(), "0640 root quorate"),
         ("z", paths.bootstrap_env(), "0640 root quorate"),
         ("z", paths.seeds(), "0640 root quorate"),

@@ -15,6 +15,7 @@
 pub mod agent;
 pub mod apply;
 mod archive;
+mod auth;
 pub mod backup;
 mod carried;
 pub mod certificates;
@@ -26,6 +27,7 @@ pub mod data_location;
 pub mod databag;
 pub mod decide;
 mod error;
+mod etcd_client;
 pub mod facts;
 pub mod files;
 pub mod folders;

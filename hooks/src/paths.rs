@@ -104,6 +104,11 @@ impl Paths {
         self.certificates().join("trust.pem")
     }
 
+    /// What the member trusts on the client port under option `auth`: the CAs and the certificates of `etcd-client`.
+    pub fn client_trust_pem(&self) -> PathBuf {
+        self.certificates().join("client-trust.pem")
+    }
+
     /// The service's unit file.
     pub fn unit_file(&self) -> PathBuf {
         self.root.join("etc/systemd/system").join(self.service())

@@ -40,6 +40,8 @@ pub struct Outcome {
     pub failed_change: Option<String>,
     /// The problem that prevents backups, if any.
     pub backups: Option<StatusMessage>,
+    /// A problem or the progress of authentication; with status `active`, a warning.
+    pub auth: Option<StatusMessage>,
 }
 
 /// The unit's status. An outage comes first in the message, whatever else needs attention.
@@ -102,10 +104,9 @@ fn most_urgent(facts: &Facts, member_plan: &MemberPlan, outcome: &Outcome) -> St
         }
     };
     let hint = outcome.hint.clone().or_else(|| unused_storage(facts, member_plan));
-    match (shown, &outcome.backups, hint) {
-        ((Status::Active, line), Some((status, backups)), _) => {
-            (*status, format!("{line}; {backups}"))
-        }
+    let notes = outcome.backups.iter().chain(&outcome.auth);
+    match (shown, notes.max_by_key(|(status, _)| rank(*status)), hint) {
+        ((Status::Active, line), Some((status, note)), _) => (*status, format!("{line}; {note}")),
         ((Status::Active, line), None, Some(hint)) => (Status::Active, format!("{line}; {hint}")),
         (shown, ..) => shown,
     }

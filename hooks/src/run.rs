@@ -6,6 +6,7 @@ use juju::{Environment, Hook, Level, Scope, Status, Tools};
 
 use crate::agent::Agent;
 use crate::apply::Charm;
+use crate::auth;
 use crate::backup;
 use crate::certificates::{Certificates, TlsOutcome};
 use crate::clock::wait_for;
@@ -26,8 +27,8 @@ use crate::storage::Disk;
 use crate::stored_state::StateFile;
 
 /// Maximum reconcile rounds per hook: enough for a single unit to pass through all TLS phases, plus a few for its
-/// certificate and CA.
-const ROUNDS_MAX: u32 = 8;
+/// certificate, its CA and authentication.
+const ROUNDS_MAX: u32 = 12;
 
 /// The unit that this process runs for.
 #[derive(Debug, Clone)]
@@ -152,11 +153,14 @@ fn reconcile_once(unit: &Unit, certificates: &mut Certificates) -> Result<Round,
     if let Some(phase) = charm.phase(&outcome) {
         certificates.confirm(unit, &mut tls, phase)?;
     }
+    let auth = auth::reconcile(unit, &facts, &outcome, &tls, charm.phase(&outcome))?;
+    outcome.auth = auth.status;
     outcome.backups = backup::reconcile(unit, &facts, &outcome, &mut charm.stored.backups)?;
     charm.state_file.write(&charm.stored)?;
     publish(environment, tools, &facts, &plan, &outcome, &tls)?;
     let is_settled = outcome.problem.is_none() && outcome.pending.is_none();
     let can_continue = is_settled && outcome.settings.is_some() && tls.can_continue(&facts);
+    let can_continue = can_continue || auth.is_changed && outcome.settings.is_some();
     let can_continue = can_continue || wait_for_storage(unit, &facts)?;
     Ok(Round { tls, can_continue })
 }

@@ -227,7 +227,13 @@ fn tls_variables(
     if let Some(name) = &security.member_name {
         variables.push(("ETCD_PEER_CERT_ALLOWED_CN", name.clone()));
     }
-    if options.is_client_cert_demanded {
+    if security.identifies_users {
+        variables.push(("ETCD_TRUSTED_CA_FILE", paths.client_trust_pem().display().to_string()));
+        variables.push(("ETCD_CLIENT_CERT_AUTH", "true".to_owned()));
+        if !options.is_client_cert_demanded {
+            variables.push(("ETCD_CLIENT_CERT_OPTIONAL", "true".to_owned()));
+        }
+    } else if options.is_client_cert_demanded {
         variables.push(("ETCD_TRUSTED_CA_FILE", trust));
         variables.push(("ETCD_CLIENT_CERT_AUTH", "true".to_owned()));
     }
@@ -305,6 +311,16 @@ mod tests {
         assert_eq!(demanding["ETCD_CLIENT_CERT_AUTH"], "true");
         assert_eq!(demanding["ETCD_TRUSTED_CA_FILE"], "/etc/quorate/etcd-0/tls/trust.pem");
         assert_eq!(demanding["ETCD_CERT_FILE"], demanding["ETCD_KEY_FILE"]);
+    }
+
+    #[test]
+    fn under_authentication_the_client_port_has_its_own_trust_file() {
+        let security = Security { identifies_users: true, ..in_phase(Phase::Tls) };
+        let of = |json: &str| with_tls(json, "h", Role::Join, &security).member;
+        assert!(of("{}")["ETCD_TRUSTED_CA_FILE"].ends_with("/tls/client-trust.pem"));
+        assert!(of("{}")["ETCD_PEER_TRUSTED_CA_FILE"].ends_with("/tls/trust.pem"));
+        assert_eq!(of("{}")["ETCD_CLIENT_CERT_OPTIONAL"], "true");
+        assert!(!of(r#"{"client-cert-auth":true}"#).contains_key("ETCD_CLIENT_CERT_OPTIONAL"));
     }
 
     #[test]

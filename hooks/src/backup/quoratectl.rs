@@ -157,7 +157,11 @@ impl Quoratectl {
     ) -> Result<(), BackupError> {
         self.set("ETCDCTL_ENDPOINTS", Some(client_url.to_owned()));
         self.set("ETCDCTL_DIAL_TIMEOUT", Some("20s".to_owned()));
-        self.set("ETCDCTL_USER", options::user(config, &unit.tools)?);
+        let user = match options::user(config, &unit.tools)? {
+            None => crate::auth::backup_login(unit)?,
+            user => user,
+        };
+        self.set("ETCDCTL_USER", user);
         if !client_url.starts_with("https://") {
             return Ok(());
         }

@@ -15,6 +15,7 @@ use super::provider::{self, Offer, Provider, Responses};
 use super::reconcile::has_secrets;
 use super::unit;
 use super::unit_databag::UnitDatabag;
+use crate::auth::{AuthState, is_reserved};
 use crate::cos_agent;
 use crate::databag::Endpoint;
 use crate::error::Error;
@@ -34,6 +35,7 @@ pub(super) struct Context<'a> {
     pub(super) issuer: Option<Issuer>,
     pub(super) relations: BTreeMap<RelationId, String>,
     pub(super) has_secrets: bool,
+    pub(super) auth: Option<AuthState>,
     pub(super) now_s: i64,
 }
 
@@ -69,6 +71,7 @@ impl<'a> Context<'a> {
             provider_state,
             issuer: provider_state.issuer(is_own_wanted),
             has_secrets: has_secrets(unit),
+            auth: AuthState::read(&peer.app),
             now_s: i64::try_from(facts.now_s).unwrap_or(i64::MAX),
         })
     }
@@ -225,10 +228,11 @@ fn read_provider(unit: &Unit, relation: RelationId) -> Result<Provider, juju::Er
 }
 
 /// Client relations and their remote applications. The metrics collector counts as a client when client certificates
-/// are required.
-pub(super) fn relations_of(
+/// are required. Where names identify users, an application named like one of the charm's users gets a suffix.
+pub(crate) fn relations_of(
     unit: &Unit,
     is_client_cert_required: bool,
+    identifies_users: bool,
 ) -> Result<BTreeMap<RelationId, String>, Error> {
     let mut relations = BTreeMap::new();
     if is_client_cert_required {
@@ -238,7 +242,9 @@ pub(super) fn relations_of(
     for endpoint in Endpoint::ALL {
         for id in listed(&unit.tools, &unit.environment, endpoint.name())? {
             if let Some(app) = unless_gone(unit.tools.relation_app(&id))? {
-                relations.insert(id, app.unwrap_or_else(|| "client".to_owned()));
+                let app = app.unwrap_or_else(|| "client".to_owned());
+                let suffix = if identifies_users && is_reserved(&app) { ".client" } else { "" };
+                relations.insert(id, app + suffix);
             }
         }
     }

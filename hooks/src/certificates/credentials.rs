@@ -106,7 +106,10 @@ pub struct CredentialStore {
     pub credentials: BTreeMap<String, Credential>,
     /// CA certificates that this unit trusts, PEM.
     pub trust: Vec<String>,
-    /// True once the member has read `trust`.
+    /// Certificates of `etcd-client` that this unit trusts on the client port, PEM.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub client_trust: Vec<String>,
+    /// True once the member has read `trust` and `client_trust`.
     pub is_trust_read: bool,
     /// The phase the member was last ready in.
     pub phase: Phase,

@@ -1,7 +1,7 @@
 //! The steps that install this unit's trusted CAs and certificates.
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::PathBuf;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use juju::{Level, RelationId};
@@ -15,6 +15,7 @@ use super::phase::Phase;
 use super::provider::Offer;
 use super::unit::{self, OfferDecision};
 use crate::agent::{Agent, AgentError, State};
+use crate::auth::AuthState;
 use crate::clock::wait_for;
 use crate::databag::Entries;
 use crate::error::Error;
@@ -36,12 +37,12 @@ enum ReloadResult {
     Unknown,
 }
 
-/// Waits until the member has read `file` as it was at the given time. An agent that does not report reloads is assumed
-/// to have read it after [`Limits::reload`].
+/// Waits until the member has read `files` as they were at the given time. An agent that does not report reloads is assumed
+/// to have read them after [`Limits::reload`].
 fn wait_read(
     agent: &Agent,
     limits: &Limits,
-    file: &Path,
+    files: &[PathBuf],
     written_ms: u64,
 ) -> Result<ReloadResult, AgentError> {
     let mut last = Ok(None);
@@ -52,8 +53,9 @@ fn wait_read(
     });
     let Some(status) = last? else { return Ok(ReloadResult::Unknown) };
     let is_old = status.certificates_read_ms.is_some_and(|read_ms| read_ms <= written_ms);
-    let file = file.display().to_string();
-    let has_problem = status.certificate_problems.iter().any(|problem| problem.contains(&file));
+    let has_problem = files.iter().any(|file| {
+        status.certificate_problems.iter().any(|problem| problem.contains(&*file.to_string_lossy()))
+    });
     Ok(if is_old || has_problem { ReloadResult::Failed } else { ReloadResult::Done })
 }
 
@@ -78,6 +80,12 @@ impl Context<'_> {
             store.is_trust_read = false;
             store.write(&self.unit.paths.credential_store())?;
         }
+        let client_trust = self.auth.as_ref().map(AuthState::certificates).unwrap_or_default();
+        if store.client_trust != client_trust {
+            store.client_trust = client_trust;
+            store.is_trust_read = false;
+            store.write(&self.unit.paths.credential_store())?;
+        }
         if store.is_trust_read {
             return Ok(());
         }
@@ -98,8 +106,8 @@ impl Context<'_> {
         if is_serving {
             unit.service.send_sighup()?;
         }
-        let file = unit.paths.trust_pem();
-        let reading = wait_read(&Agent::new(&unit.paths), &unit.limits, &file, written_ms)?;
+        let files = [unit.paths.trust_pem(), unit.paths.client_trust_pem()];
+        let reading = wait_read(&Agent::new(&unit.paths), &unit.limits, &files, written_ms)?;
         Ok(match reading {
             ReloadResult::Done => true,
             ReloadResult::Failed => false,
@@ -170,6 +178,7 @@ impl Context<'_> {
         }
         let changed = [
             (paths.trust_pem(), store.trust.concat()),
+            (paths.client_trust_pem(), store.trust.concat() + &store.client_trust.concat()),
             (
                 paths.member_pem(),
                 store
@@ -240,7 +249,7 @@ mod tests {
         fs::set_permissions(&program, fs::Permissions::from_mode(0o755)).unwrap();
         let limits = Limits { reload, poll: Duration::from_millis(10), ..Limits::default() };
         let agent = Agent::new(&paths);
-        let reading = wait_read(&agent, &limits, Path::new("/x/trust.pem"), 1000).unwrap();
+        let reading = wait_read(&agent, &limits, &["/x/trust.pem".into()], 1000).unwrap();
         (reading, fs::read_to_string(dir.path().join("asked")).unwrap().lines().count())
     }
 

@@ -36,6 +36,7 @@ mod security;
 pub mod unit;
 pub mod unit_databag;
 
+pub(crate) use context::relations_of;
 pub use phase::Phase;
 pub(crate) use reconcile::has_secrets;
 pub use reconcile::{Certificates, TlsOutcome};

@@ -108,7 +108,7 @@ impl Certificates {
         }
         let is_client_cert_required =
             context.options.is_some_and(|one| one.is_client_cert_demanded);
-        context.relations = relations_of(unit, is_client_cert_required)?;
+        context.relations = relations_of(unit, is_client_cert_required, context.auth.is_some())?;
         if store == CredentialStore::default() && context.issuer.is_some() {
             store = self.restored(&context, &app_databag)?;
         }

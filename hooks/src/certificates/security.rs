@@ -18,6 +18,8 @@ pub struct Security {
     pub phase: Option<Phase>,
     /// The common name shared by all member certificates; `None` if any of them may differ.
     pub member_name: Option<String>,
+    /// True if client certificates identify users, as option `auth` needs.
+    pub identifies_users: bool,
     /// What this unit waits for.
     pub waiting: Option<String>,
     /// A problem that the operator must fix.
@@ -33,6 +35,7 @@ impl Default for Security {
         Self {
             phase: Some(Phase::Plain),
             member_name: None,
+            identifies_users: false,
             waiting: None,
             problem: None,
             progress: None,
@@ -73,6 +76,7 @@ impl Context<'_> {
             member_name: active
                 .filter(|active| active.has_asked_name)
                 .map(|active| active.names.common_name.clone()),
+            identifies_users: self.auth.is_some(),
             waiting: passing.or_else(|| self.waiting(store, app_databag)),
             problem: problem
                 .or(stopping)

@@ -7,12 +7,13 @@ use anyhow::{Context, Result, bail};
 use serde::{Deserialize, Serialize};
 use serde_yaml::Value;
 
-/// The hooks with fixed names that every supported Juju version has.
-const PLAIN_HOOKS: [&str; 8] = [
+/// The hooks with fixed names that the charm may have. Juju 2.9 never runs `secret-changed`.
+const PLAIN_HOOKS: [&str; 9] = [
     "config-changed",
     "install",
     "leader-elected",
     "remove",
+    "secret-changed",
     "start",
     "stop",
     "update-status",

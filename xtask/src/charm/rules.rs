@@ -143,7 +143,16 @@ fn endpoints_have_valid_names_and_each_is_declared_once() {
     let found: Vec<_> = seen.iter().map(String::as_str).collect();
     assert_eq!(
         found,
-        ["certificates", "client", "cluster", "cos-agent", "db", "proxy", "s3-credentials"]
+        [
+            "certificates",
+            "client",
+            "cluster",
+            "cos-agent",
+            "db",
+            "etcd-client",
+            "proxy",
+            "s3-credentials"
+        ]
     );
 }
 

@@ -39,6 +39,16 @@ impl Tools {
         Ok(app.filter(|app| !app.is_empty()))
     }
 
+    /// The UUID of the remote application's model: `relation-model-get --format=json -r ID`. Needs Juju 3.6.2.
+    pub fn relation_model(&self, relation: &RelationId) -> Result<String> {
+        #[derive(Default, serde::Deserialize)]
+        struct Answer {
+            uuid: String,
+        }
+        let call = self.call("relation-model-get").arg("--format=json");
+        Ok(call.option("-r", Some(relation)).json::<Answer>()?.uuid)
+    }
+
     /// Reads a whole databag: `relation-get --format=json -r ID [--app] - UNIT|APP`.
     ///
     /// Local databags include this hook's uncommitted writes. A remote databag may lack any key, especially in a

@@ -1,0 +1,121 @@
+//! What the Juju leader publishes about authentication in the peer relation. It holds no secret.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use crate::certificates::credentials::OPERATOR;
+use crate::certificates::pem::fingerprint;
+use crate::cos_agent;
+use crate::etcd_client::SharedSecrets;
+
+/// Key in the peer relation's application databag. It exists from before authentication is enabled until after it is
+/// disabled.
+pub(super) const KEY: &str = "auth";
+
+/// The user and the role that may do everything.
+pub(super) const ROOT: &str = "root";
+
+/// The user that creates backups.
+pub(super) const BACKUP_USER: &str = "juju-backup";
+
+/// The value of [`KEY`].
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct AuthState {
+    /// True once the users exist and authentication is enabled.
+    pub(crate) is_enabled: bool,
+    /// Common names that have the role `root`: the operator's, and those of applications on `db`, `client` and `proxy`.
+    pub(crate) administrators: BTreeSet<String>,
+    /// The accepted requests of `etcd-client`.
+    pub(crate) grants: Vec<Grant>,
+    /// The application that each common name belongs to.
+    pub(crate) names: BTreeMap<String, NameOwner>,
+    /// The secrets that are shared with requirers.
+    pub(crate) secrets: SharedSecrets,
+}
+
+/// An accepted request of `etcd-client`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Grant {
+    /// Number of the relation.
+    pub(crate) relation: u32,
+    /// The request's ID; empty in version 0.
+    pub(crate) request: String,
+    /// The requirer.
+    pub(crate) app: String,
+    /// The certificate's common name, and so the name of the user and the role.
+    pub(crate) user: String,
+    pub(crate) prefix: String,
+    /// The certificate, PEM.
+    pub(crate) certificate: String,
+    /// True once the members trust the certificate, so that the requirer may be answered.
+    pub(crate) is_ready: bool,
+}
+
+/// Reserves a common name for one application, also after its user is deleted. A certificate of the members' CA stays
+/// valid until it expires, and a connection keeps its name until it closes. Either would have the rights of the next
+/// user of that name.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct NameOwner {
+    pub(crate) app: String,
+    /// True if a requirer chose the name.
+    pub(crate) is_requested: bool,
+    /// When the last certificate of the members' CA with this name expires, in Unix seconds.
+    pub(crate) signed_until_s: i64,
+    /// Since when the name has no user and no member trusts a requirer's certificate for it, in Unix seconds.
+    pub(crate) unused_since_s: Option<u64>,
+}
+
+impl AuthState {
+    /// Reads the state from the peer relation's application databag.
+    pub(crate) fn read(bag: &BTreeMap<String, String>) -> Option<Self> {
+        bag.get(KEY).map(|text| serde_json::from_str(text).unwrap_or_default())
+    }
+
+    pub(super) fn text(&self) -> String {
+        serde_json::to_string(self).expect("the state always serializes to JSON")
+    }
+
+    /// The requirers' certificates, which members trust on the client port only.
+    pub(crate) fn certificates(&self) -> Vec<String> {
+        let unique: BTreeSet<_> = self.grants.iter().map(|grant| &grant.certificate).collect();
+        unique.into_iter().cloned().collect()
+    }
+
+    /// Identifies [`Self::certificates`].
+    pub(super) fn trust_id(&self) -> String {
+        fingerprint(&self.certificates().concat())
+    }
+
+    /// Records that `app` uses `name`.
+    pub(super) fn claim(&mut self, name: &str, app: &str, is_requested: bool, signed_until_s: i64) {
+        let new = || NameOwner { app: app.to_owned(), ..NameOwner::default() };
+        let owner = self.names.entry(name.to_owned()).or_insert_with(new);
+        owner.is_requested |= is_requested;
+        owner.signed_until_s = owner.signed_until_s.max(signed_until_s);
+        owner.unused_since_s = None;
+    }
+
+    /// Frees the unused names that no client can still hold. Call it only while every member runs with this state's
+    /// certificates. `started_s` is the earliest start time among the members.
+    pub(super) fn release_names(&mut self, now_s: u64, started_s: u64) {
+        let (administrators, grants) = (&self.administrators, &self.grants);
+        self.names.retain(|name, owner| {
+            if administrators.contains(name) || grants.iter().any(|grant| grant.user == *name) {
+                return true;
+            }
+            let since_s = *owner.unused_since_s.get_or_insert(now_s);
+            started_s <= since_s.max(owner.signed_until_s.unsigned_abs())
+        });
+    }
+}
+
+/// True for a common name that the charm uses itself, so that no related application may have it.
+pub(crate) fn is_reserved(name: &str) -> bool {
+    [ROOT, BACKUP_USER, OPERATOR, cos_agent::ENDPOINT].contains(&name)
+        || name.starts_with(super::users::MARKER_PREFIX)
+        || name.ends_with(".member")
+}
