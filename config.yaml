@@ -109,13 +109,13 @@ options:
     type: string
     default: 24h
     description: |
-      Interval between full backups, once a backup location is configured: a number followed by s,
-      m, h or d. With 0, only the create-backup action creates backups.
+      Interval between full backups, once a backup location is configured: a duration such as
+      1h30m or 2d. With 0, only the create-backup action creates backups.
   backup-incremental-every:
     type: string
     default: 5m
     description: |
-      Interval between incremental backups: a number followed by s, m, h or d. If all units are
+      Interval between incremental backups: a duration such as 30s or 1h30m. If all units are
       lost, so are the writes since the last backup.
   backup-keep:
     type: int

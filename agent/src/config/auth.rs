@@ -7,7 +7,6 @@ use std::time::Duration;
 use jsonwebtoken::Algorithm;
 
 use super::build::FlagReader;
-use super::duration;
 use super::error::ConfigError;
 
 /// The TTL for `--auth-token-ttl` 0, and the default TTL of a JWT.

@@ -17,7 +17,7 @@ use super::types::{
 };
 use super::url::{Scheme, Url};
 use super::value::{self, Value};
-use super::{ReadFile, bootstrap, duration, feature_gates, flags, log, memory, paths, substitutes};
+use super::{ReadFile, bootstrap, feature_gates, flags, log, memory, paths, substitutes};
 
 /// etcd's default quota.
 const QUOTA_DEFAULT_BYTES: u64 = 2 << 30;

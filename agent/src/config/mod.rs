@@ -14,7 +14,6 @@ mod build;
 mod certificates;
 pub(crate) mod command_line;
 mod discovery;
-mod duration;
 mod environment;
 mod error;
 mod feature_gates;

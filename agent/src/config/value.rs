@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use super::duration;
 use super::flags::Kind;
 use super::url::Url;
 

@@ -23,37 +23,14 @@ pub fn switch(text: &str) -> Result<bool, String> {
     }
 }
 
-/// A time with its unit, as `5s`, `1m30s` or `1.5h`.
+/// A time with its unit, as `5s`, `1m30s`, `1.5h` or `2d`.
 ///
 /// # Errors
 /// When the text is not a duration, or is negative.
 pub fn duration(text: &str) -> Result<Duration, String> {
     let wrong = || format!("time: invalid duration {text:?} (examples: 5s, 100ms, 1m30s)");
-    if text == "0" {
-        return Ok(Duration::ZERO);
-    }
-    let (mut total, mut rest) = (0.0, text.trim_start_matches('+'));
-    while !rest.is_empty() {
-        let digits = rest.find(|letter: char| !letter.is_ascii_digit() && letter != '.');
-        let (number, after) = rest.split_at(digits.ok_or_else(wrong)?);
-        let unit = after.find(|letter: char| letter.is_ascii_digit() || letter == '.');
-        let (unit, after) = after.split_at(unit.unwrap_or(after.len()));
-        let seconds = match unit {
-            "ns" => 1e-9,
-            "us" | "µs" | "μs" => 1e-6,
-            "ms" => 1e-3,
-            "s" => 1.0,
-            "m" => 60.0,
-            "h" => 3600.0,
-            _ => return Err(wrong()),
-        };
-        total += number.parse::<f64>().map_err(|_| wrong())? * seconds;
-        rest = after;
-    }
-    if text.is_empty() {
-        return Err(wrong());
-    }
-    Duration::try_from_secs_f64(total).map_err(|_| wrong())
+    let nanoseconds = duration::parse(text).and_then(|parsed| u64::try_from(parsed).ok());
+    nanoseconds.map(Duration::from_nanos).ok_or_else(wrong)
 }
 
 /// A whole number; hex and octal ones with `0x` and `0o`.
@@ -105,6 +82,7 @@ mod tests {
         for (text, milliseconds) in times {
             assert_eq!(duration(text), Ok(Duration::from_millis(milliseconds)), "{text}");
         }
+        assert_eq!(duration("2d"), duration("48h"));
         for text in ["", "5", "x", "-1s", "s", "1..2s", "5 s", "1e400h"] {
             assert!(duration(text).is_err(), "{text}");
         }

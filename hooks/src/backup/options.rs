@@ -7,9 +7,6 @@ use juju::{Config, SecretRef, SecretView, Tools};
 
 use crate::option_values::{int, shown, text};
 
-/// Interval suffixes and their length in seconds.
-const UNITS: [(char, u64); 4] = [('s', 1), ('m', 60), ('h', 3600), ('d', 86_400)];
-
 /// Longest interval, in seconds.
 const INTERVAL_S_MAX: u64 = 365 * 86_400;
 
@@ -44,16 +41,13 @@ impl Schedule {
 
 fn interval_s(config: &Config, name: &str, default: &str) -> Result<u64, String> {
     let given = text(config, name, default)?;
-    let seconds =
-        |(unit, unit_s)| given.strip_suffix(unit)?.parse::<u64>().ok()?.checked_mul(unit_s);
-    UNITS.into_iter().find_map(seconds).filter(|s| (1..=INTERVAL_S_MAX).contains(s)).ok_or_else(
-        || {
-            format!(
-                "option {name} is `{}`: use a duration from 1s to 365d, such as 90m or 24h",
-                shown(&given)
-            )
-        },
-    )
+    let seconds = duration::parse(&given).and_then(|ns| u64::try_from(ns / 1_000_000_000).ok());
+    seconds.filter(|s| (1..=INTERVAL_S_MAX).contains(s)).ok_or_else(|| {
+        format!(
+            "option {name} is `{}`: use a duration from 1s to 365d, such as 90m or 24h",
+            shown(&given)
+        )
+    })
 }
 
 /// Reads `backup-directory`. The directory is never created here, because its absence may mean a missing mount.
@@ -118,6 +112,7 @@ mod tests {
             full("\u{feff}2d\r\n"),
             Ok(Some(Schedule { full_s: 172_800, incremental_s: 300, keep: 7 }))
         );
+        assert_eq!(full("1h30m").unwrap().unwrap().full_s, 5400);
         assert_eq!(full("0"), Ok(None));
         for bad in ["24", "h", "-1h", "0s", "366d", "999999999999999999d", "0 3 * * *"] {
             assert!(full(bad).unwrap_err().starts_with("option backup-full-every is"), "{bad}");

@@ -1,6 +1,7 @@
-//! Durations as Go writes them: `300ms`, `1.5h`, `2h45m`, and a bare `0`.
+//! The duration parser of the member, `quoratectl` and the charm. It accepts what Go accepts (`300ms`, `1.5h`, `2h45m`,
+//! a bare `0`), and days of 24 hours (`2d`).
 
-const UNITS: [(&str, f64); 8] = [
+const UNITS: [(&str, f64); 9] = [
     ("ns", 1.0),
     ("us", 1e3),
     ("\u{b5}s", 1e3),
@@ -9,10 +10,11 @@ const UNITS: [(&str, f64); 8] = [
     ("s", 1e9),
     ("m", 60e9),
     ("h", 3600e9),
+    ("d", 86_400e9),
 ];
 
 /// Nanoseconds; `None` when the text is not a duration or beyond what 64 bits hold (292 years).
-pub(super) fn parse(text: &str) -> Option<i64> {
+pub fn parse(text: &str) -> Option<i64> {
     let (negative, mut rest) = match text.as_bytes().first()? {
         b'-' => (true, &text[1..]),
         b'+' => (false, &text[1..]),
@@ -81,8 +83,14 @@ mod tests {
     }
 
     #[test]
-    fn rejects_the_durations_that_go_rejects() {
-        for text in ["", "5", "s", ".s", "1..5s", "5 s", "5x", "-", "1h5", "9999999999h", "1d", "é"]
+    fn a_day_has_24_hours() {
+        assert_eq!(parse("2d"), Some(172_800_000_000_000));
+        assert_eq!(parse("1d12h"), parse("36h"));
+    }
+
+    #[test]
+    fn rejects_malformed_and_overflowing_durations() {
+        for text in ["", "5", "s", ".s", "1..5s", "5 s", "5x", "-", "1h5", "9999999999h", "1w", "é"]
         {
             assert_eq!(parse(text), None, "{text}");
         }
