@@ -56,7 +56,8 @@ impl BuiltInCa {
     /// True when the CA is due for replacement: a third of its validity is left, which is longer than any certificate
     /// it issues is valid.
     pub fn is_due_for_replacement(&self, now_s: i64) -> bool {
-        now_s.saturating_sub(self.made_s) >= i64::from(CA_DAYS) * DAY_S / 3 * 2
+        let not_after = self.made_s.saturating_add(i64::from(CA_DAYS) * DAY_S);
+        now_s >= tls::make::Validity { not_before: self.made_s, not_after }.renew_at()
     }
 
     fn text(&self) -> String {

@@ -8,6 +8,7 @@ use std::fmt;
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
+use tls::make::Validity;
 
 pub use super::issuer::{Issuer, KeyKind};
 use super::pem::fingerprint;
@@ -127,8 +128,7 @@ impl ActiveCertificate {
 
     /// Renewal time in Unix seconds: when a third of the validity is left.
     pub fn renew_at_s(&self) -> i64 {
-        let life = self.not_after_s.saturating_sub(self.not_before_s);
-        self.not_after_s.saturating_sub(life / 3)
+        Validity { not_before: self.not_before_s, not_after: self.not_after_s }.renew_at()
     }
 }
 

@@ -48,6 +48,11 @@ impl Validity {
     pub fn years(now: i64, years: u32) -> Self {
         Self::days(now, years.saturating_mul(365))
     }
+
+    /// When to renew the certificate, in seconds since 1970: once a third of its validity is left.
+    pub fn renew_at(self) -> i64 {
+        self.not_after.saturating_sub(self.not_after.saturating_sub(self.not_before) / 3)
+    }
 }
 
 /// A certificate's extended key usage.

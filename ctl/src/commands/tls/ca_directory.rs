@@ -4,6 +4,7 @@ use std::fs::{self, DirBuilder};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
+use tls::ExpiryStage;
 use tls::make::{Authority, Pair, Request, Usage, Validity, inspect};
 
 use crate::commands::status::now_s;
@@ -14,9 +15,6 @@ const CA_FILE_STEM: &str = "ca";
 const CA_VALIDITY_YEARS: u32 = 10;
 
 const DAY_S: i64 = 24 * 3600;
-
-/// Certificates that expire within this many days are renewed.
-const RENEW_DAYS: i64 = 30;
 
 /// A CA and the directory that holds its files.
 pub struct CaDirectory {
@@ -103,7 +101,7 @@ impl CaDirectory {
         Ok(Files { cert: whole(&cert)?, key: whole(&key)?, ca })
     }
 
-    /// Renews the certificates that expire soon, or all if `all` is set. Returns their names.
+    /// Renews the certificates that are due, or all if `all` is set. Returns their names.
     ///
     /// # Errors
     /// When a certificate cannot be read or written.
@@ -111,7 +109,8 @@ impl CaDirectory {
         let mut renewed = Vec::new();
         for name in self.names()? {
             let found = inspect(&read(&paths(&self.directory, &name).0)?).map_err(other)?;
-            if all || found.not_after - now_s() < RENEW_DAYS * DAY_S {
+            let validity = Validity { not_before: found.not_before, not_after: found.not_after };
+            if all || is_due(validity, now_s()) {
                 // Only member certificates have SANs.
                 let usage = if found.sans.is_empty() { Usage::Client } else { Usage::Both };
                 self.issue(&name, &found.sans, usage, days)?;
@@ -172,9 +171,20 @@ fn other(error: tls::Error) -> Failure {
     Failure::Other(error.to_string())
 }
 
+/// A short-lived certificate is also due as soon as members warn about its expiry, so that renewing clears the warning.
+fn is_due(validity: Validity, now_s: i64) -> bool {
+    now_s >= validity.renew_at() || ExpiryStage::at(validity.not_after, now_s) != ExpiryStage::Fine
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_certificate_is_due_with_a_third_of_its_validity_or_30_days_left() {
+        let first_due_day = |days| (0..).find(|day| is_due(Validity::days(0, days), day * DAY_S));
+        assert_eq!((first_due_day(300), first_due_day(60)), (Some(200), Some(30)));
+    }
 
     #[test]
     fn renewal_keeps_the_common_name_and_sans() {

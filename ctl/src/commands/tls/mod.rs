@@ -31,7 +31,7 @@ pub enum Tls {
     /// Issue a client certificate and print the environment variables to use it
     #[command(override_usage = usage("tls client [flags] <name>"))]
     Client(New),
-    /// Renew certificates that expire within 30 days; running members reload them automatically
+    /// Renew certificates with a third of their validity or 30 days left; running members reload them automatically
     Renew(Renew),
     /// List the certificates and their expiry
     List(List),
