@@ -1,91 +1,91 @@
 //! Direct health probes. A unit whose member is not the raft leader may have no other way to learn whether the other
 //! members are alive.
 
-use std::collections::BTreeMap;
-use std::io::{Read, Write};
-use std::net::{TcpStream, ToSocketAddrs};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use hooks::Unit;
 use hooks::certificates::credentials::{CredentialStore, MEMBER};
-use hooks::certificates::member_probe::{MemberProbe, probe};
+use reqwest::redirect::Policy;
+use reqwest::{Certificate, Client, Identity};
 
-/// Timeout for one member's response.
-const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
+/// Timeout of one probe, from the DNS lookup to the end of the response.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(4);
 
-/// Maximum number of response bytes that are read.
-const RESPONSE_BYTES_MAX: u64 = 16 * 1024;
+/// Reading stops once this many bytes of a response have arrived.
+const RESPONSE_BYTES_MAX: usize = 16 * 1024;
 
 /// Probes the members at the client URLs `urls` concurrently. Any response counts as alive, because during an alarm
 /// every member reports itself unhealthy. `None` for a member that cannot be probed from this unit.
 pub(crate) fn probe_members(unit: &Unit, urls: &[String]) -> Vec<Option<bool>> {
-    let (plain, secure) = std::thread::scope(|scope| {
-        let secure = scope.spawn(|| over_tls(unit, urls));
-        let asked: Vec<_> = urls.iter().map(|url| scope.spawn(|| over_plaintext(url))).collect();
-        let answers: Vec<_> = asked
-            .into_iter()
-            .map(|asked| asked.join().expect("a probe thread does not panic"))
-            .collect();
-        (answers, secure.join().expect("a probe thread does not panic"))
-    });
-    let of = |(url, plain): (&String, Option<bool>)| plain.or_else(|| secure.get(url).copied());
-    urls.iter().zip(plain).map(of).collect()
-}
-
-/// Probes with the certificate of this unit's member.
-fn over_tls(unit: &Unit, urls: &[String]) -> BTreeMap<String, bool> {
-    let urls: Vec<String> =
-        urls.iter().filter(|url| url.starts_with("https://")).cloned().collect();
     let store = CredentialStore::read(&unit.paths.credential_store()).unwrap_or_default();
-    let Some(active) = store.active(MEMBER).filter(|_| !urls.is_empty()) else {
-        return BTreeMap::new();
+    probe_all(&store, urls, RESPONSE_TIMEOUT).unwrap_or_else(|| vec![None; urls.len()])
+}
+
+fn probe_all(
+    store: &CredentialStore,
+    urls: &[String],
+    timeout: Duration,
+) -> Option<Vec<Option<bool>>> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;
+    let client = client(store, timeout).ok()?;
+    let has_tls = store.active(MEMBER).is_some();
+    let start = |url: &String| {
+        let is_usable = url.starts_with("http://") || has_tls && url.starts_with("https://");
+        is_usable.then(|| runtime.spawn(responds(client.clone(), format!("{url}/health"))))
     };
-    let members = MemberProbe {
-        trust: store.trust.concat(),
-        chain: active.chain(),
-        key: active.key.clone(),
-        urls: urls.clone(),
-    };
-    let answers = probe(&members).unwrap_or_default();
-    let is_there = |answer: Result<String, String>| answer.is_ok_and(|answer| is_answer(&answer));
-    urls.into_iter().zip(answers.into_iter().map(is_there)).collect()
+    let probes: Vec<_> = urls.iter().map(start).collect();
+    let answers = probes.into_iter().map(|probe| runtime.block_on(probe?).ok()).collect();
+    // A DNS lookup that hangs must not delay the action.
+    runtime.shutdown_background();
+    Some(answers)
 }
 
-fn over_plaintext(url: &str) -> Option<bool> {
-    let address = url.strip_prefix("http://")?.split('/').next()?;
-    Some(ask(address).is_ok_and(|answer| is_answer(&answer)))
-}
-
-fn is_answer(answer: &str) -> bool {
-    answer.contains("\"health\":")
-}
-
-fn ask(address: &str) -> std::io::Result<String> {
-    let deadline = Instant::now() + RESPONSE_TIMEOUT;
-    let late = || std::io::Error::from(std::io::ErrorKind::TimedOut);
-    let place = address.to_socket_addrs()?.next().ok_or_else(late)?;
-    let mut stream = TcpStream::connect_timeout(&place, RESPONSE_TIMEOUT)?;
-    let left = deadline.saturating_duration_since(Instant::now());
-    if left.is_zero() {
-        return Err(late());
+/// A client that trusts only the application's CAs and presents the certificate of this unit's member.
+fn client(store: &CredentialStore, timeout: Duration) -> reqwest::Result<Client> {
+    tls::install_provider();
+    let trusted = Certificate::from_pem_bundle(store.trust.concat().as_bytes())?;
+    let mut builder = Client::builder()
+        .no_proxy()
+        .redirect(Policy::none())
+        .timeout(timeout)
+        .tls_certs_only(trusted);
+    if let Some(active) = store.active(MEMBER) {
+        let pem = format!("{}\n{}", active.chain(), active.key.0);
+        builder = builder.identity(Identity::from_pem(pem.as_bytes())?);
     }
-    stream.set_read_timeout(Some(left))?;
-    stream.set_write_timeout(Some(left))?;
-    write!(stream, "GET /health HTTP/1.1\r\nhost: {address}\r\nconnection: close\r\n\r\n")?;
-    let mut answer = Vec::new();
-    // A partial response received before the timeout is enough.
-    let ended = stream.take(RESPONSE_BYTES_MAX).read_to_end(&mut answer);
-    match answer.is_empty() {
-        true => ended.and_then(|_| Err(late())),
-        false => Ok(String::from_utf8_lossy(&answer).into_owned()),
+    builder.build()
+}
+
+async fn responds(client: Client, url: String) -> bool {
+    let Ok(mut response) = client.get(url).send().await else { return false };
+    let mut body = Vec::new();
+    while body.len() < RESPONSE_BYTES_MAX
+        && let Ok(Some(chunk)) = response.chunk().await
+    {
+        body.extend_from_slice(&chunk);
     }
+    String::from_utf8_lossy(&body).contains("\"health\":")
 }
 
 #[cfg(test)]
 mod tests {
+    use std::io::{Read, Write};
     use std::net::TcpListener;
 
     use super::*;
+
+    fn over_plaintext(url: &str) -> Option<bool> {
+        probe_all(&CredentialStore::default(), &[url.to_owned()], RESPONSE_TIMEOUT).unwrap()[0]
+    }
+
+    #[test]
+    fn member_that_never_responds_is_unreachable_at_the_timeout() {
+        // The connection completes in the listen backlog and gets no response.
+        let silent = TcpListener::bind("127.0.0.1:0").unwrap();
+        let urls = [format!("http://{}", silent.local_addr().unwrap())];
+        let answers = probe_all(&CredentialStore::default(), &urls, Duration::from_millis(50));
+        assert_eq!(answers, Some(vec![Some(false)]));
+    }
 
     #[test]
     fn member_with_any_health_response_is_reachable() {
@@ -111,7 +111,7 @@ mod tests {
         }
         drop(listener);
         assert_eq!(over_plaintext(&url), Some(false));
-        assert_eq!(over_plaintext("https://127.0.0.1:1"), None);
+        assert_eq!(over_plaintext(&url.replace("http", "https")), None);
         assert_eq!(over_plaintext(""), None);
     }
 }

@@ -7,10 +7,9 @@
 //! log or an error.
 //!
 //! Called by the agent and by raft (listeners and connections), and by the charm's short programs
-//! ([`make`] and [`BlockingClient`] only, with `default-features = false`). Decisions and invariants are in DESIGN.md.
+//! ([`make`] only, with `default-features = false`). Decisions and invariants are in DESIGN.md.
 //!
 //! - [`Server`], [`Client`]: the two ends of a connection; [`Stream`] is plaintext or TLS.
-//! - [`BlockingClient`]: a client for programs without an async runtime.
 //! - [`Policy`], [`Version`], [`CipherSuite`], [`Alpn`]: protocol settings and allowed peers.
 //! - [`AcceptPolicy`], [`HandshakeSlots`]: which connections a listener accepts, and how many may be pending.
 //! - [`Reloader`]: reloads files that were replaced.
@@ -21,7 +20,6 @@
 
 #[cfg(feature = "connections")]
 mod accept_policy;
-mod blocking;
 #[cfg(feature = "connections")]
 mod cipher;
 #[cfg(feature = "connections")]
@@ -74,7 +72,6 @@ mod watch;
 
 #[cfg(feature = "connections")]
 pub use accept_policy::{AcceptError, AcceptPolicy, AcceptedConnection, Peek, TLS_FIRST_BYTE};
-pub use blocking::BlockingClient;
 #[cfg(feature = "connections")]
 pub use cipher::CipherSuite;
 #[cfg(feature = "connections")]

@@ -25,7 +25,7 @@ pub(crate) fn provider() -> &'static Arc<CryptoProvider> {
 /// one is already installed.
 pub fn install_provider() {
     // Fails only if the process already has a provider, which then stays in use.
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    let _ = CryptoProvider::clone(provider()).install_default();
 }
 
 /// Whether this error, or what caused it, is a certificate that does not verify, rather than a

@@ -24,7 +24,6 @@ pub mod credentials;
 pub mod crypto;
 mod install;
 pub mod issuer;
-pub mod member_probe;
 mod owned_secret;
 pub mod pem;
 pub mod phase;
