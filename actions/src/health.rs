@@ -33,6 +33,9 @@ fn probe_others(unit: &Unit, status: &mut AgentStatus) {
     let urls: Vec<String> = unknown.iter().map(url).collect();
     for (member, answer) in unknown.into_iter().zip(probe_members(unit, &urls)) {
         member.is_alive = answer;
+        if answer == Some(false) && !member.is_learner {
+            status.health.take_if(|verdict| *verdict == Health::Healthy);
+        }
     }
 }
 

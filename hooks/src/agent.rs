@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::command::{self, CommandError};
+use crate::health::Health;
 use crate::paths::Paths;
 
 /// Exit code of `quorate admin` when nothing listens on the socket.
@@ -66,6 +67,10 @@ pub struct AgentStatus {
     pub revision: u64,
     /// The member list as this member knows it.
     pub members: Vec<Member>,
+    /// The health verdict; `None` if not reported.
+    pub health: Option<Health>,
+    /// One line for each problem behind the verdict.
+    pub advice: Vec<String>,
     /// Active alarms.
     pub alarms: Vec<Alarm>,
     /// Bytes that count towards the quota.

@@ -1,21 +1,24 @@
-//! Cluster health as one member sees it, with the affected units and the Juju remedy for each problem.
+//! The agent's health verdict in Juju's terms: with the affected units and the Juju remedy for each problem.
 
 use std::fmt;
 
 use juju::UnitName;
+use serde::Deserialize;
 
 use crate::agent::{AgentStatus, Member};
 use crate::facts::Goal;
 
 /// Overall health of the cluster.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
 pub enum Health {
     /// All voters are reachable, and all requests are served.
     Healthy,
-    /// There is a quorum, but a unit or the database space needs the operator's attention.
-    Degraded,
     /// There is no quorum: writes and linearizable reads fail.
     Down,
+    /// There is a quorum, but something needs the operator's attention. Also any verdict that only a newer agent knows.
+    #[serde(other)]
+    Degraded,
 }
 
 impl fmt::Display for Health {
@@ -46,12 +49,14 @@ pub enum Reason {
     Unreachable(Vec<String>),
     /// These units were removed and their members are unreachable. The Juju leader removes the members.
     Removed(Vec<String>),
+    /// The agent's own advice, for a problem that has no Juju remedy.
+    Other(String),
 }
 
 impl Reason {
     /// True if some client requests are rejected until the operator acts.
     pub fn is_refusing(&self) -> bool {
-        !matches!(self, Self::Unreachable(_) | Self::Removed(_))
+        !matches!(self, Self::Unreachable(_) | Self::Removed(_) | Self::Other(_))
     }
 }
 
@@ -75,6 +80,7 @@ impl fmt::Display for Reason {
             }
             Self::NoSpace { is_alarm: true } => write!(f, "alarm NOSPACE, no writes: {remedy}"),
             Self::NoSpace { is_alarm: false } => write!(f, "quota exceeded, no writes: {remedy}"),
+            Self::Other(advice) => f.write_str(advice),
             Self::Unreachable(units) => {
                 write!(f, "{}, or juju remove-unit --force", unreachable_text(units))
             }
@@ -93,8 +99,7 @@ fn unreachable_text(units: &[String]) -> String {
     format!("{} {verb} unreachable: start {them}", units.join(", "))
 }
 
-/// Assesses the cluster from the status of a member that serves or has served. Units missing from `goal` count as
-/// removed.
+/// The verdict of a member that serves or has served, and the reasons for it. Units missing from `goal` count as removed.
 pub fn judge(agent: &AgentStatus, goal: Option<&Goal>) -> (Health, Vec<Reason>) {
     let missed: Vec<&Member> =
         agent.members.iter().filter(|one| is_unreachable_voter(one)).collect();
@@ -119,12 +124,16 @@ pub fn judge(agent: &AgentStatus, goal: Option<&Goal>) -> (Health, Vec<Reason>) 
         (agent.is_ready && !silent.is_empty()).then(|| Reason::Unreachable(units(&silent))),
         (agent.is_ready && !removed.is_empty()).then(|| Reason::Removed(units(&removed))),
     ];
-    let reasons: Vec<Reason> = reasons.into_iter().flatten().collect();
-    let health = match (agent.is_ready, reasons.is_empty()) {
+    let mut reasons: Vec<Reason> = reasons.into_iter().flatten().collect();
+    // The first release reports no verdict, and neither does a member that is starting or leaving.
+    let health = agent.health.unwrap_or(match (agent.is_ready, reasons.is_empty()) {
         (false, _) => Health::Down,
         (true, false) => Health::Degraded,
         (true, true) => Health::Healthy,
-    };
+    });
+    if reasons.is_empty() && health != Health::Healthy {
+        reasons.push(Reason::Other(agent.advice.join("; ")));
+    }
     (health, reasons)
 }
 

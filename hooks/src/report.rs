@@ -184,7 +184,9 @@ fn member_status(facts: &Facts, agent: &AgentStatus) -> StatusMessage {
         (_, Reason::QuorumLost(_)) => ("Down", Status::Blocked),
         (Health::Down, _) => ("Down", Status::Waiting),
         // This member and the rest of the quorum still serve.
-        (_, Reason::Unreachable(_) | Reason::Removed(_)) => ("Degraded", Status::Active),
+        (_, Reason::Unreachable(_) | Reason::Removed(_) | Reason::Other(_)) => {
+            ("Degraded", Status::Active)
+        }
         _ => ("Degraded", Status::Blocked),
     };
     (status, format!("{word} with {peers}: {reason}"))

@@ -56,3 +56,13 @@ fn exceeded_quota_is_reported_before_the_first_write_is_rejected() {
     view.quota_bytes = 7;
     assert_eq!(judge(&view, None).1, [Reason::NoSpace { is_alarm: false }]);
 }
+
+#[test]
+fn verdict_and_advice_of_the_agent_are_shown_for_a_problem_that_the_charm_does_not_know() {
+    for verdict in ["degraded", "of-a-newer-release"] {
+        let json =
+            format!(r#"{{"is_ready":true,"health":"{verdict}","advice":["stop the copy"]}}"#);
+        let view: AgentStatus = serde_json::from_str(&json).unwrap();
+        assert_eq!(told(&view), (Health::Degraded, "stop the copy".to_owned()));
+    }
+}
