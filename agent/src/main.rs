@@ -59,6 +59,18 @@ fn main() -> ExitCode {
                 ExitCode::FAILURE
             }
         },
+        Ok(Request::Archive(data_dir)) => match agent::cli::archive(&data_dir) {
+            Ok(archive) => {
+                // As above.
+                let _ =
+                    writeln!(io::stdout(), "archived the member's data in {}", archive.display());
+                ExitCode::SUCCESS
+            }
+            Err(error) => {
+                eprintln!("quorate: {error}");
+                ExitCode::FAILURE
+            }
+        },
         Ok(Request::Recover(config, options)) => agent::roles::recover::run(&config, &options),
         Ok(Request::Start(config)) if config.boot.is_on => agent::roles::boot::run(*config),
         Ok(Request::Start(config)) if config.web.discovery => {

@@ -1,6 +1,6 @@
 //! Client for this unit's agent (the `quorate` process), over its admin socket.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
@@ -315,10 +315,24 @@ impl Agent {
     /// # Errors
     ///
     /// When the request fails; code `unknown-path` for a release without this call.
-    pub fn auth(&self, changes: Option<&std::path::Path>) -> Result<Value, AgentError> {
+    pub fn auth(&self, changes: Option<&Path>) -> Result<Value, AgentError> {
         let file = changes.map(|file| format!("--changes={}", file.display()));
         let words: Vec<_> = std::iter::once("auth").chain(file.as_deref()).collect();
         self.ask(&words, REQUEST_TIMEOUT)
+    }
+
+    /// Archives the data of the stopped member, if `data_dir` has any. Nothing is deleted.
+    ///
+    /// # Errors
+    ///
+    /// When the member still runs, or its directory cannot be renamed.
+    pub fn archive(&self, data_dir: &Path) -> Result<(), AgentError> {
+        if data_dir.join("member").exists() {
+            let mut command = Command::new(&self.program);
+            command.env_clear().args(["archive", "--data-dir"]).arg(data_dir);
+            command::run_checked(command, MAINTENANCE_TIMEOUT)?;
+        }
+        Ok(())
     }
 
     fn ask(&self, words: &[&str], time_max: Duration) -> Result<Value, AgentError> {

@@ -1,8 +1,6 @@
 //! Executes a plan. Every step is idempotent, so a hook can be killed at any point and run again.
 
 use std::collections::BTreeMap;
-use std::fs;
-use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
@@ -362,7 +360,7 @@ impl Charm<'_> {
             self.service.stop()?;
         }
         if run.is_to_rejoin {
-            move_to_archive(&run.settings.data_dir, self.facts.now_s, self.facts.agent.as_ref())?;
+            self.agent.archive(&run.settings.data_dir)?;
         }
         self.write_generation(wanted)?;
         self.prepare_machine(&run.settings)?;
@@ -372,7 +370,7 @@ impl Charm<'_> {
         if has_left(outcome.agent.as_ref()) && !run.is_to_rejoin {
             // The storage was reattached: its member had left the cluster, but this unit is staying.
             self.service.stop()?;
-            move_to_archive(&run.settings.data_dir, self.facts.now_s, outcome.agent.as_ref())?;
+            self.agent.archive(&run.settings.data_dir)?;
             self.service.start()?;
             outcome.agent = self.wait_ready(self.ready_time_max(run))?;
         }
@@ -550,19 +548,4 @@ impl Charm<'_> {
 
 fn has_left(agent: Option<&AgentStatus>) -> bool {
     agent.is_some_and(|agent| agent.state == State::Left)
-}
-
-/// Archives the data of a member that has left the cluster. Nothing is deleted.
-fn move_to_archive(
-    data_dir: &Path,
-    now_s: u64,
-    agent: Option<&AgentStatus>,
-) -> Result<(), FileError> {
-    let member = data_dir.join("member");
-    if !member.exists() {
-        return Ok(());
-    }
-    let id = agent.and_then(|agent| agent.member_id.as_deref()).unwrap_or("0000000000000000");
-    let archive = data_dir.join(format!("member.old-{now_s}-{id}"));
-    fs::rename(&member, &archive).map_err(FileError::of("archive", &member))
 }

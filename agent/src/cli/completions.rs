@@ -34,6 +34,7 @@ fn command() -> Command {
         .subcommand(admin::definition().name("admin"))
         .subcommand(recover::definition().name("recover").args(offered()))
         .subcommand(discovery.args(offered()))
+        .subcommand(super::archive::definition().name("archive"))
         .subcommand(snapshot::definition().name("snapshot"))
         .subcommands(proxies().map(|(word, proxy)| proxy.name(word)))
 }

@@ -24,6 +24,8 @@ quorate \\- etcd\\-compatible key\\-value store
 .br
 \\fBquorate recover\\fR [\\fIflags\\fR]
 .br
+\\fBquorate archive \\-\\-data\\-dir\\fR \\fIpath\\fR
+.br
 \\fBquorate boot\\fR [\\fIflags\\fR]
 .br
 \\fBquorate discovery\\fR [\\fIflags\\fR]

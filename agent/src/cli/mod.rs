@@ -1,5 +1,6 @@
 //! Parses the command line into a role and its settings.
 
+mod archive;
 #[cfg(test)]
 mod completions;
 #[cfg(test)]
@@ -17,6 +18,8 @@ use crate::roles::boot::{self, environment::Entry};
 use crate::roles::proxy::{self, gateway, grpc};
 use crate::roles::recover;
 
+pub use archive::archive;
+
 /// Larger configuration files are a mistake: the sample with every key has 6 KiB.
 const FILE_BYTES_MAX: u64 = 1 << 20;
 
@@ -33,6 +36,8 @@ pub enum Request {
     Admin(admin::Command),
     /// Recover a stopped member: `quorate recover`.
     Recover(Box<Config>, recover::Options),
+    /// Archive the stopped member in this data directory: `quorate archive`.
+    Archive(std::path::PathBuf),
     /// Forward connections to members: `quorate gateway start`.
     Gateway(gateway::Options),
     /// Forward calls to members: `quorate grpc-proxy start`.
@@ -103,6 +108,7 @@ pub fn parse(
                 Request::GrpcProxy(Box::new(options))
             }));
         }
+        Invocation::Archive(args) => return archive::parse(args),
         Invocation::Snapshot(args) => return snapshot::parse(args),
         Invocation::HelpOf(word) => {
             return parse(&[word, "--help"].map(str::to_owned), environment, read_file);

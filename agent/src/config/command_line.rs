@@ -254,6 +254,7 @@ Subcommands, each with its own --help:
   quorate boot        Run in self-healing mode: bootstrap, join and rejoin automatically
   quorate admin       Inspect and operate a running member through its admin socket
   quorate recover     Recover a stopped member from quorum loss
+  quorate archive     Archive the data of a stopped member
   quorate snapshot    Restore or inspect a snapshot file
   quorate discovery   Run a discovery service for bootstrapping other clusters
   quorate gateway     Forward TCP connections to members

@@ -26,6 +26,8 @@ pub enum Invocation<'a> {
     GrpcProxy(&'a [String]),
     /// To read the file of a backup.
     Snapshot(&'a [String]),
+    /// To archive the data of a stopped member.
+    Archive(&'a [String]),
     /// To print the version.
     Version,
     /// To print the flags.
@@ -42,6 +44,7 @@ const DISCOVERY: &str = "discovery";
 const GATEWAY: &str = "gateway";
 const GRPC_PROXY: &str = "grpc-proxy";
 const SNAPSHOT: &str = "snapshot";
+const ARCHIVE: &str = "archive";
 const VERSION: &str = "version";
 const HELP: &str = "help";
 
@@ -114,6 +117,7 @@ pub fn read(args: &[String]) -> Result<Invocation<'_>, ConfigError> {
         (ADMIN, _) => Invocation::Admin(rest),
         (BOOT, _) => Invocation::Boot(rest),
         (RECOVER, _) => Invocation::Recover(rest),
+        (ARCHIVE, _) => Invocation::Archive(rest),
         (GATEWAY, _) => Invocation::Gateway(rest),
         (GRPC_PROXY, _) => Invocation::GrpcProxy(rest),
         // `snapshot save` needs a running member, so it is a client command.

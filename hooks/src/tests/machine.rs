@@ -66,6 +66,7 @@ if [ "$1" = check ]; then
   [ -e "$d/refuse" ] && { echo 'quorate: --max-wals and its variable are both given' >&2; exit 2; }
   exit 0
 fi
+[ "$1" = archive ] && exec mv "$3/member" "$3/member.old-1-01"
 shift 5
 echo "agent $*" >> "$d/calls"
 case "$1" in
