@@ -43,7 +43,7 @@ mod wire;
 pub use error::{Error, Result};
 pub use init::machine_init;
 pub use journal::{End, Entry, Fault, FaultKind};
-pub use model::{MachineStatus, Model, Options, Outcome, Setting};
+pub use model::{MachineStatus, Model, Observer, Options, Outcome, Setting};
 pub use state::{Bag, Status};
 pub use status::{AppStatus, ModelStatus, UnitStatus};
 pub use system::system_tool;

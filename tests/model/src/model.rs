@@ -6,6 +6,7 @@ mod faults;
 mod grow;
 mod inspect;
 mod machines;
+mod observer;
 mod secrets;
 mod shrink;
 mod time;
@@ -27,6 +28,7 @@ use crate::version::Version;
 
 pub use inspect::Setting;
 pub use machines::MachineStatus;
+pub use observer::Observer;
 
 /// Attempts of a failing hook before the unit waits for [`Model::resolve`].
 const RETRIES_MAX: u32 = 8;

@@ -3,14 +3,15 @@
 use std::fs;
 use std::path::Path;
 use std::process::Command;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
+use model::{Bag, Observer};
 use tempfile::TempDir;
 
-use super::Etcd;
+use super::{APP, Etcd};
 
 /// Timeout of one write, including retries: 1.5 times an election on a busy machine.
 const WRITE_MAX: Duration = Duration::from_secs(12);
@@ -31,7 +32,10 @@ impl Etcdctl {
 
     /// Creates a client from the endpoints and credentials in a unit's relation databag.
     pub fn of_relation(etcd: &Etcd, endpoint: &str, unit: &str) -> Self {
-        let bag = etcd.model.databag(endpoint, unit);
+        Self::of_databag(&etcd.model.databag(endpoint, unit))
+    }
+
+    fn of_databag(bag: &Bag) -> Self {
         let text = |key: &str| bag.get(key).cloned().unwrap_or_default();
         let files = bag
             .contains_key("client_key")
@@ -105,14 +109,9 @@ pub fn unpacked(archive: &Path) -> TempDir {
 
 /// A client that writes `load/<n>` sequentially, using the most recently published endpoints and credentials.
 pub struct SteadyWrites {
-    client: Arc<Mutex<Arc<Etcdctl>>>,
     must_end: Arc<AtomicBool>,
     thread: Option<JoinHandle<Written>>,
-    seen: Mutex<PublishedData>,
 }
-
-/// A copy of the databag, kept to detect changes.
-type PublishedData = std::collections::BTreeMap<String, String>;
 
 /// The results of a continuous writer.
 #[derive(Debug, Default)]
@@ -128,21 +127,10 @@ pub struct Written {
 impl SteadyWrites {
     /// Starts writing as a unit that is related at `etcd:db`.
     pub fn start(etcd: &Etcd) -> Self {
-        let client = Arc::new(Mutex::new(Arc::new(followed(etcd))));
         let must_end = Arc::new(AtomicBool::new(false));
-        let (writer, end) = (Arc::clone(&client), Arc::clone(&must_end));
-        let thread = Some(std::thread::spawn(move || write_until(&writer, &end)));
-        Self { client, must_end, thread, seen: Mutex::default() }
-    }
-
-    /// Switches to the currently published settings, as a related application's hook would.
-    pub fn follow(&self, etcd: &Etcd) {
-        let told = told(etcd);
-        let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
-        if *seen != told {
-            *self.client.lock().unwrap_or_else(PoisonError::into_inner) = Arc::new(followed(etcd));
-            *seen = told;
-        }
+        let (model, end) = (etcd.model.observer(), Arc::clone(&must_end));
+        let thread = Some(std::thread::spawn(move || write_until(&model, &end)));
+        Self { must_end, thread }
     }
 
     /// Stops the writer and returns its results. Panics if a write failed.
@@ -163,22 +151,16 @@ impl Drop for SteadyWrites {
     }
 }
 
-fn told(etcd: &Etcd) -> PublishedData {
-    etcd.units().first().map(|unit| etcd.model.databag("etcd:db", unit)).unwrap_or_default()
-}
-
-fn followed(etcd: &Etcd) -> Etcdctl {
-    let units = etcd.units();
-    Etcdctl::of_relation(etcd, "etcd:db", units.first().expect("there is a unit"))
-}
-
-fn write_until(client: &Mutex<Arc<Etcdctl>>, must_end: &AtomicBool) -> Written {
+/// Reads the relation before every attempt, as a related application's hooks do. The test's own thread cannot do that:
+/// on a busy machine, all TLS phases can pass before it next evaluates a condition.
+fn write_until(model: &Observer, must_end: &AtomicBool) -> Written {
     let mut written = Written::default();
     while !must_end.load(Ordering::Relaxed) && written.failures.is_empty() {
         let began = Instant::now();
         let key = format!("load/{}", written.acknowledged);
         loop {
-            let client = Arc::clone(&client.lock().unwrap_or_else(PoisonError::into_inner));
+            let bags = model.unit_databags(APP, "db");
+            let client = Etcdctl::of_databag(&bags.into_iter().next().unwrap_or_default());
             match client.run(&["put", &key, "x"]) {
                 Ok(_) => {
                     written.acknowledged += 1;

@@ -86,11 +86,9 @@ pub fn replaced() {
     etcd.model.kill_machine(&other).unwrap();
     etcd.model.force_remove_unit(&other).unwrap();
     etcd.settle("only the new authority is left", |etcd| {
-        writes.follow(etcd);
         trusted(etcd) == 1 && etcd.peer_bag(APP)["tls-trust"] != old
     });
     etcd.settle("all is well", is_all_tls);
-    writes.follow(&etcd);
     client(&etcd).put("after", "new");
     assert_eq!(starts(&etcd), starts_before, "certificates change without a restart");
     writes.end();

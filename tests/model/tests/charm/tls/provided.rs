@@ -37,25 +37,21 @@ pub fn version_1() {
     let provider = Provider::related(&etcd, Generation::One);
     etcd.settle("TLS with the provider's certificates", |etcd| {
         provider.answer(etcd);
-        writes.follow(etcd);
         is_all_tls(etcd) && is_by(etcd, &provider)
     });
     let starts_before = starts(&etcd);
     provider.replace_authority();
     etcd.settle("the provider's new authority", |etcd| {
         provider.answer(etcd);
-        writes.follow(etcd);
         is_all_tls(etcd) && is_by(etcd, &provider)
     });
     assert_eq!(starts(&etcd), starts_before, "certificates change without a restart");
     client(&etcd).put("key", "value");
     provider.unrelate(&etcd);
     etcd.settle("TLS is off", |etcd| {
-        writes.follow(etcd);
         super::phases(etcd).iter().all(String::is_empty) && etcd.what_is_wrong().is_none()
     });
     becomes_plain(&etcd);
-    writes.follow(&etcd);
     writes.end();
     etcd.hooks_never_failed();
 }

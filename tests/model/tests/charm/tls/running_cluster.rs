@@ -21,19 +21,16 @@ pub fn on_and_off() {
     let writes = SteadyWrites::start(&etcd);
     etcd.model.set_config(APP, &[("tls", "true")]).unwrap();
     etcd.settle("TLS is on", |etcd| {
-        writes.follow(etcd);
         neighbours_only(etcd);
         is_all_tls(etcd)
     });
     assert!(!answers_plain(&etcd, "etcd/0", 2379) && !answers_plain(&etcd, "etcd/0", 2380));
     etcd.model.set_config(APP, &[("tls", "false")]).unwrap();
     etcd.settle("TLS is off", |etcd| {
-        writes.follow(etcd);
         neighbours_only(etcd);
         phases(etcd).iter().all(String::is_empty) && etcd.what_is_wrong().is_none()
     });
     becomes_plain(&etcd);
-    writes.follow(&etcd);
     assert!(answers_plain(&etcd, "etcd/0", 2379));
     writes.end();
     etcd.hooks_never_failed();
@@ -80,7 +77,6 @@ pub fn renewed() {
         assert!(["renewed", "requested"].contains(&outcome.results["state"].as_str()));
     }
     etcd.settle("everybody has a new certificate", |etcd| {
-        writes.follow(etcd);
         etcd.units().iter().map(shown).zip(&before).all(|(now, before)| now != *before)
     });
     becomes_tls(&etcd);
