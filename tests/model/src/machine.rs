@@ -1,5 +1,6 @@
 //! Machines: a root directory, a loopback address and an init each.
 
+use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, TcpListener};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
@@ -71,6 +72,8 @@ fn byte(number: u32) -> u8 {
 pub(crate) struct Machine {
     pub root: PathBuf,
     pub address: Ipv4Addr,
+    /// Addresses in other network spaces, by the endpoint that is bound to the space.
+    pub bindings: BTreeMap<String, Ipv4Addr>,
     pub is_up: bool,
     disks: Vec<Disk>,
     init: Option<Child>,
@@ -92,7 +95,15 @@ impl Machine {
             std::fs::create_dir_all(root.join(dir)).at(root.display())?;
         }
         let (is_up, disks, init) = (false, Vec::new(), None);
-        let mut machine = Self { root, address, is_up, disks, init, program: program.into() };
+        let mut machine = Self {
+            root,
+            address,
+            bindings: BTreeMap::new(),
+            is_up,
+            disks,
+            init,
+            program: program.into(),
+        };
         machine.power_on()?;
         Ok(machine)
     }

@@ -181,9 +181,9 @@ impl Runner {
             .env("TERM", "tmux-256color")
             .env("QUORATE_CHARM_ROOT", &machine.root);
         for name in ["HTTP", "HTTPS", "FTP", "NO"] {
-            let key = format!("JUJU_CHARM_{name}_PROXY");
-            command.env(&key, state.proxies.get(&key).map_or("", String::as_str));
+            command.env(format!("JUJU_CHARM_{name}_PROXY"), "");
         }
+        command.envs(&state.proxies);
         relation_environment(state, unit, &call.kind, command);
         if let Some(storage) = call.kind.storage() {
             let location = state

@@ -326,7 +326,8 @@ impl State {
         let mut config = self.config_of(app_of(unit));
         let untold = self.apps.get(app_of(unit)).into_iter().flat_map(|app| &app.reset_unannounced);
         config.extend(untold.map(|(option, value)| (option.clone(), Some(value.clone()))));
-        format!("{config:?} {address}")
+        let bindings = self.machine_of(unit).map(|machine| &machine.bindings);
+        format!("{config:?} {address} {bindings:?}")
     }
 
     /// The keys Juju itself puts into a unit's databag.

@@ -13,6 +13,9 @@ pub(super) const EXIT_NAMESPACE: i32 = 226;
 /// Exit code of a process whose program cannot be run.
 pub(super) const EXIT_EXEC: i32 = 203;
 
+/// Part of util-linux.
+const SETPRIV: &str = "/usr/bin/setpriv";
+
 /// Settings whose paths must exist, unless prefixed with `-`.
 const PATHS: &[&str] = &["ReadWritePaths", "ReadOnlyPaths", "InaccessiblePaths", "BindPaths"];
 
@@ -32,6 +35,7 @@ impl Owner<'_> {
         variables: &Variables,
     ) -> Result<(Command, bool), String> {
         let (words, may_fail) = command(line, self.name, variables)?;
+        let words = [self.capability_limit(), words].concat();
         let log = self.root.join("var").join(format!("{}.log", self.name));
         let log = std::fs::OpenOptions::new()
             .create(true)
@@ -51,6 +55,19 @@ impl Owner<'_> {
             .stderr(errors)
             .process_group(0);
         Ok((command, may_fail))
+    }
+
+    /// The command prefix that applies `CapabilityBoundingSet=` to a service that runs as root. Empty if the simulator
+    /// is not root, and so has no capabilities to take away.
+    fn capability_limit(&self) -> Vec<String> {
+        let is_limited = self.unit.has("CapabilityBoundingSet") && self.unit.last("User").is_none();
+        if !is_limited || !rustix::process::geteuid().is_root() {
+            return Vec::new();
+        }
+        let names = self.unit.all("Service", "CapabilityBoundingSet").join(" ").to_lowercase();
+        let kept: String =
+            names.split_whitespace().map(|name| name.replace("cap_", ",+")).collect();
+        vec![SETPRIV.into(), "--inh-caps=-all".into(), format!("--bounding-set=-all{kept}")]
     }
 
     /// A working directory prefixed with `-` may be missing.

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-/// A unit file's settings. The simulator ignores those for hardening and users.
+/// A unit file's settings. The simulator ignores those for users and most for hardening.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct UnitFile {
     settings: Vec<(String, String, String)>,
@@ -60,6 +60,11 @@ impl UnitFile {
             }
         }
         found
+    }
+
+    /// Whether [Service] sets a key, even to an empty value.
+    pub(crate) fn has(&self, key: &str) -> bool {
+        self.settings.iter().any(|(of, name, _)| of == "Service" && name == key)
     }
 
     /// The last value of a key in [Service].

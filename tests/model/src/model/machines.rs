@@ -38,6 +38,18 @@ impl Model {
         machines.collect()
     }
 
+    /// `juju bind app endpoint=space`, for one unit: its machine gets another address, which `network-get` reports for
+    /// that endpoint. A service that listens on the wildcard address is not reachable there.
+    pub fn bind(&self, unit: &str, endpoint: &str) -> Result<Ipv4Addr> {
+        let address =
+            self.network.lock().unwrap_or_else(std::sync::PoisonError::into_inner).address()?;
+        let mut state = lock(&self.state);
+        let number = state.unit(unit)?.machine;
+        let machine = state.machines.get_mut(&number).ok_or_else(|| Error::new("no machine"))?;
+        machine.bindings.insert(endpoint.into(), address);
+        Ok(address)
+    }
+
     /// `juju add-storage unit data=rootfs`.
     pub fn add_storage(&self, unit: &str, directive: &str) -> Result<()> {
         let directive = Directive::parse(directive)?;

@@ -33,7 +33,8 @@ pub(super) fn network_get(job: &mut Job<'_>) -> Outcome {
     if !is_known && binding != "juju-info" {
         return failed(format!("no network config found for binding \"{binding}\""));
     }
-    let address = address(job);
+    let bound = job.state.machine_of(&job.context.unit).and_then(|one| one.bindings.get(binding));
+    let address = bound.map_or_else(|| address(job), ToString::to_string);
     let subnet = format!("{address}/32");
     if args.is_set("bind-address")
         || args.is_set("primary-address")
