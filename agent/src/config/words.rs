@@ -48,8 +48,8 @@ const ARCHIVE: &str = "archive";
 const VERSION: &str = "version";
 const HELP: &str = "help";
 
-const SUBCOMMANDS: [&str; 8] =
-    [BOOT, CHECK, ADMIN, RECOVER, DISCOVERY, GATEWAY, GRPC_PROXY, SNAPSHOT];
+const SUBCOMMANDS: [&str; 9] =
+    [BOOT, CHECK, ADMIN, RECOVER, ARCHIVE, DISCOVERY, GATEWAY, GRPC_PROXY, SNAPSHOT];
 
 /// Words that just start a member. Many container commands have `etcd` before their flags.
 const START: [&str; 6] = ["start", "server", "serve", "run", "etcd", "quorate"];

@@ -33,9 +33,17 @@ fn version_and_help_work_as_subcommands() {
 fn each_subcommand_is_in_the_usage_and_has_its_own_help() {
     let general = printed(&["--help"]);
     let usage = general.split("\n\n").find(|part| part.starts_with("Usage:")).unwrap();
-    for word in
-        ["boot", "check", "admin", "recover", "discovery", "gateway", "grpc-proxy", "snapshot"]
-    {
+    for word in [
+        "boot",
+        "check",
+        "admin",
+        "recover",
+        "archive",
+        "discovery",
+        "gateway",
+        "grpc-proxy",
+        "snapshot",
+    ] {
         assert!(usage.contains(&format!("quorate {word} ")), "{word} is not in {usage}");
         let own = printed(&[word, "--help"]);
         assert!(own.contains(&format!("Usage: quorate {word}")), "{own}");

@@ -33,13 +33,9 @@ fn main() -> ExitCode {
     suite.case("provider_that_generates_keys_serves_from_deployment", provided::version_0);
     suite.case("provider_replaces_the_own_ca_until_it_is_removed", provided::takes_over);
     suite.case("provider_that_never_responds_is_awaited_until_it_is_removed", provided::silent);
-    suite.case("relations_removed_by_force_fail_no_hook", provided::removed_by_force);
-    for juju in [model::Version::V3_6, model::Version::V4_0] {
-        for tls in ["false", "true"] {
-            let name = format!("provider_stays_when_the_leader_goes_juju_{}_tls_{tls}", juju.major);
-            suite.case(name, move || provided::leader_removed(juju, tls));
-        }
-    }
+    suite.fault("relations_removed_by_force_fail_no_hook", provided::removed_by_force);
+    suite.fault("tls_stays_on_without_the_leader", |juju| provided::leader_removed(juju, "false"));
+    suite.fault("dying_leader_creates_no_secret", |juju| provided::leader_removed(juju, "true"));
     suite.case("credentials_of_each_relation_and_of_the_operator_work", credentials::work);
     suite.case("credentials_are_required_with_client_cert_auth", credentials::demanded);
     suite.case("credentials_without_tls_are_refused_with_what_to_do", credentials::without_tls);

@@ -31,12 +31,8 @@ fn main() -> ExitCode {
     suite.case("a_dead_juju_leader_is_replaced_and_cleaned_up", faults::dead_juju_leader);
     suite.case("a_member_resumes_after_power_loss", faults::power_comes_back);
     suite.case("all_members_resume_after_power_loss", faults::power_fails_everywhere);
-    for juju in [model::Version::V3_6, model::Version::V4_0] {
-        let name = format!("a_dead_unit_and_the_leader_are_removed_juju_{}", juju.major);
-        suite.case(name, move || faults::dead_unit_and_leader_removed(juju));
-        let name = format!("a_lost_quorum_blocks_juju_{}", juju.major);
-        suite.case(name, move || faults::quorum_lost(juju));
-    }
+    suite.fault("dead_unit_and_leader_are_removed", faults::dead_unit_and_leader_removed);
+    suite.fault("lost_quorum_blocks", faults::quorum_lost);
     for place in faults::places() {
         let name = format!("hooks_killed_after_{place:02}_tool_calls_are_repeated");
         suite.case(name, move || faults::killed_hooks(place));

@@ -98,8 +98,9 @@ fn late_disk(seed: u64, count: u32, storage: &str) {
 }
 
 /// Storage that is being attached while hooks run makes none of them fail.
-pub fn storage_on_its_way() {
-    let etcd = Etcd::healthy(77, 1);
+pub fn storage_on_its_way(juju: model::Version) {
+    let etcd = Etcd::deployed_on(juju, 77, 1, &[]);
+    etcd.becomes_healthy();
     etcd.store().put("before", "kept");
     etcd.model.add_storage("etcd/0", "data").unwrap();
     etcd.model.set_config(APP, &[("heartbeat-interval", "150")]).unwrap();

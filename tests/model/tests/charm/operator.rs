@@ -56,7 +56,7 @@ fn main() -> ExitCode {
         "machines_bind_mount_after_the_service_one_of_three",
         machines::late_directory_of_three,
     );
-    suite.case("machines_pending_storage_fails_no_hook", machines::storage_on_its_way);
+    suite.fault("added_storage_is_reported_as_unused", machines::storage_on_its_way);
     suite.case("statuses_of_a_deploy_are_right_at_its_last_hook", statuses::deploy);
     suite.case("statuses_follow_the_scale", statuses::scale);
     suite.case("statuses_report_an_unreachable_member_until_it_returns", statuses::lost_and_back);

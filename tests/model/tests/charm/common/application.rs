@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use model::{Bag, End, Model, Options};
+use model::{Bag, End, Model, Options, Version};
 use serde_json::Value;
 
 use super::{Store, tree};
@@ -44,6 +44,12 @@ impl Etcd {
         Self::deployed_as(options, count, &[], &[])
     }
 
+    /// Deploys the charm on this version of Juju; no hook has run yet.
+    pub fn deployed_on(juju: Version, seed: u64, count: u32, config: &[(&str, &str)]) -> Self {
+        let options = Options { seed, juju, is_parallel: true, ..Options::default() };
+        Self::deployed_as(options, count, config, &[])
+    }
+
     /// Deploys the charm with custom model options, config and storage.
     pub fn deployed_as(
         options: Options,
@@ -53,7 +59,7 @@ impl Etcd {
     ) -> Self {
         let order = std::env::var(ORDER).map_or(0, |text| text.parse().expect("a number"));
         let options = Options {
-            seed: options.seed.wrapping_add(order),
+            seed: options.seed.wrapping_add(order).wrapping_add(super::suite::ORDER_OF_CASE.get()),
             has_fast_update_status: options.has_fast_update_status && !is_patient(),
             ..options
         };

@@ -1,10 +1,20 @@
 //! The cases of a suite. Without a charm they are listed as skipped, by name and with the reason.
 
+use std::cell::Cell;
 use std::process::ExitCode;
 
 use libtest_mimic::{Arguments, Trial};
+use model::Version;
 
 use super::tree;
+
+/// Hook orders of a fault scenario in an extended run.
+const ORDERS_EXTENDED: u64 = 12;
+
+thread_local! {
+    /// The hook order of the fault scenario that this thread runs. It is added to the seed of its model.
+    pub(super) static ORDER_OF_CASE: Cell<u64> = const { Cell::new(0) };
+}
 
 /// A test's name, its skip reason if any, and its body.
 type Case = (String, Option<String>, Box<dyn FnOnce() + Send>);
@@ -34,6 +44,26 @@ impl Suite {
         body: impl FnOnce() + Send + 'static,
     ) {
         self.trials.push((name.into(), tree().err().or_else(|| need.err()), Box::new(body)));
+    }
+
+    /// Adds the scenario of a fault that the charm once had, for Juju 3.6 and 4.0. Each runs in one hook order, or in
+    /// twelve with `QUORATE_EXTENDED=1`.
+    pub fn fault(&mut self, name: &str, body: fn(Version)) {
+        self.fault_with(name, &Ok(()), body);
+    }
+
+    /// As [`Self::fault`], with a prerequisite as for [`Self::case_with`].
+    pub fn fault_with(&mut self, name: &str, need: &Result<(), String>, body: fn(Version)) {
+        for juju in [Version::V3_6, Version::V4_0] {
+            for order in 0..if is_extended() { ORDERS_EXTENDED } else { 1 } {
+                let name = format!("fault_{name}_juju_{}_order_{order:02}", juju.major);
+                self.case_with(name, need.clone(), move || {
+                    ORDER_OF_CASE.set(order);
+                    body(juju);
+                    ORDER_OF_CASE.set(0);
+                });
+            }
+        }
     }
 
     /// Adds a slow test that runs only with `QUORATE_EXTENDED=1`.

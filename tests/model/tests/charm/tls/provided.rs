@@ -199,8 +199,8 @@ pub fn leader_removed(juju: Version, tls: &str) {
 }
 
 /// Relations that were removed by force fail no hook, and TLS stays on until Juju breaks them.
-pub fn removed_by_force() {
-    let etcd = plain(78, 1, Version::V3_6);
+pub fn removed_by_force(juju: Version) {
+    let etcd = plain(78, 1, juju);
     let provider = Provider::related(&etcd, Generation::One);
     becomes_tls_by(&etcd, &provider);
     etcd.model.deploy_consumer("integrator", 1).unwrap();

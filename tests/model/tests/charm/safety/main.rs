@@ -1,0 +1,43 @@
+//! The charm's safety: a seeded random operator, a refresh from an earlier release, and the scenarios of faults that
+//! the charm once had. Runs real hooks and members in the Juju simulator.
+
+#![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
+
+mod backups;
+mod catalog;
+#[allow(dead_code, unused_imports, reason = "each suite takes from it what it needs")]
+#[path = "../common/mod.rs"]
+mod common;
+mod gateway;
+mod invariants;
+mod operator;
+mod plan;
+mod refresh;
+mod scenarios;
+
+use std::process::ExitCode;
+
+use common::Suite;
+use model::Version;
+
+fn main() -> ExitCode {
+    let mut suite = Suite::new();
+    for seed in operator::seeds() {
+        suite.case(operator::case_name(seed), move || operator::run(seed));
+    }
+    let long = common::is_extended()
+        .then_some(())
+        .ok_or_else(|| "long: set QUORATE_EXTENDED=1".to_owned());
+    suite.fault_with("member_that_the_quorum_needs_keeps_serving", &long, scenarios::needed_member);
+    suite.fault("bad_option_does_not_hide_an_outage", scenarios::bad_option_in_an_outage);
+    suite.fault("replaced_secret_is_not_read_again", scenarios::replaced_secret);
+    suite.fault("db_follows_its_space_binding", scenarios::db_binding);
+    suite.fault("s3_uses_secret_keys_legacy_proxy_and_region", backups::s3_through_a_proxy);
+    let name = "schedule_writes_to_a_directory_of_another_user";
+    suite.fault_with(name, &backups::root(), backups::directory_of_another_user);
+    for juju in [Version::V3_6, Version::V4_0] {
+        let name = format!("refresh_from_an_earlier_release_juju_{}", juju.major);
+        suite.case_with(name, refresh::earlier_charm(), move || refresh::under_writes(juju));
+    }
+    suite.main()
+}

@@ -1,0 +1,263 @@
+//! The random operator: carries out the plan of a seed, and checks the invariants after every step.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::time::{Duration, Instant};
+
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use crate::catalog::{BACKUP_DIRECTORY, Catalog};
+use crate::common::{APP, Etcd, Generation, Provider};
+use crate::invariants::{History, Protection, check_hooks};
+use crate::plan::{Plan, Step};
+
+/// The variable that selects one seed, or a range such as `0..200`.
+const VARIABLE: &str = "QUORATE_RANDOM_SEEDS";
+/// The seeds of a normal run.
+const SEEDS: Range<u64> = 0..2;
+/// How long pending hooks may run before the next step. Some wait for minutes for a machine that is off.
+const HOOKS_MAX: Duration = Duration::from_secs(15);
+/// How long a quorum may be unavailable. Covers a restart that is rolled back.
+const OUTAGE_MAX: Duration = Duration::from_secs(150);
+/// How long the repaired application may take to become healthy. Covers the restart lock of a member that lost power.
+const RECOVERY_MAX: Duration = Duration::from_secs(330);
+/// Interval between checks while hooks run.
+const CHECK_EVERY: Duration = Duration::from_millis(500);
+/// Interval between update-status hooks while a wait makes no progress.
+const UPDATE_STATUS_EVERY: Duration = Duration::from_secs(3);
+
+/// The seeds to run.
+pub fn seeds() -> Range<u64> {
+    let Ok(text) = std::env::var(VARIABLE) else { return SEEDS };
+    let number =
+        |text: &str| text.parse::<u64>().unwrap_or_else(|_| panic!("{VARIABLE}: use 17 or 0..200"));
+    match text.split_once("..") {
+        Some((first, end)) => number(first)..number(end),
+        None => number(&text)..number(&text) + 1,
+    }
+}
+
+/// The name of a seed's test.
+pub fn case_name(seed: u64) -> String {
+    format!("random_operator_{seed:03}")
+}
+
+/// Runs one seed. The steps are the same in every run; the timing of parallel hooks is not.
+pub fn run(seed: u64) {
+    let plan = Plan::new(seed, &Catalog::read());
+    let etcd = Etcd::deployed_on(plan.juju, seed, plan.units, &plan.config);
+    etcd.model.deploy_consumer("app", 1).unwrap();
+    etcd.model.relate("app:etcd", "etcd:db").unwrap();
+    let mut operator = Operator {
+        etcd: &etcd,
+        seed,
+        plan: &plan,
+        stage: "the deployment".into(),
+        has_quorum: true,
+        history: History::default(),
+        protection: Protection::default(),
+        checked_at: Instant::now(),
+        provider: None,
+        relations: BTreeMap::new(),
+        backups: tempfile::tempdir().unwrap(),
+    };
+    operator.becomes_healthy();
+    operator.check();
+    for (number, (step, hooks)) in plan.steps.iter().enumerate() {
+        operator.stage = format!("step {}", number + 1);
+        operator.perform(step);
+        operator.run_hooks(*hooks);
+        operator.check();
+    }
+    operator.stage = "the repairs".into();
+    plan.repairs.iter().for_each(|step| operator.perform(step));
+    operator.becomes_healthy();
+    operator.check();
+    operator.wait(OUTAGE_MAX, |this| this.history.check_everywhere(this.etcd));
+}
+
+struct Operator<'a> {
+    etcd: &'a Etcd,
+    seed: u64,
+    plan: &'a Plan,
+    stage: String,
+    /// True while the machines that run are known to be enough for a quorum. Only a power loss may end that.
+    has_quorum: bool,
+    history: History,
+    protection: Protection,
+    checked_at: Instant,
+    provider: Option<Provider>,
+    /// Relation numbers by endpoint.
+    relations: BTreeMap<String, u32>,
+    backups: TempDir,
+}
+
+impl Operator<'_> {
+    fn perform(&mut self, step: &Step) {
+        let (etcd, model) = (self.etcd, &self.etcd.model);
+        match step {
+            Step::AddUnit => drop(model.add_units(APP, 1, &[]).unwrap()),
+            Step::RemoveUnit(unit) => model.remove_unit(unit).unwrap(),
+            Step::ForceRemoveUnit(unit) if self.has_quorum => {
+                model.force_remove_unit(unit).unwrap()
+            }
+            // By force, the operator would be the one who destroys the quorum.
+            Step::ForceRemoveUnit(unit) => {
+                self.perform(&Step::RemoveUnit(unit.clone()));
+                self.perform(&Step::PowerOn(unit.clone()));
+            }
+            Step::PowerOff(unit) => {
+                self.has_quorum &= keeps_quorum_without(etcd, unit);
+                model.kill_machine(unit).unwrap();
+            }
+            Step::PowerOn(unit) => {
+                model.start_machine(unit).unwrap();
+                self.has_quorum |= model.status().units.values().all(|unit| unit.is_up);
+            }
+            Step::MoveLeader(unit) => model.move_leader(unit).unwrap(),
+            Step::Set(name, value) => {
+                let value = value.replace(BACKUP_DIRECTORY, self.backups.path().to_str().unwrap());
+                model.set_config(APP, &[(name, &value)]).unwrap();
+            }
+            Step::Reset(name) => model.reset_config(APP, name).unwrap(),
+            // Juju refuses actions on a unit that is not installed yet, and the charm may refuse any.
+            Step::Action(unit, name, params) => drop(model.run_action(unit, name, params)),
+            Step::Relate(endpoint) if endpoint == "certificates" => {
+                let generation =
+                    [Generation::One, Generation::One, Generation::Zero][self.seed as usize % 3];
+                self.provider = Some(Provider::related(etcd, generation));
+            }
+            Step::Relate(endpoint) => {
+                let app = format!("{endpoint}-user");
+                model.deploy_consumer(&app, 1).unwrap();
+                let id =
+                    model.relate(&format!("{app}:etcd"), &format!("{APP}:{endpoint}")).unwrap();
+                self.relations.insert(endpoint.clone(), id);
+            }
+            Step::Unrelate(endpoint) => match self.relations.remove(endpoint) {
+                Some(id) => model.remove_relation(id).unwrap(),
+                None => self.provider.take().unwrap().unrelate(etcd),
+            },
+            Step::BackupAndRestore(unit) => self.backup_and_restore(unit),
+        }
+        self.protection.follow_operator(etcd, self.provider.is_some());
+    }
+
+    /// No write is made from the backup until all units have followed the restore.
+    fn backup_and_restore(&mut self, unit: &str) {
+        self.perform(&Step::Set("backup-directory".into(), BACKUP_DIRECTORY.into()));
+        self.becomes_healthy();
+        let done = |action: &str, params: Value| {
+            let outcome = self.etcd.model.run_action(unit, action, &params).unwrap();
+            assert_eq!(outcome.status, "completed", "{action}: {}", outcome.message);
+            outcome.results
+        };
+        done("restore", json!({ "backup-id": done("create-backup", json!({}))["backup-id"] }));
+        self.becomes_healthy();
+        self.perform(&Step::Reset("backup-directory".into()));
+    }
+
+    fn check(&mut self) {
+        if self.has_quorum {
+            self.wait(OUTAGE_MAX, |this| this.history.extend(this.etcd));
+        } else {
+            self.has_quorum = self.history.extend(self.etcd).is_ok();
+        }
+        self.protection.check(self.etcd);
+        check_hooks(self.etcd);
+    }
+
+    fn becomes_healthy(&mut self) {
+        self.wait(RECOVERY_MAX, |this| {
+            // Juju retries a failed hook without end.
+            for unit in this.etcd.units() {
+                drop(this.etcd.model.resolve(&unit, true));
+            }
+            if !this.run_hooks(None) {
+                return Err("hooks are still running".into());
+            }
+            this.etcd.what_is_wrong().map_or(Ok(()), Err)
+        });
+    }
+
+    /// Runs hooks until `attempt` succeeds. Panics with its last error after `limit`.
+    fn wait(&mut self, limit: Duration, mut attempt: impl FnMut(&mut Self) -> Result<(), String>) {
+        let (began, mut updated) = (Instant::now(), Instant::now());
+        while let Err(error) = attempt(self) {
+            assert!(began.elapsed() < limit, "after {} s: {error}", limit.as_secs());
+            let next = Instant::now() + CHECK_EVERY;
+            let mut is_idle = false;
+            while Instant::now() < next && !is_idle {
+                is_idle = !self.run_hook();
+            }
+            if is_idle && updated.elapsed() > UPDATE_STATUS_EVERY {
+                self.etcd.model.update_status();
+                updated = Instant::now();
+            }
+            std::thread::sleep(next.saturating_duration_since(Instant::now()));
+        }
+    }
+
+    /// Runs `count` hooks, or all. Returns true if none is left.
+    fn run_hooks(&mut self, count: Option<u64>) -> bool {
+        let done = || self.etcd.model.journal().len() as u64;
+        let (began, last) = (Instant::now(), count.map(|count| done() + count));
+        while began.elapsed() < HOOKS_MAX
+            && last.is_none_or(|last| (self.etcd.model.journal().len() as u64) < last)
+        {
+            if !self.run_hook() {
+                return true;
+            }
+        }
+        false
+    }
+
+    /// Lets hooks advance, and checks the protection meanwhile. Returns false if no hook is pending.
+    fn run_hook(&mut self) -> bool {
+        if self.checked_at.elapsed() > CHECK_EVERY {
+            self.protection.check(self.etcd);
+            self.checked_at = Instant::now();
+        }
+        if self.etcd.model.step() {
+            return true;
+        }
+        self.provider.iter().for_each(|provider| provider.answer(self.etcd));
+        let is_busy = self.etcd.model.step();
+        if !is_busy {
+            self.protection.follow_cluster(self.etcd, self.provider.is_some());
+        }
+        is_busy
+    }
+}
+
+impl Drop for Operator<'_> {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            let Self { seed, stage, plan, .. } = self;
+            eprintln!("seed {seed} failed at {stage}:\n{plan}");
+            eprintln!(
+                "replay: {VARIABLE}={seed} cargo xtask test -p quorate-model {}",
+                case_name(*seed)
+            );
+        }
+    }
+}
+
+/// Whether a quorum is certain to remain when `lost` loses power, whichever pending joins and removals complete.
+fn keeps_quorum_without(etcd: &Etcd, lost: &str) -> bool {
+    let mut views = etcd.units().into_iter().filter_map(|unit| etcd.agent(&unit));
+    let Some(view) = views.find(|view| view["is_ready"] == true) else { return false };
+    let mut units = etcd.model.status().units;
+    units.get_mut(lost).unwrap().is_up = false;
+    let (mut live, mut dead) = (0, units.values().filter(|unit| !unit.is_up).count());
+    for member in view["members"].as_array().unwrap() {
+        match units.get(&member["name"].as_str().unwrap().replace('-', "/")) {
+            Some(unit) => {
+                live += usize::from(unit.is_up && !unit.is_dying && member["is_learner"] == false)
+            }
+            None => dead += 1,
+        }
+    }
+    live > dead
+}
