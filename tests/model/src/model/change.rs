@@ -138,24 +138,6 @@ impl Model {
             .extend([name.to_lowercase(), name].map(|name| (name, value.into())));
     }
 
-    /// Creates a secret of the consumer `app`, grants it to the other side of a relation, and returns its URI.
-    pub fn share_secret(&self, app: &str, relation: u32, values: &[(&str, &str)]) -> String {
-        let mut state = lock(&self.state);
-        state.counters.secret += 1;
-        let id = format!("{:020}", state.counters.secret).replace('0', "c");
-        let values = values.iter().map(|(key, value)| ((*key).into(), (*value).into())).collect();
-        let secret = crate::state::Secret {
-            owner: app.into(),
-            label: String::new(),
-            description: String::new(),
-            rotate: "never".into(),
-            revisions: [(1, values)].into(),
-            grants: [(relation, None)].into(),
-        };
-        state.secrets.insert(id.clone(), secret);
-        format!("secret:{id}")
-    }
-
     /// Moves the leadership lease to a unit. Units learn of it through later hooks; from Juju 4 on, the old leader gets
     /// no hook.
     pub fn move_leader(&self, to: &str) -> Result<()> {

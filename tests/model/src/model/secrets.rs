@@ -33,6 +33,21 @@ impl Model {
         Ok(format!("secret:{id}"))
     }
 
+    /// Creates a secret of the consumer `app`, grants it to the other side of a relation, and returns its URI.
+    pub fn share_secret(
+        &self,
+        app: &str,
+        relation: u32,
+        values: &[(&str, &str)],
+    ) -> Result<String> {
+        let uri = self.add_secret(values)?;
+        let mut state = lock(&self.state);
+        let secret = user_secret(&mut state, &uri)?;
+        secret.owner = app.into();
+        secret.grants.insert((relation, None));
+        Ok(uri)
+    }
+
     /// `juju grant-secret`. No hook runs.
     pub fn grant_secret(&self, uri: &str, app: &str) -> Result<()> {
         let mut state = lock(&self.state);

@@ -48,7 +48,7 @@ pub fn s3_through_a_proxy(juju: Version) {
         etcd.model.databag("etcd:s3-credentials", APP).contains_key("requested-secrets")
     });
     let keys = [("access-key", "key-in-secret"), ("secret-key", "hidden")];
-    let secret = etcd.model.share_secret("integrator", relation, &keys);
+    let secret = etcd.model.share_secret("integrator", relation, &keys).unwrap();
     let request_for = |endpoint: &str, host: &str| {
         let values = [
             ("endpoint", endpoint),

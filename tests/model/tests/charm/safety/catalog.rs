@@ -22,6 +22,9 @@ const VALUES: [(&str, &[&str]); 8] = [
     ("tls-grace", &["1"]),
 ];
 
+/// Options that are never set: with `auth`, the client that checks the cluster would need a user.
+const LEFT_OUT: [&str; 1] = ["auth"];
+
 /// The options, actions and endpoints of the charm.
 pub struct Catalog {
     /// By name.
@@ -53,7 +56,11 @@ impl Catalog {
         let metadata = yaml("metadata.yaml");
         let endpoints = ["provides", "requires"].iter().flat_map(|role| entries(&metadata[role]));
         Self {
-            options: entries(&yaml("config.yaml")["options"]).into_iter().map(option).collect(),
+            options: entries(&yaml("config.yaml")["options"])
+                .into_iter()
+                .filter(|(name, _)| !LEFT_OUT.contains(&name.as_str()))
+                .map(option)
+                .collect(),
             actions: entries(&yaml("actions.yaml")).into_iter().map(action).collect(),
             endpoints: endpoints.map(|(name, _)| name).collect(),
         }
