@@ -105,6 +105,18 @@ options:
     description: |
       Directory for backups, as an alternative to relation s3-credentials. It must exist on every
       machine and should be one shared mount, because the raft leader's unit writes the backups.
+  backup-encrypt-to:
+    type: string
+    default: ""
+    description: |
+      Public keys (age1...) to encrypt backups to, separated by commas or spaces; age-keygen makes
+      them. Any one of their private keys can restore. Use none to stop encrypting.
+  backup-identity:
+    type: string
+    default: ""
+    description: |
+      URI of a secret whose key identity holds the age private key for encrypted backups. Only the
+      restore action reads it, so grant the secret to this application only for a restore.
   backup-full-every:
     type: string
     default: 24h

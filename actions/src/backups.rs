@@ -81,7 +81,9 @@ pub fn restore(unit: &Unit, parameters: &Parameters) -> Outcome {
     // Read the revision first: the member may belong to an interrupted restore, which is about to be undone.
     let revision_seen = status(unit).map_or(0, |status| status.revision);
     refresh(unit);
-    let quoratectl = Quoratectl::new(unit, &unit.tools.config_get()?)?;
+    let config = unit.tools.config_get()?;
+    let mut quoratectl = Quoratectl::new(unit, &config)?;
+    quoratectl.add_identity(unit, &config)?;
     let attempt = hooks::restore::restore(unit, &quoratectl, &point, revision_seen);
     refresh(unit);
     let (Backup { id, revision, time, .. }, attempt) =

@@ -27,6 +27,9 @@ pub enum Failure {
     /// Anything else.
     #[error("{0}")]
     Other(String),
+    /// A backup command failed.
+    #[error(transparent)]
+    Backup(backup::stores::Error),
     /// An RPC failed.
     #[error("{}", explained(.0))]
     Call(#[from] CallError),
@@ -45,7 +48,7 @@ impl Failure {
     /// etcdctl's exit code.
     pub fn code(&self) -> i32 {
         match self {
-            Self::Other(_) | Self::Call(_) | Self::AlreadyReported => 1,
+            Self::Other(_) | Self::Backup(_) | Self::Call(_) | Self::AlreadyReported => 1,
             Self::Connection(_) => 2,
             Self::Input(_) => 3,
             Self::Feature(_) => 4,

@@ -13,6 +13,7 @@ mod commands;
 mod context;
 mod exec;
 mod failure;
+mod failure_report;
 mod metrics;
 mod output;
 mod password;
@@ -55,6 +56,7 @@ fn report(failure: &Failure) -> i32 {
     if failure.should_print() {
         // If stderr is closed, the error cannot be reported anywhere.
         let _ = output::complain(&format!("Error: {failure}"));
+        let _ = failure_report::requested(failure).map(|line| output::print(&format!("{line}\n")));
     }
     failure.code()
 }

@@ -75,6 +75,13 @@ const TOOLS: [Tool; 12] = [
         skipped: "quorate-tests::installed (the three-host guide)",
     },
     Tool {
+        executable: "age",
+        variable: None,
+        source: Source::Debian,
+        package: "age",
+        skipped: "quorate-ctl::backup (the cases with encryption)",
+    },
+    Tool {
         executable: "faketime",
         variable: None,
         source: Source::Debian,

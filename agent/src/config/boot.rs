@@ -11,7 +11,7 @@ use super::types::{Config, JoinSeeds};
 use super::url::Url;
 
 /// Flags that mean nothing without `quorate boot`.
-const BOOT_ONLY_FLAGS: [&str; 7] = [
+const BOOT_ONLY_FLAGS: [&str; 8] = [
     "other-peers-client-urls",
     "witness",
     "kubernetes-statefulset",
@@ -19,10 +19,20 @@ const BOOT_ONLY_FLAGS: [&str; 7] = [
     "quorum-loss-after",
     "restore-from",
     "restore-line",
+    "restore-identity-file",
 ];
 
 /// The lower bound, long enough that a rebooting machine is not considered dead.
 const DEAD_AFTER_MIN: Duration = Duration::from_secs(60);
+
+/// How the store of `--restore-from` is read.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StoreAccess {
+    /// The file with the private key of encrypted backups.
+    pub identity_file: Option<PathBuf>,
+    /// Whether the credentials of the cloud instance may be used.
+    pub may_ask_instance: bool,
+}
 
 /// The settings of self-healing mode.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,6 +59,8 @@ pub struct Boot {
     pub restore_from: Option<String>,
     /// The timeline of that store that an operator has chosen.
     pub restore_line: Option<u64>,
+    /// The key and credentials for that store.
+    pub restore_access: StoreAccess,
     /// How long a member may be unreachable before it can be replaced.
     pub dead_after: Duration,
     /// The controller changes nothing.
@@ -145,6 +157,10 @@ pub(super) fn boot(get: &FlagReader<'_>) -> Result<Boot, ConfigError> {
         recovers_after: is_auto.then_some(get.positive_duration("quorum-loss-after")?),
         restore_from: given("restore-from"),
         restore_line: Some(get.count("restore-line")?).filter(|line| *line > 0),
+        restore_access: StoreAccess {
+            identity_file: given("restore-identity-file").map(PathBuf::from),
+            may_ask_instance: get.bool("restore-instance-credentials")?,
+        },
         dead_after,
         is_paused: get.bool("agent-pause")?,
         scaled_second: scaled_second(get)?,

@@ -40,7 +40,7 @@ use std::io;
 use std::path::Path;
 
 pub use self::auth::{AuthSettings, JwtSettings, TokenSettings};
-pub use self::boot::{Boot, WitnessLocation};
+pub use self::boot::{Boot, StoreAccess, WitnessLocation};
 pub use self::certificates::{CertificateSource, Certificates, KeyPair, Side};
 pub use self::command_line::{help, version};
 pub use self::discovery::{Discovery, DiscoveryKeys};

@@ -15,5 +15,5 @@ mod reader;
 mod writer;
 
 pub use format::{DEPTH_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX};
-pub use reader::{Bucket, Names, PageCensus, ReadError, Reader};
+pub use reader::{Bucket, Cipher, Names, PageCensus, ReadError, Reader};
 pub use writer::{BUCKETS_MAX, BucketWriter, Finished, WriteError, Writer};

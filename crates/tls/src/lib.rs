@@ -40,6 +40,8 @@ mod handshake;
 #[cfg(feature = "connections")]
 mod handshake_slots;
 #[cfg(feature = "connections")]
+mod https;
+#[cfg(feature = "connections")]
 mod identity;
 mod leaf;
 pub mod make;
@@ -84,6 +86,8 @@ pub use expiry::{Expiry, ExpiryStage};
 pub use file::check_system_ca_file;
 #[cfg(feature = "connections")]
 pub use handshake_slots::{HandshakeSlot, HandshakeSlots};
+#[cfg(feature = "connections")]
+pub use https::https_config;
 #[cfg(feature = "connections")]
 pub use peer::PeerCertificate;
 #[cfg(feature = "connections")]

@@ -4,6 +4,7 @@ use std::fs;
 
 use quorate_tests::{Cluster, ClusterConfig, Server};
 
+use crate::encoding::new_key;
 use crate::fixture::{Fixture, until};
 
 /// A single self-healing member that restores from its fixture's store.
@@ -79,4 +80,21 @@ pub async fn only_a_stranger(server: Server) {
     member.start();
     member.ready().await;
     assert_eq!(prod.run("get who --print-value-only").trim(), "staging");
+}
+
+pub async fn encrypted(server: Server) {
+    let mut prod = self_healing(&server, false).await;
+    prod.put("who prod");
+    prod.run(&format!("backup create --to STORE --encrypt-to {}", new_key(&prod, "key")));
+    let flag = format!("--restore-identity-file={}", prod.path("key").display());
+    lose_disk(&mut prod);
+    let member = &mut prod.cluster.members[0];
+    until("the member asks for the key", || member.log().contains("with --restore-identity-file"))
+        .await;
+
+    member.kill();
+    member.flags_mut().extra.push(flag);
+    member.start();
+    member.ready().await;
+    assert_eq!(prod.run("get who --print-value-only").trim(), "prod");
 }

@@ -34,9 +34,9 @@ pub async fn fallback(server: Server) {
         assert_eq!(told["lost"]["to_revision"], 6);
         fixture.refuses("backup verify --from STORE", &format!("{} of 5", 4 - place));
     };
-    change(object(&fixture, &backups[4].0, "inc"), |bytes| bytes.truncate(7));
+    change(object(&fixture, &backups[4].0, "inc.zst"), |bytes| bytes.truncate(7));
     falls_back_to(3).await;
-    change(object(&fixture, &backups[2].0, "db"), |bytes| bytes[9000] ^= 1);
+    change(object(&fixture, &backups[2].0, "db.zst"), |bytes| bytes[90] ^= 1);
     falls_back_to(1).await;
     change(object(&fixture, &backups[1].0, "json"), |bytes| bytes[30] ^= 1);
     falls_back_to(0).await;
@@ -53,7 +53,7 @@ pub async fn retention(server: Server) {
     let fixture = Fixture::start(&server).await;
     fixture.back_up("full");
     let damaged = fixture.json("backup create --to STORE");
-    change(object(&fixture, &damaged, "db"), |bytes| bytes[9000] ^= 1);
+    change(object(&fixture, &damaged, "db.zst"), |bytes| bytes[90] ^= 1);
     let runner = fixture.runner(0, "spool", "--keep 1");
     runner.wait_for_log(&["wrong SHA-256"]).await;
     runner.wait_for_log(&["removed old backups: 2"]).await;

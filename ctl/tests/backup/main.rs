@@ -4,9 +4,12 @@
 #![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 mod automatic;
+mod cloud;
 mod damage;
+mod encoding;
 mod fixture;
 mod history;
+mod mock;
 mod model;
 mod races;
 mod s3;
@@ -41,6 +44,26 @@ fn main() -> ExitCode {
     suite.on_ours("commands_at_once_raise_no_false_alarm", None, races::all_at_once);
     suite.on_ours("status_shows_the_last_backup_and_a_migration", None, status::last_backup);
     suite.on_ours("random_histories_restore_as_the_model_says", None, model::random_history);
+    suite.on_each("any_backup_is_exported_as_a_snapshot", encoding::export);
+    suite.on_ours("an_uncompressed_store_stays_so_until_told", None, encoding::uncompressed_store);
+    suite.on_ours(
+        "only_a_private_key_reads_backups",
+        encoding::missing_age(),
+        encoding::encryption,
+    );
+    suite.on_ours(
+        "boot_restores_with_a_private_key",
+        encoding::missing_age(),
+        automatic::encrypted,
+    );
+    let no_mount = quorate_tests::cannot_mount();
+    suite.on_ours("a_store_needs_space_for_one_more", no_mount, encoding::space_for_one_more);
+    suite.on_ours("cloud_s3_with_object_lock", None, cloud::s3);
+    suite.on_ours("cloud_gcs", None, cloud::gcs);
+    suite.on_ours("cloud_azure", None, cloud::azure);
+    suite.on_ours("cloud_requests_are_retried_and_downloads_resumed", None, cloud::faults);
+    suite.on_ours("cloud_hang_is_noticed_within_30_s", quorate_tests::extended(), cloud::hung);
+    suite.on_ours("cloud_role_and_endpoint_variables_apply", None, cloud::settings);
     suite.on_ours("two_runners_do_no_harm", None, schedule::two_runners);
     suite.on_ours("equal_periods_give_only_full_backups", None, schedule::only_full);
     suite.on_ours("backups_follow_the_leader", None, schedule::only_leader);

@@ -55,17 +55,22 @@ pub async fn outage(server: Server) {
     fixture.variables.push(("AWS_SECRET_ACCESS_KEY", "wrong".to_owned()));
     fixture.refuses("backup create --to STORE", "signature");
     fixture.variables.pop();
+    fixture.variables.push(("AWS_CA_BUNDLE", String::new()));
+    fixture.refuses("backup list --from STORE", "certificate");
+    fixture.variables.pop();
+    fixture.variables.push(("AWS_CA_BUNDLE", "certs/public.crt".to_owned()));
     fixture.back_up("full");
+    fixture.variables.pop();
     fixture.put_megabytes();
-    let full = fixture.json("backup create --to STORE --keep 1");
+    let full = fixture.json("backup create --to STORE --keep 1 --compression none");
     assert_eq!(fixture.list(), [full]);
 
-    let runner = fixture.runner(0, "spool", "");
+    let runner = fixture.runner(0, "spool", "--retry-for 0s");
     runner.has("stored incremental", fixture.put("a 1")).await;
     drop(bucket);
     runner.has("spooled incremental", fixture.put("a 2")).await;
     drop(runner);
-    let runner = fixture.runner(0, "spool", "");
+    let runner = fixture.runner(0, "spool", "--retry-for 0s");
     let revision = fixture.put("b 1");
     runner.has("spooled incremental", revision).await;
     drop(runner);

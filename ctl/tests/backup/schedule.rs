@@ -59,7 +59,11 @@ pub async fn only_leader(server: Server) {
 
 pub async fn full_spool(server: Server) {
     let fixture = Fixture::start(&server).await;
-    let runner = fixture.runner(0, "spool", "--spool-max-bytes 500 --metrics-file backup.prom");
+    let runner = fixture.runner(
+        0,
+        "spool",
+        "--spool-max-bytes 500 --metrics-file backup.prom --compression none",
+    );
     let metrics = || fs::read_to_string(fixture.path("backup.prom")).unwrap_or_default();
     runner.has("stored full", 1).await;
     fs::rename(&fixture.store, fixture.path("away")).unwrap();

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::keys::RECIPIENTS_REMEDY;
 use super::options::Schedule;
 use super::quoratectl::{Backup, Quoratectl};
 use crate::agent::AgentStatus;
@@ -27,7 +28,9 @@ pub(super) fn check(
     awaited: &mut Option<AwaitedRevision>,
 ) -> Result<(), String> {
     let backups = quoratectl.probe()?;
-    if !agent.is_leader {
+    if quoratectl.encrypt_to.is_none() && backups.last().is_some_and(|newest| newest.encrypted) {
+        return Err(format!("the backup store is encrypted; {RECIPIENTS_REMEDY}"));
+    } else if !agent.is_leader {
         return Ok(());
     }
     *awaited = still_awaited(*awaited, &backups, agent, facts.now_s);

@@ -9,7 +9,7 @@ use juju::Config;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 
-use super::{BackupError, options, s3};
+use super::{BackupError, failure, keys, options, s3};
 use crate::certificates::credentials::{CredentialStore, OPERATOR};
 use crate::certificates::pem::fingerprint;
 use crate::command::{self, CommandError};
@@ -30,20 +30,8 @@ const TRANSFER_MAX: Duration = Duration::from_secs(6 * 3600);
 /// Mode of files with secrets.
 pub(super) const PRIVATE_MODE: u32 = 0o600;
 
-/// etcd's error texts for a user that is not allowed to create backups.
-const DENIED: [&str; 4] = [
-    "etcdserver: user name not found",
-    "etcdserver: user name is empty",
-    "etcdserver: permission denied",
-    "etcdserver: authentication failed",
-];
-
-/// Remedies in quoratectl's messages, and their Juju equivalents.
-const REMEDIES: [(&str, &str); 3] = [
-    ("backup list", "action list-backups"),
-    ("--line", "parameter line"),
-    ("the AWS_* variables", "the application at s3-credentials"),
-];
+/// Retries of the backup store end this early in a hook, so that the error arrives before [`PROBE_MAX`].
+const PROBE_RETRY: &str = "--retry-for=2s";
 
 /// One backup in the store.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -62,6 +50,9 @@ pub struct Backup {
     pub time: String,
     /// Size of the backup.
     pub bytes: u64,
+    /// Whether restoring the backup needs a private key.
+    #[serde(default)]
+    pub encrypted: bool,
 }
 
 /// Output of `backup restore`.
@@ -113,6 +104,8 @@ pub struct Quoratectl {
     pub(super) variables: Variables,
     /// Fingerprints of the files that the environment variables refer to.
     pub(super) fingerprints: String,
+    /// The value of `--encrypt-to`: a file of public keys, or `none`.
+    pub(super) encrypt_to: Option<String>,
 }
 
 impl Quoratectl {
@@ -132,8 +125,13 @@ impl Quoratectl {
                 return Err(line.to_owned().into());
             }
         };
-        let mut this =
-            Self { paths: unit.paths.clone(), store, variables, fingerprints: String::new() };
+        let mut this = Self {
+            paths: unit.paths.clone(),
+            store,
+            variables,
+            fingerprints: String::new(),
+            encrypt_to: None,
+        };
         if let Some(pem) = authorities {
             this.set_file("AWS_CA_BUNDLE", "s3-ca.crt", &pem)?;
         }
@@ -144,17 +142,24 @@ impl Quoratectl {
         Ok(this)
     }
 
-    /// Adds the credentials for the member at `client_url`: the operator's certificate and the backup user.
+    /// Adds the credentials for the member at `client_url`: the operator's certificate and the backup user. Also
+    /// adds the public keys that new backups are encrypted to.
     ///
     /// # Errors
     ///
-    /// When option `backup-user` is invalid, or a file cannot be written.
+    /// When option `backup-user` or `backup-encrypt-to` is invalid, or a file cannot be written.
     pub fn log_in(
         &mut self,
         unit: &Unit,
         config: &Config,
         client_url: &str,
     ) -> Result<(), BackupError> {
+        self.encrypt_to = match keys::recipients(config)? {
+            Some(keys) if keys != keys::NO_ENCRYPTION => {
+                Some(self.write_file("recipients.txt", &keys)?)
+            }
+            other => other,
+        };
         self.set("ETCDCTL_ENDPOINTS", Some(client_url.to_owned()));
         self.set("ETCDCTL_DIAL_TIMEOUT", Some("20s".to_owned()));
         let user = match options::user(config, &unit.tools)? {
@@ -174,6 +179,16 @@ impl Quoratectl {
         Ok(())
     }
 
+    /// Adds the private keys of option `backup-identity`, for a restore. They are never written to disk.
+    ///
+    /// # Errors
+    ///
+    /// When the option does not name a readable secret.
+    pub fn add_identity(&mut self, unit: &Unit, config: &Config) -> Result<(), BackupError> {
+        self.set("QUORATE_BACKUP_IDENTITY", keys::identity(config, &unit.tools)?);
+        Ok(())
+    }
+
     /// Creates a backup. Call [`Self::log_in`] first.
     ///
     /// # Errors
@@ -182,6 +197,7 @@ impl Quoratectl {
     pub fn create(&self, is_incremental: bool) -> Result<Backup, String> {
         let mut command = self.command(&["backup", "create", "--to", &self.store]);
         command.arg("--spool-dir").arg(self.paths.backup_spool());
+        command.args(self.encrypt_to.iter().flat_map(|keys| ["--encrypt-to", keys]));
         command.args(is_incremental.then_some("--incremental"));
         parse(&self.run(command, TRANSFER_MAX)?)
     }
@@ -192,13 +208,13 @@ impl Quoratectl {
     ///
     /// Returns quoratectl's error message.
     pub fn list(&self) -> Result<Vec<Backup>, String> {
-        self.list_within(LIST_MAX)
+        self.list_within(LIST_MAX, &[])
     }
 
     /// Lists the backups for a hook, after a cheap request that needs the same permission as a snapshot.
     pub(super) fn probe(&self) -> Result<Vec<Backup>, String> {
         self.run(self.command(&["role", "list"]), PROBE_MAX)?;
-        self.list_within(PROBE_MAX)
+        self.list_within(PROBE_MAX, &[PROBE_RETRY])
     }
 
     /// Restores into `data_dir` as a new cluster with only this unit's member. Returns the restored backup.
@@ -231,8 +247,9 @@ impl Quoratectl {
         parse(&self.run(command, LIST_MAX)?)
     }
 
-    fn list_within(&self, time_max: Duration) -> Result<Vec<Backup>, String> {
-        parse(&self.run(self.command(&["backup", "list", "--from", &self.store]), time_max)?)
+    fn list_within(&self, time_max: Duration, flags: &[&str]) -> Result<Vec<Backup>, String> {
+        let words = [&["backup", "list", "--from", &self.store], flags].concat();
+        parse(&self.run(self.command(&words), time_max)?)
     }
 
     fn set(&mut self, name: &str, value: Option<String>) {
@@ -240,20 +257,28 @@ impl Quoratectl {
     }
 
     fn set_file(&mut self, name: &str, file: &str, pem: &str) -> Result<(), FileError> {
-        let path = self.paths.backup_settings().join(file);
-        files::write(&path, pem, PRIVATE_MODE)?;
-        self.fingerprints += &fingerprint(pem);
-        self.set(name, Some(path.display().to_string()));
+        let path = self.write_file(file, pem)?;
+        self.set(name, Some(path));
         Ok(())
+    }
+
+    /// Returns the file's path.
+    fn write_file(&mut self, file: &str, text: &str) -> Result<String, FileError> {
+        let path = self.paths.backup_settings().join(file);
+        files::write(&path, text, PRIVATE_MODE)?;
+        self.fingerprints += &fingerprint(text);
+        Ok(path.display().to_string())
     }
 
     fn command(&self, words: &[&str]) -> Command {
         let mut command = Command::new(self.paths.bundled_quoratectl());
         command.env_clear().envs(&self.variables).arg("--write-out=json").args(words);
+        command.env("QUORATECTL_ERROR_FORMAT", "json");
         command
     }
 
     fn run(&self, command: Command, time_max: Duration) -> Result<String, String> {
+        let is_restore = command.get_args().any(|word| word == "restore");
         let finished = command::run(command, time_max).map_err(|error| match error {
             CommandError::TimedOut { .. } => {
                 format!("no response from {} within {} s", self.store, time_max.as_secs())
@@ -263,12 +288,8 @@ impl Quoratectl {
         if finished.is_success() {
             return Ok(finished.stdout);
         }
-        if let Some(denied) = DENIED.iter().find(|words| finished.stderr.contains(**words)) {
-            return Err(format!("{denied}: set option backup-user to a user with role root"));
-        }
-        let line = finished.stderr.lines().rev().find_map(|line| line.strip_prefix("Error: "));
-        let line = line.map_or_else(|| finished.reason(), str::to_owned);
-        Err(REMEDIES.iter().fold(line, |line, (its, ours)| line.replace(its, ours)))
+        Err(failure::explain(&finished.stdout, &self.store, is_restore)
+            .unwrap_or_else(|| finished.reason()))
     }
 }
 

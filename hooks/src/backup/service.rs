@@ -33,7 +33,7 @@ pub(super) fn run(
     let mut variables = quoratectl.variables.clone();
     variables.insert("BACKUP_STORE".to_owned(), quoratectl.store.clone());
     let env = environment_file("Settings of scheduled backups.", &variables);
-    let unit_file = unit_file(paths, &quoratectl.store, schedule);
+    let unit_file = unit_file(paths, &quoratectl.store, schedule, quoratectl.encrypt_to.as_deref());
     let carried = paths.bundled_quoratectl();
     let program = fs::metadata(&carried).map_err(FileError::of("read", &carried))?;
     let stamp = (program.len(), program.mtime(), program.ino());
@@ -69,10 +69,12 @@ fn env_file(paths: &Paths) -> PathBuf {
     paths.backup_settings().join("backup.env")
 }
 
-fn unit_file(paths: &Paths, store: &str, schedule: &Schedule) -> String {
+fn unit_file(paths: &Paths, store: &str, schedule: &Schedule, encrypt_to: Option<&str>) -> String {
     let Schedule { full_s, incremental_s, keep } = schedule;
-    let flags =
-        format!("--full-every {full_s}s --incremental-every {incremental_s}s --keep {keep}");
+    let encryption = encrypt_to.map(|keys| format!(" --encrypt-to {keys}")).unwrap_or_default();
+    let flags = format!(
+        "--full-every {full_s}s --incremental-every {incremental_s}s --keep {keep}{encryption}"
+    );
     let spool = paths.backup_spool().display().to_string();
     let writable = if store.starts_with('/') { format!("{spool} {store}") } else { spool.clone() };
     // Like the action, the service must write to a directory that another user owns. The file system
@@ -96,7 +98,7 @@ mod tests {
     #[test]
     fn only_a_service_that_writes_to_a_directory_overrides_its_permissions() {
         let schedule = Schedule { full_s: 60, incremental_s: 10, keep: 1 };
-        let unit = |store| unit_file(&Paths::new("/", "/charm", "etcd-0"), store, &schedule);
+        let unit = |store| unit_file(&Paths::new("/", "/charm", "etcd-0"), store, &schedule, None);
         assert!(unit("/mnt/backups").contains("\nCapabilityBoundingSet=CAP_DAC_OVERRIDE\n"));
         assert!(unit("s3://bucket").contains("\nCapabilityBoundingSet=\n"));
     }

@@ -83,6 +83,17 @@ async fn restore_whole(server: Server, sample: Sample) {
     output(restore.args(["--initial-cluster-token", &flags.token]));
     member.start();
     assert!(sample.keys_of(member) == sample.keys(), "the keys differ");
+
+    // The store takes further backups, in the format that the release can read.
+    for flags in [&[][..], &["--incremental"]] {
+        let mut create = tool();
+        create.args(["--command-timeout=60s", "--endpoints", &member.client_url()]);
+        output(create.args(["backup", "create", "--to"]).arg(&store).args(flags));
+    }
+    output(tool().args(["backup", "verify", "--from"]).arg(&store));
+    let within = |path| std::fs::read_dir(path).unwrap().map(|it| it.unwrap().path());
+    let files: Vec<PathBuf> = within(store).flat_map(within).collect();
+    assert!(files.len() == 10 && files.iter().all(|it| it.extension().unwrap() != "zst"));
 }
 
 impl Sample {

@@ -53,6 +53,10 @@ pub(super) const FLAGS: &[Flag] = &[
     Flag::new("restore-line", COUNT, "0", Works,
         "Timeline of --restore-from to restore when quorate boot reports that the choice is doubtful; 0 \
          chooses automatically."),
+    Flag::new("restore-identity-file", Kind::Text, "", Works,
+        "File with the age private key for the encrypted backups in --restore-from."),
+    Flag::new("restore-instance-credentials", Kind::Bool, "false", Works,
+        "Read --restore-from with the credentials of this cloud instance, if the environment has none."),
     Flag::new("self-healing", Kind::Bool, "false", Works,
         "Run in self-healing mode, like quorate boot: rejoin the cluster without an operator after the data \
          directory was lost or corrupted."),

@@ -9,12 +9,15 @@ use raft::{Backup, BackupOwner, Backups};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
-use crate::config::Config;
+use crate::config::{Config, StoreAccess};
 
 const PROGRAM: &str = "quoratectl";
 
 /// The variable in which `backup choose` expects the [`BackupOwner`].
 const OWNER_VARIABLE: &str = "QUORATE_BACKUP_OWNER";
+
+/// A waiting member asks again every round, and shows the error meanwhile.
+const LIST_RETRY: &str = "--retry-for=3s";
 
 /// A backup store.
 pub struct BackupStore {
@@ -22,6 +25,7 @@ pub struct BackupStore {
     location: String,
     /// `--restore-line`.
     line: Option<u64>,
+    access: StoreAccess,
     /// Where downloads go.
     data_dir: PathBuf,
     /// The last choice. A waiting member asks every round, and choosing may download full backups.
@@ -37,6 +41,20 @@ struct Choice {
     line: Option<u64>,
     cluster_id: Option<String>,
     doubt: Option<String>,
+}
+
+/// The JSON error of `quoratectl`.
+#[derive(Deserialize)]
+struct Report {
+    error: Reported,
+}
+
+#[derive(Deserialize)]
+struct Reported {
+    kind: String,
+    /// The message without the remedy, which names flags of `quoratectl`.
+    cause: String,
+    message: String,
 }
 
 #[derive(Deserialize)]
@@ -96,7 +114,8 @@ impl BackupStore {
     /// The store at `location`, with the other settings from `config`.
     pub fn new(location: String, config: &Config) -> Self {
         let (line, data_dir) = (config.boot.restore_line, config.data_dir.clone());
-        Self { location, line, data_dir, last_choice: Mutex::default() }
+        let access = config.boot.restore_access.clone();
+        Self { location, line, access, data_dir, last_choice: Mutex::default() }
     }
 
     fn choose(&self, owner: &BackupOwner) -> Result<Choice, String> {
@@ -114,6 +133,14 @@ impl BackupStore {
             Command::new(beside.filter(|it| it.exists()).unwrap_or_else(|| PathBuf::from(PROGRAM)));
         command.args(["backup", verb, "--from", &self.location]).stdin(Stdio::null());
         command.env_remove("ETCDCTL_WRITE_OUT").env_remove("ETCDCTL_API");
+        command.env("QUORATECTL_ERROR_FORMAT", "json").args((verb == "list").then_some(LIST_RETRY));
+        let StoreAccess { identity_file, may_ask_instance } = &self.access;
+        command.args(may_ask_instance.then_some("--instance-credentials"));
+        // A missing file must not keep a new cluster from starting.
+        if let Some(file) = identity_file.as_ref().filter(|file| verb == "restore" || file.exists())
+        {
+            command.arg("--identity-file").arg(file);
+        }
         command
     }
 }
@@ -127,6 +154,18 @@ fn output(command: &mut Command) -> Result<Vec<u8>, String> {
     if output.status.success() {
         return Ok(output.stdout);
     }
-    let said = String::from_utf8_lossy(&output.stderr);
-    Err(said.lines().last().map_or_else(|| output.status.to_string(), str::to_owned))
+    let stdout = String::from_utf8_lossy(&output.stdout);
+    let report = stdout.lines().last().and_then(|line| serde_json::from_str::<Report>(line).ok());
+    let Some(Report { error }) = report else {
+        // An earlier release, or a crash.
+        let said = String::from_utf8_lossy(&output.stderr);
+        return Err(said.lines().last().map_or_else(|| output.status.to_string(), str::to_owned));
+    };
+    Err(match error.kind.as_str() {
+        "key" => {
+            format!("{}; pass the matching private key with --restore-identity-file", error.cause)
+        }
+        "credentials" => format!("{}; set it, or pass --restore-instance-credentials", error.cause),
+        _ => error.message,
+    })
 }

@@ -15,10 +15,11 @@ use std::fs::File;
 use std::io::{Read, Seek};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use api::etcdserverpb::AlarmMember;
 use api::{Version, authpb};
-use bolt::Reader;
+use bolt::{Cipher, Reader};
 use prost::Message;
 use ring::digest::{Context, SHA256, SHA256_OUTPUT_LEN};
 use store::{LeaseId, Role, User};
@@ -52,6 +53,7 @@ pub struct BackupFile {
     sum: Option<Sum>,
     /// A compressed tar held it under the name `db`, as the earlier etcd charm packs a database without a checksum.
     is_charm_archive: bool,
+    cipher: Option<Arc<dyn Cipher>>,
 }
 
 /// Whether authentication is enabled, and the auth revision.
@@ -69,7 +71,15 @@ impl BackupFile {
     /// # Errors
     /// When it cannot be read, is no database, or not one of etcd; the error says what it looks like.
     pub fn open(path: &Path) -> Result<Self, ReadError> {
-        Self::from_file(Self::open_regular(path)?, path)
+        Self::open_with(path, None)
+    }
+
+    /// As [`Self::open`], for a temporary file that may be encrypted with `cipher`.
+    pub(crate) fn open_with(
+        path: &Path,
+        cipher: Option<Arc<dyn Cipher>>,
+    ) -> Result<Self, ReadError> {
+        Self::from_file(Self::open_regular(path)?, path, cipher)
     }
 
     /// As [`Self::open`], but first unpacks a gzip, zip or tar archive into an unnamed file in `scratch`.
@@ -79,10 +89,10 @@ impl BackupFile {
     pub fn open_or_unpack(path: &Path, scratch: &Path) -> Result<Self, ReadError> {
         let file = Self::open_regular(path)?;
         let Some(unpacked) = archive::unpack(&file, path, scratch)? else {
-            return Self::from_file(file, path);
+            return Self::from_file(file, path, None);
         };
         let is_charm_archive = unpacked.is_charm_archive;
-        Ok(Self { is_charm_archive, ..Self::from_file(unpacked.file, path)? })
+        Ok(Self { is_charm_archive, ..Self::from_file(unpacked.file, path, None)? })
     }
 
     fn open_regular(path: &Path) -> Result<File, ReadError> {
@@ -97,7 +107,13 @@ impl BackupFile {
         File::open(path).map_err(at("opening"))
     }
 
-    fn from_file(mut file: File, path: &Path) -> Result<Self, ReadError> {
+    fn from_file(
+        mut file: File,
+        path: &Path,
+        cipher: Option<Arc<dyn Cipher>>,
+    ) -> Result<Self, ReadError> {
+        let decrypt =
+            |at, bytes: &mut [u8]| cipher.iter().for_each(|cipher| cipher.apply(at, bytes));
         let at = |doing| move |error| ReadError::io(doing, path, error);
         file.rewind().map_err(at("reading"))?;
         let found = file.metadata().map_err(at("reading the metadata of"))?;
@@ -106,6 +122,7 @@ impl BackupFile {
             .take(file_type::START_BYTES as u64)
             .read_to_end(&mut start)
             .map_err(at("reading"))?;
+        decrypt(0, &mut start);
         if let Some(file_type) = file_type::detect(&start) {
             return Err(ReadError::Other { path: path.to_owned(), file_type });
         }
@@ -114,14 +131,16 @@ impl BackupFile {
         let mut sum = Sum::default();
         if has_sum {
             file.read_exact_at(&mut sum, database_bytes).map_err(at("reading"))?;
+            decrypt(database_bytes, &mut sum);
         }
-        let reader = Reader::from_file(file.try_clone().map_err(at("opening"))?, path)?;
+        let reader =
+            Reader::from_file(file.try_clone().map_err(at("opening"))?, path, cipher.clone())?;
         if reader.bucket(b"key")?.is_none() {
             let file_type = "a bolt database of another program: it has no bucket \"key\"";
             return Err(ReadError::Other { path: path.to_owned(), file_type });
         }
         let (path, sum) = (path.to_owned(), has_sum.then_some(sum));
-        Ok(Self { path, file, reader, database_bytes, sum, is_charm_archive: false })
+        Ok(Self { path, file, reader, database_bytes, sum, is_charm_archive: false, cipher })
     }
 
     /// Whether a checksum follows the database. Without one, the file is a copy from a data directory.
@@ -170,10 +189,10 @@ impl BackupFile {
         let mut digest = Context::new(&SHA256);
         let mut block = vec![0; BLOCK_BYTES];
         loop {
-            match database.read(&mut block)? {
-                0 => break,
-                bytes => digest.update(&block[..bytes]),
-            }
+            let at = self.database_bytes - database.limit();
+            let bytes @ 1.. = database.read(&mut block)? else { break };
+            self.cipher.iter().for_each(|cipher| cipher.apply(at, &mut block[..bytes]));
+            digest.update(&block[..bytes]);
         }
         Ok(digest.finish().as_ref().try_into().expect("a SHA-256 has 32 bytes"))
     }

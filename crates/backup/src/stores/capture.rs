@@ -9,6 +9,7 @@ use api::etcdserverpb::ResponseHeader;
 use api::v2_backup::{V2Query, V2Status};
 use tokio::task::spawn_blocking;
 
+use super::encoding::Encoder;
 use super::entry::{Entry, Timeline, now_ms};
 use super::error::{Error, note};
 use super::head::Head;
@@ -31,6 +32,8 @@ pub struct Capture<'a> {
     pub full_every: Duration,
     /// The number to use if a new timeline begins.
     pub next_timeline: u64,
+    /// How the backup is compressed and encrypted.
+    pub encoder: Encoder,
 }
 
 /// A backup that is not stored yet.
@@ -66,6 +69,8 @@ struct Start {
 impl Capture<'_> {
     /// The backup that follows `head`: incremental where that is allowed and possible.
     pub async fn next(&self, head: Option<&Head>) -> Result<Captured, Error> {
+        let resumed = head.and_then(|head| self.encoder.resume(head));
+        let head = resumed.as_ref();
         let header = cluster::header(self.session).await?;
         let (time_ms, auth) = (now_ms(), cluster::auth_version(self.session).await?);
         let v2 = v2::status(self.session, head.and_then(|head| head.manifest.v2)).await?;
@@ -82,7 +87,8 @@ impl Capture<'_> {
                 "a different cluster or a lagging member responded during the backup; try again";
             return Err(Error::Other(text.to_owned()));
         }
-        Ok(captured)
+        let encoder = self.encoder.clone();
+        spawn_blocking(move || captured.seal(&encoder)).await.map_err(io::Error::other)?
     }
 
     async fn after(&self, head: &Head, start: &Start) -> Result<Captured, Error> {
@@ -155,7 +161,7 @@ impl Capture<'_> {
         let (last, before, revision) = (head.entry, &head.manifest, start.header.revision);
         let v2 = self.v2_changes(start, before.v2).await?;
         let leases = cluster::leases(self.session).await?;
-        let (mut data, mut tail) = (TempBackupFile::new(self.directory, 0)?, before.tail.clone());
+        let (mut data, mut tail) = (self.encoder.scratch(self.directory, 0)?, before.tail.clone());
         let mut samples = before.samples.clone();
         let reading = history::read(self.session, last.revision, revision, |change| {
             tail.add(change);
@@ -172,7 +178,7 @@ impl Capture<'_> {
                 Some(self.snapshot(V2Query::default(), |file| Ok(AuthState::of(file)?)).await?.1);
         }
         trailer.write(&mut data)?;
-        let manifest = describe(&data, start, &trailer, tail, samples, before.v2);
+        let manifest = describe(start, &trailer, tail, samples, before.v2);
         let is_unchanged = revision == last.revision
             && trailer.auth.is_none()
             && manifest.leases == before.leases
@@ -180,7 +186,7 @@ impl Capture<'_> {
         let (sequence, parent) = (last.sequence + 1, Some(last.id));
         let entry = Entry { revision, sequence, time_ms: start.time_ms, parent, ..last };
         let head = Head { entry, manifest, full_time_ms: head.full_time_ms };
-        Ok(Some(Captured { is_unchanged, ..Captured::seal(head, data, &trailer) }))
+        Ok(Some(Captured { head, is_unchanged, v2_gap: V2Gap::of(trailer.v2.as_ref()), data }))
     }
 
     async fn v2_changes(
@@ -201,9 +207,12 @@ impl Capture<'_> {
         let new = Timeline { number: self.next_timeline, cluster: start.header.cluster_id };
         let (line, sequence) = last.map_or((new, 1), |last| (last.line, last.sequence + 1));
         let (revision, time_ms) = (state.revision, now_ms());
-        let entry = Entry { line, revision, sequence, time_ms, bytes: 0, parent: None, id: 0 };
-        let manifest = describe(&data, start, &state, tail, samples, None);
-        Ok(Captured::seal(Head { entry, manifest, full_time_ms: Some(time_ms) }, data, &state))
+        let encoding = self.encoder.encoding;
+        let entry =
+            Entry { line, revision, sequence, time_ms, bytes: 0, parent: None, id: 0, encoding };
+        let manifest = describe(start, &state, tail, samples, None);
+        let head = Head { entry, manifest, full_time_ms: Some(time_ms) };
+        Ok(Captured { head, is_unchanged: false, v2_gap: V2Gap::of(state.v2.as_ref()), data })
     }
 
     /// Downloads a snapshot, verifies its checksum, and returns it with the result of `read`.
@@ -212,9 +221,10 @@ impl Capture<'_> {
         query: V2Query,
         read: fn(&BackupFile) -> Result<T, Error>,
     ) -> Result<(TempBackupFile, T), Error> {
-        let mut data = cluster::snapshot(self.session, self.directory, query).await?;
+        let mut data =
+            cluster::snapshot(self.session, self.directory, query, &self.encoder).await?;
         let reading = spawn_blocking(move || {
-            let file = BackupFile::open(&data.path()?)?;
+            let file = data.open_snapshot()?;
             file.sum(false)?;
             Ok((data, read(&file)?))
         });
@@ -228,16 +238,17 @@ impl Captured {
         store.put(&self.head.entry, &self.head.manifest, &self.data.path()?).await
     }
 
-    /// Fills in the backup's size and ID.
-    fn seal(mut head: Head, data: TempBackupFile, state: &Trailer) -> Self {
-        head.entry.bytes = data.bytes;
-        head.entry.id = manifest::id(&head.entry, &head.manifest.encode());
-        Self { head, is_unchanged: false, v2_gap: V2Gap::of(state.v2.as_ref()), data }
+    /// Encodes the data, and fills in the backup's checksum, size and ID. Blocks.
+    fn seal(mut self, encoder: &Encoder) -> Result<Self, Error> {
+        let Head { entry, manifest, .. } = &mut self.head;
+        self.data = encoder.encode(self.data, manifest)?;
+        (entry.encoding, entry.bytes) = (manifest.encoding, self.data.bytes);
+        entry.id = manifest::id(entry, &manifest.encode());
+        Ok(self)
     }
 }
 
 fn describe(
-    data: &TempBackupFile,
     start: &Start,
     state: &Trailer,
     tail: Tail,
@@ -245,10 +256,9 @@ fn describe(
     v2_before: Option<V2Mark>,
 ) -> Manifest {
     let v2 = V2Mark::after(v2_before, state.v2.as_ref());
-    let (sha256, auth, leases) = (data.sha256(), start.auth.clone(), leases_sum(&state.leases));
+    let (auth, leases) = (start.auth.clone(), leases_sum(&state.leases));
     Manifest {
         format: FORMAT,
-        sha256,
         compacted: state.compacted,
         auth,
         leases,
@@ -256,6 +266,7 @@ fn describe(
         samples,
         v2,
         provenance: start.provenance.clone(),
+        ..Manifest::default()
     }
 }
 

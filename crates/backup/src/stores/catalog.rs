@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use super::encoding::Encoding;
 use super::entry::{Entry, Timeline};
 use super::error::Error;
 
@@ -50,6 +51,12 @@ impl Catalog {
     /// The newest backup of a cluster, even if its chain is damaged.
     pub fn newest_of(&self, cluster: u64) -> Option<&Entry> {
         self.entries.iter().rfind(|entry| entry.line.cluster == cluster)
+    }
+
+    /// The encoding of the newest backup that has its data.
+    pub fn encoding(&self) -> Option<Encoding> {
+        let has_data = |entry: &&Entry| self.listed[entry].data_bytes.is_some();
+        self.entries.iter().rfind(has_data).map(|entry| entry.encoding)
     }
 
     /// The number for a new timeline.
@@ -143,7 +150,16 @@ mod tests {
     /// A test backup whose time is one hour earlier for each higher ID, as if the clock ran backwards.
     fn entry(id: u64, parent: Option<u64>) -> Entry {
         let time_ms = 1_800_000_000_123 - id as i64 * 3_600_000;
-        Entry { line: LINE, revision: id as i64 / 2, sequence: id, time_ms, bytes: 9, parent, id }
+        Entry {
+            line: LINE,
+            revision: id as i64 / 2,
+            sequence: id,
+            time_ms,
+            bytes: 9,
+            parent,
+            id,
+            encoding: Encoding::Zstd,
+        }
     }
 
     fn catalog(entries: &[Entry]) -> Catalog {

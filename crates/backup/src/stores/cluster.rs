@@ -14,6 +14,7 @@ use prost::Message;
 use sha2::{Digest, Sha256};
 use tokio::time::timeout;
 
+use super::encoding::Encoder;
 use super::entry::Entry;
 use super::error::Error;
 use super::manifest::hex;
@@ -113,13 +114,14 @@ pub async fn snapshot(
     session: &Session,
     directory: &Path,
     query: V2Query,
+    encoder: &Encoder,
 ) -> Result<TempBackupFile, Error> {
     let mut stream = session.stream(Method::Snapshot).await?;
     stream.send(encode(&V2Request::from(query)))?;
     stream.finish()?;
     let mut piece: Option<SnapshotResponse> = next(&mut stream, SNAPSHOT_SILENCE_MAX).await?;
     let bytes = piece.as_ref().map_or(0, |first| first.blob.len() as u64 + first.remaining_bytes);
-    let (mut file, bar) = (TempBackupFile::new(directory, bytes)?, progress::bytes(bytes));
+    let (mut file, bar) = (encoder.scratch(directory, bytes)?, progress::bytes(bytes));
     while let Some(SnapshotResponse { blob, .. }) = piece {
         file.write_all(&blob)?;
         bar.inc(blob.len() as u64);

@@ -112,6 +112,9 @@ impl Download<'_> {
 
     pub(super) async fn chain(&self, chain: &[Entry]) -> Result<Downloaded, Error> {
         let (first, rest) = chain.split_first().expect("a chain starts with a full backup");
+        if first.encoding.is_encrypted() {
+            self.store.manifest_to_decode(first).await?;
+        }
         let bytes = chain.iter().map(|entry| entry.bytes).sum();
         let (mut full, bar) = (TempBackupFile::new(self.directory, bytes)?, progress::bytes(bytes));
         let mut increments = TempBackupFile::new(self.directory, 0)?;

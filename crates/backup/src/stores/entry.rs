@@ -6,6 +6,7 @@ use chrono::{DateTime, NaiveDateTime, SecondsFormat, Utc};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use super::encoding::Encoding;
 use crate::size;
 
 const TIME_IN_NAME: &str = "%Y%m%dT%H%M%S%.3fZ";
@@ -36,12 +37,17 @@ pub struct Entry {
     pub parent: Option<u64>,
     /// The first 8 bytes of the SHA-256 of the backup's name and manifest.
     pub id: u64,
+    /// How the data is stored, according to the data object's name. A manifest's name does not show it.
+    #[serde(default)]
+    pub encoding: Encoding,
 }
 
 impl Entry {
     /// Parses an object's name; `None` if the object is not part of a backup.
     pub fn parse(name: &str) -> Option<Self> {
-        let parts: Vec<&str> = name.rsplit_once('.')?.0.split(['/', '-']).collect();
+        let encoding = Encoding::ALL.into_iter().rfind(|it| name.ends_with(it.suffix()))?;
+        let plain_name = name.strip_suffix(encoding.suffix())?;
+        let parts: Vec<&str> = plain_name.rsplit_once('.')?.0.split(['/', '-']).collect();
         let [number, cluster, revision, sequence, time, bytes, parent, id] = parts[..] else {
             return None;
         };
@@ -55,6 +61,7 @@ impl Entry {
             bytes: bytes.parse().ok()?,
             parent: hex(parent),
             id: hex(id)?,
+            encoding,
         };
         (name == entry.data_name() || name == entry.manifest_name()).then_some(entry)
     }
@@ -71,7 +78,8 @@ impl Entry {
 
     /// The name of the data object.
     pub fn data_name(&self) -> String {
-        format!("{}{:016x}.{}", self.stem(), self.id, if self.is_full() { "db" } else { "inc" })
+        let kind = if self.is_full() { "db" } else { "inc" };
+        format!("{}{:016x}.{kind}{}", self.stem(), self.id, self.encoding.suffix())
     }
 
     /// The name of the manifest, which is written last and marks the backup as finished.
@@ -104,6 +112,8 @@ impl Entry {
             "revision": self.revision,
             "time": self.time(),
             "bytes": self.bytes,
+            "compressed": !self.encoding.is_plain(),
+            "encrypted": self.encoding.is_encrypted(),
         })
     }
 }

@@ -10,7 +10,13 @@ use thiserror::Error;
 pub enum Error {
     /// The backup store is unreachable or rejected a request.
     #[error("{0}")]
-    Store(String),
+    Store(Problem),
+    /// The environment has no credentials for the bucket.
+    #[error("{0}")]
+    Credentials(Problem),
+    /// An age key is missing, malformed or wrong.
+    #[error("{0}")]
+    Key(Problem),
     /// An object is missing, or is not what was written.
     #[error("backup {id:016x} is damaged: {reason}")]
     Damaged {
@@ -31,6 +37,16 @@ pub enum Error {
     /// Anything else, with its remedy.
     #[error("{0}")]
     Other(String),
+}
+
+/// An error whose remedy depends on the caller's settings, so that the charm and `quorate boot` can give their own.
+#[derive(Debug, Error)]
+#[error("{cause}; {remedy}")]
+pub struct Problem {
+    /// What is wrong.
+    pub cause: String,
+    /// What to do, in terms of quoratectl's flags and variables.
+    pub remedy: &'static str,
 }
 
 /// Prints a line on stderr, ignoring errors, so that backups continue if stderr is closed.

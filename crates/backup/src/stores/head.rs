@@ -23,8 +23,8 @@ pub struct Head {
 }
 
 impl Head {
-    /// The backup of `cluster` that the next one continues, and the number for a new timeline.
-    pub async fn find(store: &Store, cluster: u64) -> Result<(Option<Self>, u64), Error> {
+    /// The backup of `cluster` that the next one continues, and the listing in which it was found.
+    pub async fn find(store: &Store, cluster: u64) -> Result<(Option<Self>, Catalog), Error> {
         let mut catalog = store.catalog().await?;
         for relists_left in (0..RELISTS_MAX).rev() {
             let Some(newest) = catalog.newest_of(cluster).copied() else { break };
@@ -42,9 +42,9 @@ impl Head {
                     ));
                 }
             }
-            return Ok((head, catalog.next_timeline()));
+            return Ok((head, catalog));
         }
-        Ok((None, catalog.next_timeline()))
+        Ok((None, catalog))
     }
 
     /// The end of the newest full backup's chain, even if a concurrent writer has taken an older chain further:

@@ -6,6 +6,7 @@ use crate::Change;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
+use super::encoding::Encoding;
 use super::entry::Entry;
 use super::error::Error;
 use super::provenance::Provenance;
@@ -15,19 +16,31 @@ use super::v2::V2Mark;
 /// The format version, covering object names, manifest and data.
 pub const FORMAT: u32 = 1;
 
-/// Far above any manifest that is written, which has at most 16 sample keys of 4 KiB.
+/// The format version of a compressed or encrypted backup.
+pub const FORMAT_ENCODED: u32 = 2;
+
+/// Far above any manifest that is written, which has at most 16 sample keys of 4 KiB for each of 16 public keys.
 pub const MANIFEST_BYTES_MAX: u64 = 4 << 20;
 
 /// How many recent revisions are checksummed to identify a history.
 const TAIL_REVISIONS_MAX: usize = 32;
 
 /// A backup's metadata beyond what its name encodes.
-#[derive(Clone, Debug, Deserialize, Serialize)]
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
 pub struct Manifest {
-    /// [`FORMAT`].
+    /// [`FORMAT`] or [`FORMAT_ENCODED`].
     pub format: u32,
     /// The SHA-256 of the data object, in hexadecimal.
     pub sha256: String,
+    /// How the data is stored.
+    #[serde(default, skip_serializing_if = "Encoding::is_plain")]
+    pub encoding: Encoding,
+    /// The size of the decoded data, unless it is stored plain.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub plain_bytes: Option<u64>,
+    /// Replaces `tail` and `samples` in an encrypted backup: both, encrypted, by the label of each public key.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub sealed: BTreeMap<String, String>,
     /// The cluster's compaction revision, or 0.
     pub compacted: i64,
     /// A fingerprint that changes when users or roles change.
@@ -63,7 +76,9 @@ impl Manifest {
             let reason = "its manifest has a wrong SHA-256".to_owned();
             return Err(Error::Damaged { id: entry.id, reason });
         }
-        let known = serde_json::from_slice(bytes).ok().filter(|it: &Self| it.format == FORMAT);
+        let known = serde_json::from_slice(bytes)
+            .ok()
+            .filter(|it: &Self| [FORMAT, FORMAT_ENCODED].contains(&it.format));
         known.ok_or_else(|| Error::Other(format!("{entry} needs a newer quoratectl")))
     }
 }

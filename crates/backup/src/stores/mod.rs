@@ -4,22 +4,27 @@
 //! A backup refers to its parent by checksum, and objects are never modified. Writers therefore need no lock: two
 //! concurrent writers create two branches, and each can be restored.
 
+mod bucket;
 mod capture;
 mod catalog;
 pub mod cluster;
 mod download;
+mod encoding;
 mod entry;
 mod error;
+mod export;
 mod head;
 mod history;
+mod keys;
+mod listing;
 mod manifest;
 pub mod ownership;
 mod provenance;
 pub mod races;
+mod read;
 mod reservation;
 pub mod retention;
 mod runner;
-mod s3;
 mod samples;
 mod scratch;
 mod selection;
@@ -30,12 +35,16 @@ mod time;
 mod timelines;
 mod v2;
 
+pub use bucket::Access;
 pub use capture::{Capture, Captured};
 pub use catalog::Catalog;
 pub use download::{Download, Downloaded};
+pub use encoding::{Encoder, Encoding, EncodingChoice};
 pub use entry::{Entry, Timeline};
-pub use error::{Error, note};
+pub use error::{Error, Problem, note};
+pub use export::export;
 pub use head::Head;
+pub use keys::{Identities, Recipients};
 pub use reservation::reserve;
 pub use runner::{Policy, Runner};
 pub use selection::Selection;

@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use super::capture::{Capture, Captured};
+use super::encoding::{Encoding, EncodingChoice};
 use super::entry::now_ms;
 use super::error::{Error, note};
 use super::head::Head;
@@ -22,7 +23,6 @@ const RETAKES_MAX: u32 = 3;
 const ENFORCE_RETENTION_EVERY: Duration = Duration::from_secs(600);
 
 /// The schedule and retention settings of `backup run`.
-#[derive(Debug)]
 pub struct Policy {
     /// Time between full backups.
     pub full_every: Duration,
@@ -36,6 +36,8 @@ pub struct Policy {
     pub spool_max_bytes: u64,
     /// Take backups only while the session's member is the leader.
     pub only_leader: bool,
+    /// How backups are compressed and encrypted, in the spool as in the store.
+    pub encoding: EncodingChoice,
 }
 
 /// The state of `backup run` that persists between rounds.
@@ -44,6 +46,8 @@ pub struct Runner<'a> {
     spool: Spool,
     policy: &'a Policy,
     has_increments: bool,
+    /// The encoding of the newest backup when the store was last listed.
+    store_encoding: Option<Encoding>,
     is_idle: bool,
     /// Whether the store has failed in this round.
     is_store_unavailable: bool,
@@ -70,6 +74,7 @@ impl<'a> Runner<'a> {
             spool,
             policy,
             has_increments,
+            store_encoding: None,
             is_idle: false,
             is_store_unavailable: false,
             is_spool_full: false,
@@ -89,7 +94,7 @@ impl<'a> Runner<'a> {
     ) -> Result<(), E> {
         self.is_store_unavailable = false;
         // Drain before contacting the cluster: the spooled backups matter most when the cluster is lost.
-        match self.spool.drain(&self.store).await {
+        match self.spool.drain(&self.store, &self.policy.encoding).await {
             Ok(has_moved) => self.is_retention_due |= has_moved,
             Err(error) => self.store_failed(&error),
         }
@@ -152,7 +157,8 @@ impl<'a> Runner<'a> {
         let is_recent = head.as_ref().is_some_and(|head| head.is_younger_than(full_every));
         if !self.is_spool_full && (self.has_increments || !is_recent) {
             let directory = &self.policy.spool_dir;
-            let capture = Capture { session, directory, full_every, next_timeline };
+            let encoder = self.policy.encoding.encoder(self.store_encoding, head.as_ref())?;
+            let capture = Capture { session, directory, full_every, next_timeline, encoder };
             let mut captured = capture.next(head.as_ref()).await?;
             if std::mem::replace(&mut self.v2_gap, captured.v2_gap) != self.v2_gap {
                 note(self.v2_gap.map_or("backups include the v2 data again", |gap| gap.warning()));
@@ -209,7 +215,11 @@ impl<'a> Runner<'a> {
         if !self.is_store_unavailable {
             match Head::find(&self.store, cluster).await {
                 Err(error @ Error::Store(_)) => self.store_failed(&error),
-                found => return found,
+                Err(error) => return Err(error),
+                Ok((head, catalog)) => {
+                    self.store_encoding = catalog.encoding();
+                    return Ok((head, catalog.next_timeline()));
+                }
             }
         }
         // The store's timeline numbers are unknown, but all are below the current Unix time.

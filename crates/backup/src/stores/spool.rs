@@ -7,6 +7,7 @@ use std::time::Duration;
 use rustix::fs::{FlockOperation, flock};
 
 use super::capture::Captured;
+use super::encoding::EncodingChoice;
 use super::error::{Error, note};
 use super::head::Head;
 use super::manifest::MANIFEST_BYTES_MAX;
@@ -59,7 +60,7 @@ impl Spool {
     }
 
     /// Moves the spooled backups to `target`, oldest first; returns whether there were any.
-    pub async fn drain(&self, target: &Store) -> Result<bool, Error> {
+    pub async fn drain(&self, target: &Store, encoding: &EncodingChoice) -> Result<bool, Error> {
         let waiting = self.store.catalog().await?;
         for entry in waiting.unfinished() {
             self.store.remove(entry).await?;
@@ -68,7 +69,11 @@ impl Spool {
             return Ok(false);
         }
         // Probe the store first, to avoid reading large files or creating directories while it is still unavailable.
-        target.catalog().await?;
+        let stored = target.catalog().await?;
+        // A runner that started during the outage could not know that the store is encrypted.
+        if waiting.entries.iter().any(|entry| !entry.encoding.is_encrypted()) {
+            encoding.encoder(stored.encoding(), None)?;
+        }
         for entry in &waiting.entries {
             match self.store.verify(entry).await {
                 // Drop it: the broken chain is then detected in the store, and a full backup follows.

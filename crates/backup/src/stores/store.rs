@@ -2,63 +2,102 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, DirBuilder, File};
-use std::io::{Read, Write};
+use std::io::Read;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use futures::StreamExt;
-use indicatif::ProgressBar;
 use object_store::local::LocalFileSystem;
 use object_store::path::Path as Key;
 use object_store::prefix::PrefixStore;
-use object_store::{MultipartUpload, ObjectStore, ObjectStoreExt};
-use sha2::{Digest, Sha256};
+use object_store::{GetOptions, GetRange, MultipartUpload, ObjectStore, ObjectStoreExt};
+use tokio::time::timeout;
 
+use super::bucket::{Access, Bucket, OpenError, Provider};
 use super::catalog::{Catalog, Objects};
 use super::entry::Entry;
-use super::error::Error;
-use super::manifest::{MANIFEST_BYTES_MAX, Manifest, hex};
-use super::s3;
-use super::scratch::check_disk_space;
+use super::error::{Error, Problem};
+use super::keys::Identities;
+use super::listing::Listing;
+use super::manifest::{MANIFEST_BYTES_MAX, Manifest};
+use super::scratch::{check_disk_space, link};
 use crate::progress;
 
 /// The part size of multipart uploads. One part is in memory at a time.
 const PART_BYTES: u64 = 8 << 20;
 /// S3's limit for one object.
 const PARTS_MAX: u64 = 10_000;
+/// How long a failed upload waits for the server to discard its parts: the server may be hung.
+const ABORT_MAX: Duration = Duration::from_secs(3);
+/// The objects of about two years of backups, one a minute, without retention.
+const OBJECTS_MAX: usize = 2_000_000;
+/// Ends a listing whose pages never end.
+const LIST_MAX: Duration = Duration::from_secs(30 * 60);
+
+/// The most that an error quotes of a server's response.
+const CAUSE_CHARS_MAX: usize = 500;
 
 /// A directory, or a prefix in a bucket.
 pub struct Store {
     name: String,
     objects: Box<dyn ObjectStore>,
     directory: Option<PathBuf>,
+    bucket: Option<Bucket>,
+    pub(super) identities: Identities,
 }
 
 impl Store {
-    /// Opens a store given as a path, `file://` URL or `s3://` URL, without accessing it yet.
-    pub fn open(name: &str, may_ask_instance: bool) -> Result<Self, Error> {
+    /// Opens a store given as a path or URL, without accessing it yet.
+    pub fn open(name: &str, access: Access) -> Result<Self, Error> {
         let wrong = |why: &str| Error::Other(format!("backup store {name}: {why}"));
-        let unknown = || wrong("expected a path, file:///path or s3://bucket/prefix");
+        let unknown = || {
+            wrong(
+                "expected a path, file:///path, s3://bucket/prefix, az://container/prefix or gs://bucket/prefix",
+            )
+        };
         match name.split_once("://") {
+            None if is_mistyped_url(name) => Err(wrong(&format!(
+                "a URL needs :// after its scheme; if this is a directory, write ./{name}"
+            ))),
             None if !name.is_empty() => Self::local(Path::new(name)),
             Some(("file", _)) => {
                 let path = reqwest::Url::parse(name).ok().and_then(|url| url.to_file_path().ok());
                 Self::local(&path.ok_or_else(unknown)?)
             }
-            Some(("s3", place)) => {
+            Some((scheme, place)) => {
+                let provider = Provider::of(scheme).ok_or_else(unknown)?;
                 let (bucket, prefix) = place.split_once('/').unwrap_or((place, ""));
                 let is_legal = |it: char| it.is_ascii_alphanumeric() || "-._:".contains(it);
                 if bucket.is_empty() || !bucket.chars().all(is_legal) {
                     return Err(unknown());
                 }
                 let prefix = Key::parse(prefix).map_err(|error| wrong(&error.to_string()))?;
-                let bucket = s3::open(bucket, may_ask_instance).map_err(|why| wrong(&why))?;
-                let objects = Box::new(PrefixStore::new(bucket, prefix));
-                Ok(Self { name: name.to_owned(), objects, directory: None })
+                let (bucket, objects) = Bucket::open(provider, bucket, prefix, access).map_err(
+                    |error| match error {
+                        OpenError::Invalid(why) => wrong(&why),
+                        OpenError::Unset(variable) => Error::Credentials(Problem {
+                            cause: format!("backup store {name}: {variable} is not set"),
+                            remedy: "set it, or pass --instance-credentials",
+                        }),
+                    },
+                )?;
+                let (name, identities) = (name.to_owned(), Identities::default());
+                Ok(Self { name, objects, directory: None, bucket: Some(bucket), identities })
             }
-            _ => Err(unknown()),
+            None => Err(unknown()),
         }
+    }
+
+    /// Lets the store decrypt backups with these private keys.
+    #[must_use]
+    pub fn with_identities(self, identities: Identities) -> Self {
+        Self { identities, ..self }
+    }
+
+    /// Whether the store was given any private key.
+    pub fn has_identities(&self) -> bool {
+        !self.identities.is_empty()
     }
 
     /// A directory, which need not exist yet.
@@ -72,7 +111,13 @@ impl Store {
         let prefix =
             prefix.map_err(|error| Error::Other(format!("backup store {name}: {error}")))?;
         let objects = Box::new(PrefixStore::new(LocalFileSystem::new().with_fsync(true), prefix));
-        Ok(Self { name, objects, directory: Some(path) })
+        Ok(Self {
+            name,
+            objects,
+            directory: Some(path),
+            bucket: None,
+            identities: Identities::default(),
+        })
     }
 
     /// The store's directory; `None` for a bucket.
@@ -98,36 +143,61 @@ impl Store {
     /// Also returns the number of timeline folders.
     async fn list_once(&self) -> Result<(Catalog, usize), Error> {
         self.check_is_there()?;
-        let top = self.objects.list_with_delimiter(None).await.map_err(|it| self.failed(&it))?;
+        let listed = timeout(LIST_MAX, self.list()).await;
+        let (listed, folders) =
+            listed.map_err(|_| self.too_large("the listing takes more than 30 min"))??;
+        self.check_is_there()?;
+        Ok((Catalog::new(listed), folders))
+    }
+
+    async fn list(&self) -> Result<(BTreeMap<Entry, Objects>, usize), Error> {
+        let folders = match &self.bucket {
+            Some(bucket) => bucket.folders().await,
+            None => {
+                self.objects.list_with_delimiter(None).await.map(|top| Some(top.common_prefixes))
+            }
+        };
+        let folders = folders.map_err(|error| self.failed(&error))?;
+        let folders = folders.ok_or_else(|| self.too_large("its top level has too many names"))?;
         let is_line = |key: &&Key| key.as_ref().starts_with(|it: char| it.is_ascii_digit());
-        let mut listed = BTreeMap::<Entry, Objects>::new();
-        for line in top.common_prefixes.iter().filter(is_line) {
+        let (mut listing, mut count) = (Listing::default(), 0);
+        for line in folders.iter().filter(is_line) {
             let mut objects = self.objects.list(Some(line));
             while let Some(object) = objects.next().await {
                 let object = object.map_err(|error| self.failed(&error))?;
-                let Some(entry) = Entry::parse(object.location.as_ref()) else { continue };
-                let found = listed.entry(entry).or_default();
-                match object.location.extension() {
-                    Some("json") => found.has_manifest = true,
-                    _ => found.data_bytes = Some(object.size),
+                listing.add(object.location.as_ref(), object.size);
+                count += 1;
+                if count > OBJECTS_MAX {
+                    return Err(self.too_large(&format!("it has more than {OBJECTS_MAX} objects")));
                 }
             }
         }
-        self.check_is_there()?;
-        Ok((Catalog::new(listed), top.common_prefixes.iter().filter(is_line).count()))
+        Ok((listing.finish(), folders.iter().filter(is_line).count()))
     }
 
     /// Stores a backup durably. Idempotent.
     pub async fn put(&self, entry: &Entry, manifest: &Manifest, data: &Path) -> Result<(), Error> {
-        if let Some(directory) = &self.directory {
-            self.check_is_there()?;
-            check_disk_space(directory, entry.bytes)?;
-            let path = directory.join(entry.data_name());
-            self.create_private(
-                path.parent().expect("a backup is inside its timeline's directory"),
-            )?;
-            File::open(directory).and_then(|it| it.sync_all()).map_err(|it| self.failed(&it))?;
+        if !self.link(entry, data)? {
+            self.upload(entry, data).await?;
         }
+        let put = self.objects.put(&entry.manifest_name().into(), manifest.encode().into()).await;
+        put.map(drop).map_err(|error| self.failed(&error))
+    }
+
+    /// In a directory store, adds `data` without a copy if it is on the same disk. Returns false if it has to be copied.
+    fn link(&self, entry: &Entry, data: &Path) -> Result<bool, Error> {
+        let Some(directory) = &self.directory else { return Ok(false) };
+        self.check_is_there()?;
+        let path = directory.join(entry.data_name());
+        self.create_private(path.parent().expect("a backup is inside its timeline's directory"))?;
+        File::open(directory).and_then(|it| it.sync_all()).map_err(|it| self.failed(&it))?;
+        if link(data, &path).map_err(|error| self.failed(&error))? {
+            return Ok(true);
+        }
+        check_disk_space(directory, entry.bytes).map(|()| false)
+    }
+
+    async fn upload(&self, entry: &Entry, data: &Path) -> Result<(), Error> {
         let key = Key::from(entry.data_name());
         if entry.bytes <= PART_BYTES {
             self.objects.put(&key, fs::read(data)?.into()).await.map_err(|it| self.failed(&it))?;
@@ -136,12 +206,11 @@ impl Store {
                 self.objects.put_multipart(&key).await.map_err(|it| self.failed(&it))?;
             if let Err(error) = self.put_parts(&mut *upload, data, entry.bytes).await {
                 // Report the upload's error, not the abort's.
-                let _ = upload.abort().await;
+                let _ = timeout(ABORT_MAX, upload.abort()).await;
                 return Err(error);
             }
         }
-        let put = self.objects.put(&entry.manifest_name().into(), manifest.encode().into()).await;
-        put.map(drop).map_err(|error| self.failed(&error))
+        Ok(())
     }
 
     /// The names of the objects in a folder that holds no backups.
@@ -163,49 +232,12 @@ impl Store {
 
     /// The manifest of a backup, verified.
     pub async fn manifest(&self, entry: &Entry) -> Result<Manifest, Error> {
-        let object = self.get(entry, entry.manifest_name()).await?;
+        let object = self.get(entry, entry.manifest_name(), None).await?;
         if object.meta.size > MANIFEST_BYTES_MAX {
             let reason = format!("its manifest has more than {MANIFEST_BYTES_MAX} bytes");
             return Err(Error::Damaged { id: entry.id, reason });
         }
         Manifest::decode(entry, &object.bytes().await.map_err(|error| self.failed(&error))?)
-    }
-
-    /// Copies a backup's data to `sink`, then verifies its size and checksum.
-    pub async fn read(
-        &self,
-        entry: &Entry,
-        sink: &mut impl Write,
-        bar: &ProgressBar,
-    ) -> Result<Manifest, Error> {
-        let object = self.get(entry, entry.data_name()).await?;
-        if object.meta.size > entry.bytes {
-            let reason = format!("it has {} bytes instead of {}", object.meta.size, entry.bytes);
-            return Err(Error::Damaged { id: entry.id, reason });
-        }
-        let mut pieces = object.into_stream();
-        let (mut sum, mut bytes) = (Sha256::new(), 0);
-        while let Some(piece) = pieces.next().await {
-            let piece = piece.map_err(|error| self.failed(&error))?;
-            sink.write_all(&piece)?;
-            sum.update(&piece);
-            bytes += piece.len() as u64;
-            bar.inc(piece.len() as u64);
-        }
-        let manifest = self.manifest(entry).await?;
-        let reason = if bytes != entry.bytes {
-            format!("it has {bytes} bytes instead of {}", entry.bytes)
-        } else if hex(sum) != manifest.sha256 {
-            "its data has a wrong SHA-256".to_owned()
-        } else {
-            return Ok(manifest);
-        };
-        Err(Error::Damaged { id: entry.id, reason })
-    }
-
-    /// Reads a backup only to verify its checksums.
-    pub async fn verify(&self, entry: &Entry) -> Result<Manifest, Error> {
-        self.read(entry, &mut std::io::sink(), &ProgressBar::hidden()).await
     }
 
     /// Removes a backup; the manifest first, so that a crash leaves nothing that looks like one.
@@ -253,14 +285,23 @@ impl Store {
         upload.complete().await.map(drop).map_err(|error| self.failed(&error))
     }
 
-    async fn get(&self, entry: &Entry, name: String) -> Result<object_store::GetResult, Error> {
-        self.objects.get(&name.as_str().into()).await.map_err(|error| match error {
-            object_store::Error::NotFound { .. } => {
-                let missing = Error::Damaged { id: entry.id, reason: format!("{name} is missing") };
-                self.check_is_there().err().unwrap_or(missing)
-            }
-            other => self.failed(&other),
-        })
+    pub(super) async fn get(
+        &self,
+        entry: &Entry,
+        name: String,
+        range: Option<GetRange>,
+    ) -> Result<object_store::GetResult, Error> {
+        self.objects
+            .get_opts(&name.as_str().into(), GetOptions::new().with_range(range))
+            .await
+            .map_err(|error| match error {
+                object_store::Error::NotFound { .. } => {
+                    let missing =
+                        Error::Damaged { id: entry.id, reason: format!("{name} is missing") };
+                    self.check_is_there().err().unwrap_or(missing)
+                }
+                other => self.failed(&other),
+            })
     }
 
     /// Fails if the store's directory is missing, which must not be mistaken for an empty store.
@@ -274,15 +315,29 @@ impl Store {
     }
 
     /// Builds a one-line error from the root cause. Of an XML error response, only the message is kept.
-    fn failed(&self, error: &(dyn std::error::Error + 'static)) -> Error {
+    pub(super) fn failed(&self, error: &(dyn std::error::Error + 'static)) -> Error {
         let cause = std::iter::successors(Some(error), |error| error.source()).last();
         let text = cause.unwrap_or(error).to_string().replace(['\r', '\n'], " ");
         let message = text.split_once("<Message>").and_then(|it| it.1.split_once("</Message>"));
         let cause = message.map_or(&*text, |(message, _)| message);
-        let remedy = match self.directory {
-            Some(_) => "check the path and its permissions",
-            None => "check the bucket and the AWS_* variables",
+        let remedy = match &self.bucket {
+            None => "check the path and its permissions",
+            Some(bucket) => bucket.provider.remedy(),
         };
-        Error::Store(format!("backup store {}: {cause}; {remedy}", self.name))
+        let cause: String =
+            cause.chars().filter(|it| !it.is_control()).take(CAUSE_CHARS_MAX).collect();
+        Error::Store(Problem { cause: format!("backup store {}: {cause}", self.name), remedy })
     }
+
+    fn too_large(&self, what: &str) -> Error {
+        let remedy = "move other data and old timelines out of the store";
+        Error::Store(Problem { cause: format!("backup store {}: {what}", self.name), remedy })
+    }
+}
+
+/// Whether `name`, which has no `://`, is like `s3:/bucket` or `s3//bucket`.
+fn is_mistyped_url(name: &str) -> bool {
+    let scheme = |separator| Some(name.split_once(separator)?.0.trim().to_lowercase());
+    let is_known = |scheme: String| scheme == "file" || Provider::of(&scheme).is_some();
+    [":", "//"].into_iter().filter_map(scheme).any(is_known)
 }

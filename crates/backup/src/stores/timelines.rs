@@ -145,7 +145,7 @@ async fn first_readable(
     for entry in entries.take(MANIFESTS_TRIED_MAX) {
         match store.manifest(entry).await {
             Err(Error::Damaged { .. }) => {}
-            manifest => return manifest.map(Some),
+            manifest => return Ok(Some(store.identities.unseal(manifest?))),
         }
     }
     Ok(None)
@@ -163,7 +163,16 @@ pub(super) mod tests {
     /// A timeline whose backups all have the time `number`, of a cluster with one member at `host`.
     pub fn timeline(number: u64, cluster: u64, revision: i64, host: &str) -> Summary {
         let (line, time_ms) = (Timeline { number, cluster }, number as i64);
-        let last = Entry { line, revision, sequence: 1, time_ms, bytes: 0, parent: None, id: 0 };
+        let last = Entry {
+            line,
+            revision,
+            sequence: 1,
+            time_ms,
+            bytes: 0,
+            parent: None,
+            id: 0,
+            encoding: Default::default(),
+        };
         let members = vec![Member { id: 1, peer_urls: vec![format!("http://{host}")] }];
         let provenance = Provenance { members, ..Provenance::default() };
         Summary { first: last, last, provenance, samples: Default::default() }

@@ -11,6 +11,7 @@ mod walk;
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use bucket::Entries;
 pub use bucket::{Bucket, Names};
@@ -28,6 +29,13 @@ pub struct Reader {
     file: File,
     path: PathBuf,
     meta: Meta,
+    cipher: Option<Arc<dyn Cipher>>,
+}
+
+/// A stream cipher with random access, with which a temporary file was encrypted.
+pub trait Cipher: std::fmt::Debug + Send + Sync {
+    /// Encrypts or decrypts `bytes`, which are at offset `at` of the file.
+    fn apply(&self, at: u64, bytes: &mut [u8]);
 }
 
 impl Reader {
@@ -38,16 +46,20 @@ impl Reader {
     pub fn open(path: impl AsRef<Path>) -> Result<Self, ReadError> {
         let path = path.as_ref();
         let file = File::open(path).map_err(|error| ReadError::io("opening", path, error))?;
-        Self::from_file(file, path)
+        Self::from_file(file, path, None)
     }
 
-    /// As [`Self::open`], for an open file. `path` appears in errors.
+    /// As [`Self::open`], for an open file that may be encrypted with `cipher`. `path` appears in errors.
     ///
     /// # Errors
     /// As [`Self::open`].
-    pub fn from_file(file: File, path: &Path) -> Result<Self, ReadError> {
-        let meta = open::newest_meta(&file, path)?;
-        Ok(Self { file, path: path.to_owned(), meta })
+    pub fn from_file(
+        file: File,
+        path: &Path,
+        cipher: Option<Arc<dyn Cipher>>,
+    ) -> Result<Self, ReadError> {
+        let meta = open::newest_meta(&file, path, cipher.as_deref())?;
+        Ok(Self { file, path: path.to_owned(), meta, cipher })
     }
 
     /// Whether bbolt has committed a transaction to the file, as opposed to [`crate::Writer`] having written all of it.

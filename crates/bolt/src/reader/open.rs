@@ -4,12 +4,17 @@ use std::fs::File;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
+use super::Cipher;
 use super::error::ReadError;
 use crate::format::{HEADER_BYTES, META_BYTES, META_PAGES, Meta, PAGE_BYTES_READ};
 
 /// Returns the newer valid meta page. If the first is corrupt the page size is unknown, so the second is searched for
 /// at every supported page size.
-pub(super) fn newest_meta(file: &File, path: &Path) -> Result<Meta, ReadError> {
+pub(super) fn newest_meta(
+    file: &File,
+    path: &Path,
+    cipher: Option<&dyn Cipher>,
+) -> Result<Meta, ReadError> {
     let bytes = file
         .metadata()
         .map_err(|error| ReadError::io("reading the metadata of", path, error))?
@@ -21,6 +26,7 @@ pub(super) fn newest_meta(file: &File, path: &Path) -> Result<Meta, ReadError> {
             return Ok(Err(format!("the file has only {bytes} bytes")));
         }
         file.read_exact_at(&mut meta, at).map_err(|error| ReadError::io("reading", path, error))?;
+        cipher.iter().for_each(|cipher| cipher.apply(at, &mut meta));
         Ok(Meta::from_bytes(&meta))
     };
     let meta = match read(*PAGE_BYTES_READ.start(), 0)? {

@@ -99,6 +99,7 @@ impl Reader {
         self.file
             .read_exact_at(&mut read, at)
             .map_err(|error| ReadError::io("reading", &self.path, error))?;
+        self.cipher.iter().for_each(|cipher| cipher.apply(at, &mut read));
         Ok(read)
     }
 }

@@ -31,7 +31,7 @@ impl Create {
     /// Takes one backup and returns once it is stored durably.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         context.printer.takes(&[Format::Simple, Format::Json])?;
-        let store = self.store.open()?;
+        let (store, encoding) = (self.store.open()?, self.store.encoding()?);
         let session = Session::from(context.session().await?);
         let cluster = cluster::header(&session).await?.cluster_id;
         store.create()?;
@@ -40,12 +40,13 @@ impl Create {
         Store::local(&directory)?.create()?;
         let mut increments_left = if self.incremental { races::RELISTS_MAX } else { 0 };
         let entry = loop {
-            let (head, next_timeline) = Head::find(&store, cluster).await?;
+            let (head, catalog) = Head::find(&store, cluster).await?;
             let capture = Capture {
                 session: &session,
                 directory: &directory,
                 full_every: if increments_left > 0 { Duration::MAX } else { Duration::ZERO },
-                next_timeline,
+                next_timeline: catalog.next_timeline(),
+                encoder: encoding.encoder(catalog.encoding(), head.as_ref())?,
             };
             let mut captured = capture.next(head.as_ref()).await?;
             captured.put(&store).await?;

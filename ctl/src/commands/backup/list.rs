@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use backup::stores::{Entry, Error, races};
+use backup::stores::{Entry, Error, Store, note, races};
 use serde_json::Value;
 
 use super::flags::Origin;
@@ -35,14 +35,16 @@ pub async fn verify(
     }
     let bar = progress::bytes(entries.iter().map(|entry| entry.bytes).sum());
     let (mut good, mut statuses) = (HashSet::new(), Vec::new());
+    let mut undecrypted = Vec::new();
     for entry in &entries {
         let lacking = entry.parent.filter(|parent| !good.contains(parent));
-        statuses.push(match (store.read(entry, &mut std::io::sink(), &bar).await, lacking) {
+        statuses.push(match (store.verify_content(entry, &bar).await, lacking) {
             (Err(Error::Damaged { reason, .. }), _) => format!("damaged: {reason}"),
             (Err(error), _) => return Err(error.into()),
             (Ok(_), Some(parent)) => format!("unusable: depends on backup {parent:016x}"),
-            (Ok(_), None) => {
+            (Ok(is_decoded), None) => {
                 good.insert(entry.id);
+                undecrypted.extend((!is_decoded).then_some(*entry));
                 "ok".to_owned()
             }
         });
@@ -58,12 +60,33 @@ pub async fn verify(
         return Box::pin(verify(origin, context, attempts_left - 1)).await;
     }
     print(context, &entries, &statuses)?;
+    report_undecrypted(&store, &entries, &undecrypted).await?;
     match (entries.len() - good.len(), entries.len()) {
         (0, _) => Ok(()),
         (bad, all) => Err(Failure::Other(format!(
             "{bad} of {all} backups cannot be restored; take a full backup with backup create"
         ))),
     }
+}
+
+/// Says what was not verified for lack of a private key. Keys that were given must fit the newest backup; older ones may
+/// be from before a change of keys.
+async fn report_undecrypted(
+    store: &Store,
+    entries: &[Entry],
+    undecrypted: &[Entry],
+) -> Result<(), Error> {
+    let Some(newest) = undecrypted.last() else { return Ok(()) };
+    if store.has_identities() && entries.last() == Some(newest) {
+        store.manifest_to_decode(newest).await?;
+    }
+    note(format!(
+        "{} of {} backups were not decrypted: only their size, SHA-256 and chain were verified; pass their private \
+         key with --identity-file to verify their content",
+        undecrypted.len(),
+        entries.len()
+    ));
+    Ok(())
 }
 
 /// `statuses` is empty or has one element per backup.

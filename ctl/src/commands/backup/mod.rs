@@ -2,6 +2,7 @@
 
 mod automatic;
 mod create;
+mod export;
 mod flags;
 mod list;
 mod restore;
@@ -32,6 +33,8 @@ pub enum Backup {
     /// Record that a restored cluster uses a revision
     #[command(hide = true)]
     Reserve(automatic::Reserve),
+    /// Write the newest backup, or a given revision or time, as a plain etcd snapshot
+    Export(export::Export),
 }
 
 impl Backup {
@@ -45,15 +48,16 @@ impl Backup {
             Self::Restore(command) => command.run(context).await,
             Self::Choose(command) => command.run(context).await,
             Self::Reserve(command) => command.run(context).await,
+            Self::Export(command) => command.run(context).await,
         }
     }
 }
 
 impl From<Error> for Failure {
     fn from(error: Error) -> Self {
-        Self::Other(match error {
-            Error::Cluster(error) => explained(&error),
-            error => error.to_string(),
-        })
+        match error {
+            Error::Cluster(error) => Self::Other(explained(&error)),
+            error => Self::Backup(error),
+        }
     }
 }

@@ -80,7 +80,7 @@ impl Restore {
 }
 
 /// Reports the revisions lost by restoring `used` instead of `wanted`.
-fn report_loss(used: &Entry, wanted: &Entry) -> Value {
+pub fn report_loss(used: &Entry, wanted: &Entry) -> Value {
     let (after, until, since, till) = (used.revision, wanted.revision, used.time(), wanted.time());
     note(format!(
         "warning: lost all changes after revision {after} ({since}) up to revision {until} ({till})"
@@ -89,7 +89,7 @@ fn report_loss(used: &Entry, wanted: &Entry) -> Value {
 }
 
 /// Warns that a lease's TTL is unknown and a default is used.
-fn report_lease(id: i64) -> String {
+pub fn report_lease(id: i64) -> String {
     note(format!("warning: the TTL of lease {id:016x} is unknown; using {UNKNOWN_LEASE_TTL_S} s"));
     format!("{id:016x}")
 }

@@ -19,6 +19,8 @@ const FULL_CHECK_EVERY: Duration = Duration::from_secs(60);
 /// Minimum checks per `--full-every` period. A backup's time is later than the check that started it, so with one check
 /// per period every second backup would be skipped.
 const FULL_CHECKS_MIN: u32 = 10;
+/// Short, so that backups reach the spool within 30 s even if the store hangs. Every round tries the store again.
+const RETRY_FOR: Duration = Duration::from_secs(3);
 
 /// The flags of `backup run`.
 #[derive(Args, Debug)]
@@ -70,9 +72,19 @@ impl Run {
         let has_increments = self.increments().is_some();
         let PolicyFlags { full_every, keep, spool_max_bytes, only_leader, .. } = self.policy;
         let spool_dir = self.policy.spool_dir.clone();
-        let interval = self.increments().unwrap_or(full_every);
-        let policy = Policy { full_every, interval, keep, spool_dir, spool_max_bytes, only_leader };
-        let mut runner = Runner::new(self.store.open()?, &policy, has_increments)?;
+        let (interval, encoding) =
+            (self.increments().unwrap_or(full_every), self.store.encoding()?);
+        let policy = Policy {
+            full_every,
+            interval,
+            keep,
+            spool_dir,
+            spool_max_bytes,
+            only_leader,
+            encoding,
+        };
+        let mut runner =
+            Runner::new(self.store.open_retrying_for(RETRY_FOR)?, &policy, has_increments)?;
         let mut interrupt = Interrupt::new()?;
         tokio::select! {
             () = self.rounds(&mut runner, &target) => {}

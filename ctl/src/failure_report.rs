@@ -1,0 +1,53 @@
+//! Errors as JSON, for programs that run `quoratectl`: the charm and `quorate boot`.
+
+use api::Error as Known;
+use backup::stores::Error;
+use serde_json::{Value, json};
+
+use crate::failure::Failure;
+
+/// If this variable is `json`, a failing command also prints its error as the last line of stdout.
+const FORMAT_VARIABLE: &str = "QUORATECTL_ERROR_FORMAT";
+
+/// The errors of a user that is unknown or lacks a permission.
+const DENIED: [Known; 4] =
+    [Known::UserNotFound, Known::UserEmpty, Known::PermissionDenied, Known::AuthFailed];
+
+/// The line to print on stdout for `failure`, if the caller has asked for one.
+pub fn requested(failure: &Failure) -> Option<String> {
+    let is_requested = std::env::var_os(FORMAT_VARIABLE).is_some_and(|format| format == "json");
+    is_requested.then(|| report(failure).to_string())
+}
+
+/// `cause` is `message` without the remedy, unless the kind is `other`. A caller with other settings adds its own.
+fn report(failure: &Failure) -> Value {
+    let message = failure.to_string();
+    let denied = DENIED.iter().map(Known::text).find(|text| message.contains(text));
+    let (kind, cause) = match (failure, denied) {
+        (Failure::Backup(Error::Store(problem)), _) => ("store", &*problem.cause),
+        (Failure::Backup(Error::Credentials(problem)), _) => ("credentials", &*problem.cause),
+        (Failure::Backup(Error::Key(problem)), _) => ("key", &*problem.cause),
+        (_, Some(text)) => ("denied", text),
+        _ => ("other", &*message),
+    };
+    json!({ "error": { "kind": kind, "cause": cause, "message": message } })
+}
+
+#[cfg(test)]
+mod tests {
+    use backup::stores::Problem;
+    use client::CallError;
+
+    use super::*;
+
+    #[test]
+    fn a_report_separates_the_cause_from_the_remedy() {
+        let key = Error::Key(Problem { cause: "no key".to_owned(), remedy: "pass one" });
+        let expected = json!({ "kind": "key", "cause": "no key", "message": "no key; pass one" });
+        assert_eq!(report(&key.into())["error"], expected);
+        let denied = CallError::Status { code: 7, message: Known::PermissionDenied.text().into() };
+        let denied = report(&Error::Cluster(denied).into());
+        assert_eq!(denied["error"]["kind"], "denied");
+        assert_eq!(denied["error"]["cause"], "etcdserver: permission denied");
+    }
+}
