@@ -82,6 +82,7 @@ fn main() -> ExitCode {
     suite.case("actions_rollback_release_is_not_undone", actions::rollback);
     suite.case("backups_restore_three_units_even_after_quorum_loss", backups::restore::three_units);
     suite.case("backups_restore_into_a_fresh_application", backups::restore::fresh_application);
+    suite.case("backups_are_encrypted_and_restored_with_a_secret", backups::encryption::keys);
     suite.case("backups_restore_that_is_killed_is_undone", backups::restore::killed);
     suite.case(
         "backups_with_tls_and_authentication",
