@@ -7,7 +7,7 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use futures::StreamExt;
+use futures::{StreamExt, TryStreamExt};
 use object_store::local::LocalFileSystem;
 use object_store::path::Path as Key;
 use object_store::prefix::PrefixStore;
@@ -32,6 +32,8 @@ const PARTS_MAX: u64 = 10_000;
 const ABORT_MAX: Duration = Duration::from_secs(3);
 /// The objects of about two years of backups, one a minute, without retention.
 const OBJECTS_MAX: usize = 2_000_000;
+/// Limits the listing of a folder that gains one object per restore.
+const NAMES_MAX: usize = 100_000;
 /// Ends a listing whose pages never end.
 const LIST_MAX: Duration = Duration::from_secs(30 * 60);
 
@@ -215,9 +217,15 @@ impl Store {
 
     /// The names of the objects in a folder that holds no backups.
     pub(super) async fn names_in(&self, folder: &str) -> Result<Vec<String>, Error> {
-        let listed = self.objects.list_with_delimiter(Some(&folder.into())).await;
-        let objects = listed.map_err(|error| self.failed(&error))?.objects;
-        Ok(objects.iter().filter_map(|it| it.location.filename()).map(str::to_owned).collect())
+        let listed = self.objects.list(Some(&folder.into())).take(NAMES_MAX + 1);
+        let names = listed.map_ok(|it| it.location.filename().unwrap_or_default().to_owned());
+        let names = timeout(LIST_MAX, names.try_collect::<Vec<_>>()).await;
+        let names = names.map_err(|_| self.too_large("the listing takes more than 30 min"))?;
+        let names = names.map_err(|error| self.failed(&error))?;
+        match names.len() > NAMES_MAX {
+            true => Err(self.too_large(&format!("{folder}/ has more than {NAMES_MAX} objects"))),
+            false => Ok(names),
+        }
     }
 
     /// Durably creates an object whose name is all that matters.
