@@ -62,6 +62,27 @@ renew-certificates:
         Also replace the application's built-in CA; run this on the Juju leader. All units get new
         certificates. The old CA stays trusted until no unit uses it and tls-grace has passed.
   additionalProperties: false
+pre-refresh-check:
+  description: |
+    Check that the application is ready for juju refresh or another release: the cluster is healthy,
+    all units are active members, and no earlier refresh is unfinished. Changes nothing.
+  additionalProperties: false
+resume-refresh:
+  description: |
+    Continue a refresh that option pause-after-unit-refresh has paused. Run it on any unit. Fails
+    unless the refreshed units run the new release and the cluster is healthy.
+  additionalProperties: false
+rebuild-cluster:
+  description: |
+    Recover from quorum loss. Without confirm, it changes nothing and shows the survivor with the
+    newest log, the writes that may be lost, and the command to run. With confirm, that survivor
+    starts a new cluster, and the other units archive their data and join it.
+  params:
+    confirm:
+      type: string
+      description: |
+        The token that the action shows without this parameter. It expires when the survivors change.
+  additionalProperties: false
 rollback-release:
   description: |
     Roll this unit back to its previous release and wait until the member is ready. The options
@@ -86,9 +107,9 @@ list-backups:
   additionalProperties: false
 restore:
   description: |
-    Restore the whole application from a backup; specify one of backup-id, revision and time. Run it
-    on one unit, and the others follow automatically. Also works after quorum loss. Every unit
-    archives its previous data in a directory next to the new data.
+    Restore the whole application from a backup or a snapshot file; specify one of backup-id,
+    revision, time and snapshot. Run it on one unit, and the others follow automatically. Also works
+    after quorum loss. Every unit archives its previous data in a directory next to the new data.
   params:
     backup-id:
       type: string
@@ -110,4 +131,12 @@ restore:
         The timeline to search for revision or time instead of the newest; list-backups shows its
         number as "line". Every new application and every restore starts a new timeline. Required if
         the newest timeline may be the wrong one; the action then fails and lists the candidates.
+    snapshot:
+      type: boolean
+      description: |
+        Restore the file that is attached as resource snapshot.
+    skip-hash-check:
+      type: boolean
+      description: |
+        Accept a snapshot without a checksum, such as a copy of etcd's member/snap/db.
   additionalProperties: false

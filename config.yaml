@@ -44,7 +44,9 @@ options:
     default: 0
     description: |
       Database quota in bytes, at least 1048576. Above the quota, writes are rejected until keys are
-      deleted and compacted. 0 means 2147483648 (2 GiB); a negative number disables the quota.
+      deleted and compacted. A negative number disables the quota. 0 selects a quota that fits the
+      memory and the disk at deployment, at most 8 GiB; in an application that was deployed with an
+      earlier revision of this charm, 0 means 2 GiB.
   auto-compaction-mode:
     type: string
     default: periodic
@@ -53,10 +55,12 @@ options:
       (revision).
   auto-compaction-retention:
     type: string
-    default: "0"
+    default: auto
     description: |
       How much history to keep. In periodic mode, a duration such as 30m or a plain number of hours;
       in revision mode, a number of revisions. 0 keeps all history until you run the compact action.
+      auto keeps one hour in either mode; in an application that was deployed with an earlier
+      revision of this charm, auto means 0.
   bind-to-all-interfaces:
     type: boolean
     default: true
@@ -99,6 +103,20 @@ options:
       URI of a secret that has root's password under the key root and is granted to this application.
       Updating the secret changes the password. If empty, the password is generated and kept in the
       secret labelled quorate-passwords. Used only while option auth is true.
+  certificate-extra-sans:
+    type: string
+    default: ""
+    description: |
+      Further DNS names and IP addresses for the member certificates, such as a load balancer's,
+      separated by commas. {unit} stands for the unit's number. At most 32, and no wildcards. A
+      change renews the certificates without a restart.
+  pause-after-unit-refresh:
+    type: string
+    default: none
+    description: |
+      Whether a new release, from juju refresh, bin-source or resource release, waits for action
+      resume-refresh: none, first (after the first unit) or all (after each unit). The unit with
+      the highest number goes first.
   backup-directory:
     type: string
     default: ""
@@ -159,3 +177,64 @@ options:
     description: |
       Deprecated, has no effect: accepted so that bundles written for the earlier etcd charm deploy
       unchanged. The raft log is always truncated; see --snapshot-count.
+  # Options of the earlier etcd charms. They have no default, so that the charm sees whether they are set.
+  management_port:
+    type: int
+    description: |
+      From the earlier etcd charms: the same as management-port.
+  heartbeat_interval:
+    type: int
+    description: |
+      From the earlier etcd charms: the same as heartbeat-interval.
+  election_timeout:
+    type: int
+    description: |
+      From the earlier etcd charms: the same as election-timeout.
+  bind_to_all_interfaces:
+    type: boolean
+    description: |
+      From the earlier etcd charms: the same as bind-to-all-interfaces.
+  snapshot_count:
+    type: string
+    description: |
+      From the earlier etcd charms: refused unless auto. Use extra-args with --snapshot-count.
+  tls_cipher_suites:
+    type: string
+    description: |
+      From the earlier etcd charms: refused unless empty. Use extra-args with --cipher-suites.
+  bind_with_insecure_http:
+    type: boolean
+    description: |
+      From the earlier etcd charms: refused unless false. See option tls.
+  client-certificate-domain:
+    type: string
+    description: |
+      From the earlier etcd charms: refused unless empty. Use certificate-extra-sans.
+  peer-certificate-domain:
+    type: string
+    description: |
+      From the earlier etcd charms: refused unless empty. Use certificate-extra-sans.
+  tls-client-private-key:
+    type: string
+    description: |
+      From the earlier etcd charms: refused unless empty. Each unit generates its key.
+  tls-peer-private-key:
+    type: string
+    description: |
+      From the earlier etcd charms: refused unless empty. Each unit generates its key.
+  channel:
+    type: string
+    description: |
+      From the earlier etcd charms: has no effect. The charm bundles the server.
+  snapd_refresh:
+    type: string
+    description: |
+      From the earlier etcd charms: has no effect. The charm installs no snap.
+  nagios_context:
+    type: string
+    description: |
+      From the earlier etcd charms: has no effect. Relate cos-agent for monitoring.
+  nagios_servicegroups:
+    type: string
+    description: |
+      From the earlier etcd charms: has no effect. Relate cos-agent for monitoring.

@@ -71,3 +71,9 @@ resources:
       A release archive to run instead of the release bundled with the charm, for models without
       network access. Used only while option bin-source is empty and option source-sum is set to its
       checksum. Attach an empty file to remove it.
+  snapshot:
+    type: file
+    filename: snapshot.tar.gz
+    description: |
+      An etcd or Quorate snapshot for action restore with snapshot=true, compressed with gzip or in
+      a .tar.gz archive. Attaching it restores nothing by itself. An empty file means none.

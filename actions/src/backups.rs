@@ -71,51 +71,89 @@ fn listed(backups: &[Backup]) -> Vec<&Backup> {
     listed.split_off(listed.len().saturating_sub(LISTED_MAX))
 }
 
-/// Restores the whole application to `backup-id`, `revision` or `time`.
+/// Restores the whole application to `backup-id`, `revision` or `time`, or from resource `snapshot`.
 ///
 /// # Errors
 ///
-/// Unless exactly one of the three is given, or when the restore fails. The application keeps its data in both cases.
+/// Unless exactly one of the four is given, or when the restore fails. The application keeps its data in both cases.
 pub fn restore(unit: &Unit, parameters: &Parameters) -> Outcome {
-    let point = point(parameters)?;
+    let source = source(parameters)?;
     // Read the revision first: the member may belong to an interrupted restore, which is about to be undone.
     let revision_seen = status(unit).map_or(0, |status| status.revision);
     refresh(unit);
-    let config = unit.tools.config_get()?;
-    let mut quoratectl = Quoratectl::new(unit, &config)?;
-    quoratectl.add_identity(unit, &config)?;
-    let attempt = hooks::restore::restore(unit, &quoratectl, &point, revision_seen);
+    let attempt = match source {
+        RestoreSource::Backup(point) => {
+            let config = unit.tools.config_get()?;
+            let mut quoratectl = Quoratectl::new(unit, &config)?;
+            quoratectl.add_identity(unit, &config)?;
+            let restored = hooks::restore::restore(unit, &quoratectl, &point, revision_seen);
+            restored.map(|(backup, attempt)| (Some(backup), attempt))
+        }
+        RestoreSource::Snapshot { skips_hash_check } => {
+            let restored = hooks::restore::restore_snapshot(unit, skips_hash_check, revision_seen);
+            restored.map(|attempt| (None, attempt))
+        }
+    };
     refresh(unit);
-    let (Backup { id, revision, time, .. }, attempt) =
+    let (backup, attempt) =
         attempt.map_err(|error| Failure::new(format!("nothing was restored: {error}")))?;
     let (restore, archive) = (attempt.restore, attempt.archive.display().to_string());
+    let what = match &backup {
+        Some(Backup { id, revision, time, .. }) => {
+            format!("revision {revision} from backup {id} of {time}")
+        }
+        None => "resource snapshot".to_owned(),
+    };
     let output = format!(
-        "restored revision {revision} from backup {id} of {time} as cluster {}, which continues at revision \
-         {}; the other units rejoin automatically; this unit's previous data is archived in {archive}",
+        "restored {what} as cluster {}, which continues at revision {}; the other units rejoin \
+         automatically; this unit's previous data is archived in {archive}",
         restore.cluster_id, restore.revision
     );
-    Ok(results([
+    let mut results = results([
         ("output", output),
-        ("backup-id", id),
         ("cluster-id", restore.cluster_id),
         ("revision", restore.revision.to_string()),
         ("old-data", archive),
-    ]))
+    ]);
+    results.extend(backup.map(|backup| ("backup-id".to_owned(), backup.id)));
+    Ok(results)
 }
 
-fn point(parameters: &Parameters) -> Result<RestorePoint, Failure> {
+/// Where the restored data comes from.
+#[derive(Debug, PartialEq, Eq)]
+enum RestoreSource {
+    Backup(RestorePoint),
+    Snapshot { skips_hash_check: bool },
+}
+
+fn source(parameters: &Parameters) -> Result<RestoreSource, Failure> {
     let text = |name| parameters.string(name).map(|text| text.map(|text| text.trim().to_owned()));
+    let is_set = |name| parameters.bool(name).map(|value| value == Some(true));
     let line = parameters.int("line")?.map(i64::unsigned_abs);
-    match (text("backup-id")?, parameters.int("revision")?, text("time")?) {
-        (Some(id), None, None) if !id.is_empty() => Ok(RestorePoint::Id(id)),
-        (None, Some(revision @ 1..), None) => {
-            Ok(RestorePoint::Revision(revision.unsigned_abs(), line))
+    let (is_snapshot, skips_hash_check) = (is_set("snapshot")?, is_set("skip-hash-check")?);
+    let point = match (text("backup-id")?, parameters.int("revision")?, text("time")?, is_snapshot)
+    {
+        (None, None, None, true) if line.is_some() => {
+            return Err(Failure::new("parameter line does not apply to a snapshot: remove it"));
         }
-        (None, None, Some(time)) if !time.is_empty() => Ok(RestorePoint::Time(time, line)),
-        _ => Err(Failure::new(
-            "specify exactly one of backup-id, revision and time; action list-backups shows the available \
-             values",
-        )),
+        (None, None, None, true) => return Ok(RestoreSource::Snapshot { skips_hash_check }),
+        (Some(id), None, None, false) if !id.is_empty() => RestorePoint::Id(id),
+        (None, Some(revision @ 1..), None, false) => {
+            RestorePoint::Revision(revision.unsigned_abs(), line)
+        }
+        (None, None, Some(time), false) if !time.is_empty() => RestorePoint::Time(time, line),
+        _ => {
+            return Err(Failure::new(
+                "specify exactly one of backup-id, revision, time and snapshot=true; action list-backups \
+                 shows the available backups",
+            ));
+        }
+    };
+    match skips_hash_check {
+        true => {
+            Err(Failure::new("parameter skip-hash-check applies only to a snapshot: remove it"))
+        }
+        false => Ok(RestoreSource::Backup(point)),
     }
 }
 
@@ -128,6 +166,21 @@ impl From<BackupError> for Failure {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_snapshot_excludes_the_parameters_of_backups() {
+        let of = |json| source(&Parameters::from_parameters(serde_json::from_str(json).unwrap()));
+        let snapshot = of(r#"{"snapshot":true,"skip-hash-check":true}"#);
+        assert_eq!(snapshot, Ok(RestoreSource::Snapshot { skips_hash_check: true }));
+        for (json, start) in [
+            (r#"{"snapshot":false}"#, "specify exactly one"),
+            (r#"{"snapshot":true,"revision":2}"#, "specify exactly one"),
+            (r#"{"snapshot":true,"line":2}"#, "parameter line"),
+            (r#"{"revision":2,"skip-hash-check":true}"#, "parameter skip-hash-check"),
+        ] {
+            assert!(of(json).unwrap_err().message.starts_with(start), "{json}");
+        }
+    }
 
     #[test]
     fn a_long_list_keeps_both_ends_of_the_newest_chains() {

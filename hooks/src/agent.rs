@@ -4,12 +4,14 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::command::{self, CommandError};
 use crate::health::Health;
 use crate::paths::Paths;
+use crate::recovery_plan::{Recovered, RecoveryPlan};
 
 /// Exit code of `quorate admin` when nothing listens on the socket.
 const EXIT_NOT_LISTENING: i32 = 3;
@@ -22,6 +24,9 @@ const LEAVE_MAX: Duration = Duration::from_secs(75);
 
 /// Timeout of operations on the whole database.
 const MAINTENANCE_TIMEOUT: Duration = Duration::from_secs(300);
+
+/// Timeout of a recovery, which copies the database.
+const RECOVERY_MAX: Duration = Duration::from_secs(3600);
 
 /// Time that `quorate admin` gets beyond its own timeout before it is killed.
 const SLACK: Duration = Duration::from_secs(5);
@@ -229,9 +234,7 @@ impl Agent {
     /// When the `quorate` program is missing.
     pub fn status(&self) -> Result<Option<AgentStatus>, AgentError> {
         match self.ask(&["status"], REQUEST_TIMEOUT) {
-            Ok(answer) => serde_json::from_value(answer)
-                .map(Some)
-                .map_err(|error| AgentError::InvalidResponse(error.to_string())),
+            Ok(answer) => parsed(answer).map(Some),
             Err(AgentError::Command(CommandError::NotRun { program, source })) => {
                 Err(CommandError::NotRun { program, source }.into())
             }
@@ -335,6 +338,24 @@ impl Agent {
         Ok(())
     }
 
+    /// Compares the survivors after quorum loss, and changes nothing.
+    ///
+    /// # Errors
+    ///
+    /// Code `no-member` on a unit without data.
+    pub fn recovery_plan(&self) -> Result<RecoveryPlan, AgentError> {
+        parsed(self.ask(&["recover"], REQUEST_TIMEOUT)?)
+    }
+
+    /// Makes this member the only member of a new cluster. `token` is [`RecoveryPlan::confirmation`].
+    ///
+    /// # Errors
+    ///
+    /// Code `plan-changed`, the new verdict, or `failed`. The member then keeps its data.
+    pub fn recover(&self, token: &str) -> Result<Recovered, AgentError> {
+        parsed(self.ask(&["recover", "--confirm", token], RECOVERY_MAX)?)
+    }
+
     fn ask(&self, words: &[&str], time_max: Duration) -> Result<Value, AgentError> {
         let mut command = Command::new(&self.program);
         command.env_clear().arg("admin").arg("--socket").arg(&self.socket);
@@ -351,6 +372,10 @@ impl Agent {
             _ => Err(refusal(answer()?)),
         }
     }
+}
+
+fn parsed<T: DeserializeOwned>(answer: Value) -> Result<T, AgentError> {
+    serde_json::from_value(answer).map_err(|error| AgentError::InvalidResponse(error.to_string()))
 }
 
 fn refusal(answer: Value) -> AgentError {

@@ -21,6 +21,7 @@ use crate::folders;
 use crate::limits::Limits;
 use crate::options;
 use crate::ports;
+use crate::refresh::Progress;
 use crate::removal;
 use crate::report::Outcome;
 use crate::restart::{self, RestartLock};
@@ -135,8 +136,10 @@ impl Charm<'_> {
             },
             ReleaseChoice::Problem(line) => (self.fall_back()?, Some(line), None),
         };
-        let problem = run.problem.clone().or(problem);
-        let wanted = self.generation(&run.settings, release);
+        let (kept, pause) = self.pause(run, &release).unzip();
+        let is_paused = kept.is_some();
+        let problem = run.problem.clone().or(problem).or(pause);
+        let wanted = self.generation(&run.settings, kept.unwrap_or_else(|| release.clone()));
         let outcome = match self.refusal(&run.settings, &wanted)? {
             None => {
                 if let Some(change) = self.stored.refused.take().and_then(|one| one.change) {
@@ -150,7 +153,9 @@ impl Charm<'_> {
             }
         };
         let archive = data_dir::newest_archive(&run.claim.data.path);
-        Ok(Outcome { problem: outcome.problem.or(problem), hint, archive, ..outcome })
+        let running = self.stored.running.clone().unwrap_or_default().release;
+        let refresh = Some(Progress { wanted: release, running, is_paused });
+        Ok(Outcome { problem: outcome.problem.or(problem), hint, archive, refresh, ..outcome })
     }
 
     /// Runs with the last good options and release. Seeds, role and addresses use current values, because an operator

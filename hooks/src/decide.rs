@@ -7,6 +7,7 @@ use juju::{Hook, RelationEvent, StorageEvent, UnitName};
 use crate::agent::{AgentStatus, Member, State};
 use crate::certificates::provider;
 use crate::data_location::{DataDirClaim, DataLocation, data_location};
+use crate::defaults;
 use crate::facts::{Facts, PeerRelation, Service};
 use crate::settings::{Connectivity, Role, Settings};
 use crate::stored_state::{Generation, Leaving};
@@ -113,6 +114,10 @@ fn member_plan(facts: &Facts) -> MemberPlan {
         (Ok(options), _) => (options, None),
         (Err(line), Some(last)) => (last, Some(line.clone())),
         (Err(line), None) => return MemberPlan::Blocked(line.clone()),
+    };
+    let problem = problem.or(facts.extra_sans.clone().err()).or(facts.pause.clone().err());
+    let Some(options) = &defaults::resolve(facts, options) else {
+        return MemberPlan::Wait("waiting for the Juju leader to choose the quota".to_owned());
     };
     if facts.security.phase.is_none() {
         let line = facts.security.waiting.clone();

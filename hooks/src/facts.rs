@@ -6,9 +6,12 @@ use juju::{Hook, Model, RelationId, UnitName};
 
 use crate::agent::AgentStatus;
 use crate::certificates::Security;
+use crate::certificates::extra_sans::ExtraSans;
 use crate::data_dir::DataDir;
+use crate::defaults::Capacity;
 use crate::options::Options;
 use crate::paths::Paths;
+use crate::refresh::Pause;
 use crate::restore::Restore;
 use crate::source::Source;
 use crate::storage::Storage;
@@ -38,6 +41,12 @@ pub struct Facts {
     pub addresses: Addresses,
     /// The options of the member, or what is wrong with them.
     pub options: Result<Options, String>,
+    /// Option `certificate-extra-sans`, or what is wrong with it.
+    pub extra_sans: ExtraSans,
+    /// Option `pause-after-unit-refresh`, or what is wrong with it.
+    pub pause: Result<Pause, String>,
+    /// This machine's memory and disk; `None` if they cannot be measured.
+    pub capacity: Option<Capacity>,
     /// The configured release, or the error in its options.
     pub source: Result<Source, String>,
     /// The peer relation, once it exists.

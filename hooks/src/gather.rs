@@ -11,14 +11,16 @@ use juju::{
 };
 
 use crate::agent::Agent;
-use crate::certificates::Security;
+use crate::certificates::{Security, extra_sans};
 use crate::data_dir::DataDir;
 use crate::databag::Endpoint;
+use crate::defaults::Capacity;
 use crate::error::Error;
 use crate::facts::{Addresses, Facts, Goal, PeerRelation};
 use crate::files::FileError;
 use crate::options::Options;
 use crate::paths::Paths;
+use crate::refresh::Pause;
 use crate::resource;
 use crate::service::Service;
 use crate::source::Source;
@@ -51,6 +53,7 @@ pub fn gather(
     let resource = resource::read(tools, &environment.hook, &source, now_s, stored);
     let relation = environment.relation.as_ref();
     let (peer, goal) = peer_and_goal(environment, tools)?;
+    let storage = Storage::read(tools)?;
     Ok(Facts {
         hook: environment.hook.clone(),
         unit: environment.unit.clone(),
@@ -61,13 +64,16 @@ pub fn gather(
         is_juju_leader: tools.is_leader()?,
         addresses: addresses(tools),
         options: Options::read(&config),
+        extra_sans: extra_sans::read(&config, &environment.unit),
+        pause: Pause::read(&config),
+        capacity: Capacity::read(&storage, &paths.data()),
         source,
         peer,
         goal,
         agent: Agent::new(paths).status()?,
         service: service.state()?,
         stored: stored.clone(),
-        storage: Storage::read(tools)?,
+        storage,
         local: DataDir::read(paths.data())?,
         resource,
         security: Security::default(),

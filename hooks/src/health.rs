@@ -67,7 +67,7 @@ impl fmt::Display for Reason {
         match self {
             Self::QuorumLost(removed) => write!(
                 f,
-                "quorum lost, {} removed: run quorate recover (docs/recovery.md) or action restore",
+                "quorum lost, {} removed: run action rebuild-cluster, or action restore",
                 removed.join(", ")
             ),
             Self::NoQuorum(silent) if silent.is_empty() => f.write_str(

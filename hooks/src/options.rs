@@ -4,6 +4,7 @@ use juju::Config;
 use serde::{Deserialize, Serialize};
 
 use crate::option_values::{boolean, int, shown, text};
+use crate::{defaults, earlier_options};
 
 /// Longest `extra-args`, in bytes.
 const EXTRA_ARGS_BYTES_MAX: usize = 4096;
@@ -85,7 +86,7 @@ pub struct Options {
     pub quota_bytes: i64,
     /// `auto-compaction-mode`: `periodic` or `revision`.
     pub compaction_mode: String,
-    /// `auto-compaction-retention`; the agent checks it.
+    /// `auto-compaction-retention`; the agent checks it, after [`defaults`] has replaced `auto`.
     pub compaction_retention: String,
     /// `bind-to-all-interfaces`.
     pub is_bound_to_all: bool,
@@ -109,6 +110,10 @@ impl Options {
     ///
     /// One line for the first option that is wrong.
     pub fn read(config: &Config) -> Result<Self, String> {
+        earlier_options::read_with(config, Self::read_current)
+    }
+
+    fn read_current(config: &Config) -> Result<Self, String> {
         let options = Self {
             port: port(config, "port", 2379)?,
             management_port: port(config, "management-port", 2380)?,
@@ -116,7 +121,7 @@ impl Options {
             election_ms: int(config, "election-timeout", 1000)?,
             quota_bytes: int(config, "quota-backend-bytes", 0)?,
             compaction_mode: text(config, "auto-compaction-mode", "periodic")?.to_ascii_lowercase(),
-            compaction_retention: text(config, "auto-compaction-retention", "0")?,
+            compaction_retention: text(config, "auto-compaction-retention", defaults::AUTO)?,
             is_bound_to_all: boolean(config, "bind-to-all-interfaces", true)?,
             is_tls: boolean(config, "tls", false)?,
             tls_grace_s: grace(config)?,

@@ -12,9 +12,11 @@ use crate::certificates::credentials::MEMBER;
 use crate::cos_agent;
 use crate::databag::{self, Endpoint, Entries};
 use crate::decide::{self, MemberPlan, Plan};
+use crate::defaults;
 use crate::error::Error;
 use crate::facts::{Facts, PeerRelation};
 use crate::peer_hooks;
+use crate::refresh;
 use crate::relations::{listed, unless_gone};
 use crate::report::{self, OtherUnit, Outcome, StatusMessage};
 use crate::restore::{self, Restore};
@@ -69,6 +71,9 @@ fn publish_once(
         if let Some(restore) = followed(plan, peer, &peer.own) {
             entries.insert(restore::KEY, restore.to_json());
         }
+        if let Some(progress) = &outcome.refresh {
+            entries.extend(refresh::entries(&peer.own, progress));
+        }
         entries.insert(trial::FAILED, outcome.failed_change.clone().unwrap_or_default());
         entries.extend(peer_hooks::entries(facts, &plan.member_plan, outcome, &shown));
         write(tools, &peer.id, Scope::Unit, &peer.own, &entries)?;
@@ -119,6 +124,8 @@ fn publish_app(
             ("founder", bootstrap_plan.bootstrap_unit.to_string()),
         ]);
     }
+    let quota = defaults::entry(facts, plan.bootstrap_plan.is_some());
+    entries.extend(quota.map(|quota| (defaults::KEY, quota)));
     entries.extend(certificates.clone());
     write(tools, &peer.id, Scope::App, &peer.app, &entries)
 }

@@ -7,8 +7,10 @@ use juju::{Status, UnitName};
 
 use crate::agent::{AgentStatus, State};
 use crate::decide::MemberPlan;
+use crate::defaults;
 use crate::facts::{Facts, Service};
 use crate::health::{Health, Reason, judge};
+use crate::refresh::Progress;
 use crate::settings::Settings;
 use crate::storage::Storage;
 use crate::stored_state::Leaving;
@@ -38,6 +40,8 @@ pub struct Outcome {
     pub archive: Option<PathBuf>,
     /// Name of the change that failed here, if one did; see [`crate::trial`].
     pub failed_change: Option<String>,
+    /// This unit's position in a change of release; `None` if the member must not run.
+    pub refresh: Option<Progress>,
     /// The problem that prevents backups, if any.
     pub backups: Option<StatusMessage>,
     /// A problem or the progress of authentication; with status `active`, a warning.
@@ -102,6 +106,11 @@ fn most_urgent(facts: &Facts, member_plan: &MemberPlan, outcome: &Outcome) -> St
             let service = facts.paths.service();
             (Status::Blocked, format!("service {service} is down: see journalctl -u {service}"))
         }
+    };
+    let warning = outcome.agent.as_ref().and_then(|agent| defaults::space_warning(facts, agent));
+    let shown = match (shown, warning) {
+        ((Status::Active, line), Some(warning)) => (Status::Active, format!("{line}; {warning}")),
+        (shown, _) => shown,
     };
     let hint = outcome.hint.clone().or_else(|| unused_storage(facts, member_plan));
     let notes = outcome.backups.iter().chain(&outcome.auth);

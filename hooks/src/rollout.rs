@@ -7,7 +7,7 @@ use crate::report::Outcome;
 use crate::restart;
 use crate::settings::Settings;
 use crate::stored_state::Generation;
-use crate::{ports, software, trial};
+use crate::{ports, refresh, software, trial};
 
 impl Charm<'_> {
     /// The reason not to try `wanted` at all, if any.
@@ -31,6 +31,17 @@ impl Charm<'_> {
             Some(unit) => Ok(Some(self.failed_elsewhere(wanted, &unit.to_string()))),
             None => self.check(settings, &wanted.release),
         }
+    }
+
+    /// The release to keep and the status message, while the change to `release` is paused. A release that failed on
+    /// another unit is refused instead, because resuming would not help.
+    pub(crate) fn pause(&self, run: &Run, release: &str) -> Option<(String, String)> {
+        let change = trial::name(release, &run.settings.options);
+        if trial::failed_at(self.facts.peer.as_ref()?, &change).is_some() {
+            return None;
+        }
+        let message = refresh::pause_message(self.facts, release)?;
+        Some((self.stored.running.as_ref()?.release.clone(), message))
     }
 
     /// Newly configured ports that another program is using.

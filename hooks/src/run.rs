@@ -59,6 +59,16 @@ impl Unit {
         let limits = Limits::default();
         Ok(Self { environment, tools: Tools::new(), paths, service, limits })
     }
+
+    /// Gathers the facts for an action, and changes nothing.
+    ///
+    /// # Errors
+    ///
+    /// When a hook tool fails or the machine's state cannot be read.
+    pub fn observe(&self) -> Result<Facts, Error> {
+        let mut stored = StateFile::new(&self.paths.charm_state()).read()?;
+        gather(&self.environment, &self.tools, &self.paths, &self.service, &mut stored)
+    }
 }
 
 /// Runs `hook` and returns the process exit code.

@@ -51,8 +51,11 @@ fn action(name: &str) -> Option<Action> {
         "list-backups" => actions::list_backups,
         "member-list" => actions::member_list,
         "package-client-credentials" => actions::package_client_credentials,
+        "pre-refresh-check" => actions::pre_refresh_check,
+        "rebuild-cluster" => actions::rebuild_cluster,
         "renew-certificates" => actions::renew_certificates,
         "restore" => actions::restore,
+        "resume-refresh" => actions::resume_refresh,
         "rollback-release" => actions::rollback_release,
         _ => return None,
     })

@@ -6,8 +6,9 @@ use juju::{Bag, Level, RelationId, UnitName};
 
 use super::app_databag::{AppDatabag, IssuedCertificate};
 use super::authority::{BuiltInCa, CERTIFICATE_DAYS};
-use super::credentials::{CredentialStore, Issuer, SubjectNames};
+use super::credentials::{CredentialStore, Issuer, MEMBER, SubjectNames};
 use super::crypto::{self, KeyAndRequest};
+use super::extra_sans;
 use super::issuer::ProviderState;
 use super::pem::fingerprint;
 use super::phase::Phase;
@@ -88,12 +89,21 @@ impl<'a> Context<'a> {
     }
 
     /// The certificates that this unit needs, by purpose. The Juju leader also requests the client certificates.
-    pub(super) fn needs(&self, app_databag: &AppDatabag) -> BTreeMap<String, SubjectNames> {
+    pub(super) fn needs(
+        &self,
+        store: &CredentialStore,
+        app_databag: &AppDatabag,
+    ) -> BTreeMap<String, SubjectNames> {
         let unit = &self.facts.unit;
         let nothing = BTreeMap::new();
         let is_mine = self.facts.is_juju_leader || app_databag.clients.is_none();
         let relations = if is_mine { &self.relations } else { &nothing };
-        unit::needs(unit.app(), &unit.member_name(), &self.facts.addresses, relations)
+        let mut needs =
+            unit::needs(unit.app(), &unit.member_name(), &self.facts.addresses, relations);
+        if let Some(member) = needs.get_mut(MEMBER) {
+            extra_sans::add(member, &self.facts.extra_sans, store);
+        }
+        needs
     }
 
     /// Creates the CSRs that are due.

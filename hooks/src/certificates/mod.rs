@@ -22,6 +22,7 @@ pub mod authority;
 mod context;
 pub mod credentials;
 pub mod crypto;
+pub mod extra_sans;
 mod install;
 pub mod issuer;
 mod owned_secret;

@@ -114,7 +114,7 @@ impl Certificates {
         }
         let clients = app_databag.clients.as_ref().filter(|_| facts.is_juju_leader);
         unit::adopt_client_certificates(&mut store, clients.unwrap_or(&BTreeMap::new()));
-        let needs = context.needs(&app_databag);
+        let needs = context.needs(&store, &app_databag);
         context.ask(&mut store, &needs)?;
         let (mut offers, refusals) = partitioned(context.answered(&store, &needs));
         let (mut app_databag, mut app_entries) = match facts.is_juju_leader {

@@ -2,12 +2,10 @@
 //! the new cluster once it serves.
 
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
-use juju::{Changes, Scope};
 use serde::{Deserialize, Serialize};
 
-use super::{KEY, Restore, log_archived, stop_member, unused_archive};
+use super::{READY_MAX, Restore, log_archived, stop_member, unused_archive};
 use crate::agent::Agent;
 use crate::backup::{Backup, BackupError, Quoratectl, RestorePoint};
 use crate::data_dir::{self, DataDir};
@@ -23,9 +21,6 @@ use crate::stored_state::{StateFile, StoredState};
 /// How far the revision jumps past the highest known one. Lost members may have had higher revisions.
 const REVISION_BUMP: u64 = 1_000_000_000;
 
-/// How long the restored member may take to load its database.
-const READY_MAX: Duration = Duration::from_secs(900);
-
 /// A restore by this unit that Juju may not have committed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RestoreAttempt {
@@ -33,6 +28,23 @@ pub struct RestoreAttempt {
     pub restore: Restore,
     /// Where the previous data is archived.
     pub archive: PathBuf,
+}
+
+/// Where and as which member the new data directory is built.
+pub(super) struct Staging<'a> {
+    /// Does not exist yet.
+    pub(super) data_dir: &'a Path,
+    pub(super) peer_url: &'a str,
+    pub(super) token: &'a str,
+    /// The highest revision that this unit knows the application to have reached.
+    revision_seen: u64,
+}
+
+impl Staging<'_> {
+    /// The amount by which to raise restored data that has at least `revision`.
+    pub(super) fn bump_from(&self, revision: u64) -> u64 {
+        REVISION_BUMP + self.revision_seen.saturating_sub(revision)
+    }
 }
 
 /// Restores `point` on this unit and announces it. Revisions continue above `revision_seen`. The caller must reconcile
@@ -47,33 +59,45 @@ pub fn restore(
     point: &RestorePoint,
     revision_seen: u64,
 ) -> Result<(Backup, RestoreAttempt), BackupError> {
+    replace_data(unit, revision_seen, |staging| {
+        let highest = staging.revision_seen.max(quoratectl.reserve(0)?);
+        let bump = bump(point, highest, &quoratectl.list()?);
+        drop(unit.tools.action_log("fetching and verifying the backup"));
+        // No --wal-dir: the member creates its log there at its first start, under its own account.
+        let backup =
+            quoratectl.restore(point, staging.data_dir, staging.peer_url, staging.token, bump)?;
+        // Another application may restore the same backup after this one is lost.
+        if let Err(error) = quoratectl.reserve(backup.revision + bump) {
+            let warning =
+                format!("a later restore into a new application may repeat revisions: {error}");
+            drop(unit.tools.action_log(&warning));
+        }
+        Ok(backup)
+    })
+}
+
+/// Lets `stage` build a data directory, starts the member with it, and announces the new cluster.
+pub(super) fn replace_data<T>(
+    unit: &Unit,
+    revision_seen: u64,
+    stage: impl FnOnce(&Staging<'_>) -> Result<T, BackupError>,
+) -> Result<(T, RestoreAttempt), BackupError> {
     let state_file = StateFile::new(&unit.paths.charm_state());
     let mut stored = state_file.read()?;
     let facts = gather(&unit.environment, &unit.tools, &unit.paths, &unit.service, &mut stored)?;
     let (peer, peer_url, data) = member_to_replace(&facts)?;
-    let last = Restore::newest(peer);
-    let highest = revision_seen
+    let revision_seen = revision_seen
         .max(facts.agent.as_ref().map_or(0, |agent| agent.revision))
-        .max(last.as_ref().map_or(0, |last| last.revision))
-        .max(quoratectl.reserve(0)?);
-    let bump = bump(point, highest, &quoratectl.list()?);
+        .max(Restore::newest(peer).map_or(0, |last| last.revision));
 
-    drop(unit.tools.action_log("fetching and verifying the backup"));
     let staged = staging(&data.path).join("data");
     files::make_private_folder(&staging(&data.path))?;
-    // No --wal-dir: the member creates its log there at its first start, under its own account.
-    let backup = quoratectl.restore(point, &staged, peer_url, &facts.fresh_token, bump)?;
-    // Another application may restore the same backup after this one is lost.
-    if let Err(error) = quoratectl.reserve(backup.revision + bump) {
-        let warning =
-            format!("a later restore into a new application may repeat revisions: {error}");
-        drop(unit.tools.action_log(&warning));
-    }
+    let token = &facts.fresh_token;
+    let source = stage(&Staging { data_dir: &staged, peer_url, token, revision_seen })?;
     let cluster_id = DataDir::read(staged.clone())?.cluster_id;
     let cluster_id = cluster_id.ok_or_else(|| format!("no member in {}", staged.display()))?;
-    let serial = last.map_or(0, |last| last.serial) + 1;
     let mut attempt = RestoreAttempt {
-        restore: Restore { serial, at_s: facts.now_s, cluster_id, revision: 0 },
+        restore: Restore::next(peer, facts.now_s, cluster_id),
         archive: unused_archive(&data, facts.now_s),
     };
     stored.restore_attempt = Some(attempt.clone());
@@ -87,9 +111,8 @@ pub fn restore(
             unit.paths.service()
         )
     })?;
-    let announcement = Changes::from([(KEY.to_owned(), Some(attempt.restore.to_json()))]);
-    unit.tools.relation_set(&peer.id, Scope::Unit, &announcement)?;
-    Ok((backup, attempt))
+    attempt.restore.announce(unit, peer)?;
+    Ok((source, attempt))
 }
 
 /// Undoes an attempt that was not announced, or clears the record of one that was. Returns true if it was undone.

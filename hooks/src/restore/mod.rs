@@ -1,4 +1,4 @@
-//! Restores the whole application from a backup.
+//! Replaces the application's cluster: from a backup, from a [snapshot] file, or by a [rebuild] after quorum loss.
 //!
 //! One unit restores the backup as a new single-member cluster ([`attempt`]) and announces it in its peer databag. Each
 //! other unit that reads the announcement archives its data, copies the announcement to its own databag, and joins the
@@ -8,11 +8,14 @@
 //! next hook. Finishing it instead would let a machine that returns after a week roll the application back by a week.
 
 mod attempt;
+mod rebuild;
+mod snapshot;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
-use juju::Level;
+use juju::{Changes, Level, Scope};
 use serde::{Deserialize, Serialize};
 
 use crate::data_dir::{self, DataDir};
@@ -24,9 +27,14 @@ use crate::run::Unit;
 use crate::stored_state::{StateFile, StoredState};
 
 pub use attempt::{RestoreAttempt, restore};
+pub use rebuild::announce_rebuild;
+pub use snapshot::restore_snapshot;
 
 /// Key of the announcement in the unit and application databags.
 pub const KEY: &str = "restore";
+
+/// How long the member of the new cluster may take to load its database.
+const READY_MAX: Duration = Duration::from_secs(900);
 
 /// The announcement of a restore. The greatest announcement wins; fields compare in declaration order.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -57,6 +65,18 @@ impl Restore {
         Self::newest(peer).filter(|newest| Self::of(bag).as_ref() != Some(newest))
     }
 
+    /// An announcement that wins over all in the peer relation. Its revision is not known yet.
+    fn next(peer: &PeerRelation, at_s: u64, cluster_id: String) -> Self {
+        let serial = Self::newest(peer).map_or(0, |last| last.serial) + 1;
+        Self { serial, at_s, cluster_id, revision: 0 }
+    }
+
+    /// Writes the announcement to this unit's databag.
+    fn announce(&self, unit: &Unit, peer: &PeerRelation) -> Result<(), juju::Error> {
+        let changes = Changes::from([(KEY.to_owned(), Some(self.to_json()))]);
+        unit.tools.relation_set(&peer.id, Scope::Unit, &changes)
+    }
+
     /// Serializes the announcement for a databag.
     pub fn to_json(&self) -> String {
         serde_json::to_string(self).expect("a restore always serializes to JSON")
@@ -79,18 +99,22 @@ pub(crate) fn reconcile(
     let data_dir = &run.claim.data.path;
     let is_undone = attempt::conclude(unit, peer, data_dir, stored)?;
     let Some(restore) = Restore::missing_in(peer, &peer.own) else { return Ok(is_undone) };
-    let data = DataDir::read(data_dir.clone())?;
-    if data.cluster_id == peer.current_cluster_id() {
+    if DataDir::read(data_dir.clone())?.cluster_id == peer.current_cluster_id() {
         return Ok(is_undone);
     }
     stop_member(unit)?;
+    // A running member finds a rebuilt cluster by itself, and may have joined it just now.
+    let data = DataDir::read(data_dir.clone())?;
+    if data.cluster_id == peer.current_cluster_id() {
+        return Ok(true);
+    }
     stored.seeds.clear();
     stored.is_proven = false;
     StateFile::new(&unit.paths.charm_state()).write(stored)?;
     // Another application's data is archived with its marker when the directory is claimed.
     if data.has_contents && !run.claim.is_foreign {
         let archive = unused_archive(&data, facts.now_s);
-        log_archived(unit, &format!("restored as cluster {}", restore.cluster_id), &data, &archive);
+        log_archived(unit, &format!("replaced by cluster {}", restore.cluster_id), &data, &archive);
         files::rename(data_dir, &archive)?;
     }
     Ok(true)

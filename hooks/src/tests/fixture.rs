@@ -1,6 +1,6 @@
 //! Baseline facts for tests.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use juju::{Config, Hook};
@@ -11,6 +11,7 @@ use crate::data_dir::DataDir;
 use crate::facts::{Addresses, Facts, PeerRelation, Service};
 use crate::options::Options;
 use crate::paths::Paths;
+use crate::refresh::Pause;
 use crate::source::Source;
 use crate::storage::{Disk, Storage};
 use crate::stored_state::{Resource, StoredState};
@@ -52,6 +53,9 @@ pub(super) fn unit(number: u32, others: &[u32]) -> Facts {
             ..Addresses::default()
         },
         options: Options::read(&config("{}")),
+        extra_sans: Ok(BTreeSet::new()),
+        pause: Ok(Pause::None),
+        capacity: None,
         source: Ok(Source::Carried { sum: None }),
         peer: Some(PeerRelation {
             id: "cluster:0".parse().unwrap(),

@@ -151,15 +151,16 @@ fn beside_another() -> Machine {
 }
 
 /// The change name that another unit publishes for the broken release with these tests' options.
-fn failed_change() -> String {
+fn failed_change(machine: &Machine) -> String {
+    let facts = machine.unit("update-status").observe().unwrap();
     let options = Options::read(&juju::Config::from_config(serde_json::Map::new())).unwrap();
-    trial::name(BROKEN, &options)
+    trial::name(BROKEN, &crate::defaults::resolve(&facts, &options).unwrap())
 }
 
 #[test]
 fn a_release_that_failed_on_another_unit_is_not_tried() {
     let machine = beside_another();
-    let bag = serde_json::json!({ trial::FAILED: failed_change() });
+    let bag = serde_json::json!({ trial::FAILED: failed_change(&machine) });
     machine.write("bag-other", &bag.to_string());
     let carried = current(&machine);
     machine.hook("config-changed");
@@ -187,7 +188,7 @@ fn new_unit_starts_with_the_bundled_release_when_the_configured_one_has_failed()
     let app = r#"{"token":"T","founder":"etcd/1","cluster-id":"aa","cluster-state":"existing"}"#;
     machine.write("bag-app", app);
     machine.write("config", &of_url("http://x/y", BAD));
-    let bag = serde_json::json!({ trial::FAILED: failed_change(), "state": "member" });
+    let bag = serde_json::json!({ trial::FAILED: failed_change(&machine), "state": "member" });
     machine.write("bag-other", &bag.to_string());
     machine.hook("config-changed");
     let status = machine.status();

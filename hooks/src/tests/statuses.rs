@@ -196,7 +196,7 @@ fn removed_units_are_not_reported_as_unreachable_and_quorum_loss_blocks() {
     facts.goal.as_mut().unwrap().remove(&"etcd/2".parse().unwrap());
     let (status, message) = shown(&facts);
     assert_eq!(status, Status::Blocked);
-    assert!(message.contains("quorum lost") && message.contains("action restore"), "{message}");
+    assert!(message.contains("quorum lost") && message.contains("rebuild-cluster"), "{message}");
     assert!(message.len() <= 120, "juju status cuts it: {message}");
 }
 

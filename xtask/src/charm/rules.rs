@@ -45,7 +45,16 @@ fn text<'a>(mapping: &'a Mapping, key: &str) -> &'a str {
     mapping.get(key).and_then(Value::as_str).unwrap_or_default()
 }
 
+/// This charm's own options.
 fn options() -> BTreeMap<String, Mapping> {
+    all_options().into_iter().filter(|(_, option)| !is_of_earlier_charms(option)).collect()
+}
+
+fn is_of_earlier_charms(option: &Mapping) -> bool {
+    text(option, "description").starts_with("From the earlier etcd charms: ")
+}
+
+fn all_options() -> BTreeMap<String, Mapping> {
     let options = section(&descriptor("config.yaml"), "options");
     keys(&options).into_iter().map(|name| (name.clone(), section(&options, &name))).collect()
 }
@@ -290,6 +299,16 @@ fn the_page_lists_the_options_with_type_and_default() {
     let documented: BTreeMap<_, _> =
         table("Options").into_iter().map(|(name, cells)| (name, cells[..2].to_vec())).collect();
     assert_eq!(documented, declared);
+}
+
+#[test]
+fn options_of_the_earlier_charms_have_no_default_and_are_on_the_page() {
+    let page = fs::read_to_string(root().join("docs/charm.md")).unwrap();
+    for (name, option) in all_options().iter().filter(|(_, option)| is_of_earlier_charms(option)) {
+        assert!(OPTION_TYPES.contains(&text(option, "type")), "option {name}: type");
+        assert!(!option.contains_key("default"), "option {name} would always count as set");
+        assert!(page.contains(&format!("`{name}`")), "option {name} is not in docs/charm.md");
+    }
 }
 
 #[test]

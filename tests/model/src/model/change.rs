@@ -32,6 +32,13 @@ impl Model {
         Ok(add_relation(&mut state, vec![one, other]))
     }
 
+    /// The number of an application's peer relation.
+    pub fn peer_relation(&self, app: &str) -> Option<u32> {
+        let state = lock(&self.state);
+        let mut relations = state.relations.iter();
+        relations.find(|(_, one)| one.is_peer() && one.ends[0].app == app).map(|(id, _)| *id)
+    }
+
     /// The number of the relation between two applications, with or without their endpoints.
     /// Errors when there is none, or more than one.
     pub fn relation(&self, one: &str, other: &str) -> Result<u32> {

@@ -36,6 +36,15 @@ fn main() -> ExitCode {
     suite.fault("relations_removed_by_force_fail_no_hook", provided::removed_by_force);
     suite.fault("tls_stays_on_without_the_leader", |juju| provided::leader_removed(juju, "false"));
     suite.fault("dying_leader_creates_no_secret", |juju| provided::leader_removed(juju, "true"));
+    suite.on_both_jujus("extra_sans_with_the_own_ca", |juju| {
+        tls::extra_sans::for_a_load_balancer(juju, None);
+    });
+    suite.on_both_jujus("extra_sans_with_a_provider_that_signs", |juju| {
+        tls::extra_sans::for_a_load_balancer(juju, Some(common::Generation::One));
+    });
+    suite.extended("extra_sans_with_a_provider_that_generates_keys", || {
+        tls::extra_sans::for_a_load_balancer(model::Version::V3_6, Some(common::Generation::Zero));
+    });
     suite.case("credentials_of_each_relation_and_of_the_operator_work", credentials::work);
     suite.case("credentials_are_required_with_client_cert_auth", credentials::demanded);
     suite.case("credentials_without_tls_are_refused_with_what_to_do", credentials::without_tls);

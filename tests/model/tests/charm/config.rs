@@ -266,7 +266,7 @@ fn command_line(etcd: &Etcd, unit: &str) -> Vec<String> {
 }
 
 /// The value of a variable with which the unit's running member was started.
-fn variable(etcd: &Etcd, unit: &str, name: &str) -> String {
+pub fn variable(etcd: &Etcd, unit: &str, name: &str) -> String {
     let pid = main_pids(etcd)[unit];
     let text = std::fs::read_to_string(format!("/proc/{pid}/environ")).unwrap_or_default();
     let line = text.split('\0').find_map(|line| line.strip_prefix(&format!("{name}=")));

@@ -163,7 +163,7 @@ pub fn quorum_lost(juju: Version) {
     }
     etcd.settle("the survivor is blocked", |etcd| {
         let shown = &etcd.model.status().units["etcd/0"].status;
-        shown.status == "blocked" && shown.message.contains("action restore")
+        shown.status == "blocked" && shown.message.contains("action rebuild-cluster")
     });
     etcd.hooks_never_failed();
 }

@@ -10,14 +10,17 @@ mod collector;
 mod common;
 mod config;
 mod config_watch;
+mod defaults;
 mod machines;
 mod packed;
 mod readme;
+mod rebuild;
 mod relations;
 mod statuses;
 mod storage;
 mod upgrade;
 mod upgrade_archive;
+mod upgrade_pause;
 mod upgrade_server;
 
 use std::process::ExitCode;
@@ -90,5 +93,12 @@ fn main() -> ExitCode {
     );
     suite.case_with("backups_go_to_a_related_bucket", backups::s3::minio(), backups::s3::relation);
     suite.case_with("packed_charm_deploys_from_its_own_files", packed::archive(), packed::deploys);
+    suite.on_both_jujus("backups_restore_from_a_snapshot_file", backups::snapshot::from_resource);
+    suite.on_both_jujus("defaults_of_a_new_application", defaults::new_application);
+    suite.on_both_jujus("defaults_of_a_refreshed_application", defaults::refreshed_application);
+    suite.on_both_jujus("config_of_the_earlier_etcd_charm", defaults::earlier_options);
+    suite.on_both_jujus("rebuild_picks_the_newest_survivor", rebuild::newest_survivor);
+    suite.on_both_jujus("rebuild_wins_when_lost_units_return", rebuild::lost_units_return);
+    suite.on_both_jujus("upgrade_pauses_and_resumes", upgrade_pause::paused_and_resumed);
     suite.main()
 }

@@ -4,6 +4,7 @@ pub mod encryption;
 pub mod restore;
 pub mod s3;
 pub mod schedule;
+pub mod snapshot;
 
 use model::Options;
 use serde_json::{Value, json};

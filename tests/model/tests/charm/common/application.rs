@@ -81,6 +81,14 @@ impl Etcd {
         etcd
     }
 
+    /// A healthy application on the given Juju version, with options.
+    pub fn healthy_on(juju: Version, seed: u64, count: u32, config: &[(&str, &str)]) -> Self {
+        let options = Options { seed, is_parallel: true, juju, ..Options::default() };
+        let etcd = Self::deployed_as(options, count, config, &[]);
+        etcd.becomes_healthy();
+        etcd
+    }
+
     /// Runs hooks until every unit is active, the cluster's members match the units, and no hook is pending. Panics
     /// after [`SETTLE`].
     pub fn becomes_healthy(&self) {

@@ -78,6 +78,12 @@ impl Provider {
         self.authority.borrow().cert_pem().to_owned()
     }
 
+    /// A certificate and its key for another application, with `name` as its common name and SAN.
+    pub fn issue(&self, name: &str) -> (String, String) {
+        let pair = self.pair(&self.authority.borrow(), name, name, vec![name.to_owned()]);
+        (pair["cert"].as_str().unwrap().to_owned(), pair["key"].as_str().unwrap().to_owned())
+    }
+
     /// `juju remove-relation`.
     pub fn unrelate(&self, etcd: &Etcd) {
         etcd.model.remove_relation(self.relation).unwrap();

@@ -72,6 +72,12 @@ impl Suite {
         self.trials.push((name.into(), tree().err().or_else(long), Box::new(body)));
     }
 
+    /// Adds a scenario for Juju 3.6, and for Juju 4.0 as a slow test.
+    pub fn on_both_jujus(&mut self, name: &str, body: fn(Version)) {
+        self.case(format!("{name}_juju_3"), move || body(Version::V3_6));
+        self.extended(format!("{name}_juju_4"), move || body(Version::V4_0));
+    }
+
     /// Lists a test as skipped, with the reason.
     pub fn skipped(&mut self, name: &str, reason: &str) {
         self.trials.push((name.to_owned(), Some(reason.to_owned()), Box::new(|| ())));

@@ -1,6 +1,7 @@
 //! The TLS tests, by topic, and their shared helpers.
 
 pub mod credentials;
+pub mod extra_sans;
 pub mod own;
 pub mod provided;
 pub mod proxied;

@@ -1,0 +1,6 @@
+//! Checks that the application is ready for a refresh.
+
+#![cfg_attr(not(test), no_std, no_main)]
+
+#[path = "../../../hooks/src/launcher.rs"]
+mod launcher;

@@ -1,0 +1,221 @@
+//! `rebuild-cluster`: recovery from quorum loss.
+
+use hooks::Unit;
+use hooks::agent::{Agent, AgentError};
+use hooks::facts::Goal;
+use hooks::recovery_plan::{MemberLog, Recovered, RecoveryPlan};
+use hooks::restore::announce_rebuild;
+use juju::{Parameters, UnitName};
+
+use crate::outcome::{Failure, Outcome, refused, results};
+use crate::refresh::refresh;
+
+/// Where to read on when the agent cannot recover while it runs.
+const BY_HAND: &str = "see \"With Juju\" in docs/recovery.md";
+
+/// Shows the recovery plan. With the plan's token in `confirm`, makes this unit's member the only member of a new
+/// cluster, which the other units join.
+///
+/// # Errors
+///
+/// Unless the cluster was rebuilt. The failure's results carry the plan.
+pub fn rebuild_cluster(unit: &Unit, parameters: &Parameters) -> Outcome {
+    let agent = Agent::new(&unit.paths);
+    let plan = agent.recovery_plan().map_err(|error| no_plan(unit, error))?;
+    let own = &unit.environment.unit;
+    let goal = hooks::goal_state(&unit.tools, own);
+    let token = confirmed(&plan, own, goal.as_ref(), parameters.string("confirm")?)?;
+    drop(unit.tools.action_log("copying the database into a new cluster"));
+    let recovered = agent.recover(token).map_err(|error| refused(unit, "rebuild", error));
+    let is_serving = recovered.as_ref().ok().map(|recovered| {
+        drop(unit.tools.action_log("starting the member of the new cluster"));
+        announce_rebuild(unit, recovered)
+    });
+    refresh(unit);
+    let Recovered { cluster_id, last_revision, revision, archive } = recovered?;
+    if is_serving.transpose()? != Some(true) {
+        return Err(Failure::new(format!(
+            "the member was recovered as cluster {cluster_id} but does not serve: see journalctl -u {}, and \
+             \"If the lost members come back\" in docs/recovery.md",
+            unit.paths.service()
+        )));
+    }
+    let output = format!(
+        "rebuilt as cluster {cluster_id} with all writes up to revision {last_revision}, and continues at \
+         revision {revision}; the other units rejoin automatically; replace lost units with juju \
+         remove-unit --force and juju add-unit; this unit's previous data is archived in {archive}"
+    );
+    Ok(results([
+        ("output", output),
+        ("cluster-id", cluster_id),
+        ("last-revision", last_revision.to_string()),
+        ("revision", revision.to_string()),
+        ("old-data", archive),
+    ]))
+}
+
+fn no_plan(unit: &Unit, error: AgentError) -> Failure {
+    match error {
+        AgentError::Refused { code, .. } if code == "no-member" => Failure::new(format!(
+            "this unit has no running member with data: run the action on another unit; if none has one, \
+             {BY_HAND}, or run action restore"
+        )),
+        AgentError::Refused { error, .. } => Failure::new(format!(
+            "this unit's release cannot recover while it runs ({error}): {BY_HAND}"
+        )),
+        error => refused(unit, "compare the survivors", error),
+    }
+}
+
+/// Returns the agent's token if the operator has confirmed this plan on the right unit.
+fn confirmed<'a>(
+    plan: &'a RecoveryPlan,
+    own: &UnitName,
+    goal: Option<&Goal>,
+    confirm: Option<&str>,
+) -> Result<&'a str, Failure> {
+    let mut lines: Vec<String> = plan.members.iter().map(|one| member_line(one, goal)).collect();
+    let (Some(newest), Some(token), Some(loss)) =
+        (&plan.recover_on, &plan.confirmation, &plan.may_lose)
+    else {
+        let results = results([("output", lines.join("\n")), ("verdict", plan.verdict.clone())]);
+        return Err(Failure {
+            message: format!("nothing was changed: {}", obstacle(plan)),
+            results,
+        });
+    };
+    // Starts with a name, because Juju would read a token of digits as a number.
+    let expected = format!("{}-{token}", newest.name);
+    let (target, confirm) = (newest.unit(), confirm.map(str::trim));
+    let is_here = target == own.to_string();
+    let command = format!("juju run {target} rebuild-cluster --wait 30m confirm={expected}");
+    let is_rolled_back = |one: &MemberLog| one.id == newest.id && one.state == "rolled-back";
+    let next_step = match confirm {
+        _ if plan.members.iter().any(is_rolled_back) => {
+            format!("{target} has the newest log, but on a disk that was rolled back: {BY_HAND}")
+        }
+        Some(confirm) if confirm == expected && is_here => return Ok(token),
+        Some(confirm) if confirm == expected => {
+            format!("{target} has the newest log: run {command}")
+        }
+        Some(_) => format!(
+            "parameter confirm does not match the current survivors: review this plan, then run {command}"
+        ),
+        None => format!("review the plan and, if the lost units cannot be started, run {command}"),
+    };
+    let held_by: Vec<String> = loss.held_by.iter().map(MemberLog::unit).collect();
+    let holders =
+        if held_by.is_empty() { "a rolled-back disk".to_owned() } else { held_by.join(", ") };
+    let revision = loss.after_revision.map(|revision| format!(" (revision {revision})"));
+    let may_lose = format!(
+        "writes after log index {}{} that only {holders} had",
+        loss.after_index,
+        revision.unwrap_or_default()
+    );
+    lines.push(format!("quorum is lost, and {target} has the newest log"));
+    lines.push(format!("a rebuild loses the {may_lose}"));
+    let results = results([
+        ("output", lines.join("\n")),
+        ("verdict", plan.verdict.clone()),
+        ("unit", target),
+        ("may-lose", may_lose),
+        ("confirm", expected),
+    ]);
+    Err(Failure { message: format!("nothing was changed: {next_step}"), results })
+}
+
+/// Why there is nothing to confirm.
+fn obstacle(plan: &RecoveryPlan) -> String {
+    match plan.verdict.as_str() {
+        "already-recovered" => {
+            "the cluster was already rebuilt, and this unit joins it automatically".to_owned()
+        }
+        "undecided" => {
+            format!(
+                "a member with data does not report its log: retry when it has started, or {BY_HAND}"
+            )
+        }
+        _ => plan.advice.clone(),
+    }
+}
+
+fn member_line(member: &MemberLog, goal: Option<&Goal>) -> String {
+    let (unit, state) = (member.unit(), &member.state);
+    let is_removed = goal.is_some_and(|goal| !goal.keys().any(|one| one.to_string() == unit));
+    match member.last_term.zip(member.last_index) {
+        Some((term, index)) => format!("{unit}: {state}, log ends at term {term}, index {index}"),
+        None if is_removed => format!("{unit}: {state}, unit removed"),
+        None if state == "unreachable" => {
+            format!("{unit}: {state}; start it first if its disk still exists")
+        }
+        None => format!("{unit}: {state}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    /// Of four members, etcd-1 has the newest log, and etcd-2 and etcd-3 are down.
+    fn plan() -> RecoveryPlan {
+        let plan = json!({
+            "verdict": "recover-here",
+            "recover_on": {"id": "1", "name": "etcd-1"},
+            "members": [
+                {"id": "0", "name": "etcd-0", "state": "running", "last_term": 2, "last_index": 8},
+                {"id": "1", "name": "etcd-1", "state": "running", "last_term": 2, "last_index": 9},
+                {"id": "2", "name": "etcd-2", "state": "unreachable", "last_term": null},
+                {"id": "3", "name": "etcd-3", "state": "unreachable"},
+            ],
+            "may_lose": {"after_index": 9, "after_revision": 4,
+                "held_by": [{"name": "etcd-2"}, {"name": "etcd-3"}]},
+            "confirmation": "1234",
+        });
+        serde_json::from_value(plan).unwrap()
+    }
+
+    fn ask(plan: &RecoveryPlan, own: &str, confirm: Option<&str>) -> Result<String, Failure> {
+        let goal = ["etcd/0", "etcd/1", "etcd/2"].map(|unit| (unit.parse().unwrap(), false)).into();
+        confirmed(plan, &own.parse().unwrap(), Some(&goal), confirm).map(str::to_owned)
+    }
+
+    #[test]
+    fn only_the_plans_token_on_the_newest_survivor_confirms() {
+        assert_eq!(ask(&plan(), "etcd/1", Some(" etcd-1-1234\r\n")).unwrap(), "1234");
+        for (own, confirm, why) in [
+            ("etcd/1", None, "review the plan"),
+            ("etcd/1", Some(""), "parameter confirm"),
+            ("etcd/1", Some("yes"), "parameter confirm"),
+            ("etcd/0", Some("etcd-0-1234"), "parameter confirm"),
+            ("etcd/0", Some("etcd-1-1234"), "etcd/1 has the newest log"),
+        ] {
+            let message = ask(&plan(), own, confirm).unwrap_err().message;
+            assert!(message.contains(why), "{message}");
+            assert!(message.ends_with("etcd/1 rebuild-cluster --wait 30m confirm=etcd-1-1234"));
+        }
+    }
+
+    #[test]
+    fn plan_shows_each_log_and_what_may_be_lost() {
+        let results = ask(&plan(), "etcd/0", None).unwrap_err().results;
+        let expected = "etcd/0: running, log ends at term 2, index 8\n\
+            etcd/1: running, log ends at term 2, index 9\n\
+            etcd/2: unreachable; start it first if its disk still exists\n\
+            etcd/3: unreachable, unit removed\n\
+            quorum is lost, and etcd/1 has the newest log\n\
+            a rebuild loses the writes after log index 9 (revision 4) that only etcd/2, etcd/3 had";
+        assert_eq!(results["output"], expected);
+    }
+
+    #[test]
+    fn nothing_is_confirmed_with_a_quorum_or_a_rolled_back_disk() {
+        let healthy = RecoveryPlan { confirmation: None, advice: "a quorum".into(), ..plan() };
+        let message = |plan| ask(plan, "etcd/1", Some("etcd-1-1234")).unwrap_err().message;
+        assert_eq!(message(&healthy), "nothing was changed: a quorum");
+        let mut rolled_back = plan();
+        rolled_back.members[1].state = "rolled-back".into();
+        assert!(message(&rolled_back).ends_with("docs/recovery.md"));
+    }
+}

@@ -1,0 +1,86 @@
+//! Restores the application from the snapshot file in resource `snapshot`.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
+
+use serde_json::Value;
+
+use super::attempt::{RestoreAttempt, Staging, replace_data};
+use crate::backup::BackupError;
+use crate::command;
+use crate::run::Unit;
+
+/// Name of the resource in metadata.yaml.
+const RESOURCE: &str = "snapshot";
+
+/// Timeout for reading the whole snapshot once.
+const READ_MAX: Duration = Duration::from_secs(6 * 3600);
+
+/// Restores the attached snapshot on this unit and announces it. The caller's duties are those of [`super::restore`].
+///
+/// # Errors
+///
+/// When no snapshot is attached, it cannot be read, or the restored member does not become ready.
+pub fn restore_snapshot(
+    unit: &Unit,
+    skips_hash_check: bool,
+    revision_seen: u64,
+) -> Result<RestoreAttempt, BackupError> {
+    drop(unit.tools.action_log("fetching resource snapshot"));
+    let file = attached(unit)?;
+    let stage = |staging: &Staging<'_>| {
+        drop(unit.tools.action_log("verifying and converting the snapshot"));
+        let (name, url) = (unit.paths.unit(), staging.peer_url);
+        let bump = staging.bump_from(revision_of(unit, &file).unwrap_or(0));
+        let mut command = quoratectl(unit, "restore", &file);
+        command.arg("--data-dir").arg(staging.data_dir).args(["--name", name]);
+        command.args(["--initial-cluster", &format!("{name}={url}")]);
+        command.args(["--initial-advertise-peer-urls", url]);
+        command.args(["--initial-cluster-token", staging.token]);
+        command.args(["--bump-revision", &bump.to_string(), "--mark-compacted"]);
+        command.args(skips_hash_check.then_some("--skip-hash-check"));
+        run(command).map_err(|line| BackupError::Failed(in_juju_terms(&line, &file)))
+    };
+    replace_data(unit, revision_seen, stage).map(|(_, attempt)| attempt)
+}
+
+/// The attached file. An empty file is the placeholder that Charmhub needs for an optional resource.
+fn attached(unit: &Unit) -> Result<PathBuf, BackupError> {
+    let is_placeholder = |path: &PathBuf| fs::metadata(path).is_ok_and(|file| file.len() == 0);
+    let file = unit.tools.resource_get(RESOURCE)?.filter(|path| !is_placeholder(path));
+    file.ok_or_else(|| {
+        let app = unit.environment.unit.app();
+        format!("resource snapshot is empty: run juju attach-resource {app} snapshot=FILE.gz")
+            .into()
+    })
+}
+
+/// The snapshot's revision; `None` if it cannot be read, in which case the restore reports why.
+fn revision_of(unit: &Unit, file: &Path) -> Option<u64> {
+    let mut command = quoratectl(unit, "status", file);
+    command.arg("--write-out=json");
+    serde_json::from_str::<Value>(&run(command).ok()?).ok()?.get("revision")?.as_u64()
+}
+
+fn quoratectl(unit: &Unit, subcommand: &str, file: &Path) -> Command {
+    let mut command = Command::new(unit.paths.bundled_quoratectl());
+    command.env_clear().args(["snapshot", subcommand]).arg(file);
+    command
+}
+
+fn run(command: Command) -> Result<String, String> {
+    let finished = command::run(command, READ_MAX).map_err(|error| error.to_string())?;
+    if finished.is_success() {
+        return Ok(finished.stdout);
+    }
+    let line = finished.stderr.lines().rev().find_map(|line| line.strip_prefix("Error: "));
+    Err(line.map_or_else(|| finished.reason(), str::to_owned))
+}
+
+/// Replaces the path and the flag in quoratectl's message by the resource and the parameter.
+fn in_juju_terms(line: &str, file: &Path) -> String {
+    line.replace(&file.display().to_string(), "resource snapshot")
+        .replace("--skip-hash-check", "skip-hash-check=true")
+}

@@ -1,0 +1,95 @@
+//! Action `rebuild-cluster`.
+
+use std::path::Path;
+
+use model::{Outcome, Version};
+use serde_json::json;
+
+use super::actions::{done, failed};
+use super::common::{APP, Etcd, Etcdctl, unpacked};
+
+const ACTION: &str = "rebuild-cluster";
+
+/// With mTLS and authentication, three of five units are lost for good. One survivor missed a write, so the other is
+/// chosen. The first survivor and a new unit then join by themselves.
+pub fn newest_survivor(juju: Version) {
+    let config = [("tls", "true"), ("client-cert-auth", "true"), ("extra-args", "--bcrypt-cost=4")];
+    let etcd = Etcd::healthy_on(juju, 91, 5, &config);
+    etcd.allow_update_status();
+    let archive = done(&etcd, "etcd/0", "package-client-credentials", json!({})).results;
+    let run = |unit: &str, words: &[&str]| {
+        let url = etcd.client_url(unit).replace("http:", "https:");
+        let client = Etcdctl::new(&url, Some(unpacked(Path::new(&archive["path"]))));
+        etcd.eventually("etcdctl succeeds", || client.run(words).ok())
+    };
+    run("etcd/0", &["user", "add", "root:secret"]);
+    run("etcd/0", &["auth", "enable"]);
+    etcd.model.kill_machine("etcd/0").unwrap();
+    run("etcd/1", &["--user=root:secret", "put", "key", "newest"]);
+    run("etcd/1", &["--user=root:secret", "get", "key"]);
+    for lost in ["etcd/2", "etcd/3", "etcd/4"] {
+        etcd.model.force_remove_unit(lost).unwrap();
+    }
+    // Otherwise the first survivor could catch up from a leader that has not stepped down yet.
+    plan(&etcd, "etcd/1");
+    etcd.model.start_machine("etcd/0").unwrap();
+    etcd.settle("both survivors name the action", |etcd| {
+        let status = etcd.model.status();
+        let mut shown = etcd.units().into_iter().map(|unit| status.units[&unit].status.clone());
+        shown.all(|shown| shown.status == "blocked" && shown.message.contains(ACTION))
+    });
+    let plan = plan(&etcd, "etcd/0");
+    assert_eq!(plan.results["unit"], "etcd/1", "{}", plan.results["output"]);
+    for lost in ["etcd/2", "etcd/3", "etcd/4"] {
+        assert!(plan.results["may-lose"].contains(lost), "{}", plan.results["may-lose"]);
+    }
+    let confirm = json!({ "confirm": plan.results["confirm"] });
+    let cluster = etcd.peer_bag(APP)["cluster-id"].clone();
+    assert!(failed(&etcd, "etcd/0", ACTION, confirm.clone()).message.contains("juju run etcd/1"));
+    let wrong = failed(&etcd, "etcd/1", ACTION, json!({ "confirm": "yes" }));
+    assert!(wrong.message.contains("parameter confirm"), "{}", wrong.message);
+    assert_eq!(etcd.agent("etcd/1").unwrap()["cluster_id"], cluster);
+
+    etcd.model.add_units(APP, 1, &[]).unwrap();
+    etcd.model.drain().unwrap();
+    let rebuilt = done(&etcd, "etcd/1", ACTION, confirm.clone()).results;
+    etcd.becomes_healthy();
+    assert_eq!(etcd.peer_bag(APP)["cluster-id"], rebuilt["cluster-id"]);
+    assert!(Path::new(&rebuilt["old-data"]).is_dir());
+    for unit in etcd.units() {
+        let words = ["--user=root:secret", "get", "--print-value-only", "key"];
+        assert_eq!(run(&unit, &words), "newest\n", "{unit}");
+    }
+    assert_eq!(failed(&etcd, "etcd/1", ACTION, confirm).results["verdict"], "quorum-available");
+}
+
+/// Two of three machines are down during the rebuild, and come back with a quorum of the old cluster.
+pub fn lost_units_return(juju: Version) {
+    let etcd = Etcd::healthy_on(juju, 92, 3, &[]);
+    etcd.allow_update_status();
+    let seen = etcd.store().put("key", "before");
+    let survivor = etcd.others(&etcd.juju_leader()).remove(0);
+    assert_eq!(failed(&etcd, &survivor, ACTION, json!({})).results["verdict"], "quorum-available");
+    let alone = etcd.store_of(std::slice::from_ref(&survivor));
+    assert_eq!(alone.get("key").as_deref(), Some("before"));
+    for lost in etcd.others(&survivor) {
+        etcd.model.kill_machine(&lost).unwrap();
+    }
+    let confirm = json!({ "confirm": plan(&etcd, &survivor).results["confirm"] });
+    done(&etcd, &survivor, ACTION, confirm);
+    assert!(alone.put("other", "after") > seen, "a revision was used twice");
+    for lost in etcd.others(&survivor) {
+        etcd.model.start_machine(&lost).unwrap();
+    }
+    etcd.becomes_healthy();
+    for (key, value) in [("key", "before"), ("other", "after")] {
+        assert_eq!(etcd.store().get_everywhere(key), vec![Some(value.to_owned()); 3]);
+    }
+}
+
+/// The plan, once the member has noticed the quorum loss.
+fn plan(etcd: &Etcd, unit: &str) -> Outcome {
+    etcd.eventually("the action shows a plan", || {
+        Some(failed(etcd, unit, ACTION, json!({}))).filter(|it| it.results.contains_key("confirm"))
+    })
+}
