@@ -337,3 +337,15 @@ fn the_page_lists_the_relations_with_their_interfaces() {
         table("Relations").into_iter().map(|(name, cells)| (name, cells[0].clone())).collect();
     assert_eq!(documented, declared);
 }
+
+#[test]
+fn the_terraform_module_lists_the_endpoints() {
+    let outputs = fs::read_to_string(root().join("terraform/outputs.tf")).unwrap();
+    for kind in ["provides", "requires"] {
+        let mut declared = keys(&section(&descriptor("metadata.yaml"), kind));
+        declared.sort();
+        let output = outputs.split_once(&format!("output \"{kind}\"")).unwrap().1;
+        let list = output.split(['[', ']']).nth(1).unwrap();
+        assert_eq!(list.replace('"', ""), declared.join(", "), "terraform/outputs.tf: {kind}");
+    }
+}
