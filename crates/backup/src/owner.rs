@@ -5,7 +5,7 @@
 //! afterwards would give neither guarantee.
 
 use std::fs::{self, DirBuilder};
-use std::os::unix::fs::{DirBuilderExt, MetadataExt, lchown};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, fchown, lchown};
 use std::path::{Path, PathBuf};
 use std::{io, thread};
 
@@ -79,9 +79,22 @@ impl Owner {
         self.ids.is_some()
     }
 
+    /// Whether a file belongs to this other user.
+    pub fn owns(&self, metadata: &fs::Metadata) -> bool {
+        self.ids.is_some_and(|(user, _)| user == metadata.uid())
+    }
+
+    /// Makes a file that this process has created the user's.
+    ///
+    /// # Errors
+    /// When its owner cannot be changed.
+    pub fn take(&self, file: &fs::File) -> io::Result<()> {
+        self.ids.map_or(Ok(()), |(user, group)| fchown(file, Some(user), Some(group)))
+    }
+
     /// Turns the calling thread into this user for good. Root without `CAP_SETUID`, as in a restricted container,
     /// stays root.
-    pub fn switch_thread(&self) {
+    fn switch_thread(&self) {
         let Some((user, group)) = self.ids else { return };
         let (user, group) = (Uid::from_raw(user), Gid::from_raw(group));
         let _ = set_keep_capabilities(true);

@@ -49,6 +49,7 @@ pub async fn commands(server: Server) {
         "backup create --to HOME/store",
         "backup create --to HOME/store --incremental",
         "backup restore --from HOME/store --data-dir HOME/c",
+        "backup export --from HOME/store HOME/e.db",
         "defrag --data-dir HOME/c",
     ] {
         run(line).await;

@@ -25,6 +25,19 @@ pub fn export(
     point: Option<&PointInTime>,
     output: &Path,
 ) -> Result<Option<Restored>, Error> {
+    let owner = crate::Owner::of(output.parent().unwrap_or(output))
+        .map_err(|error| Error::Other(format!("cannot write {}: {error}", output.display())))?;
+    // The owner reopens the unnamed downloads.
+    owner.take(&File::open(full.path()?)?)?;
+    point.map_or(Ok(()), |point| owner.take(&File::open(&point.increments)?))?;
+    owner.run(|| write_file(full, point, output))
+}
+
+fn write_file(
+    mut full: TempBackupFile,
+    point: Option<&PointInTime>,
+    output: &Path,
+) -> Result<Option<Restored>, Error> {
     let failed =
         |error: io::Error| Error::Other(format!("cannot write {}: {error}", output.display()));
     let Some(point) = point else {

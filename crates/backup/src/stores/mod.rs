@@ -4,6 +4,7 @@
 //! A backup refers to its parent by checksum, and objects are never modified. Writers therefore need no lock: two
 //! concurrent writers create two branches, and each can be restored.
 
+mod as_owner;
 mod bucket;
 mod capture;
 mod catalog;

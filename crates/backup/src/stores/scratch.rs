@@ -49,7 +49,7 @@ impl TempBackupFile {
     /// Flushes the file and returns a path at which this process can read it until it is dropped.
     pub fn path(&mut self) -> io::Result<PathBuf> {
         self.flush()?;
-        Ok(format!("/proc/self/fd/{}", self.file.get_ref().as_raw_fd()).into())
+        Ok(path_of(self.file.get_ref()))
     }
 
     /// Reads the file as a snapshot.
@@ -163,6 +163,11 @@ pub(super) fn link(data: &Path, target: &Path) -> io::Result<bool> {
     // The second fsync records the link count.
     file.sync_all()?;
     directory.sync_all().map(|()| true)
+}
+
+/// A path at which this process can open `file`, even if it has no name.
+pub(super) fn path_of(file: &File) -> PathBuf {
+    format!("/proc/self/fd/{}", file.as_raw_fd()).into()
 }
 
 /// Fails if the file system of `directory` has less than `bytes` of free space.

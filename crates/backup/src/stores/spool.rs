@@ -104,6 +104,11 @@ impl Spool {
 /// Replaces a file atomically, by writing a temporary file and renaming it.
 pub fn replace(path: &Path, content: &[u8]) -> std::io::Result<()> {
     let part = path.with_extension("part");
-    fs::write(&part, content)?;
-    fs::rename(part, path)
+    let directory = path.parent().filter(|parent| !parent.as_os_str().is_empty());
+    crate::Owner::of(directory.unwrap_or(Path::new(".")))?.run(|| {
+        // A leftover may be root's, or a symlink.
+        let _ = fs::remove_file(&part);
+        fs::write(&part, content)?;
+        fs::rename(&part, path)
+    })
 }

@@ -21,8 +21,8 @@ use super::error::{Error, Problem};
 use super::keys::Identities;
 use super::listing::Listing;
 use super::manifest::{MANIFEST_BYTES_MAX, Manifest};
-use super::scratch::{check_disk_space, link};
-use crate::progress;
+use super::scratch::{check_disk_space, link, path_of};
+use crate::{Owner, progress};
 
 /// The part size of multipart uploads. One part is in memory at a time.
 const PART_BYTES: u64 = 8 << 20;
@@ -106,6 +106,8 @@ impl Store {
     pub fn local(path: &Path) -> Result<Self, Error> {
         let name = path.display().to_string();
         let path = std::path::absolute(path)?;
+        // Before symlinks are resolved, which would hide whose they are.
+        Owner::of(&path).map_err(|error| Error::Other(format!("backup store {name}: {error}")))?;
         let resolved =
             |there: &Path| Some(there.canonicalize().ok()?.join(path.strip_prefix(there).ok()?));
         let path = path.ancestors().find_map(resolved).unwrap_or_else(|| path.clone());
@@ -179,6 +181,19 @@ impl Store {
 
     /// Stores a backup durably. Idempotent.
     pub async fn put(&self, entry: &Entry, manifest: &Manifest, data: &Path) -> Result<(), Error> {
+        let name = entry.data_name();
+        let file =
+            self.other_owner(&name)?.map(|owner| self.hand_over(&owner, data)).transpose()?;
+        let data = file.as_ref().map_or_else(|| data.to_owned(), path_of);
+        self.as_owner(&name, async || self.put_objects(entry, manifest, &data).await).await
+    }
+
+    async fn put_objects(
+        &self,
+        entry: &Entry,
+        manifest: &Manifest,
+        data: &Path,
+    ) -> Result<(), Error> {
         if !self.link(entry, data)? {
             self.upload(entry, data).await?;
         }
@@ -234,8 +249,12 @@ impl Store {
             self.create_private(&directory.join(folder))?;
             File::open(directory).and_then(|it| it.sync_all()).map_err(|it| self.failed(&it))?;
         }
-        let put = self.objects.put(&format!("{folder}/{name}").into(), "\n".into()).await;
-        put.map(drop).map_err(|error| self.failed(&error))
+        let name = format!("{folder}/{name}");
+        self.as_owner(&name, async || {
+            let put = self.objects.put(&name.as_str().into(), "\n".into()).await;
+            put.map(drop).map_err(|error| self.failed(&error))
+        })
+        .await
     }
 
     /// The manifest of a backup, verified.
@@ -250,6 +269,10 @@ impl Store {
 
     /// Removes a backup; the manifest first, so that a crash leaves nothing that looks like one.
     pub async fn remove(&self, entry: &Entry) -> Result<(), Error> {
+        self.as_owner(&entry.data_name(), async || self.remove_objects(entry).await).await
+    }
+
+    async fn remove_objects(&self, entry: &Entry) -> Result<(), Error> {
         for name in [entry.manifest_name(), entry.data_name()] {
             match self.objects.delete(&name.into()).await {
                 Ok(()) | Err(object_store::Error::NotFound { .. }) => {}
@@ -271,7 +294,8 @@ impl Store {
             let age = || file.metadata().ok()?.modified().ok()?.elapsed().ok();
             if is_staged && age().is_some_and(|age| age >= idle) {
                 // A leftover file only wastes disk space; the next sweep retries.
-                let _ = fs::remove_file(&path);
+                let owner = Owner::of(path.parent().unwrap_or(&path));
+                let _ = owner.and_then(|owner| owner.run(|| fs::remove_file(&path)));
             }
         }
     }
@@ -319,7 +343,8 @@ impl Store {
 
     /// Creates a directory that only its owner can access: backups hold every secret of the cluster.
     fn create_private(&self, path: &Path) -> Result<(), Error> {
-        DirBuilder::new().recursive(true).mode(0o700).create(path).map_err(|it| self.failed(&it))
+        let create = || DirBuilder::new().recursive(true).mode(0o700).create(path);
+        Owner::of(path).and_then(|owner| owner.run(create)).map_err(|it| self.failed(&it))
     }
 
     /// Builds a one-line error from the root cause. Of an XML error response, only the message is kept.
