@@ -25,5 +25,6 @@ fn main() -> ExitCode {
     }
     suite.case("without_tls_backups_and_actions_work", option::without_tls);
     suite.case("authentication_enabled_by_hand_stays", option::by_hand);
+    suite.case("snapshot_restore_and_rebuild_keep_authentication", option::recovery);
     suite.main()
 }

@@ -175,6 +175,38 @@ pub fn by_hand() {
     client.run(&["--user", "root:mine", "get", "key"]).unwrap();
 }
 
+/// Restores a snapshot from before authentication, and then recovers from quorum loss.
+pub fn recovery() {
+    let etcd = deployed(95, 2, Version::V3_6, &[]);
+    etcd.becomes_healthy();
+    let directory = tempfile::tempdir().unwrap();
+    let file = directory.path().join("snapshot.db");
+    let client = Etcdctl::new(&etcd.client_url("etcd/0"), None);
+    client.put("key", "saved");
+    client.run(&["--command-timeout=60s", "snapshot", "save", file.to_str().unwrap()]).unwrap();
+    etcd.model.attach_resource(APP, "snapshot", &file).unwrap();
+    etcd.model.set_config(APP, &[("auth", "true")]).unwrap();
+    becomes_enabled(&etcd);
+    done(&etcd, "etcd/0", "pre-refresh-check", json!({}));
+    let root = generated_root(&etcd).unwrap();
+    let is_protected = || {
+        assert_refused(&client, &["get", "key"], ANONYMOUS);
+        assert_eq!(client.run(&["--user", &root, "get", "key"]).unwrap(), "key\nsaved\n");
+    };
+    done(&etcd, "etcd/0", "restore", json!({ "snapshot": true }));
+    is_protected();
+    etcd.becomes_healthy();
+    etcd.model.force_remove_unit("etcd/1").unwrap();
+    let confirm = etcd.eventually("the action shows a plan", || {
+        let plan = etcd.model.run_action("etcd/0", "rebuild-cluster", &json!({})).unwrap();
+        plan.results.get("confirm").cloned()
+    });
+    done(&etcd, "etcd/0", "rebuild-cluster", json!({ "confirm": confirm }));
+    is_protected();
+    etcd.allow_update_status();
+    etcd.becomes_healthy();
+}
+
 /// The status of a plain HTTP request to the first unit.
 fn http(etcd: &Etcd, method: Method, path: &str, body: &str) -> u16 {
     let address = format!("{}:2379", etcd.model.address("etcd/0").unwrap());
