@@ -70,7 +70,7 @@ impl Catalog {
 fn values(name: &str, schema: &Value) -> Values {
     let default = &schema["default"];
     let (valid, invalid) = match schema["type"].as_str() {
-        Some("boolean") => (Some((*default != true).to_string()), None),
+        Some("boolean") => (default.as_bool().map(|on| (!on).to_string()), None),
         Some("int") => (default.as_i64().map(|number| (2 * number).to_string()), Some("-7")),
         Some("string") => (default.as_str().map(str::to_owned), Some("not valid!")),
         _ => (None, None),

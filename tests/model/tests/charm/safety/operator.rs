@@ -191,7 +191,8 @@ impl Operator<'_> {
             while Instant::now() < next && !is_idle {
                 is_idle = !self.run_hook();
             }
-            if is_idle && updated.elapsed() > UPDATE_STATUS_EVERY {
+            // A hook that waits on one machine does not hold back update-status on the others.
+            if updated.elapsed() > if is_idle { UPDATE_STATUS_EVERY } else { HOOKS_MAX } {
                 self.etcd.model.update_status();
                 updated = Instant::now();
             }
