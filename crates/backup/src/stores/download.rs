@@ -7,7 +7,7 @@ use std::path::Path;
 use super::catalog::Catalog;
 use super::entry::Entry;
 use super::error::{Error, note};
-use super::races::RELISTS_MAX;
+use super::races::{RELISTS_MAX, confirm_damage};
 use super::scratch::TempBackupFile;
 use super::selection::Selection;
 use super::store::Store;
@@ -56,23 +56,25 @@ impl Download<'_> {
     ) -> Result<ControlFlow<(Entry, Downloaded), Catalog>, Error> {
         self.selection.check_timeline(&self.store, catalog).await?;
         let candidates = self.selection.candidates(catalog)?;
+        let first = candidates.iter().position(|entry| !catalog.is_leftover(entry));
+        let candidates = &candidates[first.unwrap_or(0)..];
         let (mut damaged, mut reasons) = (HashSet::new(), Vec::new());
-        for candidate in &candidates {
+        for candidate in candidates {
             let outcome = match catalog.chain(candidate) {
                 Ok(chain) if chain.iter().any(|entry| damaged.contains(&entry.id)) => continue,
                 Ok(chain) => self.chain(&chain).await,
                 Err(error) => Err(error),
             };
             match outcome {
+                Err(Error::Damaged { id, .. }) if damaged.contains(&id) => {}
                 Err(error @ Error::Damaged { id, .. }) => {
-                    let fresh = self.store.catalog().await?;
-                    if !catalog.agrees_with(&fresh, candidate)
-                        || catalog.is_orphan(candidate)
-                            && catalog.entries.last() != fresh.entries.last()
+                    if !catalog.is_leftover(candidate)
+                        && confirm_damage(&self.store, catalog, vec![*candidate]).await?.is_empty()
                     {
-                        return Ok(ControlFlow::Continue(fresh));
+                        return Ok(ControlFlow::Continue(self.store.catalog().await?));
                     }
-                    reasons.extend(damaged.insert(id).then(|| error.to_string()));
+                    damaged.insert(id);
+                    reasons.push(error.to_string());
                 }
                 outcome => {
                     reasons.iter().for_each(|reason| note(format!("warning: {reason}")));

@@ -32,6 +32,8 @@ pub enum Choice {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Ownership {
     Own,
+    /// Unreadable, or at the cluster's addresses without being known to its witness.
+    Possible,
     /// Other machines, and no token that tells the clusters apart.
     Unproven,
     Foreign,
@@ -41,13 +43,13 @@ enum Ownership {
 pub async fn choose(store: Store, owner: &BackupOwner, directory: &Path) -> Result<Choice, Error> {
     let catalog = store.catalog().await?;
     let mut timelines = Summary::all(&catalog, |_| true);
-    let is_alone = timelines.len() == 1 && owner.token.is_none();
+    let witnessed = timelines.iter().rfind(|it| owner.witnessed.contains(&it.cluster()));
+    let last_witnessed = witnessed.map(Summary::number);
     let selection = Selection::default();
     let download = Download { store, directory, selection: &selection, skip_hash_check: false };
     for timeline in &mut timelines {
         timeline.read(&download.store, &catalog).await?;
-        let is_decided = is_alone
-            || !owner.witnessed.is_empty()
+        let is_decided = last_witnessed >= Some(timeline.number())
             || owner.line >= Some(timeline.number())
             || timeline.cluster() == owner.bootstrap_id;
         if timeline.provenance.members.is_empty() && !is_decided {
@@ -92,7 +94,7 @@ fn candidates(timelines: &[Summary], owner: &BackupOwner) -> Result<Vec<Summary>
         let all = timelines.iter().filter(|it| ownership(it, owner) == wanted);
         all.cloned().collect::<Vec<_>>()
     };
-    let (mut own, unproven) = (with(Ownership::Own), with(Ownership::Unproven));
+    let mut own = with(Ownership::Own);
     if let Some(line) = owner.line {
         let chosen: Vec<_> = timelines.iter().filter(|it| it.number() == line).cloned().collect();
         let revision = chosen.iter().map(|it| it.last.revision).max();
@@ -103,27 +105,42 @@ fn candidates(timelines: &[Summary], owner: &BackupOwner) -> Result<Vec<Summary>
         own.splice(..0, chosen);
     } else if own.is_empty() {
         // A cluster may be restored onto new machines, if the store is clearly that of one cluster.
-        if unproven.len() < timelines.len() {
+        own = with(Ownership::Unproven);
+        if own.len() < timelines.len() {
             return Err("no backup is known to belong to this cluster".to_owned());
         }
-        doubt_about_owner(&unproven).map_or(Ok(()), Err)?;
-        own = unproven;
-    } else if let Some(unknown) = unproven.iter().rfind(|it| it.provenance.members.is_empty())
-        && own.iter().all(|it| it.number() < unknown.number())
+        doubt_about_owner(&own).map_or(Ok(()), Err)?;
+    } else if let Some(other) = with(Ownership::Possible).last()
+        && own.iter().all(|it| it.number() <= other.number())
     {
-        return Err(format!("timeline {} is damaged and may be this cluster's", unknown.number()));
+        return Err(format!("timeline {} may or may not be this cluster's", other.number()));
     }
     doubt_about_order(&own).map_or(Ok(own), Err)
 }
 
 fn ownership(timeline: &Summary, owner: &BackupOwner) -> Ownership {
+    if owner.witnessed.is_empty() {
+        return ownership_without_witness(timeline, owner);
+    }
+    let is_witnessed = |cluster: &u64| owner.witnessed.contains(cluster);
+    match ownership_without_witness(timeline, owner) {
+        _ if is_witnessed(&timeline.cluster()) => Ownership::Own,
+        // A recovered cluster may be backed up and lost before its leader has updated the witness.
+        Ownership::Own if timeline.provenance.parents.iter().any(is_witnessed) => Ownership::Own,
+        Ownership::Own | Ownership::Possible => Ownership::Possible,
+        Ownership::Unproven if timeline.provenance.parents.iter().any(is_witnessed) => {
+            Ownership::Possible
+        }
+        Ownership::Unproven | Ownership::Foreign => Ownership::Foreign,
+    }
+}
+
+fn ownership_without_witness(timeline: &Summary, owner: &BackupOwner) -> Ownership {
     let (cluster, provenance) = (timeline.cluster(), &timeline.provenance);
-    if !owner.witnessed.is_empty() {
-        // The witness records every ID that the cluster has had.
-        let is_own = owner.witnessed.contains(&cluster);
-        return if is_own { Ownership::Own } else { Ownership::Foreign };
-    } else if cluster == owner.bootstrap_id {
+    if cluster == owner.bootstrap_id {
         return Ownership::Own;
+    } else if provenance.members.is_empty() {
+        return Ownership::Possible;
     }
     let is_here = provenance.peer_urls().any(|url| owner.peer_urls.contains(url));
     let has_token = |token: &str| {
@@ -175,14 +192,21 @@ mod tests {
 
     #[test]
     fn witness_decides_which_timelines_are_own() {
-        let store = [
+        let mut store = [
             timeline(1, 7, 5, "prod"),
             timeline(2, 8, SKIPPED, "moved"),
-            timeline(3, 9, 2 * SKIPPED, "prod"),
+            timeline(3, 9, 2 * SKIPPED, "staging"),
         ];
-        for (witnessed, expected) in [(vec![7], Some(1)), (vec![8, 7], Some(2)), (vec![6], None)] {
-            assert_eq!(chosen(&store, &BackupOwner { witnessed, ..owner() }), expected);
+        let witnessing =
+            |witnessed: &[u64]| BackupOwner { witnessed: witnessed.to_vec(), ..owner() };
+        for (witnessed, expected) in [(&[7][..], Some(1)), (&[8, 7], Some(2)), (&[6], None)] {
+            assert_eq!(chosen(&store, &witnessing(witnessed)), expected);
         }
+        // The witness may lag behind a restore by hand, or behind a recovery.
+        store[1] = timeline(2, 8, SKIPPED, "prod");
+        assert_eq!(chosen(&store, &witnessing(&[7])), None);
+        store[1].provenance.parents = vec![7];
+        assert_eq!(chosen(&store, &witnessing(&[7])), Some(2));
     }
 
     #[test]

@@ -40,8 +40,8 @@ pub async fn confirm_damage(
             let was_being_written = listed.root(entry).is_none() && fresh.root(entry).is_some();
             fresh.entries.contains(entry) && !was_being_written && !fresh.is_leftover(entry)
         });
-        // Objects that are present and wrong do not heal.
-        if suspects.iter().all(|entry| fresh.root(entry).is_some() || !fresh.is_orphan(entry)) {
+        // Only a missing parent can be the work of retention.
+        if suspects.iter().all(|entry| fresh.chain(entry).is_ok()) {
             break;
         }
         tokio::time::sleep(REPLACEMENT_PAUSE).await;

@@ -66,7 +66,11 @@ impl BootSettings {
         BackupOwner {
             witnessed: ids.map(|id| id.0).collect(),
             bootstrap_id: initial_member_identity(config).0,
-            peer_urls: initial.chain(&config.advertise_peer_urls).cloned().collect(),
+            peer_urls: initial
+                .chain(&config.advertise_peer_urls)
+                .cloned()
+                .chain(marker.into_iter().flat_map(Marker::peer_urls))
+                .collect(),
             token: self.token.clone(),
             line: None,
         }
@@ -110,7 +114,7 @@ pub struct BackupOwner {
     pub witnessed: Vec<u64>,
     /// The ID that the initial members get when they bootstrap without a witness.
     pub bootstrap_id: u64,
-    /// The peer URLs of the initial members and of this member.
+    /// The peer URLs of the initial members, of this member and of the witness's members.
     pub peer_urls: Vec<String>,
     /// `--initial-cluster-token`, if it is set.
     pub token: Option<String>,
