@@ -67,7 +67,7 @@ fn checksum_is_verified_unless_skipped() {
 
     fs::write(&path, &bytes[..bytes.len() / 2]).expect("written");
     let error = BackupFile::open(&path).expect_err("cut").to_string();
-    assert!(error.contains("it is truncated"), "{error}");
+    assert!(error.contains("the file is truncated"), "{error}");
 }
 
 #[test]
