@@ -39,6 +39,11 @@ pub fn from_resource(juju: Version) {
     assert!(refusal().contains("juju attach-resource"));
     attach(&gzip(b"not a snapshot"));
     assert!(refusal().starts_with("nothing was restored: "));
+    let mut wrong_checksum = snapshot.clone();
+    *wrong_checksum.last_mut().unwrap() ^= 1;
+    attach(&gzip(&wrong_checksum));
+    let line = refusal();
+    assert!(line.contains("checksum"), "{line}");
     attach(&gzip(&snapshot));
     all_have(&etcd, "later");
     done(&etcd, "etcd/1", "restore", json!({ "snapshot": true }));
@@ -47,11 +52,13 @@ pub fn from_resource(juju: Version) {
     assert!(seen_again > seen, "a revision was used twice");
 
     attach(&gzip(&tar("db", &snapshot[..snapshot.len() - CHECKSUM_BYTES])));
-    let line = refusal();
-    assert!(line.contains("skip-hash-check=true"), "{line}");
-    done(&etcd, "etcd/0", "restore", json!({ "snapshot": true, "skip-hash-check": true }));
+    done(&etcd, "etcd/0", "restore", json!({ "snapshot": true }));
     all_have(&etcd, "saved");
     assert!(etcd.store().put("key", "later") > seen_again, "a revision was used twice");
+
+    attach(&gzip(&wrong_checksum));
+    done(&etcd, "etcd/0", "restore", json!({ "snapshot": true, "skip-hash-check": true }));
+    all_have(&etcd, "saved");
 }
 
 fn gzip(content: &[u8]) -> Vec<u8> {
