@@ -20,13 +20,20 @@ pub fn newest_survivor(juju: Version) {
     let run = |unit: &str, words: &[&str]| {
         let url = etcd.client_url(unit).replace("http:", "https:");
         let client = Etcdctl::new(&url, Some(unpacked(Path::new(&archive["path"]))));
-        etcd.eventually("etcdctl succeeds", || client.run(words).ok())
+        let words = [&["--command-timeout=60s", "--dial-timeout=30s", "--user=root:secret"], words];
+        // A request that failed may have been applied.
+        etcd.eventually("etcdctl succeeds", || match client.run(&words.concat()) {
+            Err(line) if line.contains("already exists") => Some(line),
+            result => result.ok(),
+        })
     };
     run("etcd/0", &["user", "add", "root:secret"]);
+    run("etcd/0", &["role", "add", "root"]);
+    run("etcd/0", &["user", "grant-role", "root", "root"]);
     run("etcd/0", &["auth", "enable"]);
     etcd.model.kill_machine("etcd/0").unwrap();
-    run("etcd/1", &["--user=root:secret", "put", "key", "newest"]);
-    run("etcd/1", &["--user=root:secret", "get", "key"]);
+    run("etcd/1", &["put", "key", "newest"]);
+    run("etcd/1", &["get", "key"]);
     for lost in ["etcd/2", "etcd/3", "etcd/4"] {
         etcd.model.force_remove_unit(lost).unwrap();
     }
@@ -57,7 +64,7 @@ pub fn newest_survivor(juju: Version) {
     assert_eq!(etcd.peer_bag(APP)["cluster-id"], rebuilt["cluster-id"]);
     assert!(Path::new(&rebuilt["old-data"]).is_dir());
     for unit in etcd.units() {
-        let words = ["--user=root:secret", "get", "--print-value-only", "key"];
+        let words = ["get", "--print-value-only", "key"];
         assert_eq!(run(&unit, &words), "newest\n", "{unit}");
     }
     assert_eq!(failed(&etcd, "etcd/1", ACTION, confirm).results["verdict"], "quorum-available");
