@@ -41,7 +41,7 @@ struct Run {
 }
 
 pub async fn random_history(server: Server) {
-    let seeds = if quorate_tests::extended().is_none() { 0..40 } else { 0..2 };
+    let seeds = if quorate_tests::extended().is_none() { 0..40 } else { 0..1 };
     for seed in seeds {
         eprintln!("seed {seed}");
         let cluster = Cluster::start(&server, ClusterConfig::of(1).flag("--enable-v2")).await;

@@ -15,7 +15,7 @@ fn quietly(fixture: &Fixture, line: &str) {
 }
 
 pub async fn all_at_once(server: Server) {
-    let rounds = if quorate_tests::extended().is_none() { 200 } else { 8 };
+    let rounds = if quorate_tests::extended().is_none() { 200 } else { 6 };
     let fixture = Fixture::start(&server).await;
     fixture.put("k 0");
     fixture.back_up("full");

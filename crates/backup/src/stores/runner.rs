@@ -165,10 +165,13 @@ impl<'a> Runner<'a> {
             }
             if !captured.is_unchanged {
                 self.keep(&mut captured).await?;
-                if !self.is_store_unavailable
-                    && !races::is_safe(&self.store, &captured.head.entry).await?
-                {
-                    return Ok(false);
+                if !self.is_store_unavailable {
+                    match races::is_safe(&self.store, &captured.head.entry).await {
+                        Ok(true) => {}
+                        Ok(false) => return Ok(false),
+                        // The backup is stored, so the spool must continue from it.
+                        Err(error) => self.store_failed(&error),
+                    }
                 }
                 head = Some(captured.head);
             }
