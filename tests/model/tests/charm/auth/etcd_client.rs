@@ -25,6 +25,7 @@ const REQUIRERS: [(&str, &str, &str, bool); 4] = [
 /// Requirers of both versions and both models come, change their certificates, and go. No member restarts.
 pub fn lifecycle(juju: Version) {
     let etcd = deployed(94, 2, juju, &[("tls", "true"), ("auth", "true")]);
+    becomes_enabled(&etcd);
     let (charm, authority) = (charm(), authority());
     let related = REQUIRERS.map(|(app, version, prefix, is_remote)| {
         let pair = pair(&authority, app);
@@ -34,9 +35,11 @@ pub fn lifecycle(juju: Version) {
             true => etcd.model.deploy_remote(charm.path(), app, 1, &config).unwrap(),
             false => etcd.model.deploy(charm.path(), app, 1, &config, &[]).unwrap(),
         };
-        (etcd.model.relate(&format!("{app}:etcd"), "etcd:etcd-client").unwrap(), pair)
+        let relation = etcd.model.relate(&format!("{app}:etcd"), "etcd:etcd-client").unwrap();
+        etcd.model.drain().unwrap();
+        (relation, pair)
     });
-    becomes_enabled(&etcd);
+    etcd.becomes_healthy();
     let responses = REQUIRERS.map(|(app, ..)| response(&etcd, app));
     for (((app, ..), response), (_, pair)) in REQUIRERS.iter().zip(&responses).zip(&related) {
         assert_eq!(response["username"], *app);

@@ -3,11 +3,11 @@
 The library of version 0 is not on PyPI, so this charm writes and reads that version's keys itself.
 """
 
+import importlib
 import json
 
 import ops
 from cryptography.fernet import Fernet
-from dpcharmlibs import interfaces as lib
 
 
 class Requirer(ops.CharmBase):
@@ -23,6 +23,8 @@ class Requirer(ops.CharmBase):
             framework.observe(self.on.etcd_relation_created, self.request_v0)
             framework.observe(self.on.etcd_relation_changed, self.request_v0)
             return
+        # Slow to import, so version 0 does without it.
+        self.lib = lib = importlib.import_module("dpcharmlibs.interfaces")
         self.requests = [
             lib.RequirerCommonModel(resource=prefix, salt="salt", mtls_cert=self.config["cert"])
             for prefix in self.config["prefix"].split(",")
@@ -38,7 +40,7 @@ class Requirer(ops.CharmBase):
         if self.relation:
             for request in self.requests:
                 request.request_id = request.short_uuid
-            contract = lib.RequirerDataContractV1[lib.RequirerCommonModel](requests=self.requests)
+            contract = self.lib.RequirerDataContractV1[self.lib.RequirerCommonModel](requests=self.requests)
             self.etcd.interface.write_model(self.relation.id, contract)
 
     def request_v0(self, _):

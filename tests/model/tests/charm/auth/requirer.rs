@@ -28,7 +28,9 @@ pub fn charm() -> TempDir {
     let found =
         Command::new("python3").args(["-c", "import sys; print(sys.executable)"]).output().unwrap();
     let dispatch = format!(
-        "#!/bin/sh\ncase $JUJU_DISPATCH_PATH in */etcd-relation-c*|*/config-changed|*/secret-changed|actions/*)\n  \
+        "#!/bin/sh\n[ -n \"$JUJU_REMOTE_UNIT\" ] && exit\n\
+         [ \"$(relation-ids etcd --format=json)\" = [] ] && exit\n\
+         case $JUJU_DISPATCH_PATH in */etcd-relation-c*|*/config-changed|*/secret-changed|actions/*)\n  \
          PYTHONPATH='{}' exec '{}' requirer.py ;;\nesac\n",
         library().unwrap().display(),
         String::from_utf8(found.stdout).unwrap().trim()
