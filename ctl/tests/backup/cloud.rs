@@ -95,6 +95,8 @@ pub async fn hung(server: Server) {
     let (fixture, mock) = start(&server, Dialect::S3).await;
     let runner = fixture.runner(0, "spool", "");
     runner.has("stored full", 1).await;
+    // Retention follows the full backup. A hang during retention is reported, but leaves nothing to spool.
+    runner.has("stored incremental", fixture.put("a 0")).await;
     mock.state().is_hung = true;
     let start = Instant::now();
     runner.wait_for_log(&["backups wait in the spool", "no response"]).await;
