@@ -27,16 +27,24 @@ pub fn create_backup(unit: &Unit, parameters: &Parameters) -> Outcome {
     quoratectl.log_in(unit, &config, url)?;
     let is_incremental = parameters.bool("incremental")?.unwrap_or(false);
     drop(unit.tools.action_log(&format!("writing a backup to {}", quoratectl.store)));
-    let Backup { id, kind, revision, time, bytes, .. } =
+    let Backup { id, kind, revision, time, bytes, warnings, .. } =
         quoratectl.create(is_incremental).map_err(Failure::new)?;
-    Ok(results([
+    let mut results = results([
         ("output", format!("{kind} backup {id} in {} has revision {revision}", quoratectl.store)),
         ("backup-id", id),
         ("kind", kind),
         ("revision", revision.to_string()),
         ("time", time),
         ("bytes", bytes.to_string()),
-    ]))
+    ]);
+    results.extend(warnings_result(&warnings));
+    Ok(results)
+}
+
+/// The result `warnings`, in Juju's terms, if there are any.
+fn warnings_result(warnings: &[String]) -> Option<(String, String)> {
+    let text = warnings.join("\n").replace("--v2-user", "option backup-user");
+    (!text.is_empty()).then(|| ("warnings".to_owned(), text))
 }
 
 /// Lists the backups in the backup store. Does not need a running member.
@@ -87,15 +95,15 @@ pub fn restore(unit: &Unit, parameters: &Parameters) -> Outcome {
             let mut quoratectl = Quoratectl::new(unit, &config)?;
             quoratectl.add_identity(unit, &config)?;
             let restored = hooks::restore::restore(unit, &quoratectl, &point, revision_seen);
-            restored.map(|(backup, attempt)| (Some(backup), attempt))
+            restored.map(|(backup, attempt)| (backup.warnings.clone(), Some(backup), attempt))
         }
         RestoreSource::Snapshot { skips_hash_check } => {
             let restored = hooks::restore::restore_snapshot(unit, skips_hash_check, revision_seen);
-            restored.map(|attempt| (None, attempt))
+            restored.map(|(warnings, attempt)| (warnings, None, attempt))
         }
     };
     refresh(unit);
-    let (backup, attempt) =
+    let (warnings, backup, attempt) =
         attempt.map_err(|error| Failure::new(format!("nothing was restored: {error}")))?;
     let (restore, archive) = (attempt.restore, attempt.archive.display().to_string());
     let what = match &backup {
@@ -115,6 +123,7 @@ pub fn restore(unit: &Unit, parameters: &Parameters) -> Outcome {
         ("revision", restore.revision.to_string()),
         ("old-data", archive),
     ]);
+    results.extend(warnings_result(&warnings));
     results.extend(backup.map(|backup| ("backup-id".to_owned(), backup.id)));
     Ok(results)
 }
@@ -191,5 +200,12 @@ mod tests {
         let backups: Vec<Backup> = (0..=5000).map(backup).collect();
         let revisions: Vec<u64> = listed(&backups).iter().map(|backup| backup.revision).collect();
         assert_eq!(revisions[LISTED_MAX - 4..], [4989, 4990, 4999, 5000]);
+    }
+
+    #[test]
+    fn warnings_become_a_result_that_names_the_option() {
+        assert_eq!(warnings_result(&[]), None);
+        let result = warnings_result(&["no v2 keys (--v2-user)".to_owned()]);
+        assert_eq!(result, Some(("warnings".into(), "no v2 keys (option backup-user)".into())));
     }
 }

@@ -6,7 +6,8 @@ use serde_json::{Value, json};
 
 use crate::failure::Failure;
 
-/// If this variable is `json`, a failing command also prints its error as the last line of stdout.
+/// If this variable is `json`, a failing command also prints its error as the last line of stdout, and
+/// `snapshot restore` its warnings.
 const FORMAT_VARIABLE: &str = "QUORATECTL_ERROR_FORMAT";
 
 /// The errors of a user that is unknown or lacks a permission.
@@ -15,8 +16,12 @@ const DENIED: [Known; 4] =
 
 /// The line to print on stdout for `failure`, if the caller has asked for one.
 pub fn requested(failure: &Failure) -> Option<String> {
-    let is_requested = std::env::var_os(FORMAT_VARIABLE).is_some_and(|format| format == "json");
-    is_requested.then(|| report(failure).to_string())
+    is_requested().then(|| report(failure).to_string())
+}
+
+/// Whether the caller has asked for errors and warnings in JSON.
+pub fn is_requested() -> bool {
+    std::env::var_os(FORMAT_VARIABLE).is_some_and(|format| format == "json")
 }
 
 /// `cause` is `message` without the remedy, unless the kind is `other`. A caller with other settings adds its own.

@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::Write;
 use std::path::Path;
 
-use backup::BackupFile;
+use backup::{BackupFile, Owner};
 use http_body_util::BodyExt;
 use hyper::body::Incoming;
 use serde_json::json;
@@ -19,7 +19,9 @@ pub(super) struct SnapshotFile<'a> {
 impl<'a> SnapshotFile<'a> {
     /// Creates the temporary file beside `path`.
     pub(super) fn create(path: &'a Path) -> Result<Self, String> {
-        let part = tempfile::Builder::new().suffix(".part").tempfile_in(directory(path));
+        let owner = Owner::of(directory(path)).map_err(|error| failed(path, &error))?;
+        let part =
+            owner.run(|| tempfile::Builder::new().suffix(".part").tempfile_in(directory(path)));
         Ok(Self { part: part.map_err(|error| failed(path, &error.kind()))?, path })
     }
 

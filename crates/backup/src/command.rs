@@ -89,6 +89,14 @@ impl Snapshot {
     /// # Errors
     /// When the command fails. The error is one line with the problem and the remedy.
     pub fn run(&self) -> Result<String, RestoreError> {
+        self.run_with_warnings().map(|(text, _)| text)
+    }
+
+    /// As [`Self::run`], and also returns the warnings that were printed.
+    ///
+    /// # Errors
+    /// As [`Self::run`].
+    pub fn run_with_warnings(&self) -> Result<(String, Vec<String>), RestoreError> {
         match self {
             Self::Restore(flags) => {
                 let restored = flags
@@ -99,9 +107,11 @@ impl Snapshot {
                     // The restore has succeeded even if stderr is closed.
                     let _ = writeln!(io::stderr(), "warning: {warning}");
                 }
-                Ok(flags.member.summary(&restored))
+                Ok((flags.member.summary(&restored), restored.warnings))
             }
-            Self::Status(flags) => Ok(Status::of(&flags.file)?.to_text(flags.write_out)),
+            Self::Status(flags) => {
+                Ok((Status::of(&flags.file)?.to_text(flags.write_out), Vec::new()))
+            }
         }
     }
 }

@@ -30,7 +30,7 @@ enum Kind {
 }
 
 /// The message for a command that failed with this `stdout`; `None` if it reported no error, as after a crash.
-pub(super) fn explain(stdout: &str, store: &str, is_restore: bool) -> Option<String> {
+pub(crate) fn explain(stdout: &str, store: &str, is_restore: bool) -> Option<String> {
     let report: Report = serde_json::from_str(stdout.lines().last()?).ok()?;
     let Reported { kind, cause, message } = report.error;
     let remedy = match kind {

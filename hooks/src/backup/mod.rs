@@ -3,7 +3,7 @@
 //! `quoratectl backup` does the work. A service runs it next to every member, but only the one next to the raft leader
 //! is active. Nothing in this module restarts a member, and no backup error stops one.
 
-mod failure;
+pub(crate) mod failure;
 mod keys;
 mod monitor;
 mod options;

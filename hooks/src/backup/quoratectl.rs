@@ -53,6 +53,9 @@ pub struct Backup {
     /// Whether restoring the backup needs a private key.
     #[serde(default)]
     pub encrypted: bool,
+    /// What the command that created or restored the backup has left out.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
 }
 
 /// Output of `backup restore`.

@@ -8,7 +8,7 @@ use std::time::Duration;
 use serde_json::Value;
 
 use super::attempt::{RestoreAttempt, Staging, replace_data};
-use crate::backup::BackupError;
+use crate::backup::{BackupError, failure};
 use crate::command;
 use crate::run::Unit;
 
@@ -19,6 +19,7 @@ const RESOURCE: &str = "snapshot";
 const READ_MAX: Duration = Duration::from_secs(6 * 3600);
 
 /// Restores the attached snapshot on this unit and announces it. The caller's duties are those of [`super::restore`].
+/// Also returns quoratectl's warnings.
 ///
 /// # Errors
 ///
@@ -27,7 +28,7 @@ pub fn restore_snapshot(
     unit: &Unit,
     skips_hash_check: bool,
     revision_seen: u64,
-) -> Result<RestoreAttempt, BackupError> {
+) -> Result<(Vec<String>, RestoreAttempt), BackupError> {
     drop(unit.tools.action_log("fetching resource snapshot"));
     let file = attached(unit)?;
     let stage = |staging: &Staging<'_>| {
@@ -41,9 +42,11 @@ pub fn restore_snapshot(
         command.args(["--initial-cluster-token", staging.token]);
         command.args(["--bump-revision", &bump.to_string(), "--mark-compacted"]);
         command.args(skips_hash_check.then_some("--skip-hash-check"));
-        run(command).map_err(|line| BackupError::Failed(in_juju_terms(&line, &file)))
+        let stdout =
+            run(command).map_err(|line| BackupError::Failed(in_juju_terms(&line, &file)))?;
+        Ok(warnings(&stdout).iter().map(|line| in_juju_terms(line, &file)).collect::<Vec<_>>())
     };
-    replace_data(unit, revision_seen, stage).map(|(_, attempt)| attempt)
+    replace_data(unit, revision_seen, stage)
 }
 
 /// The attached file. An empty file is the placeholder that Charmhub needs for an optional resource.
@@ -67,6 +70,7 @@ fn revision_of(unit: &Unit, file: &Path) -> Option<u64> {
 fn quoratectl(unit: &Unit, subcommand: &str, file: &Path) -> Command {
     let mut command = Command::new(unit.paths.bundled_quoratectl());
     command.env_clear().args(["snapshot", subcommand]).arg(file);
+    command.env("QUORATECTL_ERROR_FORMAT", "json");
     command
 }
 
@@ -75,12 +79,28 @@ fn run(command: Command) -> Result<String, String> {
     if finished.is_success() {
         return Ok(finished.stdout);
     }
-    let line = finished.stderr.lines().rev().find_map(|line| line.strip_prefix("Error: "));
-    Err(line.map_or_else(|| finished.reason(), str::to_owned))
+    Err(failure::explain(&finished.stdout, RESOURCE, true).unwrap_or_else(|| finished.reason()))
+}
+
+/// The warnings in the last line of a successful restore's output.
+fn warnings(stdout: &str) -> Vec<String> {
+    let report = stdout.lines().last().and_then(|line| serde_json::from_str::<Value>(line).ok());
+    report
+        .and_then(|it| serde_json::from_value(it.get("warnings")?.clone()).ok())
+        .unwrap_or_default()
 }
 
 /// Replaces the path and the flag in quoratectl's message by the resource and the parameter.
 fn in_juju_terms(line: &str, file: &Path) -> String {
     line.replace(&file.display().to_string(), "resource snapshot")
         .replace("--skip-hash-check", "skip-hash-check=true")
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn warnings_come_from_the_last_line() {
+        assert_eq!(super::warnings("restored\n{\"warnings\":[\"no v2\"]}\n"), ["no v2"]);
+        assert!(super::warnings("restored\n").is_empty());
+    }
 }

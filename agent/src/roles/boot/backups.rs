@@ -62,13 +62,15 @@ struct ListedBackup {
     line: u64,
     cluster_id: String,
     revision: i64,
+    /// Only in the output of `backup restore`.
+    v2_index: Option<u64>,
 }
 
 impl ListedBackup {
     fn backup(&self) -> Result<Backup, String> {
         let cluster =
             u64::from_str_radix(&self.cluster_id, 16).map_err(|error| error.to_string())?;
-        Ok(Backup { cluster, revision: self.revision })
+        Ok(Backup { cluster, revision: self.revision, v2_index: self.v2_index })
     }
 }
 

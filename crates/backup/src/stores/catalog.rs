@@ -1,6 +1,6 @@
 //! The listing of a backup store: its backups in order, their chains, and which have expired.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 use super::encoding::Encoding;
 use super::entry::{Entry, Timeline};
@@ -41,6 +41,12 @@ impl Catalog {
     /// The backups of a timeline, oldest first.
     pub fn of(&self, line: Timeline) -> impl DoubleEndedIterator<Item = &Entry> {
         self.entries.iter().filter(move |entry| entry.line == line)
+    }
+
+    /// The backups of a timeline that no other backup continues, newest first.
+    pub fn chain_ends(&self, line: Timeline) -> Vec<&Entry> {
+        let parents: HashSet<u64> = self.of(line).filter_map(|entry| entry.parent).collect();
+        self.of(line).rev().filter(|entry| !parents.contains(&entry.id)).collect()
     }
 
     /// Data without a manifest: still being written, or left by a crash.

@@ -57,7 +57,10 @@ impl Download<'_> {
         self.selection.check_timeline(&self.store, catalog).await?;
         let candidates = self.selection.candidates(catalog)?;
         let first = candidates.iter().position(|entry| !catalog.is_leftover(entry));
-        let candidates = &candidates[first.unwrap_or(0)..];
+        let mut candidates = &candidates[first.unwrap_or(0)..];
+        if self.selection.revision.is_none() {
+            candidates = &candidates[super::v2::newest(&self.store, catalog, candidates).await?..];
+        }
         let (mut damaged, mut reasons) = (HashSet::new(), Vec::new());
         for candidate in candidates {
             let outcome = match catalog.chain(candidate) {

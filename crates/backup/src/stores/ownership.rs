@@ -76,7 +76,12 @@ async fn read_members(
 
 fn decide(timelines: &[Summary], owner: &BackupOwner) -> Choice {
     if timelines.is_empty() {
-        return Choice::Empty;
+        return owner.line.map_or(Choice::Empty, |line| {
+            Choice::Doubtful(format!(
+                "not restoring a backup: there is no timeline {line}, because the store is empty; correct \
+                 --restore-from, or remove --restore-line"
+            ))
+        });
     }
     match candidates(timelines, owner) {
         Ok(own) => Choice::Own(own.last().expect("there is a candidate").last.line),
@@ -100,22 +105,37 @@ fn candidates(timelines: &[Summary], owner: &BackupOwner) -> Result<Vec<Summary>
         let revision = chosen.iter().map(|it| it.last.revision).max();
         let revision = revision.ok_or_else(|| format!("there is no timeline {line}"))?;
         // The flag may still be set at the next loss, so the timelines that continue the chosen one win.
-        let restored = revision.saturating_add(raft::REVISIONS_SKIPPED);
+        // The margin allows for backups that were added to the chosen timeline after its restore.
+        let restored = revision.saturating_add(raft::REVISIONS_SKIPPED / 2);
         own.retain(|it| it.number() > line && it.first.revision >= restored);
         own.splice(..0, chosen);
     } else if own.is_empty() {
-        // A cluster may be restored onto new machines, if the store is clearly that of one cluster.
+        // A cluster may be restored onto new machines, if the store is clearly that of one cluster and has its token.
+        // Earlier releases recorded no token, and took every store for the cluster's own.
+        let token = owner.token.as_deref().filter(|it| *it != DEFAULT_TOKEN).map(token_sha256);
         own = with(Ownership::Unproven);
+        own.retain(|it| !it.has_provenance || token.as_ref() == Some(&it.provenance.token_sha256));
         if own.len() < timelines.len() {
             return Err("no backup is known to belong to this cluster".to_owned());
         }
         doubt_about_owner(&own).map_or(Ok(()), Err)?;
-    } else if let Some(other) = with(Ownership::Possible).last()
+    } else if let Some(other) = timelines.iter().rfind(|it| may_continue(it, &own, owner))
         && own.iter().all(|it| it.number() <= other.number())
     {
         return Err(format!("timeline {} may or may not be this cluster's", other.number()));
     }
     doubt_about_order(&own).map_or(Ok(own), Err)
+}
+
+/// Whether `timeline` is not known to be the cluster's, but may continue one of `own`.
+fn may_continue(timeline: &Summary, own: &[Summary], owner: &BackupOwner) -> bool {
+    let is_ancestor =
+        |it: &Summary| it.cluster() == timeline.cluster() || timeline.is_recovered_from(it);
+    match ownership(timeline, owner) {
+        Ownership::Possible => true,
+        Ownership::Unproven => own.iter().any(is_ancestor),
+        Ownership::Own | Ownership::Foreign => false,
+    }
 }
 
 fn ownership(timeline: &Summary, owner: &BackupOwner) -> Ownership {
@@ -154,6 +174,10 @@ fn ownership_without_witness(timeline: &Summary, owner: &BackupOwner) -> Ownersh
             provenance.has_other_token_than(&token_sha256(token))
                 || is_initial && !has_token(token) && (is_here || !has_token(DEFAULT_TOKEN))
         }
+        // At the cluster's addresses, this member may only lack the flag.
+        None if provenance.has_other_token_than(&token_sha256(DEFAULT_TOKEN)) => {
+            return if is_here { Ownership::Possible } else { Ownership::Foreign };
+        }
         None => is_here && is_initial && !has_token(DEFAULT_TOKEN),
     };
     match (has_other_token, is_here) {
@@ -180,6 +204,7 @@ mod tests {
         let id = initial_member_id(&[format!("http://{host}")], token);
         let mut timeline = timeline(number, cluster_id(&[id]), 900, host);
         timeline.provenance.members[0].id = id.0;
+        timeline.has_provenance = false;
         timeline
     }
 
@@ -240,5 +265,47 @@ mod tests {
         store.push(timeline(3, 8, SKIPPED + 5, "prod"));
         assert_eq!(chosen(&store, &owner), Some(3));
         assert_eq!(chosen(&store, &BackupOwner { line: Some(4), ..owner }), None);
+    }
+
+    #[test]
+    fn chosen_timeline_that_grew_after_its_restore_still_yields() {
+        let owner = BackupOwner { line: Some(1), ..owner() };
+        let mut store = [timeline(1, 7, 900, "prod"), timeline(2, 8, SKIPPED + 5, "prod")];
+        assert_eq!(chosen(&store, &owner), Some(2));
+        store[0].last.time_ms = 9;
+        assert_eq!(chosen(&store, &owner), None, "both clusters ran at the same time");
+        assert_eq!(chosen(&store, &BackupOwner { line: Some(2), ..owner }), Some(2));
+    }
+
+    #[test]
+    fn chosen_timeline_must_exist_even_in_an_empty_store() {
+        assert_eq!(decide(&[], &owner()), Choice::Empty);
+        let choice = decide(&[], &BackupOwner { line: Some(1), ..owner() });
+        assert!(matches!(choice, Choice::Doubtful(_)));
+    }
+
+    #[test]
+    fn recovery_at_other_addresses_is_not_skipped() {
+        let mut store = [timeline(1, 7, 5, "prod"), timeline(2, 8, SKIPPED, "moved")];
+        store[1].provenance.parents = vec![7];
+        assert_eq!(chosen(&store, &owner()), None);
+    }
+
+    #[test]
+    fn recorded_backups_of_other_machines_need_the_same_token() {
+        for (host, recorded, own, expected) in [
+            ("other", None, None, None),
+            ("other", None, Some("prod"), None),
+            ("other", Some("staging"), None, None),
+            ("prod", Some("staging"), None, None),
+            ("other", Some(DEFAULT_TOKEN), Some(DEFAULT_TOKEN), None),
+            ("prod", Some(DEFAULT_TOKEN), None, Some(1)),
+            ("other", Some("prod"), Some("prod"), Some(1)),
+        ] {
+            let mut only = timeline(1, 8, 5, host);
+            only.provenance.token_sha256 = recorded.map(token_sha256).unwrap_or_default();
+            let owner = BackupOwner { token: own.map(str::to_owned), ..owner() };
+            assert_eq!(chosen(&[only], &owner), expected, "{host} {recorded:?} {own:?}");
+        }
     }
 }

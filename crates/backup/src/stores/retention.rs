@@ -2,9 +2,11 @@
 
 use std::time::Duration;
 
-use super::entry::{Timeline, now_ms};
+use super::catalog::Catalog;
+use super::entry::{Entry, Timeline, now_ms};
 use super::error::{Error, note};
 use super::store::Store;
+use super::v2;
 
 /// The age after which a partially written file counts as abandoned.
 const ABANDONED_AFTER: Duration = Duration::from_secs(3600);
@@ -21,6 +23,10 @@ pub async fn apply(store: &Store, line: Timeline, keep: usize) -> Result<(), Err
         |time_ms: i64| Duration::from_millis(now_ms().abs_diff(time_ms)) < ABANDONED_AFTER;
     let in_progress: Vec<_> = catalog.unfinished().filter(|it| is_recent(it.time_ms)).collect();
     expired.retain(|entry| !in_progress.contains(&entry));
+    if !expired.is_empty() {
+        let spared = last_chain_with_v2_data(store, &catalog, line).await?;
+        expired.retain(|entry| spared.binary_search(entry).is_err());
+    }
     let root = catalog.of(line).rev().find_map(|entry| catalog.root(entry));
     let Some(root) = root.filter(|_| !expired.is_empty()) else { return Ok(()) };
     match store.verify(root).await {
@@ -35,4 +41,73 @@ pub async fn apply(store: &Store, line: Timeline, keep: usize) -> Result<(), Err
     }
     note(format!("removed old backups: {}", expired.len()));
     Ok(())
+}
+
+/// While the member withholds the v2 data, the newest chain that has some, in order. Otherwise empty.
+async fn last_chain_with_v2_data(
+    store: &Store,
+    catalog: &Catalog,
+    line: Timeline,
+) -> Result<Vec<Entry>, Error> {
+    let Some(newest) = catalog.of(line).next_back() else { return Ok(Vec::new()) };
+    if v2::mark(store, newest).await?.is_some_and(|mark| mark.withheld) {
+        for end in catalog.chain_ends(line) {
+            if catalog.root(end).is_some()
+                && v2::mark(store, end).await?.is_some_and(|mark| mark.index > 0)
+            {
+                return catalog.chain(end);
+            }
+        }
+    }
+    Ok(Vec::new())
+}
+
+#[cfg(test)]
+pub(super) mod tests {
+    use sha2::{Digest, Sha256};
+
+    use super::super::manifest::{self, FORMAT, Manifest};
+    use super::*;
+
+    const LINE: Timeline = Timeline { number: 1, cluster: 7 };
+
+    /// Stores a backup of a cluster that stays at one revision and has reached the v2 index `index`.
+    pub async fn put(
+        store: &Store,
+        sequence: u64,
+        parent: Option<u64>,
+        index: u64,
+        withheld: bool,
+    ) -> Entry {
+        let data = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(data.path(), "data").unwrap();
+        let manifest = Manifest {
+            format: FORMAT,
+            sha256: manifest::hex(Sha256::new().chain_update("data")),
+            v2: Some(v2::V2Mark { index, time_ns: 0, withheld }),
+            ..Manifest::default()
+        };
+        let (line, time_ms, encoding) = (LINE, 1_700_000_000_000, manifest.encoding);
+        let mut entry =
+            Entry { line, revision: 1, sequence, time_ms, bytes: 4, parent, id: 0, encoding };
+        entry.id = manifest::id(&entry, &manifest.encode());
+        store.put(&entry, &manifest, data.path()).await.unwrap();
+        entry
+    }
+
+    #[tokio::test]
+    async fn last_v2_data_is_kept_until_a_backup_has_v2_data_again() {
+        let place = tempfile::tempdir().unwrap();
+        let store = Store::local(place.path()).unwrap();
+        put(&store, 1, None, 3, false).await;
+        let full = put(&store, 2, None, 4, false).await;
+        let last = put(&store, 3, Some(full.id), 5, false).await;
+        put(&store, 4, None, 0, true).await;
+        let newest = put(&store, 5, None, 0, true).await;
+        apply(&store, LINE, 1).await.unwrap();
+        assert_eq!(store.catalog().await.unwrap().entries, [full, last, newest]);
+        let whole = put(&store, 6, None, 9, false).await;
+        apply(&store, LINE, 1).await.unwrap();
+        assert_eq!(store.catalog().await.unwrap().entries, [whole]);
+    }
 }

@@ -131,11 +131,12 @@ impl<'a> Runner<'a> {
     }
 
     /// Names and values of its metrics.
-    pub async fn gauges(&self) -> Result<[(&'static str, u64); 3], Error> {
+    pub async fn gauges(&self) -> Result<[(&'static str, u64); 4], Error> {
         Ok([
             ("last_success_timestamp_seconds", self.success_s),
             ("store_up", u64::from(!self.is_store_unavailable)),
             ("spool_bytes", self.spool.bytes().await?),
+            ("v2_data_withheld", u64::from(self.v2_gap == Some(crate::V2Gap::Withheld))),
         ])
     }
 

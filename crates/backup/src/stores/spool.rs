@@ -15,6 +15,9 @@ use super::store::Store;
 
 const HEAD_FILE: &str = "head.json";
 
+/// Keeps the backups that were spooled before encryption was turned on. Beside the spool's own directory.
+const UNENCRYPTED_DIRECTORY: &str = "unencrypted";
+
 /// The spool directory, locked.
 pub struct Spool {
     store: Store,
@@ -71,13 +74,23 @@ impl Spool {
         // Probe the store first, to avoid reading large files or creating directories while it is still unavailable.
         let stored = target.catalog().await?;
         // A runner that started during the outage could not know that the store is encrypted.
-        if waiting.entries.iter().any(|entry| !entry.encoding.is_encrypted()) {
-            encoding.encoder(stored.encoding(), None)?;
-        }
+        let must_encrypt = waiting.entries.iter().any(|entry| !entry.encoding.is_encrypted())
+            && encoding.encoder(stored.encoding(), None)?.encoding.is_encrypted();
         for entry in &waiting.entries {
             match self.store.verify(entry).await {
                 // Drop it: the broken chain is then detected in the store, and a full backup follows.
                 Err(error @ Error::Damaged { .. }) => note(format!("warning: spooled {error}")),
+                manifest if must_encrypt && !entry.encoding.is_encrypted() => {
+                    let directory = self.directory.with_file_name(UNENCRYPTED_DIRECTORY);
+                    let local = Store::local(&directory)?;
+                    local.create()?;
+                    local.put(entry, &manifest?, &self.directory.join(entry.data_name())).await?;
+                    note(format!(
+                        "warning: spooled {entry} is not encrypted, so it was moved to {} instead of the \
+                         backup store; delete it once an encrypted backup is stored",
+                        directory.display()
+                    ));
+                }
                 manifest => {
                     target.put(entry, &manifest?, &self.directory.join(entry.data_name())).await?;
                     note(format!("stored {entry} from the spool"));
@@ -111,4 +124,27 @@ pub fn replace(path: &Path, content: &[u8]) -> std::io::Result<()> {
         fs::write(&part, content)?;
         fs::rename(&part, path)
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::keys::{Recipients, tests::pair};
+    use super::super::retention::tests::put;
+    use super::*;
+
+    #[tokio::test]
+    async fn unencrypted_backups_stay_local_once_encryption_is_on() {
+        let place = tempfile::tempdir().unwrap();
+        let store = |name: &str| Store::local(&place.path().join(name)).unwrap();
+        let target = store("target");
+        target.create().unwrap();
+        let spool = Spool::open(place.path(), u64::MAX, &target).unwrap();
+        let entry = put(&spool.store, 1, None, 0, false).await;
+        let keys = Recipients::parse(&[pair().0]).unwrap();
+        let choice = EncodingChoice { recipients: Some(Some(keys)), is_compressed: None };
+        spool.drain(&target, &choice).await.unwrap();
+        assert_eq!(target.catalog().await.unwrap().entries, []);
+        assert_eq!(spool.bytes().await.unwrap(), 0);
+        store(UNENCRYPTED_DIRECTORY).verify(&entry).await.unwrap();
+    }
 }

@@ -25,6 +25,8 @@ pub struct Summary {
     pub last: Entry,
     /// From the newest readable manifest.
     pub provenance: Provenance,
+    /// Whether that manifest records the members. Those of earlier releases do not.
+    pub has_provenance: bool,
     /// The sampled keys at both ends.
     pub samples: [Samples; 2],
 }
@@ -37,6 +39,7 @@ impl Summary {
             first: line[0],
             last: line[line.len() - 1],
             provenance: Provenance::default(),
+            has_provenance: false,
             samples: Default::default(),
         };
         entries.chunk_by(|one, next| one.line == next.line).map(summary).collect()
@@ -51,6 +54,7 @@ impl Summary {
         let newest_first = catalog.of(line).rev().filter(|entry| **entry <= last);
         if let Some(manifest) = first_readable(store, newest_first).await? {
             (self.samples[1], self.provenance) = (manifest.samples, manifest.provenance);
+            self.has_provenance = !self.provenance.members.is_empty();
         }
         Ok(())
     }
@@ -69,7 +73,7 @@ impl Summary {
         self.samples.iter().any(|own| other.samples.iter().any(|their| own.overlap(their)))
     }
 
-    fn is_recovered_from(&self, other: &Self) -> bool {
+    pub(super) fn is_recovered_from(&self, other: &Self) -> bool {
         self.provenance.parents.contains(&other.cluster())
     }
 
@@ -97,8 +101,10 @@ pub fn doubt_about_order(timelines: &[Summary]) -> Option<String> {
         let has_same_data = newest.is_recovered_from(other) || newest.shares_keys_with(other);
         let is_behind = newest.last.revision < other.last.revision
             || newest.last.revision == other.last.revision && !has_same_data;
+        // Once retention has deleted a timeline's first backup, its start is unknown.
+        let start_ms = if other.first.sequence > 1 { i64::MIN } else { other.first.time_ms };
         let ran_beside = newest.cluster() != other.cluster()
-            && (other.first.time_ms..other.last.time_ms).contains(&newest.first.time_ms);
+            && (start_ms..other.last.time_ms).contains(&newest.first.time_ms);
         if new == old || ran_beside {
             Some(format!("timelines {old} and {new} were written by two clusters at the same time"))
         } else {
@@ -175,7 +181,7 @@ pub(super) mod tests {
         };
         let members = vec![Member { id: 1, peer_urls: vec![format!("http://{host}")] }];
         let provenance = Provenance { members, ..Provenance::default() };
-        Summary { first: last, last, provenance, samples: Default::default() }
+        Summary { first: last, last, provenance, has_provenance: true, samples: Default::default() }
     }
 
     fn with_key(mut timeline: Summary, token: &str) -> Summary {
@@ -212,7 +218,9 @@ pub(super) mod tests {
         let (mut old, copy) = (timeline(1, 7, 50, "a"), timeline(2, 8, 60, "a"));
         (old.first.time_ms, old.last.time_ms) = (1000, 2000);
         assert!(!is_doubtful(&[old.clone(), copy.clone()]));
-        old.first.time_ms = 0;
+        old.first.sequence = 9;
+        assert!(is_doubtful(&[old.clone(), copy.clone()]), "retention hides the start");
+        (old.first.sequence, old.first.time_ms) = (1, 0);
         assert!(is_doubtful(&[old, copy]));
     }
 }

@@ -66,6 +66,18 @@ impl V2Gap {
         }
     }
 
+    /// What an existing snapshot or backup lacks, and why.
+    pub fn missing(self) -> &'static str {
+        match self {
+            Self::Withheld => {
+                "v2 keys and v2 users are not included: the backup was taken without the v2 root role (--v2-user)"
+            }
+            Self::Unsupported => {
+                "v2 keys and v2 users are not included: snapshots of etcd and of earlier releases have none"
+            }
+        }
+    }
+
     /// The line for a command that has saved such a snapshot or backup.
     pub fn warning(self) -> &'static str {
         match self {

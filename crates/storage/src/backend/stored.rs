@@ -24,6 +24,8 @@ pub struct StoredState {
     pub membership: Option<Bytes>,
     /// Main revision of the last transaction that changed something.
     pub revision: i64,
+    /// The index of the last v2 write, or 0.
+    pub v2_index: u64,
     /// What members had published.
     pub members: Vec<MemberAttributes>,
     /// The size of the database files.
@@ -98,7 +100,13 @@ fn read(connection: &Connection, bytes: u64) -> rusqlite::Result<StoredState> {
     stored.iter().try_for_each(|stored| stored.check(Table::MEMBER.name, &found))?;
     let store = loader.finish();
     let membership: Option<Vec<u8>> = schema::meta(connection, schema::META_MEMBERSHIP)?;
+    let last_event = "SELECT coalesce(max(idx), 0) FROM v2_event";
+    let v2_index: i64 = match super::v2::is_there(connection)? {
+        true => connection.query_row(last_event, [], |row| row.get(0))?,
+        false => 0,
+    };
     Ok(StoredState {
+        v2_index: v2_index.cast_unsigned(),
         position: schema::position(connection)?,
         membership: membership.map(Bytes::from),
         revision: store.current_revision(),

@@ -39,7 +39,7 @@ impl Create {
         let directory = directory.unwrap_or_else(std::env::temp_dir);
         Store::local(&directory)?.create()?;
         let mut increments_left = if self.incremental { races::RELISTS_MAX } else { 0 };
-        let entry = loop {
+        let (entry, v2_gap) = loop {
             let (head, catalog) = Head::find(&store, cluster).await?;
             let capture = Capture {
                 session: &session,
@@ -52,7 +52,7 @@ impl Create {
             captured.put(&store).await?;
             if races::is_safe(&store, &captured.head.entry).await? {
                 captured.v2_gap.iter().for_each(|gap| note(gap.warning()));
-                break captured.head.entry;
+                break (captured.head.entry, captured.v2_gap);
             }
             increments_left -= 1;
         };
@@ -62,8 +62,12 @@ impl Create {
                 explained(&error)
             ));
         }
+        let mut object = entry.json();
+        if let Some(gap) = v2_gap {
+            object["warnings"] = vec![gap.missing()].into();
+        }
         context.printer.line(&match context.printer.format {
-            Format::Json => entry.json().to_string(),
+            Format::Json => object.to_string(),
             _ => format!("stored {entry}"),
         })?;
         Ok(retention::apply(&store, entry.line, self.keep).await?)

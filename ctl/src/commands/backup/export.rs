@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use backup::PointInTime;
 use backup::stores::{Download, Downloaded, Entry, Error, Selection, export, note};
+use backup::{BackupFile, PointInTime, V2Gap};
 use clap::Args;
 
 use super::flags::Origin;
@@ -42,18 +42,26 @@ impl Export {
         let (store, selection) = (self.store.open()?, &self.selection);
         let download = Download { store, directory, selection, skip_hash_check: false };
         let catalog = download.store.catalog().await?;
-        let (wanted, Downloaded { last, full, mut increments }) = download.best(&catalog).await?;
+        let (wanted, Downloaded { last, mut full, mut increments }) =
+            download.best(&catalog).await?;
         let revision = selection.revision.unwrap_or(last.revision);
         let (_, earlier_leases) =
             download.earlier_leases(&catalog, &last).await.unwrap_or_default();
         let increments = increments.path().map_err(Error::from)?;
         let point = PointInTime { increments, revision, earlier_leases, id: last.id };
         let point = (!last.is_full() || revision != last.revision).then_some(&point);
+        let v2 = BackupFile::open(&full.path().map_err(Error::from)?).and_then(|it| it.v2_header());
+        let v2_gap = v2.ok().and_then(|header| V2Gap::of(header.as_ref()));
         let restored = progress::during("exporting", || export(full, point, &output))?;
 
         let mut object = Entry { revision, ..last }.json();
-        for warning in restored.iter().flat_map(|restored| &restored.warnings) {
-            note(format!("warning: {warning}"));
+        let warnings = match &restored {
+            Some(restored) => restored.warnings.clone(),
+            None => v2_gap.iter().map(|gap| gap.missing().to_owned()).collect(),
+        };
+        if !warnings.is_empty() {
+            warnings.iter().for_each(|warning| note(format!("warning: {warning}")));
+            object["warnings"] = warnings.into();
         }
         if let Some(restored) = restored.filter(|it| !it.unknown_leases.is_empty()) {
             object["unknown_leases"] =

@@ -45,6 +45,7 @@ impl Restore {
         let catalog = download.store.catalog().await?;
         let (wanted, Downloaded { last, mut full, mut increments }) =
             download.best(&catalog).await?;
+        let v2 = download.store.manifest(&last).await.ok().and_then(|manifest| manifest.v2);
         let revision = self.selection.revision.unwrap_or(last.revision);
         restore.file = full.path().map_err(Error::from)?;
         let increments = increments.path().map_err(Error::from)?;
@@ -57,6 +58,9 @@ impl Restore {
         let mut object = Entry { revision, ..last }.json();
         object["restored_revision"] = restored.revision.into();
         object["restored_cluster_id"] = format!("{:x}", restored.cluster).into();
+        if let Some(mark) = v2.filter(|mark| mark.index > 0) {
+            object["v2_index"] = mark.index.into();
+        }
         if !restored.unknown_leases.is_empty() {
             object["unknown_leases"] =
                 restored.unknown_leases.iter().copied().map(report_lease).collect();

@@ -51,9 +51,16 @@ impl Snapshot {
             Self::Save(command) => command.run(context).await,
             Self::Restore(flags) => {
                 let restore = backup::command::Snapshot::Restore(*flags);
-                let restored = progress::during("restoring", || restore.run());
-                let told = restored.map_err(|error| Failure::Other(error.to_string()))?;
-                Ok(context.printer.line(told.trim_end())?)
+                let restored = progress::during("restoring", || restore.run_with_warnings());
+                let (told, warnings) =
+                    restored.map_err(|error| Failure::Other(error.to_string()))?;
+                context.printer.line(told.trim_end())?;
+                if crate::failure_report::is_requested() {
+                    context
+                        .printer
+                        .line(&serde_json::json!({ "warnings": warnings }).to_string())?;
+                }
+                Ok(())
             }
             Self::Status(command) => command.run(context),
         }

@@ -129,4 +129,6 @@ pub struct Backup {
     pub cluster: u64,
     /// The last revision in the backup.
     pub revision: i64,
+    /// The index of the last v2 write in the backup; `None` until the backup has been restored.
+    pub v2_index: Option<u64>,
 }

@@ -64,8 +64,10 @@ impl JoinProcedure<'_> {
         boot: &BootSettings,
         found: &SurvivorSummary,
     ) -> Result<bool, String> {
-        let reached = found.revision.saturating_add_unsigned(found.entries_after_database);
-        let is_newer = |it: Backup| it.cluster == found.cluster && it.revision > reached;
+        let is_newer = |it: Backup| {
+            it.cluster == found.cluster
+                && may_be_ahead(it, found.revision, found.v2_index, found.entries_after_database)
+        };
         let marker = match boot.witness.as_deref().filter(|_| boot.backups.is_some()) {
             Some(witness) => marker::read(witness, WITNESS_TIMEOUT).await?.1,
             None => None,
@@ -80,7 +82,7 @@ impl JoinProcedure<'_> {
         let clear = || blocking(|| directory.clear_scratch()).map_err(|error| error.to_string());
         let restored = boot.restore_backup(owner, clear()?).await;
         clear()?;
-        restored.map(is_newer)
+        restored.map(|it| is_newer(Backup { v2_index: it.v2_index.or(Some(0)), ..it }))
     }
 
     /// Fails if the backup could not be restored after this member's data has been archived.
@@ -230,5 +232,29 @@ impl JoinProcedure<'_> {
             "recovered from the loss of quorum: writes after last_revision are lost"
         );
         recovery::check_parent(self.config).await
+    }
+}
+
+/// Whether `backup` has writes beyond a database at `revision` and `v2_index` with `entries` more in its log. An unknown
+/// v2 index may be ahead if the cluster uses the v2 API.
+fn may_be_ahead(backup: Backup, revision: i64, v2_index: u64, entries: u64) -> bool {
+    let has_later_v2 = backup.v2_index.is_none_or(|it| it > v2_index.saturating_add(entries));
+    backup.revision > revision.saturating_add_unsigned(entries)
+        || backup.revision >= revision && v2_index > 0 && has_later_v2
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn backup_is_ahead_by_revision_or_by_v2_index() {
+        let backup = |revision, v2_index| Backup { cluster: 1, revision, v2_index };
+        assert!(may_be_ahead(backup(8, Some(0)), 5, 0, 2));
+        assert!(!may_be_ahead(backup(7, None), 5, 0, 2));
+        assert!(may_be_ahead(backup(5, None), 5, 40, 2));
+        assert!(may_be_ahead(backup(5, Some(43)), 5, 40, 2));
+        assert!(!may_be_ahead(backup(5, Some(42)), 5, 40, 2));
+        assert!(!may_be_ahead(backup(4, None), 5, 40, 2));
     }
 }

@@ -48,6 +48,8 @@ pub struct SurvivorSummary {
     pub committed_index: u64,
     /// The revision of the database.
     pub revision: i64,
+    /// The index of the last v2 write in the database, or 0.
+    pub v2_index: u64,
     /// Entries of the log that the database does not have yet.
     pub entries_after_database: u64,
     /// When the member last wrote to its log.
@@ -132,6 +134,7 @@ impl Survivor {
             last,
             committed_index: committed.max(applied).min(last.index),
             revision: self.database.revision,
+            v2_index: self.database.v2_index,
             entries_after_database: last.index.saturating_sub(applied),
             written_at: self.log.written_at(),
             others,
