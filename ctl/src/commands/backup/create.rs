@@ -63,7 +63,8 @@ impl Create {
             ));
         }
         let mut object = entry.json();
-        if let Some(gap) = v2_gap {
+        // Against etcd and earlier releases, the object stays equal to that of `backup list`.
+        if let Some(gap @ backup::V2Gap::Withheld) = v2_gap {
             object["warnings"] = vec![gap.missing()].into();
         }
         context.printer.line(&match context.printer.format {
