@@ -13,6 +13,9 @@ use crate::refresh::refresh;
 /// Where to read on when the agent cannot recover while it runs.
 const BY_HAND: &str = "see \"With Juju\" in docs/recovery.md";
 
+/// Ends the token while the unreachable units may have a quorum. With it the operator states that they are stopped.
+const OTHERS_STOPPED: &str = "-others-are-stopped";
+
 /// Shows the recovery plan. With the plan's token in `confirm`, makes this unit's member the only member of a new
 /// cluster, which the other units join.
 ///
@@ -85,10 +88,16 @@ fn confirmed<'a>(
         });
     };
     // Starts with a name, because Juju would read a token of digits as a number.
-    let expected = format!("{}-{token}", newest.name);
+    let hidden = possible_quorum(plan, goal);
+    let suffix = if hidden.is_some() { OTHERS_STOPPED } else { "" };
+    let expected = format!("{}-{token}{suffix}", newest.name);
     let (target, confirm) = (newest.unit(), confirm.map(str::trim));
     let is_here = target == own.to_string();
     let command = format!("juju run {target} rebuild-cluster --wait 30m confirm={expected}");
+    let command = match &hidden {
+        Some(units) => format!("{command} (only after you have checked that {units} are stopped)"),
+        None => command,
+    };
     let is_rolled_back = |one: &MemberLog| one.id == newest.id && one.state == "rolled-back";
     let next_step = match confirm {
         _ if plan.members.iter().any(is_rolled_back) => {
@@ -112,7 +121,13 @@ fn confirmed<'a>(
         loss.after_index,
         revision.unwrap_or_default()
     );
-    lines.push(format!("quorum is lost, and {target} has the newest log"));
+    lines.push(match hidden {
+        Some(units) => format!(
+            "{units} may still have quorum and accept writes behind a network partition: run action health \
+             there, and do not rebuild if they serve; of the reachable units, {target} has the newest log"
+        ),
+        None => format!("quorum is lost, and {target} has the newest log"),
+    });
     lines.push(format!("a rebuild loses the {may_lose}"));
     let results = results([
         ("output", lines.join("\n")),
@@ -122,6 +137,20 @@ fn confirmed<'a>(
         ("confirm", expected),
     ]);
     Err(Failure { message: format!("nothing was changed: {next_step}"), results })
+}
+
+/// Names the unreachable voters whose units Juju is not removing, if they are a majority. This unit cannot tell whether
+/// they are down or partitioned, and a rebuild replaces their data either way.
+fn possible_quorum(plan: &RecoveryPlan, goal: Option<&Goal>) -> Option<String> {
+    let voters = || plan.members.iter().filter(|one| !one.is_learner);
+    let stays = |unit: &String| {
+        goal.is_none_or(|goal| {
+            goal.iter().any(|(one, is_dying)| !is_dying && one.to_string() == *unit)
+        })
+    };
+    let unreachable = voters().filter(|one| one.state == "unreachable");
+    let units: Vec<String> = unreachable.map(MemberLog::unit).filter(stays).collect();
+    (units.len() > voters().count() / 2).then(|| units.join(", "))
 }
 
 /// Why there is nothing to confirm.
@@ -217,5 +246,20 @@ mod tests {
         let mut rolled_back = plan();
         rolled_back.members[1].state = "rolled-back".into();
         assert!(message(&rolled_back).ends_with("docs/recovery.md"));
+    }
+
+    #[test]
+    fn unreachable_majority_that_juju_still_lists_needs_its_own_token() {
+        let mut plan = plan();
+        plan.members[0] = MemberLog { name: "etcd-0".into(), ..plan.members[2].clone() };
+        assert_eq!(ask(&plan, "etcd/1", Some("etcd-1-1234")).unwrap(), "1234", "2 of 4 voters");
+        assert!(possible_quorum(&plan, None).is_some(), "without goal-state, every unit counts");
+        plan.members[3].is_learner = true;
+        let Failure { message, results } = ask(&plan, "etcd/1", Some("etcd-1-1234")).unwrap_err();
+        assert!(message.contains("checked that etcd/0, etcd/2 are stopped"), "{message}");
+        assert!(results["output"].contains("etcd/0, etcd/2 may still have quorum"));
+        assert!(!results["output"].contains("quorum is lost"));
+        assert_eq!(results["confirm"], "etcd-1-1234-others-are-stopped");
+        assert_eq!(ask(&plan, "etcd/1", Some(results["confirm"].as_str())).unwrap(), "1234");
     }
 }

@@ -29,6 +29,8 @@ pub struct MemberLog {
     pub id: String,
     /// Empty until the member has started.
     pub name: String,
+    /// True for a member that does not vote.
+    pub is_learner: bool,
     /// `running`, `unreachable`, `rolled-back`, ...
     pub state: String,
     /// Term of the last log entry, if the member reported it.
