@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use juju::{Bag, Level, RelationId, UnitName};
 
 use super::app_databag::{AppDatabag, IssuedCertificate};
+use super::auth_conflict::AuthConflict;
 use super::authority::{BuiltInCa, CERTIFICATE_DAYS};
 use super::credentials::{CredentialStore, Issuer, MEMBER, SubjectNames};
 use super::crypto::{self, KeyAndRequest};
@@ -79,6 +80,23 @@ impl<'a> Context<'a> {
 
     /// The final target phase.
     pub(super) fn target(&self, current: Phase) -> Phase {
+        if self.auth_conflict(current, true) == Some(AuthConflict::TlsOff) {
+            return current;
+        }
+        self.configured_target(current)
+    }
+
+    /// What option `auth` objects to. `has_asked_name` is that of the member's certificate.
+    pub(super) fn auth_conflict(
+        &self,
+        current: Phase,
+        has_asked_name: bool,
+    ) -> Option<AuthConflict> {
+        self.auth.as_ref()?;
+        AuthConflict::find(current, self.configured_target(current), has_asked_name)
+    }
+
+    fn configured_target(&self, current: Phase) -> Phase {
         let is_own_wanted = self.options.is_some_and(|options| options.is_tls);
         self.provider_state.target(is_own_wanted, self.is_before_bootstrap(), current)
     }

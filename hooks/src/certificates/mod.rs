@@ -18,6 +18,7 @@
 //! Keys and certificates are generated and parsed in [`crypto`].
 
 pub mod app_databag;
+mod auth_conflict;
 pub mod authority;
 mod context;
 pub mod credentials;

@@ -71,6 +71,8 @@ impl Context<'_> {
             Some(false) if !is_served => (unsigned, None),
             _ => (None, unsigned),
         };
+        let conflict = self
+            .auth_conflict(app_databag.phase, active.is_none_or(|active| active.has_asked_name));
         Security {
             phase,
             member_name: active
@@ -80,7 +82,8 @@ impl Context<'_> {
             waiting: passing.or_else(|| self.waiting(store, app_databag)),
             problem: problem
                 .or(stopping)
-                .or_else(|| unit::expiry(store.credentials.get(MEMBER), &issuer, self.now_s)),
+                .or_else(|| unit::expiry(store.credentials.get(MEMBER), &issuer, self.now_s))
+                .or_else(|| conflict.map(|conflict| conflict.message().to_owned())),
             progress: self
                 .facts
                 .is_juju_leader
