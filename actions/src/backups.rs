@@ -84,6 +84,7 @@ fn listed(backups: &[Backup]) -> Vec<&Backup> {
 /// # Errors
 ///
 /// Unless exactly one of the four is given, or when the restore fails. The application keeps its data in both cases.
+/// Also when the data was restored but option `auth` is not in force again.
 pub fn restore(unit: &Unit, parameters: &Parameters) -> Outcome {
     let source = source(parameters)?;
     // Read the revision first: the member may belong to an interrupted restore, which is about to be undone.
@@ -125,7 +126,24 @@ pub fn restore(unit: &Unit, parameters: &Parameters) -> Outcome {
     ]);
     results.extend(warnings_result(&warnings));
     results.extend(backup.map(|backup| ("backup-id".to_owned(), backup.id)));
-    Ok(results)
+    match authentication_problem(
+        hooks::lacks_authentication(unit).map_err(|error| error.to_string()),
+    ) {
+        Some(message) => Err(Failure { message, results }),
+        None => Ok(results),
+    }
+}
+
+/// Why a finished restore must not be reported as a success: the restored data may be older than option `auth`.
+fn authentication_problem(is_lacking: Result<bool, String>) -> Option<String> {
+    let fact = match is_lacking {
+        Ok(false) => return None,
+        Ok(true) => "the member serves without authentication".to_owned(),
+        Err(error) => format!("authentication could not be checked ({error})"),
+    };
+    Some(format!(
+        "the data was restored, but {fact}: see juju status and juju debug-log, then check etcdctl user list"
+    ))
 }
 
 /// Where the restored data comes from.
@@ -207,5 +225,16 @@ mod tests {
         assert_eq!(warnings_result(&[]), None);
         let result = warnings_result(&["no v2 keys (--v2-user)".to_owned()]);
         assert_eq!(result, Some(("warnings".into(), "no v2 keys (option backup-user)".into())));
+    }
+
+    #[test]
+    fn restore_succeeds_only_if_authentication_is_known_to_be_in_force() {
+        assert_eq!(authentication_problem(Ok(false)), None);
+        for (is_lacking, fact) in
+            [(Ok(true), "without authentication"), (Err("down".to_owned()), "(down)")]
+        {
+            let message = authentication_problem(is_lacking).unwrap();
+            assert!(message.starts_with("the data was restored") && message.contains(fact));
+        }
     }
 }

@@ -64,6 +64,7 @@ pub mod stored_state;
 mod tests;
 pub mod trial;
 
+pub use auth::lacks_authentication;
 pub use error::Error;
 pub use gather::goal_state;
 pub use run::{Unit, reconcile, run};

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use tls::make::{Inspected, Usage, inspect, verify_chain};
 
-use super::state::{AuthState, Grant, is_reserved};
+use super::state::{AuthState, Grant, PrefixOwner, is_reserved};
 use super::users::StoreAuth;
 use crate::certificates::pem;
 use crate::etcd_client::{Certificate, Refusal, Request, Requirer};
@@ -24,6 +24,9 @@ const PREFIX_BYTES_MAX: usize = 512;
 /// Limits of [`AuthState::names`]: in all, and for one application.
 const NAMES_MAX: usize = 1024;
 const NAMES_PER_APP_MAX: usize = 64;
+
+/// Limit of [`AuthState::prefixes`] for one relation: twice its number of requests.
+const PREFIXES_PER_RELATION_MAX: usize = 32;
 
 /// Where Kubernetes, Calico and flannel keep their keys. Applications on `db`, `client` and `proxy` name no prefix.
 const KNOWN_PREFIXES: [&str; 3] = ["/registry/", "/calico/", "/coreos.com/"];
@@ -78,10 +81,14 @@ impl Admission<'_> {
         let requests = || {
             requirers.iter().flat_map(|one| one.requests.iter().map(move |request| (one, request)))
         };
+        state
+            .prefixes
+            .retain(|owner| requirers.iter().any(|one| one.relation.number() == owner.relation));
         state.grants.retain(|grant| {
             let mut open =
                 requests().filter(|(_, request)| request.certificate != Certificate::Absent);
             self.store.is_available(&grant.user)
+                && !self.overlaps_other_clients(&grant.prefix)
                 && open.any(|(requirer, request)| grant.is_for(requirer, request))
         });
         let mut refusals: Vec<_> =
@@ -95,6 +102,11 @@ impl Admission<'_> {
             refusals.extend(result.err().map(|reason| requirer.refusal(reason)));
         }
         refusals
+    }
+
+    /// Also applies to existing grants, because Kubernetes may be related after the requirer.
+    fn overlaps_other_clients(&self, prefix: &str) -> bool {
+        self.has_other_clients && KNOWN_PREFIXES.iter().any(|known| overlaps(known, prefix))
     }
 
     /// True if the members' CA issued this certificate, so its holder has access to their certificate provider.
@@ -115,9 +127,13 @@ impl Admission<'_> {
             return Err(format!("there are already {GRANTS_MAX} users: remove a relation"));
         }
         self.check_name(state, &requirer.app, &user)?;
-        if place.is_none_or(|at| state.grants[at].prefix != request.prefix) {
-            self.check_prefix(state, &requirer.app, &request.prefix)?;
-        }
+        let owner = PrefixOwner {
+            relation: requirer.relation.number(),
+            app: requirer.app.clone(),
+            prefix: request.prefix.clone(),
+        };
+        self.check_prefix(state, &owner)?;
+        state.prefixes.insert(owner);
         let signed_until_s = if self.is_from_own_ca(text) { not_after_s } else { 0 };
         state.claim(&user, &requirer.app, true, signed_until_s);
         let grant = Grant {
@@ -157,18 +173,23 @@ impl Admission<'_> {
         Ok(())
     }
 
-    fn check_prefix(&self, state: &AuthState, app: &str, prefix: &str) -> Result<(), String> {
+    fn check_prefix(&self, state: &AuthState, wanted: &PrefixOwner) -> Result<(), String> {
+        let prefix = wanted.prefix.as_str();
         // The members' own keys begin with a zero byte.
         if !(1..=PREFIX_BYTES_MAX).contains(&prefix.len()) || prefix.contains(char::is_control) {
             return Err(format!(
                 "the prefix must have 1 to {PREFIX_BYTES_MAX} bytes and no control character"
             ));
         }
-        let granted =
-            state.grants.iter().filter(|grant| grant.app != app).map(|grant| grant.prefix.as_str());
-        let mut taken =
-            granted.chain(KNOWN_PREFIXES.into_iter().filter(|_| self.has_other_clients));
-        match taken.any(|other| other.starts_with(prefix) || prefix.starts_with(other)) {
+        let own = state.prefixes.iter().filter(|one| one.relation == wanted.relation).count();
+        if own >= PREFIXES_PER_RELATION_MAX && !state.prefixes.contains(wanted) {
+            return Err(format!(
+                "the relation has used {PREFIXES_PER_RELATION_MAX} prefixes: use an earlier one, or relate again"
+            ));
+        }
+        let mut others = state.prefixes.iter().filter(|one| one.app != wanted.app);
+        match self.overlaps_other_clients(prefix) || others.any(|one| overlaps(&one.prefix, prefix))
+        {
             true => Err(format!(
                 "prefix `{}` overlaps that of another application: use another prefix",
                 shown(prefix)
@@ -176,6 +197,10 @@ impl Admission<'_> {
             false => Ok(()),
         }
     }
+}
+
+fn overlaps(one: &str, other: &str) -> bool {
+    one.starts_with(other) || other.starts_with(one)
 }
 
 impl Grant {

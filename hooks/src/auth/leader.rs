@@ -112,6 +112,11 @@ impl Context<'_> {
         if let Some(failure) = self.apply(&users::converge(store, marker, state, &passwords))? {
             return Ok(Some(failure));
         }
+        if !state.is_enabled && self.is_tls_off() {
+            let line = "authentication is on without TLS, so the peer port accepts anyone and passwords are sent in \
+                clear text: set option tls or relate endpoint certificates";
+            self.unit.tools.juju_log(Level::Warning, line)?;
+        }
         state.is_enabled = true;
         self.note_confirmations(state, member);
         let connection = Connection::new(member, &authorities);
@@ -166,9 +171,20 @@ impl Context<'_> {
     }
 
     fn turn_off(&self, state: &mut Option<AuthState>) -> Result<Option<StatusMessage>, Error> {
-        let store = self.member.map(|_| self.store());
-        match (store, self.marker()) {
-            (Some(Ok(store)), Some(marker)) => {
+        match (self.member.map(|member| (member, self.store())), self.marker()) {
+            (Some((member, Ok(store))), Some(marker)) => {
+                if let Some(state) = state.as_mut()
+                    && state.revoke_grants()
+                {
+                    let behind: Vec<_> =
+                        self.behind(state, member).map(|one| one.name.as_str()).collect();
+                    if !behind.is_empty() {
+                        return Ok(waiting(format!(
+                            "disabling authentication: waiting for {}",
+                            behind.join(", ")
+                        )));
+                    }
+                }
                 if let Some(failure) = self.apply(&users::withdraw(&store, &marker))? {
                     return Ok(Some(failure));
                 }

@@ -7,8 +7,9 @@
 //! 2. Each unit confirms that in its peer databag.
 //! 3. The leader adds all users, and then enables authentication.
 //!
-//! Disabling reverses the order: the state disappears only after authentication is off. Which users the charm added,
-//! and whether it enabled authentication, is recorded in the store itself ([`users`]).
+//! Disabling reverses the order: authentication goes off only after no member trusts a requirer's certificate, and the
+//! state disappears last. Which users the charm added, and whether it enabled authentication, is recorded in the store
+//! itself ([`users`]).
 
 mod admission;
 mod leader;
@@ -19,7 +20,7 @@ mod state;
 mod tests;
 mod users;
 
-use juju::{Scope, Status};
+use juju::{Bag, Scope, Status};
 
 use crate::agent::{Agent, AgentStatus};
 use crate::certificates::{Phase, TlsOutcome, has_secrets};
@@ -27,6 +28,7 @@ use crate::databag::{self, Entries};
 use crate::decide::is_leaving;
 use crate::error::Error;
 use crate::facts::{Facts, PeerRelation};
+use crate::option_values::boolean;
 use crate::report::{Outcome, StatusMessage};
 use crate::restore::Restore;
 use crate::run::Unit;
@@ -103,6 +105,25 @@ pub(crate) fn reconcile(
         Err(_) if matches!(unit.tools.is_leader(), Ok(false)) => Ok(AuthOutcome::default()),
         result => result,
     }
+}
+
+/// True if the application has authentication, but this unit's member serves without it, as after a restore of older
+/// data.
+///
+/// # Errors
+///
+/// When a hook tool fails or the member does not respond.
+pub fn lacks_authentication(unit: &Unit) -> Result<bool, Error> {
+    let is_wanted = boolean(&unit.tools.config_get()?, "auth", false) == Ok(true);
+    Ok(is_wanted && is_enabled(unit)? && !users::list(&Agent::new(&unit.paths))?.enabled)
+}
+
+/// True if the Juju leader has published that authentication is enabled.
+fn is_enabled(unit: &Unit) -> Result<bool, Error> {
+    let tools = &unit.tools;
+    let Some(peer) = tools.relation_ids("cluster")?.into_iter().next() else { return Ok(false) };
+    let bag = tools.relation_get(&peer, &Bag::App(unit.environment.unit.app().to_owned()))?;
+    Ok(AuthState::read(&bag).is_some_and(|state| state.is_enabled))
 }
 
 fn is_serving(peer: &PeerRelation, agent: &AgentStatus) -> bool {

@@ -5,10 +5,10 @@ use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
-use juju::{Bag, Level, Scope, SecretContent, SecretOptions, SecretRef, SecretView, Tools};
+use juju::{Level, Scope, SecretContent, SecretOptions, SecretRef, SecretView, Tools};
 
 use super::options::RootPassword;
-use super::state::{AuthState, BACKUP_USER, ROOT};
+use super::state::{BACKUP_USER, ROOT};
 use super::users::StoreAuth;
 use crate::certificates::credentials::RedactedString;
 use crate::error::Error;
@@ -53,13 +53,10 @@ fn is_root_generated(option: &RootPassword, store: &StoreAuth) -> bool {
 ///
 /// When a hook tool fails.
 pub(crate) fn backup_login(unit: &Unit) -> Result<Option<String>, Error> {
-    let tools = &unit.tools;
-    let Some(peer) = tools.relation_ids("cluster")?.into_iter().next() else { return Ok(None) };
-    let bag = tools.relation_get(&peer, &Bag::App(unit.environment.unit.app().to_owned()))?;
-    if !AuthState::read(&bag).is_some_and(|state| state.is_enabled) {
+    if !super::is_enabled(unit)? {
         return Ok(None);
     }
-    Ok(read(tools)?.map(|passwords| format!("{BACKUP_USER}:{}", passwords.backup.0)))
+    Ok(read(&unit.tools)?.map(|passwords| format!("{BACKUP_USER}:{}", passwords.backup.0)))
 }
 
 /// The generated passwords; `None` before the secret exists.

@@ -31,6 +31,8 @@ pub(crate) struct AuthState {
     pub(crate) grants: Vec<Grant>,
     /// The application that each common name belongs to.
     pub(crate) names: BTreeMap<String, NameOwner>,
+    /// Every prefix that was granted in a relation that still exists.
+    pub(crate) prefixes: BTreeSet<PrefixOwner>,
     /// The secrets that are shared with requirers.
     pub(crate) secrets: SharedSecrets,
 }
@@ -52,6 +54,17 @@ pub(crate) struct Grant {
     pub(crate) certificate: String,
     /// True once the members trust the certificate, so that the requirer may be answered.
     pub(crate) is_ready: bool,
+}
+
+/// Reserves a prefix for one application until its relation ends. The keys outlive a grant, which ends whenever the
+/// request changes its ID or lacks a certificate, or TLS is off.
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct PrefixOwner {
+    /// Number of the relation.
+    pub(crate) relation: u32,
+    pub(crate) app: String,
+    pub(crate) prefix: String,
 }
 
 /// Reserves a common name for one application, also after its user is deleted. A certificate of the members' CA stays
@@ -88,6 +101,13 @@ impl AuthState {
     /// Identifies [`Self::certificates`].
     pub(super) fn trust_id(&self) -> String {
         fingerprint(&self.certificates().concat())
+    }
+
+    /// Ends all grants. Returns true if a member may still trust a requirer's certificate, which gives access to
+    /// everything once authentication is off.
+    pub(super) fn revoke_grants(&mut self) -> bool {
+        self.grants.clear();
+        self.names.values().any(|owner| owner.is_requested)
     }
 
     /// Records that `app` uses `name`.

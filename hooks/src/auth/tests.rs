@@ -282,3 +282,53 @@ fn name_of_a_former_db_client_is_reserved_while_its_certificate_is_valid() {
     state.release_names(now_s + 1_000_000, now_s + 1_000_000);
     assert!(state.names.is_empty());
 }
+
+#[test]
+fn grant_ends_when_kubernetes_is_related_later() {
+    let (mut state, store) = (AuthState::default(), by_hand());
+    let requirers = [requirer(1, "a", "/reg", &leaf("a")), requirer(2, "b", "/b/", &leaf("b"))];
+    let alone = Admission { store: &store, authorities: "", has_other_clients: false, now_s: NOW };
+    assert_eq!(alone.admit(&mut state, &requirers), []);
+    assert!(admit(&mut state, &requirers).contains("`/reg` overlaps"));
+    assert_eq!(state.grants.iter().map(|grant| &grant.app).collect::<Vec<_>>(), ["b"]);
+}
+
+#[test]
+fn prefix_stays_reserved_until_its_relation_ends() {
+    let owner = requirer(2, "b", "/b/", &leaf("b"));
+    let rival = requirer(1, "a", "/b/", &leaf("a"));
+    let (mut upgraded, mut absent) = (owner.clone(), owner.clone());
+    upgraded.requests[0].id = "v1".to_owned();
+    absent.requests[0].certificate = Certificate::Absent;
+    let mut state = AuthState::default();
+    assert_eq!(admit(&mut state, std::slice::from_ref(&owner)), "");
+    for (changed, grants) in [(upgraded, 1), (absent, 0), (owner, 1)] {
+        state = serde_json::from_str(&state.text()).unwrap();
+        assert!(admit(&mut state, &[rival.clone(), changed]).contains("overlaps"));
+        assert_eq!(state.grants.len(), grants);
+        assert!(state.grants.iter().all(|grant| grant.app == "b"));
+    }
+    assert_eq!(admit(&mut state, &[rival]), "");
+}
+
+#[test]
+fn relation_reserves_a_limited_number_of_prefixes() {
+    let (mut state, pem) = (AuthState::default(), leaf("a"));
+    let mut ask =
+        |number: u32| admit(&mut state, &[requirer(1, "a", &format!("/{number}/"), &pem)]);
+    (0..32).for_each(|number| assert_eq!(ask(number), ""));
+    assert!(ask(32).contains("has used 32 prefixes"));
+    assert_eq!(ask(0), "");
+}
+
+#[test]
+fn disabling_waits_for_new_confirmations_only_after_a_requirer_was_trusted() {
+    let mut state = AuthState::default();
+    admit_administrators(&mut state, None, &[("calico".to_owned(), Some(leaf("calico")))]);
+    assert!(!state.revoke_grants());
+    admit(&mut state, &[requirer(1, "a", "/a/", &leaf("a"))]);
+    let confirmed = state.trust_id();
+    assert!(state.revoke_grants());
+    assert!(state.certificates().is_empty() && state.trust_id() != confirmed);
+    assert!(state.revoke_grants(), "the next hook must wait too");
+}
