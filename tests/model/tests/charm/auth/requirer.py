@@ -5,9 +5,13 @@ The library of version 0 is not on PyPI, so this charm writes and reads that ver
 
 import importlib
 import json
+import warnings
 
 import ops
 from cryptography.fernet import Fernet
+
+# The library causes dozens of warnings in each hook, and each would run juju-log.
+warnings.filterwarnings("ignore", module="pydantic")
 
 
 class Requirer(ops.CharmBase):
@@ -38,9 +42,12 @@ class Requirer(ops.CharmBase):
 
     def request_v1(self, _):
         if self.relation:
-            for request in self.requests:
-                request.request_id = request.short_uuid
-            contract = self.lib.RequirerDataContractV1[self.lib.RequirerCommonModel](requests=self.requests)
+            # Edit the published requests. New ones would lose secret-mtls: the library finds an existing secret by
+            # its label, and then does not know its URI.
+            model = self.lib.RequirerDataContractV1[self.lib.RequirerCommonModel]
+            contract = self.etcd.interface.build_model(self.relation.id, model)
+            for request in contract.requests:
+                request.mtls_cert = self.config["cert"]
             self.etcd.interface.write_model(self.relation.id, contract)
 
     def request_v0(self, _):
