@@ -50,7 +50,7 @@ fn main() -> ExitCode {
         Ok(Request::GrpcProxy(options)) => agent::roles::proxy::grpc::run(*options),
         Ok(Request::Snapshot(command)) => match command.run() {
             Ok(text) => {
-                // As above.
+                // Ignore a closed pipe, as when the output goes to `head`.
                 let _ = io::stdout().write_all(text.as_bytes());
                 ExitCode::SUCCESS
             }
@@ -61,7 +61,7 @@ fn main() -> ExitCode {
         },
         Ok(Request::Archive(data_dir)) => match agent::cli::archive(&data_dir) {
             Ok(archive) => {
-                // As above.
+                // Ignore a closed pipe, as when the output goes to `head`.
                 let _ =
                     writeln!(io::stdout(), "archived the member's data in {}", archive.display());
                 ExitCode::SUCCESS

@@ -33,9 +33,9 @@ pub struct Target {
     pub v2_login: Option<Login>,
     /// An auth token obtained elsewhere (`--auth-jwt-token`).
     pub token: Option<String>,
-    /// How long connecting and the login may take.
+    /// Timeout for connecting and authenticating.
     pub dial_max: Duration,
-    /// How long a call may take.
+    /// Timeout for one call.
     pub call_max: Duration,
     /// The keepalive ping settings.
     pub keepalive: KeepAlive,

@@ -71,7 +71,7 @@ impl<'a> Watcher<'a> {
     pub fn ask_progress(&mut self) {
         let request = RequestUnion::ProgressRequest(WatchProgressRequest {});
         if let Some(stream) = &mut self.stream {
-            // A broken stream is noticed when it is read.
+            // A broken stream is detected by the next read.
             let _ = stream.send(frame(request));
         }
     }

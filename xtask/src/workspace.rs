@@ -47,7 +47,7 @@ impl Workspace {
         Self::read(&["--no-deps"])
     }
 
-    /// Its own packages and all that they depend on, on this machine's platform.
+    /// The workspace's packages and all their dependencies, for this machine's platform.
     pub(crate) fn with_dependencies() -> Result<Self> {
         let version = output(&mut cargo(["--version", "--verbose"]))?;
         let host = version.lines().find_map(|line| line.strip_prefix("host: "));

@@ -27,7 +27,7 @@ const REFUSED: u8 = 1;
 /// Exit code when no member listens on the socket.
 const UNREACHABLE: u8 = 3;
 
-/// Why there is no answer.
+/// Why a request to the admin socket got no response.
 #[derive(Debug, Error)]
 enum RequestError {
     #[error(

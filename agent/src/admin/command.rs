@@ -15,7 +15,7 @@ use crate::config::{ConfigError, usage_error};
 pub struct Command {
     /// The path of the admin socket.
     pub socket: PathBuf,
-    /// How long the whole exchange may take.
+    /// Timeout for the whole exchange with the admin socket.
     pub timeout: Duration,
     /// The HTTP method.
     pub method: Method,

@@ -16,7 +16,7 @@ pub struct AdminError {
     pub status: StatusCode,
     /// One line.
     pub error: String,
-    /// In kebab case; programs match on it.
+    /// The error code, in kebab case. Programs match on this code.
     pub code: &'static str,
     /// The holder of the requested lock.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -15,7 +15,7 @@ use crate::member::health::{self, Health, HealthInputs};
 use crate::member::lifecycle::{Lifecycle, State};
 use crate::member::transfers::SnapshotTransfer;
 
-/// The answer; docs/admin.md describes it field by field.
+/// The status response; docs/admin.md describes each field.
 #[derive(Debug, Default, Serialize)]
 pub struct Status {
     name: String,

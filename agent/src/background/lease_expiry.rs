@@ -114,7 +114,7 @@ async fn revoke(member: &Member, term: u64, expired: Vec<LeaseId>) -> Result<(),
         return Ok(());
     }
     match revoked {
-        // Its client revoked it first.
+        // The client revoked the lease first.
         Err(Error::LeaseNotFound) => Ok(()),
         revoked => revoked.map(drop),
     }

@@ -36,7 +36,7 @@ pub enum TokenSettings {
 /// The options of `--auth-token jwt`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct JwtSettings {
-    /// How tokens are signed; no other way is accepted.
+    /// The algorithm that signs tokens; no other algorithm is accepted.
     pub algorithm: Algorithm,
     /// File of the verification keys; by default the public key of `private_key` is used.
     pub public_key: Option<PathBuf>,

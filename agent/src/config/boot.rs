@@ -25,7 +25,7 @@ const BOOT_ONLY_FLAGS: [&str; 8] = [
 /// The lower bound, long enough that a rebooting machine is not considered dead.
 const DEAD_AFTER_MIN: Duration = Duration::from_secs(60);
 
-/// How the store of `--restore-from` is read.
+/// Credentials for reading the backup store that `--restore-from` names.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StoreAccess {
     /// The file with the private key of encrypted backups.
@@ -41,7 +41,7 @@ pub struct Boot {
     pub is_on: bool,
     /// Client URLs of other members, used to look up their peer URLs.
     pub other_peers_client_urls: Vec<Url>,
-    /// How many members there are to be.
+    /// The desired number of members.
     pub cluster_size: Option<usize>,
     /// `--witness`; one that `--discovery` implies is not here.
     pub witness: Option<WitnessLocation>,
@@ -75,7 +75,7 @@ pub struct Boot {
     given: Vec<&'static str>,
 }
 
-/// Where a witness is.
+/// The location of a witness.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum WitnessLocation {
     /// A file on a volume that all members share.

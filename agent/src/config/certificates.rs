@@ -50,11 +50,11 @@ pub enum CertificateSource {
     Files(KeyPair),
     /// A self-signed certificate from auto TLS, which nobody can verify.
     Made {
-        /// Where it is kept.
+        /// The directory that holds the certificate.
         directory: PathBuf,
         /// The host names and addresses for its SANs.
         hosts: Vec<String>,
-        /// How long it is valid.
+        /// The certificate's validity period, in years.
         years: u32,
     },
 }
@@ -64,7 +64,7 @@ pub enum CertificateSource {
 pub struct KeyPair {
     /// The certificate, followed by any intermediate CA certificates.
     pub cert: PathBuf,
-    /// Its key.
+    /// The private key file.
     pub key: PathBuf,
 }
 

@@ -23,7 +23,7 @@ pub enum Discovery {
     Records {
         /// The domain.
         domain: String,
-        /// What the service's name ends with; may be empty.
+        /// The suffix of the service name; may be empty.
         name: String,
     },
 }
@@ -43,9 +43,9 @@ pub struct DiscoveryKeys {
     pub skip_verify: bool,
     /// `name:password`.
     pub user: Option<String>,
-    /// How long connecting may take.
+    /// Timeout for connecting to the discovery cluster.
     pub connect_limit: Duration,
-    /// How long an answer may take.
+    /// Timeout for a response from the discovery cluster.
     pub answer_limit: Duration,
 }
 

@@ -1,11 +1,11 @@
-//! Why a member does not start, in one line.
+//! Configuration errors that prevent a member from starting. Each displays as one line.
 
 use thiserror::Error;
 
 /// An error in the member's flags, environment variables or configuration file.
 #[derive(Clone, Debug, Error, PartialEq, Eq)]
 pub enum ConfigError {
-    /// No such flag.
+    /// The flag is not defined.
     #[error("flag provided but not defined: {flag}{hint}; quorate --help lists the flags")]
     UnknownFlag {
         /// The flag as it was typed.
@@ -34,7 +34,7 @@ pub enum ConfigError {
         place: String,
         /// The rejected value.
         value: String,
-        /// What it should be.
+        /// A description of the expected value.
         expected: String,
         /// Whether the value came from the command line.
         on_line: bool,
@@ -45,9 +45,9 @@ pub enum ConfigError {
          variable never overrides a flag, and is not silently ignored)"
     )]
     Conflict {
-        /// On the command line.
+        /// The flag given on the command line.
         flag: String,
-        /// In the environment.
+        /// The environment variable that is also set.
         variable: String,
     },
     /// An old name and the new one, with different values.
@@ -63,7 +63,7 @@ pub enum ConfigError {
     File {
         /// The path as it was given.
         path: String,
-        /// What is wrong.
+        /// The problem with the file.
         reason: String,
     },
     /// The setting has a value that is not supported there, such as a URL scheme.
@@ -71,7 +71,7 @@ pub enum ConfigError {
     Unavailable {
         /// Describes the flag, variable or key.
         place: String,
-        /// Why it is not supported.
+        /// Why the setting is not supported.
         reason: String,
     },
     /// Several settings do not fit together.

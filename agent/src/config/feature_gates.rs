@@ -10,10 +10,10 @@ use super::types::FeatureGate;
 
 const FLAG: &str = "feature-gates";
 
-/// What a gate switches.
+/// The effect of a feature gate.
 #[derive(Clone, Copy)]
 enum GateEffect {
-    /// The same as this flag.
+    /// The gate is equivalent to the named flag.
     Flag(&'static str),
     /// The gate has no effect, for this reason.
     Nothing(&'static str),

@@ -11,7 +11,7 @@ use super::types::{LogConfig, LogFormat, LogLevel, LogOutput, LogRotation};
 /// Maximum number of outputs; each has its own thread.
 const OUTPUTS_MAX: usize = 8;
 
-/// What `maxsize` 0 stands for, as in etcd, megabytes.
+/// The size in megabytes that `maxsize` 0 stands for, as in etcd.
 const ROTATION_DEFAULT_MB: u64 = 100;
 
 pub(super) fn log(get: &FlagReader<'_>) -> Result<LogConfig, ConfigError> {

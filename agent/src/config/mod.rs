@@ -69,7 +69,7 @@ pub enum Parsed {
     Help,
     /// The flags ask for the version.
     Version,
-    /// What a member is to run with.
+    /// The configuration to run a member with.
     Config(Box<Config>),
 }
 

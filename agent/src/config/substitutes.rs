@@ -8,7 +8,7 @@ use super::flags;
 use super::settings::Settings;
 use super::value::Value;
 
-/// How to handle such a value.
+/// How to handle a flag value that falls in one of the ranges listed below.
 enum Substitute {
     /// Use this value instead: etcd's own substitute, where it has one.
     Use(&'static str),

@@ -52,7 +52,7 @@ pub struct Config {
     pub strict_reconfig_check: bool,
     /// Heartbeats and elections.
     pub timing: Timing,
-    /// What is accepted from clients.
+    /// Limits on client requests.
     pub limits: Limits,
     /// Pings on client connections.
     pub keepalive: Keepalive,
@@ -78,31 +78,31 @@ pub struct Config {
     pub watch_progress_interval: Duration,
     /// Where log lines go.
     pub log: LogConfig,
-    /// What was accepted without effect; to be logged once the log works.
+    /// Warnings about settings that were accepted but have no effect; logged once logging is set up.
     pub warnings: Vec<String>,
 }
 
 /// One of `--feature-gates`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FeatureGate {
-    /// etcd's name for it.
+    /// etcd's name for the feature gate.
     pub name: &'static str,
     /// The gate's maturity in etcd: `ALPHA` or `BETA`.
     pub stage: &'static str,
-    /// Whether it is on.
+    /// Whether the feature gate is enabled.
     pub is_on: bool,
 }
 
 /// Addresses. Lists are sorted and free of duplicates.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Urls {
-    /// For other members to connect to; at least one.
+    /// The URLs to listen on for peers; at least one.
     pub listen_peer: Vec<Url>,
-    /// For clients to connect to; at least one.
+    /// The URLs to listen on for clients; at least one.
     pub listen_client: Vec<Url>,
-    /// For HTTP alone; when there are any, those for clients speak only gRPC.
+    /// The URLs to listen on for HTTP only. If there are any, the client URLs serve only gRPC.
     pub listen_client_http: Vec<Url>,
-    /// For metrics and health checks alone; may be empty.
+    /// The URLs to listen on for metrics and health checks only; may be empty.
     pub listen_metrics: Vec<Url>,
     /// The peer URLs advertised to other members; at least one.
     pub advertise_peer: Vec<Url>,
@@ -119,9 +119,9 @@ pub struct Urls {
 /// An initial member, as listed in `--initial-cluster`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct InitialMember {
-    /// Its `--name`.
+    /// The member's `--name`.
     pub name: String,
-    /// Its peer addresses; at least one, sorted.
+    /// The member's peer URLs; at least one, sorted.
     pub peer_urls: Vec<Url>,
 }
 
@@ -156,7 +156,7 @@ pub enum ProxyMode {
 pub struct JoinSeeds {
     /// Peer addresses of members that may know the cluster; may be empty.
     pub urls: Vec<Url>,
-    /// More of them, one per line; read again before every attempt.
+    /// A file with more seeds, one per line; read again before every attempt.
     pub file: Option<PathBuf>,
 }
 
@@ -182,7 +182,7 @@ pub struct Timing {
     pub pre_vote: bool,
 }
 
-/// What is accepted from clients.
+/// Limits on client requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
     /// Bytes in use beyond which writes are refused.
@@ -202,7 +202,7 @@ pub struct Limits {
 pub enum Quota {
     /// No quota.
     Unlimited,
-    /// This many bytes.
+    /// A quota of the given size, in bytes.
     Bytes(u64),
 }
 
@@ -235,18 +235,18 @@ pub struct Web {
 /// The auto-compaction policy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AutoCompaction {
-    /// Never.
+    /// Automatic compaction is disabled.
     Off,
-    /// History of this long is kept.
+    /// Keep the history of the given period.
     Periodic(Duration),
-    /// This many revisions are kept.
+    /// Keep the given number of revisions.
     Revisions(u64),
 }
 
 /// When members compare their data to detect corruption.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Checks {
-    /// Before serving.
+    /// Whether to check for corruption before serving clients.
     pub initial: bool,
     /// The interval of full comparisons; `None` disables them.
     pub periodic: Option<Duration>,
@@ -304,9 +304,9 @@ pub struct LogConfig {
 pub struct LogRotation {
     /// The size at which the file is rotated; never zero.
     pub file_bytes_max: u64,
-    /// Old files go after this many days; `None` is never.
+    /// Days after which old log files are deleted; `None` means no age limit.
     pub days_max: Option<u64>,
-    /// The newest old files that stay; `None` is all of them.
+    /// The number of old log files to keep, newest first; `None` keeps all.
     pub files_max: Option<usize>,
     /// Compress old files with gzip.
     pub compress: bool,
@@ -316,7 +316,7 @@ pub struct LogRotation {
 /// here is more important than that.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum LogLevel {
-    /// For development.
+    /// Verbose logging for development.
     Debug,
     /// State changes.
     Info,

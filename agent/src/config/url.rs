@@ -79,7 +79,7 @@ impl Url {
         Ok(urls)
     }
 
-    /// The text it was made from.
+    /// The text that the URL was parsed from.
     pub fn as_str(&self) -> &str {
         &self.text
     }
@@ -94,7 +94,7 @@ impl Url {
         &self.host
     }
 
-    /// Its port; 0 lets the system choose one.
+    /// The URL's port; 0 lets the system choose a port.
     pub fn port(&self) -> u16 {
         self.port
     }

@@ -157,7 +157,7 @@ mod tests {
         assert_eq!(Value::parse(Kind::List, "a, b,"), Ok(words));
     }
 
-    /// Each as etcd 3.5.1 took it from a file.
+    /// etcd 3.5.1 accepts each of these notations in a configuration file.
     #[test]
     fn integers_accept_every_notation_of_etcd_config_files() {
         for (text, number) in [

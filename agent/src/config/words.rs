@@ -8,31 +8,31 @@ use super::value;
 /// What a command line asks for, by its first word.
 #[derive(Debug)]
 pub enum Invocation<'a> {
-    /// To run a member with these flags.
+    /// Run a member with these flags.
     Start(&'a [String]),
     /// To run a member in self-healing mode, with these flags.
     Boot(&'a [String]),
     /// To say whether a member could run with these flags.
     Check(&'a [String]),
-    /// To ask a running member.
+    /// Send an admin request to a running member.
     Admin(&'a [String]),
-    /// To recover a stopped member.
+    /// Recover a stopped member.
     Recover(&'a [String]),
     /// To run a member that is a discovery service as well, with these flags.
     Discovery(&'a [String]),
-    /// To forward connections to members.
+    /// Run a gateway, which forwards connections to members.
     Gateway(&'a [String]),
-    /// To forward calls to members.
+    /// Run a gRPC proxy, which forwards calls to members.
     GrpcProxy(&'a [String]),
-    /// To read the file of a backup.
+    /// Read a backup file.
     Snapshot(&'a [String]),
     /// To archive the data of a stopped member.
     Archive(&'a [String]),
-    /// To print the version.
+    /// Print the version.
     Version,
-    /// To print the flags.
+    /// Print the help for all flags.
     Help,
-    /// To print the help of this subcommand.
+    /// Print the help of this subcommand.
     HelpOf(&'a str),
 }
 
@@ -94,7 +94,7 @@ const ETCDCTL_COMMANDS: [&str; 22] = [
     "completion",
 ];
 
-/// What a service manager does.
+/// Commands that belong to a service manager such as systemctl.
 const SYSTEMCTL_COMMANDS: [&str; 5] = ["stop", "restart", "reload", "enable", "disable"];
 
 /// Endings of files with settings.

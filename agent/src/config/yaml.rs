@@ -37,7 +37,7 @@ pub(super) enum Node {
     Mapping(Vec<(String, Self)>),
 }
 
-/// As it could stand in a file, on one line; for messages.
+/// Formats the node as one line of YAML, for messages.
 impl fmt::Display for Node {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -59,7 +59,7 @@ impl fmt::Display for Node {
 /// The first document of a text.
 pub(super) struct Document {
     pub root: Node,
-    /// Others follow it.
+    /// Whether more YAML documents follow this document.
     pub has_more: bool,
 }
 
@@ -123,7 +123,7 @@ enum Shape {
 struct ShapeSeed<'a> {
     /// Bytes that remain of [`EXPANDED_BYTES_MAX`].
     budget: &'a Cell<usize>,
-    /// What each number is charged.
+    /// Bytes charged to the budget for each number: the length of the longest number in the text.
     number_bytes: usize,
 }
 

@@ -38,7 +38,7 @@ impl Journal {
 
     pub(super) fn open_at(path: &Path) -> io::Result<Self> {
         let socket = UnixDatagram::unbound()?;
-        // Not kept connected: a journal that restarts has another socket under the same name.
+        // The socket is not kept connected: a restarted journal has a new socket under the same name.
         UnixDatagram::unbound()?.connect(path)?;
         Ok(Self { socket, path: path.to_owned() })
     }

@@ -46,9 +46,9 @@ pub enum LogError {
     /// A file cannot be appended to.
     #[error("--log-outputs: cannot open {path}: {error}")]
     Open {
-        /// As it was named.
+        /// The path of the log output, as configured.
         path: String,
-        /// Why.
+        /// The I/O error from opening the log output.
         error: io::Error,
     },
     /// There is no journal to write to.

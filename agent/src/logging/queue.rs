@@ -18,7 +18,7 @@ const FLUSH_RETRY: Duration = Duration::from_millis(1);
 
 enum Item {
     Line(Line),
-    /// Answered when everything before it is written.
+    /// A flush request, acknowledged once all earlier lines are written.
     Flush(SyncSender<()>),
 }
 
@@ -32,7 +32,7 @@ impl Queue {
     /// Starts the thread that writes.
     pub(super) fn start(sink: Box<dyn Sink>, format: LogFormat) -> io::Result<Self> {
         let (sender, receiver) = sync_channel(LINES_MAX);
-        // Relaxed everywhere: it is a count, and orders nothing.
+        // Relaxed ordering is enough: this counter synchronizes nothing.
         let dropped = Arc::new(AtomicU64::new(0));
         let writer = Writer { sink, format, dropped: Arc::clone(&dropped), reported: 0 };
         thread::Builder::new().name("log".into()).spawn(move || writer.run(&receiver))?;
@@ -103,7 +103,7 @@ impl Writer {
     /// Logs a pending background error of the sink, such as a failed cleanup of rotated files.
     fn report_sink_error(&mut self) {
         if let Some(sink_error) = self.sink.sink_error() {
-            // There is nowhere else to say it.
+            // There is nowhere else to report the sink's error.
             let _ = self.sink.write(&sink_error_line(self.format, sink_error));
         }
     }

@@ -210,7 +210,7 @@ fn about(path: &Path, error: &io::Error) -> io::Error {
     io::Error::new(error.kind(), format!("{}: {error}", path.display()))
 }
 
-/// A crash in between leaves the file as it was.
+/// Compresses a log file. A crash during compression leaves the original file intact.
 fn compress(path: &Path) -> io::Result<()> {
     let unfinished = with(path, UNFINISHED);
     let mut encoder = GzEncoder::new(File::create(&unfinished)?, Compression::default());

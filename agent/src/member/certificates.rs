@@ -29,7 +29,7 @@ pub struct Certificates {
     reloader: Option<Reloader>,
 }
 
-/// What a file is used for.
+/// The purpose of a certificate file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FileUse {
     /// `clients`, `peers`, or `outgoing` for connections to peers.
@@ -41,7 +41,7 @@ pub struct FileUse {
 /// The expiry of a certificate file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FileExpiry {
-    /// What it is used for.
+    /// The purpose of the file.
     pub used: FileUse,
     /// The file.
     pub file: PathBuf,

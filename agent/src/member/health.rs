@@ -39,7 +39,7 @@ pub struct HealthInputs {
     pub corrupt: Vec<String>,
     /// Members with the alarm NOSPACE.
     pub full: Vec<String>,
-    /// What counts towards the quota.
+    /// Database bytes that count towards the quota.
     pub in_use_bytes: u64,
     /// 0 for no quota.
     pub quota_bytes: u64,

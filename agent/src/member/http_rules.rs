@@ -27,7 +27,7 @@ pub struct HttpRules {
     pub gateway: bool,
     /// `--enable-v2`.
     pub v2: bool,
-    /// Whether this is a discovery service as well (`quorate discovery`).
+    /// Whether this member is also a discovery service (`quorate discovery`).
     pub discovery: bool,
     /// One permit per open WebSocket.
     pub sockets: Arc<Semaphore>,

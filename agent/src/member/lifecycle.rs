@@ -35,7 +35,7 @@ pub enum State {
 }
 
 impl State {
-    /// As the admin socket spells it.
+    /// The state's name in admin socket responses.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Joining => "joining",

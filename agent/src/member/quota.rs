@@ -88,7 +88,7 @@ impl Quota {
         self.full.store(is_full, Ordering::Release);
     }
 
-    /// Whether it had run out of space and has not recovered.
+    /// Whether the disk ran out of space and has not recovered.
     pub fn is_full(&self) -> bool {
         self.full.load(Ordering::Acquire)
     }

@@ -27,23 +27,23 @@ const WAITS_MAX: usize = 3;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Report {
-    /// Its release of Quorate.
+    /// The member's Quorate release.
     pub version: String,
-    /// The etcd release whose behaviour it has.
+    /// The etcd release whose behaviour the member implements.
     pub etcd_version: String,
-    /// The last entry of the log that it has applied.
+    /// The index of the last log entry that the member has applied.
     pub applied_index: u64,
-    /// Its database on disk.
+    /// The size of the member's database on disk, in bytes.
     pub size_bytes: u64,
-    /// What counts towards its quota.
+    /// Database bytes that count towards the member's quota.
     pub in_use_bytes: u64,
-    /// Its quota; 0 for none.
+    /// The member's quota in bytes; 0 for none.
     pub quota_bytes: u64,
-    /// Its log and its database cannot grow.
+    /// Whether the member's disk is full, so that its log and database cannot grow.
     pub is_disk_full: bool,
     /// The earliest expiry of its certificates, in seconds since the Unix epoch; `None` without TLS.
     pub certificate_ends_s: Option<i64>,
-    /// Its conditions that need an operator.
+    /// The member's conditions that need an operator.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub waits: Vec<String>,
 }

@@ -1,4 +1,4 @@
-//! What removing old rows takes.
+//! Metrics for the removal of compacted rows.
 
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};

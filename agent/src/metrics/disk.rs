@@ -1,4 +1,4 @@
-//! How long the disk takes, with etcd's names and buckets.
+//! Disk latency metrics, with etcd's names and buckets.
 
 use std::fmt;
 use std::sync::Arc;

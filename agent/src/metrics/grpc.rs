@@ -66,7 +66,7 @@ impl fmt::Debug for GrpcMetrics {
 }
 
 impl GrpcMetrics {
-    /// All zero. `extensive` adds `grpc_server_handling_seconds`.
+    /// Creates the metrics with all counts at zero. `extensive` adds `grpc_server_handling_seconds`.
     pub fn new(extensive: bool) -> Self {
         let bounds = BOUNDS_MS.map(Duration::from_millis);
         let histograms = || ALL.iter().map(|_| Histogram::seconds_up_to(&bounds)).collect();

@@ -1,4 +1,4 @@
-//! Health checks: how they went, whole and check by check.
+//! Metrics for health check results, overall and per check.
 
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};

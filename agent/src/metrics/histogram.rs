@@ -13,7 +13,7 @@ use raft::DurationCounts;
 pub struct Histogram {
     /// Upper bounds, included, ascending.
     bounds: Box<[u64]>,
-    /// Which of them are exported.
+    /// Which of the bounds are exported.
     exported: Exported,
     /// One per bound, then one for everything above.
     counts: Box<[AtomicU64]>,
@@ -35,7 +35,7 @@ const ALL: Exported = Exported { first: 0, step: 1 };
 const NANOSECONDS: u32 = 1_000_000_000;
 
 impl Histogram {
-    /// With these upper bounds.
+    /// Creates a histogram with the given upper bounds.
     fn new(bounds: Vec<u64>, exported: Exported, per_exported: u32) -> Self {
         let counts = (0..=bounds.len()).map(|_| AtomicU64::new(0)).collect();
         let per_exported = f64::from(per_exported);
@@ -83,7 +83,7 @@ impl Histogram {
     pub fn observe(&self, number: u64) {
         let bucket = self.bounds.partition_point(|bound| *bound < number);
         self.counts[bucket].fetch_add(1, Relaxed);
-        // In nanoseconds it would wrap after 584 years of waiting.
+        // A sum of nanoseconds wraps only after 584 years of accumulated time.
         self.sum.fetch_add(number, Relaxed);
     }
 

@@ -16,7 +16,7 @@ const PARTS: usize = 4;
 /// Doublings below [`FIRST_NS`]: the finest bucket ends at 16 us.
 const FINER: usize = 6;
 
-/// All of them, and one for everything above.
+/// The number of buckets, including one for all values above the highest bound.
 const BUCKETS: usize = (FINER + BOUNDS - 1) * PARTS + 2;
 
 /// Upper bound of a bucket, nanoseconds.

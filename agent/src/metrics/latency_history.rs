@@ -10,30 +10,30 @@ use super::latencies::LatencyCounts;
 /// A sample is taken this often.
 pub const SAMPLE_EVERY: Duration = Duration::from_secs(30);
 
-/// Samples that are kept: an hour of them.
+/// The number of samples kept, which covers one hour.
 const SAMPLES: usize = 120;
 
 /// The memory that the samples use.
 const SAMPLES_BYTES: usize = 5280;
 const _: () = assert!(size_of::<[Sample; SAMPLES]>() == SAMPLES_BYTES);
 
-/// How long something took during one sample.
+/// Latency statistics for one sample.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Latency {
     /// The number of operations. If it is 0, the latencies are meaningless.
     pub count: u32,
-    /// Half of them took at most this long, microseconds.
+    /// The median latency, in microseconds.
     pub median_us: u32,
-    /// 99 of 100 took at most this long, microseconds.
+    /// The 99th percentile latency, in microseconds.
     pub p99_us: u32,
 }
 
-/// What happened in half a minute.
+/// The measurements of one 30-second interval.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Sample {
-    /// When it ended, seconds after the member began to count.
+    /// The end of the sample, in seconds after the member began to count.
     pub ended_s: u32,
-    /// How long it is, milliseconds: the last one may still grow.
+    /// The length of the sample, in milliseconds. The last sample may still grow.
     pub lasted_ms: u32,
     /// Successful write requests.
     pub writes: Latency,
@@ -43,7 +43,7 @@ pub struct Sample {
     pub log_syncs: Latency,
 }
 
-/// What has been counted since the start.
+/// Cumulative latency counts since the member started.
 #[derive(Clone, Debug, Default)]
 pub struct LatencyTotals {
     /// See [`Sample::writes`].
@@ -65,14 +65,14 @@ pub struct LatencyHistory {
 #[derive(Debug)]
 struct Ring {
     samples: [Sample; SAMPLES],
-    /// How many were ever taken.
+    /// The total number of samples ever taken.
     taken: usize,
     last: Instant,
     counted: LatencyTotals,
 }
 
 impl LatencyHistory {
-    /// Without samples, at the time `now`.
+    /// Creates an empty history that starts at `now`.
     pub fn new(now: Instant) -> Self {
         let counted = LatencyTotals::default();
         let ring = Ring { samples: [Sample::default(); SAMPLES], taken: 0, last: now, counted };

@@ -1,4 +1,4 @@
-//! What operators ask for: digests, snapshots and defragmentation.
+//! Metrics for maintenance requests: digests, snapshots and defragmentation.
 
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};

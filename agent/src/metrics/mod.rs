@@ -42,7 +42,7 @@ pub use self::store::StoreMetrics;
 pub use self::v2::V2Metrics;
 use crate::config::{Config, FeatureGate};
 
-/// What the operator chose.
+/// The operator's metrics settings.
 #[derive(Clone, Debug, Default)]
 pub struct Options {
     /// `--metrics=extensive`.
@@ -98,7 +98,7 @@ pub struct Metrics {
 }
 
 impl Metrics {
-    /// All zero.
+    /// Creates the metrics with all counts at zero.
     pub fn new(options: Options) -> Self {
         Self {
             grpc: Arc::new(GrpcMetrics::new(options.is_extensive)),

@@ -81,7 +81,7 @@ fn outcomes() -> Outcomes {
 /// Single operations on the store.
 #[derive(Debug)]
 pub struct OperationMetrics {
-    /// By [`Kind`].
+    /// Outcomes of applied commands, indexed by [`Kind`].
     applied: Vec<Outcomes>,
     ranges: Outcomes,
 }

@@ -26,7 +26,7 @@ impl Default for RecentMax {
 }
 
 impl RecentMax {
-    /// Something took this long and has just ended.
+    /// Records the duration of an operation that has just ended.
     pub fn note(&self, took: Duration) {
         self.note_at(self.created.elapsed(), took);
     }

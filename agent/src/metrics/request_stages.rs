@@ -1,4 +1,4 @@
-//! What a request spends its time on.
+//! The stages in which a request spends its time.
 
 use std::cell::Cell;
 use std::future::poll_fn;
@@ -34,7 +34,7 @@ const STAGES: usize = 7;
 pub struct StageTimes([u32; STAGES]);
 
 impl StageTimes {
-    /// What one stage took; `None` when it took nothing worth telling.
+    /// The time spent in `stage`; `None` if the recorded time is zero.
     pub fn on(&self, stage: Stage) -> Option<u32> {
         Some(self.0[stage as usize]).filter(|spent| *spent > 0)
     }
@@ -49,7 +49,7 @@ impl StageTimes {
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct RequestTrace {
     pub(crate) spent: StageTimes,
-    /// It is a transaction without writes.
+    /// Whether the request is a transaction without writes.
     pub(crate) only_reads: bool,
 }
 

@@ -44,7 +44,7 @@ pub struct RequestMetrics {
 }
 
 impl RequestMetrics {
-    /// All zero.
+    /// Creates the metrics with all counts at zero.
     pub fn new() -> Self {
         let by_method = ALL.iter().map(|method| outcomes_of(*method)).collect();
         Self { by_method, readonly_txns: fine_outcomes() }

@@ -1,4 +1,4 @@
-//! What is done to keys and leases, counted where it is applied or answered.
+//! Counters of key and lease operations, updated where an operation is applied or answered.
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 

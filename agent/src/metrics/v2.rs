@@ -1,4 +1,4 @@
-//! What has become of requests for v2 keys, under etcd's names (`/v2/stats/store`).
+//! Counters of v2 key request outcomes, under etcd's names (`/v2/stats/store`).
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 

@@ -53,7 +53,7 @@ pub enum NoReply {
 pub struct Reply {
     /// Zero for a success.
     pub error_code: u16,
-    /// What the code means.
+    /// The description of the error code.
     pub message: String,
     /// The requested node.
     pub node: Node,
@@ -72,7 +72,7 @@ pub struct Node {
     pub value: String,
     /// Orders keys by age.
     pub created_index: u64,
-    /// Seconds until it expires; zero when it does not.
+    /// Seconds until the node expires; zero if the node has no TTL.
     pub ttl: i64,
 }
 

@@ -30,11 +30,11 @@ const FORM: HeaderValue = HeaderValue::from_static("application/x-www-form-urlen
 /// An answer of whatever status.
 #[derive(Debug)]
 pub struct Page {
-    /// Its status.
+    /// The response status.
     pub status: StatusCode,
-    /// Its headers.
+    /// The response headers.
     pub headers: HeaderMap,
-    /// All of its body.
+    /// The complete response body.
     pub body: Bytes,
 }
 

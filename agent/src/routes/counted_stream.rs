@@ -19,7 +19,7 @@ pub struct CountedStream {
     metrics: Arc<GrpcMetrics>,
     method: Method,
     frames: Frames,
-    /// How it ended; set with the trailers.
+    /// The stream's gRPC status code; set with the trailers.
     outcome: Option<Code>,
 }
 

@@ -26,7 +26,7 @@ pub struct AgentHooks {
     /// Weak: the store's database holds these hooks, and a process that has left its cluster must
     /// not keep the files open for ever.
     store: OnceLock<(Weak<SharedStore>, MemberId)>,
-    /// Weak for the same reason: it holds the node.
+    /// Weak for the same reason as `store`: the member holds the node.
     member: OnceLock<Weak<Member>>,
     fatal: watch::Sender<Option<StopReason>>,
 }

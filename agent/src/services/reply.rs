@@ -11,7 +11,7 @@ use transport::rpc::status::Failure;
 pub enum Reply {
     /// Fully encoded.
     Whole(Frame),
-    /// Encoded while it is sent.
+    /// A long range response, encoded while it is sent.
     Long(Box<LongRange>),
 }
 

@@ -15,7 +15,7 @@ const POLL: Duration = Duration::from_millis(2);
 /// The timeout of one request.
 const CALL_MAX: Duration = Duration::from_millis(500);
 
-/// A snapshot, or a compaction, may take this long.
+/// Timeout for a snapshot or a compaction.
 const SNAPSHOT_MAX: Duration = Duration::from_secs(300);
 
 /// Waits until every endpoint serves a linearizable read, calling `alive` between polls.

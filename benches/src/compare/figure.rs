@@ -16,7 +16,7 @@ pub struct Figure {
     pub case: String,
     /// What was measured, with its unit.
     pub measure: &'static str,
-    /// Which way is better.
+    /// Whether higher or lower values are better.
     pub better: Better,
     /// Each server's median.
     pub values: BTreeMap<ServerKind, f64>,

@@ -24,7 +24,7 @@ pub const MB: f64 = 1e6;
 const MEMORY: Option<Bar> = Some(Bar::new(0.7, 0.5));
 const NO_WORSE: Option<Bar> = Some(Bar::new(1.0, 1.0));
 
-/// By server, one value per repeat.
+/// The measured values by server, one value per repeat.
 pub type Values = BTreeMap<ServerKind, Vec<f64>>;
 
 #[derive(Default)]

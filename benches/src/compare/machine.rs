@@ -15,7 +15,7 @@ use crate::compare::bars::median;
 pub struct Machine {
     /// Cores this process may use.
     pub cores: usize,
-    /// Model name of the processor.
+    /// Model name of the CPU.
     pub processor: String,
     /// Release of the kernel.
     pub kernel: String,

@@ -136,7 +136,7 @@ impl Options {
     }
 }
 
-/// What all measurements share.
+/// State shared by all measurements.
 pub struct Bench {
     /// The parsed command line.
     pub options: Options,

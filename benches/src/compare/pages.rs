@@ -16,7 +16,7 @@ const PAGE_KEYS: u64 = 1000;
 /// A new key is created inside the listed range once per this many pages.
 const PAGES_PER_PUT: u64 = 10;
 
-/// One page may take this long.
+/// Timeout for one page.
 const PAGE_MAX: Duration = Duration::from_secs(60);
 
 /// Lists the keyspace and checks that every key is there once and that every count is right.

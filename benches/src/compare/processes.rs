@@ -80,7 +80,7 @@ impl Processes {
             }
             std::thread::sleep(Duration::from_millis(5));
         }
-        self.kill(pid); // takes it out of the table
+        self.kill(pid); // removes the process from the table
         Ok(())
     }
 
@@ -95,7 +95,7 @@ impl Processes {
         let mut table = self.lock();
         let Some(child) = table.children.get_mut(&pid) else { return };
         if let (Ok(None), Some(pid)) = (child.try_wait(), Pid::from_raw(pid.cast_signed())) {
-            let _ = kill_process(pid, signal); // fails only if it ended this instant
+            let _ = kill_process(pid, signal); // fails only if the process has just exited
         }
     }
 

@@ -52,7 +52,7 @@ pub struct Server {
     pub kind: ServerKind,
     /// The path of the server's executable.
     pub program: PathBuf,
-    /// The first line of its `--version` output.
+    /// The first line of the server's `--version` output.
     pub version: String,
 }
 

@@ -28,7 +28,7 @@ const RETRY_PAUSE: Duration = Duration::from_millis(10);
 /// One worker's share of the workload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Share {
-    /// Which worker, from 0.
+    /// The worker's index, counted from 0.
     pub index: usize,
     /// Connections `index`, `index + workers`, ... of the whole.
     pub connections: usize,

@@ -54,9 +54,9 @@ pub enum Case {
 /// When the measured window ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Limit {
-    /// After this time.
+    /// Stop after the given duration.
     Duration(Duration),
-    /// After this many operations in all.
+    /// Stop after the given total number of operations.
     Operations(u64),
 }
 
@@ -77,7 +77,7 @@ pub struct Workload {
     pub limit: Limit,
     /// How long the load runs before measuring starts; unused when the limit is an operation count.
     pub warmup: Duration,
-    /// Which keys.
+    /// The keys that the workload touches.
     pub keyspace: Keyspace,
     /// Length of values put.
     pub value_bytes: usize,

@@ -7,7 +7,7 @@
 pub struct Message {
     /// The fully qualified message name.
     pub name: &'static str,
-    /// In the order of the .proto file.
+    /// The message's fields, in the order of the .proto file.
     pub fields: &'static [Field],
 }
 
@@ -22,7 +22,7 @@ pub struct Field {
     pub json_name: &'static str,
     /// The field's type.
     pub kind: Kind,
-    /// Whether it is a list.
+    /// Whether the field is repeated.
     pub repeated: bool,
     /// The index within the message of the `oneof` that contains the field, if any.
     pub oneof: Option<i32>,

@@ -30,7 +30,7 @@ pub struct V2Query {
     /// A v2 user with the root role. If empty, the common name of the client certificate is the user.
     #[prost(string, tag = "1")]
     pub user: String,
-    /// That user's password.
+    /// The password of `user`.
     #[prost(string, tag = "2")]
     pub password: String,
     /// The position that the caller already has.

@@ -15,7 +15,7 @@ use crate::{CallError, Credentials, KeepAlive};
 /// Window of one stream: a list of 1000 keys fits, so window updates stay rare.
 const STREAM_WINDOW_BYTES: u32 = 1 << 20;
 
-/// Window of the connection: a few such lists at once.
+/// Flow control window of the connection: enough for a few lists of 1000 keys at once.
 const CONNECTION_WINDOW_BYTES: u32 = 16 << 20;
 
 /// The keepalive settings, and a reference whose count tracks the open streams.

@@ -12,7 +12,7 @@ macro_rules! methods {
         }
 
         impl Method {
-            /// All of them, in the order of their discriminants.
+            /// All methods, in the order of their discriminants.
             pub const ALL: &[Self] = &[$(Self::$name,)*];
 
             /// Service and method as gRPC writes them.

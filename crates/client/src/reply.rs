@@ -11,7 +11,7 @@ use crate::{CallError, Fields};
 pub enum Keep {
     /// The beginning, with the response header in it; the rest is counted and dropped.
     Head,
-    /// All of it.
+    /// The whole reply.
     Whole,
 }
 

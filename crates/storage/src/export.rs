@@ -47,7 +47,7 @@ type Survivors = HashMap<Box<[u8]>, Revision>;
 pub struct ExportedRow<'a> {
     /// The revision of this version.
     pub revision: Revision,
-    /// Whether it is a write or a deletion.
+    /// Whether the row is a write or a deletion.
     pub kind: RowKind,
     /// The encoded `mvccpb.KeyValue`; of a deletion with key and revision only.
     pub record: &'a [u8],

@@ -30,27 +30,27 @@ pub type Outcome = Result<Reply, Error>;
 /// The response to an applied command.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Reply {
-    /// To [`Op::Put`].
+    /// The reply to [`Op::Put`].
     Put(PutResponse),
-    /// To [`Op::DeleteRange`].
+    /// The reply to [`Op::DeleteRange`].
     DeleteRange(DeleteRangeResponse),
-    /// To [`Op::Txn`].
+    /// The reply to [`Op::Txn`].
     Txn(TxnResponse),
     /// To a put, deletion or transaction whose response is too large to build while applying.
     Deferred(Box<Deferred>),
-    /// To [`Op::Compact`]. The compaction is only logical so far; rows are removed later.
+    /// The reply to [`Op::Compact`]. The compaction is only logical so far; rows are removed later.
     Compact(CompactionResponse),
-    /// To [`Op::LeaseGrant`].
+    /// The reply to [`Op::LeaseGrant`].
     LeaseGrant(LeaseGrantResponse),
-    /// To [`Op::LeaseRevoke`].
+    /// The reply to [`Op::LeaseRevoke`].
     LeaseRevoke(LeaseRevokeResponse),
-    /// To [`Op::Alarm`]: the alarms asked for, or the one raised or cleared.
+    /// The reply to [`Op::Alarm`]: the alarms asked for, or the one raised or cleared.
     Alarm(AlarmResponse),
-    /// To [`Op::Auth`].
+    /// The reply to [`Op::Auth`].
     Auth(AuthReply),
-    /// To [`Op::V2`]: the resulting event, or the v2 error.
+    /// The reply to [`Op::V2`]: the resulting event, or the v2 error.
     V2(Result<Arc<v2::Event>, v2::Error>),
-    /// To internal commands, which return no data.
+    /// The reply to internal commands, which return no data.
     Empty,
 }
 

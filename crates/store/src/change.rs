@@ -88,7 +88,7 @@ pub enum Change {
 pub struct MemberAttributes {
     /// The member.
     pub member: MemberId,
-    /// Its human-readable name.
+    /// The member's human-readable name.
     pub name: String,
     /// The advertised client URLs.
     pub client_urls: Vec<String>,

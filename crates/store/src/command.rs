@@ -149,7 +149,7 @@ impl CommandKind {
 /// Why this build cannot decode a command.
 #[derive(Clone, Debug, Error, PartialEq, Eq)]
 pub enum CommandError {
-    /// Shorter than its header.
+    /// The command is shorter than its header.
     #[error("command of {0} bytes is shorter than its header")]
     Short(usize),
     /// Written by a newer release.

@@ -4,7 +4,7 @@ use crate::change::Change;
 use crate::index::TrimCursor;
 use crate::store::{NOT_COMPACTED, Store};
 
-/// How far physical removal has come.
+/// The progress of the physical removal of compacted versions.
 pub(crate) struct Trim {
     /// The main revision of the last completed pass over the index.
     done: i64,

@@ -271,7 +271,7 @@ pub(crate) struct Written {
 }
 
 impl Written {
-    /// As the row that goes to the database and to the watchers.
+    /// Converts the write into the row that goes to the database and to the watchers.
     pub fn into_row(self, revision: Revision, kind: RowKind) -> Row {
         let previous = match self.replaced {
             None => Previous::None,

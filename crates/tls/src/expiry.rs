@@ -14,9 +14,9 @@ pub struct Expiry {
 pub enum ExpiryStage {
     /// More than 30 days remain, or there is no certificate.
     Fine,
-    /// At most 30 days.
+    /// The certificate expires within 30 days.
     Month,
-    /// At most 7 days.
+    /// The certificate expires within 7 days.
     Week,
     /// The certificate has expired.
     Expired,

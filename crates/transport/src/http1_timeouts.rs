@@ -63,7 +63,7 @@ enum Wait {
 pub enum Ended {
     /// The connection closed without a timeout.
     Over,
-    /// It was idle for too long.
+    /// The connection was idle for too long.
     Idle,
     /// A request's headers took too long to arrive.
     Slow,

@@ -52,7 +52,7 @@ pub enum Port {
 }
 
 impl Port {
-    /// Its name in metrics.
+    /// The port's name in metrics.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Clients | Self::Grpc => "clients",

@@ -22,7 +22,7 @@ const PROBES_MAX: usize = 64;
 const MEMBER_FILES_MIN: usize = 160;
 const MEMBER_FILES_MAX: usize = 1024;
 
-/// The same for a proxy.
+/// Descriptors of a proxy that are not incoming connections.
 const PROXY_FILES: usize = 64;
 
 /// Descriptors of the runtime on each connection thread.
@@ -44,11 +44,11 @@ pub struct Pool {
 /// The pools of a process.
 #[derive(Clone, Debug)]
 pub struct Slots {
-    /// For clients.
+    /// Connection slots for clients.
     pub clients: Pool,
-    /// For the metrics addresses, in addition to `clients`.
+    /// Connection slots for the metrics addresses, in addition to `clients`.
     pub probes: Pool,
-    /// For other members.
+    /// Connection slots for peers.
     pub peers: Pool,
 }
 

@@ -49,7 +49,7 @@ impl SocketFile {
 impl Drop for SocketFile {
     fn drop(&mut self) {
         if fs::symlink_metadata(&self.path).is_ok_and(|found| inode(&found) == self.inode) {
-            // Nothing depends on it: the next start replaces a socket nobody listens on.
+            // A failure is harmless: the next start replaces a socket that nobody listens on.
             let _ = fs::remove_file(&self.path);
         }
     }

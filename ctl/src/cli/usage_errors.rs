@@ -74,7 +74,7 @@ fn unknown_flag(word: &str) -> String {
 }
 
 fn value(error: &Error, flag: &str, value: &str) -> String {
-    // As `--limit <LIMIT>`, or with the short name before it.
+    // clap names the flag as `--limit <LIMIT>`, possibly preceded by the short name.
     let flag = flag.split([' ', '=', '[']).find(|word| word.starts_with("--")).unwrap_or(flag);
     if value.is_empty() && error.source().is_none() {
         return format!("flag needs an argument: {flag}");

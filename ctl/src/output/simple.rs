@@ -7,9 +7,9 @@ use api::mvccpb::KeyValue;
 /// How keys and values are shown.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Pairs {
-    /// As hex instead of the bytes themselves.
+    /// Print keys and values in hexadecimal instead of as raw bytes.
     pub hex: bool,
-    /// Without the keys.
+    /// Print only the values, without the keys.
     pub values_only: bool,
 }
 

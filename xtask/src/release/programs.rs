@@ -17,7 +17,7 @@ pub(crate) struct Programs {
     pub(super) completions: [Vec<u8>; 3],
     /// The oldest glibc that both start with.
     pub(super) glibc: String,
-    /// The licence notices of the crates linked into them.
+    /// The licence notices of the crates linked into the programs.
     pub(super) notices: String,
 }
 

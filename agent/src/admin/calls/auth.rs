@@ -46,7 +46,7 @@ struct ChangeRequest {
     changes: Vec<Change>,
 }
 
-/// One change. It has no `Debug`, because it may hold a password.
+/// One change to the auth configuration. The type has no `Debug`, because a change may hold a password.
 #[derive(Deserialize)]
 #[serde(tag = "op", rename_all = "kebab-case", deny_unknown_fields)]
 enum Change {

@@ -14,7 +14,7 @@ use crate::member::lifecycle::Lifecycle;
 /// The member takes part in raft.
 #[derive(Serialize)]
 pub struct ConfirmMoveResponse {
-    /// False if it did so before the request.
+    /// False if the member was already taking part in raft before the request.
     was_held: bool,
 }
 

@@ -37,7 +37,7 @@ use crate::member::lifecycle::Lifecycle;
 #[serde(deny_unknown_fields)]
 struct Empty {}
 
-/// The member, if there is one.
+/// Returns the running member, or an error if there is none.
 fn member(lifecycle: &Lifecycle) -> Result<Arc<Member>, AdminError> {
     lifecycle.member().ok_or_else(|| {
         let stage = lifecycle.stage();

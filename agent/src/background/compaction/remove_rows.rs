@@ -63,7 +63,7 @@ async fn remove(member: &Arc<Member>, revision: i64, steps: Steps) -> bool {
     loop {
         wait_for_database(member).await;
         let node = member.node.clone();
-        // Handing rows to a busy database may wait for it.
+        // Handing rows to a busy database may block.
         let step = tokio::task::spawn_blocking(move || {
             let begin = Instant::now();
             (node.compact_step(revision, steps.rows_max), begin.elapsed())

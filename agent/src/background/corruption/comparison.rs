@@ -67,7 +67,7 @@ impl HashCheck {
                 .await
             {
                 Ok(hash) if are_comparable(&hash, &self.own) => drop(self.hashes.insert(*id, hash)),
-                // That member has compacted since; the next comparison covers it.
+                // The peer has compacted since; the next comparison covers that peer.
                 Ok(_) => {}
                 Err(error) => {
                     tracing::debug!(%id, %error, "cannot get a member's hash for the corruption check")

@@ -20,7 +20,7 @@ use tokio::sync::Semaphore;
 use crate::member::fault;
 use crate::member::peer_request::PeerRequest;
 
-/// How long one member may work at a hash: it reads everything it holds.
+/// Timeout for one member's hash, which requires reading all of the member's data.
 pub const HASH_TIMEOUT: Duration = Duration::from_secs(300);
 
 const REQUEST_BYTES: usize = 8;

@@ -64,7 +64,7 @@ pub(crate) const COUNT: Kind = Kind::Integer { min: 0, max: i64::MAX };
 /// What happens when a flag is given.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Status {
-    /// It does what it says.
+    /// The flag has its documented effect.
     Works,
     /// Accepted, without effect; a warning gives this reason.
     Ignored(&'static str),
@@ -75,7 +75,7 @@ pub enum Status {
 /// Where help and documentation put a flag.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Group {
-    /// This process.
+    /// Flags for this member's process.
     Member,
     /// How members find each other.
     Clustering,
@@ -124,13 +124,13 @@ impl Group {
 /// One flag.
 #[derive(Clone, Copy, Debug)]
 pub struct Flag {
-    /// Without dashes.
+    /// The flag's name, without leading dashes.
     pub name: &'static str,
-    /// What its value looks like.
+    /// The type of the flag's value.
     pub kind: Kind,
     /// In the flag's own notation; empty when there is none.
     pub default: &'static str,
-    /// What happens when it is given.
+    /// The effect of giving the flag.
     pub status: Status,
     /// One sentence or two.
     pub help: &'static str,

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use super::{GROUPS, Group, find};
 
-/// In every release from 2.3 to 3.7.
+/// Flags that exist in every etcd release from 2.3 to 3.7.
 const ALWAYS: &str = "\
     name data-dir wal-dir snapshot-count heartbeat-interval election-timeout listen-peer-urls \
     listen-client-urls max-wals initial-advertise-peer-urls initial-cluster \
@@ -16,19 +16,19 @@ const ALWAYS: &str = "\
     client-cert-auth trusted-ca-file peer-cert-file peer-key-file peer-client-cert-auth \
     peer-trusted-ca-file cors enable-pprof force-new-cluster version help";
 
-/// In 2.3 alone.
+/// Flags that exist only in etcd 2.3.
 const V2_3: &str =
     "ca-file peer-ca-file experimental-v3demo experimental-auto-compaction-retention";
 
-/// From 2.3 to 3.4.
+/// Flags that exist in etcd 2.3 to 3.4.
 const TO_V3_4: &str = "debug log-package-levels";
 
-/// From 2.3 to 3.5.
+/// Flags that exist in etcd 2.3 to 3.5.
 const TO_V3_5: &str = "\
     proxy proxy-failure-wait proxy-refresh-interval proxy-dial-timeout proxy-write-timeout \
     proxy-read-timeout";
 
-/// From 2.3 to 3.6.
+/// Flags that exist in etcd 2.3 to 3.6.
 const TO_V3_6: &str = "max-snapshots";
 
 /// New in 3.4 and still there.
@@ -41,10 +41,10 @@ const SINCE_V3_4: &str = "\
     peer-auto-tls peer-crl-file cipher-suites host-whitelist auth-token bcrypt-cost \
     auth-token-ttl metrics listen-metrics-urls logger log-outputs log-level";
 
-/// In 3.4 and 3.5.
+/// Flags that exist in etcd 3.4 and 3.5.
 const V3_4_AND_V3_5: &str = "enable-v2 experimental-enable-v2v3";
 
-/// From 3.4 to 3.6.
+/// Flags that exist in etcd 3.4 to 3.6.
 const V3_4_TO_V3_6: &str = "\
     experimental-initial-corrupt-check experimental-corrupt-check-time \
     experimental-backend-bbolt-freelist-type experimental-enable-lease-checkpoint \
@@ -59,7 +59,7 @@ const SINCE_V3_5: &str = "\
     peer-client-key-file self-signed-cert-validity tls-min-version tls-max-version log-format \
     enable-log-rotation log-rotation-config-json unsafe-no-fsync";
 
-/// In 3.5 and 3.6.
+/// Flags that exist in etcd 3.5 and 3.6.
 const V3_5_AND_V3_6: &str = "\
     v2-deprecation experimental-compact-hash-check-enabled experimental-compact-hash-check-time \
     experimental-bootstrap-defrag-threshold-megabytes experimental-compaction-sleep-interval \
@@ -104,7 +104,7 @@ const LINES: [(&str, &[&str]); 5] = [
     ("3.7", &[ALWAYS, SINCE_V3_4, SINCE_V3_5, SINCE_V3_6]),
 ];
 
-/// Not settings of a member, so not in the tables.
+/// Flags that are not member settings, and so are not in the flag tables.
 const GENERAL: [&str; 3] = ["config-file", "version", "help"];
 
 fn names<'a>(parts: &[&'a str]) -> BTreeSet<&'a str> {

@@ -86,7 +86,7 @@ impl Authenticator {
 
     /// Records the auth revision of the state loaded at startup, before any client is served.
     pub fn loaded(&self, revision: u64) {
-        // Applied entries may already have advanced it.
+        // Applied entries may already have advanced the settled revision.
         self.settled.fetch_max(revision, Ordering::Release);
     }
 

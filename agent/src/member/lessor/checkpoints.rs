@@ -78,7 +78,7 @@ impl State {
             let left_ms = left_ms.max(settings.tick_ms() + extend_ms);
             self.lessor.restore_checkpoint(id, now_ms.saturating_add(left_ms));
             if deadline_ms == LeaseCheckpoints::PREPARED {
-                // Its deadline may still be in flight: have it cleared and recorded again.
+                // The lease's deadline may still be in flight: have the deadline cleared and recorded again.
                 self.lessor.mark_stale(id);
             }
         }

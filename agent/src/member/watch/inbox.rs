@@ -29,7 +29,7 @@ struct Queue {
     stopped: bool,
 }
 
-/// What the hub task takes out.
+/// An item that the hub task takes from the inbox.
 #[derive(Debug)]
 pub(super) struct Applied {
     pub(super) rows: Vec<Row>,

@@ -5,9 +5,9 @@ use thiserror::Error;
 /// A member that has registered.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
-    /// Its id.
+    /// The registered member's ID.
     pub id: String,
-    /// Its name with each of its peer URLs.
+    /// The member's name, paired with each of its peer URLs.
     pub text: String,
     /// Orders the registrations by creation.
     pub created: u64,
@@ -78,7 +78,7 @@ mod tests {
             created,
         };
         let mut entries: Vec<Entry> = (0..).zip(ids).map(entry).collect();
-        // A directory lists them in another order.
+        // A directory listing does not return entries in creation order.
         entries.reverse();
         entries
     }

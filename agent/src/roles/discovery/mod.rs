@@ -23,9 +23,9 @@ use crate::member::lifecycle::{Lifecycle, State};
 /// This member's registration.
 #[derive(Clone, Debug)]
 pub struct OwnRegistration {
-    /// The ID that it will have as an initial member.
+    /// The ID that this member will have as an initial member.
     id: String,
-    /// Its name with each of its peer URLs.
+    /// This member's name, paired with each of its peer URLs.
     text: String,
     /// Whether to continue if this member is already registered. It may have lost its disk since, so this
     /// avoids a second cluster only under a bootstrap policy that requires all initial members to be empty.

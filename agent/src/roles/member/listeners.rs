@@ -37,7 +37,7 @@ pub fn create_socket_directory(config: &Config) -> anyhow::Result<()> {
 pub struct Sockets {
     /// Client listeners with their port kinds, in configuration order.
     pub clients: Vec<(Port, Listener)>,
-    /// For the other members.
+    /// The listeners for peer connections.
     pub peers: Vec<PeerListener>,
     /// The TLS certificates and trusted CAs of these listeners.
     pub certificates: Arc<Certificates>,

@@ -7,7 +7,7 @@ use super::start::Running;
 use crate::member::lifecycle::{LeaveRequest, Lifecycle, RecoveryRequest, State};
 use crate::process::signals::Signals;
 
-/// Why the member serves no longer.
+/// Why the member stopped serving.
 pub enum ServeOutcome {
     /// The process received a stop signal.
     Signal(&'static str),

@@ -58,7 +58,7 @@ impl<E: Endpoint> Members<E> {
         rotation.replace(endpoints);
     }
 
-    /// The addresses of all of them.
+    /// The addresses of all members.
     pub fn addresses(&self) -> Vec<String> {
         self.rotation.lock().all().map(|member| member.address().to_owned()).collect()
     }

@@ -44,7 +44,7 @@ async fn await_promotion(member: &Member) {
             tokio::time::sleep(PROMOTION_CHECK_EVERY).await;
         }
     };
-    // After the timeout, report it as healthy, like any learner.
+    // After the timeout, report the member as healthy, like any learner.
     let _ = tokio::time::timeout(PROMOTION_WAIT_MAX, promoted).await;
 }
 

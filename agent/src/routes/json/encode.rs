@@ -118,7 +118,7 @@ impl Encoder {
         }
     }
 
-    /// Reads a field and goes on behind it.
+    /// Reads the next field and advances past it.
     fn wire_field(&mut self) -> Result<(u32, Wire), EncodeError> {
         let end = self.open.last().expect("a field belongs to an open message").end;
         let mut rest = &self.message[self.at..end];

@@ -23,7 +23,7 @@ const PATHS: &[(&str, &str, &str)] = &[
     ("lease/keepalive", "etcdserverpb.Lease", "LeaseKeepAlive"),
     ("lease/timetolive", "etcdserverpb.Lease", "LeaseTimeToLive"),
     ("lease/leases", "etcdserverpb.Lease", "LeaseLeases"),
-    // Where 3.3 had them.
+    // The paths that etcd 3.3 used for the lease calls.
     ("kv/lease/revoke", "etcdserverpb.Lease", "LeaseRevoke"),
     ("kv/lease/timetolive", "etcdserverpb.Lease", "LeaseTimeToLive"),
     ("kv/lease/leases", "etcdserverpb.Lease", "LeaseLeases"),

@@ -82,7 +82,7 @@ fn signed(kind: Kind, number: i64) -> Result {
 /// # Errors
 /// As [`number`].
 pub fn number_in_text(kind: Kind, text: &str) -> Result {
-    // The parser would skip blanks around it.
+    // Reject surrounding whitespace, which the parser would skip.
     if text.trim_ascii().len() != text.len() {
         return Err(InvalidValue);
     }

@@ -53,7 +53,7 @@ where
     }
 }
 
-/// Why there is no stream.
+/// Why a stream could not be opened.
 pub enum Refused {
     /// The first request cannot be read.
     Request(Failure),
@@ -156,7 +156,7 @@ pub struct Lines {
     frames: Option<Frames>,
     /// Answers that are not written yet, with gRPC's prefix.
     unwritten: Bytes,
-    /// A line made before the body was asked for it.
+    /// A line that was produced before the body was first polled.
     first: Option<Vec<u8>>,
 }
 

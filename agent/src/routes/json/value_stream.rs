@@ -22,7 +22,7 @@ const JSON_BYTES_PER_BYTE: usize = 2;
 /// reading gets the error instead of a broken connection.
 const DROPPED_BYTES_MAX: usize = 64 << 20;
 
-/// The longest JSON of a message of that many bytes.
+/// The maximum JSON size, in bytes, of a message of `message_bytes_max` bytes.
 pub fn json_bytes_max(message_bytes_max: usize) -> usize {
     message_bytes_max.saturating_mul(JSON_BYTES_PER_BYTE)
 }

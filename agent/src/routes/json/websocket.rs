@@ -119,7 +119,7 @@ fn token(headers: &HeaderMap) -> Option<(HeaderValue, HeaderValue)> {
     Some((HeaderValue::from_static("Bearer"), token))
 }
 
-/// What is to be served.
+/// The streaming call to serve over a WebSocket.
 struct Stream {
     member: Arc<Member>,
     connection: Connection,

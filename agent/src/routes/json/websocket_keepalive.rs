@@ -22,7 +22,7 @@ const PING_INTERVAL: Duration = Duration::from_secs(30);
 /// own thread reply only when the application reads the next message.
 const PONG_TIMEOUT: Duration = Duration::from_secs(300);
 
-/// How long it may take to read one message.
+/// Timeout for sending one message to the client.
 const SEND_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The two directions of a socket.
@@ -138,7 +138,7 @@ mod tests {
         let begun = Instant::now();
         let answering = async {
             for _ in 0..ANSWERED {
-                // It is answered with the next read or flush.
+                // The client answers the ping with its next read or flush.
                 assert!(client.next().await.expect("open").expect("a ping").is_ping());
                 client.flush().await.expect("open");
             }

@@ -11,13 +11,13 @@ use transport::rpc::method::Method;
 /// A unary call that is over.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Request {
-    /// What was called.
+    /// The method that was called.
     pub(super) method: Method,
-    /// How it ended.
+    /// The call's gRPC status code.
     pub(super) code: Code,
-    /// From the call to its answer.
+    /// The time from the call to its response.
     pub(super) took: Duration,
-    /// By stage.
+    /// The time spent in each stage.
     pub(super) spent: StageTimes,
     /// Bytes of the answer's message.
     pub(super) answer_bytes: usize,

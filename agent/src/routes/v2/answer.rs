@@ -14,7 +14,7 @@ const INDEX: HeaderName = HeaderName::from_static("x-etcd-index");
 const RAFT_INDEX: HeaderName = HeaderName::from_static("x-raft-index");
 const RAFT_TERM: HeaderName = HeaderName::from_static("x-raft-term");
 
-/// Those above, those of CORS, length and date.
+/// The maximum number of response headers: the headers above, plus CORS, length and date.
 const HEADERS_MAX: usize = 10;
 
 /// A keys API response, with the v2 index and the raft index and term.

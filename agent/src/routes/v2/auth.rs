@@ -32,7 +32,7 @@ pub enum Page {
 }
 
 impl Page {
-    /// From what follows `/v2/auth`.
+    /// Returns the page for `rest`, the part of the path after `/v2/auth`.
     pub fn of(rest: &str) -> Option<Self> {
         let mut parts = rest.strip_prefix('/')?.splitn(2, '/');
         let name = |kind: fn(String) -> Self, all: Self, name: Option<&str>| match name {

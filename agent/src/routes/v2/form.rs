@@ -10,7 +10,7 @@ use crate::routes::http::drain_body;
 
 const FORM: &str = "application/x-www-form-urlencoded";
 
-/// Each byte of a value may take this many in a form.
+/// The maximum encoded size, in bytes, of one byte of a form value (`%XX`).
 const ENCODED_BYTES_MAX: usize = 3;
 
 /// The other parameters of a form.

@@ -24,7 +24,7 @@ const ALLOWED: &str = "HEAD,GET,PUT,POST,DELETE";
 /// What a PUT may do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PutMode {
-    /// What it asks for.
+    /// Do what the request's parameters ask for.
     AsAsked,
     /// Only create a new node, regardless of the request's parameters.
     Create,

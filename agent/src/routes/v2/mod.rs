@@ -65,7 +65,7 @@ pub fn is_asked(path: &str) -> bool {
     V2Route::of(path).is_some()
 }
 
-/// What follows `place` in a path; empty when it is the same.
+/// Returns the rest of `path` after the prefix `place`; empty if the two are equal.
 fn below<'a>(place: &str, path: &'a str) -> Option<&'a str> {
     path.strip_prefix(place).filter(|rest| rest.is_empty() || rest.starts_with('/'))
 }

@@ -19,7 +19,7 @@ const ALLOWED: &str = "GET";
 /// The pages there are.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Page {
-    /// This member.
+    /// This member's own statistics.
     SelfStats,
     /// Requests for keys.
     Store,
@@ -28,7 +28,7 @@ pub enum Page {
 }
 
 impl Page {
-    /// What follows `/v2/stats`.
+    /// Returns the page for `place`, the part of the path after `/v2/stats`.
     pub fn of(place: &str) -> Option<Self> {
         match place {
             "/self" => Some(Self::SelfStats),

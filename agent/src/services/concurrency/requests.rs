@@ -146,7 +146,7 @@ fn equal(key: Bytes, target: CompareTarget, to: TargetUnion) -> Compare {
     }
 }
 
-/// As an operation of a transaction.
+/// Wraps `request` as an operation of a transaction.
 pub fn op(request: Request) -> RequestOp {
     RequestOp { request: Some(request) }
 }

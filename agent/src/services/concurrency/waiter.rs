@@ -27,7 +27,7 @@ const RENEWALS_MAX: usize = 5;
 pub struct Waiter {
     /// The key.
     pub key: Bytes,
-    /// The lease it is bound to.
+    /// The lease that the waiter's key is attached to.
     pub lease: i64,
     /// The revision in which the key was created: by it the queue is ordered.
     pub revision: i64,

@@ -24,9 +24,9 @@ const KEY_PREFIX: &str = "\0quorate/turn/";
 /// Why a lock could not be acquired or released.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LockError {
-    /// Another member has it.
+    /// Another member holds the lock.
     Taken {
-        /// Its member name.
+        /// The name of the member that holds the lock.
         holder: String,
     },
     /// The cluster did not answer or refused.

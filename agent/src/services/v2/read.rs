@@ -16,7 +16,7 @@ const QUICK_NODES_MAX: usize = 1024;
 /// Attempts at a long listing; it may have grown while the request waited for memory.
 const ATTEMPTS_MAX: usize = 4;
 
-/// What to read.
+/// The parameters of a v2 read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Read {
     /// The node to read.

@@ -161,7 +161,7 @@ impl Actor<'_> {
         renewed
     }
 
-    /// Whether the condition held, and the revision after it.
+    /// Runs a transaction. Returns whether its condition held, and the resulting revision.
     async fn txn(&self, frame: Bytes) -> Result<(bool, i64), CallError> {
         let reply = self.channel.call(Method::Txn, frame, Keep::Whole).await?;
         Ok((Fields::number(&reply.message, 2) == Some(1), reply.revision()?))

@@ -1,4 +1,4 @@
-//! What can go wrong when a file is read.
+//! Errors from reading a bolt file.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -13,7 +13,7 @@ pub enum ReadError {
     /// A file operation failed.
     #[error("{doing} {}: {source}", path.display())]
     Io {
-        /// What was tried, "opening" for instance.
+        /// The operation that failed, such as "opening".
         doing: &'static str,
         /// The file.
         path: PathBuf,
@@ -35,7 +35,7 @@ pub enum ReadError {
         path: PathBuf,
         /// The number of the page.
         page: u64,
-        /// What is wrong with it.
+        /// A description of the damage.
         reason: String,
     },
     /// A bucket contains a nested bucket where a value was expected. etcd never nests buckets.

@@ -14,7 +14,7 @@ pub(super) struct PageSpan {
     pub id: PageId,
     pub kind: Kind,
     pub count: u16,
-    /// How many pages of the file it takes: none when inline.
+    /// The number of file pages that the span occupies; 0 when inline.
     pub pages: u64,
     head: Vec<u8>,
     /// Where in the file the run begins; unused when inline, all of it is in `head` then.

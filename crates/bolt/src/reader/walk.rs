@@ -49,7 +49,7 @@ impl Root {
     }
 }
 
-/// The walk; it keeps one page per level.
+/// The state of a tree walk, which keeps one page per level.
 pub(super) struct Walk<'a> {
     reader: &'a Reader,
     /// What to open next: the root, or a child.

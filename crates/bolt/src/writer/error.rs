@@ -1,4 +1,4 @@
-//! What can go wrong when a file is written.
+//! Errors from writing a bolt file.
 
 use std::io;
 

@@ -9,7 +9,7 @@ const FILE_BYTES_MAX: u64 = 64 << 10;
 const PORT: u16 = 53;
 
 const SERVERS_MAX: usize = 3;
-/// Kubernetes allows this many search domains.
+/// The maximum number of search domains, as in Kubernetes.
 const SEARCH_DOMAINS_MAX: usize = 32;
 const NDOTS_MAX: usize = 15;
 const ATTEMPTS_MAX: usize = 5;
@@ -18,7 +18,7 @@ const TIMEOUT_S_MAX: usize = 30;
 /// Which name servers are queried, and for which names.
 #[derive(Debug, PartialEq, Eq)]
 pub struct ResolverConfig {
-    /// At least one.
+    /// The name servers to query; at least one.
     pub servers: Vec<SocketAddr>,
     /// Suffixes for relative names, without a final dot.
     pub search: Vec<String>,

@@ -59,9 +59,9 @@ pub struct Tools {
 /// Only the Juju leader may write in application scope.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Scope {
-    /// Of this unit.
+    /// This unit's scope.
     Unit,
-    /// Of the application.
+    /// The application's scope.
     App,
 }
 

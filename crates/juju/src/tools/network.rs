@@ -26,11 +26,11 @@ pub struct Network {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(default, rename_all = "kebab-case")]
 pub struct Interface {
-    /// Its name, such as `eth0`; may be empty.
+    /// The interface's name, such as `eth0`; may be empty.
     pub interface_name: String,
-    /// Its hardware address; may be empty.
+    /// The interface's hardware address; may be empty.
     pub mac_address: String,
-    /// Its addresses.
+    /// The interface's addresses.
     #[serde(deserialize_with = "null_as_empty")]
     pub addresses: Vec<InterfaceAddress>,
 }

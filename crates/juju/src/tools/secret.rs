@@ -37,7 +37,7 @@ pub struct SecretOptions {
 /// How often Juju asks the owner for a new revision.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Rotation {
-    /// Never.
+    /// The secret is never rotated.
     Never,
     /// Every hour.
     Hourly,
@@ -56,7 +56,7 @@ pub enum Rotation {
 /// Identifies a secret by ID or by label.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum SecretRef {
-    /// By its id.
+    /// By the secret's ID.
     Id(SecretId),
     /// By the caller's own label.
     Label(String),
@@ -76,13 +76,13 @@ pub enum SecretView {
 /// The metadata that a secret's owner can read.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SecretInfo {
-    /// Its id.
+    /// The secret's ID.
     pub id: SecretId,
     /// The newest revision.
     pub revision: u64,
-    /// Its label.
+    /// The secret's label.
     pub label: Option<String>,
-    /// Its description.
+    /// The secret's description.
     pub description: Option<String>,
     /// Whether the unit or the application owns the secret.
     pub owner: Option<Scope>,

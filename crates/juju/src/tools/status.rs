@@ -30,7 +30,7 @@ pub enum Status {
 pub struct ReportedStatus {
     /// A [`Status`] by its name, or one that only Juju sets, such as `unknown`.
     pub status: String,
-    /// Its message.
+    /// The status message.
     pub message: String,
     /// Additional data attached to the status.
     pub status_data: Option<Map<String, Value>>,

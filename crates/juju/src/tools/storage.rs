@@ -13,7 +13,7 @@ use crate::names::StorageId;
 pub struct Storage {
     /// `filesystem` or `block`.
     pub kind: String,
-    /// Where it is mounted, or its device.
+    /// The storage's mount point, or its device path.
     pub location: PathBuf,
 }
 

@@ -100,7 +100,7 @@ pub enum JoinProgress {
     Inspecting,
     /// Joining cannot proceed now and will be retried.
     Waiting {
-        /// Why, in one line.
+        /// Why joining cannot proceed, in one line.
         reason: String,
     },
     /// A join request is in progress.

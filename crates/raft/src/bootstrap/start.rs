@@ -52,7 +52,7 @@ pub enum StartError {
     NotAMember {
         /// The cluster that was asked.
         cluster: u64,
-        /// What this member advertises.
+        /// The URLs that this member advertises.
         urls: String,
     },
     /// The data directory belongs to a different member than the one being started.
@@ -141,7 +141,7 @@ pub enum StartError {
     Refused {
         /// The class of the failure.
         fault: StartFault,
-        /// What is wrong and what to do.
+        /// The problem and its remedy.
         reason: String,
     },
     /// Joining must restart with a new configuration.

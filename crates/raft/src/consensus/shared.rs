@@ -21,7 +21,7 @@ use crate::model::waits::OperatorWaits;
 use crate::peer::{InstallLock, LinkPool, LocalMember};
 use crate::state_machine::Raft;
 
-/// What every part of a running member shares.
+/// State shared by all parts of a running member.
 pub(crate) struct Shared {
     pub(crate) raft: Raft,
     pub(crate) group_commit: GroupCommit,

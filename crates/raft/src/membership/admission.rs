@@ -36,7 +36,7 @@ pub(crate) enum Liveness {
 #[derive(Clone, Debug)]
 pub(crate) struct MemberView {
     pub(crate) id: u64,
-    /// Empty until it has started.
+    /// The member's name; empty until the member has started.
     pub(crate) name: String,
     pub(crate) peer_urls: Vec<String>,
     /// The incarnation in the membership, or else the one that the leader has pinned locally.

@@ -11,7 +11,7 @@ use crate::model::types::{Peer, StoredMembership};
 /// The members whose incarnation is missing from the membership.
 pub(crate) struct UnrecordedIncarnations {
     pub(crate) known: BTreeMap<u64, Peer>,
-    /// How many of them have an incarnation that this member does not know either.
+    /// The number of those members whose incarnation this member does not know either.
     pub(crate) unknown: usize,
 }
 

@@ -18,9 +18,9 @@ mod tests;
 /// Why a member is due for automatic removal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum RemovalCause {
-    /// Its data differs from the majority's. It rejoins and receives a fresh copy.
+    /// The member's data differs from the majority's. The member rejoins and receives a fresh copy.
     Corrupt,
-    /// It is silent, and the platform says that it does not exist.
+    /// The member is silent, and the platform reports that the member does not exist.
     Gone,
     /// There are more voters than desired.
     Surplus,

@@ -20,7 +20,7 @@ pub(crate) struct StepInputs<'a> {
     pub(crate) operation: &'a OpenOperation,
     /// The newest membership in the log.
     pub(crate) membership: &'a StoredMembership,
-    /// The operation's member was removed for good.
+    /// The operation's member was removed permanently.
     pub(crate) has_tombstone: bool,
     /// Whether the member that the operation removes can be removed now. This was checked when the operation began,
     /// but possibly by another leader, and liveness may have changed since.

@@ -11,11 +11,11 @@ use crate::model::types::StoredMembership;
 pub struct MemberInfo {
     /// The member ID.
     pub id: MemberId,
-    /// Empty until it has started once.
+    /// The member's name; empty until the member has started once.
     pub name: String,
-    /// Where its peers reach it.
+    /// The member's peer URLs.
     pub peer_urls: Vec<String>,
-    /// Where clients reach it; empty until it has started once.
+    /// The member's client URLs; empty until the member has started once.
     pub client_urls: Vec<String>,
     /// Whether clients see the member as a learner. As in etcd, a member that was added as a voter and has not
     /// started yet is shown as a voter; it cannot receive requests anyway.

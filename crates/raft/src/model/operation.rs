@@ -62,9 +62,9 @@ impl OperationKind {
 pub enum RemovalReason {
     /// The cluster was scaled down.
     ScaleIn,
-    /// Another member replaced it.
+    /// Another member replaced this member.
     Replaced,
-    /// An operator removed it, or it never became a voter.
+    /// An operator removed the member, or the member never became a voter.
     #[default]
     Operator,
 }
@@ -113,7 +113,7 @@ pub struct Tombstone {
     pub id: MemberId,
     /// The removed member's name; empty if it never started.
     pub name: String,
-    /// Why it was removed.
+    /// Why the member was removed.
     pub reason: RemovalReason,
 }
 

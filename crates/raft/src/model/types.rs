@@ -46,7 +46,7 @@ pub(crate) type Payload = <TypeConfig as RaftTypeConfig>::Payload;
 /// A member's record in the raft membership.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Peer {
-    /// Where the other members reach it.
+    /// The member's peer URLs.
     pub(crate) peer_urls: Vec<String>,
     /// The member was added as a voter and is listed as one, although it votes only once it has caught up.
     pub(crate) becomes_voter: bool,

@@ -46,9 +46,9 @@ pub(crate) type Notices = Arc<dyn Fn(Notice) + Send + Sync>;
 /// Why a request has no reply.
 #[derive(Debug)]
 pub(crate) enum LinkError {
-    /// It was not sent, for certain.
+    /// The request was definitely not sent.
     NotSent(io::Error),
-    /// It may have been executed: the connection ended, or nothing came in time.
+    /// The request may have been executed: the connection closed, or no reply arrived in time.
     Unknown(&'static str),
     /// The peer answered with an error.
     Failed(Error),

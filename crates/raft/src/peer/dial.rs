@@ -23,7 +23,7 @@ pub(crate) struct Dialer {
     local: Option<IpAddr>,
     /// The last TLS error per address, so that a persistent failure is logged only once.
     complaints: Arc<Mutex<HashMap<PeerAddress, String>>>,
-    /// Without one, names are resolved anew each time.
+    /// Without a resolver, host names are resolved again for every connection.
     resolver: OnceLock<Arc<Resolver>>,
 }
 

@@ -28,7 +28,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 pub struct Discovered {
     /// The cluster's id.
     pub cluster: u64,
-    /// Its members, as the answering one knows them.
+    /// The cluster's members, as known to the responding member.
     pub members: Vec<DiscoveredMember>,
     /// The IDs of removed members.
     pub removed: Vec<u64>,
@@ -41,11 +41,11 @@ pub struct Discovered {
 /// How an initial member with an empty data directory identifies itself in a discovery request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct InitialMemberIdentity {
-    /// The ID of the cluster that it would bootstrap.
+    /// The ID of the cluster that the initial member would bootstrap.
     pub cluster: u64,
-    /// Its member ID in that cluster.
+    /// The initial member's ID in that cluster.
     pub member: u64,
-    /// Its incarnation, which identifies its data directory from then on.
+    /// The initial member's incarnation, which identifies its data directory from then on.
     pub incarnation: Incarnation,
 }
 
@@ -76,9 +76,9 @@ pub enum BootstrapStatus {
 /// A member of a running cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DiscoveredMember {
-    /// Its id.
+    /// The member ID.
     pub id: u64,
-    /// Where its peers reach it.
+    /// The member's peer URLs.
     pub peer_urls: Vec<String>,
     /// The member's incarnation is known, so it has started before.
     pub is_pinned: bool,

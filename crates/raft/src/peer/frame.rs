@@ -28,7 +28,7 @@ const ANSWERED_IN_HTTP: &str = "the peer URL answers in HTTP, but the peer proto
     a proxy in front of the peer port must be a TCP proxy, and the URL must not be a client URL or \
     an etcd member's";
 
-/// What a frame is.
+/// The type of a frame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub(crate) enum Kind {
@@ -60,7 +60,7 @@ pub(crate) enum Kind {
 }
 
 impl Kind {
-    /// Whether it hands a command to the leader.
+    /// Whether a frame of this kind forwards a command to the leader.
     pub(crate) fn is_proposal(self) -> bool {
         matches!(self, Self::Propose | Self::ProposeInTerm)
     }

@@ -299,7 +299,7 @@ impl LocalMember {
             heir: None,
         })?;
         if is_new {
-            // A leader makes it part of the membership.
+            // Wake the task with which a leader records the peer's incarnation in the membership.
             self.machine.members_to_tend.notify_one();
         }
         Ok(())

@@ -146,20 +146,20 @@ impl Traffic {
         Self { born, ..Self::default() }
     }
 
-    /// As if nothing had ever been heard.
+    /// Resets the state as if nothing had ever been received.
     pub(crate) fn forget(&self) {
         self.heard_ms.store(0, Relaxed);
     }
 }
 
-/// What has gone over the connections with one peer since this member started.
+/// Traffic exchanged with one peer since this member started.
 #[derive(Clone, Debug, PartialEq)]
 pub struct PeerStats {
     /// The other member.
     pub peer: MemberId,
-    /// Bytes of frames written to it; hand-shakes are left out.
+    /// Bytes of frames written to the peer, excluding handshakes.
     pub sent_bytes: u64,
-    /// Bytes of frames read from it.
+    /// Bytes of frames read from the peer.
     pub received_bytes: u64,
     /// Messages that found no connection, and connections that broke while writing.
     pub send_failures: u64,
@@ -171,9 +171,9 @@ pub struct PeerStats {
     pub connections: u64,
     /// Connections that ended.
     pub disconnections: u64,
-    /// Snapshots sent to it.
+    /// Snapshots sent to the peer.
     pub snapshots_sent: TransferStats,
-    /// Snapshots received from it.
+    /// Snapshots received from the peer.
     pub snapshots_received: TransferStats,
 }
 

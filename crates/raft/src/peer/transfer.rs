@@ -21,7 +21,7 @@ const PROGRESS_LOG_PERIOD: Duration = Duration::from_secs(10);
 pub struct TransferStats {
     /// Transfers whose snapshot was installed.
     pub succeeded: u64,
-    /// Transfers that ended before that.
+    /// Transfers that ended before their snapshot was installed.
     pub failed: u64,
     /// Transfers in progress.
     pub under_way: u64,
@@ -31,7 +31,7 @@ pub struct TransferStats {
     pub newest: Option<TransferProgress>,
 }
 
-/// How far one snapshot transfer has come.
+/// The progress of one snapshot transfer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TransferProgress {
     /// The last log index that the snapshot covers.

@@ -19,7 +19,7 @@ const MISSING_MAX: usize = 64;
 pub struct Lineage {
     /// The IDs of the superseded clusters, newest last.
     pub parents: Vec<u64>,
-    /// The members of those clusters that have not rejoined.
+    /// The members of the superseded clusters that have not rejoined.
     pub missing: Vec<MissingMember>,
 }
 

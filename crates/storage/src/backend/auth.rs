@@ -164,7 +164,7 @@ mod tests {
         std::iter::from_fn(|| reader.next_chunk(bytes).expect("readable")).collect()
     }
 
-    /// Many of them, so that they do not fit one chunk.
+    /// Uses enough users and roles to need more than one chunk.
     #[test]
     fn users_and_roles_are_included_in_a_snapshot() {
         let (here, there) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());

@@ -27,7 +27,7 @@ const COMMIT_BYTES: usize = 8 << 20;
 pub struct BulkRow<R = Vec<u8>> {
     /// The revision of this version.
     pub revision: Revision,
-    /// Whether it is a write or a deletion.
+    /// Whether the row is a write or a deletion.
     pub kind: RowKind,
     /// The encoded `mvccpb.KeyValue`.
     pub record: R,
@@ -85,7 +85,7 @@ pub struct DatabaseMetadata {
     pub position: LogPosition,
     /// The membership at that position, as encoded by the raft layer.
     pub membership: Bytes,
-    /// Reads below it are refused; `None` before the first compaction.
+    /// The compaction revision, below which reads are rejected; `None` before the first compaction.
     pub compacted: Option<i64>,
     /// The current main revision.
     pub current: i64,

@@ -81,7 +81,7 @@ fn hash(revision: Revision) -> u64 {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Digests {
     tables: BTreeMap<String, Digest>,
-    /// They were read from the database, which therefore has the trigger.
+    /// Whether the digests were read from the database, which therefore has the trigger.
     pub(super) are_stored: bool,
 }
 
@@ -213,7 +213,7 @@ impl Baseline {
         Ok(Digests::stored(connection)?.or_else(|| self.0.get().cloned()))
     }
 
-    /// As [`Self::known`], but checks and scans the whole database when they are not.
+    /// Like [`Self::known`], but checks and scans the whole database if the digests are not known.
     pub fn expected(&self, connection: &Connection) -> rusqlite::Result<Digests> {
         if let Some(known) = self.known(connection)? {
             return Ok(known);

@@ -1,4 +1,4 @@
-//! What can go wrong with the database.
+//! Database errors.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -32,7 +32,7 @@ pub enum BackendError {
     Corrupt {
         /// The file.
         path: PathBuf,
-        /// What is wrong.
+        /// A description of the problem.
         reason: String,
     },
     /// Written by a newer release.
@@ -40,7 +40,7 @@ pub enum BackendError {
     Version {
         /// The file.
         path: PathBuf,
-        /// Its format version.
+        /// The database's format version.
         version: i64,
     },
     /// A snapshot stream is damaged, out of order or incomplete.

@@ -12,7 +12,7 @@ use super::error::BackendError;
 use super::readers::sync_directory;
 use super::schema;
 
-/// What every SQLite database begins with.
+/// The magic bytes at the start of every SQLite database.
 pub(super) const SQLITE_START: &[u8] = b"SQLite format 3\0";
 /// Where the header has the version needed to write the file, and the highest there is. SQLite opens a file with a
 /// higher one read-only, which would look like a matter of permissions.
@@ -24,7 +24,7 @@ const SUFFIX: &str = ".db";
 const INCOMING_PREFIX: &str = "incoming-";
 const SCRATCH_PREFIX: &str = "scratch-";
 const TEMPORARY_SUFFIXES: [&str; 2] = [".db-wal", SHARED_SUFFIX];
-/// Earlier releases also left such a file next to the active database.
+/// Earlier releases also left a file with this suffix next to the active database.
 const SHARED_SUFFIX: &str = ".db-shm";
 
 /// The database of that number.

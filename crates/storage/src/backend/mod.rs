@@ -101,7 +101,7 @@ pub enum Health {
     /// The disk is full, or has only the space reserved for deletions. Failed writes are retried twice a second,
     /// and `enqueue` blocks once the queue is full. The raft log still holds everything.
     DiskFull,
-    /// Stopped for good, for this reason.
+    /// Stopped permanently, for the given reason.
     Failed(String),
 }
 
@@ -115,7 +115,7 @@ struct Inner {
     verification: Mutex<Option<Verification>>,
 }
 
-/// What the callers and the writer's thread share.
+/// State shared by the callers and the writer thread.
 struct Shared {
     view: RwLock<View>,
     queue: Queue,

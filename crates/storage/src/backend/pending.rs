@@ -14,7 +14,7 @@ use crate::position::LogPosition;
 /// What one run of applied commands changed, and the position after it.
 #[derive(Clone, Debug)]
 pub struct Batch {
-    /// The last command in it.
+    /// The log position of the last command in the batch.
     pub position: LogPosition,
     /// The membership, when an entry in the run changed it.
     pub membership: Option<Bytes>,

@@ -26,7 +26,7 @@ pub struct StoredState {
     pub revision: i64,
     /// The index of the last v2 write, or 0.
     pub v2_index: u64,
-    /// What members had published.
+    /// The attributes that the members have published.
     pub members: Vec<MemberAttributes>,
     /// The size of the database files.
     pub bytes: u64,

@@ -44,7 +44,7 @@ fn upgrade(connection: &Connection) -> rusqlite::Result<()> {
 pub(super) struct Changes {
     /// In the order of the writes; `None` removes the node.
     nodes: Vec<(Path, Option<Node>)>,
-    /// As many as the history holds, at most.
+    /// The new events, at most as many as the v2 history holds.
     events: VecDeque<Arc<Event>>,
     /// Events before this one are no longer kept.
     from: Index,

@@ -15,7 +15,7 @@ pub struct DiskSpace {
     pub free_bytes: u64,
     /// What [`DataDir::empty_archives`] could free, once the current member is archived too.
     pub redundant_bytes: u64,
-    /// The size of the largest of those members.
+    /// The size of the largest member directory counted in `redundant_bytes`.
     pub former_bytes: u64,
 }
 

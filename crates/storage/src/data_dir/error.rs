@@ -24,18 +24,18 @@ pub enum DataDirError {
         /// The underlying error.
         reason: String,
     },
-    /// A running process has it locked.
+    /// A running process has locked the data directory.
     #[error("data directory {} is in use by another process; stop that process first", path.display())]
     InUse {
         /// The directory.
         path: PathBuf,
     },
-    /// It holds something that is not ours.
+    /// The data directory holds files that do not belong to Quorate.
     #[error("data directory {} {what}", path.display())]
     Foreign {
         /// The directory.
         path: PathBuf,
-        /// What it holds and what to do.
+        /// A description of the directory's contents, and the remedy.
         what: String,
     },
     /// The identity or the pins are damaged.
@@ -46,7 +46,7 @@ pub enum DataDirError {
     Damaged {
         /// The file.
         path: PathBuf,
-        /// What is wrong with it.
+        /// A description of the problem.
         reason: String,
     },
     /// The identity was written by a newer release.

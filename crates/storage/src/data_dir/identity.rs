@@ -49,9 +49,9 @@ impl FromStr for Incarnation {
 /// Whether the directory's member still belongs to its cluster, as far as this directory knows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MembershipStatus {
-    /// It is a member, or about to become one.
+    /// The node is a member, or is about to become a member.
     Member,
-    /// It learnt that it was removed. It must not run again under this id.
+    /// The member learnt that it was removed, and must not run again under this ID.
     Removed,
     /// The member left at its own request.
     Left,

@@ -75,7 +75,7 @@ pub struct DataDir {
     path: PathBuf,
     identity: Mutex<Option<Identity>>,
     pins: Mutex<Pins>,
-    /// As `_lock`, of a log outside the directory.
+    /// Like `_lock`, but for a raft log outside the data directory.
     log_lock: Mutex<Option<fs::File>>,
     /// Keeps the lock; the operating system releases it with the process, however that ends.
     _lock: fs::File,
@@ -222,12 +222,12 @@ impl DataDir {
         sealed::sync_directory(&self.path)
     }
 
-    /// Where the raft log is.
+    /// The directory of the raft log.
     pub fn log_directory(&self) -> PathBuf {
         self.path.join(MEMBER).join(LOG)
     }
 
-    /// Where the database is.
+    /// The directory of the database.
     pub fn database_directory(&self) -> PathBuf {
         self.path.join(MEMBER).join(DATABASE)
     }

@@ -7,7 +7,7 @@ use super::{DataDir, DataDirError, MEMBER, sealed};
 pub enum Note {
     /// How much of the log each member has acknowledged.
     Acknowledged,
-    /// What the names in peer URLs resolved to.
+    /// The addresses that the host names in peer URLs resolved to.
     Addresses,
     /// The last backup that was reported to the cluster.
     Backup,

@@ -31,7 +31,7 @@ pub enum BootRecord {
 }
 
 impl BootRecord {
-    /// Those that are written before the identity.
+    /// The records that are written before the identity.
     pub(super) const EARLY: [Self; 2] = [Self::Genesis, Self::Reseed];
 
     pub(super) fn write(self, member: &Path, line: &str) -> Result<(), DataDirError> {

@@ -23,7 +23,7 @@ const PEER_URLS_MAX: usize = 64;
 /// A cluster and where its members were reached.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KnownCluster {
-    /// Its id.
+    /// The cluster ID.
     pub cluster: u64,
     /// Addresses of members.
     pub peer_urls: Vec<String>,

@@ -67,7 +67,7 @@ impl Replacement {
         LogOptions::new(self.path.join(LOG))
     }
 
-    /// Where its database is.
+    /// The directory of the replacement's database.
     pub fn database_directory(&self) -> PathBuf {
         self.path.join(DATABASE)
     }

@@ -69,7 +69,7 @@ impl StagedDir {
         Ok(Self { path: path.to_owned(), is_new, directory })
     }
 
-    /// Where its database goes.
+    /// The directory for the staged database.
     pub fn database_directory(&self) -> PathBuf {
         self.directory().database_directory()
     }
@@ -274,7 +274,7 @@ mod tests {
         let first = staged(place.path());
         let error = StagedDir::begin(place.path()).err().expect("under way");
         assert!(matches!(error, DataDirError::InUse { .. }), "{error}");
-        // As a kill would: nothing is cleaned up, and the lock is free.
+        // Simulate a kill: nothing is cleaned up, and the lock is released.
         let left = first.database_directory().join("incoming-00000001.db");
         fs::write(&left, "half").expect("written");
         let mut first = first;

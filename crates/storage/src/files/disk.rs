@@ -117,7 +117,7 @@ impl File for DiskFile {
     }
 
     fn drop_cache(&self) {
-        // Only advice: nothing depends on it.
+        // The call is only advice to the kernel, so a failure is harmless.
         let _ = rustix::fs::fadvise(&self.file, 0, None, rustix::fs::Advice::DontNeed);
     }
 

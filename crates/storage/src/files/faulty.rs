@@ -38,12 +38,12 @@ struct Inode {
     durable: Vec<u8>,
 }
 
-/// What a power cut leaves of what was not synced.
+/// How much unsynced data survives a power failure.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Unsynced {
-    /// Nothing.
+    /// No unsynced data survives.
     Lost,
-    /// All of it, as after a kill of the process only.
+    /// All unsynced data survives, as when only the process is killed.
     Kept,
     /// Some sectors, chosen by this seed; names as after a kill.
     Torn(u64),

@@ -14,7 +14,7 @@ const RECORDS_BYTES_MAX: usize = 64 << 10;
 /// Buffer size: the partial block, the records, and the padding of their last block.
 const BUFFER_BYTES: usize = RECORDS_BYTES_MAX + 2 * BLOCK_BYTES;
 
-/// The block at the end of the active segment, with room for the records that follow.
+/// The block at the end of the active segment, with space for the records that follow.
 pub(super) struct Blocks {
     /// One block longer than needed, so that the buffer can start at an aligned address. It is never resized, so it
     /// never moves.

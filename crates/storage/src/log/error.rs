@@ -1,4 +1,4 @@
-//! What can go wrong with the log.
+//! Raft log errors.
 
 use std::io;
 use std::path::PathBuf;
@@ -27,9 +27,9 @@ pub enum LogError {
     Corrupt {
         /// The file.
         path: PathBuf,
-        /// Where in it, bytes.
+        /// The offset of the corruption in the file, in bytes.
         offset: u64,
-        /// What is wrong there.
+        /// A description of the corruption.
         reason: String,
     },
     /// The directory was expected to hold a log and holds none.
@@ -39,7 +39,7 @@ pub enum LogError {
         directory.display()
     )]
     Missing {
-        /// Where it should be.
+        /// The directory where the log was expected.
         directory: PathBuf,
     },
     /// Written by a newer release.
@@ -47,7 +47,7 @@ pub enum LogError {
     Version {
         /// The file.
         path: PathBuf,
-        /// Its format version.
+        /// The format version that was found.
         version: u32,
     },
     /// An earlier write or sync failed; nothing was written since.

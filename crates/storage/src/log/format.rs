@@ -132,7 +132,7 @@ fn checksum(sequence: u64, header: &[u8], payload: &[u8]) -> u32 {
     crc32c::crc32c_append(crc, payload)
 }
 
-/// What is to be written as one record.
+/// The content of one record that is yet to be written.
 pub(super) struct Draft<'a> {
     pub kind: Kind,
     pub tag: u8,

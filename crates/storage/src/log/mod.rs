@@ -60,7 +60,7 @@ const VOTE_BYTES_MAX: usize = 4 << 10;
 /// One entry of the log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogRecord {
-    /// Its term and index; indices are consecutive.
+    /// The entry's term and index; indices are consecutive.
     pub position: LogPosition,
     /// The caller's entry kind, opaque to the log.
     pub kind: u8,
@@ -68,10 +68,10 @@ pub struct LogRecord {
     pub payload: Bytes,
 }
 
-/// How a log is opened.
+/// Options for opening a log.
 #[derive(Clone)]
 pub struct LogOptions {
-    /// Where its files are; made when missing.
+    /// The directory of the log's files; created if missing.
     pub directory: PathBuf,
     /// Size of a full segment, bytes; at most 1 GiB. A longer entry gets a segment of its own size.
     pub segment_bytes: u64,
@@ -134,7 +134,7 @@ struct Inner {
     threads: Mutex<Vec<JoinHandle<()>>>,
 }
 
-/// What the callers and the writer's thread share.
+/// State shared by the callers and the writer thread.
 struct Shared {
     /// Locked before the queue's own lock when both are held, so that jobs are queued in the order
     /// in which they changed the view.

@@ -62,7 +62,7 @@ struct State {
     closed: bool,
 }
 
-/// What is written and synced together.
+/// The work that is written and synced together.
 #[derive(Default)]
 pub(super) struct JobBatch {
     pub jobs: Vec<Job>,

@@ -36,7 +36,7 @@ pub(super) enum End {
     Open,
     /// The segment is sealed, and the next one was never created.
     Sealed,
-    /// Not even its header was synced: it is to be written again.
+    /// Not even the segment's header was synced, so the header must be written again.
     Empty,
 }
 

@@ -340,7 +340,7 @@ impl Spares {
 
     fn add(&self, spare: Spare) {
         let mut state = self.state.lock();
-        // One that is shorter than wanted will do until the next is asked for.
+        // A spare that is shorter than wanted is good enough until the next spare is requested.
         state.wanted = state.wanted.min(spare.capacity).max(state.needed);
         state.ready.push(spare);
         state.disk_full = false;

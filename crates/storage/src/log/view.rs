@@ -29,7 +29,7 @@ pub(super) struct Segment {
     pub capacity: u64,
     /// End of what is synced, bytes.
     pub end: u64,
-    /// Largest index ever written into it, superseded entries included.
+    /// The largest index ever written to the segment, including superseded entries.
     pub index_max: Option<u64>,
 }
 
@@ -46,7 +46,7 @@ pub(super) struct Span {
 
 struct CachedEntry {
     record: LogRecord,
-    /// The job that writes it; it may leave memory once that one is synced.
+    /// The job that writes the entry. The entry may leave memory once that job is synced.
     job: u64,
 }
 
@@ -62,7 +62,7 @@ pub(super) struct View {
     jobs: u64,
     /// Ascending by index and by position on disk.
     pub marks: VecDeque<Mark>,
-    /// By sequence number, the active one included.
+    /// The segments by sequence number, including the active segment.
     pub segments: BTreeMap<u64, Segment>,
 }
 

@@ -33,7 +33,7 @@ const WRITE_BYTES_MAX_HERE: usize = 64 << 10;
 /// A write of this many bytes is padded to the end of its last block. Shorter ones would fill segments with padding.
 const PADDED_BYTES_MIN: usize = BLOCK_BYTES;
 
-/// The next segment is longer when the log would fill more than this many.
+/// The next segment is made longer when the log would fill more than this number of segments.
 const SEGMENTS_BEFORE_GROWTH: u64 = 8;
 
 /// The segment being written.

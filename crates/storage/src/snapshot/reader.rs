@@ -40,11 +40,11 @@ pub struct SnapshotReader {
 #[derive(Clone)]
 struct Cursor {
     stage: Stage,
-    /// Records before it.
+    /// The number of records before the cursor.
     records: u64,
-    /// CRC32C of the records before it.
+    /// CRC32C of the records before the cursor.
     checksum: u32,
-    /// Digests of the rows before it.
+    /// Digests of the rows before the cursor.
     found: Digests,
 }
 

@@ -270,7 +270,7 @@ impl Drop for SnapshotWriter {
     fn drop(&mut self) {
         if !self.handed_over {
             self.connection = None;
-            // What stays behind is removed when the database is opened the next time.
+            // If this removal fails, the file is removed the next time the database is opened.
             let _ = std::fs::remove_file(&self.path);
         }
     }

@@ -5,7 +5,7 @@ use bytes::Bytes;
 /// The exclusive end of a key interval.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum End {
-    /// Before this key.
+    /// The range ends before this key.
     Before(Bytes),
     /// Unbounded: greater than every key.
     Open,

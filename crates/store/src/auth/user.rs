@@ -24,7 +24,7 @@ pub struct User {
     pub password: PasswordHash,
     /// The user has no password and can authenticate only with a client certificate.
     pub no_password: bool,
-    /// Names of its roles, sorted.
+    /// The names of the user's roles, sorted.
     pub roles: Vec<String>,
 }
 

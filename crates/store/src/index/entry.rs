@@ -34,7 +34,7 @@ struct Past {
 struct PastVersion {
     main: i64,
     sub: u32,
-    /// Length of its record, bytes; 0 for a deletion.
+    /// The length of this version's record, in bytes; 0 for a deletion.
     size: u32,
 }
 
@@ -54,7 +54,7 @@ pub(crate) struct NewVersion {
     pub create: i64,
     /// Writes since creation; 0 for a deletion.
     pub version: i64,
-    /// The lease it is attached to.
+    /// The lease that the new version is attached to.
     pub lease: LeaseId,
     /// The encoded row. A tombstone's record is not kept in memory, because no range reads it.
     pub record: Record,
@@ -65,11 +65,11 @@ pub(crate) struct NewVersion {
 pub(crate) struct Replaced {
     /// The revision of the replaced version.
     pub revision: Revision,
-    /// The lease it was attached to.
+    /// The lease that the replaced version was attached to.
     pub lease: LeaseId,
-    /// Length of its record, bytes.
+    /// The length of this version's record, in bytes.
     pub size: u32,
-    /// The record, when it was in memory.
+    /// The replaced version's record, if that record was in memory.
     pub record: Option<Record>,
 }
 
@@ -84,7 +84,7 @@ pub(crate) enum At {
     Past {
         /// The revision under which the history stores the version.
         revision: Revision,
-        /// Length of its record, bytes.
+        /// The length of this version's record, in bytes.
         size: u32,
     },
 }
@@ -189,7 +189,7 @@ impl Entry {
         }
     }
 
-    /// What the key was once transaction `main` had been applied.
+    /// The key's version after the transaction at revision `main` was applied.
     pub fn at(&self, main: i64) -> At {
         #[cfg(test)]
         LOOKS.set(LOOKS.get() + 1);

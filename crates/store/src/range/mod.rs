@@ -31,7 +31,7 @@ use crate::store::Store;
 /// Most rows copied under one hold of the lock.
 pub(crate) const CHUNK_ROWS_MAX: usize = 1000;
 
-/// Why a range stops.
+/// Why a range read stops.
 pub(crate) enum Stop {
     /// The read failed.
     Failed(ReadError),

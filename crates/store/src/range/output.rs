@@ -46,7 +46,7 @@ pub(crate) fn row_len(record_bytes: usize) -> u64 {
 }
 
 impl Output {
-    /// For about `bytes_max` bytes: a single row may be longer.
+    /// Creates an output for about `bytes_max` bytes; a single row may be longer.
     pub fn new(bytes_max: usize) -> Self {
         Self {
             bytes: Vec::new(),

@@ -23,7 +23,7 @@ pub struct RangePieces {
     /// The header, before the first piece.
     head: Bytes,
     rows: Rows,
-    /// What follows the rows, before the last piece.
+    /// The encoded bytes that follow the rows, before the last piece.
     tail: Bytes,
     pin: Option<Pin>,
     bytes_left: u64,

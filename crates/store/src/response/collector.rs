@@ -47,7 +47,7 @@ pub(crate) struct Collector {
 }
 
 impl Collector {
-    /// For a command that starts at main revision `current`.
+    /// Creates a collector for a command that starts at main revision `current`.
     pub fn new(delivery: Delivery, current: i64) -> Self {
         let inline_bytes_left = match delivery {
             Delivery::Discard => None,

@@ -2,7 +2,7 @@
 
 use super::path::Path;
 
-/// It begins with `_`, so that lists and watches leave it out.
+/// The directory of the v2 auth data. Its name begins with `_`, so lists and watches omit the directory.
 const DIRECTORY: &str = "_\u{1}auth";
 
 /// The file that exists while v2 authentication is enabled.

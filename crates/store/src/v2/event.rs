@@ -61,7 +61,7 @@ impl Action {
 /// One successful write.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Event {
-    /// What was done.
+    /// The action that caused the event.
     pub action: Action,
     /// The path of the affected node.
     pub path: Path,

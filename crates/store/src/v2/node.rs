@@ -39,7 +39,7 @@ impl Node {
         }
     }
 
-    /// Whether it is a directory.
+    /// Whether the node is a directory.
     pub fn is_directory(&self) -> bool {
         self.content == Content::Directory
     }

@@ -97,7 +97,7 @@ impl Path {
         self.0.rfind('/').map(|end| Self(self.0[..end].into()))
     }
 
-    /// Whether it is somewhere below `directory`.
+    /// Whether this path is a descendant of `directory`.
     pub fn is_below(&self, directory: &Self) -> bool {
         self.below(directory).is_some_and(|rest| !rest.is_empty())
     }

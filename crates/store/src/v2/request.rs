@@ -81,7 +81,7 @@ impl Expected {
 pub enum DeleteScope {
     /// A file.
     File,
-    /// A directory too, if it is empty.
+    /// A file or an empty directory.
     EmptyDirectory,
     /// The node and all its descendants.
     Subtree,

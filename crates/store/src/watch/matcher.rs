@@ -1,4 +1,4 @@
-//! From a key to the watchers that want it.
+//! Maps a key to the watchers that watch the key.
 
 use std::collections::HashMap;
 

@@ -13,7 +13,7 @@ use super::outbox::{Item, Outbox};
 
 /// gRPC's prefix of a message: one byte "not compressed", four bytes length, big-endian.
 const PREFIX_BYTES: usize = 5;
-/// Room for header, watch id and flags of one response.
+/// Bytes reserved for the header, watch ID and flags of one response.
 const RESPONSE_OVERHEAD_BYTES: usize = 64;
 /// Events in one message for a watcher that did not ask for fragments. Protobuf has no larger messages than 2 GiB,
 /// so a larger revision is sent in fragments anyway.
@@ -51,7 +51,7 @@ struct LargeRevision {
     /// Bytes of events in one message; less than all of them for a watcher that takes fragments.
     message_bytes_max: usize,
     events_left: usize,
-    /// Those of `events_left` that the length of the current message has announced.
+    /// The number of events in `events_left` that the current message's length already covers.
     announced: usize,
 }
 

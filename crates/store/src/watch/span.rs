@@ -5,7 +5,7 @@ use bytes::Bytes;
 /// Where a range stops; ordered, with the end of the key space last.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) enum End {
-    /// Before this key.
+    /// The range ends before this key.
     Before(Bytes),
     /// Nowhere: all keys from the start on.
     Unbounded,

@@ -9,11 +9,11 @@ use crate::change::RowKind;
 /// How far a watcher is behind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Progress {
-    /// Fed directly: it has everything up to the hub's position.
+    /// The watcher is fed directly, and has every event up to the hub's position.
     Synced,
     /// The watcher has all events before `next` and takes part in the next catch-up turn.
     Ready {
-        /// First main revision not yet offered to it.
+        /// The first main revision not yet offered to the watcher.
         next: i64,
         /// Number of the last turn planned before it became ready: it joins later ones only.
         turn: u64,
@@ -37,12 +37,12 @@ pub(super) struct Watcher {
     pub(super) stream: u32,
     pub(super) watch_id: i64,
     pub(super) span: Span,
-    /// First main revision it wants.
+    /// The first main revision that the watcher wants.
     pub(super) start: i64,
     /// No bookmark before the hub's position has reached this: a lower one would send a client
     /// that resumes from it back before its own start (etcd #20221).
     pub(super) bookmark_from: i64,
-    /// Last main revision of which it was given an event.
+    /// The main revision of the last event given to the watcher.
     pub(super) last: i64,
     pub(super) progress: Progress,
     pub(super) event_options: EventOptions,
@@ -79,7 +79,7 @@ impl Watcher {
         }
     }
 
-    /// Whether its filters let such an event through.
+    /// Whether the watcher's filters accept an event of this `kind`.
     pub(super) fn accepts(&self, kind: RowKind) -> bool {
         match kind {
             RowKind::Put => !self.no_put,

@@ -33,7 +33,7 @@ const KNOWN: &[&str] = &[
 pub struct Block {
     /// The block's type, such as `CERTIFICATE` or `PRIVATE KEY`.
     pub label: String,
-    /// The line of its `BEGIN`, from 1.
+    /// The line number of the block's `BEGIN` marker, counted from 1.
     pub line: usize,
     /// The base64-decoded content.
     pub der: Vec<u8>,

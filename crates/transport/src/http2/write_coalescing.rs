@@ -45,7 +45,7 @@ impl<S> Clone for WriteCoalescer<S> {
 }
 
 impl<S: AsyncWrite + Unpin> WriteCoalescer<S> {
-    /// For a connection over `stream`.
+    /// Creates a coalescer for the connection over `stream`.
     pub fn new(stream: S) -> Self {
         let buffered = Buffered { stream, bytes: Vec::new(), written: 0, is_unflushed: false };
         Self(Arc::new(Mutex::new(buffered)))
@@ -172,7 +172,7 @@ mod tests {
 
     use super::*;
 
-    /// Notes every write; takes `room` bytes and then nothing.
+    /// A stream that records every write, and accepts at most `room` bytes.
     #[derive(Debug)]
     struct Recorder {
         writes: Vec<Vec<u8>>,

@@ -14,10 +14,10 @@ pub struct Connection {
     pub is_secure: bool,
 }
 
-/// How a call came in.
+/// The protocol over which a call arrived.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Entry {
-    /// As gRPC.
+    /// The call arrived as gRPC.
     Grpc,
     /// As JSON over HTTP. A gateway that serves many clients must not let them authenticate with its certificate.
     Gateway,

@@ -5,7 +5,7 @@ use std::io::IoSlice;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use prost::Message;
 
-/// Room for the length prefix of gRPC and for one protobuf tag with its length.
+/// Bytes reserved for gRPC's length prefix and for one protobuf tag with its length.
 const HEAD_BYTES_MAX: usize = 16;
 
 /// Flag and length in front of every gRPC message (PROTOCOL-HTTP2, "Length-Prefixed-Message").

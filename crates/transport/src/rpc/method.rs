@@ -25,7 +25,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// As the metrics spell it.
+    /// The value of the `grpc_type` metric label.
     pub fn label(self) -> &'static str {
         match self {
             Self::Unary => "unary",
@@ -66,7 +66,7 @@ macro_rules! methods {
                 match self { $(Self::$name => $method,)* }
             }
 
-            /// How messages flow.
+            /// Whether the method is unary or streaming, and in which direction.
             pub fn kind(self) -> Kind {
                 match self { $(Self::$name => Kind::$kind,)* }
             }

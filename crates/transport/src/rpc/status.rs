@@ -16,7 +16,7 @@ const OK: HeaderValue = HeaderValue::from_static("0");
 pub struct Failure {
     /// The gRPC code.
     pub code: Code,
-    /// The text; clients match on it.
+    /// The status message; clients match on this text.
     pub text: std::borrow::Cow<'static, str>,
     /// The call was definitely not executed, and another member can serve it.
     pub is_unprocessed: bool,

@@ -14,7 +14,7 @@ use crate::failure::{Failure, plain};
 use crate::session::Session;
 use crate::target::Target;
 
-/// Clients share connections beyond this many: a process may not open many more.
+/// The maximum number of connections. Further clients share connections, because a process may not open many more.
 const CONNECTIONS_MAX: usize = 200;
 
 /// The parameters of a write load.

@@ -36,7 +36,7 @@ impl Revision {
         self.0.iter().map(|change| change.key.len() + change.value.len()).sum()
     }
 
-    /// Whether it can be replayed with one operation for each change.
+    /// Whether the revision can be replayed with one operation for each change.
     pub fn is_plain(&self, ops_max: usize) -> bool {
         self.0.len() + GUARD_OPS <= ops_max
             && self.bytes() <= PLAIN_BYTES_MAX

@@ -26,7 +26,7 @@ pub enum KeyError {
     /// A file cannot be read.
     #[error("{option}: could not read {path}: {error}")]
     Unreadable {
-        /// The option of `--auth-token` that names it.
+        /// The `--auth-token` option that names the key file.
         option: &'static str,
         /// The file.
         path: PathBuf,
@@ -36,11 +36,11 @@ pub enum KeyError {
     /// A file does not contain a usable key.
     #[error("{option}: {path} {reason}")]
     Unusable {
-        /// The option of `--auth-token` that names it.
+        /// The `--auth-token` option that names the key file.
         option: &'static str,
         /// The file.
         path: PathBuf,
-        /// What is wrong with it.
+        /// Why the key is unusable.
         reason: String,
     },
     /// No key is configured.

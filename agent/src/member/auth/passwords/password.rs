@@ -14,7 +14,7 @@ impl Password {
         Self(Zeroizing::new(text))
     }
 
-    /// For hashing only.
+    /// The plaintext password. Use only for hashing.
     pub(super) fn expose(&self) -> &[u8] {
         self.0.as_bytes()
     }

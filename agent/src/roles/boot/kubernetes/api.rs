@@ -58,7 +58,7 @@ impl Api {
         Ok(Self { server: format!("https://{}:{port}", as_host(host)), namespace, account })
     }
 
-    /// Its URL.
+    /// The API server's URL.
     pub fn server(&self) -> &str {
         &self.server
     }

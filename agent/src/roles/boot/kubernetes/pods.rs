@@ -12,7 +12,7 @@ pub struct Pod {
     pub status: Status,
 }
 
-/// What every object has.
+/// The metadata that every Kubernetes object has.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct Metadata {
@@ -23,7 +23,7 @@ pub struct Metadata {
     pub deletion_timestamp: Option<String>,
 }
 
-/// What the kubelet reports.
+/// A pod's status, as reported by the kubelet.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 pub struct Status {

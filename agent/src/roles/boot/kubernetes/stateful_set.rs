@@ -54,7 +54,7 @@ impl StatefulSet {
         self.spec.pod_management_policy == "Parallel"
     }
 
-    /// Selects its pods, and perhaps others: expressions are left out.
+    /// A label selector for the StatefulSet's pods. Match expressions are omitted, so other pods may match too.
     pub fn selector(&self) -> String {
         let labels = self.spec.selector.match_labels.iter();
         labels.map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>().join(",")

@@ -16,7 +16,7 @@ const GUESSED_PODS: u32 = 3;
 pub enum Owner {
     /// The StatefulSet of this name.
     StatefulSet(String),
-    /// This selector of labels; names are random.
+    /// The pods match this label selector; their names are random.
     Labels(&'static str),
 }
 
@@ -27,7 +27,7 @@ pub struct Workload {
     own: InitialMember,
 }
 
-/// What the API server said at one moment.
+/// A snapshot of the workload's state, as reported by the API server.
 #[derive(Default)]
 pub struct Observed {
     set: Option<StatefulSet>,

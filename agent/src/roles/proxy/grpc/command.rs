@@ -92,7 +92,7 @@ impl From<ClientConnections> for transport::http2::Settings {
 pub struct MetricsAddress {
     /// `host:port`.
     pub address: String,
-    /// Whether it has the TLS settings of the client listener.
+    /// Whether this address uses the TLS settings of the client listener.
     pub uses_tls: bool,
 }
 
@@ -101,7 +101,7 @@ pub struct MetricsAddress {
 pub struct ListenerTls {
     /// The server certificate.
     pub shown: CertificateSource,
-    /// With it, clients need a certificate.
+    /// The CA file for client certificates. If set, clients must present a certificate.
     pub client_ca: Option<PathBuf>,
     /// Revoked client certificates.
     pub crl: Option<PathBuf>,

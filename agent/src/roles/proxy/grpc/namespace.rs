@@ -39,7 +39,7 @@ const REQUESTS_MAX: usize = 2;
 /// Stands in for the members' `--max-txn-ops`, which the proxy does not know.
 pub const TXN_OPS_MAX: usize = 32_768;
 
-/// As the end of a range it stands for the end of all keys.
+/// As a `range_end`, this value stands for the end of the key space.
 const END_OF_KEYS: &[u8] = b"\0";
 
 /// The prefix of all keys of the clients.

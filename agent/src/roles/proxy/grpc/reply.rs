@@ -30,7 +30,7 @@ pub struct Reply {
 enum End {
     /// The whole response is buffered; these are its trailers.
     Buffered(Option<HeaderMap>),
-    /// What was not read, until one client takes it.
+    /// The unread rest of the response, until one client takes it.
     Unread(Mutex<Option<Answer>>),
 }
 

@@ -115,7 +115,7 @@ async fn start(
     })
 }
 
-/// What all connections share.
+/// State shared by all connections.
 struct Proxy {
     members: Mutex<Arc<Members<Upstream>>>,
     /// The client URLs that the members advertise.

@@ -111,7 +111,7 @@ impl Calls {
         Ok(Self { masking: Masking::for_version_page(&page.unwrap_or_default()), ..self })
     }
 
-    /// Whether it has ended.
+    /// Whether the connection has closed.
     pub fn is_closed(&self) -> bool {
         self.state.has_ended.load(Ordering::Acquire)
     }

@@ -1,4 +1,4 @@
-//! What is read from the member at every scrape.
+//! Metrics that are read from the member at every scrape.
 
 use std::fmt;
 use std::sync::Arc;

@@ -12,7 +12,7 @@ use store::MemberId;
 
 use crate::metrics::histogram;
 
-/// What has gone to and come from each peer.
+/// Traffic sent to and received from each peer.
 #[derive(Debug)]
 pub struct PeerCollector {
     /// This member.

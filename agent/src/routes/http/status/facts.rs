@@ -1,4 +1,4 @@
-//! What the page shows, gathered once.
+//! The data shown on the status page, gathered once.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -20,7 +20,7 @@ pub struct Facts {
     pub cluster_id: u64,
     /// Every member, by name.
     pub members: Vec<MemberFacts>,
-    /// What health depends on.
+    /// The inputs of the health assessment.
     pub view: HealthInputs,
     /// Since when this member sees its leader, seconds since 1970.
     pub leader_since_s: i64,
@@ -55,11 +55,11 @@ pub struct MemberFacts {
     pub name: String,
     /// This member serves the page.
     pub is_own: bool,
-    /// It leads.
+    /// Whether the member is the leader.
     pub is_leader: bool,
-    /// It has a vote.
+    /// Whether the member is a voter.
     pub votes: bool,
-    /// Where clients reach it.
+    /// The member's client URL.
     pub client_url: Option<String>,
     /// The member's status report, or why there is none.
     pub answer: ReportOutcome,

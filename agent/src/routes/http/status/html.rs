@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Display, Write};
 
-/// A document, or a part of one, in the making.
+/// An HTML document or fragment under construction.
 #[derive(Debug, Default)]
 pub struct Html(String);
 
@@ -19,7 +19,7 @@ impl Html {
         self
     }
 
-    /// The whole of it.
+    /// Returns the complete HTML text.
     pub fn finish(self) -> String {
         self.0
     }

@@ -19,7 +19,7 @@ pub fn size(bytes: u64) -> String {
     format!("{} {}", Short(number), SIZES[unit])
 }
 
-/// How long something took: `410 µs`, `2.3 ms`.
+/// Formats a latency given in microseconds: `410 µs`, `2.3 ms`.
 pub fn latency(us: u32) -> String {
     match us {
         0..1000 => format!("{us} µs"),
@@ -28,7 +28,7 @@ pub fn latency(us: u32) -> String {
     }
 }
 
-/// How often something happens.
+/// Formats a rate given in events per second.
 pub fn rate(each_s: f64) -> String {
     if each_s < 1.0 {
         "Less than 1 per second".to_owned()

@@ -11,7 +11,7 @@ use super::error::SnapshotError;
 /// Bytes of every block but the last one, as in etcd.
 pub(super) const BLOCK_BYTES: usize = 32 << 10;
 
-/// What goes into one message.
+/// The content of one message of the snapshot stream.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Block {
     /// A piece of the file, and how much comes after it.

@@ -1,4 +1,4 @@
-//! What can go wrong with a snapshot.
+//! Snapshot errors.
 
 use std::io::{self, ErrorKind};
 

@@ -113,7 +113,7 @@ type PermissionCheck = Box<dyn Fn(&Store, Option<&AuthInfo>) -> Result<(), Error
 /// What the thread that makes the snapshot hands over; nothing follows a digest or an error.
 type BlockResult = Result<Block, SnapshotError>;
 
-/// How far a stream has come.
+/// The progress of a snapshot stream.
 enum Stage {
     /// Nothing was done yet.
     Asked(V2Scope),

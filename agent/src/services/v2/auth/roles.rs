@@ -10,7 +10,7 @@ use super::{ROOT, Refusal};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default)]
 pub struct Role {
-    /// Its name.
+    /// The role's name.
     pub role: String,
     /// The role's permissions.
     pub permissions: Rules,
@@ -34,9 +34,9 @@ pub struct Rules {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default)]
 pub struct ReadWritePatterns {
-    /// For reading.
+    /// Key patterns that the role may read.
     pub read: Option<Vec<String>>,
-    /// For writing.
+    /// Key patterns that the role may write.
     pub write: Option<Vec<String>>,
 }
 
@@ -151,7 +151,7 @@ mod tests {
         assert!(Role { role: ROOT.to_owned(), ..Role::default() }.may_touch("/x", true, true));
     }
 
-    /// As etcd 3.4 answers the same.
+    /// The expected results match the responses of etcd 3.4.
     #[test]
     fn duplicate_permission_change_is_rejected() {
         let old = role(r#"{"role":"w","permissions":{"kv":{"read":["/a/*"],"write":null}}}"#);

@@ -71,7 +71,7 @@ impl User {
         Ok(changed.with_root_role())
     }
 
-    /// The names of its roles.
+    /// The names of the user's roles.
     pub fn names(&self) -> impl Iterator<Item = &str> {
         self.roles.iter().flatten().map(String::as_str)
     }
@@ -101,7 +101,7 @@ mod tests {
         assert_eq!(user(r#"{"user":"a"}"#).with_root_role().roles, None);
     }
 
-    /// As etcd 3.4 answers the same.
+    /// The expected results match the responses of etcd 3.4.
     #[test]
     fn users_are_created_and_updated() {
         let root = user(r#"{"user":"root","password":"r"}"#).created("hash".to_owned());

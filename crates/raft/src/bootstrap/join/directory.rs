@@ -16,7 +16,7 @@ pub(super) enum DirectoryState {
     RolledBack { last: (u64, u64) },
     /// The cluster was recovered without this member and continues as cluster `heir`.
     Superseded { heir: u64 },
-    /// Its member has learnt that it was removed.
+    /// The directory's member has learnt that it was removed.
     Removed,
     /// The member left at its own request.
     Left,

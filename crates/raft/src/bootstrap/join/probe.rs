@@ -52,7 +52,7 @@ impl SeedResponse {
         matches!(self.holding(), Some(DiskState::Empty { .. }))
     }
 
-    /// Whether it has data of a cluster, usable or not.
+    /// Whether the responding peer has data of a cluster, usable or not.
     pub(super) fn has_data(&self) -> bool {
         !self.found.members.is_empty()
             || self.holding() == Some(&DiskState::Starting)

@@ -45,10 +45,10 @@ pub enum RecoverError {
     /// The directory cannot be used.
     #[error(transparent)]
     DataDir(#[from] storage::DataDirError),
-    /// Its database cannot be used.
+    /// The member's database cannot be used.
     #[error(transparent)]
     Backend(#[from] storage::BackendError),
-    /// Its log cannot be used.
+    /// The member's raft log cannot be used.
     #[error(transparent)]
     Log(#[from] storage::LogError),
     /// Something stored does not have its documented form.

@@ -52,7 +52,7 @@ pub enum RecoveryVerdict {
     RecoverOn(MemberId),
     /// The running members are a quorum, so nothing needs to be recovered.
     QuorumAvailable,
-    /// That member has data but cannot say how new its log is.
+    /// The given member has data but cannot report how recent its log is.
     Undecided(MemberId),
     /// The cluster has already been recovered and has this ID now.
     AlreadyRecovered(u64),

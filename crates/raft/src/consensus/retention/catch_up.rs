@@ -14,9 +14,9 @@ const STUCK_AFTER: Duration = Duration::from_secs(60);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Follower {
     pub member: MemberId,
-    /// The last log index that it has acknowledged.
+    /// The last log index that the follower has acknowledged.
     pub matched: Option<u64>,
-    /// The newest snapshot sent to it.
+    /// The newest snapshot sent to the follower.
     pub snapshot: Option<TransferProgress>,
     /// It is loading a snapshot. That shows no progress, and is bounded by the timeout of the transfer.
     pub is_installing: bool,

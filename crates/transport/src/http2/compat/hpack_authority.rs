@@ -8,7 +8,7 @@ use std::ops::Range;
 /// `:authority` in the static table (RFC 7541, appendix A).
 const AUTHORITY_INDEX: usize = 1;
 const AUTHORITY: &[u8] = b":authority";
-/// The same in Huffman code: 57 bits, then ones (appendix B).
+/// `:authority` in Huffman code: 57 bits, padded with ones (appendix B).
 const AUTHORITY_CODED: &[u8] = &[0xb8, 0x3b, 0x53, 0x39, 0xec, 0x32, 0x7d, 0x7f];
 
 /// What the URL of an endpoint may start with.

@@ -27,9 +27,9 @@ const ROOT: &str = "root";
 pub struct Contents {
     /// By path, so a directory comes before its contents.
     pub keys: BTreeMap<String, Key>,
-    /// By name.
+    /// The users, by name.
     pub users: BTreeMap<String, User>,
-    /// By name, without the root role.
+    /// The roles by name, excluding the root role.
     pub roles: BTreeMap<String, Patterns>,
     /// v2 authentication is on.
     pub has_auth: bool,
@@ -43,7 +43,7 @@ pub struct Contents {
 pub struct Key {
     /// `None` for a directory.
     pub value: Option<String>,
-    /// In seconds since 1970.
+    /// The key's expiry time, in seconds since the Unix epoch.
     pub expires_s: Option<i64>,
 }
 
@@ -52,7 +52,7 @@ pub struct Key {
 pub struct User {
     /// The password hash, if it is known.
     pub hash: Option<String>,
-    /// The names of its roles.
+    /// The names of the user's roles.
     pub roles: BTreeSet<String>,
 }
 

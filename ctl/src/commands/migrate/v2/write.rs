@@ -21,7 +21,7 @@ pub async fn apply(
     users(to, wanted, &found, keeps_passwords).await?;
     if wanted.has_auth && !found.has_auth {
         to.write(switch(Method::PUT)).await?;
-        // That may have created or changed the guest role.
+        // Enabling auth may have created or changed the guest role.
         let locked_out = |_| AttemptError::fatal("the target rejects the v2 user; check --v2-user");
         found = Contents::read(to).await?.map_err(locked_out)?;
     } else if found.has_auth && !wanted.has_auth {

@@ -49,7 +49,7 @@ pub struct Update {
     pub response: WatchResponse,
     /// `response`, encoded.
     pub encoded: Bytes,
-    /// It answers a progress request.
+    /// Whether this update responds to a progress request.
     pub is_asked: bool,
     /// Instead of a response: the member ended the stream with a permanent error.
     pub failure: Option<Failure>,

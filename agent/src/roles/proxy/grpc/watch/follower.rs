@@ -98,7 +98,7 @@ impl Follower {
         }
     }
 
-    /// What comes next; `None` when the watch is over.
+    /// Returns the watcher's next output; `None` when the watch is over.
     pub async fn next(&mut self) -> Option<WatcherOutput> {
         while !self.is_over {
             let told = match &mut self.source {

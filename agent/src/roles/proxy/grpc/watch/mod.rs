@@ -36,7 +36,7 @@ pub struct Watches {
 }
 
 impl Watches {
-    /// No watchers yet.
+    /// Creates an empty set of watches.
     pub fn new(
         members: Arc<Members<Upstream>>,
         metrics: Arc<Metrics>,
