@@ -137,7 +137,8 @@ pub(crate) fn command() -> Command {
         .override_usage(
             "quorate [flags]\n       quorate check [flags]\n       quorate admin [command]\n       \
              quorate boot [flags]\n       \
-             quorate recover [flags]\n       quorate snapshot [command]\n       \
+             quorate recover [flags]\n       quorate archive [flags]\n       \
+             quorate snapshot [command]\n       \
              quorate discovery [flags]\n       quorate gateway start [flags]\n       \
              quorate grpc-proxy start [flags]",
         )
