@@ -137,6 +137,11 @@ pub fn judge(agent: &AgentStatus, goal: Option<&Goal>) -> (Health, Vec<Reason>) 
     (health, reasons)
 }
 
+/// True if so many voters' units were removed that waiting cannot bring a quorum back.
+pub fn is_quorum_lost(agent: &AgentStatus, goal: Option<&Goal>) -> bool {
+    matches!(judge(agent, goal).1.first(), Some(Reason::QuorumLost(_)))
+}
+
 /// True for an unreachable voter. A learner does not affect the quorum.
 fn is_unreachable_voter(member: &Member) -> bool {
     member.is_alive == Some(false) && !member.is_learner

@@ -9,7 +9,7 @@ use crate::agent::{AgentStatus, State};
 use crate::decide::MemberPlan;
 use crate::defaults;
 use crate::facts::{Facts, Service};
-use crate::health::{Health, Reason, judge};
+use crate::health::{Health, Reason, is_quorum_lost, judge};
 use crate::refresh::Progress;
 use crate::settings::Settings;
 use crate::storage::Storage;
@@ -155,6 +155,10 @@ fn agent_status(facts: &Facts, agent: &AgentStatus, archive: Option<&Path>) -> S
     match agent.state {
         State::Joining if is_cluster_lost(facts) => (Status::Blocked, cluster_lost(archive)),
         State::Joining => (Status::Waiting, with_reason("joining", &agent.reason)),
+        // A member that restarts without a quorum stays in this state.
+        State::Starting if is_quorum_lost(agent, facts.goal.as_ref()) => {
+            member_status(facts, agent)
+        }
         State::Starting | State::Unknown => {
             (Status::Maintenance, with_reason("starting", &agent.reason))
         }

@@ -12,6 +12,7 @@ use crate::apply::Charm;
 use crate::decide::{MemberPlan, Plan};
 use crate::error::Error;
 use crate::facts::{Facts, Service};
+use crate::health::is_quorum_lost;
 use crate::limits::Limits;
 use crate::peer_hooks::{leaving_members, reported_members, reported_status};
 use crate::report::{self, Outcome};
@@ -58,6 +59,7 @@ pub(crate) fn settle_time_max(
     let Some(status) = status else { return when(was_well, limits.ready_max) };
     let is_joining = is_about_members(facts) && !reported_members(facts).is_empty();
     match status.state {
+        State::Starting if is_quorum_lost(status, facts.goal.as_ref()) => Duration::ZERO,
         State::Starting if was_well => limits.ready_max,
         State::Joining | State::Starting => when(is_joining, limits.join_max),
         State::Member if status.is_learner => when(is_joining, limits.join_max),

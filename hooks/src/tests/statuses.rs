@@ -198,6 +198,8 @@ fn removed_units_are_not_reported_as_unreachable_and_quorum_loss_blocks() {
     assert_eq!(status, Status::Blocked);
     assert!(message.contains("quorum lost") && message.contains("rebuild-cluster"), "{message}");
     assert!(message.len() <= 120, "juju status cuts it: {message}");
+    facts.agent.as_mut().unwrap().state = State::Starting;
+    assert_eq!(shown(&facts), (status, message), "after a restart without a quorum");
 }
 
 #[test]
