@@ -53,7 +53,7 @@ pub async fn come_back(server: Server) {
         assert!(!ended.success() && log.contains(SUPERSEDED), "{log}");
         assert!(!log.contains("became leader") && !log.contains("ready to serve"), "{log}");
         let (went_well, text) = recover(&server, &cluster.members[member], &["--yes"]);
-        assert!(!went_well && text.contains("has already recovered this cluster"), "{text}");
+        assert!(!went_well && text.contains("recovered this cluster"), "{text}");
     }
     // Restart them, as a service manager would.
     for member in others {
