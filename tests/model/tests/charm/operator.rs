@@ -26,6 +26,7 @@ mod upgrade_server;
 use std::process::ExitCode;
 
 use common::Suite;
+use model::Version;
 
 fn main() -> ExitCode {
     let mut suite = Suite::new();
@@ -97,7 +98,10 @@ fn main() -> ExitCode {
     suite.on_both_jujus("defaults_of_a_new_application", defaults::new_application);
     suite.on_both_jujus("defaults_of_a_refreshed_application", defaults::refreshed_application);
     suite.on_both_jujus("config_of_the_earlier_etcd_charm", defaults::earlier_options);
-    suite.on_both_jujus("rebuild_picks_the_newest_survivor", rebuild::newest_survivor);
+    for juju in [Version::V3_6, Version::V4_0] {
+        let name = format!("rebuild_picks_the_newest_survivor_juju_{}", juju.major);
+        suite.extended(name, move || rebuild::newest_survivor(juju));
+    }
     suite.on_both_jujus("rebuild_wins_when_lost_units_return", rebuild::lost_units_return);
     suite.on_both_jujus("upgrade_pauses_and_resumes", upgrade_pause::paused_and_resumed);
     suite.main()
