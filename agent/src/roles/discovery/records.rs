@@ -74,7 +74,7 @@ fn check(found: &[InitialMember], config: &Config, domain: &str) -> anyhow::Resu
             super::join(&config.urls.advertise_peer)
         ),
         _ => anyhow::bail!(
-            "--discovery-srv: {domain} has several SRV records for this member's address: keep only one"
+            "--discovery-srv: {domain} has several records for this member's address: keep only one"
         ),
     }
 }
