@@ -112,9 +112,14 @@ fn candidates(timelines: &[Summary], owner: &BackupOwner) -> Result<Vec<Summary>
     } else if own.is_empty() {
         // A cluster may be restored onto new machines, if the store is clearly that of one cluster and has its token.
         // Earlier releases recorded no token, and took every store for the cluster's own.
-        let token = owner.token.as_deref().filter(|it| *it != DEFAULT_TOKEN).map(token_sha256);
+        // An unset token counts as the default.
+        let token = token_sha256(owner.token.as_deref().unwrap_or(DEFAULT_TOKEN));
+        let has_token = |it: &Summary| match it.provenance.token_sha256.as_str() {
+            "" => token == token_sha256(DEFAULT_TOKEN),
+            recorded => token == recorded,
+        };
         own = with(Ownership::Unproven);
-        own.retain(|it| !it.has_provenance || token.as_ref() == Some(&it.provenance.token_sha256));
+        own.retain(|it| !it.has_provenance || has_token(it));
         if own.len() < timelines.len() {
             return Err("no backup is known to belong to this cluster".to_owned());
         }
@@ -294,11 +299,13 @@ mod tests {
     #[test]
     fn recorded_backups_of_other_machines_need_the_same_token() {
         for (host, recorded, own, expected) in [
-            ("other", None, None, None),
+            ("other", None, None, Some(1)),
             ("other", None, Some("prod"), None),
             ("other", Some("staging"), None, None),
             ("prod", Some("staging"), None, None),
-            ("other", Some(DEFAULT_TOKEN), Some(DEFAULT_TOKEN), None),
+            ("other", Some(DEFAULT_TOKEN), Some(DEFAULT_TOKEN), Some(1)),
+            ("other", Some(DEFAULT_TOKEN), None, Some(1)),
+            ("other", Some(DEFAULT_TOKEN), Some("prod"), None),
             ("prod", Some(DEFAULT_TOKEN), None, Some(1)),
             ("other", Some("prod"), Some("prod"), Some(1)),
         ] {
