@@ -92,7 +92,7 @@ impl Owner {
         self.ids.map_or(Ok(()), |(user, group)| fchown(file, Some(user), Some(group)))
     }
 
-    /// Turns the calling thread into this user for good. Root without `CAP_SETUID`, as in a restricted container,
+    /// Switches the calling thread to this user permanently. Root without `CAP_SETUID`, as in a restricted container,
     /// stays root.
     fn switch_thread(&self) {
         let Some((user, group)) = self.ids else { return };

@@ -24,7 +24,7 @@ pub(super) fn new_key() -> Result<String, FileError> {
     Ok(URL_SAFE.encode(random_bytes::<32>()?))
 }
 
-/// `None` unless the token is intact and made with `key`. Its age is ignored: it stays in the databag for good.
+/// `None` unless the token is intact and made with `key`. Its age is ignored: it is never renewed in the databag.
 pub(super) fn decrypt(key: &str, token: &str) -> Option<String> {
     let (key, token) = (URL_SAFE.decode(key).ok()?, URL_SAFE.decode(token.trim()).ok()?);
     let (signing_key, encryption_key) = key.split_at_checked(BLOCK_BYTES)?;

@@ -161,7 +161,7 @@ fn explain(plan: &RecoveryPlan) -> (&'static str, String) {
             };
             let advice = format!(
                 "quorum is lost and this member has the newest log; recovery discards the writes that only \
-                 {loss}; if those disks are lost for good, run: {}",
+                 {loss}; if those disks are permanently lost, run: {}",
                 confirm()
             );
             ("recover-here", advice)

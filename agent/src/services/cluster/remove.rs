@@ -1,4 +1,4 @@
-//! MemberRemove: a member leaves for good; its id is never used again.
+//! MemberRemove: removes a member permanently. Its ID is never reused.
 
 use api::Error;
 use api::etcdserverpb::{MemberRemoveRequest, MemberRemoveResponse};

@@ -10,7 +10,7 @@ use super::common::{APP, Etcd, Etcdctl, unpacked};
 
 const ACTION: &str = "rebuild-cluster";
 
-/// With mTLS and authentication, three of five units are lost for good. One survivor missed a write, so the other is
+/// With mTLS and authentication, three of five units are lost permanently. One survivor missed a write, so the other is
 /// chosen. The first survivor and a new unit then join by themselves.
 pub fn newest_survivor(juju: Version) {
     let config = [("tls", "true"), ("client-cert-auth", "true"), ("extra-args", "--bcrypt-cost=4")];
