@@ -17,7 +17,7 @@ use crate::uniter::{Call, Kind, complete, restart_agent};
 /// The Juju agent's own PATH.
 const SYSTEM_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 /// Poll interval for a running hook.
-const POLL: Duration = Duration::from_millis(2);
+const POLL: Duration = Duration::from_millis(10);
 /// Another thread's fork can hold a just written file open for a moment (ETXTBSY).
 const BUSY_TRIES_MAX: u32 = 50;
 /// Name of the model.

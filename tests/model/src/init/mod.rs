@@ -24,7 +24,7 @@ use std::time::Duration;
 use manager::Manager;
 
 /// Poll interval for services.
-const TICK: Duration = Duration::from_millis(10);
+const TICK: Duration = Duration::from_millis(20);
 
 /// The machine-init executable: `machine-init ROOT ADDRESS`.
 pub fn machine_init() -> ExitCode {

@@ -10,19 +10,19 @@ mod common;
 use std::process::ExitCode;
 
 use auth::{etcd_client, option, requirer};
-use common::Suite;
+use common::{Suite, extended_only};
 use model::Version;
 
 fn main() -> ExitCode {
     let mut suite = Suite::new();
-    for juju in [Version::V3_6, Version::V4_0] {
-        let name = |name: &str| format!("{name}_juju_{}", juju.major);
-        suite.case(name("related_applications_keep_working"), move || option::on_and_off(juju));
-        let library = requirer::library();
-        suite.case_with(name("requirers_get_their_prefixes"), library, move || {
-            etcd_client::lifecycle(juju)
-        });
-    }
+    suite.on_both_jujus("related_applications_keep_working", option::on_and_off);
+    let library = || requirer::library().map(drop);
+    suite.case_with("requirers_get_their_prefixes_juju_3", library().and(extended_only()), || {
+        etcd_client::lifecycle(Version::V3_6)
+    });
+    suite.case_with("requirers_get_their_prefixes_juju_4", library(), || {
+        etcd_client::lifecycle(Version::V4_0)
+    });
     suite.case("without_tls_backups_and_actions_work", option::without_tls);
     suite.case("authentication_enabled_by_hand_stays", option::by_hand);
     suite.case("snapshot_restore_and_rebuild_keep_authentication", option::recovery);

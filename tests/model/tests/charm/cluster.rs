@@ -41,7 +41,7 @@ fn main() -> ExitCode {
         let why = "long: set QUORATE_EXTENDED=1";
         suite.skipped("hooks_killed_at_every_place_are_repeated", why);
     }
-    for seed in 0..seeds::SEEDS {
+    for seed in 0..if is_extended() { seeds::SEEDS_EXTENDED } else { seeds::SEEDS } {
         suite.case(format!("seed_{seed:02}"), move || seeds::life(seed));
     }
     if let Some(seed) = seeds::asked() {

@@ -6,8 +6,10 @@ use serde_json::json;
 
 use crate::common::{APP, Etcd};
 
-/// The number of seeds in every run.
-pub const SEEDS: u64 = 12;
+/// The number of seeds in a normal run: one per Juju version.
+pub const SEEDS: u64 = 3;
+/// Seeds of an extended run.
+pub const SEEDS_EXTENDED: u64 = 12;
 /// The variable that selects one additional seed.
 const VARIABLE: &str = "QUORATE_SEED";
 /// Hooks that run at most between two events.

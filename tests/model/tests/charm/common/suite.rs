@@ -68,8 +68,7 @@ impl Suite {
 
     /// Adds a slow test that runs only with `QUORATE_EXTENDED=1`.
     pub fn extended(&mut self, name: impl Into<String>, body: impl FnOnce() + Send + 'static) {
-        let long = || (!is_extended()).then(|| "long: set QUORATE_EXTENDED=1".to_owned());
-        self.trials.push((name.into(), tree().err().or_else(long), Box::new(body)));
+        self.case_with(name, extended_only(), body);
     }
 
     /// Adds a scenario for Juju 3.6, and for Juju 4.0 as a slow test.
@@ -105,6 +104,11 @@ impl Suite {
         });
         libtest_mimic::run(&arguments, trials.collect()).exit_code()
     }
+}
+
+/// The prerequisite of a slow test.
+pub fn extended_only() -> Result<(), String> {
+    is_extended().then_some(()).ok_or_else(|| "long: set QUORATE_EXTENDED=1".to_owned())
 }
 
 /// Whether long tests were asked for.

@@ -25,9 +25,7 @@ fn main() -> ExitCode {
     for seed in operator::seeds() {
         suite.case(operator::case_name(seed), move || operator::run(seed));
     }
-    let long = common::is_extended()
-        .then_some(())
-        .ok_or_else(|| "long: set QUORATE_EXTENDED=1".to_owned());
+    let long = common::extended_only();
     suite.fault_with("member_that_the_quorum_needs_keeps_serving", &long, scenarios::needed_member);
     suite.fault("bad_option_does_not_hide_an_outage", scenarios::bad_option_in_an_outage);
     suite.fault("replaced_secret_is_not_read_again", scenarios::replaced_secret);
