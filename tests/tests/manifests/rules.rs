@@ -12,6 +12,7 @@ pub fn of_cluster(it: &Rendered) {
     of_any(it);
     members_find_each_other_before_they_are_ready(it);
     a_drain_takes_one_member(it);
+    a_stopping_pod_only_waits_for_the_service(it);
     the_role_allows_only_what_a_member_calls(it);
     only_members_reach_the_peer_port(it);
     a_witness_guards_and_only_clusters_without_disks_recover_alone(it);
@@ -51,7 +52,6 @@ fn probes_never_kill_for_a_lost_quorum(it: &Rendered) {
         let url = format!("http://0.0.0.0:{}", it.port(&probe["httpGet"]["port"]));
         assert!(environment.values().any(|value| *value == url), "nothing listens at {url}");
     }
-    assert!(it.container()["lifecycle"].is_null(), "a stop changes no membership");
 }
 
 /// Checks the "restricted" Pod Security Standard.
@@ -67,10 +67,10 @@ fn the_pod_is_restricted(it: &Rendered) {
 fn selectors_and_ports_lead_to_the_pod(it: &Rendered) {
     assert_eq!(&it.workload()["spec"]["selector"]["matchLabels"], it.labels());
     let policy = &it.one("NetworkPolicy")["spec"];
-    assert_eq!(&policy["podSelector"]["matchLabels"], it.labels());
+    assert_eq!(policy["podSelector"]["matchLabels"], selector(it));
     assert_eq!(policy["policyTypes"], json!(["Ingress"]), "DNS and the API server are needed");
     for service in it.all("Service") {
-        assert_eq!(&service["spec"]["selector"], it.labels());
+        assert_eq!(service["spec"]["selector"], selector(it));
         for port in items(&service["spec"]["ports"]) {
             assert_eq!(admitted(it, &port["targetPort"]).len(), 1, "{port}");
         }
@@ -109,14 +109,20 @@ fn members_find_each_other_before_they_are_ready(it: &Rendered) {
         assert_eq!(service["spec"]["clusterIP"] == "None", is_for_peers);
         assert_eq!(service["spec"]["publishNotReadyAddresses"] == true, is_for_peers);
     }
-    let host = format!("//metadata.name.{}.metadata.namespace.svc:", text(&set["serviceName"]));
+    let namespace = it.workload()["metadata"]["namespace"].as_str().unwrap_or("metadata.namespace");
+    let host = format!("//metadata.name.{}.{namespace}.svc", text(&set["serviceName"]));
     assert!(environment["ETCD_INITIAL_ADVERTISE_PEER_URLS"].contains(&host));
     assert_eq!(environment["ETCD_NAME"], "metadata.name");
     assert_eq!(environment["ETCD_KUBERNETES_STATEFULSET"], text(name(it.workload())));
 }
 
+fn a_stopping_pod_only_waits_for_the_service(it: &Rendered) {
+    let pause = json!({"preStop": {"exec": {"command": ["/bin/sleep", "5"]}}});
+    assert_eq!(it.container()["lifecycle"], pause, "a stop changes no membership");
+}
+
 fn a_drain_takes_one_member(it: &Rendered) {
-    let budget = json!({"maxUnavailable": 1, "selector": {"matchLabels": it.labels()}});
+    let budget = json!({"maxUnavailable": 1, "selector": {"matchLabels": selector(it)}});
     assert_eq!(it.one("PodDisruptionBudget")["spec"], budget);
     assert!(it.workload()["spec"]["replicas"].as_u64() >= Some(3));
 }
@@ -132,14 +138,16 @@ fn the_role_allows_only_what_a_member_calls(it: &Rendered) {
     assert_eq!(items(&it.one("Role")["rules"]), rules);
     let (binding, account) = (it.one("RoleBinding"), name(it.one("ServiceAccount")));
     assert_eq!(&binding["roleRef"]["name"], name(it.one("Role")));
-    assert_eq!(binding["subjects"], json!([{"kind": "ServiceAccount", "name": account}]));
+    let [subject] = items(&binding["subjects"]) else { panic!("not one subject: {binding}") };
+    assert_eq!((text(&subject["kind"]), &subject["name"]), ("ServiceAccount", account));
+    assert_eq!(subject["namespace"], binding["metadata"]["namespace"]);
     assert_eq!(&it.pod()["serviceAccountName"], account);
 }
 
 fn only_members_reach_the_peer_port(it: &Rendered) {
     assert_eq!(
         admitted(it, &json!("peer")),
-        [&json!([{"podSelector": {"matchLabels": it.labels()}}])]
+        [&json!([{"podSelector": {"matchLabels": selector(it)}}])]
     );
 }
 
@@ -150,6 +158,8 @@ fn a_witness_guards_and_only_clusters_without_disks_recover_alone(it: &Rendered)
     let witness = it.one("ConfigMap");
     assert_eq!(environment["ETCD_WITNESS"], format!("kubernetes:{}", text(name(witness))));
     assert!(witness["data"].is_null(), "applying it again would erase what members wrote");
+    let options = &witness["metadata"]["annotations"]["argocd.argoproj.io/sync-options"];
+    assert_eq!(options == "Prune=false,Delete=false", has_disks, "it lasts as long as the claims");
 }
 
 fn tls_is_everywhere_or_nowhere(it: &Rendered) {
@@ -158,9 +168,17 @@ fn tls_is_everywhere_or_nowhere(it: &Rendered) {
     for urls in ["LISTEN_CLIENT", "LISTEN_PEER", "ADVERTISE_CLIENT", "INITIAL_ADVERTISE_PEER"] {
         assert_eq!(environment[&*format!("ETCD_{urls}_URLS")].starts_with("https:"), has_tls);
     }
+    assert_eq!(environment.contains_key("ETCDCTL_CACERT"), has_tls, "for kubectl exec");
     for demand in ["ETCD_CLIENT_CERT_AUTH", "ETCD_PEER_CLIENT_CERT_AUTH"] {
         assert_eq!(environment.get(demand).is_some_and(|value| value == "true"), has_tls);
     }
+}
+
+/// The pod's labels that other objects select it by.
+fn selector(it: &Rendered) -> Value {
+    let mut labels = it.labels().as_object().expect("labels").clone();
+    labels.remove("app.kubernetes.io/component");
+    labels.into()
 }
 
 /// The `from` of every rule that opens the port of this name.

@@ -4,6 +4,10 @@ kind: Kustomization
 resources:
   - ../../base
 patches:
+  # Without claims, the witness may be deleted with the rest.
+  - target: {kind: ConfigMap, name: quorate-witness}
+    patch: |
+      - {op: remove, path: /metadata/annotations}
   - target: {kind: StatefulSet, name: quorate}
     patch: |
       - {op: remove, path: /spec/volumeClaimTemplates}

@@ -19,6 +19,10 @@ spec:
             - {name: ETCD_PEER_CLIENT_CERT_AUTH, value: "true"}
             # A new pod connects before DNS has its address. A separate peer CA restricts access instead.
             - {name: ETCD_PEER_SKIP_CLIENT_SAN_VERIFICATION, value: "true"}
+            # For `kubectl exec ... etcdctl`.
+            - {name: ETCDCTL_CACERT, value: /etc/quorate/server/ca.crt}
+            - {name: ETCDCTL_CERT, value: /etc/quorate/server/tls.crt}
+            - {name: ETCDCTL_KEY, value: /etc/quorate/server/tls.key}
           # Whole directories, without subPath: renewed certificates arrive without a restart.
           volumeMounts:
             - {name: server-tls, mountPath: /etc/quorate/server, readOnly: true}
