@@ -1,0 +1,81 @@
+# Starter Prometheus alerts. The alerts of etcd's mixin work unchanged alongside these. Thresholds
+# assume members on dedicated machines. A test checks that every metric named here is exported.
+groups:
+  - name: quorate
+    rules:
+      - alert: NoLeader
+        expr: etcd_server_has_leader == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has no leader: writes and linearizable reads fail on this member"
+      - alert: LeaderChangesOften
+        expr: increase(etcd_server_leader_changes_seen_total[15m]) >= 4
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "the leader changed {{ $value }} times in 15 minutes: check disk and network latency"
+      - alert: LogSyncSlow
+        expr: histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket[5m])) > 0.5
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "WAL fsync on {{ $labels.instance }} takes {{ $value }} s, which delays every write"
+      - alert: DatabaseBehind
+        expr: quorate_database_pending_rows > 20000
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "the database on {{ $labels.instance }} commits more slowly than entries are applied: check the disk"
+      - alert: RequestsSlow
+        expr: rate(quorate_slow_requests_total[5m]) > 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} logs {{ $value }} slow requests per second; the log shows their wait times"
+      - alert: QuotaNearlyReached
+        expr: etcd_mvcc_db_total_size_in_use_in_bytes / etcd_server_quota_backend_bytes > 0.9
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} is near its quota: compact, delete, or raise --quota-backend-bytes"
+      - alert: AlarmRaised
+        expr: etcd_debugging_server_alarms > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "alarm {{ $labels.alarm_type }} of member {{ $labels.server_id }}"
+      - alert: MembersApart
+        expr: max by (job) (etcd_server_proposals_committed_total) - min by (job) (etcd_server_proposals_applied_total) > 10000
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "a member of {{ $labels.job }} has not applied the last {{ $value }} entries"
+      - alert: LogLinesLost
+        expr: increase(quorate_log_lines_dropped_total[15m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} dropped log lines: a log output is too slow"
+      - alert: MemberDown
+        expr: up == 0 and on (job, instance) count_over_time(etcd_server_has_leader[7d])
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "member {{ $labels.instance }} is down or cannot be scraped: start it, or remove it"
+      - alert: BackupLate
+        expr: time() > max by (job) (quorate_backup_deadline_timestamp_seconds > 0)
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "the backup of {{ $labels.job }} is late: read the log of quoratectl backup"
+      - alert: CertificateExpiresSoon
+        expr: quorate_certificate_expiry_seconds - time() < 7 * 86400
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "a certificate of {{ $labels.instance }} ({{ $labels.used_as }}, {{ $labels.used_by }}) expires in {{ $value | humanizeDuration }}: renew it"
+      - alert: MigrationUnfinished
+        expr: max by (job) (quorate_migration_unfinished) == 1
+        for: 6h
+        labels: { severity: warning }
+        annotations:
+          summary: "no lease expires in {{ $labels.job }}: run quoratectl migrate --finish"

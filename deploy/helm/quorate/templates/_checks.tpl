@@ -1,0 +1,134 @@
+{{/* Refuses the values that the chart cannot honour and that are unsafe to ignore. Each message starts with the value's name. */}}
+
+{{- define "quorate.check" -}}
+{{- $problems := list
+  (include "quorate.checkPod" .) (include "quorate.checkAuth" .) (include "quorate.checkTls" .)
+  (include "quorate.checkBackups" .) (include "quorate.checkRelease" .) | join "\n" | splitList "\n" | compact -}}
+{{- with $problems }}{{ join "\n" . | print "\n" | fail }}{{ end -}}
+{{- end -}}
+
+{{- define "quorate.checkPod" -}}
+{{- range $key := list "configuration" "existingConfigmap" }}
+{{- if get $.Values $key }}
+{{ $key }}: a configuration file would replace all of the chart's settings; pass the flags in extraEnvVars
+{{- end }}
+{{- end }}
+{{- if .Values.command }}
+command: members must start through the chart's script; pass flags in args or extraEnvVars
+{{- end }}
+{{- range $key := list "args" "lifecycleHooks" "customStartupProbe" "customLivenessProbe" "customReadinessProbe" }}
+{{- if regexMatch "/opt/bitnami/(scripts|etcd/bin)|\\bbash\\b" (get $.Values $key | toJson) }}
+{{ $key }}: the image has neither Bash nor Bitnami's scripts; remove this value
+{{- end }}
+{{- end }}
+{{- if ne (.Values.podManagementPolicy | default "Parallel") "Parallel" }}
+podManagementPolicy: after a full restart the first pod would wait for a quorum forever; use Parallel
+{{- end }}
+{{- if eq (toString .Values.automountServiceAccountToken) "false" }}
+automountServiceAccountToken: members need the token to read their StatefulSet and witness; remove this value
+{{- end }}
+{{- if not (or .Values.serviceAccount.create .Values.serviceAccount.name) }}
+serviceAccount.create: every pod with the default service account could change the witness; enable it, or set serviceAccount.name
+{{- end }}
+{{- range include "quorate.render" (list . (.Values.extraEnvVars | default list)) | fromYamlArray }}
+{{- if regexMatch "^ETCD_(CFG_.*|CONFIG_FILE|START_FROM_SNAPSHOT|DISASTER_RECOVERY|NAME|DATA_DIR|WITNESS|KUBERNETES_STATEFULSET)$" .name }}
+extraEnvVars: {{ .name }} is not supported in this chart; use the chart's values, or a variable from docs/flags.md
+{{- end }}
+{{- end }}
+{{- if gt (len (include "quorate.fullname" .)) 52 }}
+fullnameOverride: Kubernetes creates no pods for a StatefulSet whose name exceeds 52 characters; set a shorter name
+{{- end }}
+{{- end -}}
+
+{{- define "quorate.checkAuth" -}}
+{{- $rbac := .Values.auth.rbac }}
+{{- $token := .Values.auth.token }}
+{{- if not (include "quorate.hasAuth" .) }}
+{{- if not $rbac.allowNoneAuthentication }}
+auth.rbac.allowNoneAuthentication: it is false, but authentication is off; set auth.rbac.create
+{{- end }}
+{{- else if $rbac.existingSecret }}
+{{- else if $rbac.rootPassword }}
+{{- $stored := get (include "quorate.storedSecret" (list . "") | fromYaml) "etcd-root-password" }}
+{{- if and $stored (ne (b64dec $stored) $rbac.rootPassword) }}
+auth.rbac.rootPassword: it differs from the Secret {{ include "quorate.fullname" . }}, and does not change the password of an existing cluster; run `etcdctl user passwd root`, delete the Secret, and try again
+{{- end }}
+{{- else if not (include "quorate.seesCluster" .) }}
+auth.rbac.rootPassword: without access to Kubernetes (helm template, Argo CD) a generated password would change at each render; set it, auth.rbac.existingSecret or auth.rbac.create=false
+{{- end }}
+{{- if and (include "quorate.hasJwt" .) (not $token.privateKey.existingSecret) }}
+{{- if not (include "quorate.seesCluster" .) }}
+auth.token.privateKey.existingSecret: without access to Kubernetes (helm template, Argo CD) a generated key would change at each render; set it, or auth.token.type=simple
+{{- else if not (regexMatch "^[RP]S" $token.signMethod) }}
+auth.token.signMethod: the chart generates only RSA keys; set auth.token.privateKey.existingSecret
+{{- end }}
+{{- end }}
+{{- end -}}
+
+{{- define "quorate.checkTls" -}}
+{{- range $side := list "client" "peer" }}
+{{- $auth := get $.Values.auth $side }}
+{{- $source := (include "quorate.tls" (list $ $side) | fromYaml).source }}
+{{- if and $auth.enableAuthentication (has $source (list "none" "auto")) }}
+auth.{{ $side }}.enableAuthentication: certificates cannot be verified without a CA; set auth.{{ $side }}.secureTransport, without useAutoTLS
+{{- end }}
+{{- if and $auth.secureTransport (gt (list $auth.useAutoTLS $auth.existingSecret $auth.certManager.issuerRef | compact | len) 1) }}
+auth.{{ $side }}: useAutoTLS, existingSecret and certManager.issuerRef exclude each other; set only one
+{{- end }}
+{{- if and $auth.certManager.issuerRef (not $auth.secureTransport) }}
+auth.{{ $side }}.certManager.issuerRef: TLS is off; set auth.{{ $side }}.secureTransport
+{{- end }}
+{{- if and (eq $source "generated") (not (include "quorate.seesCluster" $)) }}
+auth.{{ $side }}.existingSecret: without access to Kubernetes (helm template, Argo CD) a generated certificate would change at each render; set it, or auth.{{ $side }}.certManager.issuerRef
+{{- end }}
+{{- end }}
+{{- $client := .Values.auth.client.certManager.issuerRef | default dict }}
+{{- $peer := .Values.auth.peer.certManager.issuerRef | default dict }}
+{{- if and $client $peer }}
+{{- if and (eq $client.name $peer.name) (eq ($client.kind | default "Issuer") ($peer.kind | default "Issuer")) }}
+auth.peer.certManager.issuerRef: with the clients' issuer, every client certificate could join the cluster; use a separate CA
+{{- end }}
+{{- end }}
+{{- end -}}
+
+{{- define "quorate.checkBackups" -}}
+{{- with .Values.startFromSnapshot }}
+{{- if not .enabled }}
+{{- else if eq (empty .snapshotFilename) (empty .backupStore) }}
+startFromSnapshot.snapshotFilename: set either this value or startFromSnapshot.backupStore
+{{- else if not (or .existingClaim (contains "://" (toString .backupStore))) }}
+startFromSnapshot.existingClaim: name the claim that holds the snapshot or backup store
+{{- end }}
+{{- end }}
+{{- if .Values.disasterRecovery.enabled }}
+{{- if .Values.disasterRecovery.cronjob.command }}
+disasterRecovery.cronjob.command: members restore only the backups of quoratectl backup; remove this value
+{{- end }}
+{{- if and (eq (include "quorate.quorumLossPolicy" .) "auto") (eq (toString .Values.initialClusterState) "existing") }}
+initialClusterState: with "existing", members never restore a backup by themselves; remove it, or set quorumLoss.policy=manual
+{{- end }}
+{{- if and (eq (include "quorate.quorumLossPolicy" .) "auto") .Values.backupStore.encryptTo (not .Values.backupStore.identityFilename) }}
+backupStore.identityFilename: members cannot restore encrypted backups without the private key; set it, or quorumLoss.policy=manual
+{{- end }}
+{{- else if .Values.backupStore.url }}
+backupStore.url: no backups are scheduled; set disasterRecovery.enabled
+{{- end }}
+{{- if and .Values.backupStore.identityFilename (not .Values.backupStore.existingSecret) }}
+backupStore.identityFilename: it names a key of backupStore.existingSecret; set that too
+{{- end }}
+{{- end -}}
+
+{{/* Compares with the running StatefulSet. Without lookup, the first replaced pod stops the rollout instead. */}}
+{{- define "quorate.checkRelease" -}}
+{{- with lookup "apps/v1" "StatefulSet" (include "quorate.namespace" .) (include "quorate.fullname" .) }}
+{{- $env := dict }}
+{{- range .spec.template.spec.containers }}{{ range .env }}{{ $_ := set $env .name (toString .value) }}{{ end }}{{ end }}
+{{- if not $env.ETCD_WITNESS }}
+{{- if or (gt (int .spec.replicas) 1) (not .spec.volumeClaimTemplates) }}
+StatefulSet {{ .metadata.name }} runs etcd, which cannot share a cluster with Quorate; see "Migrate from Bitnami's chart" in docs/helm.md
+{{- end }}
+{{- else if and (gt (int .spec.replicas) 1) (ne (hasPrefix "https:" $env.ETCD_LISTEN_PEER_URLS) $.Values.auth.peer.secureTransport) }}
+auth.peer.secureTransport: a restarted member could not reach the others; keep this value, or restore a snapshot into a new release
+{{- end }}
+{{- end }}
+{{- end -}}

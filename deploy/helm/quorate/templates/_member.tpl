@@ -1,0 +1,188 @@
+{{/* The member's environment, start script and placement. */}}
+
+{{- define "quorate.quorumLossPolicy" -}}
+{{- $isAuto := or .Values.disasterRecovery.enabled (not .Values.persistence.enabled) -}}
+{{- .Values.quorumLoss.policy | default ($isAuto | ternary "auto" "manual") -}}
+{{- end -}}
+
+{{/* Server-side apply rejects a repeated name, so extraEnvVars replaces variables instead of shadowing them. */}}
+{{- define "quorate.memberEnv" -}}
+{{- $extra := include "quorate.render" (list . (.Values.extraEnvVars | default list)) | fromYamlArray -}}
+{{- $replaced := dict -}}
+{{- range $extra }}{{ $_ := set $replaced .name true }}{{ end -}}
+{{- $own := list -}}
+{{- range include "quorate.ownEnv" . | fromYamlArray -}}
+{{- if not (hasKey $replaced .name) }}{{ $own = append $own . }}{{ end -}}
+{{- end -}}
+{{- concat $own $extra | toYaml -}}
+{{- end -}}
+
+{{- define "quorate.ownEnv" -}}
+{{- $name := include "quorate.fullname" . -}}
+{{- $ports := .Values.containerPorts -}}
+{{- $client := include "quorate.scheme" .Values.auth.client -}}
+{{- $peer := include "quorate.scheme" .Values.auth.peer -}}
+{{- $host := printf "$(MY_POD_NAME).%s" (include "quorate.memberDomain" .) -}}
+- {name: MY_POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+- {name: MY_POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+- {name: MY_STS_NAME, value: {{ quote $name }}}
+- {name: ETCD_NAME, value: $(MY_POD_NAME)}
+- {name: ETCD_DATA_DIR, value: /bitnami/etcd/data}
+- {name: ETCD_INITIAL_CLUSTER_TOKEN, value: {{ .Values.initialClusterToken | default (printf "%s.%s" $name (include "quorate.namespace" .)) | quote }}}
+- {name: ETCD_KUBERNETES_STATEFULSET, value: {{ quote $name }}}
+- {name: ETCD_WITNESS, value: "kubernetes:{{ $name }}-witness"}
+- {name: ETCD_QUORUM_LOSS_POLICY, value: {{ include "quorate.quorumLossPolicy" . }}}
+{{- if eq (include "quorate.quorumLossPolicy" .) "auto" }}
+- {name: ETCD_QUORUM_LOSS_AFTER, value: {{ quote .Values.quorumLoss.after }}}
+{{- end }}
+- {name: ETCD_LISTEN_CLIENT_URLS, value: "{{ $client }}://0.0.0.0:{{ $ports.client }}"}
+- {name: ETCD_LISTEN_PEER_URLS, value: "{{ $peer }}://0.0.0.0:{{ $ports.peer }}"}
+- {name: ETCD_LISTEN_METRICS_URLS, value: "http://0.0.0.0:{{ $ports.metrics }}"}
+- {name: ETCD_ADVERTISE_CLIENT_URLS, value: "{{ $client }}://{{ $host }}:{{ $ports.client }}"}
+- {name: ETCD_INITIAL_ADVERTISE_PEER_URLS, value: "{{ $peer }}://{{ $host }}:{{ $ports.peer }}"}
+- {name: ETCD_LOG_LEVEL, value: {{ if .Values.image.debug }}debug{{ else }}{{ .Values.logLevel }}{{ end }}}
+{{- /* The v2 API has its own users, so the root password would not protect it. */}}
+- {name: ETCD_ENABLE_V2, value: "false"}
+{{- with .Values.initialClusterState }}
+- {name: ETCD_INITIAL_CLUSTER_STATE, value: {{ . }}}
+{{- end }}
+{{- with .Values.autoCompactionMode }}
+- {name: ETCD_AUTO_COMPACTION_MODE, value: {{ . }}}
+{{- end }}
+{{- with .Values.autoCompactionRetention }}
+{{- /* Helm reads numbers as floats, and would print a million as 1e+06. */}}
+- {name: ETCD_AUTO_COMPACTION_RETENTION, value: {{ kindIs "string" . | ternary . (int64 .) | quote }}}
+{{- end }}
+{{- include "quorate.authEnv" . }}
+{{- include "quorate.tlsEnv" . }}
+{{- include "quorate.restoreEnv" . }}
+{{- /* For kubectl exec. A certificate from an existing Secret may not cover the loopback address. */}}
+{{- $isExisting := eq (include "quorate.tls" (list . "client") | fromYaml).source "existing" }}
+- {name: ETCDCTL_ENDPOINTS, value: "{{ $client }}://{{ $isExisting | ternary $host "127.0.0.1" }}:{{ $ports.client }}"}
+{{- include "quorate.etcdctlTlsEnv" . }}
+{{- end -}}
+
+{{- define "quorate.authEnv" -}}
+{{- if not (include "quorate.hasAuth" .) }}
+{{- else if .Values.usePasswordFiles }}
+- {name: ETCD_ROOT_PASSWORD_FILE, value: "/opt/bitnami/etcd/secrets/{{ include "quorate.passwordKey" . }}"}
+{{- else }}
+- name: ETCD_ROOT_PASSWORD
+  valueFrom:
+    {{ include "quorate.passwordReference" . }}
+{{- end }}
+{{- if include "quorate.hasJwt" . }}
+{{- with .Values.auth.token }}
+- name: ETCD_AUTH_TOKEN
+  value: jwt,priv-key=/opt/bitnami/etcd/certs/token/{{ .privateKey.filename }},sign-method={{ .signMethod }},ttl={{ .ttl }}
+{{- end }}
+{{- end }}
+{{- end -}}
+
+{{- define "quorate.tlsEnv" -}}
+{{- range $side, $prefix := dict "client" "ETCD" "peer" "ETCD_PEER" }}
+{{- $auth := get $.Values.auth $side }}
+{{- $tls := include "quorate.tls" (list $ $side) | fromYaml }}
+{{- if eq $tls.source "auto" }}
+- {name: {{ $prefix }}_AUTO_TLS, value: "true"}
+{{- else if $tls.secret }}
+- {name: {{ $prefix }}_CERT_FILE, value: {{ quote $tls.cert }}}
+- {name: {{ $prefix }}_KEY_FILE, value: {{ quote $tls.key }}}
+{{- if or (eq $side "peer") $auth.enableAuthentication $auth.caFilename }}
+- {name: {{ $prefix }}_TRUSTED_CA_FILE, value: {{ quote $tls.ca }}}
+{{- end }}
+{{- if or (eq $side "peer") $auth.enableAuthentication }}
+- {name: {{ $prefix }}_CLIENT_CERT_AUTH, value: "true"}
+{{- end }}
+{{- /* A new pod connects before DNS has its address. An existing Secret may share its CA with clients, and keeps the check. */}}
+{{- if and (eq $side "peer") (ne $tls.source "existing") }}
+- {name: ETCD_PEER_SKIP_CLIENT_SAN_VERIFICATION, value: "true"}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end -}}
+
+{{- define "quorate.restoreEnv" -}}
+{{- if .Values.disasterRecovery.enabled }}
+- {name: ETCD_RESTORE_FROM, value: {{ include "quorate.backupStore" . | quote }}}
+{{- if .Values.backupStore.instanceCredentials }}
+- {name: ETCD_RESTORE_INSTANCE_CREDENTIALS, value: "true"}
+{{- end }}
+{{- with .Values.backupStore.identityFilename }}
+- {name: ETCD_RESTORE_IDENTITY_FILE, value: "/etc/quorate/backup/{{ . }}"}
+{{- end }}
+{{- end }}
+{{- if .Values.startFromSnapshot.enabled }}
+- name: WITNESS_MARKER
+  valueFrom:
+    configMapKeyRef: {name: {{ include "quorate.fullname" . }}-witness, key: formed, optional: true}
+{{- end }}
+{{- end -}}
+
+{{/*
+With startFromSnapshot, the first member restores and the others join it. This happens only while the witness
+knows no cluster: a member that loses its claim later must rejoin instead of restoring old data.
+*/}}
+{{- define "quorate.startScript" -}}
+{{- with .Values.startFromSnapshot -}}
+{{- if .enabled -}}
+# Never bootstrap an empty cluster. Only an automatic recovery may recreate a cluster that the witness knows.
+if [ -z "$WITNESS_MARKER" ] || [ "$ETCD_QUORUM_LOSS_POLICY" != auto ]; then
+  export ETCD_INITIAL_CLUSTER_STATE=existing
+fi
+if [ -z "$WITNESS_MARKER" ]; then
+  if [ "${ETCD_NAME##*-}" = 0 ] && ! ls "$ETCD_DATA_DIR"/member/snap/*db >/dev/null 2>&1; then
+    rm -f /bitnami/etcd/restore.db
+    {{- if .backupStore }}
+    {{- $store := contains "://" .backupStore | ternary .backupStore (print "/init-snapshot/" .backupStore) }}
+    {{- $flags := prepend (.backupFlags | default list) (print "--from=" $store) }}
+    {{- with $.Values.backupStore.identityFilename }}{{ $flags = append $flags (print "--identity-file=/etc/quorate/backup/" .) }}{{ end }}
+    {{- if $.Values.backupStore.instanceCredentials }}{{ $flags = append $flags "--instance-credentials" }}{{ end }}
+    quoratectl backup export /bitnami/etcd/restore.db {{- range $flags }} {{ replace "'" "'\\''" . | squote }}{{ end }}
+    {{- else }}
+    cp {{ print "/init-snapshot/" .snapshotFilename | replace "'" "'\\''" | squote }} /bitnami/etcd/restore.db
+    {{- end }}
+  fi
+fi
+{{ end -}}
+{{- end -}}
+{{- .Files.Get "files/start.sh" -}}
+{{- end -}}
+
+{{- define "quorate.affinity" -}}
+{{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (include "quorate.selector" . | fromYaml)) -}}
+{{- range $kind, $preset := dict "podAffinity" .Values.podAffinityPreset "podAntiAffinity" .Values.podAntiAffinityPreset }}
+{{- if eq (toString $preset) "hard" }}
+{{ $kind }}:
+  requiredDuringSchedulingIgnoredDuringExecution: {{- list $term | toYaml | nindent 4 }}
+{{- else if $preset }}
+{{ $kind }}:
+  preferredDuringSchedulingIgnoredDuringExecution: {{- list (dict "weight" 100 "podAffinityTerm" $term) | toYaml | nindent 4 }}
+{{- end }}
+{{- end }}
+{{- with .Values.nodeAffinityPreset }}
+{{- $nodes := dict "matchExpressions" (list (dict "key" .key "operator" "In" "values" (toStrings .values))) }}
+{{- if eq (toString .type) "hard" }}
+nodeAffinity:
+  requiredDuringSchedulingIgnoredDuringExecution:
+    nodeSelectorTerms: {{- list $nodes | toYaml | nindent 6 }}
+{{- else if .type }}
+nodeAffinity:
+  preferredDuringSchedulingIgnoredDuringExecution: {{- list (dict "weight" 100 "preference" $nodes) | toYaml | nindent 4 }}
+{{- end }}
+{{- end }}
+{{- end -}}
+
+{{- define "quorate.probes" -}}
+{{- range $kind, $path := dict "startup" "/livez" "liveness" "/livez" "readiness" "/readyz" }}
+{{- $probe := get $.Values (print $kind "Probe") }}
+{{- $custom := get $.Values (print "custom" (title $kind) "Probe") }}
+{{- if $custom }}
+{{ $kind }}Probe: {{- include "quorate.render" (list $ $custom) | nindent 2 }}
+{{- else if $probe.enabled }}
+{{ $kind }}Probe:
+  httpGet: {path: {{ $path }}, port: metrics}
+  {{- pick $probe "initialDelaySeconds" "periodSeconds" "timeoutSeconds" "successThreshold" "failureThreshold" | toYaml | nindent 2 }}
+{{- end }}
+{{- end }}
+{{- end -}}

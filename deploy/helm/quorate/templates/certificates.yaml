@@ -1,0 +1,37 @@
+{{- range $side := list "client" "peer" }}
+{{- $tls := include "quorate.tls" (list $ $side) | fromYaml }}
+{{- $suffix := printf "-%s-tls" $side }}
+{{- $commonName := printf "%s-%s" (include "quorate.fullname" $) $side }}
+{{- $dnsNames := include "quorate.dnsNames" (list $ $side) | fromYamlArray }}
+{{- $addresses := eq $side "client" | ternary (list "127.0.0.1") list }}
+{{- if eq $tls.source "generated" }}
+{{- $data := include "quorate.storedSecret" (list $ $suffix) | fromYaml }}
+{{- if not $data }}
+{{- /* Each side has its own CA, so that no client certificate can join the cluster. */}}
+{{- $ca := genCA (print $commonName "-ca") 3650 }}
+{{- $pair := genSignedCert $commonName $addresses $dnsNames 3650 $ca }}
+{{- $data = dict "ca.crt" (b64enc $ca.Cert) "tls.crt" (b64enc $pair.Cert) "tls.key" (b64enc $pair.Key) }}
+{{- end }}
+---
+apiVersion: v1
+kind: Secret
+{{ include "quorate.metadata" (dict "root" $ "suffix" $suffix "annotations" (include "quorate.keepWithClaims" $)) }}
+type: kubernetes.io/tls
+data: {{- toYaml $data | nindent 2 }}
+{{- else if eq $tls.source "certManager" }}
+---
+apiVersion: cert-manager.io/v1
+kind: Certificate
+{{ include "quorate.metadata" (dict "root" $ "suffix" $suffix) }}
+spec:
+  secretName: {{ $tls.secret }}
+  issuerRef: {{- toYaml (get $.Values.auth $side).certManager.issuerRef | nindent 4 }}
+  commonName: {{ $commonName }}
+  dnsNames: {{- toYaml $dnsNames | nindent 4 }}
+  {{- with $addresses }}
+  ipAddresses: {{ toJson . }}
+  {{- end }}
+  usages: [digital signature, server auth, client auth]
+  privateKey: {algorithm: ECDSA, size: 256}
+{{- end }}
+{{- end }}

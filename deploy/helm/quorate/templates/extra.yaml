@@ -1,0 +1,4 @@
+{{- range .Values.extraDeploy }}
+---
+{{ include "quorate.render" (list $ .) }}
+{{- end }}

@@ -1,0 +1,39 @@
+{{- $monitor := .Values.metrics.podMonitor }}
+{{- if $monitor.enabled }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+{{ include "quorate.metadata" (dict "root" . "namespace" $monitor.namespace "labels" $monitor.additionalLabels) }}
+spec:
+  namespaceSelector:
+    matchNames: [{{ include "quorate.namespace" . | quote }}]
+  selector:
+    matchLabels: {{- include "quorate.selector" . | nindent 6 }}
+  podMetricsEndpoints:
+    - port: {{ eq $monitor.scheme "https" | ternary "client" "metrics" }}
+      path: /metrics
+      {{- include "quorate.fields" (list . $monitor "scheme" "interval" "scrapeTimeout" "tlsConfig" "relabelings") | indent 6 }}
+{{- end }}
+{{- $rule := .Values.metrics.prometheusRule }}
+{{- if $rule.enabled }}
+{{- $name := include "quorate.fullname" . }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+{{ include "quorate.metadata" (dict "root" . "namespace" $rule.namespace "labels" $rule.additionalLabels) }}
+spec:
+  groups:
+    - name: {{ quote $name }}
+      rules:
+        {{- if $rule.defaultRules }}
+        {{- /* Without a matcher on each metric, every release would alert for all the others. */}}
+        {{- $matcher := printf "${0}{namespace=%q,pod=~\"%s-[0-9]+\"}" (include "quorate.namespace" .) $name }}
+        {{- range (first (.Files.Get "files/alerts.yml" | fromYaml).groups).rules }}
+        {{- $expression := regexReplaceAll "\\b(up|(etcd|quorate)_\\w+)\\b" .expr $matcher }}
+        {{- set . "expr" $expression | list | toYaml | nindent 8 }}
+        {{- end }}
+        {{- end }}
+        {{- with $rule.rules }}
+        {{- include "quorate.render" (list $ .) | nindent 8 }}
+        {{- end }}
+{{- end }}

@@ -1,0 +1,21 @@
+{{- $rbac := .Values.auth.rbac }}
+{{- if and (include "quorate.hasAuth" .) (not $rbac.existingSecret) }}
+{{- $stored := get (include "quorate.storedSecret" (list . "") | fromYaml) "etcd-root-password" }}
+---
+# The claims hold the password's hash, so the password is kept as long as they are.
+apiVersion: v1
+kind: Secret
+{{ include "quorate.metadata" (dict "root" . "annotations" (include "quorate.keepWithClaims" .)) }}
+data:
+  etcd-root-password: {{ $rbac.rootPassword | default (b64dec $stored) | default (randAlphaNum 32) | b64enc | quote }}
+{{- end }}
+{{- $key := .Values.auth.token.privateKey }}
+{{- if and (include "quorate.hasJwt" .) (not $key.existingSecret) }}
+{{- $stored := get (include "quorate.storedSecret" (list . "-jwt-token") | fromYaml) $key.filename }}
+---
+apiVersion: v1
+kind: Secret
+{{ include "quorate.metadata" (dict "root" . "suffix" "-jwt-token") }}
+data:
+  {{ $key.filename }}: {{ if $stored }}{{ $stored }}{{ else }}{{ genPrivateKey "rsa" | b64enc }}{{ end }}
+{{- end }}

@@ -1,0 +1,148 @@
+{{- include "quorate.check" . -}}
+{{- $name := include "quorate.fullname" . -}}
+{{- $selector := include "quorate.selector" . | fromYaml | merge (dict "app.kubernetes.io/component" "etcd") -}}
+{{- $hasPasswordFile := and (include "quorate.hasAuth" .) .Values.usePasswordFiles -}}
+{{- $snapshotClaim := and .Values.startFromSnapshot.enabled .Values.startFromSnapshot.existingClaim -}}
+{{- /* The kubelet cannot mount one claim as two volumes of a pod. */ -}}
+{{- $sharesClaim := and $snapshotClaim (include "quorate.hasBackupClaim" .) (eq (toString $snapshotClaim) (include "quorate.backupClaim" .)) -}}
+apiVersion: apps/v1
+kind: StatefulSet
+{{ include "quorate.metadata" (dict "root" .) }}
+spec:
+  replicas: {{ .Values.replicaCount }}
+  serviceName: {{ $name }}-headless
+  podManagementPolicy: Parallel
+  minReadySeconds: 5
+  updateStrategy: {{- toYaml .Values.updateStrategy | nindent 4 }}
+  {{- if .Values.persistentVolumeClaimRetentionPolicy.enabled }}
+  persistentVolumeClaimRetentionPolicy: {{- pick .Values.persistentVolumeClaimRetentionPolicy "whenDeleted" "whenScaled" | toYaml | nindent 4 }}
+  {{- end }}
+  selector:
+    matchLabels: {{- toYaml $selector | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- include "quorate.merge" (list . $selector .Values.podLabels .Values.commonLabels) | nindent 8 }}
+      annotations:
+        {{- $default := dict "kubectl.kubernetes.io/default-container" "etcd" }}
+        {{- include "quorate.merge" (list . .Values.podAnnotations (and .Values.metrics.enabled .Values.metrics.podAnnotations) $default) | nindent 8 }}
+    spec:
+      serviceAccountName: {{ include "quorate.serviceAccountName" . | quote }}
+      automountServiceAccountToken: true
+      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds | default 95 }}
+      {{- include "quorate.podBasics" . | nindent 6 }}
+      {{- with .Values.affinity | default (include "quorate.affinity" . | fromYaml) }}
+      affinity: {{- include "quorate.render" (list $ .) | nindent 8 }}
+      {{- end }}
+      {{- include "quorate.fields" (list . .Values "nodeSelector" "tolerations" "topologySpreadConstraints" "priorityClassName"
+        "schedulerName" "runtimeClassName" "shareProcessNamespace" "hostAliases") | indent 6 }}
+      {{- if or .Values.volumePermissions.enabled .Values.initContainers }}
+      initContainers:
+        {{- if .Values.volumePermissions.enabled }}
+        {{- $user := .Values.containerSecurityContext.runAsUser | default .Values.podSecurityContext.runAsUser | int64 }}
+        - name: volume-permissions
+          image: {{ include "quorate.image" . | quote }}
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          command: [chown, -R, "{{ $user }}:{{ int64 .Values.podSecurityContext.fsGroup }}", /bitnami/etcd]
+          securityContext: {runAsUser: 0, runAsNonRoot: false}
+          resources: {{- include "quorate.resources" .Values.volumePermissions | nindent 12 }}
+          volumeMounts:
+            - {name: data, mountPath: /bitnami/etcd}
+        {{- end }}
+        {{- with .Values.initContainers }}
+        {{- include "quorate.render" (list $ .) | nindent 8 }}
+        {{- end }}
+      {{- end }}
+      containers:
+        - name: etcd
+          {{- include "quorate.containerBasics" . | nindent 10 }}
+          {{- if .Values.diagnosticMode.enabled }}
+          {{- include "quorate.fields" (list . .Values.diagnosticMode "command" "args") | indent 10 }}
+          {{- else }}
+          command:
+            - /bin/sh
+            - -ec
+            - |
+              {{- include "quorate.startScript" . | trim | nindent 14 }}
+            - boot
+          {{- include "quorate.fields" (list . .Values "args") | indent 10 }}
+          {{- include "quorate.probes" . | indent 10 }}
+          lifecycle:
+            {{- $pause := dict "preStop" (dict "exec" (dict "command" (list "/bin/sleep" "5"))) }}
+            {{- include "quorate.render" (list . (.Values.lifecycleHooks | default $pause)) | nindent 12 }}
+          {{- end }}
+          env: {{- include "quorate.memberEnv" . | nindent 12 }}
+          {{- if or .Values.extraEnvVarsCM .Values.extraEnvVarsSecret .Values.backupStore.existingSecret }}
+          envFrom:
+            {{- with .Values.extraEnvVarsCM }}
+            - configMapRef: {name: {{ include "quorate.render" (list $ .) | quote }}}
+            {{- end }}
+            {{- range list .Values.extraEnvVarsSecret .Values.backupStore.existingSecret | compact }}
+            - secretRef: {name: {{ include "quorate.render" (list $ .) | quote }}}
+            {{- end }}
+          {{- end }}
+          ports:
+            {{- range list "client" "peer" "metrics" }}
+            - {name: {{ . }}, containerPort: {{ get $.Values.containerPorts . }}}
+            {{- end }}
+          resources: {{- include "quorate.resources" .Values | nindent 12 }}
+          volumeMounts:
+            - {name: data, mountPath: /bitnami/etcd}
+            {{- if $hasPasswordFile }}
+            - {name: password, mountPath: /opt/bitnami/etcd/secrets, readOnly: true}
+            {{- end }}
+            {{- if include "quorate.hasJwt" . }}
+            - {name: token-key, mountPath: /opt/bitnami/etcd/certs/token, readOnly: true}
+            {{- end }}
+            {{- if $snapshotClaim }}
+            - {name: {{ if $sharesClaim }}backups{{ else }}snapshot{{ end }}, mountPath: /init-snapshot, readOnly: true}
+            {{- end }}
+            {{- include "quorate.tlsMount" (list . "client") | indent 12 }}
+            {{- include "quorate.tlsMount" (list . "peer") | indent 12 }}
+            {{- include "quorate.backupMounts" . | indent 12 }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- include "quorate.render" (list $ .) | nindent 12 }}
+            {{- end }}
+        {{- with .Values.sidecars }}
+        {{- include "quorate.render" (list $ .) | nindent 8 }}
+        {{- end }}
+      volumes:
+        {{- if not .Values.persistence.enabled }}
+        - {name: data, emptyDir: {}}
+        {{- end }}
+        {{- if $hasPasswordFile }}
+        {{- include "quorate.secretVolume" (list . "password" (include "quorate.passwordSecret" .)) | nindent 8 }}
+        {{- end }}
+        {{- if include "quorate.hasJwt" . }}
+        {{- $secret := include "quorate.render" (list . (.Values.auth.token.privateKey.existingSecret | default (print $name "-jwt-token"))) }}
+        {{- include "quorate.secretVolume" (list . "token-key" $secret) | nindent 8 }}
+        {{- end }}
+        {{- if and $snapshotClaim (not $sharesClaim) }}
+        - name: snapshot
+          persistentVolumeClaim: {claimName: {{ quote $snapshotClaim }}}
+        {{- end }}
+        {{- include "quorate.tlsVolume" (list . "client") | indent 8 }}
+        {{- include "quorate.tlsVolume" (list . "peer") | indent 8 }}
+        {{- include "quorate.backupVolumes" . | indent 8 }}
+        {{- with .Values.extraVolumes }}
+        {{- include "quorate.render" (list $ .) | nindent 8 }}
+        {{- end }}
+  {{- if or .Values.persistence.enabled .Values.extraVolumeClaimTemplates }}
+  volumeClaimTemplates:
+    {{- with .Values.persistence }}
+    {{- if .enabled }}
+    - metadata:
+        name: data
+        {{- include "quorate.fields" (list $ . "labels" "annotations") | indent 8 }}
+      spec:
+        accessModes: {{ toJson .accessModes }}
+        resources:
+          requests:
+            storage: {{ quote .size }}
+        {{- include "quorate.fields" (list $ . "selector") | indent 8 }}
+        {{- include "quorate.storageClass" (coalesce $.Values.global.storageClass .storageClass $.Values.global.defaultStorageClass) | indent 8 }}
+    {{- end }}
+    {{- end }}
+    {{- with .Values.extraVolumeClaimTemplates }}
+    {{- include "quorate.render" (list $ .) | nindent 4 }}
+    {{- end }}
+  {{- end }}
