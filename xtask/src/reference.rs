@@ -30,7 +30,7 @@ enum Source {
     PyPi(&'static str),
 }
 
-const TOOLS: [Tool; 13] = [
+const TOOLS: [Tool; 14] = [
     Tool {
         executable: "etcdctl",
         variable: Some("QUORATE_TEST_ETCDCTL"),
@@ -100,7 +100,14 @@ const TOOLS: [Tool; 13] = [
         variable: Some("QUORATE_TEST_KUBECTL"),
         source: Source::CondaForge("kubectl"),
         package: "kubernetes-client",
-        skipped: "quorate-tests::manifests (every case)",
+        skipped: "quorate-tests::manifests (the cases with kustomize)",
+    },
+    Tool {
+        executable: "bin/helm",
+        variable: Some("QUORATE_TEST_HELM"),
+        source: Source::CondaForge("helm"),
+        package: "kubernetes-helm",
+        skipped: "quorate-tests::manifests (the cases chart::)",
     },
     Tool {
         executable: "bin/kubernetes-validate",

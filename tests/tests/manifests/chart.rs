@@ -1,0 +1,259 @@
+//! The Helm chart: its contract with the users of Bitnami's etcd chart, and its agreement with the kustomizations.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value, json};
+
+use crate::helm::{self, CHART, refusal, render, render_embedded, values};
+use crate::rendered::{Rendered, items};
+use crate::{rules, schemas};
+
+/// The cases that need only Helm.
+pub const CASES: [(&str, fn()); 10] = [
+    ("passes_helm_lint", passes_helm_lint),
+    ("has_bitnamis_names_ports_and_secret_keys", has_bitnamis_names_ports_and_secret_keys),
+    ("renders_the_same_every_time", renders_the_same_every_time),
+    ("keeps_witness_and_password_with_the_claims", keeps_witness_and_password_with_the_claims),
+    ("exposes_the_peer_port_to_members_only", exposes_the_peer_port_to_members_only),
+    ("has_the_documented_alerts", has_the_documented_alerts),
+    ("refuses_unsafe_values_by_name", refuses_unsafe_values_by_name),
+    ("takes_the_values_of_milvus", takes_the_values_of_milvus),
+    ("takes_the_values_of_apisix", takes_the_values_of_apisix),
+    ("takes_the_values_of_mayastor", takes_the_values_of_mayastor),
+];
+
+const NO_AUTH: &str = "--set=auth.rbac.create=false";
+const PASSWORD: &str = "--set=auth.rbac.rootPassword=secret";
+
+/// Settings, and the value that their error must name. Those that share a row do not depend on each other.
+const REFUSED: [&[(&str, &str)]; 3] = [
+    &[
+        ("auth.rbac.create=true", "auth.rbac.rootPassword"),
+        ("auth.token.type=jwt", "auth.token.privateKey.existingSecret"),
+        ("auth.client.secureTransport=true", "auth.client.existingSecret"),
+        ("auth.peer.enableAuthentication=true", "auth.peer.enableAuthentication"),
+        ("configuration=a", "configuration"),
+        ("existingConfigmap=a", "existingConfigmap"),
+        ("command={etcd}", "command"),
+        ("customLivenessProbe.exec.command={/opt/bitnami/scripts/a.sh}", "customLivenessProbe"),
+        ("podManagementPolicy=OrderedReady", "podManagementPolicy"),
+        ("automountServiceAccountToken=false", "automountServiceAccountToken"),
+        ("serviceAccount.create=false", "serviceAccount.create"),
+        ("extraEnvVars[0].name=ETCD_CFG_CERT_FILE", "extraEnvVars"),
+        ("startFromSnapshot.enabled=true", "startFromSnapshot.snapshotFilename"),
+        ("backupStore.url=s3://bucket", "backupStore.url"),
+    ],
+    &[
+        (
+            "auth.rbac.create=false,auth.rbac.allowNoneAuthentication=false",
+            "auth.rbac.allowNoneAuthentication",
+        ),
+        ("auth.client.certManager.issuerRef.name=a", "auth.client.certManager.issuerRef"),
+        (
+            "auth.peer.secureTransport=true,auth.peer.certManager.issuerRef.name=a",
+            "auth.peer.certManager.issuerRef",
+        ),
+        (
+            "disasterRecovery.enabled=true,disasterRecovery.cronjob.command={a}",
+            "disasterRecovery.cronjob.command",
+        ),
+        ("backupStore.encryptTo={age1}", "backupStore.identityFilename"),
+        ("initialClusterState=existing", "initialClusterState"),
+        (
+            "startFromSnapshot.enabled=true,startFromSnapshot.snapshotFilename=a",
+            "startFromSnapshot.existingClaim",
+        ),
+    ],
+    // The schema refuses these before any template runs.
+    &[("replicaCount=100", "replicaCount"), ("autoCompactionMode=daily", "autoCompactionMode")],
+];
+
+/// The chart and the kustomizations follow the same rules, and start, probe and stop a member alike.
+pub fn agrees_with_kustomize() {
+    let tls = values("tls");
+    let pairs: [(&str, &[&str]); 3] = [
+        ("base", &[NO_AUTH]),
+        ("overlays/ephemeral", &[NO_AUTH, "--set=persistence.enabled=false"]),
+        ("overlays/tls", &[&tls]),
+    ];
+    for (directory, flags) in pairs {
+        let (chart, manifests) = (render(flags), Rendered::new(directory));
+        rules::of_cluster(&chart);
+        assert_eq!(behaviour(&chart), behaviour(&manifests), "{directory}");
+        let mut own = settings(&chart);
+        for chart_only in ["ETCD_LOG_LEVEL", "ETCD_ENABLE_V2"] {
+            own.remove(chart_only);
+        }
+        assert_eq!(own, settings(&manifests), "{directory}");
+    }
+}
+
+/// Only the oldest and the newest version, because each takes a second. Objects of other projects have no schema here.
+pub fn fits_the_schemas() {
+    let releases = ["everything", "mayastor"].map(|name| render(&[&values(name)]));
+    let is_built_in = |object: &Value| {
+        !["Certificate", "PodMonitor", "PrometheusRule"].iter().any(|kind| object["kind"] == *kind)
+    };
+    let objects = releases.into_iter().flat_map(|it| it.objects).filter(is_built_in);
+    schemas::validate(objects, &[*schemas::MINORS.start(), *schemas::MINORS.end()]);
+}
+
+fn passes_helm_lint() {
+    for flag in [PASSWORD, &values("everything")] {
+        helm::run(&["lint", "--strict", CHART, flag]).unwrap_or_else(|said| panic!("{said}"));
+    }
+}
+
+fn has_bitnamis_names_ports_and_secret_keys() {
+    let it = render(&[PASSWORD]);
+    assert_eq!(it.workload()["metadata"]["name"], "x-etcd");
+    assert_eq!(it.workload()["spec"]["volumeClaimTemplates"][0]["metadata"]["name"], "data");
+    for name in ["x-etcd", "x-etcd-headless"] {
+        let ports = items(&named(&it, "Service", name)["spec"]["ports"]);
+        let ports = Vec::from_iter(ports.iter().map(|port| json!([port["name"], port["port"]])));
+        assert_eq!(ports[..2], [json!(["client", 2379]), json!(["peer", 2380])]);
+    }
+    assert_eq!(named(&it, "Secret", "x-etcd")["data"], json!({"etcd-root-password": "c2VjcmV0"}));
+    let environment = it.environment();
+    assert_eq!(
+        environment["ETCD_ADVERTISE_CLIENT_URLS"],
+        "http://metadata.name.x-etcd-headless.store.svc.cluster.local:2379"
+    );
+    assert_eq!(environment["ETCD_DATA_DIR"], "/bitnami/etcd/data");
+    assert!(environment["ETCD_ROOT_PASSWORD_FILE"].ends_with("/etcd-root-password"));
+    for (flag, name) in [("--set=nameOverride=x", "x"), ("--set=fullnameOverride=own", "own")] {
+        assert_eq!(render(&[NO_AUTH, flag]).workload()["metadata"]["name"], name);
+    }
+}
+
+fn renders_the_same_every_time() {
+    for flag in [PASSWORD, &values("everything")] {
+        assert_eq!(render(&[flag]).objects, render(&[flag]).objects);
+    }
+}
+
+fn keeps_witness_and_password_with_the_claims() {
+    let deleted = "--set=persistentVolumeClaimRetentionPolicy.enabled=true,\
+                   persistentVolumeClaimRetentionPolicy.whenDeleted=Delete";
+    for (flags, is_kept) in [(&[PASSWORD][..], true), (&[PASSWORD, deleted], false)] {
+        let it = render(flags);
+        for object in [it.one("ConfigMap"), it.one("Secret")] {
+            let policy = &object["metadata"]["annotations"]["helm.sh/resource-policy"];
+            assert_eq!(policy == "keep", is_kept, "{object}");
+        }
+    }
+}
+
+fn exposes_the_peer_port_to_members_only() {
+    let it = render(&[&values("everything")]);
+    let ports = items(&named(&it, "Service", "x-etcd")["spec"]["ports"]);
+    assert!(ports.iter().all(|port| port["targetPort"] != "peer"), "a load balancer has it");
+    let job = &it.one("CronJob")["spec"]["jobTemplate"]["spec"]["template"];
+    for client in [job, it.one("Pod")] {
+        let (labels, name) = (&client["metadata"]["labels"], "app.kubernetes.io/name");
+        assert_ne!(labels[name], it.labels()[name], "it would count as a member");
+        assert_eq!(labels["x-etcd-client"], "true");
+    }
+}
+
+fn has_the_documented_alerts() {
+    let read = |path| std::fs::read_to_string(format!("{CHART}/{path}")).expect("it exists");
+    assert!(
+        read("files/alerts.yml") == read("../../../docs/alerts.yml"),
+        "copy docs/alerts.yml to deploy/helm/quorate/files"
+    );
+    let it = render(&[NO_AUTH, "--set=metrics.prometheusRule.enabled=true"]);
+    let alerts = items(&it.one("PrometheusRule")["spec"]["groups"][0]["rules"]);
+    assert_eq!(alerts.len(), read("files/alerts.yml").matches("- alert:").count());
+    assert_eq!(
+        alerts[0]["expr"],
+        r#"etcd_server_has_leader{namespace="store",pod=~"x-etcd-[0-9]+"} == 0"#
+    );
+    for alert in alerts {
+        let expression = alert["expr"].as_str().expect("text");
+        assert!(expression.contains("{namespace=") && !expression.contains("}{"), "{expression}");
+    }
+}
+
+fn refuses_unsafe_values_by_name() {
+    for row in REFUSED {
+        let flags = Vec::from_iter(row.iter().map(|(setting, _)| format!("--set={setting}")));
+        let error = refusal(&Vec::from_iter(flags.iter().map(String::as_str)));
+        for (_, name) in row {
+            // Helm 3 and 4 word schema errors differently.
+            let forms = [format!("\n{name}: "), format!("- {name}: "), format!("'/{name}'")];
+            assert!(forms.iter().any(|form| error.contains(form)), "{name} is not in: {error}");
+        }
+    }
+}
+
+fn takes_the_values_of_milvus() {
+    let it = dependant("milvus", ["revision", "1000"]);
+    let environment = it.environment();
+    assert_eq!(environment["ETCD_QUOTA_BACKEND_BYTES"], "4294967296");
+    assert_eq!(environment["ETCD_ELECTION_TIMEOUT"], "2500");
+    assert_eq!(it.container()["readinessProbe"]["periodSeconds"], 20);
+    assert_eq!(it.all("PodDisruptionBudget").count(), 0);
+}
+
+fn takes_the_values_of_apisix() {
+    let it = dependant("apisix", ["periodic", "1h"]);
+    assert_eq!(it.container()["securityContext"], json!({}));
+    assert_eq!(it.pod()["securityContext"]["runAsUser"], 1001);
+}
+
+fn takes_the_values_of_mayastor() {
+    let it = dependant("mayastor", ["revision", "100"]);
+    assert_eq!(it.labels()["openebs.io/logging"], "true");
+    let apart = &it.pod()["affinity"]["podAntiAffinity"];
+    assert!(apart["requiredDuringSchedulingIgnoredDuringExecution"].is_array());
+    assert_eq!(it.pod()["initContainers"][0]["command"][0], "chown");
+    let claim = &it.workload()["spec"]["volumeClaimTemplates"][0]["spec"];
+    assert_eq!(claim["storageClassName"], "mayastor-etcd-localpv");
+    assert_eq!(claim["resources"]["requests"]["storage"], "2Gi");
+}
+
+/// Renders the chart inside a parent, and checks what all parents rely on.
+fn dependant(parent: &str, compaction: [&str; 2]) -> Rendered {
+    let it = render_embedded(parent);
+    let read = json!({"kind": "Parent", "name": "x-etcd", "port": 2379, "domain": "cluster.local"});
+    assert_eq!(*it.one("Parent"), read);
+    assert_eq!(named(&it, "Service", "x-etcd")["spec"]["ports"][0]["port"], 2379);
+    assert_eq!(it.workload()["spec"]["serviceName"], "x-etcd-headless");
+    assert_eq!(it.workload()["spec"]["replicas"], 3);
+    assert_eq!(it.container()["image"], concat!("quorate:", env!("CARGO_PKG_VERSION")));
+    assert_eq!(it.all("Secret").count(), 0, "these parents use no authentication");
+    let environment = it.environment();
+    assert!(!environment.contains_key("ETCD_ROOT_PASSWORD_FILE"));
+    let setting = |name| environment[&*format!("ETCD_AUTO_COMPACTION_{name}")].clone();
+    assert_eq!(["MODE", "RETENTION"].map(setting), compaction);
+    it
+}
+
+fn behaviour(it: &Rendered) -> Value {
+    let fields = [
+        "command",
+        "lifecycle",
+        "startupProbe",
+        "livenessProbe",
+        "readinessProbe",
+        "securityContext",
+    ];
+    json!({
+        "container": fields.map(|field| &it.container()[field]),
+        "grace": it.pod()["terminationGracePeriodSeconds"],
+        "ready": it.workload()["spec"]["minReadySeconds"],
+    })
+}
+
+/// The member's flags. Values that hold a name, an address or a path are left out.
+fn settings(it: &Rendered) -> BTreeMap<&str, Option<String>> {
+    let flags = it.environment().into_iter().filter(|(name, _)| name.starts_with("ETCD_"));
+    let is_local = |value: &String| ["/", "quorate", "x-etcd"].iter().any(|it| value.contains(it));
+    flags.map(|(name, value)| (name, Some(value).filter(|it| !is_local(it)))).collect()
+}
+
+fn named<'a>(it: &'a Rendered, kind: &'static str, name: &str) -> &'a Value {
+    let object = it.all(kind).find(|object| object["metadata"]["name"] == name);
+    object.unwrap_or_else(|| panic!("no {kind} {name}"))
+}
