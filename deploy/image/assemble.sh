@@ -44,12 +44,22 @@ for name in etcd boot discovery; do ln -s quorate "$bin/$name"; done
 for name in etcdctl etcdutl; do ln -s quoratectl "$bin/$name"; done
 install -m 755 "$here/healthcheck" "$bin/healthcheck"
 
+# The paths that charts written for Bitnami's image call. /bitnami/etcd must not exist: that shows a mounted volume.
+bitnami=$root/opt/bitnami
+mkdir -p "$bitnami/etcd/bin" "$bitnami/scripts/etcd"
+for name in etcd etcdctl etcdutl; do ln -s "/usr/local/bin/$name" "$bitnami/etcd/bin/$name"; done
+ln -s /usr/local/bin/healthcheck "$bitnami/scripts/etcd/healthcheck.sh"
+
 install -m 755 "$busybox" "$root/bin/busybox"
 libraries "$busybox"
 for name in awk cat chmod chown cp cut date df du echo env false find grep gzip head hostname id kill \
-    ln ls mkdir mv ps rm sed sh sleep sort stat tail tar test touch tr true wc wget; do
+    ln ls mkdir mv ps rm sed sh sleep sort stat tail tar test touch tr true wc; do
     ln -s busybox "$root/bin/$name"
 done
+install -m 755 "$here/wget" "$root/bin/wget"
+if PATH=/nonexistent "$busybox" sh -c 'command -v wget' >/dev/null; then
+    echo "warning: this BusyBox's shell prefers its own wget, which may crash on -T; install the package busybox, not busybox-static" >&2
+fi
 
 printf '%s\n' root:x:0:0::/:/bin/sh quorate:x:65532:65532::/var/lib/quorate:/bin/false >"$root/etc/passwd"
 printf '%s\n' root:x:0: quorate:x:65532: >"$root/etc/group"

@@ -141,7 +141,8 @@ pub async fn status(lifecycle: &Arc<Lifecycle>) -> Status {
     };
     match lifecycle.member() {
         Some(member) => {
-            let serves = matches!(stage.state, State::Starting | State::Member);
+            let serves = matches!(stage.state, State::Starting | State::Member)
+                && !member.is_awaiting_authentication();
             let is_ready = serves && health::is_ready(&member).await;
             let status = of_member(&member, process, is_ready);
             if stage.state != State::Member {

@@ -77,6 +77,9 @@ impl Request {
 
 fn utf8(text: OsString, what: &str) -> Result<String, ConfigError> {
     text.into_string().map_err(|text| {
+        if what.ends_with(config::ROOT_PASSWORD) {
+            return ConfigError::Usage(format!("{what} is not UTF-8; use a UTF-8 password"));
+        }
         ConfigError::Usage(format!("{what} is not UTF-8: {:?}", text.to_string_lossy()))
     })
 }

@@ -1,16 +1,21 @@
-//! Tokens and passwords: `--auth-token`, `--auth-token-ttl`, `--bcrypt-cost`.
+//! Tokens and passwords: `--auth-token`, `--auth-token-ttl`, `--bcrypt-cost`, and root's initial password.
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use jsonwebtoken::Algorithm;
+use zeroize::Zeroizing;
 
 use super::build::FlagReader;
 use super::error::ConfigError;
 
 /// The TTL for `--auth-token-ttl` 0, and the default TTL of a JWT.
 const TTL_DEFAULT: Duration = Duration::from_secs(300);
+
+/// bcrypt ignores bytes beyond this length.
+const PASSWORD_BYTES_MAX: usize = 72;
 
 /// Authentication settings.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -19,6 +24,39 @@ pub struct AuthSettings {
     pub tokens: TokenSettings,
     /// Hashing a password takes 2 to the power of this rounds; from 4 to 31.
     pub bcrypt_cost: u32,
+    /// If set, the member enables authentication before it serves clients.
+    pub root_password: Option<RootPassword>,
+}
+
+/// The password that the user root gets when a member enables authentication. `Debug` does not show it.
+#[derive(Clone, PartialEq, Eq)]
+pub struct RootPassword {
+    text: Zeroizing<String>,
+    /// The password came from a file, which the process reads again whenever it restarts itself.
+    pub is_from_file: bool,
+}
+
+impl RootPassword {
+    /// Fails, with the reason and the remedy, for a password that bcrypt would truncate.
+    pub(super) fn new(text: String, is_from_file: bool) -> Result<Self, String> {
+        if text.len() > PASSWORD_BYTES_MAX {
+            return Err(format!(
+                "the password is longer than {PASSWORD_BYTES_MAX} bytes; use a shorter password"
+            ));
+        }
+        Ok(Self { text: Zeroizing::new(text), is_from_file })
+    }
+
+    /// The plaintext password. Use only for hashing.
+    pub fn expose(&self) -> &str {
+        &self.text
+    }
+}
+
+impl fmt::Debug for RootPassword {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("RootPassword")
+    }
 }
 
 /// `--auth-token`.
@@ -58,7 +96,7 @@ pub(super) fn auth(get: &FlagReader<'_>) -> Result<AuthSettings, ConfigError> {
         tokens(&text, ttl).map_err(|expected| get.settings.invalid("auth-token", expected))?;
     let bcrypt_cost =
         u32::try_from(get.count("bcrypt-cost")?).expect("substitutes.rs limits the bcrypt cost");
-    Ok(AuthSettings { tokens, bcrypt_cost })
+    Ok(AuthSettings { tokens, bcrypt_cost, root_password: None })
 }
 
 fn tokens(text: &str, ttl: Duration) -> Result<TokenSettings, String> {

@@ -62,6 +62,7 @@ pub(super) fn build(
         data_dir,
         certificates,
         wal_dir,
+        initial_snapshot: None,
         memory_lock: get.bool("memory-mlock")?,
         name,
         urls,

@@ -1,10 +1,9 @@
 //! `ETCD_*` variables.
 
 use super::error::ConfigError;
-use super::flags;
 use super::settings::{Settings, Source};
 use super::similar::closest;
-use super::value;
+use super::{bitnami, flags, value};
 
 /// Variables that etcd knows but that are not in the flag tables. Nothing here depends on the architecture.
 const WITHOUT_FLAG: [&str; 2] = ["ETCD_CONFIG_FILE", "ETCD_UNSUPPORTED_ARCH"];
@@ -40,7 +39,7 @@ pub(super) fn merge(
                 }
                 settings.insert(flag.name, value.to_owned(), Source::Variable(name.clone()));
             }
-            None if WITHOUT_FLAG.contains(&name.as_str()) => {}
+            None if WITHOUT_FLAG.contains(&name.as_str()) || bitnami::is_known(name) => {}
             None => {
                 let warning = format!("unrecognized environment variable {name}{}", hint(name));
                 settings.warnings.push(warning);

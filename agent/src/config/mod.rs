@@ -8,6 +8,7 @@
 //! otherwise a setting comes from a flag or from a variable, and both at once is an error.
 
 mod auth;
+mod bitnami;
 mod boot;
 mod bootstrap;
 mod build;
@@ -39,7 +40,8 @@ mod yaml;
 use std::io;
 use std::path::Path;
 
-pub use self::auth::{AuthSettings, JwtSettings, TokenSettings};
+pub use self::auth::{AuthSettings, JwtSettings, RootPassword, TokenSettings};
+pub use self::bitnami::{IMAGE_CONFIG_FILE, ROOT_PASSWORD};
 pub use self::boot::{Boot, StoreAccess, WitnessLocation};
 pub use self::certificates::{CertificateSource, Certificates, KeyPair, Side};
 pub use self::command_line::{help, version};
@@ -88,8 +90,9 @@ pub fn load(
         command_line::Line::Version => return Ok(Parsed::Version),
         command_line::Line::Settings(settings) => settings,
     };
-    let settings =
-        match config_file(&line, environment) {
+    let bitnami = bitnami::Bitnami { environment, read_file };
+    let mut settings =
+        match config_file(&line, environment).or_else(|| bitnami.config_file()) {
             Some(path) => {
                 let mut settings = file::parse(&path, read_file)?;
                 let ignored = line.names().filter(|name| *name != command_line::CONFIG_FILE);
@@ -101,7 +104,10 @@ pub fn load(
             }
             None => environment::merge(line, environment)?,
         };
-    Ok(Parsed::Config(Box::new(build::build(settings, read_file)?)))
+    bitnami.add_defaults(&mut settings)?;
+    let mut config = build::build(settings, read_file)?;
+    bitnami.complete(&mut config)?;
+    Ok(Parsed::Config(Box::new(config)))
 }
 
 /// The default socket of `quorate admin`: the one in `ETCD_ADMIN_SOCKET`, else the one in the

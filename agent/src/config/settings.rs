@@ -12,6 +12,8 @@ pub(super) enum Source {
     /// A flag, by the name it was given under.
     Line(&'static str),
     Variable(String),
+    /// The container image's default for this flag.
+    Image(&'static str),
     /// The key with its section, and the file.
     Key {
         key: String,
@@ -25,6 +27,7 @@ impl Source {
         match self {
             Self::Line(flag) => format!("flag --{flag}"),
             Self::Variable(name) => format!("environment variable {name}"),
+            Self::Image(flag) => format!("the image's default for --{flag}"),
             Self::Key { key, path } => format!("key {key} in {path}"),
         }
     }

@@ -1,5 +1,6 @@
 //! The three sources together: what comes out, and which line each mistake gets.
 
+mod bitnami;
 mod discovery_flags;
 mod flag_table;
 mod logging;

@@ -20,6 +20,8 @@ pub struct Config {
     pub data_dir: PathBuf,
     /// Directory for the raft log, when it has a disk of its own.
     pub wal_dir: Option<PathBuf>,
+    /// The snapshot file that fills an empty `data_dir` of a new cluster.
+    pub initial_snapshot: Option<PathBuf>,
     /// Keep this process's memory from being swapped out.
     pub memory_lock: bool,
     /// Listen and advertise URLs.

@@ -22,6 +22,7 @@ pub(crate) mod version;
 pub mod watch;
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use api::Error;
 use api::etcdserverpb::ResponseHeader;
@@ -93,6 +94,8 @@ pub struct Member {
     pub last_backup: last_backup::LastBackup,
     /// `--initial-cluster-token`, if it is set.
     pub cluster_token: Option<String>,
+    /// The client ports stay closed until authentication is enabled, and health checks fail meanwhile.
+    pub awaits_authentication: AtomicBool,
     /// Turns true when the member stops: no new requests, streams end.
     pub stop: channel::Sender<bool>,
     busy_poll: BusyPoll,
@@ -148,6 +151,7 @@ impl Member {
             certificates: parts.certificates,
             watch,
             last_backup: last_backup::LastBackup::default(),
+            awaits_authentication: AtomicBool::new(false),
             cluster_token: None,
             stop: channel::Sender::new(false),
         }
@@ -185,6 +189,11 @@ impl Member {
     /// Whether this member knows a leader.
     pub fn has_leader(&self) -> bool {
         self.leadership.borrow().leader.is_some()
+    }
+
+    /// Whether the member has a root password to set, and so does not serve clients yet.
+    pub fn is_awaiting_authentication(&self) -> bool {
+        self.awaits_authentication.load(Ordering::Relaxed)
     }
 
     /// Whether the cluster is the target of an unfinished migration.

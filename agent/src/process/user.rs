@@ -15,7 +15,8 @@ use std::{env, io};
 use anyhow::{Context, Result, bail, ensure};
 
 use crate::config::{
-    CertificateSource, Config, Discovery, LogOutput, Side, TokenSettings, WitnessLocation,
+    CertificateSource, Config, Discovery, IMAGE_CONFIG_FILE, LogOutput, Side, TokenSettings,
+    WitnessLocation,
 };
 
 /// Set by the image: user and group for a data directory that is yet to be made. 0 keeps root.
@@ -71,12 +72,15 @@ fn may_need_root(config: &Config) -> Option<&'static str> {
         .flatten()
         .any(|url| url.socket_path().is_some() || url.port() < PORT_MIN);
     let has_config_file = env::var_os("ETCD_CONFIG_FILE").is_some()
+        || Path::new(IMAGE_CONFIG_FILE).exists()
         || env::args_os().any(|word| word.to_string_lossy().contains("-config-file"));
     let is_open = |path: &Path| fs::metadata(path).is_ok_and(|it| it.mode() & OTHERS_WRITE != 0);
     let admin_directory = config.admin_socket.as_deref().and_then(Path::parent);
     let uses = [
         (has_key_files(config), "reading certificates and keys"),
         (has_config_file, "--config-file"),
+        (config.auth.root_password.iter().any(|it| it.is_from_file), "ETCD_ROOT_PASSWORD_FILE"),
+        (config.initial_snapshot.is_some(), "ETCD_START_FROM_SNAPSHOT"),
         (is_privileged, "a unix socket or a port below 1024"),
         (!admin_directory.is_none_or(is_open), "--admin-socket"),
         (config.wal_dir.is_some(), "--wal-dir"),

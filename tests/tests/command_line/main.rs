@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
+mod bitnami;
 mod check;
 mod files;
 mod open_files;
@@ -15,6 +16,7 @@ use quorate_tests::Suite;
 
 fn main() -> ExitCode {
     let mut suite = Suite::new();
+    bitnami::add(&mut suite);
     check::add(&mut suite);
     files::add(&mut suite);
     open_files::add(&mut suite);

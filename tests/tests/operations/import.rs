@@ -168,6 +168,14 @@ pub async fn refused(ours: Server, reference: Server) {
     assert!(!member.exits_within(LIMIT).await.success());
     let log = member.log();
     assert!(log.contains("holds the data of m1, one of the 3 members"), "{log}");
-    assert!(log.contains("quorate snapshot restore"), "{log}");
+    assert!(
+        log.contains("quorate snapshot restore") && log.contains("quoratectl migrate"),
+        "{log}"
+    );
+    assert_eq!(tree(&member.data_dir()), before);
+
+    member.start_as("boot");
+    member.start();
+    assert_eq!(member.exits_within(LIMIT).await.code(), Some(65), "{}", member.log());
     assert_eq!(tree(&member.data_dir()), before);
 }

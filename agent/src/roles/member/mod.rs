@@ -2,6 +2,7 @@
 
 mod check;
 mod importing;
+mod initial_snapshot;
 pub(super) mod joining;
 mod listeners;
 mod peer_trust;
@@ -10,6 +11,7 @@ mod publish;
 mod readiness;
 mod recovering;
 mod restart;
+mod root_password;
 mod seeds;
 mod serving;
 pub(super) mod settings;

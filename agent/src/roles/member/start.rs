@@ -14,7 +14,7 @@ use super::joining::{self, Joined};
 use super::listeners::Sockets;
 use super::probes::Probes;
 use super::supervisor::Supervisor;
-use super::{importing, publish, readiness, restart, settings};
+use super::{importing, initial_snapshot, publish, readiness, restart, root_password, settings};
 use crate::background::{
     backup_record, cluster_version, compaction, corruption, disk_full, fork_alarm, latency_samples,
     leader_log, lease_expiry, quota_alarm, stale_alarms, v2_expiry,
@@ -78,6 +78,7 @@ pub async fn start(
     let probes = Probes::on(&clients, &config, &lifecycle).context("cannot serve health probes")?;
     back_off(&config, &lifecycle).await;
     importing::import(&config, &lifecycle).await?;
+    initial_snapshot::restore(&config, &lifecycle).await?;
     if supervisor.is_none() {
         discovery::find_initial_members(&mut config, &lifecycle).await?;
     }
@@ -124,6 +125,7 @@ pub async fn start(
     let watch_service = WatchService::new(parts.watchers.clone(), source.clone());
     let mut member = Member::new(node, settings::limits(&config), parts, watch_service);
     member.cluster_token.clone_from(&config.boot.token);
+    member.awaits_authentication = config.auth.root_password.is_some().into();
     let member = Arc::new(member);
     hooks.introduce(&member);
     tracing::info!(
@@ -221,7 +223,8 @@ async fn accept(
     }
 }
 
-/// Publishes this member's name and URLs, and opens the client ports once that entry is applied locally.
+/// Publishes this member's name and URLs, and opens the client ports once that entry is applied locally and,
+/// with a root password, authentication is enabled.
 async fn announce(
     member: Arc<Member>,
     lifecycle: Arc<Lifecycle>,
@@ -240,7 +243,18 @@ async fn announce(
         member.node.leave_quarantine().await;
         drop(probes);
         opens.send_replace(OpenPorts::Metrics);
-        readiness::wait(&member, publishing.as_mut()).await
+        let mut is_ready = readiness::wait(&member, publishing.as_mut()).await;
+        if let Some(password) = &config.auth.root_password {
+            let mut enabling = pin!(root_password::enable_authentication(&member, password));
+            tokio::select! {
+                () = &mut enabling => {}
+                () = publishing.as_mut(), if !is_ready => {
+                    is_ready = true;
+                    enabling.await;
+                }
+            }
+        }
+        is_ready
     };
     let is_ready = systemd::while_starting(async {
         tokio::select! {

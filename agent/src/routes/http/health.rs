@@ -68,7 +68,13 @@ fn reason_without_read(member: &Member, query: &Query<'_>, serializable: bool) -
     if let Some(alarm) = first_alarm(&alarms, query) {
         return Some(format!("ALARM {alarm}"));
     }
-    (!serializable && !member.has_leader()).then(|| "RAFT NO LEADER".to_owned())
+    if serializable {
+        return None;
+    }
+    if !member.has_leader() {
+        return Some("RAFT NO LEADER".to_owned());
+    }
+    member.is_awaiting_authentication().then(|| "AUTHENTICATION NOT ENABLED YET".to_owned())
 }
 
 fn first_alarm(alarms: &[AlarmMember], query: &Query<'_>) -> Option<&'static str> {

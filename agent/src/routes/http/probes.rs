@@ -25,6 +25,8 @@ pub enum Check {
     /// The disk of a self-healing follower is full. A leader stays ready: it keeps leadership only if all
     /// disks are full, and some member has to serve reads and deletions.
     DiskSpace,
+    /// The member has a root password and has not enabled authentication yet.
+    Authentication,
 }
 
 const LIVE: &[Check] = &[Check::SerializableRead];
@@ -34,6 +36,7 @@ const READY: &[Check] = &[
     Check::LinearizableRead,
     Check::NonLearner,
     Check::DiskSpace,
+    Check::Authentication,
 ];
 
 impl Check {
@@ -44,12 +47,17 @@ impl Check {
             Self::LinearizableRead => "linearizable_read",
             Self::NonLearner => "non_learner",
             Self::DiskSpace => "disk_space",
+            Self::Authentication => "authentication",
         }
     }
 
-    /// A member that is not self-healing has only etcd's checks.
+    /// A serving member that is not self-healing has only etcd's checks.
     fn applies_to(self, member: &Member) -> bool {
-        self != Self::DiskSpace || member.node.is_self_managing()
+        match self {
+            Self::DiskSpace => member.node.is_self_managing(),
+            Self::Authentication => member.is_awaiting_authentication(),
+            _ => true,
+        }
     }
 
     async fn run(self, member: &Member) -> Result<(), String> {
@@ -61,6 +69,7 @@ impl Check {
             Self::DiskSpace if !member.disk_has_space() && !member.node.status().is_leader => {
                 Err("the disk is full")
             }
+            Self::Authentication => Err("authentication is not enabled yet"),
             Self::DataCorruption | Self::NonLearner | Self::DiskSpace => Ok(()),
             Self::SerializableRead => return read(member, true).await.map_err(range_error),
             Self::LinearizableRead => return read(member, false).await.map_err(range_error),

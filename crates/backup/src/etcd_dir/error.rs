@@ -62,8 +62,9 @@ pub enum ImportError {
 #[derive(Debug, Error)]
 #[error(
     "data directory {path} holds the data of {name}, one of the {members} members of an etcd cluster, up to term \
-     {term}, index {index}; convert the member with the highest term, then index, to a single-member cluster, and add \
-     the others to it: quorate snapshot restore {path}/member/snap/db{wal_flag} --skip-hash-check --data-dir NEW \
+     {term}, index {index}, and is unchanged. Quorate cannot join etcd members: start etcd again and copy the running \
+     cluster with quoratectl migrate; or convert the member with the highest term, then index, to a single-member \
+     cluster, and add the others to it: quorate snapshot restore {path}/member/snap/db{wal_flag} --skip-hash-check --data-dir NEW \
      --name {name} --initial-cluster {name}={url} --initial-advertise-peer-urls {url}",
     path = path.display(), term = end.0, index = end.1
 )]
