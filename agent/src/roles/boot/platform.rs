@@ -9,7 +9,7 @@ use anyhow::anyhow;
 use parking_lot::Mutex;
 use raft::{Timers, Witness};
 use tokio::sync::watch;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout_at};
 
 use super::environment::Variables;
 use super::kubernetes::{Api, Observed, Owner, Workload};
@@ -23,8 +23,15 @@ use crate::roles::discovery_token::Token;
 const POLL_EVERY: Duration = Duration::from_secs(5);
 const POLL_EVERY_MIN: Duration = Duration::from_millis(400);
 
-/// How much of the pod's grace period may be spent asking Kubernetes why the pod is being stopped.
-const STOP_QUERY_MAX: Duration = Duration::from_secs(2);
+/// Kubernetes' termination grace period for a pod that sets none.
+const GRACE_DEFAULT: Duration = Duration::from_secs(30);
+
+/// The part of the grace period that is kept for a `preStop` hook and for the shutdown itself.
+const GRACE_RESERVE: Duration = Duration::from_secs(10);
+
+/// The least time, and the pause between attempts, for asking Kubernetes why the pod is being stopped.
+const STOP_QUERY_MIN: Duration = Duration::from_secs(2);
+const STOP_QUERY_PAUSE: Duration = Duration::from_millis(250);
 
 /// The deployment environment of one member.
 pub struct Platform {
@@ -50,6 +57,7 @@ struct PlatformCache {
     pod_seeds: Vec<Url>,
     registered: Vec<InitialMember>,
     token_size: Option<usize>,
+    grace_period: Option<Duration>,
     pods: raft::Platform,
 }
 
@@ -141,14 +149,44 @@ impl Platform {
         }
     }
 
-    /// Whether a scale-in has removed this pod from the StatefulSet. False if the API server does not
-    /// respond.
-    pub async fn is_leaving_permanently(&self) -> bool {
-        let Some(workload) = &self.workload else { return false };
-        let Ok(Ok(Some(set))) = timeout(STOP_QUERY_MAX, workload.stateful_set()).await else {
-            return false;
+    /// If a scale-in has removed this stopping pod from the StatefulSet, returns how much of its grace period is
+    /// left for leaving. Retries for that whole period while the API server is unreachable, because a scaled-in pod
+    /// that exits as a voter may take the quorum with it.
+    pub async fn time_to_leave(&self) -> Option<Duration> {
+        let workload = self.workload.as_ref()?;
+        let grace = self.learned.lock().grace_period.unwrap_or(GRACE_DEFAULT);
+        let limit = self.timers.scaled(grace.saturating_sub(GRACE_RESERVE)).max(STOP_QUERY_MIN);
+        let deadline = Instant::now() + limit;
+        let Ok(is_scaled_in) = timeout_at(deadline, self.ask_if_scaled_in(workload)).await else {
+            tracing::warn!(
+                "the Kubernetes API did not respond within the grace period; stopping without leaving \
+                 the cluster"
+            );
+            return None;
         };
-        set.desired_names().is_some_and(|names| !names.contains(&self.own.name))
+        is_scaled_in.then(|| deadline.saturating_duration_since(Instant::now()))
+    }
+
+    /// The caller bounds the time.
+    async fn ask_if_scaled_in(&self, workload: &Workload) -> bool {
+        // An earlier response settles the question: if the set has grown again, the next pod rejoins.
+        let is_undesired = |names: &BTreeSet<String>| !names.contains(&self.own.name);
+        let was_scaled_in = self.facts.borrow().desired_names.as_ref().is_some_and(is_undesired);
+        let mut has_logged = false;
+        loop {
+            match workload.is_scaled_in().await {
+                Ok(is_scaled_in) => return is_scaled_in,
+                // An uninstall deletes the pod's permissions, and must not wait for them.
+                Err(error) if was_scaled_in || !error.is_transient => return was_scaled_in,
+                Err(_) if has_logged => {}
+                Err(error) => tracing::warn!(
+                    error = error.line,
+                    "cannot tell a scale-in from a restart; retrying during the grace period"
+                ),
+            }
+            has_logged = true;
+            sleep(STOP_QUERY_PAUSE).await;
+        }
     }
 
     /// Keeps seeds and facts fresh until it is dropped.
@@ -204,6 +242,7 @@ impl Platform {
         let observed = workload.observe().await;
         self.learn(|learned| match &observed {
             Ok(observed) => {
+                learned.grace_period = observed.grace_period();
                 (learned.pods, learned.pod_seeds) =
                     (workload.facts(observed), workload.seeds(observed))
             }

@@ -221,7 +221,7 @@ impl Supervisor for Boot {
         })
     }
 
-    fn is_leaving_permanently(&self) -> BoxFuture<'_, bool> {
-        Box::pin(self.platform.is_leaving_permanently())
+    fn time_to_leave(&self) -> BoxFuture<'_, Option<Duration>> {
+        Box::pin(self.platform.time_to_leave())
     }
 }

@@ -47,8 +47,9 @@ use transport::threads::{self, ConnectionThreads};
 /// Threads that serve clients, at least: one may be busy with a long answer.
 const THREADS_MIN: usize = 2;
 
-/// How much of its grace period a scaled-in member spends on leaving. If that fails, the leader removes it.
-const LEAVE_MAX: Duration = Duration::from_secs(20);
+/// The least time that a scaled-in member spends on leaving, however little of its grace period is left: being
+/// killed is no worse than exiting as a voter. If leaving fails, the leader removes the member.
+const LEAVE_MIN: Duration = Duration::from_secs(20);
 
 /// Checks for anything that would make a start fail, and returns non-fatal warnings.
 ///
@@ -173,9 +174,9 @@ async fn serve_and_leave(
             systemd::stopping();
             signals.exit_on_next_signal();
             if let Some(supervisor) = supervisor
-                && supervisor.is_leaving_permanently().await
+                && let Some(limit) = supervisor.time_to_leave().await
             {
-                leave_permanently(&running).await;
+                leave_permanently(&running, limit.max(LEAVE_MIN)).await;
             }
             running.stop().await;
             tracing::info!("stopped");
@@ -243,8 +244,8 @@ fn end_with(reason: &StopReason, config: &Config) -> anyhow::Result<()> {
     }
 }
 
-async fn leave_permanently(running: &Running) {
-    match tokio::time::timeout(LEAVE_MAX, running.leave()).await {
+async fn leave_permanently(running: &Running, limit: Duration) {
+    match tokio::time::timeout(limit, running.leave()).await {
         Ok(Ok(())) => tracing::info!("left the cluster because it is being scaled in"),
         Ok(Err(error)) => tracing::warn!(%error, "could not leave the cluster"),
         Err(_) => tracing::warn!("could not leave the cluster in time"),

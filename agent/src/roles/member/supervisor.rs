@@ -1,6 +1,7 @@
 //! Hooks through which a role such as `boot` controls a member's lifecycle.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures::future::BoxFuture;
 
@@ -19,6 +20,6 @@ pub trait Supervisor: Send + Sync {
         lifecycle: &'a Arc<Lifecycle>,
     ) -> BoxFuture<'a, anyhow::Result<Joined>>;
 
-    /// Whether the process, which is being stopped, will not be started again.
-    fn is_leaving_permanently(&self) -> BoxFuture<'_, bool>;
+    /// If the process, which is being stopped, will not be started again: how long it may take to leave the cluster.
+    fn time_to_leave(&self) -> BoxFuture<'_, Option<Duration>>;
 }

@@ -12,6 +12,7 @@ use tokio::time::Instant;
 use super::Controller;
 use super::drive::new_operation;
 use super::quorum::{RemovalRisk, check_removal, is_unclear};
+use super::removals::due_before_leave;
 use crate::model::codec::{DecodeError, Wire};
 use crate::model::operation::{OpenOperation, OperationKind, RemovalReason};
 use crate::model::timers::LEARNER_SILENCE_MAX;
@@ -149,12 +150,29 @@ impl Controller {
         &self,
         asked: RemovalRequest,
     ) -> Result<Bytes, Error> {
+        if asked.is_self_requested {
+            self.remove_silent_undesired(asked.member).await?;
+        }
         let verdict = self.retire(asked).await?;
         // A newly elected leader may yet find that its predecessor started the removal.
         let is_under_way = !self.shared.leads_for_certain()
             || self.shared.open_operation().is_some_and(|open| is_about(&open, asked.member))
             || self.shared.membership().get_node(&asked.member).is_none();
         Ok(RemovalReply { verdict, is_under_way }.to_bytes())
+    }
+
+    /// Removes the voters that are [`due_before_leave`], as far as that is possible now. The leaver repeats its
+    /// request while they block it.
+    async fn remove_silent_undesired(&self, leaver: u64) -> Result<(), Error> {
+        let due = due_before_leave(&self.cluster_view(), leaver);
+        if due.is_empty() || self.reports().await.values().any(|report| report.is_paused) {
+            return Ok(());
+        }
+        for member in due {
+            let reason = RemovalReason::ScaleIn;
+            self.retire(RemovalRequest { member, reason, is_self_requested: false }).await?;
+        }
+        Ok(())
     }
 
     async fn retire(&self, asked: RemovalRequest) -> Result<RemovalVerdict, Error> {

@@ -58,6 +58,19 @@ pub(super) fn due(now: &ClusterView, steady_for: Duration) -> Vec<Removal> {
     all.filter(|removal| check_removal(&lives, removal.member).is_ok()).collect()
 }
 
+/// The voters to remove before `leaver` leaves in a scale-in: those that are silent and that the platform no longer
+/// desires either. They do not wait for [`due`], because the leaver's process exits within its grace period, and they
+/// could then outnumber the live voters.
+pub(super) fn due_before_leave(now: &ClusterView, leaver: u64) -> Vec<u64> {
+    let is_undesired =
+        |member: &&MemberView| !member.name.is_empty() && now.platform.excludes(&member.name);
+    if now.is_paused || !voters(now).filter(is_undesired).any(|member| member.id == leaver) {
+        return Vec::new();
+    }
+    let silent = voters(now).filter(is_undesired).filter(|it| it.liveness == Liveness::Silent);
+    silent.map(|member| member.id).filter(|id| *id != leaver).collect()
+}
+
 /// Whether the other voters confirm a removal. `reach` is the result of their probes of the member, and `reports`
 /// has their own settings and state.
 pub(super) fn is_confirmed(

@@ -1,11 +1,11 @@
 //! Members that know nothing but the name of their StatefulSet.
 
 use futures::future::join_all;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::api_server::ApiServer;
 use super::{marker_names, stay_out};
-use crate::kubelet::{Kubelet, Pod, Spec, holds, leader, until};
+use crate::kubelet::{Kubelet, Pod, Spec, TIME_SCALE, holds, leader, until};
 
 const SET: &str = "quorate";
 const WITNESS: &str = "quorate-witness";
@@ -33,6 +33,12 @@ impl Set {
             pod
         };
         Self { kubelet: kubelet.clone(), pods: (0..5).map(pod).collect(), api }
+    }
+
+    fn change_spec(&self, field: &str, value: Value) {
+        let mut set = self.api.get("StatefulSet", SET);
+        set["spec"][field] = value;
+        self.api.apply(set);
     }
 
     /// As `kubectl scale` does it, all pods at once. Returns the member ids.
@@ -76,6 +82,31 @@ pub async fn two_go_with_the_leader(kubelet: Kubelet) {
     kubelet.start_clock();
     assert_eq!(set.scale(3).await, ids[..3]);
     kubelet.record("three voters");
+}
+
+/// Regression test: the pod asked once, exited as a voter, and took the quorum with it.
+pub async fn api_is_down_during_a_scale_in(kubelet: Kubelet) {
+    let set = Set::new(&kubelet, 2, "Parallel").await;
+    let grace_s = (20.0 / TIME_SCALE) as u64;
+    set.change_spec("template", json!({"spec": {"terminationGracePeriodSeconds": grace_s}}));
+    let ids = set.scale(2).await;
+    set.api.set_down(true);
+    set.pods[1].logs("cannot query the Kubernetes API").await;
+    let outage = async {
+        holds(3, "the stopping pod keeps serving", async || set.pods[1].is_running()).await;
+        set.api.set_down(false);
+    };
+    assert_eq!(tokio::join!(set.scale(1), outage).0, ids[..1]);
+}
+
+/// Regression test: the live pod could not leave while the dead pod was a voter, and exited before the leader had
+/// removed that voter. The timers are not scaled, because the leader was too slow only in real time.
+pub async fn dead_pod_is_scaled_in_too(kubelet: Kubelet) {
+    let set = Set::new(&kubelet, 3, "Parallel").await;
+    set.pods.iter().for_each(|pod| pod.unset_env("ETCD_AGENT_TIME_SCALE"));
+    let ids = set.scale(3).await;
+    set.pods[2].delete();
+    assert_eq!(set.scale(1).await, ids[..1]);
 }
 
 pub async fn ordered_start_and_scale_to_zero(kubelet: Kubelet) {

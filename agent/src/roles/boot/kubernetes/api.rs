@@ -40,6 +40,15 @@ pub struct Api {
     account: PathBuf,
 }
 
+/// A failed request.
+#[derive(Debug)]
+pub struct ApiError {
+    /// One line that names the server.
+    pub line: String,
+    /// The server was unreachable or overloaded, so a retry may succeed.
+    pub is_transient: bool,
+}
+
 impl Api {
     /// Finds the server by the variables that every pod has. Blocks; sends nothing.
     ///
@@ -79,12 +88,24 @@ impl Api {
         resource: Resource,
         name: &str,
     ) -> Result<Option<T>, String> {
-        let page = self.send(&Method::GET, resource, &format!("/{}", encoded(name)), "").await?;
+        self.try_get(resource, name).await.map_err(|error| error.line)
+    }
+
+    /// As [`Self::get`], for a caller that retries.
+    pub async fn try_get<T: DeserializeOwned>(
+        &self,
+        resource: Resource,
+        name: &str,
+    ) -> Result<Option<T>, ApiError> {
+        let page = self.send(&Method::GET, resource, &format!("/{}", encoded(name)), "").await;
+        let page = page.map_err(|line| ApiError { line, is_transient: true })?;
         // A 404 from a proxy in front of the API server does not mean that the object is missing.
         if page.status == StatusCode::NOT_FOUND && status(&page)["reason"] == "NotFound" {
             return Ok(None);
         }
-        self.decode(&page).map(Some)
+        let is_transient =
+            page.status.is_server_error() || page.status == StatusCode::TOO_MANY_REQUESTS;
+        self.decode(&page).map(Some).map_err(|line| ApiError { line, is_transient })
     }
 
     /// The objects with these labels.

@@ -1,6 +1,7 @@
 //! Which pods a StatefulSet wants.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use serde::Deserialize;
 
@@ -23,6 +24,19 @@ struct Spec {
     ordinals: Ordinals,
     selector: Selector,
     pod_management_policy: String,
+    template: Template,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+struct Template {
+    spec: PodSpec,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct PodSpec {
+    termination_grace_period_seconds: Option<u32>,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -52,6 +66,12 @@ impl StatefulSet {
     /// Whether pods are made without waiting for the one before to be ready.
     pub fn starts_in_parallel(&self) -> bool {
         self.spec.pod_management_policy == "Parallel"
+    }
+
+    /// The time from the start of a pod's termination to SIGKILL, if the pod template sets it.
+    pub fn grace_period(&self) -> Option<Duration> {
+        let seconds = self.spec.template.spec.termination_grace_period_seconds?;
+        Some(Duration::from_secs(seconds.into()))
     }
 
     /// A label selector for the StatefulSet's pods. Match expressions are omitted, so other pods may match too.

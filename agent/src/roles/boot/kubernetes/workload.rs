@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
+use std::time::Duration;
 
-use super::api::{Api, Resource};
+use super::api::{Api, ApiError, Resource};
 use super::pods::Pod;
 use super::stateful_set::{StatefulSet, ordinal};
 use crate::config::{InitialMember, Url};
@@ -52,8 +53,16 @@ impl Workload {
         Ok(Self { api, owner, own })
     }
 
+    /// Asks whether the StatefulSet exists and no longer desires this pod.
+    pub async fn is_scaled_in(&self) -> Result<bool, ApiError> {
+        let Owner::StatefulSet(name) = &self.owner else { return Ok(false) };
+        let set: Option<StatefulSet> = self.api.try_get(Resource::StatefulSets, name).await?;
+        let desired = set.and_then(|set| set.desired_names());
+        Ok(desired.is_some_and(|names| !names.contains(&self.own.name)))
+    }
+
     /// Fetches only the StatefulSet, if the pods have one.
-    pub async fn stateful_set(&self) -> Result<Option<StatefulSet>, String> {
+    async fn stateful_set(&self) -> Result<Option<StatefulSet>, String> {
         let Owner::StatefulSet(name) = &self.owner else { return Ok(None) };
         let found = self.api.get(Resource::StatefulSets, name).await?;
         found
@@ -170,6 +179,11 @@ impl Workload {
 }
 
 impl Observed {
+    /// The pods' termination grace period, if the StatefulSet sets it.
+    pub fn grace_period(&self) -> Option<Duration> {
+        self.set.as_ref()?.grace_period()
+    }
+
     fn desired_names(&self) -> Option<Vec<String>> {
         self.set.as_ref()?.desired_names()
     }

@@ -109,6 +109,18 @@ fn scale_in_by_name_keeps_desired_members_and_removes_the_leader_last() {
 }
 
 #[test]
+fn silent_undesired_voters_are_removed_before_an_undesired_voter_leaves() {
+    let mut now = cluster("asass", Some(2));
+    assert_eq!(due_before_leave(&now, 3), [0; 0], "the desired names are unknown");
+    now.platform.desired_names = names(&[1, 2]);
+    assert_eq!(due_before_leave(&now, 3), [4, 5]);
+    assert_eq!(due_before_leave(&now, 1), [0; 0], "an operator's leave is not a scale-in");
+    now.members[3].name.clear();
+    assert_eq!(due_before_leave(&now, 3), [5], "a member without a name may be desired");
+    assert_eq!(due_before_leave(&ClusterView { is_paused: true, ..now }, 3), [0; 0]);
+}
+
+#[test]
 fn scale_in_needs_the_same_size_on_every_living_voter_and_none_paused() {
     let now = cluster("aaa", Some(1));
     assert!(confirmed(&now, Reachability::Reached, Some));
