@@ -10,6 +10,12 @@ pub trait Witness: Send + Sync {
     /// The witness's location, for messages.
     fn place(&self) -> String;
 
+    /// Whether an uninstall may delete the witness and keep the members' disks. A missing marker then does not prove
+    /// that a silent member has no data.
+    fn is_deleted_on_uninstall(&self) -> bool {
+        false
+    }
+
     /// Reads the current content.
     fn read(&self) -> BoxFuture<'_, Result<WitnessReading, String>>;
 

@@ -24,6 +24,7 @@ pub fn register(list: &mut List) {
     list.run(39, "zero_replicas_remove_nobody", stateful_set::ordered_start_and_scale_to_zero);
     list.run(47, "bootstrap_waits_for_the_discovery_service", tokens::down_at_first);
     list.run(47, "bootstrap_waits_for_the_config_map", stateful_set::config_map_is_out_of_reach);
+    list.run(47, "a_new_config_map_needs_every_pod", stateful_set::witness_is_deleted);
     list.run(48, "members_restart_and_rejoin_without_discovery", tokens::down_later);
     list.run(48, "a_deis_pod_joins_by_the_service_alone", deis::only_the_service_is_left);
     list.run(

@@ -147,3 +147,33 @@ pub async fn config_map_is_out_of_reach(kubelet: Kubelet) {
     let witness = set.api.get("ConfigMap", "other");
     assert!(marker_names(witness["data"]["formed"].as_str().unwrap(), &pods[0]).await);
 }
+
+/// Regression test: the two empty pods bootstrapped a second cluster while the pod with the data was still starting.
+pub async fn witness_is_deleted(kubelet: Kubelet) {
+    let set = Set::new(&kubelet, 3, "Parallel").await;
+    let (ids, pods) = (set.scale(3).await, &set.pods[..3]);
+    set.api.delete("ConfigMap", WITNESS);
+    let report = async |count: f64| {
+        for pod in pods {
+            let waits =
+                async || pod.metric("quorate_operator_waits").await.filter(|it| *it == count);
+            until(&format!("{pod:?} reports {count} conditions"), waits).await;
+        }
+    };
+    report(1.0).await;
+    pods[0].logs("was deleted or emptied").await;
+    let empty = json!({"kind": "ConfigMap", "metadata": {"name": WITNESS}});
+    set.api.apply(empty.clone());
+    report(0.0).await;
+
+    pods.iter().for_each(Pod::delete);
+    set.api.apply(empty);
+    let volumes = [pods[1].lose_volume(), pods[2].lose_volume()];
+    pods[1..].iter().for_each(Pod::start);
+    stay_out(&pods[1..], "no response from quorate-0,").await;
+    for (pod, volume) in pods[1..].iter().zip(volumes) {
+        pod.delete();
+        pod.set_volume(volume);
+    }
+    assert_eq!(set.scale(3).await, ids);
+}

@@ -35,6 +35,10 @@ impl Witness for ConfigMapWitness {
         format!("ConfigMap {}", self.name)
     }
 
+    fn is_deleted_on_uninstall(&self) -> bool {
+        true
+    }
+
     fn read(&self) -> BoxFuture<'_, Result<WitnessReading, String>> {
         Box::pin(async {
             Ok(WitnessReading { text: marker(&self.object().await?), ..Default::default() })

@@ -58,6 +58,8 @@ pub(super) struct BootInputs {
     pub(super) fault: Option<String>,
     pub(super) policy: BootstrapPolicy,
     pub(super) memory: ClusterRecord,
+    /// See [`crate::Witness::is_deleted_on_uninstall`].
+    pub(super) witness_may_be_new: bool,
     pub(super) platform: Platform,
     /// `--quorum-loss-policy auto`.
     pub(super) recovers: bool,

@@ -170,6 +170,7 @@ impl JoinProcedure<'_> {
             fault: config.bootstrap_fault.clone(),
             policy: config.bootstrap_policy,
             memory: ClusterRecord::None,
+            witness_may_be_new: settings.witness.iter().any(|it| it.is_deleted_on_uninstall()),
             platform: config.controller_config.platform.borrow().clone(),
             recovers: settings.recovers_after.is_some(),
             ..BootInputs::default()

@@ -19,13 +19,21 @@ use crate::model::marker::{self, HexId, Marker, ProcessIdentity, WITNESS_TIMEOUT
 use crate::model::owner::tokens_differ;
 use crate::model::seeds::SeedSource;
 use crate::model::stop_reason::StopReason;
-use crate::model::witness::Witness;
+use crate::model::witness::{Witness, WitnessReading};
 use crate::peer::{DiskState, Presence};
 use crate::state_machine::blocking;
 
 /// Intervals, before scaling, between witness updates and between checks of the cluster.
 const PUBLISH_EVERY: Duration = Duration::from_secs(30);
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
+
+/// How long, before scaling, a follower sees no marker before it reports that, and the minimum after scaling. Longer
+/// than a leader takes to rewrite the marker.
+const MISSING_REPORTED_AFTER: Duration = Duration::from_secs(45);
+const MISSING_REPORTED_AFTER_MIN: Duration = Duration::from_secs(3);
+
+/// The kind of the operator wait for a missing marker.
+const WITNESS_WAIT: &str = "witness";
 
 /// The marker's revision is rounded down to a multiple of this, so that the witness is rarely written. A recovery
 /// skips a thousand times as many revisions.
@@ -73,13 +81,13 @@ impl BootMonitor {
     /// Checks the witness periodically, and whenever the members or this member's leadership change.
     async fn update_witness(&self) {
         let Some(witness) = self.boot.witness.as_deref() else { return };
-        let (mut shown, mut complaint) = (None, None);
+        let (mut shown, mut complaint, mut missing_since) = (None, None, None);
         let mut due = tokio::time::Instant::now();
         loop {
             let members = self.shared.leads_undisputed().then(|| self.members());
             let now = tokio::time::Instant::now();
             if members != shown || now >= due {
-                let error = self.visit(witness, members.clone()).await.err();
+                let error = self.visit(witness, members.clone(), &mut missing_since).await.err();
                 if let Some(error) = error.as_ref().filter(|_| error != complaint) {
                     tracing::warn!(error, "cannot update the witness; the cluster keeps running");
                 }
@@ -90,14 +98,45 @@ impl BootMonitor {
         }
     }
 
-    /// Reads the witness and, on the leader, updates it. `members` is `Some` only on the leader.
+    /// Reads the witness, updates it on the leader, and reports a marker that stays missing. `members` is `Some` only
+    /// on the leader.
     async fn visit(
         &self,
         witness: &dyn Witness,
         members: Option<Vec<ProcessIdentity>>,
+        missing_since: &mut Option<tokio::time::Instant>,
+    ) -> Result<(), String> {
+        let (reading, known) = marker::read(witness, WITNESS_TIMEOUT).await?;
+        let (was_missing, is_leader) = (known.is_none(), members.is_some());
+        let updated = self.update(witness, &reading, known, members).await;
+        let ControllerConfig { waits, timers, .. } = &self.controller_config;
+        if !was_missing || (is_leader && updated.is_ok()) {
+            *missing_since = None;
+            waits.clear(WITNESS_WAIT);
+            return updated;
+        }
+        let missing_for = missing_since.get_or_insert_with(tokio::time::Instant::now).elapsed();
+        let limit = timers.scaled(MISSING_REPORTED_AFTER).max(MISSING_REPORTED_AFTER_MIN);
+        if is_leader || missing_for >= limit {
+            let message = format!(
+                "the witness {} was deleted or emptied and has not been rewritten, so members that lose \
+                 their disks could bootstrap an empty cluster; create the witness again, empty and writable",
+                witness.place()
+            );
+            waits.report(WITNESS_WAIT, message);
+        }
+        updated
+    }
+
+    /// Records a successor that the witness names; otherwise, on the leader, renews the marker.
+    async fn update(
+        &self,
+        witness: &dyn Witness,
+        reading: &WitnessReading,
+        known: Option<Marker>,
+        members: Option<Vec<ProcessIdentity>>,
     ) -> Result<(), String> {
         let local = &self.shared.local;
-        let (reading, known) = marker::read(witness, WITNESS_TIMEOUT).await?;
         if let Some(heir) = known.as_ref().filter(|known| known.supersedes(local.cluster)) {
             local.record_successor(KnownCluster {
                 cluster: heir.cluster.0,
@@ -117,7 +156,7 @@ impl BootMonitor {
         };
         let next = renewed(own, known.as_ref())?;
         if known.as_ref() != Some(&next) {
-            marker::swap(witness, &reading, &next).await?;
+            marker::swap(witness, reading, &next).await?;
         }
         Ok(())
     }

@@ -71,6 +71,10 @@ impl ApiServer {
         self.0.lock().store(object);
     }
 
+    pub fn delete(&self, kind: &str, name: &str) {
+        self.0.lock().delete(kind, name);
+    }
+
     /// Allows more than our Role does, on resources of the core group.
     pub fn allow(&self, verb: &str, resource: &str) {
         let rule = json!({"apiGroups": [""], "resources": [resource], "verbs": [verb]});

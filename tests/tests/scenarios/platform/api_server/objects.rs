@@ -82,6 +82,10 @@ impl Objects {
         object
     }
 
+    pub fn delete(&mut self, kind: &str, name: &str) {
+        self.stored.retain(|it| it["kind"] != kind || it["metadata"]["name"] != name);
+    }
+
     fn allows(&self, verb: &str, group: &str, resource: &str, name: &str) -> bool {
         self.all("Role").iter().flat_map(|role| role["rules"].as_array().unwrap()).any(|rule| {
             let lists = |field: &str, word: &str| {

@@ -101,10 +101,30 @@ fn first_bootstrap(now: &JoinInputs<'_>, boot: &BootInputs) -> JoinAction {
             "no cluster answers, and this member cannot bootstrap one: {fault}"
         )),
         (ClusterRecord::Absent { is_durable }, None) if by_witness => {
-            propose(now, boot, *is_durable)
+            await_silent_pods(now, boot).unwrap_or_else(|| propose(now, boot, *is_durable))
         }
         _ => JoinAction::Bootstrap,
     }
+}
+
+/// Volumes outlive a StatefulSet and its ConfigMap. After a reinstall, a pod that has not answered may therefore hold
+/// the only copy of a cluster that the witness does not know.
+fn await_silent_pods(now: &JoinInputs<'_>, boot: &BootInputs) -> Option<JoinAction> {
+    let initial = boot.founders.iter().map(|it| &it.name).filter(|_| boot.witness_may_be_new);
+    // Only a StatefulSet has desired names, and pods that keep their volumes.
+    let pods = boot.platform.desired_names.as_ref().and(boot.platform.existing_names.as_ref());
+    let mut silent: BTreeSet<&str> =
+        initial.chain(pods.into_iter().flatten()).map(String::as_str).collect();
+    for agent in now.answers.iter().filter_map(SeedResponse::agent).chain([&boot.agent]) {
+        silent.remove(agent.name.as_str());
+    }
+    let names = Vec::from_iter(silent).join(", ");
+    (!names.is_empty()).then(|| {
+        JoinAction::Wait(format!(
+            "not bootstrapping: no response from {names}, which may have the data of an earlier \
+             installation; start every pod, or lower the number of replicas if this is a new cluster"
+        ))
+    })
 }
 
 /// Proposes the initial members to the witness. A durable witness needs a majority of them, a volatile one all.

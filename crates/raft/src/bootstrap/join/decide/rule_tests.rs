@@ -385,6 +385,23 @@ fn rule_19_unknown_state_permits_no_bootstrap() {
 }
 
 #[test]
+fn rule_19_pod_that_may_have_data_must_answer_before_a_bootstrap() {
+    let reinstalled = |answers: &[SeedResponse], witness_may_be_new, pods: Option<&str>| {
+        decided(New, answers, |it| {
+            (it.policy, it.memory) = (BootstrapPolicy::Witness, ABSENT);
+            it.witness_may_be_new = witness_may_be_new;
+            it.platform.desired_names = pods.and(names("abc"));
+            it.platform.existing_names = pods.and_then(names);
+        })
+    };
+    let all = [empty("b"), empty("c")];
+    waits(&reinstalled(&all[..1], true, None), "no response from c,");
+    waits(&reinstalled(&all[..1], false, Some("abc")), "no response from c,");
+    waits(&reinstalled(&all, true, Some("abcd")), "no response from d,");
+    assert!(matches!(reinstalled(&all, true, Some("abc")), JoinAction::Propose(_)));
+}
+
+#[test]
 fn rule_20_unlisted_member_does_not_bootstrap() {
     waits(
         &decided(New, &[empty("b"), empty("c")], |it| it.fault = Some("unlisted".into())),
