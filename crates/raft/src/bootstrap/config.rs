@@ -84,6 +84,7 @@ impl Config {
     /// Opens connections to peers.
     pub(crate) fn dialer(&self) -> Dialer {
         Dialer::new(self.peer_tls.clone(), self.peer_local_address)
+            .with_platform(self.controller_config.platform.clone())
     }
 
     /// openraft's configuration.

@@ -1,6 +1,7 @@
 //! The membership controller's inputs from the operator and the platform.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 
 use tokio::sync::watch;
 
@@ -21,6 +22,8 @@ pub struct Platform {
     pub existing_names: Option<BTreeSet<String>>,
     /// The members that are running and ready.
     pub ready_names: Option<BTreeSet<String>>,
+    /// The current addresses of the host names in peer URLs, which DNS may not know yet.
+    pub addresses: BTreeMap<String, IpAddr>,
 }
 
 impl Platform {

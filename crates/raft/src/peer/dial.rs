@@ -2,18 +2,26 @@
 
 use std::collections::HashMap;
 use std::io;
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
+use std::pin::pin;
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use tls::Stream;
+use tokio::net::TcpStream;
+use tokio::sync::watch;
 
 use super::resolver::Resolver;
 use super::socket;
+use crate::model::controller_config::Platform;
 use crate::model::url::PeerAddress;
 
 /// Maximum addresses whose last failure is remembered. Beyond that all are forgotten and logged again.
 const WARNINGS_MAX: usize = 64;
+
+/// How long a connection to the platform's address may take before DNS is tried too. Well below the connect timeout.
+const PLATFORM_HEAD_START: Duration = Duration::from_millis(100);
 
 /// Opens connections. Cheap to clone.
 #[derive(Clone, Debug, Default)]
@@ -25,12 +33,20 @@ pub(crate) struct Dialer {
     complaints: Arc<Mutex<HashMap<PeerAddress, String>>>,
     /// Without a resolver, host names are resolved again for every connection.
     resolver: OnceLock<Arc<Resolver>>,
+    /// Supplies addresses that are newer than those of DNS.
+    platform: Option<watch::Receiver<Platform>>,
 }
 
 impl Dialer {
     /// Creates a dialer that uses these TLS certificates, if any.
     pub(crate) fn new(tls: Option<tls::Client>, local: Option<IpAddr>) -> Self {
         Self { tls, local, ..Self::default() }
+    }
+
+    /// Prefers the addresses that the platform reports. A cluster's DNS caches a pod's former address, or that it
+    /// has none, for 30 s.
+    pub(crate) fn with_platform(self, platform: watch::Receiver<Platform>) -> Self {
+        Self { platform: Some(platform), ..self }
     }
 
     /// Enables cached DNS results. Only for an existing member: a process without a cluster could join an unrelated
@@ -44,12 +60,9 @@ impl Dialer {
     /// # Errors
     /// If the address is unreachable or does not speak the URL's protocol. TLS never falls back to plaintext.
     pub(crate) async fn connect(&self, address: &PeerAddress) -> io::Result<Stream> {
-        let stream = match self.resolver.get().filter(|_| !address.is_file) {
-            Some(resolver) => {
-                socket::connect_from(self.local, resolver.resolve(&address.authority).await?)
-                    .await?
-            }
-            None => socket::connect(address, self.local).await?,
+        let stream = match self.platform_address(address) {
+            Some(reported) => self.connect_to_either(reported, address).await?,
+            None => self.connect_by_name(address).await?,
         };
         socket::prepare(&stream)?;
         if !address.is_tls {
@@ -73,6 +86,40 @@ impl Dialer {
         }
     }
 
+    fn platform_address(&self, address: &PeerAddress) -> Option<SocketAddr> {
+        let (host, port) = address.authority.rsplit_once(':').filter(|_| !address.is_file)?;
+        let ip = *self.platform.as_ref()?.borrow().addresses.get(host)?;
+        Some(SocketAddr::new(ip, port.parse().ok()?))
+    }
+
+    /// The platform is polled, so its address may be the outdated one, and may drop packets.
+    async fn connect_to_either(
+        &self,
+        reported: SocketAddr,
+        address: &PeerAddress,
+    ) -> io::Result<TcpStream> {
+        let mut direct = pin!(socket::connect_from(self.local, vec![reported]));
+        let mut by_name = pin!(self.connect_by_name(address));
+        match tokio::time::timeout(PLATFORM_HEAD_START, &mut direct).await {
+            Ok(Ok(stream)) => return Ok(stream),
+            Ok(Err(_)) => return by_name.await,
+            Err(_) => {}
+        }
+        tokio::select! {
+            first = &mut direct => if first.is_ok() { first } else { by_name.await },
+            first = &mut by_name => if first.is_ok() { first } else { direct.await },
+        }
+    }
+
+    async fn connect_by_name(&self, address: &PeerAddress) -> io::Result<TcpStream> {
+        match self.resolver.get().filter(|_| !address.is_file) {
+            Some(resolver) => {
+                socket::connect_from(self.local, resolver.resolve(&address.authority).await?).await
+            }
+            None => socket::connect(address, self.local).await,
+        }
+    }
+
     fn warn_once(&self, address: &PeerAddress, reason: &str) {
         let mut complaints = self.complaints.lock();
         if complaints.get(address).is_some_and(|known| known == reason) {
@@ -83,5 +130,28 @@ impl Dialer {
         }
         complaints.insert(address.clone(), reason.to_owned());
         tracing::warn!(%address, reason, "cannot open a TLS connection to a peer; will retry");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::net::TcpListener;
+
+    use super::*;
+
+    /// Connects to a listener on 127.0.0.1 by the name `host`, which the platform places at `reported`.
+    async fn connects(host: &str, reported: [u8; 4]) -> bool {
+        let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
+        let port = listener.local_addr().expect("bound").port();
+        let addresses = [(host.to_owned(), IpAddr::from(reported))].into();
+        let (_, platform) = watch::channel(Platform { addresses, ..Platform::default() });
+        let address = PeerAddress::parse(&format!("http://{host}:{port}")).expect("valid");
+        Dialer::default().with_platform(platform).connect(&address).await.is_ok()
+    }
+
+    #[tokio::test]
+    async fn platform_address_is_used_and_the_name_is_the_fallback() {
+        assert!(connects("127.0.0.9", [127, 0, 0, 1]).await);
+        assert!(connects("localhost", [127, 0, 0, 9]).await);
     }
 }

@@ -46,6 +46,7 @@ pub fn register(list: &mut List) {
     );
     list.note(36, "Failed writes are not counted; the longest gap is measured.");
     list.note(48, "The replacement is given seeds.");
+    list.run(71, "pods_find_each_other_before_dns_does", stateful_set::names_do_not_resolve);
     list.run(72, "deis_pods_replace_one_another", deis::pods_are_replaced);
     list.run_unless(
         72,

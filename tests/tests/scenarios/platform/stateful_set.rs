@@ -177,3 +177,17 @@ pub async fn witness_is_deleted(kubelet: Kubelet) {
     }
     assert_eq!(set.scale(3).await, ids);
 }
+
+/// DNS never learns these pods' names here. A real cluster's DNS denies them for 30 s.
+pub async fn names_do_not_resolve(kubelet: Kubelet) {
+    let set = Set::new(&kubelet, 3, "Parallel").await;
+    set.change_spec("serviceName", "peers".into());
+    for pod in &set.pods {
+        pod.configure(|spec| _ = spec.advertise("$(metadata.name).peers"));
+    }
+    kubelet.start_clock();
+    let ids = set.scale(3).await;
+    kubelet.record("formed");
+    set.pods.iter().filter(|pod| pod.exists()).for_each(Pod::delete);
+    assert_eq!(super::restart_and_replace(&kubelet, &set.pods[..3]).await, ids);
+}

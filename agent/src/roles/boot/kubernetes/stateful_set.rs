@@ -24,6 +24,7 @@ struct Spec {
     ordinals: Ordinals,
     selector: Selector,
     pod_management_policy: String,
+    service_name: String,
     template: Template,
 }
 
@@ -66,6 +67,12 @@ impl StatefulSet {
     /// Whether pods are made without waiting for the one before to be ready.
     pub fn starts_in_parallel(&self) -> bool {
         self.spec.pod_management_policy == "Parallel"
+    }
+
+    /// Whether `host` is the DNS name that the set's headless Service gives to `pod`, and so stands for the pod's IP
+    /// address.
+    pub fn is_pod_host(&self, pod: &str, host: &str) -> bool {
+        host.split('.').take(2).eq([pod, self.spec.service_name.as_str()])
     }
 
     /// The time from the start of a pod's termination to SIGKILL, if the pod template sets it.

@@ -1,6 +1,6 @@
 //! The pods of one cluster: which should exist, which do exist, and their peer URLs.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::time::Duration;
 
@@ -97,7 +97,24 @@ impl Workload {
             desired_names: desired.map(BTreeSet::from_iter),
             existing_names: names(|_| true),
             ready_names: names(|pod| pod.is_ready()),
+            addresses: self.addresses(observed),
         }
+    }
+
+    /// The pods' IP addresses, by the host names in their peer URLs.
+    fn addresses(&self, observed: &Observed) -> BTreeMap<String, IpAddr> {
+        let mut addresses = BTreeMap::new();
+        for pod in &observed.pods {
+            let name = &pod.metadata.name;
+            let Some(ip) = pod.status.pod_ip.as_deref().and_then(|ip| ip.parse().ok()) else {
+                continue;
+            };
+            let urls = self.member(name, observed).map(|it| it.peer_urls).unwrap_or_default();
+            let is_of_pod =
+                |url: &&Url| observed.set.iter().any(|it| it.is_pod_host(name, url.host()));
+            addresses.extend(urls.iter().filter(is_of_pod).map(|url| (url.host().to_owned(), ip)));
+        }
+        addresses
     }
 
     /// Peer URLs of the pods that there are or should be.
@@ -209,7 +226,7 @@ mod tests {
 
     /// Two replicas, of which the second has a pod.
     fn observed(policy: &str) -> Observed {
-        let set = json!({"metadata": {"name": "q"}, "spec": {"replicas": 2, "podManagementPolicy": policy}});
+        let set = json!({"metadata": {"name": "q"}, "spec": {"replicas": 2, "podManagementPolicy": policy, "serviceName": "peers"}});
         let pods = json!([{"metadata": {"name": "q-1"}, "status": {"podIP": "fd00::2"}}]);
         Observed { set: from_value(set).unwrap(), pods: from_value(pods).unwrap() }
     }
@@ -230,6 +247,14 @@ mod tests {
         ] {
             assert!(initial_members(own).unwrap_err().contains(expected), "{own}");
         }
+    }
+
+    #[test]
+    fn only_names_of_the_headless_service_get_the_pod_address() {
+        let addresses = |own| workload(own).unwrap().facts(&observed("")).addresses;
+        let expected = [("q-1.peers.ns.svc".to_owned(), "fd00::2".parse().unwrap())];
+        assert_eq!(addresses("q-0=http://q-0.peers.ns.svc:1"), expected.into());
+        assert_eq!(addresses("q-0=http://q-0.example.com:1"), BTreeMap::new());
     }
 
     #[test]
