@@ -395,7 +395,7 @@ impl Charm<'_> {
     /// How long to wait for a started member to become ready. The hook does not wait for a member that has no cluster
     /// to join yet.
     fn ready_time_max(&self, run: &Run) -> Duration {
-        let is_founder = run.settings.bootstrap.contains_key("ETCD_INITIAL_CLUSTER");
+        let is_bootstrap_unit = run.settings.bootstrap.contains_key("ETCD_INITIAL_CLUSTER");
         let had_cluster = self.facts.agent.as_ref().is_some_and(|agent| agent.cluster_id.is_some());
         let is_member = |bag: &BTreeMap<String, String>| {
             bag.get("state").is_some_and(|state| state == State::Member.as_str())
@@ -404,7 +404,7 @@ impl Charm<'_> {
         let is_anybody_there =
             self.facts.peer.as_ref().is_some_and(|peer| peer.units.values().any(is_member));
         match () {
-            () if is_founder || had_cluster => self.limits.ready_max,
+            () if is_bootstrap_unit || had_cluster => self.limits.ready_max,
             () if is_anybody_there || run.claim.data.cluster_id.is_some() => self.limits.join_max,
             () => Duration::ZERO,
         }

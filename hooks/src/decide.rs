@@ -123,8 +123,8 @@ fn member_plan(facts: &Facts) -> MemberPlan {
         let line = facts.security.waiting.clone();
         return MemberPlan::Wait(line.unwrap_or_else(|| "waiting for a certificate".to_owned()));
     }
-    let is_founding = peer.cluster_id().is_none() && bootstrap_unit == facts.unit;
-    let role = if is_founding { Role::Bootstrap } else { Role::Join };
+    let is_bootstrapping = peer.cluster_id().is_none() && bootstrap_unit == facts.unit;
+    let role = if is_bootstrapping { Role::Bootstrap } else { Role::Join };
     let seeds = seeds(facts, peer);
     let reach = Connectivity::of(facts);
     match Settings::new(&facts.paths, options, &reach, &claim.data.path, token, &role, seeds) {

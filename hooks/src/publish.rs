@@ -107,8 +107,8 @@ fn publish_app(
 ) -> Result<(), Error> {
     let mut entries = match peer.cluster_id() {
         Some(known) => {
-            let heir = agent.and_then(|agent| agent.successor_of(known)).cloned();
-            databag::peer_app(facts, heir, agent)
+            let successor_cluster = agent.and_then(|agent| agent.successor_of(known)).cloned();
+            databag::peer_app(facts, successor_cluster, agent)
         }
         None => databag::peer_app(facts, decide::formed(facts, peer, agent), agent),
     };

@@ -136,8 +136,8 @@ impl Settings {
 
     /// Rebuilds the settings with other options.
     pub fn with_options(&self, facts: &Facts, options: &Options) -> Option<Self> {
-        let is_founder = self.bootstrap.contains_key("ETCD_INITIAL_CLUSTER");
-        let role = if is_founder { Role::Bootstrap } else { Role::Join };
+        let is_bootstrap_unit = self.bootstrap.contains_key("ETCD_INITIAL_CLUSTER");
+        let role = if is_bootstrap_unit { Role::Bootstrap } else { Role::Join };
         let token = self.bootstrap.get("ETCD_INITIAL_CLUSTER_TOKEN")?;
         let (paths, reach) = (&facts.paths, Connectivity::of(facts));
         Self::new(paths, options, &reach, &self.data_dir, token, &role, self.seeds.clone())
@@ -334,9 +334,12 @@ mod tests {
             bootstrap_unit.contains("ETCD_INITIAL_CLUSTER_STATE=\"new\"\n"),
             "{bootstrap_unit}"
         );
-        let joiner = settings("{}", "10.0.0.1", Role::Join).bootstrap_env();
-        assert!(!joiner.contains("ETCD_INITIAL_CLUSTER="), "{joiner}");
-        assert!(joiner.contains("ETCD_INITIAL_CLUSTER_STATE=\"existing\"\n"), "{joiner}");
+        let joining_member = settings("{}", "10.0.0.1", Role::Join).bootstrap_env();
+        assert!(!joining_member.contains("ETCD_INITIAL_CLUSTER="), "{joining_member}");
+        assert!(
+            joining_member.contains("ETCD_INITIAL_CLUSTER_STATE=\"existing\"\n"),
+            "{joining_member}"
+        );
     }
 
     #[test]

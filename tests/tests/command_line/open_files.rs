@@ -48,7 +48,7 @@ async fn survives_idle_clients(server: Server) {
         put(1_000_000).await.unwrap_or_else(|error| panic!("{error}: {}", place.log()));
     }
     drop(idle);
-    let newcomer = Client::new(&place.client.url());
+    let new_member = Client::new(&place.client.url());
     let read = pb::RangeRequest { key: "b".into(), ..Default::default() };
-    eventually("new clients are served", async || newcomer.range(read.clone()).await.ok()).await;
+    eventually("new clients are served", async || new_member.range(read.clone()).await.ok()).await;
 }

@@ -161,8 +161,8 @@ pub async fn removal_without_majority(server: Server) {
     assert_eq!(client.member_remove(alive).await.unwrap_err().message(), unhealthy);
     let joining_member = cluster.joining_member("m4");
     let peer_urls = vec![cluster.members[joining_member].peer_url()];
-    let newcomer = pb::MemberAddRequest { peer_urls, is_learner: false };
-    assert_eq!(client.member_add(newcomer).await.unwrap_err().message(), unhealthy);
+    let new_member = pb::MemberAddRequest { peer_urls, is_learner: false };
+    assert_eq!(client.member_add(new_member).await.unwrap_err().message(), unhealthy);
     client.put(put("a", "1")).await.unwrap();
     let left = client.member_remove(gone).await.unwrap().members;
     assert_eq!(left.len(), 2, "removing the dead member is allowed");

@@ -71,8 +71,8 @@ fn member_with_join_seeds_need_not_be_in_initial_cluster() {
     assert_eq!(check(&[seeds, "--initial-cluster="]), Ok(()));
     assert_eq!(check(&[seeds, others]), Ok(()));
     assert!(check(&[others]).is_err(), "without seeds, etcd's rule applies");
-    let founding = of_args(&["--name=a", seeds, others]).check_bootstrap();
-    assert!(founding.is_err(), "an initial member must be listed even with seeds");
+    let bootstrapping = of_args(&["--name=a", seeds, others]).check_bootstrap();
+    assert!(bootstrapping.is_err(), "an initial member must be listed even with seeds");
 }
 
 #[test]

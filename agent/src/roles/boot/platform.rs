@@ -267,7 +267,7 @@ impl Platform {
         let desired_size = self.size.or(learned.pods.desired_size);
         let facts = raft::Platform {
             desired_size,
-            founding_size: learned.token_size,
+            bootstrap_size: learned.token_size,
             ..learned.pods.clone()
         };
         self.facts.send_if_modified(|known| std::mem::replace(known, facts) != *known);

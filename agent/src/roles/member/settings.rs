@@ -55,7 +55,7 @@ pub fn raft(
     peer_tls: Option<tls::Client>,
     observers: raft::Observers,
 ) -> raft::Config {
-    let founders = config.initial_members.iter();
+    let initial_members = config.initial_members.iter();
     let platform = raft::Platform { desired_size: config.boot.cluster_size, ..Default::default() };
     raft::Config {
         name: config.name.clone(),
@@ -64,7 +64,7 @@ pub fn raft(
         peer_tls,
         peer_local_address: config.urls.peer_local_address,
         advertise_peer_urls: texts(&config.urls.advertise_peer),
-        initial_cluster: founders.map(|m| (m.name.clone(), texts(&m.peer_urls))).collect(),
+        initial_cluster: initial_members.map(|m| (m.name.clone(), texts(&m.peer_urls))).collect(),
         initial_cluster_token: config.cluster_token.clone(),
         bootstrap_fault: config.check_bootstrap().err().map(|fault| fault.to_string()),
         bootstrap_policy: config.bootstrap_policy,

@@ -29,7 +29,15 @@ pub fn check(config: &Config) -> Result<(), StartError> {
         }
         // A self-managing member rejoins under a new ID, as does a member whose cluster was recovered.
         _ if config.join.is_some() => Ok(()),
-        _ if directory.as_ref().map(DataDir::heir).transpose()?.flatten().is_some() => Ok(()),
+        _ if directory
+            .as_ref()
+            .map(DataDir::successor_cluster)
+            .transpose()?
+            .flatten()
+            .is_some() =>
+        {
+            Ok(())
+        }
         MembershipStatus::Removed => Err(StartError::Removed),
         MembershipStatus::Left => Err(StartError::Left),
     }

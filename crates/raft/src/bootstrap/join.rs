@@ -193,7 +193,7 @@ async fn begin(
     discovery_server: &DiscoveryServer,
 ) -> Result<bool, StartError> {
     let directory = blocking(|| DataDir::open(&config.data_dir))?;
-    if blocking(|| directory.heir())?.is_some() {
+    if blocking(|| directory.successor_cluster())?.is_some() {
         return Ok(true);
     }
     if directory.identity().is_some() {
@@ -211,8 +211,8 @@ async fn begin(
             BootstrapAgreement::Reached => return Ok(false),
             BootstrapAgreement::Missing(reason) => long_wait.note(&reason, STUCK_AFTER),
             BootstrapAgreement::Recovered { cluster, at } => {
-                let heir = KnownCluster { cluster, peer_urls: vec![at.to_string()] };
-                blocking(|| directory.record_successor(&heir))?;
+                let successor_cluster = KnownCluster { cluster, peer_urls: vec![at.to_string()] };
+                blocking(|| directory.record_successor(&successor_cluster))?;
                 return Ok(true);
             }
             BootstrapAgreement::Bootstrapped(at) => {
@@ -336,7 +336,7 @@ impl JoinProcedure<'_> {
                     "waiting to see whether an existing cluster contacts this address".to_owned();
                 Ok(RoundOutcome::After { reason, hint: Some(PAUSE_MIN) })
             }
-            JoinAction::Bootstrap => self.found(&directory, new_cluster).await,
+            JoinAction::Bootstrap => self.bootstrap(&directory, new_cluster).await,
             JoinAction::Propose(ready) => Ok(self.propose(&facts, ready).await),
             JoinAction::Begin(member) => self.begin_as(&directory, &facts, member),
             JoinAction::Recreate => self.recreate_cluster(directory, &facts).await,
@@ -348,8 +348,8 @@ impl JoinProcedure<'_> {
                 blocking(|| directory.retire(MembershipStatus::Removed))?;
                 Ok(RoundOutcome::AtOnce)
             }
-            JoinAction::Supersede(heir) => {
-                blocking(|| directory.record_successor(&heir))?;
+            JoinAction::Supersede(successor_cluster) => {
+                blocking(|| directory.record_successor(&successor_cluster))?;
                 blocking(|| directory.retire(MembershipStatus::Removed))?;
                 Ok(RoundOutcome::AtOnce)
             }
@@ -381,7 +381,7 @@ impl JoinProcedure<'_> {
         StartError::Refused { fault: StartFault::Corrupt, reason }
     }
 
-    async fn found(
+    async fn bootstrap(
         &self,
         directory: &DataDir,
         new_cluster: &mut InitialClusterBootstrap<'_>,

@@ -168,7 +168,7 @@ pub(crate) struct OpenedStorage {
     pub(crate) raft_config: Arc<openraft::Config>,
     pub(crate) snapshot_trigger: Arc<SnapshotTrigger>,
     /// The initial membership, if this member is bootstrapping a cluster.
-    pub(crate) founders: Option<BTreeMap<u64, Peer>>,
+    pub(crate) initial_members: Option<BTreeMap<u64, Peer>>,
 }
 
 impl OpenedStorage {
@@ -223,13 +223,16 @@ impl OpenedStorage {
             true => recovery::become_only_member(config, &identity, &log, log_state, &membership)?,
             false => log_state,
         };
-        let founders = match log_state.last.is_none() && membership == ClusterMembership::default()
+        let initial_members = match log_state.last.is_none()
+            && membership == ClusterMembership::default()
         {
-            true => witnessed(&data_dir, &identity)?.or_else(|| founders(config, &identity)),
+            true => witnessed(&data_dir, &identity)?.or_else(|| initial_members(config, &identity)),
             false => None,
         };
         // The peers would mistake this member for its former self from before the disk loss, or for a new member.
-        if !may_bootstrap && founders.as_ref().is_some_and(|founders| founders.len() > 1) {
+        if !may_bootstrap
+            && initial_members.as_ref().is_some_and(|initial_members| initial_members.len() > 1)
+        {
             return Err(StartError::NotAnInitialMember { path: config.data_dir.clone() });
         }
         let machine = Arc::new(MachineState::new(
@@ -259,7 +262,7 @@ impl OpenedStorage {
             machine,
             raft_config: Arc::new(raft_config),
             snapshot_trigger,
-            founders,
+            initial_members,
         })
     }
 }
@@ -268,7 +271,7 @@ impl OpenedStorage {
 async fn new_identity(config: &Config, data_dir: &DataDir) -> Result<Identity, StartError> {
     let (cluster, member) = if config.join_existing {
         check_listed(config)?;
-        joiner(config, &discover(&config.dialer(), &peers(config)).await?)?
+        joining_member(config, &discover(&config.dialer(), &peers(config)).await?)?
     } else {
         check_may_bootstrap(config, data_dir)?;
         initial_member_identity(config)
@@ -300,7 +303,7 @@ pub(crate) fn check_may_bootstrap(config: &Config, data_dir: &DataDir) -> Result
 
 /// Finds this member in the cluster's member list by its peer URLs. A member that has started before must have lost
 /// its disk, and fails here: the peers would reject its new incarnation anyway.
-fn joiner(
+fn joining_member(
     config: &Config,
     answers: &[(PeerAddress, Discovered)],
 ) -> Result<(u64, MemberId), StartError> {
@@ -346,8 +349,8 @@ pub(crate) fn check_name(
 /// The directory's owner according to `--initial-cluster`, if that lists this member's name under another ID.
 fn listed_owner(config: &Config, own: MemberId) -> Option<&str> {
     let is_other = initial_members_of(config).any(|(id, name, _)| name == config.name && id != own);
-    let mut founders = initial_members_of(config);
-    let (_, owner, _) = founders.find(|(id, name, _)| *id == own && *name != config.name)?;
+    let mut initial_members = initial_members_of(config);
+    let (_, owner, _) = initial_members.find(|(id, name, _)| *id == own && *name != config.name)?;
     is_other.then_some(owner)
 }
 
@@ -380,25 +383,25 @@ fn is_any_of(urls: &[String], others: &[String]) -> bool {
 
 /// The initial membership, if this member is an initial member. Used while no raft state is on disk, which includes
 /// a restart after a crash between writing the identity and the first entry.
-fn founders(config: &Config, identity: &Identity) -> Option<BTreeMap<u64, Peer>> {
+fn initial_members(config: &Config, identity: &Identity) -> Option<BTreeMap<u64, Peer>> {
     if config.join_existing {
         return None;
     }
     // All initial members must write the same entry, and they do not know each other's incarnations. Only a
     // single-member cluster can record one.
     let is_alone = config.initial_cluster.len() == 1;
-    let founders: BTreeMap<u64, Peer> = initial_members_of(config)
+    let initial_members: BTreeMap<u64, Peer> = initial_members_of(config)
         .map(|(id, _, urls)| {
             let incarnation = is_alone.then_some(identity.incarnation.0);
             (id.0, Peer { peer_urls: urls.clone(), becomes_voter: true, incarnation })
         })
         .collect();
-    let ids: Vec<MemberId> = founders.keys().map(|id| MemberId(*id)).collect();
-    (cluster_id(&ids) == identity.cluster_id && founders.contains_key(&identity.member_id.0))
-        .then_some(founders)
+    let ids: Vec<MemberId> = initial_members.keys().map(|id| MemberId(*id)).collect();
+    (cluster_id(&ids) == identity.cluster_id && initial_members.contains_key(&identity.member_id.0))
+        .then_some(initial_members)
 }
 
-/// Like [`founders`], for initial members that were agreed through a witness.
+/// Like [`initial_members`], for initial members that were agreed through a witness.
 fn witnessed(
     data_dir: &DataDir,
     identity: &Identity,
@@ -406,7 +409,7 @@ fn witnessed(
     let Some(line) = data_dir.boot_record(BootRecord::Genesis)? else { return Ok(None) };
     let marker: Marker = serde_json::from_str(&line).map_err(io::Error::other)?;
     Ok(Some(marker.first_membership())
-        .filter(|founders| founders.contains_key(&identity.member_id.0)))
+        .filter(|initial_members| initial_members.contains_key(&identity.member_id.0)))
 }
 
 /// The cluster ID and member ID that this member has as an initial member.
@@ -424,8 +427,8 @@ pub(crate) fn initial_member_identity(config: &Config) -> (u64, MemberId) {
 pub(crate) fn initial_members_of(
     config: &Config,
 ) -> impl Iterator<Item = (MemberId, &str, &Vec<String>)> {
-    let founders = config.initial_cluster.iter();
-    founders.map(|(name, urls)| {
+    let initial_members = config.initial_cluster.iter();
+    initial_members.map(|(name, urls)| {
         (initial_member_id(urls, &config.initial_cluster_token), name.as_str(), urls)
     })
 }
@@ -457,7 +460,7 @@ mod tests {
     #[tokio::test]
     async fn directory_may_change_name_and_address_but_not_become_another_member() {
         let (listener, url) = listeners(1).await.pop().expect("one");
-        let plan = Plan { founders: Vec::new(), join: true, snapshot_count: 1, catchup: 1 };
+        let plan = Plan { initial_members: Vec::new(), join: true, snapshot_count: 1, catchup: 1 };
         let member = |id, name: &str, url: &str| MemberInfo {
             id: MemberId(id),
             name: name.to_owned(),

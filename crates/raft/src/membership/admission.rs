@@ -245,7 +245,7 @@ fn voters(now: &ClusterView) -> usize {
 fn place(now: &ClusterView, probed: &ProbeResults) -> Result<AdmissionDecision, ProbeNeeded> {
     // Above the initial cluster size, an even number of voters counts as one vacancy, as it does for removals.
     let grown = |size| if voters(now) > size { voters(now) | 1 } else { size };
-    let desired = now.platform.desired_size.or(now.platform.founding_size.map(grown));
+    let desired = now.platform.desired_size.or(now.platform.bootstrap_size.map(grown));
     let desired = desired.filter(|size| *size <= VOTERS_MAX);
     if voters(now) < desired.unwrap_or(VOTERS_MAX) {
         return Ok(AdmissionDecision::Join);

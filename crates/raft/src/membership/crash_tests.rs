@@ -87,7 +87,7 @@ impl Fixture {
         let (directory, url) = (self.leading.directory, self.leading.url);
         drop(self.leading.node);
         let plan = common::Plan {
-            founders: Vec::new(),
+            initial_members: Vec::new(),
             join: true,
             snapshot_count: 100_000,
             catchup: 100_000,
@@ -134,7 +134,7 @@ async fn claimed(listener: TcpListener, url: String, cluster: u64, id: u64) -> M
     let sealed = format!("{identity}checksum {:08x}\n", crc32c::crc32c(identity.as_bytes()));
     std::fs::write(directory.path().join("member/identity"), sealed).expect("writable");
     let plan = common::Plan {
-        founders: Vec::new(),
+        initial_members: Vec::new(),
         join: true,
         snapshot_count: 100_000,
         catchup: 100_000,
@@ -419,7 +419,7 @@ async fn removed_initial_member_does_not_bootstrap_a_second_cluster() {
     };
     until("the end of its process", || retired(directory.path())).await;
     let plan = common::Plan {
-        founders: vec![("m0".to_owned(), vec![url.clone()])],
+        initial_members: vec![("m0".to_owned(), vec![url.clone()])],
         join: false,
         snapshot_count: 100_000,
         catchup: 100_000,

@@ -146,7 +146,7 @@ async fn start(
     std::fs::create_dir_all(directory.join("member")).expect("a temporary directory");
     std::fs::write(directory.join("member/identity"), sealed).expect("writable");
     let plan = common::Plan {
-        founders: Vec::new(),
+        initial_members: Vec::new(),
         join: true,
         snapshot_count: 100_000,
         catchup: 100_000,

@@ -39,8 +39,9 @@ pub(crate) async fn ask_seeds_when_forgotten(shared: Arc<Shared>, seeds: SeedSou
         if let Some((at, found)) =
             answers.iter().find(|(_, it)| it.lineage.is_recovered_from(cluster))
         {
-            let heir = KnownCluster { cluster: found.cluster, peer_urls: vec![at.to_string()] };
-            return shared.local.record_successor(heir);
+            let successor_cluster =
+                KnownCluster { cluster: found.cluster, peer_urls: vec![at.to_string()] };
+            return shared.local.record_successor(successor_cluster);
         }
         if answers.iter().any(|(_, found)| has_tombstone(&shared, found)) {
             if shared.local.learn_of_removal() {

@@ -31,8 +31,8 @@ async fn two_and_an_address(snapshot_count: u64) -> (Vec<Member>, TcpListener, S
 /// How a member that was added by hand is started, with etcd's flags.
 fn plan(members: &[Member], url: &str) -> Plan {
     let urls = members.iter().map(|member| member.url.clone()).chain([url.to_owned()]);
-    let founders = urls.map(|url| (url.clone(), vec![url])).collect();
-    Plan { founders, join: true, snapshot_count: LONG_LOG, catchup: LONG_LOG }
+    let initial_members = urls.map(|url| (url.clone(), vec![url])).collect();
+    Plan { initial_members, join: true, snapshot_count: LONG_LOG, catchup: LONG_LOG }
 }
 
 async fn start_added(members: &[Member], listener: TcpListener, url: String) -> Member {

@@ -15,7 +15,7 @@ pub struct Platform {
     /// The desired number of voters.
     pub desired_size: Option<usize>,
     /// The cluster size of the discovery token. The cluster may have grown since, so this never causes a removal.
-    pub founding_size: Option<usize>,
+    pub bootstrap_size: Option<usize>,
     /// The names of the desired members.
     pub desired_names: Option<BTreeSet<String>>,
     /// The members whose pod, unit or container exists.
@@ -29,7 +29,7 @@ pub struct Platform {
 impl Platform {
     /// The cluster size up to which joining members are admitted.
     pub fn admitted_size(&self) -> Option<usize> {
-        self.desired_size.or(self.founding_size)
+        self.desired_size.or(self.bootstrap_size)
     }
 
     /// Whether the desired members are known and `name` is not among them.

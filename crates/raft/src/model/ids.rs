@@ -25,8 +25,8 @@ pub fn joining_member_id(peer_urls: &[String], cluster: u64) -> MemberId {
 }
 
 /// The ID of a cluster: the first eight bytes of the SHA-1 of its initial members' sorted IDs.
-pub fn cluster_id(founders: &[MemberId]) -> u64 {
-    let mut ids: Vec<u64> = founders.iter().map(|member| member.0).collect();
+pub fn cluster_id(initial_members: &[MemberId]) -> u64 {
+    let mut ids: Vec<u64> = initial_members.iter().map(|member| member.0).collect();
     ids.sort_unstable();
     first_eight(|hash| ids.iter().for_each(|id| hash.update(id.to_be_bytes())))
 }

@@ -66,8 +66,8 @@ pub(crate) struct Marker {
     #[serde(default)]
     pub(crate) members: Vec<ProcessIdentity>,
     /// Empty unless the cluster was bootstrapped through this witness.
-    #[serde(default)]
-    pub(crate) founders: Vec<InitialMember>,
+    #[serde(default, rename = "founders")]
+    pub(crate) initial_members: Vec<InitialMember>,
     /// A revision that the cluster has reached.
     #[serde(default)]
     pub(crate) revision: i64,
@@ -101,12 +101,15 @@ impl Marker {
 
     /// The membership that every initial member writes as its first log entry.
     pub(crate) fn first_membership(&self) -> BTreeMap<u64, Peer> {
-        let peer = |founder: &InitialMember| Peer {
-            peer_urls: founder.peer_urls.clone(),
+        let peer = |initial_member: &InitialMember| Peer {
+            peer_urls: initial_member.peer_urls.clone(),
             becomes_voter: true,
-            incarnation: Some(founder.incarnation),
+            incarnation: Some(initial_member.incarnation),
         };
-        self.founders.iter().map(|founder| (founder.id.0, peer(founder))).collect()
+        self.initial_members
+            .iter()
+            .map(|initial_member| (initial_member.id.0, peer(initial_member)))
+            .collect()
     }
 }
 

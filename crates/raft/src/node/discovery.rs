@@ -18,10 +18,11 @@ pub(super) fn answer(shared: &Shared, question: Bytes) -> Bytes {
 }
 
 fn describe(shared: &Shared, mut question: Bytes) -> Discovered {
-    let founder = InitialMemberIdentity::parse(&mut question).ok();
+    let initial_member = InitialMemberIdentity::parse(&mut question).ok();
     let members = newest_membership(shared);
-    let bootstrap_status = founder
-        .map_or(BootstrapStatus::None, |founder| bootstrap_status_for(shared, &members, &founder));
+    let bootstrap_status = initial_member.map_or(BootstrapStatus::None, |initial_member| {
+        bootstrap_status_for(shared, &members, &initial_member)
+    });
     let named = shared.local.machine.store.read(|store| store.members());
     let listed = members.nodes().map(|(id, peer)| DiscoveredMember {
         id: *id,
@@ -51,13 +52,13 @@ fn newest_membership(shared: &Shared) -> StoredMembership {
 fn bootstrap_status_for(
     shared: &Shared,
     members: &StoredMembership,
-    founder: &InitialMemberIdentity,
+    initial_member: &InitialMemberIdentity,
 ) -> BootstrapStatus {
     let local = &shared.local;
-    if founder.cluster != local.cluster || members.nodes().next().is_none() {
+    if initial_member.cluster != local.cluster || members.nodes().next().is_none() {
         return BootstrapStatus::None;
     }
-    let InitialMemberIdentity { cluster, member: from, incarnation } = *founder;
+    let InitialMemberIdentity { cluster, member: from, incarnation } = *initial_member;
     let hello = Hello { cluster, from, incarnation, to: local.member, answers_echo: false };
     let was_there = members.get_node(&from).is_none_or(|peer| {
         // The member has published its client URLs, but its incarnation has not been recorded yet.

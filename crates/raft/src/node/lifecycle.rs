@@ -152,8 +152,8 @@ impl Node {
         if let Some(monitor) = monitor {
             tasks.spawn(monitor.run());
         }
-        if let Some(founders) = opened.founders {
-            found(&shared, founders).await?;
+        if let Some(initial_members) = opened.initial_members {
+            bootstrap(&shared, initial_members).await?;
         }
         let tasks = Arc::new(Mutex::new(tasks));
         Ok(Self { shared, controller, read_index, leadership: leadership_seen, tasks })
@@ -233,8 +233,11 @@ fn spawn_tasks(
 
 /// Writes the initial membership, which is the same on every initial member. Each member writes it once; one that
 /// crashed before that writes it at its next start.
-async fn found(shared: &Shared, founders: BTreeMap<u64, Peer>) -> Result<(), StartError> {
-    match shared.raft.initialize(founders).await {
+async fn bootstrap(
+    shared: &Shared,
+    initial_members: BTreeMap<u64, Peer>,
+) -> Result<(), StartError> {
+    match shared.raft.initialize(initial_members).await {
         Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_))) => Ok(()),
         Err(error) => Err(StartError::Raft(io::Error::other(error).to_string())),
     }

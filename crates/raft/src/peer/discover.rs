@@ -188,11 +188,11 @@ impl Wire for Discovered {
 impl Discovered {
     /// Whether the responding cluster awaits the first start of this initial member. The first release reports only
     /// which members have a known incarnation.
-    pub(crate) fn expects(&self, founder: MemberId) -> bool {
+    pub(crate) fn expects(&self, initial_member: MemberId) -> bool {
         match self.responder.map(|responder| responder.bootstrap_status) {
             Some(BootstrapStatus::Expected | BootstrapStatus::Recorded) => true,
             Some(BootstrapStatus::Bootstrapped) => false,
-            _ => self.members.iter().any(|known| known.id == founder.0 && !known.is_pinned),
+            _ => self.members.iter().any(|known| known.id == initial_member.0 && !known.is_pinned),
         }
     }
 }
@@ -240,9 +240,9 @@ pub(crate) async fn discover_at(dialer: &Dialer, address: &PeerAddress) -> io::R
 pub(crate) async fn discover_as(
     dialer: &Dialer,
     address: &PeerAddress,
-    founder: Option<&InitialMemberIdentity>,
+    initial_member: Option<&InitialMemberIdentity>,
 ) -> io::Result<Discovered> {
-    let question = founder.map(InitialMemberIdentity::to_bytes).unwrap_or_default();
+    let question = initial_member.map(InitialMemberIdentity::to_bytes).unwrap_or_default();
     let mut payload = ask(dialer, address, Kind::Discover, question, ANSWER_TIMEOUT).await?;
     Discovered::parse(&mut payload).map_err(io::Error::other)
 }
@@ -254,10 +254,11 @@ pub(crate) async fn discover_as(
 pub(crate) async fn survey(
     dialer: &Dialer,
     address: &PeerAddress,
-    founder: Option<&InitialMemberIdentity>,
+    initial_member: Option<&InitialMemberIdentity>,
 ) -> io::Result<(Discovered, Option<Presence>)> {
     let question =
-        [&founder.map(InitialMemberIdentity::to_bytes).unwrap_or_default()[..], TAG].concat();
+        [&initial_member.map(InitialMemberIdentity::to_bytes).unwrap_or_default()[..], TAG]
+            .concat();
     let mut payload = ask(dialer, address, Kind::Discover, question.into(), ANSWER_TIMEOUT).await?;
     let presence = Presence::take(&mut payload).map_err(io::Error::other)?;
     Ok((Discovered::parse(&mut payload).map_err(io::Error::other)?, presence))

@@ -39,7 +39,7 @@ const CALLERS_MAX: usize = 64;
 /// The content of discovery responses.
 #[derive(Clone, Default)]
 struct DiscoveryInfo {
-    founder: Option<InitialMemberIdentity>,
+    initial_member: Option<InitialMemberIdentity>,
     /// The state of the disk, with the ID of the cluster that its data belongs to; 0 if it has none.
     presence: Option<(u64, Presence)>,
 }
@@ -67,9 +67,9 @@ impl DiscoveryServer {
         }
     }
 
-    /// Reports this process as the empty initial member `founder` from now on; `None` stops that.
-    pub(crate) fn present(&self, founder: Option<InitialMemberIdentity>) {
-        self.shown.send_modify(|shown| shown.founder = founder);
+    /// Reports this process as the empty initial member `initial_member` from now on; `None` stops that.
+    pub(crate) fn present(&self, initial_member: Option<InitialMemberIdentity>) {
+        self.shown.send_modify(|shown| shown.initial_member = initial_member);
     }
 
     /// Reports this disk state and cluster ID from now on.
@@ -103,7 +103,11 @@ impl DiscoveryServer {
         let mut shown = self.shown.subscribe();
         loop {
             // The sender lives as long as this.
-            if shown.wait_for(|it| it.founder.is_some() || it.presence.is_some()).await.is_err() {
+            if shown
+                .wait_for(|it| it.initial_member.is_some() || it.presence.is_some())
+                .await
+                .is_err()
+            {
                 return;
             }
             tokio::select! {
@@ -165,20 +169,20 @@ impl DiscoveryServer {
         if let Ok(visitor) = InitialMemberIdentity::parse(&mut asked.payload.clone()) {
             self.hear(&visitor);
         }
-        let DiscoveryInfo { founder, presence } = self.shown.borrow().clone();
+        let DiscoveryInfo { initial_member, presence } = self.shown.borrow().clone();
         let found = |cluster| Discovered {
             cluster,
             members: Vec::new(),
             removed: Vec::new(),
-            responder: founder.map(|it| Responder {
+            responder: initial_member.map(|it| Responder {
                 member: it.member,
                 bootstrap_status: BootstrapStatus::Empty(it.incarnation),
             }),
             lineage: Lineage::default(),
         };
-        let answer = match (presence.filter(|_| asked.payload.ends_with(TAG)), founder) {
+        let answer = match (presence.filter(|_| asked.payload.ends_with(TAG)), initial_member) {
             (Some((cluster, presence)), _) => presence.before(&found(cluster)),
-            (None, Some(founder)) => found(founder.cluster).to_bytes(),
+            (None, Some(initial_member)) => found(initial_member.cluster).to_bytes(),
             (None, None) => {
                 return Err(io::Error::other("this member is not bootstrapping a cluster"));
             }

@@ -205,7 +205,7 @@ impl LocalMember {
                 "the histories of members {:x} and {peer:x} have forked at log index {index}",
                 self.member
             );
-            return Err(HandshakeRejection { removed: false, text, heir: None });
+            return Err(HandshakeRejection { removed: false, text, successor_cluster: None });
         }
         let Some(HistoryReport { leads, history }) = report else { return Ok(()) };
         if let Some(committed) = history.committed().filter(|_| commits.len() < PEERS_MAX) {

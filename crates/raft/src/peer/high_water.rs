@@ -145,7 +145,7 @@ impl LocalMember {
             return Ok(());
         }
         let text = format!("the disk of member {:x} was rolled back", self.member);
-        Err(HandshakeRejection { removed: false, text, heir: None })
+        Err(HandshakeRejection { removed: false, text, successor_cluster: None })
     }
 
     pub(crate) fn is_rolled_back(&self) -> bool {

@@ -91,23 +91,23 @@ pub(crate) struct HandshakeRejection {
     pub(crate) removed: bool,
     pub(crate) text: String,
     /// Set if the caller's cluster was recovered: the ID of the cluster that supersedes it.
-    pub(crate) heir: Option<u64>,
+    pub(crate) successor_cluster: Option<u64>,
 }
 
-/// `heir` was added later. An older release reads only that it was removed, which is also true.
+/// `successor_cluster` was added later. An older release reads only that it was removed, which is also true.
 impl Wire for HandshakeRejection {
     fn put(&self, buffer: &mut BytesMut) {
         self.removed.put(buffer);
         self.text.put(buffer);
-        if let Some(heir) = self.heir {
-            heir.put(buffer);
+        if let Some(successor_cluster) = self.successor_cluster {
+            successor_cluster.put(buffer);
         }
     }
     fn parse(bytes: &mut Bytes) -> Result<Self> {
         Ok(Self {
             removed: bool::parse(bytes)?,
             text: String::parse(bytes)?,
-            heir: if bytes.is_empty() { None } else { Some(u64::parse(bytes)?) },
+            successor_cluster: if bytes.is_empty() { None } else { Some(u64::parse(bytes)?) },
         })
     }
 }
@@ -309,8 +309,9 @@ mod tests {
 
     #[test]
     fn rejection_names_the_recovered_cluster_if_there_is_one() {
-        for heir in [None, Some(7)] {
-            let refusal = HandshakeRejection { removed: true, text: "a".to_owned(), heir };
+        for successor_cluster in [None, Some(7)] {
+            let refusal =
+                HandshakeRejection { removed: true, text: "a".to_owned(), successor_cluster };
             assert_eq!(HandshakeRejection::parse(&mut refusal.to_bytes()), Ok(refusal));
         }
     }

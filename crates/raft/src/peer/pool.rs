@@ -259,12 +259,17 @@ impl LocalMember {
     /// membership. While the membership has none, the first incarnation seen for that member ID is required. That
     /// pin is made durable before any message from the peer is processed.
     pub(crate) fn check_peer(&self, hello: &Hello) -> Result<(), HandshakeRejection> {
-        let refuse = |removed, text| Err(HandshakeRejection { removed, text, heir: None });
+        let refuse =
+            |removed, text| Err(HandshakeRejection { removed, text, successor_cluster: None });
         if hello.cluster != self.cluster {
             let (theirs, ours) = (hello.cluster, self.cluster);
             if self.machine.membership.read().lineage.is_recovered_from(theirs) {
                 let text = format!("cluster {theirs:x} was recovered and is now cluster {ours:x}");
-                return Err(HandshakeRejection { removed: true, text, heir: Some(ours) });
+                return Err(HandshakeRejection {
+                    removed: true,
+                    text,
+                    successor_cluster: Some(ours),
+                });
             }
             return refuse(
                 false,
@@ -296,7 +301,7 @@ impl LocalMember {
         self.data_dir.pin(member, hello.incarnation).map_err(|error| HandshakeRejection {
             removed: false,
             text: format!("member {:x}: {error}", hello.from),
-            heir: None,
+            successor_cluster: None,
         })?;
         if is_new {
             // Wake the task with which a leader records the peer's incarnation in the membership.
@@ -334,13 +339,13 @@ impl LocalMember {
     ///
     /// Every connection to the recovered cluster reports this at the same moment. Only the first caller writes, and
     /// the others wait for it, so that the process cannot exit in the middle of the write.
-    pub(crate) fn record_successor(&self, heir: KnownCluster) {
+    pub(crate) fn record_successor(&self, successor_cluster: KnownCluster) {
         let record = || {
-            let cluster = format!("{:x}", heir.cluster);
+            let cluster = format!("{:x}", successor_cluster.cluster);
             tracing::warn!(cluster, "the cluster was recovered without this member");
             let directory = &self.data_dir;
             let recorded = directory
-                .record_successor(&heir)
+                .record_successor(&successor_cluster)
                 .and_then(|()| directory.retire(MembershipStatus::Removed));
             if let Err(error) = recorded {
                 tracing::warn!(%error, "cannot record that the cluster was recovered; the next start will query the peers again");
@@ -354,9 +359,9 @@ impl LocalMember {
     /// Handles a rejected handshake. A removal or recovery stops this member; other reasons are logged for the
     /// operator.
     pub(crate) fn refused_by(&self, target: u64, refusal: &HandshakeRejection) {
-        if let Some(heir) = refusal.heir {
+        if let Some(successor_cluster) = refusal.successor_cluster {
             let peer_urls = self.addresses(target).iter().map(ToString::to_string).collect();
-            self.record_successor(KnownCluster { cluster: heir, peer_urls });
+            self.record_successor(KnownCluster { cluster: successor_cluster, peer_urls });
         } else if refusal.removed {
             self.handle_removal_notice();
         } else if self.complained.lock().insert(target) {

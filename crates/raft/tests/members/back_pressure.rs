@@ -46,8 +46,8 @@ impl Hooks for Slow {
 async fn member_rejects_commands_while_apply_lags_behind_commit() {
     let (listener, url) = listeners(1).await.pop().expect("one socket");
     let directory = tempfile::tempdir().expect("a temporary directory");
-    let founders = vec![("m0".to_owned(), vec![url.clone()])];
-    let plan = Plan { founders, join: false, snapshot_count: 100_000, catchup: 100_000 };
+    let initial_members = vec![("m0".to_owned(), vec![url.clone()])];
+    let plan = Plan { initial_members, join: false, snapshot_count: 100_000, catchup: 100_000 };
     let hooks = Arc::<Slow>::default();
     let node = Node::start(config(&plan, directory.path(), listener, &url), hooks.clone())
         .await

@@ -50,10 +50,12 @@ async fn pass_on(mut from: TcpStream, to: String, mut cut: watch::Receiver<bool>
 /// Three members, each behind its relay.
 async fn relayed() -> (Vec<Member>, Vec<Relay>) {
     let (sockets, fronts) = (listeners(3).await, listeners(3).await);
-    let founders = fronts.iter().enumerate();
-    let founders = founders.map(|(number, (_, url))| (format!("m{number}"), vec![url.clone()]));
+    let initial_members = fronts.iter().enumerate();
+    let initial_members =
+        initial_members.map(|(number, (_, url))| (format!("m{number}"), vec![url.clone()]));
     let (snapshot_count, catchup) = (100_000, 100_000);
-    let plan = Plan { founders: founders.collect(), join: false, snapshot_count, catchup };
+    let plan =
+        Plan { initial_members: initial_members.collect(), join: false, snapshot_count, catchup };
     let (mut members, mut relays) = (Vec::new(), Vec::new());
     for ((socket, to), (front, url)) in sockets.into_iter().zip(fronts) {
         relays.push(Relay::start(front, to.trim_start_matches("http://").to_owned()));

@@ -168,8 +168,12 @@ async fn member_that_left_rejoins_on_restart_and_archives_its_data() {
     gone.node.shutdown().await;
     let (old, directory, url) = (gone.node.member_id(), gone.directory, gone.url);
     drop(gone.node);
-    let plain =
-        crate::common::Plan { founders: Vec::new(), join: true, snapshot_count: 9, catchup: 9 };
+    let plain = crate::common::Plan {
+        initial_members: Vec::new(),
+        join: true,
+        snapshot_count: 9,
+        catchup: 9,
+    };
     let config_alone = config(&plain, directory.path(), listen_at(&url).await, &url);
     match Node::start(config_alone, Arc::<Recorder>::default()).await {
         Err(StartError::Left) => {}

@@ -69,10 +69,12 @@ async fn forward(
 /// Three members that reach each other through proxies only.
 async fn cluster() -> (Vec<Member>, Cut) {
     let (sockets, fronts) = (listeners(3).await, listeners(3).await);
-    let founders = fronts.iter().enumerate();
-    let founders = founders.map(|(number, (_, url))| (format!("m{number}"), vec![url.clone()]));
+    let initial_members = fronts.iter().enumerate();
+    let initial_members =
+        initial_members.map(|(number, (_, url))| (format!("m{number}"), vec![url.clone()]));
     let (join, snapshot_count) = (false, SNAPSHOT_ENTRIES);
-    let plan = Plan { founders: founders.collect(), join, snapshot_count, catchup: 0 };
+    let plan =
+        Plan { initial_members: initial_members.collect(), join, snapshot_count, catchup: 0 };
     let (cut, mut members) = (Cut::new(None), Vec::new());
     for ((listener, target), (front, url)) in sockets.into_iter().zip(fronts) {
         let target = target.trim_start_matches("http://").to_owned();

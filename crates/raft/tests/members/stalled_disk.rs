@@ -52,8 +52,8 @@ async fn cluster(count: usize) -> Vec<(Member, Disk)> {
     let sockets = listeners(count).await;
     let named =
         |(number, (_, url)): (usize, &(_, String))| (format!("m{number}"), vec![url.clone()]);
-    let founders = sockets.iter().enumerate().map(named).collect();
-    let plan = Plan { founders, join: false, snapshot_count: 100_000, catchup: 100_000 };
+    let initial_members = sockets.iter().enumerate().map(named).collect();
+    let plan = Plan { initial_members, join: false, snapshot_count: 100_000, catchup: 100_000 };
     let mut members = Vec::new();
     for (listener, url) in sockets {
         let disk = Disk::default();

@@ -90,10 +90,14 @@ async fn secure_plan(count: usize) -> (Plan, Vec<(TcpListener, String)>) {
         .into_iter()
         .map(|(listener, url)| (listener, secure_url(&url)))
         .collect();
-    let founders = sockets.iter().enumerate();
-    let founders = founders.map(|(number, (_, url))| (format!("m{number}"), vec![url.clone()]));
+    let initial_members = sockets.iter().enumerate();
+    let initial_members =
+        initial_members.map(|(number, (_, url))| (format!("m{number}"), vec![url.clone()]));
     let (snapshot_count, catchup) = (100_000, 100_000);
-    (Plan { founders: founders.collect(), join: false, snapshot_count, catchup }, sockets)
+    (
+        Plan { initial_members: initial_members.collect(), join: false, snapshot_count, catchup },
+        sockets,
+    )
 }
 
 async fn start_secure(plan: &Plan, issued: &Issued, at: (TcpListener, String)) -> Member {
@@ -207,10 +211,12 @@ async fn plaintext_is_rejected_unless_both_modes_are_accepted() {
 async fn plaintext_cluster_migrates_to_tls_by_changing_urls() {
     let issued = Issued::new(&["127.0.0.1"]);
     let sockets = listeners(3).await;
-    let founders = sockets.iter().enumerate();
-    let founders = founders.map(|(number, (_, url))| (format!("m{number}"), vec![url.clone()]));
+    let initial_members = sockets.iter().enumerate();
+    let initial_members =
+        initial_members.map(|(number, (_, url))| (format!("m{number}"), vec![url.clone()]));
     let (snapshot_count, catchup) = (100_000, 100_000);
-    let plan = Plan { founders: founders.collect(), join: false, snapshot_count, catchup };
+    let plan =
+        Plan { initial_members: initial_members.collect(), join: false, snapshot_count, catchup };
     let mut members = Vec::new();
     for (listener, url) in sockets {
         let directory = tempfile::tempdir().expect("a temporary directory");

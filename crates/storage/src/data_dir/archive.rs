@@ -70,12 +70,13 @@ impl DataDir {
     /// When the directory or the archive cannot be read.
     pub fn unreplaced_archive(&self) -> Result<Option<PathBuf>, DataDirError> {
         let Some(newest) = self.archives()?.pop() else { return Ok(None) };
-        let Some(heir) = related_clusters::read(&newest, related_clusters::SUCCESSOR)? else {
+        let Some(successor_cluster) = related_clusters::read(&newest, related_clusters::SUCCESSOR)?
+        else {
             return Ok(None);
         };
         let has_data = |member: &Path| member.join(Note::Peers.file()).exists();
         let is_replaced = self.identity().is_some_and(|identity| {
-            identity.cluster_id != heir.cluster || has_data(&self.path.join(MEMBER))
+            identity.cluster_id != successor_cluster.cluster || has_data(&self.path.join(MEMBER))
         });
         Ok(Some(newest).filter(|newest| !is_replaced && has_data(newest)))
     }

@@ -18,7 +18,7 @@ pub(super) enum IncarnationPurpose {
     /// Joining an existing cluster.
     Claim,
     /// Bootstrapping a new cluster.
-    Founding,
+    Bootstrap,
 }
 
 impl IncarnationPurpose {
@@ -26,14 +26,14 @@ impl IncarnationPurpose {
     pub(super) fn file(self) -> &'static str {
         match self {
             Self::Claim => "claim",
-            Self::Founding => "founder",
+            Self::Bootstrap => "founder",
         }
     }
 
     fn title(self) -> &'static str {
         match self {
             Self::Claim => "quorate claim 1",
-            Self::Founding => "quorate founder 1",
+            Self::Bootstrap => "quorate founder 1",
         }
     }
 }

@@ -56,7 +56,7 @@ pub(super) fn check(path: &Path) -> Result<(), DataDirError> {
     let known = |name: &String| {
         is_harmless(name)
             || [LOCK, PINS, LOG, DATABASE, SUCCESSOR].contains(&name.as_str())
-            || [IncarnationPurpose::Claim, IncarnationPurpose::Founding]
+            || [IncarnationPurpose::Claim, IncarnationPurpose::Bootstrap]
                 .iter()
                 .any(|drawn| drawn.file() == name)
             || super::BootRecord::EARLY.iter().any(|record| record.file() == name)

@@ -137,7 +137,7 @@ impl DataDir {
         let member = self.path.join(MEMBER);
         let known = match claim::read(&member, IncarnationPurpose::Claim)? {
             Some(claimed) => Some(claimed),
-            None => claim::read(&member, IncarnationPurpose::Founding)?,
+            None => claim::read(&member, IncarnationPurpose::Bootstrap)?,
         };
         let incarnation = match known {
             Some(known) => known,
@@ -164,8 +164,8 @@ impl DataDir {
     ///
     /// # Errors
     /// As [`Self::claimant`].
-    pub fn founder(&self) -> Result<Incarnation, DataDirError> {
-        self.incarnation_for(IncarnationPurpose::Founding)
+    pub fn bootstrap_incarnation(&self) -> Result<Incarnation, DataDirError> {
+        self.incarnation_for(IncarnationPurpose::Bootstrap)
     }
 
     /// Whether this directory has offered to bootstrap a cluster. If it has an identity but has not, it joined an
@@ -174,7 +174,7 @@ impl DataDir {
     /// # Errors
     /// When that cannot be read.
     pub fn has_offered_to_bootstrap(&self) -> Result<bool, DataDirError> {
-        Ok(claim::read(&self.path.join(MEMBER), IncarnationPurpose::Founding)?.is_some())
+        Ok(claim::read(&self.path.join(MEMBER), IncarnationPurpose::Bootstrap)?.is_some())
     }
 
     fn incarnation_for(&self, purpose: IncarnationPurpose) -> Result<Incarnation, DataDirError> {

@@ -25,7 +25,7 @@ pub enum BootRecord {
     /// The directory is a copy: its member was found running at another address.
     Copy,
     /// No member of the cluster that superseded this one has answered for a while.
-    HeirSilent,
+    SuccessorSilent,
     /// The member is fenced after a fork, so its data must never be deleted for disk space.
     Forked,
 }
@@ -46,7 +46,7 @@ impl BootRecord {
             Self::Quarantine => "quarantine",
             Self::RolledBack => "rolled-back",
             Self::Copy => "copy",
-            Self::HeirSilent => "heir-silent",
+            Self::SuccessorSilent => "heir-silent",
             Self::Forked => "forked",
         }
     }

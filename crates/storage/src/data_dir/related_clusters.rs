@@ -1,6 +1,6 @@
 //! Records of the clusters that a recovery from quorum loss links to this directory's cluster:
 //!
-//! - The heir was recovered by another member and supersedes this cluster. This directory's data is not part of it,
+//! - The successor was recovered by another member and supersedes this cluster. This directory's data is not part of it,
 //!   and the next start sends it a join request.
 //! - The parent is the cluster that this member was recovered from. Until this member's first start, the parent's
 //!   other members may come back and form a quorum without it.
@@ -11,7 +11,7 @@ use std::path::Path;
 
 use super::{DataDir, DataDirError, MEMBER, sealed};
 
-/// The heir's file.
+/// The successor's file.
 pub(super) const SUCCESSOR: &str = "heir";
 
 /// The parent's file, removed at the first start.
@@ -60,12 +60,12 @@ pub(super) fn read(member: &Path, file: &str) -> Result<Option<KnownCluster>, Da
 }
 
 impl DataDir {
-    /// Durably records that `heir` supersedes this directory's cluster, or the one that it was going to bootstrap.
+    /// Durably records that `successor_cluster` supersedes this directory's cluster, or the one that it was going to bootstrap.
     ///
     /// # Errors
     /// When that cannot be written.
-    pub fn record_successor(&self, heir: &KnownCluster) -> Result<(), DataDirError> {
-        write(&self.path.join(MEMBER), SUCCESSOR, heir)?;
+    pub fn record_successor(&self, successor_cluster: &KnownCluster) -> Result<(), DataDirError> {
+        write(&self.path.join(MEMBER), SUCCESSOR, successor_cluster)?;
         sealed::sync_directory(&self.path)
     }
 
@@ -73,13 +73,16 @@ impl DataDir {
     ///
     /// # Errors
     /// When that cannot be read.
-    pub fn heir(&self) -> Result<Option<KnownCluster>, DataDirError> {
+    pub fn successor_cluster(&self) -> Result<Option<KnownCluster>, DataDirError> {
         let identity = self.identity();
-        let heir = match (read(&self.path.join(MEMBER), SUCCESSOR)?, self.archives()?.pop()) {
-            (None, Some(newest)) if identity.is_none() => read(&newest, SUCCESSOR)?,
-            (heir, _) => heir,
-        };
-        Ok(heir.filter(|heir| identity.is_none_or(|identity| identity.cluster_id != heir.cluster)))
+        let successor_cluster =
+            match (read(&self.path.join(MEMBER), SUCCESSOR)?, self.archives()?.pop()) {
+                (None, Some(newest)) if identity.is_none() => read(&newest, SUCCESSOR)?,
+                (successor_cluster, _) => successor_cluster,
+            };
+        Ok(successor_cluster.filter(|successor_cluster| {
+            identity.is_none_or(|identity| identity.cluster_id != successor_cluster.cluster)
+        }))
     }
 
     /// The cluster that the member of a data directory was recovered from, with one address of each other
@@ -117,33 +120,33 @@ mod tests {
     fn successor_cluster_is_remembered_until_the_member_joins_it() {
         let place = tempfile::tempdir().unwrap();
         let open = || DataDir::open(place.path()).unwrap();
-        let heir = KnownCluster {
+        let successor_cluster = KnownCluster {
             cluster: 8,
             peer_urls: vec!["http://a:1".to_owned(), "unix:///b c".into()],
         };
         open().create_identity(7, MemberId(1)).unwrap();
-        assert_eq!(open().heir().unwrap(), None);
-        open().record_successor(&heir).unwrap();
+        assert_eq!(open().successor_cluster().unwrap(), None);
+        open().record_successor(&successor_cluster).unwrap();
         open().retire(MembershipStatus::Removed).unwrap();
-        assert_eq!(open().heir().unwrap(), Some(heir.clone()));
-        // The archive still names the heir.
+        assert_eq!(open().successor_cluster().unwrap(), Some(successor_cluster.clone()));
+        // The archive still names the successor.
         open().archive(100).unwrap();
-        assert_eq!(open().heir().unwrap(), Some(heir));
+        assert_eq!(open().successor_cluster().unwrap(), Some(successor_cluster));
         open().create_identity(8, MemberId(2)).unwrap();
-        assert_eq!(open().heir().unwrap(), None);
-        // A member that is removed from the heir must not rejoin automatically.
+        assert_eq!(open().successor_cluster().unwrap(), None);
+        // A member that is removed from the successor must not rejoin automatically.
         open().retire(MembershipStatus::Removed).unwrap();
-        assert_eq!(open().heir().unwrap(), None);
+        assert_eq!(open().successor_cluster().unwrap(), None);
     }
 
     #[test]
     fn empty_directory_can_record_a_successor_cluster() {
         let place = tempfile::tempdir().unwrap();
-        let heir = KnownCluster { cluster: 8, peer_urls: Vec::new() };
-        DataDir::open(place.path()).unwrap().record_successor(&heir).unwrap();
+        let successor_cluster = KnownCluster { cluster: 8, peer_urls: Vec::new() };
+        DataDir::open(place.path()).unwrap().record_successor(&successor_cluster).unwrap();
         let directory = DataDir::open(place.path()).unwrap();
-        assert_eq!(directory.heir().unwrap(), Some(heir));
+        assert_eq!(directory.successor_cluster().unwrap(), Some(successor_cluster));
         directory.create_identity(8, MemberId(2)).unwrap();
-        assert_eq!(directory.heir().unwrap(), None);
+        assert_eq!(directory.successor_cluster().unwrap(), None);
     }
 }

@@ -90,7 +90,7 @@ impl StagedDir {
     /// # Errors
     /// When it cannot be drawn or written.
     pub fn incarnation(&self) -> Result<Incarnation, DataDirError> {
-        self.directory().founder()
+        self.directory().bootstrap_incarnation()
     }
 
     /// Writes the member's identity. Everything else must be durable by now. With `dedicated`, a directory on a

@@ -311,9 +311,9 @@ fn join_request_keeps_its_incarnation_across_a_crash_and_passes_it_to_the_identi
 #[test]
 fn bootstrap_incarnation_survives_a_crash_and_is_not_prior_membership() {
     let temporary = directory();
-    let drawn = DataDir::open(temporary.path()).unwrap().founder().unwrap();
+    let drawn = DataDir::open(temporary.path()).unwrap().bootstrap_incarnation().unwrap();
     let data = DataDir::open(temporary.path()).unwrap();
-    assert_eq!((data.founder().unwrap(), data.past().unwrap()), (drawn, None));
+    assert_eq!((data.bootstrap_incarnation().unwrap(), data.past().unwrap()), (drawn, None));
     assert_eq!(data.create_identity(7, MEMBER_ONE).unwrap().incarnation, drawn);
 }
 
@@ -321,7 +321,7 @@ fn bootstrap_incarnation_survives_a_crash_and_is_not_prior_membership() {
 fn initial_member_that_later_joins_uses_the_join_incarnation() {
     let temporary = directory();
     let data = DataDir::open(temporary.path()).unwrap();
-    let (offered, claimed) = (data.founder().unwrap(), data.claimant().unwrap());
+    let (offered, claimed) = (data.bootstrap_incarnation().unwrap(), data.claimant().unwrap());
     assert_ne!(offered, claimed);
     assert_eq!(data.create_identity(7, MEMBER_ONE).unwrap().incarnation, claimed);
 }

@@ -10,8 +10,8 @@ async fn grown(kubelet: &Kubelet) -> (Vec<Pod>, u64) {
     let mut pods = kubelet.initial_members(1);
     pods[0].unset_env("ETCD_OTHER_PEERS_CLIENT_URLS");
     pods.extend(["m1", "m2"].map(|name| kubelet.joining_member(name, &pods)));
-    let founder = kubelet.start(&pods).await[0];
-    (pods, founder)
+    let initial_member = kubelet.start(&pods).await[0];
+    (pods, initial_member)
 }
 
 pub async fn lost_disk(kubelet: Kubelet) {

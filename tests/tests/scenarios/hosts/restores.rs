@@ -21,8 +21,8 @@ pub async fn to_one_then_five(kubelet: Kubelet) {
     let cancelled = watch.expect().await;
     assert!(cancelled.canceled && cancelled.compact_revision > before.revision);
 
-    let joiners = ["m3", "m4"].map(|name| kubelet.joining_member(name, &old));
-    kubelet.start(&[&old[..], &joiners].concat()).await;
+    let joining_members = ["m3", "m4"].map(|name| kubelet.joining_member(name, &old));
+    kubelet.start(&[&old[..], &joining_members].concat()).await;
     kubelet.record("five voters");
 }
 

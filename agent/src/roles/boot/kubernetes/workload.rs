@@ -93,7 +93,7 @@ impl Workload {
         };
         raft::Platform {
             desired_size: desired.as_ref().map(Vec::len),
-            founding_size: None,
+            bootstrap_size: None,
             desired_names: desired.map(BTreeSet::from_iter),
             existing_names: names(|_| true),
             ready_names: names(|pod| pod.is_ready()),

@@ -32,7 +32,7 @@ pub(super) struct JoinInputs<'a> {
     /// `--initial-cluster-state new`.
     pub(super) may_bootstrap: bool,
     /// The cluster ID and member ID that this member would have as an initial member.
-    pub(super) founder: (u64, MemberId),
+    pub(super) initial_member: (u64, MemberId),
     /// This member is configured as the only initial member.
     pub(super) is_lone: bool,
     pub(super) has_seeds: bool,
@@ -53,7 +53,7 @@ pub(super) struct BootInputs {
     pub(super) owner: Owner,
     /// The directory's incarnation, if it may be an initial member.
     pub(super) offer: Option<[u8; 16]>,
-    pub(super) founders: Vec<ProcessIdentity>,
+    pub(super) initial_members: Vec<ProcessIdentity>,
     /// Why this member cannot bootstrap: it is not an initial member, or the initial members are unknown.
     pub(super) fault: Option<String>,
     pub(super) policy: BootstrapPolicy,
@@ -169,7 +169,9 @@ pub(super) fn decide(now: &JoinInputs<'_>) -> JoinAction {
             used::of_member(now)
         }
         DirectoryState::Removed | DirectoryState::Left => used::of_former_member(now),
-        DirectoryState::Superseded { heir } => used::of_superseded(now, heir),
+        DirectoryState::Superseded { successor_cluster } => {
+            used::of_superseded(now, successor_cluster)
+        }
         DirectoryState::New => begin(now),
     }
 }
@@ -237,7 +239,7 @@ fn no_quorum(now: &JoinInputs<'_>, cluster: u64) -> JoinAction {
 /// Whether the peers have already bootstrapped the cluster and await this member's first start. A lagging peer may
 /// report that although others have seen or removed this member, so their responses take priority.
 fn is_awaited_initial_member(now: &JoinInputs<'_>, found: u64) -> bool {
-    let (cluster, member) = now.founder;
+    let (cluster, member) = now.initial_member;
     let is_awaited = |answer: &SeedResponse| answer.found.expects(member);
     let knows_better =
         |answer: &SeedResponse| !answer.found.members.is_empty() && !is_awaited(answer);

@@ -14,8 +14,8 @@ pub(super) enum DirectoryState {
     Corrupt,
     /// An older copy of a member's directory. Its log ends at this term and index.
     RolledBack { last: (u64, u64) },
-    /// The cluster was recovered without this member and continues as cluster `heir`.
-    Superseded { heir: u64 },
+    /// The cluster was recovered without this member and continues as cluster `successor_cluster`.
+    Superseded { successor_cluster: u64 },
     /// The directory's member has learnt that it was removed.
     Removed,
     /// The member left at its own request.
@@ -37,12 +37,14 @@ impl DirectoryState {
 pub(super) fn state_of(
     identity: Option<&Identity>,
     rollback: Option<&str>,
-    heir: Option<u64>,
+    successor_cluster: Option<u64>,
     is_corrupt: bool,
 ) -> DirectoryState {
     let Some(identity) = identity else { return DirectoryState::New };
-    if let Some(heir) = heir.filter(|_| identity.standing != MembershipStatus::Left) {
-        return DirectoryState::Superseded { heir };
+    if let Some(successor_cluster) =
+        successor_cluster.filter(|_| identity.standing != MembershipStatus::Left)
+    {
+        return DirectoryState::Superseded { successor_cluster };
     }
     if let Some(line) = rollback {
         let last = line

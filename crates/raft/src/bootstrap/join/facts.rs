@@ -47,7 +47,7 @@ impl JoinFacts {
         JoinInputs {
             state: self.state,
             may_bootstrap: self.may_bootstrap,
-            founder: initial_member_identity(config),
+            initial_member: initial_member_identity(config),
             is_lone: config.initial_cluster.len() == 1,
             has_seeds: self.has_seeds,
             past: self.past,
@@ -78,17 +78,17 @@ impl JoinProcedure<'_> {
         let config = self.config;
         let identity = directory.identity();
         let is_corrupt = matches!(self.settings.finding, Some(RestartCause::Corrupt(_)));
-        let heir = blocking(|| directory.heir())?;
+        let successor_cluster = blocking(|| directory.successor_cluster())?;
         let rollback = blocking(|| directory.boot_record(BootRecord::RolledBack))?;
         let mut facts = JoinFacts {
             state: state_of(
                 identity.as_ref(),
                 rollback.as_deref(),
-                heir.as_ref().map(|it| it.cluster),
+                successor_cluster.as_ref().map(|it| it.cluster),
                 is_corrupt,
             ),
             identity,
-            may_bootstrap: self.may_bootstrap() && heir.is_none(),
+            may_bootstrap: self.may_bootstrap() && successor_cluster.is_none(),
             has_seeds: false,
             past: blocking(|| directory.past())?,
             answers: Vec::new(),
@@ -105,7 +105,9 @@ impl JoinProcedure<'_> {
             facts.boot = Some(boot);
         }
         let mut seeds = blocking(|| (self.settings.seeds)());
-        seeds.extend(heir.into_iter().flat_map(|heir| heir.peer_urls));
+        seeds.extend(
+            successor_cluster.into_iter().flat_map(|successor_cluster| successor_cluster.peer_urls),
+        );
         seeds.extend(facts.marker().into_iter().flat_map(Marker::peer_urls));
         facts.has_seeds = seeds.iter().any(|url| !config.advertise_peer_urls.contains(url));
         // An initial member may know of a cluster that no seed points to.
@@ -146,7 +148,7 @@ impl JoinProcedure<'_> {
         if !facts.may_bootstrap || !is_listed || facts.past.is_some() || facts.identity.is_some() {
             return Ok(None);
         }
-        let incarnation = blocking(|| directory.founder())?;
+        let incarnation = blocking(|| directory.bootstrap_incarnation())?;
         Ok(Some(InitialMemberIdentity { cluster, member: member.0, incarnation }))
     }
 
@@ -166,7 +168,11 @@ impl JoinProcedure<'_> {
             token: settings.token.clone(),
             owner: blocking(|| Owner::of(directory)),
             offer: own.map(|own| own.incarnation.0),
-            founders: config.initial_cluster.iter().map(|(name, urls)| agent(name, urls)).collect(),
+            initial_members: config
+                .initial_cluster
+                .iter()
+                .map(|(name, urls)| agent(name, urls))
+                .collect(),
             fault: config.bootstrap_fault.clone(),
             policy: config.bootstrap_policy,
             memory: ClusterRecord::None,
@@ -258,7 +264,7 @@ async fn ask_backups(settings: &BootSettings, config: &Config, boot: &mut BootIn
                     Some(fault) => ClusterRecord::Unknown(fault.clone()),
                     None => ClusterRecord::Formed(Marker {
                         cluster: HexId(backup.cluster),
-                        members: boot.founders.clone(),
+                        members: boot.initial_members.clone(),
                         revision: backup.revision,
                         ..Marker::default()
                     }),

@@ -137,10 +137,12 @@ impl BootMonitor {
         members: Option<Vec<ProcessIdentity>>,
     ) -> Result<(), String> {
         let local = &self.shared.local;
-        if let Some(heir) = known.as_ref().filter(|known| known.supersedes(local.cluster)) {
+        if let Some(successor_cluster) =
+            known.as_ref().filter(|known| known.supersedes(local.cluster))
+        {
             local.record_successor(KnownCluster {
-                cluster: heir.cluster.0,
-                peer_urls: heir.peer_urls().collect(),
+                cluster: successor_cluster.cluster.0,
+                peer_urls: successor_cluster.peer_urls().collect(),
             });
             return Ok(());
         }
@@ -149,7 +151,7 @@ impl BootMonitor {
         let own = Marker {
             cluster: HexId(local.cluster),
             members,
-            founders: Vec::new(),
+            initial_members: Vec::new(),
             revision: local.machine.store.current_revision() / REVISION_STEP * REVISION_STEP,
             superseded: parents.into_iter().map(HexId).collect(),
             is_forced: self.is_forced,
@@ -250,7 +252,7 @@ fn renewed(mut own: Marker, known: Option<&Marker>) -> Result<Marker, String> {
     let Some(known) = known else { return Ok(own) };
     let urls: Vec<String> = known.peer_urls().collect();
     if known.cluster == own.cluster {
-        own.founders.clone_from(&known.founders);
+        own.initial_members.clone_from(&known.initial_members);
     } else if !own.supersedes(known.cluster.0) && !own.members.iter().any(|it| it.is_at(&urls)) {
         return Err(format!(
             "the witness belongs to cluster {:x}; give each cluster its own witness",

@@ -72,13 +72,13 @@ impl SeedResponse {
     }
 }
 
-/// Queries all seeds concurrently, as `founder` if this is an initial member. Returns the responses that arrived in
+/// Queries all seeds concurrently, as `initial_member` if this is an initial member. Returns the responses that arrived in
 /// time, in seed order.
 pub(super) async fn probe(
     dialer: &Dialer,
     seeds: &[String],
     own: &[String],
-    founder: Option<&InitialMemberIdentity>,
+    initial_member: Option<&InitialMemberIdentity>,
     limit: Duration,
 ) -> Vec<SeedResponse> {
     let mut addresses: Vec<PeerAddress> = Vec::new();
@@ -90,7 +90,7 @@ pub(super) async fn probe(
         }
     }
     let asked = addresses.into_iter().map(|address| async move {
-        let asking = tokio::time::timeout(limit, survey(dialer, &address, founder)).await;
+        let asking = tokio::time::timeout(limit, survey(dialer, &address, initial_member)).await;
         match asking.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())) {
             Ok((found, presence)) => Some(SeedResponse { address, found, presence }),
             Err(error) => {

@@ -44,9 +44,10 @@ pub(super) async fn is_missed(config: &Config, directory: &DataDir) -> Result<bo
     let own = &config.advertise_peer_urls;
     let Ok(answers) = discover(&config.dialer(), &peers(config)).await else { return Ok(false) };
     // No member has ID 0, so this matches by URL only.
-    let heir = answers.into_iter().find(|(_, found)| found.lineage.misses(0, own));
-    let Some((at, found)) = heir else { return Ok(false) };
-    let heir = KnownCluster { cluster: found.cluster, peer_urls: vec![at.to_string()] };
-    blocking(|| directory.record_successor(&heir))?;
+    let successor_cluster = answers.into_iter().find(|(_, found)| found.lineage.misses(0, own));
+    let Some((at, found)) = successor_cluster else { return Ok(false) };
+    let successor_cluster =
+        KnownCluster { cluster: found.cluster, peer_urls: vec![at.to_string()] };
+    blocking(|| directory.record_successor(&successor_cluster))?;
     Ok(true)
 }

@@ -123,10 +123,12 @@ impl JoinProcedure<'_> {
     ) -> Result<RoundOutcome, StartError> {
         if let Some(former) = directory.identity() {
             // The archive has to name the cluster that replaces it, which may have been recovered once more.
-            if let Some(heir) =
-                blocking(|| directory.heir())?.filter(|_| former.cluster_id != cluster)
+            if let Some(successor_cluster) =
+                blocking(|| directory.successor_cluster())?.filter(|_| former.cluster_id != cluster)
             {
-                blocking(|| directory.record_successor(&KnownCluster { cluster, ..heir }))?;
+                blocking(|| {
+                    directory.record_successor(&KnownCluster { cluster, ..successor_cluster })
+                })?;
             }
             self.archive(directory)?;
             self.free_space(cluster, space)?;

@@ -48,7 +48,7 @@ pub(super) fn note_recovered_cluster(
     directory: &DataDir,
     is_silent: bool,
 ) -> Result<(), StartError> {
-    let record = BootRecord::HeirSilent;
+    let record = BootRecord::SuccessorSilent;
     if blocking(|| directory.boot_record(record))?.is_some() != is_silent {
         blocking(|| directory.set_boot_record(record, is_silent.then_some("silent")))?;
     }

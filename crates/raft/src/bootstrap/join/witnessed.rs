@@ -40,14 +40,14 @@ impl JoinProcedure<'_> {
             return RoundOutcome::After { reason, hint: Some(PAUSE_MIN) };
         }
         let cluster = rand::rng().random_range(1..=u64::MAX);
-        let founders = ready.iter().map(|(agent, incarnation)| InitialMember {
+        let initial_members = ready.iter().map(|(agent, incarnation)| InitialMember {
             id: HexId(joining_member_id(&agent.peer_urls, cluster).0),
             peer_urls: agent.peer_urls.clone(),
             incarnation: *incarnation,
         });
         let marker = Marker {
             cluster: HexId(cluster),
-            founders: founders.collect(),
+            initial_members: initial_members.collect(),
             members: ready.into_iter().map(|(agent, _)| agent).collect(),
             is_forced: self.config.bootstrap_policy == BootstrapPolicy::Force,
             ..Marker::default()

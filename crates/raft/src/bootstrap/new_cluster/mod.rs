@@ -122,7 +122,7 @@ impl<'a> InitialClusterBootstrap<'a> {
     ) -> Result<BootstrapAgreement, StartError> {
         let (cluster, member) = initial_member_identity(self.config);
         if !self.others.is_empty() {
-            let incarnation = blocking(|| directory.founder())?;
+            let incarnation = blocking(|| directory.bootstrap_incarnation())?;
             let own = InitialMemberIdentity { cluster, member: member.0, incarnation };
             discovery_server.present(Some(own));
             let agreement = self.ask_until(&own, discovery_server, limit, tell).await;
@@ -151,12 +151,13 @@ impl<'a> InitialClusterBootstrap<'a> {
                 self.others.iter().map(|other| other.heard.clone()).collect();
             match judge(&heard, is_majority_enough) {
                 BootstrapDecision::Begin => return BootstrapAgreement::Reached,
-                BootstrapDecision::Bootstrapped(founder) => {
-                    let at = self.others[founder].at.clone();
+                BootstrapDecision::Bootstrapped(initial_member) => {
+                    let at = self.others[initial_member].at.clone();
                     return BootstrapAgreement::Bootstrapped(at.expect("the peer has responded"));
                 }
-                BootstrapDecision::Recovered(founder, cluster) => {
-                    let at = self.others[founder].at.clone().expect("the peer has responded");
+                BootstrapDecision::Recovered(initial_member, cluster) => {
+                    let at =
+                        self.others[initial_member].at.clone().expect("the peer has responded");
                     return BootstrapAgreement::Recovered { cluster, at };
                 }
                 BootstrapDecision::Wait => {}

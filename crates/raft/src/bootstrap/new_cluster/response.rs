@@ -55,23 +55,23 @@ pub(super) enum BootstrapDecision {
 /// Decides whether to bootstrap. `is_majority_enough` selects etcd's rule: a missing response does not prevent it.
 pub(super) fn judge(heard: &[ResponseHistory], is_majority_enough: bool) -> BootstrapDecision {
     let says = |bootstrap_status: BootstrapResponse| {
-        heard.iter().position(|founder| founder.now == bootstrap_status)
+        heard.iter().position(|initial_member| initial_member.now == bootstrap_status)
     };
     if says(BootstrapResponse::Recorded).is_some() {
         return BootstrapDecision::Begin;
     }
     // A recovery takes priority: a peer that still reports the old cluster has not heard of the recovery yet.
-    for (founder, heard) in heard.iter().enumerate() {
+    for (initial_member, heard) in heard.iter().enumerate() {
         if let BootstrapResponse::Recovered(cluster) = heard.now {
-            return BootstrapDecision::Recovered(founder, cluster);
+            return BootstrapDecision::Recovered(initial_member, cluster);
         }
     }
-    if let Some(founder) = says(BootstrapResponse::Bootstrapped) {
-        return BootstrapDecision::Bootstrapped(founder);
+    if let Some(initial_member) = says(BootstrapResponse::Bootstrapped) {
+        return BootstrapDecision::Bootstrapped(initial_member);
     }
     let has_begun = says(BootstrapResponse::Expected).is_some();
-    let speaks = |founder: &ResponseHistory| match founder.now {
-        BootstrapResponse::Silent(_) => has_begun && founder.has_spoken,
+    let speaks = |initial_member: &ResponseHistory| match initial_member.now {
+        BootstrapResponse::Silent(_) => has_begun && initial_member.has_spoken,
         _ => true,
     };
     if is_majority_enough || heard.iter().all(speaks) {

@@ -16,12 +16,12 @@ use crate::node::Node;
 use crate::peer::{DiscoveryServer, InitialMemberIdentity};
 
 /// The initial members of one cluster, none of them started.
-async fn founders(count: usize) -> Vec<(Config, TempDir)> {
+async fn initial_members(count: usize) -> Vec<(Config, TempDir)> {
     let sockets = listeners(count).await;
     let named = sockets.iter().enumerate();
-    let founders = named.map(|(number, (_, url))| (format!("m{number}"), vec![url.clone()]));
-    let founders = founders.collect();
-    let plan = Plan { founders, join: false, snapshot_count: 100_000, catchup: 100_000 };
+    let initial_members = named.map(|(number, (_, url))| (format!("m{number}"), vec![url.clone()]));
+    let initial_members = initial_members.collect();
+    let plan = Plan { initial_members, join: false, snapshot_count: 100_000, catchup: 100_000 };
     let with_directory = sockets.into_iter().map(|(listener, url)| {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let config = config(&plan, directory.path(), listener, &url);
@@ -44,7 +44,7 @@ async fn started(config: Config) -> Node {
 /// Responds as an empty initial member, without ever querying the others.
 async fn only_answers(config: &Config) {
     let directory = DataDir::open(&config.data_dir).expect("an empty directory");
-    let incarnation = directory.founder().expect("a disk");
+    let incarnation = directory.bootstrap_incarnation().expect("a disk");
     let (cluster, member) = initial_member_identity(config);
     let discovery_server = DiscoveryServer::new();
     discovery_server.present(Some(InitialMemberIdentity {
@@ -63,9 +63,9 @@ async fn begun((config, directory): (Config, TempDir)) -> (Node, TempDir) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn late_initial_member_is_admitted_only_with_its_own_directory() {
-    let mut founders = founders(3).await;
-    let (mut late, own) = founders.pop().expect("three");
-    let others = join_all(founders.into_iter().map(begun));
+    let mut initial_members = initial_members(3).await;
+    let (mut late, own) = initial_members.pop().expect("three");
+    let others = join_all(initial_members.into_iter().map(begun));
     // The late member responded to the others, but stopped before it had their responses.
     let mut running = tokio::select! {
         running = others => running,
@@ -88,16 +88,16 @@ async fn late_initial_member_is_admitted_only_with_its_own_directory() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn initial_member_resumes_bootstrap_after_a_crash_before_its_first_entry() {
-    let founders = founders(3).await;
+    let initial_members = initial_members(3).await;
     tokio::select! {
-        agreed = joined(&founders[0].0) => agreed.expect("the other members are empty"),
-        () = only_answers(&founders[1].0) => unreachable!("the responder never returns"),
-        () = only_answers(&founders[2].0) => unreachable!("the responder never returns"),
+        agreed = joined(&initial_members[0].0) => agreed.expect("the other members are empty"),
+        () = only_answers(&initial_members[1].0) => unreachable!("the responder never returns"),
+        () = only_answers(&initial_members[2].0) => unreachable!("the responder never returns"),
     }
-    let directory = DataDir::open(&founders[0].0.data_dir).expect("its own");
+    let directory = DataDir::open(&initial_members[0].0.data_dir).expect("its own");
     assert!(directory.identity().is_some_and(|identity| !identity.has_log));
     drop(directory);
-    let running = join_all(founders.into_iter().map(begun)).await;
+    let running = join_all(initial_members.into_iter().map(begun)).await;
     put(&running[2].0, "a", "1").await;
     for (node, _) in &running {
         node.shutdown().await;
@@ -107,7 +107,7 @@ async fn initial_member_resumes_bootstrap_after_a_crash_before_its_first_entry()
 /// Regression test: the member waited for itself, because its listed address led back to it under another ID.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn initial_member_may_advertise_another_spelling_of_its_listed_address() {
-    let (mut config, directory) = founders(1).await.pop().expect("one");
+    let (mut config, directory) = initial_members(1).await.pop().expect("one");
     config.name = "m0".to_owned();
     let advertised = config.advertise_peer_urls[0].replace("127.0.0.1", "localhost");
     assert!(!config.advertise_peer_urls.contains(&advertised));

@@ -207,7 +207,8 @@ mod tests {
         }
         let gone = Discovered { removed: vec![1], ..found };
         assert_eq!(weighed(&gone), PeerStatus::RemovedThisMember);
-        let heir = Discovered { lineage: Lineage::default().after(7, std::iter::empty()), ..other };
-        assert_eq!(weighed(&heir), PeerStatus::RecoveredAs(8));
+        let successor_cluster =
+            Discovered { lineage: Lineage::default().after(7, std::iter::empty()), ..other };
+        assert_eq!(weighed(&successor_cluster), PeerStatus::RecoveredAs(8));
     }
 }

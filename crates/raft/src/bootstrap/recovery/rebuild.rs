@@ -162,7 +162,7 @@ impl Survivor {
         made: &Replacement,
     ) -> Result<LogId, RecoverError> {
         let own = self.identity.member_id.0;
-        let heir = self.directory.heir()?;
+        let successor_cluster = self.directory.successor_cluster()?;
         {
             let mut known = machine.membership.write();
             // Any open operation concerned members that are now lost.
@@ -171,8 +171,8 @@ impl Survivor {
             let lost = stored.nodes().filter(|(id, _)| **id != own).map(|(id, peer)| (*id, peer));
             known.lineage = known.lineage.after(self.identity.cluster_id, lost);
             // The cluster of an earlier recovery was lost. Supersede it too, so that its remaining members stop.
-            if let Some(heir) = heir {
-                known.lineage = known.lineage.after(heir.cluster, std::iter::empty());
+            if let Some(successor_cluster) = successor_cluster {
+                known.lineage = known.lineage.after(successor_cluster.cluster, std::iter::empty());
             }
         }
         let known = self.membership.stored.get_node(&own).cloned().unwrap_or_default();

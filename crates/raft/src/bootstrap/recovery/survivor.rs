@@ -75,9 +75,12 @@ impl Survivor {
         let Some(identity) = directory.identity() else {
             return Err(RecoverError::NoMember { path });
         };
-        let is_recovered_cluster_silent = directory.boot_record(BootRecord::HeirSilent)?.is_some();
-        if let Some(heir) = directory.heir()?.filter(|_| !is_recovered_cluster_silent) {
-            return Err(RecoverError::AlreadyRecovered { cluster: heir.cluster });
+        let is_recovered_cluster_silent =
+            directory.boot_record(BootRecord::SuccessorSilent)?.is_some();
+        if let Some(successor_cluster) =
+            directory.successor_cluster()?.filter(|_| !is_recovered_cluster_silent)
+        {
+            return Err(RecoverError::AlreadyRecovered { cluster: successor_cluster.cluster });
         }
         if identity.standing != MembershipStatus::Member
             && !is_recovered_cluster_silent

@@ -10,8 +10,8 @@ const SLOW_SYNC: Duration = Duration::from_millis(500);
 /// Slows down every fsync of both followers, kills the leader, and writes through a survivor.
 async fn slow_followers_elect_a_leader(pre_vote: bool) {
     let sockets = listeners(3).await;
-    let founders = sockets.iter().map(|(_, url)| (url.clone(), vec![url.clone()])).collect();
-    let plan = Plan { founders, join: false, snapshot_count: 100_000, catchup: 100_000 };
+    let initial_members = sockets.iter().map(|(_, url)| (url.clone(), vec![url.clone()])).collect();
+    let plan = Plan { initial_members, join: false, snapshot_count: 100_000, catchup: 100_000 };
     let is_slow = Arc::new(AtomicBool::new(false));
     let mut members = Vec::new();
     for (listener, url) in sockets {

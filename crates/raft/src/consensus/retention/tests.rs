@@ -68,11 +68,11 @@ async fn a_member_needs_one_snapshot_however_much_is_written_during_the_transfer
     };
     until("the first purge", || purged() > 0).await;
     let (listener, url) = listeners(1).await.pop().expect("one socket");
-    let mut founders = plan.founders.clone();
-    founders.push(("m1".to_owned(), vec![url.clone()]));
+    let mut initial_members = plan.initial_members.clone();
+    initial_members.push(("m1".to_owned(), vec![url.clone()]));
     // Entries from before the learner existed are gone, so it needs a snapshot.
     answered(async || node.member_add(vec![url.clone()], true).await).await.expect("added");
-    let joining = Plan { founders, join: true, ..plan };
+    let joining = Plan { initial_members, join: true, ..plan };
     let directory = tempfile::tempdir().expect("a temporary directory");
     let (installation, held) = mpsc::channel();
     let hooks = Arc::new(SlowInstallation(Mutex::new(held)));

@@ -127,8 +127,8 @@ fn a_member_that_never_started_is_adopted() {
     };
     assert_eq!(decided(std::slice::from_ref(&added)), AdmissionDecision::Adopt(4));
     // An initial member that this leader has never seen may still have acknowledged writes.
-    let founder = MemberView { votes: true, ..added.clone() };
-    assert_eq!(decided(std::slice::from_ref(&founder)), AdmissionDecision::Replace(4));
+    let initial_member = MemberView { votes: true, ..added.clone() };
+    assert_eq!(decided(std::slice::from_ref(&initial_member)), AdmissionDecision::Replace(4));
     // Its incarnation is known, so it has started, and the requester is a different disk.
     let met = MemberView { incarnation: Some([9; 16]), ..added };
     assert_eq!(decided(&[met]), AdmissionDecision::Replace(4));
@@ -242,7 +242,7 @@ fn join_request_replaces_a_predecessor_that_died_while_joining() {
 fn discovery_token_size_limits_admission_but_removes_no_member() {
     for (states, has_room) in [("aa", true), ("aaa", false), ("aaaa", true), ("aaaaa", false)] {
         let mut now = cluster(states, None);
-        now.platform.founding_size = Some(3);
+        now.platform.bootstrap_size = Some(3);
         assert_eq!(decided_in(&now) == AdmissionDecision::Join, has_room, "{states}");
         assert_eq!(crate::membership::removals::due(&now, HOUR), []);
     }

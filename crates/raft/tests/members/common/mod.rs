@@ -61,7 +61,7 @@ pub struct Member {
 
 #[derive(Clone)]
 pub struct Plan {
-    pub founders: Vec<(String, Vec<String>)>,
+    pub initial_members: Vec<(String, Vec<String>)>,
     pub join: bool,
     pub snapshot_count: u64,
     pub catchup: u64,
@@ -90,7 +90,7 @@ pub fn config(plan: &Plan, directory: &Path, listener: TcpListener, url: &str) -
         peer_tls: None,
         peer_local_address: None,
         advertise_peer_urls: vec![url.to_owned()],
-        initial_cluster: plan.founders.clone(),
+        initial_cluster: plan.initial_members.clone(),
         initial_cluster_token: "test".to_owned(),
         bootstrap_fault: None,
         // Members are started one after the other here.
@@ -134,7 +134,8 @@ pub fn joining(
     name: &str,
     seeds: &[String],
 ) -> Config {
-    let plan = Plan { founders: Vec::new(), join: true, snapshot_count: 100_000, catchup: 100_000 };
+    let plan =
+        Plan { initial_members: Vec::new(), join: true, snapshot_count: 100_000, catchup: 100_000 };
     with_seeds(config(&plan, directory, listener, url), name, seeds)
 }
 
@@ -178,7 +179,7 @@ pub async fn found(name: &str) -> Member {
     let (listener, url) = listeners(1).await.pop().expect("one socket");
     let directory = tempfile::tempdir().expect("a temporary directory");
     let plan = Plan {
-        founders: vec![(name.to_owned(), vec![url.clone()])],
+        initial_members: vec![(name.to_owned(), vec![url.clone()])],
         join: false,
         snapshot_count: 100_000,
         catchup: 100_000,
@@ -214,12 +215,12 @@ pub async fn start_with(config: Config, directory: TempDir, url: String) -> Memb
 
 pub async fn cluster(count: usize, snapshot_count: u64, catchup: u64) -> (Plan, Vec<Member>) {
     let sockets = listeners(count).await;
-    let founders = sockets
+    let initial_members = sockets
         .iter()
         .enumerate()
         .map(|(number, (_, url))| (format!("m{number}"), vec![url.clone()]))
         .collect();
-    let plan = Plan { founders, join: false, snapshot_count, catchup };
+    let plan = Plan { initial_members, join: false, snapshot_count, catchup };
     let mut members = Vec::new();
     for (listener, url) in sockets {
         members.push(start(&plan, listener, url).await);

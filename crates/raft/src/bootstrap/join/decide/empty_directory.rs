@@ -15,7 +15,7 @@ use crate::peer::DiskState;
 pub(super) fn agreed_member_id(now: &JoinInputs<'_>) -> Option<MemberId> {
     let marker = now.marker().filter(|marker| !now.is_over(marker.cluster.0))?;
     let offer = now.boot?.offer?;
-    marker.founders.iter().find(|it| it.incarnation == offer).map(|it| MemberId(it.id.0))
+    marker.initial_members.iter().find(|it| it.incarnation == offer).map(|it| MemberId(it.id.0))
 }
 
 pub(super) fn decide(now: &JoinInputs<'_>) -> JoinAction {
@@ -55,7 +55,7 @@ pub(super) fn decide(now: &JoinInputs<'_>) -> JoinAction {
 /// member that is starting now, or was admitted to an existing cluster, possibly one that this member bootstrapped
 /// before it lost its disk.
 fn is_of_a_cluster(now: &JoinInputs<'_>, answer: &SeedResponse) -> bool {
-    !answer.is_empty() && (now.is_lone || answer.found.cluster != now.founder.0)
+    !answer.is_empty() && (now.is_lone || answer.found.cluster != now.initial_member.0)
 }
 
 /// Decides when a cluster has existed and no responding member has its data.
@@ -75,9 +75,10 @@ fn formed(now: &JoinInputs<'_>, boot: &BootInputs, marker: &Marker) -> JoinActio
     }
     let present: Vec<&ProcessIdentity> =
         now.answers.iter().filter_map(SeedResponse::agent).chain([&boot.agent]).collect();
-    let founders = if is_forced && boot.fault.is_none() { &boot.founders[..] } else { &[] };
+    let initial_members =
+        if is_forced && boot.fault.is_none() { &boot.initial_members[..] } else { &[] };
     let absent = |awaited| absentee(awaited, &present, &boot.platform);
-    if let Some(absent) = absent(&marker.members).or_else(|| absent(founders)) {
+    if let Some(absent) = absent(&marker.members).or_else(|| absent(initial_members)) {
         return JoinAction::Wait(format!(
             "{used}; {absent} does not answer and may have the data; start it, or restore a backup"
         ));
@@ -110,7 +111,8 @@ fn first_bootstrap(now: &JoinInputs<'_>, boot: &BootInputs) -> JoinAction {
 /// Volumes outlive a StatefulSet and its ConfigMap. After a reinstall, a pod that has not answered may therefore hold
 /// the only copy of a cluster that the witness does not know.
 fn await_silent_pods(now: &JoinInputs<'_>, boot: &BootInputs) -> Option<JoinAction> {
-    let initial = boot.founders.iter().map(|it| &it.name).filter(|_| boot.witness_may_be_new);
+    let initial =
+        boot.initial_members.iter().map(|it| &it.name).filter(|_| boot.witness_may_be_new);
     // Only a StatefulSet has desired names, and pods that keep their volumes.
     let pods = boot.platform.desired_names.as_ref().and(boot.platform.existing_names.as_ref());
     let mut silent: BTreeSet<&str> =
@@ -129,28 +131,28 @@ fn await_silent_pods(now: &JoinInputs<'_>, boot: &BootInputs) -> Option<JoinActi
 
 /// Proposes the initial members to the witness. A durable witness needs a majority of them, a volatile one all.
 fn propose(now: &JoinInputs<'_>, boot: &BootInputs, is_durable: bool) -> JoinAction {
-    let offer_of = |founder: &ProcessIdentity| {
-        if founder.name == boot.agent.name {
+    let offer_of = |initial_member: &ProcessIdentity| {
+        if initial_member.name == boot.agent.name {
             return boot.offer;
         }
         let told = now.answers.iter().filter_map(|answer| answer.presence.as_ref());
-        told.filter(|it| it.agent.name == founder.name).find_map(|it| match it.holding {
+        told.filter(|it| it.agent.name == initial_member.name).find_map(|it| match it.holding {
             DiskState::Empty { offer } => offer,
             _ => None,
         })
     };
     let ready: Vec<_> =
-        boot.founders.iter().filter_map(|it| Some((it.clone(), offer_of(it)?))).collect();
+        boot.initial_members.iter().filter_map(|it| Some((it.clone(), offer_of(it)?))).collect();
     // Copies of one empty directory share an incarnation and would all take the same member ID.
     let distinct: BTreeSet<_> = ready.iter().map(|(_, offer)| offer).collect();
     if distinct.len() < ready.len() {
         return JoinAction::Wait("several initial members have copies of the same data directory; empty those directories".to_owned());
     }
-    let all = boot.founders.len();
+    let all = boot.initial_members.len();
     if ready.len() > all / 2 && (is_durable || ready.len() == all) {
         return JoinAction::Propose(ready);
     }
-    let missing = boot.founders.iter().filter(|it| offer_of(it).is_none());
+    let missing = boot.initial_members.iter().filter(|it| offer_of(it).is_none());
     let missing: Vec<&str> = missing.map(|it| it.name.as_str()).collect();
     JoinAction::Wait(format!(
         "waiting for initial members: {}; start them, or correct --initial-cluster",

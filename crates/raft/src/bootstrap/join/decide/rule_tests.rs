@@ -69,16 +69,16 @@ fn decided(
     let mut boot = BootInputs {
         agent: agent("a"),
         offer: Some([1; 16]),
-        founders: agents(),
+        initial_members: agents(),
         ..BootInputs::default()
     };
     change(&mut boot);
     decide(&JoinInputs {
         state,
         may_bootstrap: boot.policy != BootstrapPolicy::Never,
-        founder: INITIAL_MEMBER,
-        is_lone: boot.founders.len() == 1,
-        has_seeds: boot.founders.len() > 1,
+        initial_member: INITIAL_MEMBER,
+        is_lone: boot.initial_members.len() == 1,
+        has_seeds: boot.initial_members.len() > 1,
         past: None,
         own: (state != New).then_some(INITIAL_MEMBER),
         answers,
@@ -131,15 +131,18 @@ fn rule_3_member_that_left_rejoins_only_when_named() {
 
 #[test]
 fn rule_4_superseded_data_is_kept_until_the_recovered_cluster_admits_the_member() {
-    let mut heir = quorate();
-    (heir.found.cluster, heir.found.lineage) =
+    let mut successor_cluster = quorate();
+    (successor_cluster.found.cluster, successor_cluster.found.lineage) =
         (9, Lineage::default().after(CLUSTER, std::iter::empty()));
-    let noted = plainly(Valid, &[quorate(), heir.clone()]);
+    let noted = plainly(Valid, &[quorate(), successor_cluster.clone()]);
     assert!(matches!(noted, JoinAction::Supersede(KnownCluster { cluster: 9, .. })), "{noted:?}");
     let fence = ClusterRecord::Formed(Marker { superseded: vec![HexId(CLUSTER)], ..marker() });
     waits(&decided(Valid, &[], |it| it.memory = fence), "keeps its data");
-    let superseded = DirectoryState::Superseded { heir: 9 };
-    assert_eq!(plainly(superseded, &[quorate(), heir]), JoinAction::JoinRequest { cluster: 9 });
+    let superseded = DirectoryState::Superseded { successor_cluster: 9 };
+    assert_eq!(
+        plainly(superseded, &[quorate(), successor_cluster]),
+        JoinAction::JoinRequest { cluster: 9 }
+    );
     assert_eq!(
         plainly(superseded, &[quorate()]),
         JoinAction::AwaitRecoveredCluster { recovers: false }
@@ -149,7 +152,7 @@ fn rule_4_superseded_data_is_kept_until_the_recovered_cluster_admits_the_member(
 #[test]
 fn rule_4_auto_recovers_from_superseded_data_only_if_it_is_the_last_copy() {
     let recovers = |answers: &[SeedResponse], has_backup| {
-        let action = decided(DirectoryState::Superseded { heir: 9 }, answers, |it| {
+        let action = decided(DirectoryState::Superseded { successor_cluster: 9 }, answers, |it| {
             it.memory = ClusterRecord::Formed(Marker { cluster: HexId(9), ..marker() });
             (it.recovers, it.has_backup) = (true, has_backup);
         });
@@ -198,7 +201,7 @@ fn rule_5_scaled_in_member_does_not_rejoin() {
 fn rule_6_removed_member_rejoins_when_desired() {
     let told = [running(&[2, 3], Running { dismissed: vec![1], ..quorum() })];
     assert_eq!(plainly(Removed, &told), JoinAction::Archive);
-    assert_eq!(decided(Removed, &told, |it| it.founders.truncate(1)), JoinAction::StayOut);
+    assert_eq!(decided(Removed, &told, |it| it.initial_members.truncate(1)), JoinAction::StayOut);
     assert_eq!(
         decided(Removed, &told, |it| it.platform.desired_size = Some(2)),
         JoinAction::StayOut
@@ -239,7 +242,8 @@ fn rule_10_corrupt_data_is_kept_without_a_quorum() {
 fn rule_11_only_member_needs_a_backup_and_permission_to_restore() {
     let alone = |recovers, has_backup| {
         decided(Corrupt, &[], |it| {
-            (it.founders, it.recovers, it.has_backup) = (vec![agent("a")], recovers, has_backup)
+            (it.initial_members, it.recovers, it.has_backup) =
+                (vec![agent("a")], recovers, has_backup)
         })
     };
     assert_eq!(
@@ -252,8 +256,9 @@ fn rule_11_only_member_needs_a_backup_and_permission_to_restore() {
 #[test]
 fn rule_12_a_listed_member_starts_as_itself_only_on_the_disk_that_was_agreed() {
     let agreed = |incarnation| {
-        let founders = vec![InitialMember { id: HexId(7), peer_urls: Vec::new(), incarnation }];
-        witnessed(ClusterRecord::Formed(Marker { founders, ..marker() }), &[quorate()])
+        let initial_members =
+            vec![InitialMember { id: HexId(7), peer_urls: Vec::new(), incarnation }];
+        witnessed(ClusterRecord::Formed(Marker { initial_members, ..marker() }), &[quorate()])
     };
     assert_eq!(agreed([1; 16]), JoinAction::Begin(MemberId(7)));
     assert_eq!(agreed([2; 16]), CLAIM);
@@ -334,7 +339,8 @@ fn rule_16_force_waits_for_all_members_of_the_marker() {
         [(None, vec![]), (Some(String::new()), vec![]), (None, vec![HexId(CLUSTER)])]
     {
         let action = decided(New, &[], |it| {
-            (it.policy, it.founders, it.fault) = (BootstrapPolicy::Force, vec![agent("a")], fault);
+            (it.policy, it.initial_members, it.fault) =
+                (BootstrapPolicy::Force, vec![agent("a")], fault);
             it.memory = ClusterRecord::Formed(Marker { superseded, ..marker() });
         });
         waits(&action, "b at http://b:1 does not answer");
@@ -346,9 +352,11 @@ fn rules_11_and_16_backup_is_restored_only_with_a_size_and_no_cluster_contact() 
     for (state, step) in [(New, JoinAction::Recreate), (Corrupt, JoinAction::Archive)] {
         let alone = |size, callers| {
             decided(state, &[], |it| {
-                it.founders.truncate(1);
-                it.memory =
-                    ClusterRecord::Formed(Marker { members: it.founders.clone(), ..marker() });
+                it.initial_members.truncate(1);
+                it.memory = ClusterRecord::Formed(Marker {
+                    members: it.initial_members.clone(),
+                    ..marker()
+                });
                 (it.recovers, it.has_backup, it.is_backup_only) = (true, true, true);
                 (it.platform.desired_size, it.callers) = (size, callers);
             })

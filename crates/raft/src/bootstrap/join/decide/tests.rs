@@ -27,7 +27,7 @@ fn decided(state: DirectoryState, may_bootstrap: bool, answers: &[SeedResponse])
     decide(&JoinInputs {
         state,
         may_bootstrap,
-        founder: INITIAL_MEMBER,
+        initial_member: INITIAL_MEMBER,
         own: None,
         boot: None,
         is_lone: false,
@@ -90,7 +90,7 @@ fn peer_without_a_member_list_still_indicates_a_cluster() {
         decide(&JoinInputs {
             state: DirectoryState::New,
             may_bootstrap: true,
-            founder: INITIAL_MEMBER,
+            initial_member: INITIAL_MEMBER,
             own: None,
             boot: None,
             is_lone,
@@ -116,7 +116,7 @@ fn previously_used_directory_never_bootstraps() {
             decide(&JoinInputs {
                 state: DirectoryState::New,
                 may_bootstrap: true,
-                founder: INITIAL_MEMBER,
+                initial_member: INITIAL_MEMBER,
                 own: None,
                 boot: None,
                 is_lone: true,
@@ -143,7 +143,7 @@ fn archived_member_joins_only_its_own_cluster() {
         decide(&JoinInputs {
             state: DirectoryState::New,
             may_bootstrap: true,
-            founder: INITIAL_MEMBER,
+            initial_member: INITIAL_MEMBER,
             own: None,
             boot: None,
             is_lone: false,
@@ -167,7 +167,7 @@ fn member_joins_the_recovered_cluster_even_if_the_old_one_runs() {
     let again = JoinInputs {
         state: DirectoryState::New,
         may_bootstrap: false,
-        founder: INITIAL_MEMBER,
+        initial_member: INITIAL_MEMBER,
         own: None,
         boot: None,
         is_lone: false,
@@ -187,7 +187,7 @@ fn former_member_is_archived_and_one_that_left_stays_out_without_seeds() {
     let alone = JoinInputs {
         state: left,
         may_bootstrap: true,
-        founder: INITIAL_MEMBER,
+        initial_member: INITIAL_MEMBER,
         own: None,
         boot: None,
         is_lone: true,

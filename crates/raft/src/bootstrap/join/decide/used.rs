@@ -62,7 +62,7 @@ pub(super) fn of_former_member(now: &JoinInputs<'_>) -> JoinAction {
 }
 
 /// The data stays in place until the recovered cluster grants a membership, because its only member may still fail.
-pub(super) fn of_superseded(now: &JoinInputs<'_>, heir: u64) -> JoinAction {
+pub(super) fn of_superseded(now: &JoinInputs<'_>, successor_cluster: u64) -> JoinAction {
     let Some((cluster, _)) = now.own else { return JoinAction::Archive };
     if let Some(boot) = now.boot {
         if boot.platform.excludes(&boot.agent.name) {
@@ -73,29 +73,31 @@ pub(super) fn of_superseded(now: &JoinInputs<'_>, heir: u64) -> JoinAction {
         }
     }
     let published = now.marker().filter(|it| it.supersedes(cluster)).map(|it| it.cluster.0);
-    let is_heir = |it: &&SeedResponse| {
+    let is_successor_cluster = |it: &&SeedResponse| {
         let found = &it.found;
-        let is_named = found.cluster == heir || Some(found.cluster) == published;
+        let is_named = found.cluster == successor_cluster || Some(found.cluster) == published;
         (is_named || found.lineage.is_recovered_from(cluster))
             && !found.members.is_empty()
             && !now.is_over(found.cluster)
     };
-    match now.answers.iter().filter(is_heir).max_by_key(|it| it.has_quorum()) {
+    match now.answers.iter().filter(is_successor_cluster).max_by_key(|it| it.has_quorum()) {
         Some(peer) if peer.has_quorum() => JoinAction::JoinRequest { cluster: peer.found.cluster },
         Some(peer) => no_quorum(now, peer.found.cluster),
-        None => JoinAction::AwaitRecoveredCluster { recovers: is_last_copy(now, heir) },
+        None => {
+            JoinAction::AwaitRecoveredCluster { recovers: is_last_copy(now, successor_cluster) }
+        }
     }
 }
 
-/// Whether `auto` may recover from superseded data: every member of `heir` responds and none has data. If there are
+/// Whether `auto` may recover from superseded data: every member of `successor_cluster` responds and none has data. If there are
 /// several copies, or a copy and a backup, an operator chooses.
-fn is_last_copy(now: &JoinInputs<'_>, heir: u64) -> bool {
+fn is_last_copy(now: &JoinInputs<'_>, successor_cluster: u64) -> bool {
     let Some((boot, marker)) = now.boot.zip(now.marker()) else { return false };
     let present: Vec<_> =
         now.answers.iter().filter_map(SeedResponse::agent).chain([&boot.agent]).collect();
     boot.recovers
         && !boot.has_backup
-        && marker.cluster.0 == heir
+        && marker.cluster.0 == successor_cluster
         && !now.answers.iter().any(SeedResponse::has_data)
         && absentee(&marker.members, &present, &boot.platform).is_none()
 }
@@ -113,8 +115,8 @@ fn supersede(now: &JoinInputs<'_>, cluster: u64) -> JoinAction {
         cluster: marker.cluster.0,
         peer_urls: marker.peer_urls().collect(),
     });
-    match answered.or(published).filter(|heir| heir.cluster != cluster) {
-        Some(heir) => JoinAction::Supersede(heir),
+    match answered.or(published).filter(|successor_cluster| successor_cluster.cluster != cluster) {
+        Some(successor_cluster) => JoinAction::Supersede(successor_cluster),
         None => JoinAction::Wait(format!(
             "the witness has fenced cluster {cluster:x} for a recovery that has not finished; this member \
              keeps its data. If the recovering member is lost, stop this one and run quorate recover"
@@ -167,7 +169,7 @@ fn other_owner(boot: &BootInputs) -> Option<String> {
 }
 
 fn is_initial_member(boot: &BootInputs, name: &str) -> bool {
-    boot.founders.iter().any(|founder| founder.name == name)
+    boot.initial_members.iter().any(|initial_member| initial_member.name == name)
 }
 
 fn corrupt(now: &JoinInputs<'_>, cluster: u64) -> JoinAction {
