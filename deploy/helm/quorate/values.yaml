@@ -168,7 +168,7 @@ backupStore:
   encryptTo: []
   identityFilename: ""
 
-# Fill a new cluster. Ignored once the witness knows a cluster, so it may stay enabled.
+# Fill a new cluster. Disable it after installing: if the witness is lost, the old snapshot could be restored again.
 startFromSnapshot:
   enabled: false
   # All members mount it.

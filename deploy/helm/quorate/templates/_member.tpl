@@ -41,7 +41,6 @@
 - {name: ETCD_ADVERTISE_CLIENT_URLS, value: "{{ $client }}://{{ $host }}:{{ $ports.client }}"}
 - {name: ETCD_INITIAL_ADVERTISE_PEER_URLS, value: "{{ $peer }}://{{ $host }}:{{ $ports.peer }}"}
 - {name: ETCD_LOG_LEVEL, value: {{ if .Values.image.debug }}debug{{ else }}{{ .Values.logLevel }}{{ end }}}
-{{- /* The v2 API has its own users, so the root password would not protect it. */}}
 - {name: ETCD_ENABLE_V2, value: "false"}
 {{- with .Values.initialClusterState }}
 - {name: ETCD_INITIAL_CLUSTER_STATE, value: {{ . }}}
@@ -121,7 +120,8 @@
 
 {{/*
 With startFromSnapshot, the first member restores and the others join it. This happens only while the witness
-knows no cluster: a member that loses its claim later must rejoin instead of restoring old data.
+knows no cluster and no other pod serves as a member: a member that loses its claim later must rejoin instead of
+restoring old data. The check covers at least seven pods, so that scaling up to seven changes no pod template.
 */}}
 {{- define "quorate.startScript" -}}
 {{- with .Values.startFromSnapshot -}}
@@ -130,18 +130,31 @@ knows no cluster: a member that loses its claim later must rejoin instead of res
 if [ -z "$WITNESS_MARKER" ] || [ "$ETCD_QUORUM_LOSS_POLICY" != auto ]; then
   export ETCD_INITIAL_CLUSTER_STATE=existing
 fi
+# The witness may have been deleted or emptied. This probe passes on a member, also without quorum, but not on a waiting pod.
+another_member_serves() {
+  for ordinal in {{ untilStep 1 (max 7 (int $.Values.replicaCount) | int) 1 | join " " }}; do
+    pod=${ETCD_NAME%-*}-$ordinal
+    if wget -q -T 3 -Y off -O /dev/null "http://$pod.{{ include "quorate.memberDomain" $ }}:{{ $.Values.containerPorts.metrics }}/readyz/serializable_read" 2>/dev/null; then
+      echo "startFromSnapshot is skipped: $pod is already a member of a cluster; set startFromSnapshot.enabled=false" >&2
+      return 0
+    fi
+  done
+  return 1
+}
 if [ -z "$WITNESS_MARKER" ]; then
   if [ "${ETCD_NAME##*-}" = 0 ] && ! ls "$ETCD_DATA_DIR"/member/snap/*db >/dev/null 2>&1; then
     rm -f /bitnami/etcd/restore.db
-    {{- if .backupStore }}
-    {{- $store := contains "://" .backupStore | ternary .backupStore (print "/init-snapshot/" .backupStore) }}
-    {{- $flags := prepend (.backupFlags | default list) (print "--from=" $store) }}
-    {{- with $.Values.backupStore.identityFilename }}{{ $flags = append $flags (print "--identity-file=/etc/quorate/backup/" .) }}{{ end }}
-    {{- if $.Values.backupStore.instanceCredentials }}{{ $flags = append $flags "--instance-credentials" }}{{ end }}
-    quoratectl backup export /bitnami/etcd/restore.db {{- range $flags }} {{ replace "'" "'\\''" . | squote }}{{ end }}
-    {{- else }}
-    cp {{ print "/init-snapshot/" .snapshotFilename | replace "'" "'\\''" | squote }} /bitnami/etcd/restore.db
-    {{- end }}
+    if ! another_member_serves; then
+      {{- if .backupStore }}
+      {{- $store := contains "://" .backupStore | ternary .backupStore (print "/init-snapshot/" .backupStore) }}
+      {{- $flags := prepend (.backupFlags | default list) (print "--from=" $store) }}
+      {{- with $.Values.backupStore.identityFilename }}{{ $flags = append $flags (print "--identity-file=/etc/quorate/backup/" .) }}{{ end }}
+      {{- if $.Values.backupStore.instanceCredentials }}{{ $flags = append $flags "--instance-credentials" }}{{ end }}
+      quoratectl backup export /bitnami/etcd/restore.db {{- range $flags }} {{ replace "'" "'\\''" . | squote }}{{ end }}
+      {{- else }}
+      cp {{ print "/init-snapshot/" .snapshotFilename | replace "'" "'\\''" | squote }} /bitnami/etcd/restore.db
+      {{- end }}
+    fi
   fi
 fi
 {{ end -}}
