@@ -58,6 +58,8 @@ struct PlatformCache {
     registered: Vec<InitialMember>,
     token_size: Option<usize>,
     grace_period: Option<Duration>,
+    /// Whether the last successful response excluded this pod from the StatefulSet.
+    is_scaled_in: bool,
     pods: raft::Platform,
 }
 
@@ -170,8 +172,7 @@ impl Platform {
     /// The caller bounds the time.
     async fn ask_if_scaled_in(&self, workload: &Workload) -> bool {
         // An earlier response settles the question: if the set has grown again, the next pod rejoins.
-        let is_undesired = |names: &BTreeSet<String>| !names.contains(&self.own.name);
-        let was_scaled_in = self.facts.borrow().desired_names.as_ref().is_some_and(is_undesired);
+        let was_scaled_in = self.learned.lock().is_scaled_in;
         let mut has_logged = false;
         loop {
             match workload.is_scaled_in().await {
@@ -244,7 +245,9 @@ impl Platform {
             Ok(observed) => {
                 learned.grace_period = observed.grace_period();
                 (learned.pods, learned.pod_seeds) =
-                    (workload.facts(observed), workload.seeds(observed))
+                    (workload.facts(observed), workload.seeds(observed));
+                let desired = learned.pods.desired_names.as_ref();
+                learned.is_scaled_in = desired.is_some_and(|names| !names.contains(&self.own.name));
             }
             Err(_) => learned.pods = raft::Platform::default(),
         });
