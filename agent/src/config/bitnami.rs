@@ -102,7 +102,9 @@ impl Bitnami<'_> {
             config.warnings.extend(password.map(|_| ignored));
             return Ok(());
         }
-        if password.is_none() && self.value(ALLOW_NONE)?.is_some() && !self.is_on(ALLOW_NONE)? {
+        let needs_password =
+            self.is_in_image() && self.value(ALLOW_NONE)?.is_some() && !self.is_on(ALLOW_NONE)?;
+        if needs_password && password.is_none() {
             return Err(ConfigError::Rule(format!(
                 "{ALLOW_NONE} is not yes, and there is no root password; set {ROOT_PASSWORD} or \
                  {ROOT_PASSWORD}_FILE, or set {ALLOW_NONE}=yes"

@@ -100,6 +100,11 @@ impl Config {
     /// # Errors
     /// If a setting conflicts with self-healing mode.
     pub fn for_boot(&mut self) -> Result<(), ConfigError> {
+        if self.initial_snapshot.is_some() {
+            let line = "ETCD_START_FROM_SNAPSHOT is unsafe in self-healing mode: a member that lost its \
+             disk would restore the old snapshot; unset it, and use --restore-from or quorate snapshot restore";
+            return Err(ConfigError::Rule(line.to_owned()));
+        }
         self.boot.is_on = true;
         self.falls_back_to_proxy = false;
         self.join.get_or_insert(JoinSeeds { urls: Vec::new(), file: None });

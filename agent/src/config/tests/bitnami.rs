@@ -42,6 +42,18 @@ fn unusable_password_or_unsafe_variable_fails_the_start() {
 }
 
 #[test]
+fn password_is_required_only_in_the_image() {
+    assert_eq!(password(&config_of(&[("ALLOW_NONE_AUTHENTICATION", "no")])), None);
+}
+
+#[test]
+fn self_healing_member_refuses_an_initial_snapshot() {
+    let variables = [("ETCD_START_FROM_SNAPSHOT", "yes"), ("ETCD_INIT_SNAPSHOT_FILENAME", "db")];
+    let line = config_of(&variables).for_boot().unwrap_err().to_string();
+    assert!(line.contains("unsafe in self-healing mode"), "{line}");
+}
+
+#[test]
 fn mounted_volume_is_the_default_data_directory_in_the_image() {
     let data_dir = |args: &[&str], variables: &[(&str, &str)], files: &[(&str, &str)]| {
         config(args, variables, files).data_dir.display().to_string()
