@@ -13,6 +13,10 @@ use crate::step::{self, on_path, target_dir};
 /// Seconds pip waits for the index to answer.
 const INDEX_TIMEOUT_S: &str = "20";
 
+/// The one linter that is skipped. It warns about the earlier etcd charm's options (`snapshot_count`), which must keep
+/// their underscores.
+const IGNORED_LINTER: &str = "--ignore=naming-conventions";
+
 /// Runs `charmcraft analyse`; its errors and warnings fail the command.
 pub(crate) fn run(charm: &Path) -> Result<ExitCode> {
     let charmcraft = match provide() {
@@ -26,7 +30,8 @@ pub(crate) fn run(charm: &Path) -> Result<ExitCode> {
     let home = target_dir().join("charmcraft/home");
     private(&home).with_context(|| format!("cannot create {}", home.display()))?;
     let mut command = Command::new(charmcraft);
-    command.arg("analyse").arg(charm).env("HOME", &home).env("XDG_RUNTIME_DIR", &home);
+    command.args(["analyse", IGNORED_LINTER]).arg(charm);
+    command.env("HOME", &home).env("XDG_RUNTIME_DIR", &home);
     for variable in ["XDG_STATE_HOME", "XDG_CACHE_HOME", "XDG_CONFIG_HOME", "XDG_DATA_HOME"] {
         command.env_remove(variable);
     }
