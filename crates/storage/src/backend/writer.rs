@@ -174,7 +174,9 @@ impl Writer {
                     self.vacuum.stepped(self.housekeeping, Instant::now());
                 }
                 Work::Idle => self.reclaim_space()?,
-                Work::Close => return self.sync(),
+                // SQLite checkpoints only when the last connection closes, and an idle reader may outlive the
+                // writer. The database file of a stopped member must be complete on its own.
+                Work::Close => return self.sync().and_then(|()| self.checkpoint()),
             }
         }
     }
