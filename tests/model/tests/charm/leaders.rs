@@ -61,13 +61,13 @@ pub fn bootstrap_unit_removed() {
         // Parallel mode, because a departing unit's hook waits for the other units' hooks.
         let options = Options { seed: 22, is_parallel: true, ..Options::default() };
         let etcd = Etcd::deployed_as(options, 3, &[], &[]);
-        let initial_member = etcd.eventually("a founder and that many hooks", || {
+        let initial_member = etcd.eventually("a bootstrap unit and that many hooks", || {
             etcd.model.step();
             let initial_member = etcd.peer_bag(APP).get("founder").cloned();
             initial_member.filter(|_| etcd.model.journal().len() >= hooks)
         });
         etcd.model.remove_unit(&initial_member).unwrap();
-        becomes_one_cluster(&etcd, &format!("founder removed after {hooks} hooks"));
+        becomes_one_cluster(&etcd, &format!("bootstrap unit removed after {hooks} hooks"));
         assert_eq!(etcd.units().len(), 2);
         etcd.store().put("k", "v");
     }
