@@ -19,6 +19,7 @@ use crate::change::Change;
 use crate::command::{Command, Op};
 use crate::history::{History, HistoryError};
 use crate::ids::LeaseId;
+use crate::lease::RevokedLease;
 use crate::response::{Collector, Deferred};
 use crate::store::Store;
 use crate::transaction::Transaction;
@@ -42,8 +43,8 @@ pub enum Reply {
     Compact(CompactionResponse),
     /// The reply to [`Op::LeaseGrant`].
     LeaseGrant(LeaseGrantResponse),
-    /// The reply to [`Op::LeaseRevoke`].
-    LeaseRevoke(LeaseRevokeResponse),
+    /// The reply to [`Op::LeaseRevoke`], with the leases that still existed.
+    LeaseRevoke(LeaseRevokeResponse, Vec<RevokedLease>),
     /// The reply to [`Op::Alarm`]: the alarms asked for, or the one raised or cleared.
     Alarm(AlarmResponse),
     /// The reply to [`Op::Auth`].
@@ -260,6 +261,7 @@ impl Store {
         history: &dyn History,
         changes: &mut Vec<Change>,
     ) -> Result<Reply, Failure> {
+        let mut revoked = Vec::with_capacity(leases.len());
         for id in leases {
             let Some(keys) = self.leases.revoke(*id) else {
                 if leases.len() == 1 {
@@ -274,8 +276,9 @@ impl Store {
             transaction.end();
             self.lease_checkpoints.clear(*id, changes);
             changes.push(Change::LeaseRemoved(*id));
+            revoked.push(RevokedLease { id: *id, revision: self.current, keys });
         }
-        Ok(Reply::LeaseRevoke(LeaseRevokeResponse { header: header(self.current) }))
+        Ok(Reply::LeaseRevoke(LeaseRevokeResponse { header: header(self.current) }, revoked))
     }
 
     /// Starts or ends a downgrade. Only one can be in progress: of two concurrent starts or ends, the later is

@@ -13,6 +13,17 @@ pub struct LeaseInfo {
     pub keys: Vec<Vec<u8>>,
 }
 
+/// A lease that a command has revoked.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RevokedLease {
+    /// The lease.
+    pub id: LeaseId,
+    /// The store's revision after the keys were deleted.
+    pub revision: i64,
+    /// The keys that were deleted with the lease.
+    pub keys: BTreeSet<Box<[u8]>>,
+}
+
 /// All leases.
 #[derive(Default)]
 pub(crate) struct Leases {

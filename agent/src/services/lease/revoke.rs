@@ -20,7 +20,7 @@ pub async fn revoke(member: &Member, access: &Access, raw: Bytes) -> Result<Fram
     access.check(member, |store, who| store.check_lease_revoke(who, lease)).await?;
     let command = member.command_of(access, Op::LeaseRevoke(vec![lease]))?;
     match member.propose(access, command).await? {
-        Reply::LeaseRevoke(mut response) => {
+        Reply::LeaseRevoke(mut response, _) => {
             member.complete(&mut response.header);
             Ok(Frame::encode(&response))
         }

@@ -15,6 +15,7 @@ use super::rights::{AccessType, EffectivePermissions};
 use super::{Account, Auth};
 use crate::command::Op;
 use crate::ids::LeaseId;
+use crate::key_range::KeyRange;
 use crate::store::Store;
 
 /// The authenticated user of a request; `None` for an anonymous request.
@@ -56,6 +57,18 @@ impl Auth {
         range_end: &[u8],
     ) -> Result<(), Error> {
         self.check(who, AccessType::Read, key, range_end)
+    }
+
+    /// The parts of `range` that the user may read, in ascending order.
+    ///
+    /// # Errors
+    /// As [`Self::check_read`]; `PermissionDenied` only if the user may read no part.
+    pub fn readable(&self, who: RequestUser<'_>, range: &KeyRange) -> Result<Vec<KeyRange>, Error> {
+        if !self.enabled {
+            return Ok(vec![range.clone()]);
+        }
+        let parts = self.rights(who)?.readable(range);
+        if parts.is_empty() { Err(Error::PermissionDenied) } else { Ok(parts) }
     }
 
     /// Whether the user may write the whole range.

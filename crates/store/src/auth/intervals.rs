@@ -2,6 +2,8 @@
 
 use bytes::Bytes;
 
+use crate::key_range::KeyRange;
+
 /// The exclusive end of a key interval.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum End {
@@ -77,6 +79,17 @@ impl Intervals {
                 _ => key < end.as_ref() && range_end <= end.as_ref(),
             },
         }
+    }
+
+    /// The intervals in ascending order.
+    pub fn ranges(&self) -> impl Iterator<Item = KeyRange> {
+        self.stretches.iter().map(|KeyInterval { start, end }| KeyRange {
+            start: start.clone(),
+            end: match end {
+                End::Before(end) => Some(end.clone()),
+                End::Open => None,
+            },
+        })
     }
 
     /// Whether the set is empty.

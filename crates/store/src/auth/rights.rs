@@ -4,6 +4,7 @@ use api::authpb::Permission;
 use api::authpb::permission::Type;
 
 use super::intervals::{Intervals, KeyInterval};
+use crate::key_range::KeyRange;
 
 /// The type of access to a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,6 +39,14 @@ impl EffectivePermissions {
 
     pub fn is_root(&self) -> bool {
         self.root
+    }
+
+    /// The parts of `range` that may be read, in ascending order.
+    pub fn readable(&self, range: &KeyRange) -> Vec<KeyRange> {
+        if self.root {
+            return vec![range.clone()];
+        }
+        self.read.ranges().filter_map(|granted| granted.intersection(range)).collect()
     }
 
     /// Whether all keys of the range may be read or written.

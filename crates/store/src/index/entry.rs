@@ -246,6 +246,26 @@ impl Entry {
         past as u32 + u32::from(!self.is_live())
     }
 
+    /// The number and total size of the rows, other than the live version, that survive compaction at `main`.
+    pub fn history(&self, main: i64) -> (u64, u64) {
+        let rows = self.spare_rows() as usize;
+        if rows == 0 {
+            return (0, 0);
+        }
+        let found = self.at_revision(main);
+        let survives =
+            |version: &PastVersion| version.main >= main || Some(version.revision()) == found;
+        let size = |version: PastVersion| match version.is_deletion() {
+            true => {
+                let (key, mod_revision) = (&*self.key, version.main);
+                RecordView { key, mod_revision, ..RecordView::default() }.encoded_len() as u64
+            }
+            false => u64::from(version.size),
+        };
+        let sizes = self.versions().take(rows).filter(survives).map(size);
+        sizes.fold((0, 0), |(rows, bytes), size| (rows + 1, bytes + size))
+    }
+
     /// Removes up to `rows_max` rows that compaction at `main` discards, oldest first. Returns `true` if no row is
     /// left, in which case the caller must remove the entry.
     pub fn trim(&mut self, main: i64, rows_max: usize, removed: &mut Vec<Revision>) -> bool {

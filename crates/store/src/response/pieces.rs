@@ -89,6 +89,11 @@ impl Deferred {
         Self { response, rows }
     }
 
+    /// The response without the deferred key-value pairs.
+    pub fn outline(&self) -> &Response {
+        &self.response
+    }
+
     /// The outermost header, for the caller to complete.
     pub fn header_mut(&mut self) -> &mut Option<ResponseHeader> {
         match &mut self.response {

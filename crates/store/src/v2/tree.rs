@@ -13,6 +13,7 @@ use super::ids::{Index, UnixNanos};
 use super::node::Node;
 use super::path::Path;
 use super::request::Write;
+use crate::usage::KeyUsage;
 
 /// All v2 keys and the most recent events. The root always exists and is not stored in `nodes`.
 #[derive(Debug, Default, PartialEq)]
@@ -84,6 +85,25 @@ impl Tree {
     /// Bytes of all nodes, for the quota; the same on every member.
     pub fn bytes_in_use(&self) -> u64 {
         self.bytes
+    }
+
+    /// The nodes at and below `top` in path order, hidden ones included, beginning at `from`.
+    pub fn usage<'a>(
+        &'a self,
+        top: &'a Path,
+        from: Path,
+    ) -> impl Iterator<Item = (&'a Path, &'a Node, KeyUsage<'a>)> {
+        let nodes = self.nodes_from(Bound::Included(from));
+        nodes.take_while(move |(path, _)| *path == top || path.is_below(top)).map(|(path, node)| {
+            let usage = KeyUsage {
+                key: path.as_str().as_bytes(),
+                live_bytes: cost(path, node),
+                revisions: 1,
+                is_leased: node.expires.is_some(),
+                ..KeyUsage::default()
+            };
+            (path, node, usage)
+        })
     }
 
     /// The earliest expiry time of any node. The leader must then propose the deletion.

@@ -216,6 +216,12 @@ impl Hub {
         revoked
     }
 
+    /// The first key of each watcher of the stream; nothing if the stream is closed.
+    pub fn watched_keys(&self, stream: StreamId) -> impl Iterator<Item = &[u8]> {
+        let slots = self.streams.get(stream.0).into_iter().flat_map(|it| it.watchers.values());
+        slots.map(|slot| self.watchers[*slot].span.to_request().0)
+    }
+
     /// Asks for one bookmark for all watchers of the stream, at `current` or later. It is sent as
     /// soon as all of them are synced, which may be now; a stream without watchers gets none.
     pub fn request_bookmark(&mut self, stream: StreamId, current: i64) {

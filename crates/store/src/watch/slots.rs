@@ -26,6 +26,11 @@ impl<T> Slots<T> {
         self.places[slot as usize].take().expect("removed once")
     }
 
+    /// The value in a slot, unless the slot is empty.
+    pub(super) fn get(&self, slot: u32) -> Option<&T> {
+        self.places.get(slot as usize)?.as_ref()
+    }
+
     /// All values with their numbers.
     pub(super) fn iter(&self) -> impl Iterator<Item = (u32, &T)> {
         self.places.iter().enumerate().filter_map(|(slot, v)| Some((slot as u32, v.as_ref()?)))

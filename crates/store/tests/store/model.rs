@@ -59,10 +59,23 @@ fn assert_same_state(member: &Member, model: &Model) {
     });
 }
 
+/// Adds up the usage of all keys, in steps of two rows.
+fn bytes_of_all_keys(member: &Member) -> u64 {
+    let mut bytes = 0;
+    let mut rest = Some(quorate_store::KeyRange::with_prefix(b""));
+    while let Some(range) = rest {
+        let add = |key: quorate_store::KeyUsage<'_>| bytes += key.live_bytes + key.history_bytes;
+        rest = member.store.read(|store| store.usage_step(&range, 2, add));
+    }
+    bytes
+}
+
 /// Asserts that after trimming, the database holds exactly the reachable rows, and that the quota counts exactly those.
 fn assert_trimmed_to_the_reachable(member: &mut Member, model: &Model) {
     let in_use = member.store.read(Store::bytes_in_use);
+    assert_eq!(bytes_of_all_keys(member), in_use, "before physical compaction");
     member.trim();
+    assert_eq!(bytes_of_all_keys(member), in_use, "after physical compaction");
     let rows = member.history.rows();
     let bytes: usize = rows.iter().map(|(.., record)| record.as_bytes().len()).sum();
     assert_eq!(in_use, bytes as u64);

@@ -13,7 +13,7 @@ use api::etcdserverpb::{
 };
 use api::mvccpb::KeyValue;
 use bytes::Bytes;
-use quorate_store::{Op, Outcome, Reply};
+use quorate_store::{Op, Outcome, Reply, RevokedLease};
 
 /// A version; `None` is a deletion.
 type Version = (i64, Option<KeyValue>);
@@ -80,6 +80,7 @@ impl Model {
                 Ok(Reply::LeaseGrant(LeaseGrantResponse { header, id, ttl, error: String::new() }))
             }
             Op::LeaseRevoke(ids) => {
+                let mut revoked = Vec::new();
                 for id in ids {
                     if self.leases.remove(&id.0).is_none() {
                         if ids.len() == 1 {
@@ -87,13 +88,18 @@ impl Model {
                         }
                         continue;
                     }
-                    let mut changed = false;
+                    let (mut changed, mut keys) = (false, BTreeSet::new());
                     for kv in self.live(self.current).into_iter().filter(|kv| kv.lease == id.0) {
                         self.set(&kv.key, None, &mut changed);
+                        keys.insert(kv.key[..].into());
                     }
                     self.end(changed);
+                    revoked.push(RevokedLease { id: *id, revision: self.current, keys });
                 }
-                Ok(Reply::LeaseRevoke(LeaseRevokeResponse { header: header(self.current) }))
+                Ok(Reply::LeaseRevoke(
+                    LeaseRevokeResponse { header: header(self.current) },
+                    revoked,
+                ))
             }
             other => panic!("the model does not know {other:?}"),
         }
