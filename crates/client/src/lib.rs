@@ -9,7 +9,10 @@
 //! - [`Credentials`]: certificates and a token. [`dns`]: endpoint discovery through SRV records.
 //! - [`http1`]: plain HTTP requests to the same endpoints.
 //! - [`details`]: Quorate's extension of the Status RPC.
+//! - [`usage`], [`top`]: the messages of Quorate's Diagnostics service. [`audit`]: a line of the audit log.
+//! - [`printable`]: keys and names as text that is safe in logs and terminals.
 
+pub mod audit;
 mod channel;
 mod client;
 mod connect;
@@ -22,10 +25,13 @@ mod frame;
 pub mod http1;
 mod keepalive;
 mod method;
+pub mod printable;
 mod reply;
 mod request;
 mod status;
 mod stream;
+pub mod top;
+pub mod usage;
 
 pub use channel::{Channel, block_on};
 pub use client::Client;

@@ -4,7 +4,7 @@ use http::uri::PathAndQuery;
 
 macro_rules! methods {
     ($($name:ident => $path:literal;)*) => {
-        /// A gRPC method of etcd's v3 API.
+        /// A gRPC method of etcd's v3 API, or of Quorate's Diagnostics service.
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
         #[allow(missing_docs)] // the names are etcd's
         pub enum Method {
@@ -72,6 +72,9 @@ methods! {
     Campaign => "/v3electionpb.Election/Campaign";
     Observe => "/v3electionpb.Election/Observe";
     Resign => "/v3electionpb.Election/Resign";
+    Usage => "/quoratepb.Diagnostics/Usage";
+    UsageV2 => "/quoratepb.Diagnostics/UsageV2";
+    Top => "/quoratepb.Diagnostics/Top";
 }
 
 impl Method {
@@ -80,11 +83,11 @@ impl Method {
         PathAndQuery::from_static(self.name())
     }
 
-    /// The descriptors of the method's request and response messages.
+    /// The descriptors of the method's request and response messages. Panics for the Diagnostics service.
     pub fn schema(self) -> &'static api::schema::Call {
         let (service, method) =
             self.name().trim_start_matches('/').split_once('/').expect("a service and a method");
-        api::schema::call(service, method).expect("every method is in the API schema")
+        api::schema::call(service, method).expect("every method of etcd is in the API schema")
     }
 }
 
@@ -96,7 +99,8 @@ mod tests {
     fn the_list_is_in_the_order_of_discriminants_and_known_to_the_schema() {
         for (index, method) in Method::ALL.iter().enumerate() {
             assert_eq!(*method as usize, index);
-            assert!(!method.schema().response.name.is_empty());
+            let is_own = method.name().starts_with("/quoratepb.");
+            assert!(is_own || !method.schema().response.name.is_empty());
         }
     }
 }

@@ -1,0 +1,153 @@
+//! The Usage and UsageV2 calls: space by key prefix (docs/formats/diagnostics.md).
+
+use std::cmp::Reverse;
+
+use prost::Message;
+use serde::Serialize;
+
+use crate::{Method, Request, printable};
+
+/// Enough levels to tell Kubernetes' resources apart, such as `/registry/pods/`.
+pub const DEPTH_DEFAULT: u32 = 2;
+
+/// The prefixes that fit a screen together with the lists of keys.
+pub const LIMIT_DEFAULT: u32 = 20;
+
+/// The deepest level of prefixes that a member reports.
+pub const DEPTH_MAX: u32 = 16;
+
+/// The most prefixes that a member reports.
+pub const LIMIT_MAX: u32 = 500;
+
+/// Asks for the space that the v3 keys under a prefix take.
+#[derive(Clone, PartialEq, Message)]
+pub struct UsageRequest {
+    /// Empty for all keys.
+    #[prost(bytes = "vec", tag = "1")]
+    pub prefix: Vec<u8>,
+    /// The levels of `/`-separated prefixes to report below `prefix`, up to [`DEPTH_MAX`].
+    #[prost(uint32, tag = "2")]
+    pub depth: u32,
+    /// How many of the largest prefixes to report, up to [`LIMIT_MAX`].
+    #[prost(uint32, tag = "3")]
+    pub limit: u32,
+}
+
+/// Asks for the space that v2 keys take. The credentials are those of `/v2/keys`, in the call's metadata.
+#[derive(Clone, PartialEq, Message)]
+pub struct UsageV2Request {
+    /// The prefix is the path of a directory.
+    #[prost(message, required, tag = "1")]
+    pub query: UsageRequest,
+}
+
+/// The space that the keys take which the caller may read.
+#[derive(Clone, PartialEq, Message, Serialize)]
+pub struct UsageResponse {
+    /// All keys under the requested prefix.
+    #[prost(message, required, tag = "1")]
+    pub total: Usage,
+    /// The largest prefixes, largest first. Each includes the prefixes below it.
+    #[prost(message, repeated, tag = "2")]
+    pub prefixes: Vec<Usage>,
+    /// The number of smaller prefixes that the limit left out.
+    #[prost(uint64, tag = "3")]
+    pub prefixes_omitted: u64,
+    /// The keys with the largest current version, largest first.
+    #[prost(message, repeated, tag = "4")]
+    pub largest_keys: Vec<Usage>,
+    /// The keys with the most uncompacted revisions, most first.
+    #[prost(message, repeated, tag = "5")]
+    pub most_rewritten_keys: Vec<Usage>,
+    /// The caller's permissions cover only a part of the requested prefix.
+    #[prost(bool, tag = "6")]
+    pub is_partial: bool,
+}
+
+/// The space that one prefix or one key takes.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Message, Serialize)]
+pub struct Usage {
+    /// The prefix or key.
+    #[prost(bytes = "vec", tag = "1")]
+    #[serde(serialize_with = "printable::serialize")]
+    pub name: Vec<u8>,
+    /// `name` is only the beginning of a very long key.
+    #[prost(bool, tag = "2")]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_truncated: bool,
+    /// Keys that exist now.
+    #[prost(uint64, tag = "3")]
+    pub keys: u64,
+    /// The size of the current versions, with keys and metadata.
+    #[prost(uint64, tag = "4")]
+    pub live_bytes: u64,
+    /// The size of the older versions and deletions, which a compaction frees.
+    #[prost(uint64, tag = "5")]
+    pub history_bytes: u64,
+    /// Keys with a lease or a v2 TTL.
+    #[prost(uint64, tag = "6")]
+    pub leased_keys: u64,
+    /// Versions and deletions that have not been compacted.
+    #[prost(uint64, tag = "7")]
+    pub revisions: u64,
+    /// The sum of the existing keys' versions: their writes since creation.
+    #[prost(uint64, tag = "8")]
+    pub writes: u64,
+}
+
+impl Request for UsageRequest {
+    type Response = UsageResponse;
+    const METHOD: Method = Method::Usage;
+    const READS: bool = true;
+}
+
+impl Request for UsageV2Request {
+    type Response = UsageResponse;
+    const METHOD: Method = Method::UsageV2;
+    const READS: bool = true;
+}
+
+impl Usage {
+    /// The bytes that count towards the quota.
+    pub fn bytes(&self) -> u64 {
+        self.live_bytes.saturating_add(self.history_bytes)
+    }
+}
+
+impl UsageResponse {
+    /// The prefixes with their bytes outside of any other listed prefix, largest first. No byte is counted twice.
+    pub fn disjoint_prefixes(&self) -> Vec<(&[u8], u64)> {
+        let mut shares: Vec<_> = self.prefixes.iter().map(|it| (&*it.name, it.bytes())).collect();
+        for child in &self.prefixes {
+            let contains_child = |name: &[u8]| child.name.starts_with(name) && child.name != name;
+            let ancestors = shares.iter_mut().filter(|(name, _)| contains_child(name));
+            if let Some((_, bytes)) = ancestors.max_by_key(|(name, _)| name.len()) {
+                *bytes = bytes.saturating_sub(child.bytes());
+            }
+        }
+        shares.retain(|(_, bytes)| *bytes > 0);
+        shares.sort_by_key(|(_, bytes)| Reverse(*bytes));
+        shares
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn disjoint_prefixes_leave_out_the_bytes_of_their_children() {
+        let sizes = [("/r/", 90), ("/r/pods/", 60), ("/a/", 50), ("/r/events/", 30), ("/a/b/", 1)];
+        let usage = |(name, live_bytes): (&str, u64)| Usage {
+            name: name.into(),
+            live_bytes,
+            ..Usage::default()
+        };
+        let response = UsageResponse { prefixes: sizes.map(usage).into(), ..Default::default() };
+        let expected = [("/r/pods/", 60), ("/a/", 49), ("/r/events/", 30), ("/a/b/", 1)];
+        assert_eq!(
+            response.disjoint_prefixes(),
+            expected.map(|(name, bytes)| (name.as_bytes(), bytes))
+        );
+    }
+}
