@@ -95,6 +95,20 @@ enum AdminCommand {
     /// Flush the database and report its size.
     #[command(alias = "defrag")]
     Defragment,
+    /// Report the space that keys take, by prefix. Needs neither a quorum nor a password.
+    Usage {
+        /// Count only the keys with this prefix.
+        prefix: Option<String>,
+        /// Levels of prefixes to report, by default 2.
+        #[arg(long, value_name = "levels")]
+        depth: Option<u32>,
+        /// How many of the largest prefixes to report, by default 20.
+        #[arg(long, value_name = "count")]
+        limit: Option<u32>,
+        /// Report the keys of the v2 API.
+        #[arg(long)]
+        v2: bool,
+    },
     /// Clear all alarms.
     Disarm,
     /// Set a new random password for a user and print it. Use this if the root password is lost.
@@ -212,6 +226,10 @@ fn request(verb: AdminCommand) -> (Method, String, Option<Value>) {
     match verb {
         AdminCommand::Status => (Method::GET, "/v1/status".to_owned(), None),
         AdminCommand::Snapshot { .. } => (Method::GET, "/v1/snapshot".to_owned(), None),
+        AdminCommand::Usage { prefix, depth, limit, v2 } => post(
+            "/v1/usage",
+            json!({ "prefix": prefix.unwrap_or_default(), "depth": depth, "limit": limit, "v2": v2 }),
+        ),
         AdminCommand::Leave => post("/v1/leave", json!({})),
         AdminCommand::Remove { member, reason } => {
             post("/v1/remove", json!({ "member": member, "reason": reason.as_str() }))

@@ -9,7 +9,10 @@ use hyper::body::Incoming;
 use super::calls;
 use super::error::AdminError;
 use super::response::{self, Reply};
+use crate::member::audit::AuditClass;
 use crate::member::lifecycle::Lifecycle;
+use crate::member::request::{Api, ClientIdentity, RequestContext, RequestResult};
+use transport::rpc::caller::Connection;
 
 /// Longest work on one request; a compaction that waits for its rows may take minutes.
 const CALL_TIME_MAX: Duration = Duration::from_secs(600);
@@ -35,6 +38,32 @@ enum Call {
     ReleaseLock,
     PlanRecovery,
     Recover,
+    Usage,
+}
+
+impl Call {
+    /// The operation's name in logs, and its class in the audit log.
+    fn operation(self) -> (&'static str, AuditClass) {
+        use AuditClass::{Administration, Read, Routine};
+        match self {
+            Self::Status => ("Status", Routine),
+            Self::PlanRecovery => ("PlanRecovery", Routine),
+            Self::TakeLock => ("TakeLock", Routine),
+            Self::ReleaseLock => ("ReleaseLock", Routine),
+            Self::ListAuth => ("ListAuth", Read),
+            Self::Usage => ("Usage", Read),
+            Self::Snapshot => ("Snapshot", Administration),
+            Self::Leave => ("Leave", Administration),
+            Self::Remove => ("MemberRemove", Administration),
+            Self::Compact => ("Compact", Administration),
+            Self::Defragment => ("Defragment", Administration),
+            Self::Disarm => ("Disarm", Administration),
+            Self::ResetPassword => ("ResetPassword", Administration),
+            Self::ChangeAuth => ("ChangeAuth", Administration),
+            Self::ConfirmMove => ("ConfirmMove", Administration),
+            Self::Recover => ("Recover", Administration),
+        }
+    }
 }
 
 /// Every path, with the methods it takes.
@@ -50,11 +79,12 @@ const ROUTES: &[(&str, &[(Method, Call)])] = &[
     ("/v1/auth", &[(Method::GET, Call::ListAuth), (Method::POST, Call::ChangeAuth)]),
     ("/v1/confirm-move", &[(Method::POST, Call::ConfirmMove)]),
     ("/v1/recovery", &[(Method::GET, Call::PlanRecovery), (Method::POST, Call::Recover)]),
+    ("/v1/usage", &[(Method::POST, Call::Usage)]),
     ("/v1/turn", &[(Method::POST, Call::TakeLock), (Method::DELETE, Call::ReleaseLock)]),
 ];
 
-/// Answers one request.
-pub async fn answer(lifecycle: &Arc<Lifecycle>, request: Request<Incoming>) -> Reply {
+/// Answers one request of the Unix user `uid`.
+pub async fn answer(lifecycle: &Arc<Lifecycle>, uid: u32, request: Request<Incoming>) -> Reply {
     let path = request.uri().path();
     let Some((_, methods)) = ROUTES.iter().find(|(known, _)| *known == path) else {
         let error = format!("unknown path {path}; docs/admin.md lists the paths");
@@ -69,33 +99,55 @@ pub async fn answer(lifecycle: &Arc<Lifecycle>, request: Request<Incoming>) -> R
         return response::method_not_allowed(&allowed.join(", "));
     };
     let limit = if *call == Call::Snapshot { SNAPSHOT_TIME_MAX } else { CALL_TIME_MAX };
-    match tokio::time::timeout(limit, dispatch(*call, lifecycle, request)).await {
+    // Holds the recorder and not the member, which must be dropped for a leave or a recovery to finish.
+    let recorder = lifecycle.member().map(|member| member.recorder.clone()).unwrap_or_default();
+    let mut client = ClientIdentity::of(Api::Admin, &Connection::default(), request.headers());
+    client.user = Some(format!("uid {uid}").into());
+    let (operation, class) = call.operation();
+    let mut context = RequestContext::new(&recorder, client, operation, class);
+    let outcome =
+        tokio::time::timeout(limit, dispatch(*call, lifecycle, &mut context, request)).await;
+    let reply = match outcome {
         Ok(reply) => reply,
         Err(_) => response::of::<()>(Err(AdminError::new(
             StatusCode::GATEWAY_TIMEOUT,
             "timeout",
             format!("timed out after {} s; the operation may still be running", limit.as_secs()),
         ))),
+    };
+    context.finish(RequestResult::Http(reply.status()), context.elapsed(), 0);
+    if matches!(call, Call::Leave | Call::Recover) {
+        // The member has flushed for the last time, and the process may exit or restart next.
+        recorder.flush().await;
     }
+    reply
 }
 
-async fn dispatch(call: Call, lifecycle: &Arc<Lifecycle>, request: Request<Incoming>) -> Reply {
+async fn dispatch(
+    call: Call,
+    lifecycle: &Arc<Lifecycle>,
+    context: &mut RequestContext<'_>,
+    request: Request<Incoming>,
+) -> Reply {
     match call {
         Call::Status => response::of(Ok(super::status::status(lifecycle).await)),
         Call::Snapshot => {
             calls::snapshot(lifecycle).await.unwrap_or_else(|error| response::of::<()>(Err(error)))
         }
         Call::Leave => response::of(calls::leave(lifecycle, request).await),
-        Call::Remove => response::of(calls::remove(lifecycle, request).await),
-        Call::Compact => response::of(calls::compact(lifecycle, request).await),
+        Call::Remove => response::of(calls::remove(lifecycle, context, request).await),
+        Call::Compact => response::of(calls::compact(lifecycle, context, request).await),
         Call::Defragment => response::of(calls::defragment(lifecycle, request).await),
         Call::Disarm => response::of(calls::disarm(lifecycle, request).await),
-        Call::ResetPassword => response::of(calls::reset_password(lifecycle, request).await),
+        Call::ResetPassword => {
+            response::of(calls::reset_password(lifecycle, context, request).await)
+        }
         Call::ListAuth => response::of(calls::list_auth(lifecycle).await),
-        Call::ChangeAuth => response::of(calls::change_auth(lifecycle, request).await),
+        Call::ChangeAuth => response::of(calls::change_auth(lifecycle, context, request).await),
         Call::ConfirmMove => response::of(calls::confirm_move(lifecycle, request).await),
         Call::PlanRecovery => response::of(calls::plan_recovery(lifecycle).await),
         Call::Recover => response::of(calls::recover(lifecycle, request).await),
+        Call::Usage => response::of(calls::usage(lifecycle, request).await),
         Call::TakeLock => response::of(calls::take_lock(lifecycle, request).await),
         Call::ReleaseLock => response::of(calls::release_lock(lifecycle, &request).await),
     }

@@ -81,14 +81,14 @@ async fn serve(
             Some(_) = connections.join_next() => continue,
         };
         match accepted {
-            Ok((stream, _)) if is_authorized(&stream) => {
+            Ok((stream, _)) => {
+                let Some(uid) = authorized_user(&stream) else { continue };
                 let (lifecycle, stopping) = (lifecycle.clone(), stopping.clone());
                 connections.spawn(async move {
-                    connection(stream, lifecycle, stopping).await;
+                    connection(stream, uid, lifecycle, stopping).await;
                     drop(place);
                 });
             }
-            Ok(_) => {}
             Err(error) => {
                 tracing::warn!(%error, "could not accept a connection on the admin socket");
                 tokio::time::sleep(ACCEPT_RETRY).await;
@@ -100,32 +100,33 @@ async fn serve(
 }
 
 /// Allows only root and this process's user. The file mode does the same, but could have been changed.
-fn is_authorized(stream: &UnixStream) -> bool {
+fn authorized_user(stream: &UnixStream) -> Option<u32> {
     let own = rustix::process::geteuid().as_raw();
     match stream.peer_cred() {
-        Ok(peer) if peer.uid() == 0 || peer.uid() == own => true,
+        Ok(peer) if peer.uid() == 0 || peer.uid() == own => Some(peer.uid()),
         Ok(peer) => {
             tracing::warn!(
                 uid = peer.uid(),
                 "rejected an admin socket connection from another user"
             );
-            false
+            None
         }
         Err(error) => {
             tracing::warn!(%error, "cannot read the peer credentials of an admin socket connection");
-            false
+            None
         }
     }
 }
 
 async fn connection(
     stream: UnixStream,
+    uid: u32,
     lifecycle: Arc<Lifecycle>,
     mut stopping: watch::Receiver<bool>,
 ) {
     let service = service_fn(|request| {
         let lifecycle = lifecycle.clone();
-        async move { Ok::<_, Infallible>(routes::answer(&lifecycle, request).await) }
+        async move { Ok::<_, Infallible>(routes::answer(&lifecycle, uid, request).await) }
     });
     let mut builder = http1::Builder::new();
     builder

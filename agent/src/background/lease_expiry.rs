@@ -109,6 +109,9 @@ pub async fn run(member: Arc<Member>) {
 /// so the revocation enters the log in that term or not at all.
 async fn revoke(member: &Member, term: u64, expired: Vec<LeaseId>) -> Result<(), Error> {
     let revoked = member.node.propose_as_leader(Op::LeaseRevoke(expired), term).await;
+    if let Some(audit) = &member.recorder.audit {
+        audit.leases_expired(&revoked);
+    }
     if !leads_in(member, term) {
         member.lessor.demote_from(term);
         return Ok(());

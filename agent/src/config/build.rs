@@ -105,6 +105,7 @@ pub(super) fn build(
         auth: auth(&get)?,
         watch_progress_interval: get.positive_duration("watch-progress-notify-interval")?,
         log: log::log(&get)?,
+        audit: super::audit::audit(&get)?,
         warnings: [std::mem::take(&mut settings.warnings), warnings].concat(),
     })
 }

@@ -48,17 +48,21 @@ fn outputs(get: &FlagReader<'_>) -> Result<Vec<LogOutput>, ConfigError> {
     }
     let mut outputs = Vec::with_capacity(words.len());
     for word in words {
-        let output = match word.to_ascii_lowercase().as_str() {
-            "default" | "stderr" | "/dev/stderr" => LogOutput::Stderr,
-            "stdout" | "/dev/stdout" => LogOutput::Stdout,
-            "systemd/journal" => LogOutput::Journal,
-            _ => LogOutput::File(PathBuf::from(word)),
-        };
+        let output = output(&word);
         if !outputs.contains(&output) {
             outputs.push(output);
         }
     }
     Ok(outputs)
+}
+
+pub(super) fn output(word: &str) -> LogOutput {
+    match word.to_ascii_lowercase().as_str() {
+        "default" | "stderr" | "/dev/stderr" => LogOutput::Stderr,
+        "stdout" | "/dev/stdout" => LogOutput::Stdout,
+        "systemd/journal" => LogOutput::Journal,
+        _ => LogOutput::File(PathBuf::from(word)),
+    }
 }
 
 /// etcd's rotation JSON, with the field names of its Go library. Unknown keys are ignored, as in etcd.
@@ -85,7 +89,11 @@ fn rotation(
             "--enable-log-rotation needs exactly one file in --log-outputs, found {files}"
         )));
     }
-    let flag = "log-rotation-config-json";
+    rotation_of(get, "log-rotation-config-json").map(Some)
+}
+
+/// Reads a flag that holds etcd's rotation JSON.
+pub(super) fn rotation_of(get: &FlagReader<'_>, flag: &str) -> Result<LogRotation, ConfigError> {
     let invalid = |reason: &str| get.settings.invalid(flag, format!("expected {reason}"));
     let json = parse(&get.text(flag)?).map_err(|error| {
         invalid(&format!("an object such as {{\"maxsize\": 100, \"maxbackups\": 3}}: {error}"))
@@ -96,12 +104,12 @@ fn rotation(
     let megabytes = if json.maxsize == 0 { ROTATION_DEFAULT_MB } else { json.maxsize };
     let file_bytes_max = megabytes.checked_mul(1 << 20).ok_or_else(|| invalid("megabytes"))?;
     let some = |number: u64| Some(number).filter(|number| *number > 0);
-    Ok(Some(LogRotation {
+    Ok(LogRotation {
         file_bytes_max,
         days_max: some(json.maxage),
         files_max: some(json.maxbackups).map(|files| usize::try_from(files).unwrap_or(usize::MAX)),
         compress: json.compress,
-    }))
+    })
 }
 
 /// Requires a JSON object; serde alone would also accept an array.

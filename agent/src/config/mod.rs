@@ -7,6 +7,7 @@
 //! Precedence is etcd's: with `--config-file` (or `ETCD_CONFIG_FILE`) the file alone counts;
 //! otherwise a setting comes from a flag or from a variable, and both at once is an error.
 
+mod audit;
 mod auth;
 mod bitnami;
 mod boot;
@@ -40,6 +41,7 @@ mod yaml;
 use std::io;
 use std::path::Path;
 
+pub use self::audit::AuditConfig;
 pub use self::auth::{AuthSettings, JwtSettings, RootPassword, TokenSettings};
 pub use self::bitnami::{IMAGE_CONFIG_FILE, ROOT_PASSWORD};
 pub use self::boot::{Boot, StoreAccess, WitnessLocation};

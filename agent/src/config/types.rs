@@ -80,6 +80,8 @@ pub struct Config {
     pub watch_progress_interval: Duration,
     /// Where log lines go.
     pub log: LogConfig,
+    /// `None` if the audit log is disabled.
+    pub audit: Option<super::AuditConfig>,
     /// Warnings about settings that were accepted but have no effect; logged once logging is set up.
     pub warnings: Vec<String>,
 }

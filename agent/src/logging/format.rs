@@ -96,6 +96,11 @@ fn now() -> SystemTime {
     SystemTime::now()
 }
 
+/// The current time as log lines have it.
+pub fn timestamp_now() -> String {
+    timestamp(now())
+}
+
 /// RFC 3339 in UTC with milliseconds.
 pub(super) fn timestamp(time: SystemTime) -> String {
     let since = time.duration_since(UNIX_EPOCH).unwrap_or(Duration::ZERO);

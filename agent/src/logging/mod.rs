@@ -5,6 +5,7 @@
 //! dropped and counted, and the count is logged once the sink recovers. (etcd waits for its sinks, and has
 //! stopped serving because of that: etcd issue 22214.)
 
+mod batched;
 mod format;
 mod journald;
 mod queue;
@@ -25,6 +26,8 @@ use tracing_subscriber::Layer;
 use tracing_subscriber::filter::Targets;
 use tracing_subscriber::layer::{Context, SubscriberExt};
 
+pub use self::batched::BatchedLog;
+pub use self::format::timestamp_now;
 use self::journald::Journal;
 use self::queue::Queue;
 pub use self::rate_limit::Limiter;

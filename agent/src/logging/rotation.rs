@@ -5,6 +5,7 @@
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
+use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -78,7 +79,7 @@ impl RotatingFile {
 
     fn rotate(&mut self) -> io::Result<()> {
         fs::rename(&self.names.path, self.names.unused(SystemTime::now()))?;
-        self.file = append_to(&self.names.path)?;
+        self.file = like(&self.file)?.append(true).open(&self.names.path)?;
         self.bytes = 0;
         self.clean_up();
         Ok(())
@@ -122,6 +123,13 @@ impl Sink for RotatingFile {
 
 fn append_to(path: &Path) -> io::Result<File> {
     OpenOptions::new().create(true).append(true).open(path)
+}
+
+/// Options that create a file with no more permissions than `original` has.
+fn like(original: &File) -> io::Result<OpenOptions> {
+    let mut options = OpenOptions::new();
+    options.create(true).mode(original.metadata()?.permissions().mode() & 0o777);
+    Ok(options)
 }
 
 /// The names of a log file and its rotated files.
@@ -213,8 +221,10 @@ fn about(path: &Path, error: &io::Error) -> io::Error {
 /// Compresses a log file. A crash during compression leaves the original file intact.
 fn compress(path: &Path) -> io::Result<()> {
     let unfinished = with(path, UNFINISHED);
-    let mut encoder = GzEncoder::new(File::create(&unfinished)?, Compression::default());
-    io::copy(&mut File::open(path)?, &mut encoder)?;
+    let mut original = File::open(path)?;
+    let copy = like(&original)?.write(true).truncate(true).open(&unfinished)?;
+    let mut encoder = GzEncoder::new(copy, Compression::default());
+    io::copy(&mut original, &mut encoder)?;
     encoder.finish()?.sync_all()?;
     fs::rename(&unfinished, with(path, COMPRESSED))?;
     fs::remove_file(path)

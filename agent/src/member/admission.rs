@@ -79,8 +79,15 @@ mod tests {
     use super::*;
 
     /// Methods that a learner serves.
-    const LEARNER_METHODS: [Method; 4] =
-        [Method::Range, Method::RangeStream, Method::Status, Method::Snapshot];
+    const LEARNER_METHODS: [Method; 7] = [
+        Method::Range,
+        Method::RangeStream,
+        Method::Status,
+        Method::Snapshot,
+        Method::Usage,
+        Method::UsageV2,
+        Method::Top,
+    ];
 
     /// Other methods that are served from local state.
     const LOCAL_METHODS: [Method; 6] = [

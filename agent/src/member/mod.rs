@@ -1,6 +1,7 @@
 //! State shared by all request handlers: the replicated store, limits and metrics.
 
 pub(crate) mod admission;
+pub mod audit;
 pub mod auth;
 pub(crate) mod busy_poll;
 pub mod certificates;
@@ -13,9 +14,12 @@ pub(crate) mod lessor;
 pub mod lifecycle;
 pub mod list_pace;
 pub mod peer_request;
+pub mod proposal;
 pub mod quota;
 pub mod report;
+pub mod request;
 pub mod state;
+pub mod traffic;
 pub(crate) mod transfers;
 pub mod v2;
 pub(crate) mod version;
@@ -51,9 +55,6 @@ const LONG_READS_MAX: usize = 4;
 /// Snapshots for clients that are made and sent at the same time; the next ones wait.
 pub const SNAPSHOTS_MAX: usize = 2;
 
-/// Maximum number of attempts for a command that is rejected because the auth revision changed.
-const RENEWALS_MAX: usize = 5;
-
 /// This member as the services see it.
 pub struct Member {
     /// The replicated state machine.
@@ -76,6 +77,10 @@ pub struct Member {
     pub list_pace: Arc<list_pace::ListPace>,
     /// Bounds snapshots for clients.
     pub snapshots: Arc<Semaphore>,
+    /// Lets one scan for `quoratectl usage` run at a time; the next ones wait.
+    pub usage_scans: Arc<Semaphore>,
+    /// Records finished requests for `quoratectl top` and the audit log.
+    pub recorder: Arc<request::RequestRecorder>,
     /// Rate-limits log lines about slow requests.
     pub slow_lines: Limiter,
     /// Opens watch streams.
@@ -134,6 +139,8 @@ impl Member {
             list_pace: Arc::default(),
             long_reads: Arc::new(Semaphore::new(LONG_READS_MAX)),
             snapshots: Arc::new(Semaphore::new(SNAPSHOTS_MAX)),
+            usage_scans: Arc::new(Semaphore::new(1)),
+            recorder: Arc::default(),
             slow_lines: Limiter::default(),
             leadership: node.leadership(),
             busy_poll: BusyPoll::default(),
@@ -235,26 +242,6 @@ impl Member {
     pub fn complete(&self, header: &mut Option<ResponseHeader>) {
         let revision = header.as_ref().map_or(0, |header| header.revision);
         *header = Some(self.header_at(revision));
-    }
-
-    /// Proposes a client's command and waits until it is applied locally. If it is rejected only because
-    /// the auth revision changed meanwhile, and the client's session is still valid, it is proposed again
-    /// and its permissions are rechecked.
-    ///
-    /// # Errors
-    /// The error from applying the command, and those of a proposal.
-    pub async fn propose(&self, access: &Access, mut command: Command) -> Outcome {
-        for _ in 0..RENEWALS_MAX {
-            let refused = access.can_be_renewed().then(|| command.clone());
-            match (self.propose_once(command).await, refused) {
-                (Err(Error::AuthOldRevision), Some(refused)) => {
-                    access.check_not_revoked(self)?;
-                    command = self.command_of(access, refused.op().clone())?;
-                }
-                (outcome, _) => return outcome,
-            }
-        }
-        Err(Error::AuthOldRevision)
     }
 
     async fn propose_once(&self, command: Command) -> Outcome {

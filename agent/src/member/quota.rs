@@ -6,6 +6,7 @@ use api::Error;
 use api::etcdserverpb::alarm_request::AlarmAction;
 use api::etcdserverpb::{AlarmRequest, AlarmType};
 use store::Op;
+use store::v2::Write;
 
 use crate::member::Member;
 use crate::metrics::request_stages::{self, Stage};
@@ -20,6 +21,13 @@ const WARN_PERCENT: u64 = 80;
 
 /// The warning is repeated only after usage has dropped below this percentage.
 const WARN_RESET_PERCENT: u64 = 75;
+
+/// Bytes that the `ignore_value` puts of one request may copy. Every member holds them in memory
+/// while it applies the request.
+const COPIED_BYTES_MAX: u64 = 256 << 20;
+
+/// Up to this size of new v2 directories the tree is not consulted, which keeps the lock off the path of usual writes.
+const DIRECTORY_BYTES_UNCOUNTED: usize = 4 << 10;
 
 /// The quota of this member.
 #[derive(Debug)]
@@ -99,12 +107,16 @@ impl Quota {
     }
 }
 
-/// Admits a write that may add `cost` bytes.
+/// Admits a command according to the bytes that it may add. A command that adds none always passes.
 ///
 /// # Errors
-/// `NoSpace` while the alarm is on, when the disk is full, and when the write would cross the
+/// `RequestTooLarge` beyond [`COPIED_BYTES_MAX`]. `NoSpace` while the alarm is on, when the disk is full, and when the write would cross the
 /// quota; the last raises the alarm for the whole cluster.
-pub async fn admit(member: &Member, cost: u64) -> Result<(), Error> {
+pub async fn admit(member: &Member, op: &Op) -> Result<(), Error> {
+    let cost = cost(member, op)?;
+    if cost == 0 {
+        return Ok(());
+    }
     if !member.disk_has_space() {
         // Log now, not at the next periodic check: the operator will look for the cause of this error.
         member.applied.note_disk_space(false);
@@ -128,6 +140,34 @@ pub async fn admit(member: &Member, cost: u64) -> Result<(), Error> {
     Box::pin(raise(member)).await;
     request_stages::passed(Stage::Quota);
     Err(Error::NoSpace)
+}
+
+/// The bytes that `op` may add to the store.
+fn cost(member: &Member, op: &Op) -> Result<u64, Error> {
+    Ok(match op {
+        Op::Put(put) => store::put_cost(put) + copied_bytes(member, op)?,
+        Op::Txn(txn) => store::txn_cost(txn) + copied_bytes(member, op)?,
+        Op::LeaseGrant(_) => store::LEASE_COST_BYTES,
+        Op::V2(request) => request.write.cost() + directory_bytes(member, &request.write) as u64,
+        _ => 0,
+    })
+}
+
+/// The bytes that the `ignore_value` puts of `op` write in addition to the request's own content.
+fn copied_bytes(member: &Member, op: &Op) -> Result<u64, Error> {
+    if !op.copies_values() {
+        return Ok(0);
+    }
+    let bytes = member.store.read(|store| store.copied_bytes(op));
+    if bytes > COPIED_BYTES_MAX { Err(Error::RequestTooLarge) } else { Ok(bytes) }
+}
+
+/// The bytes of the paths of the directories that a v2 write would create; 0 if there can be only a few.
+pub fn directory_bytes(member: &Member, write: &Write) -> usize {
+    if write.directory_bytes_max() <= DIRECTORY_BYTES_UNCOUNTED {
+        return 0;
+    }
+    member.store.read(|store| store.v2().missing_directory_bytes(write))
 }
 
 /// Marks the alarm as being raised until dropped, which includes cancellation by the client.

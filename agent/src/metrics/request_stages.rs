@@ -103,7 +103,8 @@ pub(crate) async fn timed<F: Future>(request: F) -> (F::Output, RequestTrace) {
     (outcome.await, clock.trace)
 }
 
-fn coarse_ms() -> u64 {
+/// Milliseconds of a monotonic clock that is cheap to read and accurate to a few milliseconds.
+pub(crate) fn coarse_ms() -> u64 {
     let now = clock_gettime(ClockId::MonotonicCoarse);
     now.tv_sec.unsigned_abs() * 1000 + now.tv_nsec.unsigned_abs() / 1_000_000
 }

@@ -8,6 +8,7 @@ use bytes::Buf;
 use http_body::{Body, Frame as BodyFrame};
 use tonic::{Code, Status};
 
+use crate::member::request::{RequestResult, StreamContext};
 use crate::metrics::GrpcMetrics;
 use transport::rpc::frame::{Frame, PREFIX_BYTES};
 use transport::rpc::method::Method;
@@ -18,6 +19,7 @@ use transport::rpc::response_body::Frames;
 pub struct CountedStream {
     metrics: Arc<GrpcMetrics>,
     method: Method,
+    context: StreamContext,
     frames: Frames,
     /// The stream's gRPC status code; set with the trailers.
     outcome: Option<Code>,
@@ -25,22 +27,34 @@ pub struct CountedStream {
 
 impl CountedStream {
     /// Counts what these frames have.
-    pub fn new(metrics: Arc<GrpcMetrics>, method: Method, frames: Frames) -> Self {
-        Self { metrics, method, frames, outcome: None }
+    pub fn new(
+        metrics: Arc<GrpcMetrics>,
+        method: Method,
+        context: StreamContext,
+        frames: Frames,
+    ) -> Self {
+        Self { metrics, method, context, frames, outcome: None }
     }
 
     fn count(&mut self, frame: &BodyFrame<Frame>) {
         if let Some(data) = frame.data_ref() {
-            let messages = match self.method {
+            let (messages, bytes) = match self.method {
                 // Watch chunks are not parsed: each counts as one message, including its prefixes.
-                Method::Watch => return self.metrics.sent(self.method, 1, data.remaining()),
-                _ => data.messages(),
+                Method::Watch => (1, data.remaining()),
+                _ => {
+                    let messages = data.messages();
+                    (messages as u64, data.remaining() - messages * PREFIX_BYTES)
+                }
             };
-            let bytes = data.remaining() - messages * PREFIX_BYTES;
-            self.metrics.sent(self.method, messages as u64, bytes);
+            self.metrics.sent(self.method, messages, bytes);
+            let renewals = if self.method == Method::LeaseKeepAlive { messages } else { 0 };
+            self.context.sent(bytes, renewals);
         } else if let Some(trailers) = frame.trailers_ref() {
             let status = trailers.get("grpc-status").map(|status| status.as_bytes());
-            self.outcome = Some(status.map_or(Code::Unknown, Code::from_bytes));
+            let code = status.map_or(Code::Unknown, Code::from_bytes);
+            let text = trailers.get("grpc-message").and_then(|text| text.to_str().ok());
+            self.context.ended(RequestResult::Grpc(code, text.unwrap_or_default()));
+            self.outcome = Some(code);
         }
     }
 }

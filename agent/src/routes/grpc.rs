@@ -11,14 +11,18 @@ use bytes::Bytes;
 use http::{HeaderValue, Request, Response};
 use hyper::body::Incoming;
 
-use crate::member::auth::Access;
+use crate::member::auth::{Access, Credentials};
+use crate::member::request::{RequestContext, RequestResult, StreamContext};
 use crate::member::{Member, admission, auth as permissions};
 use crate::metrics::VERSION_HEADER;
 use crate::metrics::request_stages::{self, Stage};
 use crate::routes::counted_stream::CountedStream;
-use crate::routes::slow_log;
+use crate::routes::unary_call::UnaryCall;
+use crate::routes::v2;
 use crate::services::reply::Reply;
-use crate::services::{auth, cluster, election, health, kv, lease, lock, maintenance, watch};
+use crate::services::{
+    auth, cluster, diagnostics, election, health, kv, lease, lock, maintenance, watch,
+};
 use transport::rpc::caller::{Caller, Connection};
 use transport::rpc::frame::Frame;
 use transport::rpc::method::{Kind, Method};
@@ -52,10 +56,15 @@ async fn unary(
     caller: &Caller<'_>,
     mut body: Incoming,
 ) -> Response<Answer> {
-    // Passed by reference: a future moved into another takes its size twice there, and is copied on every
-    // call.
-    let answer = pin!(answer_in_time(member, method, caller, &mut body));
-    match slow_log::watched(member, method, answer).await {
+    let mut call = UnaryCall::begin(member, method, caller);
+    let (outcome, trace) = {
+        // Passed by reference: a future moved into another takes its size twice there, and is copied on every
+        // call.
+        let answer = pin!(answer_in_time(member, method, caller, &mut call.context, &mut body));
+        request_stages::timed(answer).await
+    };
+    call.finish(&outcome, trace);
+    match outcome {
         Ok(reply) => status::with_body(reply.into()),
         Err(failure) if failure.is_unprocessed && admission::is_one_step(method) => {
             status::unprocessed(&failure)
@@ -68,9 +77,10 @@ async fn answer_in_time(
     member: &Member,
     method: Method,
     caller: &Caller<'_>,
+    context: &mut RequestContext<'_>,
     body: &mut Incoming,
 ) -> Result<Reply, Failure> {
-    let answer = pin!(answer(member, method, caller, body));
+    let answer = pin!(answer(member, method, caller, context, body));
     match metadata::timeout(caller.headers) {
         None => answer.await,
         Some(timeout) => tokio::time::timeout(timeout, answer)
@@ -83,14 +93,15 @@ async fn answer(
     member: &Member,
     method: Method,
     caller: &Caller<'_>,
+    context: &mut RequestContext<'_>,
     body: &mut Incoming,
 ) -> Result<Reply, Failure> {
     let raw = read_message::read(body, member.limits.message_bytes_max()).await?;
     request_stages::passed(Stage::Message);
-    let access = admit(member, method, caller, &raw).await?;
+    let access = admit(member, method, caller, context, &raw).await?;
     match method {
         Method::Range => kv::range(member, &access, raw).await,
-        _ => respond_admitted(member, method, caller, &access, raw).await,
+        _ => respond_admitted(member, method, caller, context, &access, raw).await,
     }
 }
 
@@ -98,13 +109,15 @@ async fn admit(
     member: &Member,
     method: Method,
     caller: &Caller<'_>,
+    context: &mut RequestContext<'_>,
     raw: &Bytes,
 ) -> Result<Access, Failure> {
     member.metrics.grpc.received(method, 1, raw.len());
+    context.received(method, raw);
     admission::admit(member, method, metadata::requires_leader(caller.headers))?;
-    let access = permissions::admit(member, method, caller).await?;
+    let access = permissions::admit(member, method, caller, &mut context.client).await?;
     request_stages::passed(Stage::Admission);
-    Ok(access)
+    Ok(context.audited(access))
 }
 
 /// Handles the message of a unary call, from gRPC or from the JSON gateway.
@@ -115,12 +128,13 @@ pub async fn respond(
     member: &Member,
     method: Method,
     caller: &Caller<'_>,
+    context: &mut RequestContext<'_>,
     raw: Bytes,
 ) -> Result<Frame, Failure> {
-    let access = admit(member, method, caller, &raw).await?;
+    let access = admit(member, method, caller, context, &raw).await?;
     match method {
         Method::Range => kv::range_whole(member, &access, raw).await,
-        _ => respond_admitted(member, method, caller, &access, raw).await?.whole().await,
+        _ => respond_admitted(member, method, caller, context, &access, raw).await?.whole().await,
     }
 }
 
@@ -128,6 +142,7 @@ async fn respond_admitted(
     member: &Member,
     method: Method,
     caller: &Caller<'_>,
+    context: &mut RequestContext<'_>,
     access: &Access,
     raw: Bytes,
 ) -> Result<Reply, Failure> {
@@ -136,7 +151,9 @@ async fn respond_admitted(
         Method::Put => Box::pin(kv::put(member, access, raw)).await,
         Method::Txn => Box::pin(kv::txn(member, access, raw)).await,
         Method::DeleteRange => Box::pin(kv::delete_range(member, access, raw)).await,
-        rare => Box::pin(respond_rare(member, rare, caller, access, raw)).await.map(Reply::Whole),
+        rare => Box::pin(respond_rare(member, rare, caller, context, access, raw))
+            .await
+            .map(Reply::Whole),
     }
 }
 
@@ -144,6 +161,7 @@ async fn respond_rare(
     member: &Member,
     method: Method,
     caller: &Caller<'_>,
+    context: &mut RequestContext<'_>,
     access: &Access,
     raw: Bytes,
 ) -> Result<Frame, Failure> {
@@ -165,6 +183,12 @@ async fn respond_rare(
         Method::HashKv => maintenance::hash_kv(member, raw).await,
         Method::MoveLeader => maintenance::move_leader(member, access, raw).await,
         Method::Downgrade => maintenance::downgrade(member, access, raw).await,
+        Method::Usage => diagnostics::usage(member, access, raw).await,
+        Method::UsageV2 => {
+            let login = v2::login::of(caller.connection, caller.headers);
+            diagnostics::usage_v2(member, context, &Credentials::of(caller), &login, raw).await
+        }
+        Method::Top => diagnostics::top(member, caller, raw).await,
         Method::HealthCheck => health::check(member, raw),
         Method::HealthList => Ok(health::list(member)),
         Method::Lock => lock::lock(member, access, raw).await,
@@ -226,8 +250,16 @@ pub async fn open(
 ) -> Result<Frames, Failure> {
     let metrics = &member.metrics.grpc;
     metrics.begin(method);
-    match open_admitted(member, method, caller, body).await {
-        Ok(frames) => Ok(Box::pin(CountedStream::new(metrics.clone(), method, frames))),
+    let mut context = RequestContext::of_call(&member.recorder, method, caller);
+    let opened = open_admitted(member, method, caller, &mut context, body).await;
+    context.finish(RequestResult::of(&opened), context.elapsed(), 0);
+    match opened {
+        Ok(frames) => Ok(Box::pin(CountedStream::new(
+            metrics.clone(),
+            method,
+            StreamContext::of(&context),
+            frames,
+        ))),
         Err(failure) => {
             metrics.end(method, failure.code);
             Err(failure)
@@ -239,16 +271,23 @@ async fn open_admitted(
     member: &Arc<Member>,
     method: Method,
     caller: &Caller<'_>,
-    body: RequestBody,
+    context: &mut RequestContext<'_>,
+    mut body: RequestBody,
 ) -> Result<Frames, Failure> {
     admission::admit(member, method, metadata::requires_leader(caller.headers))?;
-    let access = permissions::admit(member, method, caller).await?;
+    let access = permissions::admit(member, method, caller, &mut context.client).await?;
+    if matches!(method, Method::RangeStream | Method::ElectionObserve) {
+        // The context needs the keys, and the handler reads the message again.
+        let raw = read_message::read(&mut body, member.limits.message_bytes_max()).await?;
+        context.received(method, &raw);
+        body = RequestBody::Whole(Frame::message(raw).into_bytes());
+    }
     match method {
         Method::RangeStream => kv::range_stream(member, &access, body).await,
         Method::Snapshot => maintenance::snapshot(member, caller, &access, body).await,
         Method::HealthWatch => health::watch(member, body).await,
         Method::ElectionObserve => election::observe(member, &access, body).await,
         Method::LeaseKeepAlive => Ok(lease::keep_alive(member, access, body)),
-        _ => watch::open(member, caller, body).await,
+        _ => watch::open(member, caller, &mut context.client, body).await,
     }
 }

@@ -10,7 +10,8 @@ pub mod grpc;
 pub mod http;
 pub mod json;
 pub mod peer;
-pub mod slow_log;
+mod slow_log;
+pub mod unary_call;
 pub mod v2;
 
 pub use self::dispatch::Routes;

@@ -60,6 +60,22 @@ impl AgentHooks {
         let _ = self.member.set(Arc::downgrade(member));
     }
 
+    /// Lets the leader's audit log see the changes that no client requested.
+    fn audit(&self, changes: &[Change]) {
+        let may_be_logged = |change: &&Change| match change {
+            Change::V2(applied) => applied.event.action == Action::Expire,
+            other => matches!(other, Change::MemberAttributes(_) | Change::MemberRemoved(_)),
+        };
+        for change in changes.iter().filter(may_be_logged) {
+            if let Some(member) = self.member.get().and_then(Weak::upgrade)
+                && let Some(audit) = &member.recorder.audit
+                && member.node.leadership().borrow().is_self
+            {
+                audit.changed(change);
+            }
+        }
+    }
+
     fn attached(&self) -> Option<(Arc<SharedStore>, MemberId)> {
         let (store, own) = self.store.get()?;
         Some((store.upgrade()?, *own))
@@ -102,6 +118,7 @@ impl Hooks for AgentHooks {
                 _ => {}
             }
         }
+        self.audit(changes);
         // After token revocations, so that a client with a revoked token receives no further events.
         self.parts.watchers.applied(changes, current_revision);
         if !leases.is_empty() {

@@ -6,6 +6,7 @@
 pub mod auth;
 pub mod cluster;
 pub mod concurrency;
+pub mod diagnostics;
 pub mod election;
 pub mod health;
 pub mod kv;

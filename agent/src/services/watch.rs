@@ -4,16 +4,22 @@ use std::cell::OnceCell;
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
+use std::time::Duration;
 
 use api::Error;
 use api::etcdserverpb::ResponseHeader;
+use bytes::Bytes;
+use client::audit::KeyAction;
 use http_body_util::BodyExt;
 use raft::{Leadership, Node};
 use store::HistoryError;
 use store::watch::WatchHistory;
 
 use crate::member::Member;
+use crate::member::audit::AuditClass;
 use crate::member::auth::{self, Access, Credentials};
+use crate::member::request::{ClientIdentity, KeyExcerpt, RequestContext, RequestResult};
+use crate::member::traffic::WatchedKeys;
 use crate::member::watch::{Guard, Permissions, StorePast, WatchSource};
 use transport::rpc::caller::{Caller, Entry};
 use transport::rpc::frame::Frame;
@@ -28,27 +34,39 @@ use transport::rpc::status::Failure;
 pub async fn open(
     member: &Arc<Member>,
     caller: &Caller<'_>,
+    client: &mut ClientIdentity,
     body: RequestBody,
 ) -> Result<Frames, Failure> {
     let credentials = Credentials::of(caller);
     if member.store.auth_is_enabled() {
         // Wait here for a token that has not been replicated yet: checks within the stream cannot wait.
-        let _ = auth::identify(member, &credentials).await;
+        client.user =
+            auth::identify(member, &credentials).await.ok().and_then(|access| access.user());
     }
-    let watching =
-        WatchPermissions { member: member.clone(), credentials, access: OnceCell::new() };
+    let watching = WatchPermissions {
+        member: member.clone(),
+        client: client.detached(),
+        credentials,
+        access: OnceCell::new(),
+    };
     let guard = Guard::new(Box::new(watching));
     let mut stream = member.watch.open(caller.headers, guard, body)?;
     // The JSON gateway converts whole messages.
     if caller.entry == Entry::Grpc {
         stream.split_messages();
     }
-    Ok(Box::pin(stream.map_frame(|frame| frame.map_data(Frame::plain))))
+    let registration = member.recorder.watches.register(client, WatchedKeys::Stream(stream.id()));
+    Ok(Box::pin(stream.map_frame(move |frame| {
+        // The closure owns the registration, so that it lasts as long as the stream.
+        let _ = &registration;
+        frame.map_data(Frame::plain)
+    })))
 }
 
 /// What the caller of a stream may watch.
 struct WatchPermissions {
     member: Arc<Member>,
+    client: ClientIdentity,
     credentials: Credentials,
     /// The user, once authenticated.
     access: OnceCell<Access>,
@@ -60,15 +78,36 @@ impl WatchPermissions {
         let access = auth::identify_now(&self.member, &self.credentials)?;
         access.lasting(&self.member, |store, who| store.auth().may_watch(who, key, range_end))
     }
+
+    /// Records the creation of a watcher as a request of its own.
+    fn record(&self, key: &[u8], range_end: &[u8], outcome: &Result<(), Error>) {
+        let mut context = RequestContext::new(
+            &self.member.recorder,
+            self.client.clone(),
+            "Watch",
+            AuditClass::Read,
+        );
+        context.keys = Some(KeyExcerpt::new(key, range_end));
+        context.describe(|event| {
+            event.add_keys(
+                KeyAction::Get,
+                Bytes::copy_from_slice(key),
+                Bytes::copy_from_slice(range_end),
+            );
+        });
+        let outcome = outcome.clone().map_err(Failure::from);
+        context.finish(RequestResult::of(&outcome), Duration::ZERO, 0);
+    }
 }
 
 impl Permissions for WatchPermissions {
     fn may_watch(&mut self, key: &[u8], range_end: &[u8]) -> Result<(), Error> {
-        if !self.member.store.auth_is_enabled() {
-            return Ok(());
-        }
-        self.access = OnceCell::from(self.prove(key, range_end)?);
-        Ok(())
+        let outcome = match self.member.store.auth_is_enabled() {
+            true => self.prove(key, range_end).map(|access| self.access = OnceCell::from(access)),
+            false => Ok(()),
+        };
+        self.record(key, range_end, &outcome);
+        outcome
     }
 
     fn may_still_watch(&self, key: &[u8], range_end: &[u8]) -> Result<(), Error> {

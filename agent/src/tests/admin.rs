@@ -434,3 +434,28 @@ async fn shutdown_removes_the_socket_file_and_finishes_pending_responses() {
     assert_eq!(asking.await.expect("no panic").0, 200);
     closing.await.expect("no panic");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn usage_is_reported_and_changes_are_audited_with_the_unix_user() {
+    let log = tempfile::NamedTempFile::new().expect("a file for the test");
+    let flag = format!("--audit-log={}", log.path().display());
+    let member = TestMember::start(&["--bcrypt-cost=4", &flag]).await;
+    let socket = Socket::open(&member.lifecycle).await;
+    member.put("/app/\n/key", b"value").await.expect("written");
+    let (status, usage) = socket.post("/v1/usage", json!({ "prefix": "/app/" })).await;
+    assert_eq!((status, &usage["prefixes"][0]["name"]), (200, &json!(r"/app/\x0a/")));
+    assert_eq!(
+        socket.post("/v1/usage", json!({ "depth": 17 })).await.1["code"],
+        "invalid-argument"
+    );
+
+    let changes = json!({ "changes": [{ "op": "add-user", "user": "app", "password": "s3cret" }] });
+    assert_eq!(socket.post("/v1/auth", changes).await, (200, json!({ "applied": 1 })));
+    socket.server.close().await;
+    member.running.stop().await;
+    let text = std::fs::read_to_string(log.path()).expect("the log");
+    let line: Value = serde_json::from_str(text.lines().last().expect("a line")).expect("JSON");
+    let user = format!("uid {}", rustix::process::geteuid().as_raw());
+    assert_eq!([&line["api"], &line["user"], &line["target"]], ["admin", &user, "add user app"]);
+    assert!(!text.contains("s3cret") && !text.contains("$2"), "{text}");
+}

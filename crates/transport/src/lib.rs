@@ -7,6 +7,7 @@ pub mod backlog;
 mod bind;
 pub mod cadence;
 mod detect;
+pub mod early;
 mod http1;
 mod http1_timeouts;
 pub mod http2;

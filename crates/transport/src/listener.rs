@@ -36,7 +36,7 @@ pub const DRAIN_MAX: Duration = Duration::from_secs(2);
 const FULL_WARNING_PAUSE: Duration = Duration::from_secs(60);
 
 /// A pause after a failed accept, so that running out of descriptors does not become a busy loop.
-const ACCEPT_RETRY: Duration = Duration::from_millis(100);
+pub(super) const ACCEPT_RETRY: Duration = Duration::from_millis(100);
 
 /// What a listener serves.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -142,6 +142,13 @@ impl<S: Service> Acceptor<S> {
         }
     }
 
+    /// Serves one connection that was accepted elsewhere, under a listener's policy and without user names.
+    pub(super) async fn adopt(&self, stream: Socket, door: AcceptPolicy, port: Port) {
+        let opening = self.openings.enter().await;
+        let permit = slot(&self.slots, port, &mut None).await;
+        self.spawn(stream, Handshake { door, names_users: false, port }, opening, permit);
+    }
+
     fn spawn(
         &self,
         stream: Socket,
@@ -221,6 +228,7 @@ impl Handshake {
     /// Performs the TLS handshake, if any, and detects the protocol.
     async fn open(self, stream: Socket) -> Option<DetectedConnection> {
         stream.set_nodelay().ok()?;
+        let address = stream.peer_address();
         // The TLS handshake has its own timeout, but that does not cover the wait for the first byte.
         let entering = tokio::time::timeout(2 * HEADERS_TIMEOUT, self.door.enter(stream));
         let AcceptedConnection { stream, peer } = entering.await.ok()?.ok()?;
@@ -233,7 +241,7 @@ impl Handshake {
         }
         let peer = peer.filter(|_| self.names_users);
         let name = peer.map(|peer| peer.common_name.unwrap_or_default());
-        let connection = Connection { common_name: name.map(Arc::from), is_secure };
+        let connection = Connection { common_name: name.map(Arc::from), is_secure, address };
         Some(DetectedConnection { protocol, stream, connection })
     }
 }

@@ -12,6 +12,7 @@ use tls::Peek;
 use tokio::io::{AsyncRead, AsyncWrite, Interest, ReadBuf};
 use tokio::net::{TcpListener, TcpStream, UnixListener, UnixStream};
 
+use crate::early::EarlyListener;
 use crate::unix_socket::SocketFile;
 
 /// An open socket that accepts connections.
@@ -21,6 +22,8 @@ pub enum Listening {
     Tcp(TcpListener),
     /// A Unix socket. Its file is removed on drop.
     Unix(UnixListener, SocketFile),
+    /// A TCP socket on which some requests are served before its server is ready.
+    Early(EarlyListener),
 }
 
 impl Listening {
@@ -29,6 +32,7 @@ impl Listening {
         Ok(match self {
             Self::Tcp(listener) => Socket::Tcp(listener.accept().await?.0),
             Self::Unix(listener, _) => Socket::Unix(listener.accept().await?.0),
+            Self::Early(listener) => Socket::Tcp(listener.accept().await?),
         })
     }
 
@@ -37,13 +41,16 @@ impl Listening {
         match self {
             Self::Tcp(listener) => listener.local_addr().ok(),
             Self::Unix(..) => None,
+            Self::Early(listener) => listener.address(),
         }
     }
 
     /// The address or path, for messages.
     pub fn place(&self) -> String {
         match self {
-            Self::Tcp(_) => self.address().map(|address| address.to_string()).unwrap_or_default(),
+            Self::Tcp(_) | Self::Early(_) => {
+                self.address().map(|address| address.to_string()).unwrap_or_default()
+            }
             Self::Unix(_, file) => file.path().display().to_string(),
         }
     }
@@ -65,6 +72,12 @@ impl Socket {
             Self::Tcp(stream) => stream.set_nodelay(true),
             Self::Unix(_) => Ok(()),
         }
+    }
+
+    /// The remote address; `None` on a Unix socket. An IPv4 client of a dual-stack listener has its IPv4 address.
+    pub(super) fn peer_address(&self) -> Option<SocketAddr> {
+        let Self::Tcp(stream) = self else { return None };
+        stream.peer_addr().ok().map(|peer| SocketAddr::new(peer.ip().to_canonical(), peer.port()))
     }
 
     /// Deregisters the socket from the current runtime, so that another thread's runtime can attach it.

@@ -45,7 +45,8 @@ impl Caller {
         let (v3_user, v2_user) = match (self, protocol) {
             // The JSON gateway rejects every request whose certificate has a common name.
             (Self::Certificate(_), Protocol::Json) => return false,
-            (Self::Token(name), _) | (Self::Certificate(name), Protocol::Grpc) => (name, ""),
+            (Self::Certificate(name), Protocol::Grpc) => (name, name),
+            (Self::Token(name), _) => (name, ""),
             (Self::Basic(name) | Self::Certificate(name), _) => ("", name),
             _ => ("", ""),
         };

@@ -80,6 +80,9 @@ pub const CALLS: &[(&str, Rule, Message)] = &[
     ("Health/Check", Public, Empty),
     ("Health/Watch", Public, Empty),
     ("Health/List", Public, Empty),
+    ("Diagnostics/Usage", Owner, Empty),
+    ("Diagnostics/UsageV2", V2Owner, Empty),
+    ("Diagnostics/Top", Root, Empty),
 ];
 
 /// Where a plain HTTP route is served.
@@ -142,6 +145,7 @@ pub const PAGES: &[(&str, &str, Rule, Scope)] = &[
     ("GET POST", "/v1/auth", AdminSocket, Scope::Clients),
     ("POST", "/v1/confirm-move", AdminSocket, Scope::Clients),
     ("GET POST", "/v1/recovery", AdminSocket, Scope::Clients),
+    ("POST", "/v1/usage", AdminSocket, Scope::Clients),
     ("POST DELETE", "/v1/turn", AdminSocket, Scope::Clients),
 ];
 

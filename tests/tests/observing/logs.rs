@@ -61,7 +61,7 @@ fn lines_saying(cluster: &Cluster, message: &str) -> Vec<Value> {
 async fn a_slow_request_says_so(server: Server) {
     let shape = ClusterConfig::of(1).flag("--warning-unary-request-duration=1ns");
     let cluster = Cluster::start(&server, shape).await;
-    put(&cluster, "a-secret-key", "a-secret-value").await;
+    put(&cluster, "a-key\n", "a-secret-value").await;
     let line = eventually("the line of the put", async || {
         let lines = lines_saying(&cluster, "request took too long");
         lines.into_iter().find(|line| line["method"] == "Put")
@@ -74,7 +74,10 @@ async fn a_slow_request_says_so(server: Server) {
     for number in ["slowest_log_sync_ms", "slowest_apply_ms", "slowest_commit_ms", "unsaid"] {
         assert!(line[number].is_u64(), "{number} in {line}");
     }
-    assert!(!cluster.members[0].log().contains("a-secret"), "nothing of a request is logged");
+    assert_eq!(line["key"], r"a-key\x0a");
+    assert!(line["remote"].as_str().unwrap().starts_with("127."), "{line}");
+    assert!(line["user_agent"].as_str().unwrap().starts_with("tonic"), "{line}");
+    assert!(!cluster.members[0].log().contains("a-secret"), "no value is logged");
 }
 
 async fn a_slow_batch_is_told(server: Server) {

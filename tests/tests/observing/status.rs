@@ -4,6 +4,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use quorate_tests::{Cluster, ClusterConfig, Server, Suite, WebRequest, eventually, fetch};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
 
 use crate::put;
 
@@ -19,6 +21,7 @@ pub fn add(suite: &mut Suite) {
         None,
         status_page_names_unreachable_members,
     );
+    suite.on_ours("status_page_answers_during_a_bootstrap", None, answers_during_a_bootstrap);
     let skipped = browser().is_none().then(|| "no chromium on the PATH".to_owned());
     suite.on_ours("a_browser_shows_the_status_page", skipped, a_browser_shows_the_status_page);
 }
@@ -45,9 +48,34 @@ async fn status_page_names_unreachable_members(server: Server) {
     let gone = cluster.members[2].name().to_owned();
     cluster.members[2].kill();
     let missed = format!("member {gone} is unreachable: start it");
-    shows(&cluster, 0, &["Degraded", &missed, "unreachable</span>"]).await;
+    shows(&cluster, 0, &["Degraded", &missed, "unreachable</span>", "no contact for "]).await;
     cluster.members[1].kill();
     shows(&cluster, 0, &["<h2>Down</h2>", "no quorum", "<dd>no leader</dd>"]).await;
+}
+
+/// Other requests wait until the member serves, and then get their real response.
+async fn answers_during_a_bootstrap(server: Server) {
+    let mut cluster = Cluster::prepare(&server, ClusterConfig::of(2));
+    cluster.members[0].start();
+    let address = cluster.members[0].client_address();
+    let early =
+        eventually("the page", async || fetch(WebRequest::get(&address, "/status/")).await.ok())
+            .await;
+    assert!(early.status == 503 && early.body.contains("does not serve clients"), "{}", early.body);
+
+    let mut waiting = TcpStream::connect(&address).await.unwrap();
+    waiting
+        .write_all(b"GET /version HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n")
+        .await
+        .unwrap();
+    assert!(page(&cluster, 0).await.contains("does not serve clients"));
+    assert!(waiting.try_read(&mut [0]).is_err(), "neither answered nor closed");
+    cluster.members[1].start();
+    cluster.all_ready().await;
+    let mut response = String::new();
+    waiting.read_to_string(&mut response).await.unwrap();
+    assert!(response.starts_with("HTTP/1.1 200") && response.contains("etcdserver"), "{response}");
+    assert!(page(&cluster, 0).await.contains("<h2>Members</h2>"));
 }
 
 /// Checks the parsed DOM, because a browser drops malformed markup.

@@ -9,6 +9,7 @@ use crate::proxy::{Proxy, endpoints};
 
 pub fn add(suite: &mut Suite) {
     suite.on_each("clients_of_a_namespace_see_nothing_else", see_nothing_else);
+    suite.on_ours("diagnostics_stay_within_the_namespace", None, diagnostics);
     suite.on_each("proxies_list_one_another", tell_of_one_another);
 }
 
@@ -24,6 +25,39 @@ async fn keys(client: &Client, key: &str, range_end: &str) -> Vec<Bytes> {
     let (key, range_end) = (key.to_owned().into(), range_end.to_owned().into());
     let request = pb::RangeRequest { key, range_end, ..Default::default() };
     client.range(request).await.unwrap().kvs.into_iter().map(|kv| kv.key).collect()
+}
+
+/// The first field of a usage request and of its total. As a request, it is also an empty one of the other calls.
+#[derive(Clone, PartialEq, prost::Message)]
+struct Named {
+    #[prost(string, tag = "1")]
+    name: String,
+}
+
+#[derive(Clone, PartialEq, prost::Message)]
+struct UsageResponse {
+    #[prost(message, required, tag = "1")]
+    total: Named,
+    #[prost(message, repeated, tag = "4")]
+    largest_keys: Vec<Named>,
+}
+
+async fn diagnostics(server: Server) {
+    let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
+    let words = ["grpc-proxy", "start", &endpoints(&cluster), "--namespace=/n/"];
+    let proxy = Proxy::start(&server, &words).await;
+    for key in ["/n", "/n/a", "/n0"] {
+        cluster.client().put(put(key, "1")).await.unwrap();
+    }
+    let call = async |path| proxy.client().unary::<_, UsageResponse>(path, Named::default()).await;
+    let usage = call("/quoratepb.Diagnostics/Usage").await.unwrap();
+    assert_eq!(
+        (usage.total, usage.largest_keys),
+        (Named::default(), vec![Named { name: "a".into() }])
+    );
+    for path in ["/quoratepb.Diagnostics/UsageV2", "/quoratepb.Diagnostics/Top"] {
+        assert!(call(path).await.unwrap_err().message().contains("--namespace"), "{path}");
+    }
 }
 
 async fn see_nothing_else(server: Server) {

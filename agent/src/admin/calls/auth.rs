@@ -17,6 +17,7 @@ use crate::admin::request;
 use crate::member::Member;
 use crate::member::auth::passwords::Password;
 use crate::member::lifecycle::Lifecycle;
+use crate::member::request::RequestContext;
 use crate::services::v2::auth as v2;
 
 /// Longest name of a user or role that this call creates, in bytes.
@@ -133,6 +134,7 @@ pub async fn list_auth(lifecycle: &Arc<Lifecycle>) -> Result<AuthResponse, Admin
 /// Those of the Auth service, `no-quorum`, `no-member`, `bad-request`.
 pub async fn change_auth(
     lifecycle: &Arc<Lifecycle>,
+    context: &mut RequestContext<'_>,
     request: Request<Incoming>,
 ) -> Result<ChangeResponse, AdminError> {
     let ChangeRequest { changes } = request::json(request).await?;
@@ -142,6 +144,7 @@ pub async fn change_auth(
     let mut applied = 0;
     for change in changes {
         let Some(op) = change.into_op(&member).await? else { continue };
+        context.describe(|event| event.add_auth_change(&op));
         member.node.propose_op(Op::Auth(op.clone())).await?;
         tracing::info!(change = ?op, "changed users or roles through the admin socket");
         applied += 1;

@@ -12,6 +12,7 @@ use super::member;
 use crate::admin::error::AdminError;
 use crate::admin::request;
 use crate::member::lifecycle::Lifecycle;
+use crate::member::request::RequestContext;
 use crate::services::kv;
 
 /// The body of a compaction request.
@@ -41,6 +42,7 @@ pub struct CompactResponse {
 /// `no-member`, `bad-request`.
 pub async fn compact(
     lifecycle: &Arc<Lifecycle>,
+    context: &mut RequestContext<'_>,
     request: Request<Incoming>,
 ) -> Result<CompactResponse, AdminError> {
     let CompactRequest { revision, physical } = request::json(request).await?;
@@ -54,6 +56,7 @@ pub async fn compact(
             member.store.current_revision()
         }
     };
+    context.describe(|event| event.add_target("revision", revision));
     let outcome = kv::compact_to(&member, CompactionRequest { revision, physical }).await;
     let was_compacted =
         !is_given && matches!(&outcome, Err(failure) if *failure == Error::Compacted.into());

@@ -11,6 +11,7 @@ mod recovery;
 mod remove;
 mod reset_password;
 mod snapshot;
+mod usage;
 
 use std::sync::Arc;
 
@@ -27,6 +28,7 @@ pub use remove::remove;
 pub use reset_password::reset_password;
 use serde::Deserialize;
 pub use snapshot::snapshot;
+pub use usage::usage;
 
 use super::error::AdminError;
 use crate::member::Member;

@@ -12,6 +12,7 @@ use super::member;
 use crate::admin::error::AdminError;
 use crate::admin::request;
 use crate::member::lifecycle::Lifecycle;
+use crate::member::request::RequestContext;
 
 /// The member to remove, and the reason.
 #[derive(Deserialize)]
@@ -39,9 +40,11 @@ pub struct RemoveResponse {
 /// `not-found`, `unsafe`, `last-voter`, `no-quorum`, `no-member`, `bad-request`.
 pub async fn remove(
     lifecycle: &Arc<Lifecycle>,
+    context: &mut RequestContext<'_>,
     request: Request<Incoming>,
 ) -> Result<RemoveResponse, AdminError> {
     let RemoveRequest { member: whom, reason } = request::json(request).await?;
+    context.describe(|event| event.add_target("member", &whom));
     let reason = match reason.parse() {
         Ok(reason @ (RemovalReason::ScaleIn | RemovalReason::Operator)) => reason,
         _ => {

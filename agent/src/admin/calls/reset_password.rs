@@ -15,6 +15,7 @@ use crate::admin::request;
 use crate::member::Member;
 use crate::member::auth::passwords::Password;
 use crate::member::lifecycle::Lifecycle;
+use crate::member::request::RequestContext;
 use crate::services::v2::Principal;
 use crate::services::v2::auth::{ROOT, User, is_enabled};
 
@@ -41,9 +42,11 @@ pub struct ResetResponse {
 /// `bad-request`.
 pub async fn reset_password(
     lifecycle: &Arc<Lifecycle>,
+    context: &mut RequestContext<'_>,
     request: Request<Incoming>,
 ) -> Result<ResetResponse, AdminError> {
     let ResetRequest { user, v2 } = request::json(request).await?;
+    context.describe(|event| event.add_target(if v2 { "v2 user" } else { "user" }, &user));
     let member = member(lifecycle)?;
     member.node.read_index().await?;
     let password = format!("{:032x}", rand::rng().random::<u128>());

@@ -16,6 +16,17 @@ pub(super) const FLAGS: &[Flag] = &[
         "Disable automatic membership changes and automatic recovery on this member."),
     Flag::new("agent-time-scale", Kind::Text, "1", Works,
         "Multiplier for the membership controller's timers, for tests."),
+    Flag::new("audit-log", Kind::Text, "", Works,
+        "Write an audit log of writes, administrative changes and refused requests to stderr, stdout, \
+         systemd/journal or a file path. Empty disables the audit log."),
+    Flag::new("audit-log-prefixes", Kind::List, "", Works,
+        "Audit reads and writes only for keys with one of these prefixes. Empty means all keys."),
+    Flag::new("audit-log-reads", Kind::Bool, "false", Works,
+        "Also audit reads, new watches and logins."),
+    Flag::new("audit-log-rotation-config-json", Kind::Text, r#"{"maxsize": 100, "maxbackups": 10}"#, Works,
+        "Rotation of the audit log file, in the format of --log-rotation-config-json."),
+    Flag::new("audit-log-users", Kind::List, "", Works,
+        "Audit reads and writes only for these users. Empty means all callers."),
     Flag::new("bootstrap-policy",
         Kind::Choice(&["unanimous", "majority", "witness", "force", "never"]), "unanimous", Works,
         "Which members must confirm that they have no data before a new cluster is bootstrapped: every \

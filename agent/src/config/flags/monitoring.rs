@@ -38,7 +38,7 @@ pub(super) const LOGGING: &[Flag] = &[
         Ignored("logs are never sampled"),
         "Disable sampling of repeated log messages."),
     Flag::new("warning-unary-request-duration", Kind::Duration, "300ms", Works,
-        "Log unary requests that take longer than this, with their wait times; 0 disables the warning."),
+        "Log unary requests that take longer than this, with their caller, keys and wait times; 0 disables the warning."),
 ];
 
 #[rustfmt::skip]

@@ -8,13 +8,18 @@ use store::{AuthInfo, Store};
 use super::read_permit::Permit;
 use super::session::Session;
 use crate::member::Member;
+use crate::member::audit::WriteTrail;
 
 /// An auth revision older than any real one, so that a command made with a revoked token fails on apply.
 const NEVER: u64 = 0;
 
 /// The identity that a request runs with.
 #[derive(Clone, Debug)]
-pub struct Access(Identity);
+pub struct Access {
+    identity: Identity,
+    /// Where the commands proposed with this identity are noted, if the request is audited.
+    trail: Option<Arc<WriteTrail>>,
+}
 
 #[derive(Clone, Debug)]
 enum Identity {
@@ -31,19 +36,36 @@ enum Identity {
 impl Access {
     /// An anonymous client: may do everything while authentication is disabled, and nothing otherwise.
     pub fn open() -> Self {
-        Self(Identity::Anonymous)
+        Self::of(Identity::Anonymous)
     }
 
     pub(super) fn of_certificate(user: Arc<str>) -> Self {
-        Self(Identity::User(user))
+        Self::of(Identity::User(user))
     }
 
     pub(super) fn of_token(session: Arc<Session>) -> Self {
-        Self(Identity::Session(session))
+        Self::of(Identity::Session(session))
     }
 
     pub(super) fn of_signed(info: AuthInfo) -> Self {
-        Self(Identity::Signed(info))
+        Self::of(Identity::Signed(info))
+    }
+
+    fn of(identity: Identity) -> Self {
+        Self { identity, trail: None }
+    }
+
+    pub(crate) fn with_trail(self, trail: Arc<WriteTrail>) -> Self {
+        Self { trail: Some(trail), ..self }
+    }
+
+    pub(crate) fn trail(&self) -> Option<&WriteTrail> {
+        self.trail.as_deref()
+    }
+
+    /// The user's name; `None` for an anonymous client.
+    pub fn user(&self) -> Option<Arc<str>> {
+        self.info(NEVER).map(|info| info.user)
     }
 
     /// Returns the identity for the lifetime of a stream, if `question` allows the stream. The stream
@@ -56,9 +78,9 @@ impl Access {
         member: &Member,
         question: impl Fn(&Store, Option<&AuthInfo>) -> Result<(), Error>,
     ) -> Result<Self, Error> {
-        let lasting = match &self.0 {
+        let lasting = match &self.identity {
             Identity::Signed(info) => {
-                Self(Identity::Session(member.authenticator.session_of(&info.user)))
+                Self::of(Identity::Session(member.authenticator.session_of(&info.user)))
             }
             _ => self.clone(),
         };
@@ -71,16 +93,15 @@ impl Access {
     /// Returns an identity that outlives its token, for a client that cannot log in again while it is
     /// queued.
     pub(crate) fn waiting(self) -> Self {
-        match self.0 {
-            Identity::Session(session) => Self(Identity::User(session.user().clone())),
-            Identity::Signed(info) => Self(Identity::User(info.user)),
-            Identity::Anonymous | Identity::User(_) => self,
+        match self.user() {
+            Some(user) => Self { identity: Identity::User(user), ..self },
+            None => self,
         }
     }
 
     /// The user at an auth revision.
     fn info(&self, revision: u64) -> Option<AuthInfo> {
-        match &self.0 {
+        match &self.identity {
             Identity::Anonymous => None,
             Identity::User(user) => Some(AuthInfo { user: user.clone(), revision }),
             Identity::Session(session) => Some(AuthInfo { user: session.user().clone(), revision }),
@@ -92,7 +113,7 @@ impl Access {
     /// member has processed revocations, not the store's, which may briefly be ahead. In that case the
     /// command is rejected on apply, and by the time the rejection arrives the revocations are known too.
     pub(crate) fn proposer(&self, member: &Member) -> Option<AuthInfo> {
-        let revision = match &self.0 {
+        let revision = match &self.identity {
             Identity::Session(session) => {
                 // Read this first, so that `is_revoked` reflects every revocation up to this revision.
                 let settled = member.authenticator.settled();
@@ -108,7 +129,7 @@ impl Access {
     /// Whether a command that was rejected for an outdated auth revision may be retried with a newer one.
     /// Not for a JWT, which carries its own revision.
     pub(crate) fn can_be_renewed(&self) -> bool {
-        matches!(self.0, Identity::User(_) | Identity::Session(_))
+        matches!(self.identity, Identity::User(_) | Identity::Session(_))
     }
 
     /// Checks that this member has not seen the session revoked: the name may belong to a new user by now.
@@ -117,7 +138,7 @@ impl Access {
     /// # Errors
     /// `InvalidAuthToken`.
     pub(crate) fn check_not_revoked(&self, member: &Member) -> Result<(), Error> {
-        match &self.0 {
+        match &self.identity {
             Identity::Session(session)
                 if session.is_revoked() && member.store.auth_is_enabled() =>
             {

@@ -33,11 +33,12 @@ pub use read_permit::Permit;
 use self::authenticator::TokenValidity;
 use self::required_role::RequiredRole;
 use crate::member::Member;
+use crate::member::request::ClientIdentity;
 use transport::rpc::caller::Caller;
 use transport::rpc::method::Method;
 use transport::rpc::status::Failure;
 
-/// Identifies the client and checks that it has the role that `method` requires.
+/// Identifies the client, notes its user in `client`, and checks that it has the role that `method` requires.
 ///
 /// # Errors
 /// While authentication is enabled: `InvalidAuthToken`; `UserEmpty`, `UserNotFound` and `PermissionDenied`
@@ -46,6 +47,7 @@ pub async fn admit(
     member: &Member,
     method: Method,
     caller: &Caller<'_>,
+    client: &mut ClientIdentity,
 ) -> Result<Access, Failure> {
     if !member.store.auth_is_enabled() {
         return Ok(Access::open());
@@ -60,6 +62,7 @@ pub async fn admit(
         // Rare paths are boxed to keep every request's future small.
         Err(_) => Box::pin(identify(member, &credentials)).await?,
     };
+    client.user = access.user();
     match required {
         RequiredRole::Public | RequiredRole::PerMessage => {}
         RequiredRole::AnyUser => {

@@ -26,7 +26,10 @@ impl RequiredRole {
             | Method::HealthWatch => Self::Public,
             // A stream opens without a valid token; each create request is rejected separately.
             Method::Watch => Self::Public,
+            // The handler checks v2 credentials.
+            Method::UsageV2 => Self::Public,
             Method::Range
+            | Method::Usage
             | Method::RangeStream
             | Method::Put
             | Method::DeleteRange
@@ -48,6 +51,7 @@ impl RequiredRole {
                 Self::AnyUser
             }
             Method::Compact
+            | Method::Top
             | Method::MemberAdd
             | Method::MemberRemove
             | Method::MemberUpdate

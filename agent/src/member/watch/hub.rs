@@ -95,6 +95,11 @@ impl Hub {
         self.state.lock().open(needs_leader)
     }
 
+    /// Calls `visit` with the first key of each watcher of a stream, under the hub's lock.
+    pub fn visit_keys(&self, stream: StreamId, visit: impl FnMut(&[u8])) {
+        self.state.lock().watched_keys(stream).for_each(visit);
+    }
+
     pub(super) fn close(&self, stream: StreamId) {
         let mut state = self.state.lock();
         state.close(stream);

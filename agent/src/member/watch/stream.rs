@@ -68,6 +68,11 @@ impl WatchStream {
         Self { hub, source, guard, id, requests, delivery, progress: None, ended: false }
     }
 
+    /// The stream's ID in the hub.
+    pub fn id(&self) -> StreamId {
+        self.id
+    }
+
     /// Lets chunks of the body end in the middle of a large message.
     pub fn split_messages(&mut self) {
         self.delivery.split_messages();

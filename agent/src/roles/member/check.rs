@@ -12,6 +12,7 @@ use super::{importing, seeds, settings};
 use crate::admin;
 use crate::config::{Config, Url};
 use crate::logging::Log;
+use crate::member::audit::AuditLog;
 use crate::member::auth::Authenticator;
 use crate::process::mlock;
 use crate::roles::bind::{self, CLIENTS, PEERS};
@@ -21,8 +22,9 @@ use transport::threads;
 /// boot, and the service manager creates its subdirectories.
 const MADE_FOR_SERVICES: &str = "run";
 
-/// Setting this variable to `false` skips the socket checks. The charm does so: a hook checks only the
-/// settings, at any time, and a stopping member may still hold its ports.
+/// Setting this variable to `false` skips the checks of the sockets and the audit log. The charm does so: a hook
+/// checks only the settings, at any time. A stopping member may still hold its ports, and systemd creates the
+/// audit log's directory.
 const SOCKETS: &str = "QUORATE_CHECK_SOCKETS";
 
 /// As [`super::check`], without the certificate checks.
@@ -39,6 +41,7 @@ pub fn all_but_certificates(config: &Config) -> anyhow::Result<Vec<String>> {
     let is_running = of_etcd.is_none() && is_running(config)?;
     let mut notes = Vec::new();
     if std::env::var_os(SOCKETS).is_none_or(|answer| answer != "false") {
+        AuditLog::check(config)?;
         let runtime = threads::runtime().context("cannot start the member's threads")?;
         notes = runtime.block_on(check_sockets(config, is_running))?;
     }

@@ -77,6 +77,7 @@ impl Sockets {
             let socket = match bound.socket {
                 Listening::Tcp(listener) => listener.into(),
                 Listening::Unix(listener, file) => PeerSocket::Unix(listener, Box::new(file)),
+                Listening::Early(_) => unreachable!("only client sockets are served early"),
             };
             Ok(PeerListener { socket, door, origin_check })
         });

@@ -17,6 +17,7 @@ mod serving;
 pub(super) mod settings;
 mod start;
 mod starting;
+mod startup_page;
 mod supervisor;
 
 use std::process::ExitCode;

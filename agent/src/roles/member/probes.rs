@@ -14,7 +14,7 @@ use super::listeners::Sockets;
 use crate::config::Config;
 use crate::member::lifecycle::Lifecycle;
 use crate::roles::bind;
-use crate::routes::http::{metrics, reply};
+use crate::routes::http::{metrics, reply, status};
 use transport::listener::{Acceptor, Listener, Port, Service};
 use transport::rpc::caller::Connection;
 use transport::rpc::response_body::Answer;
@@ -90,6 +90,9 @@ impl Service for StartupProbeService {
     ) -> Response<Answer> {
         if request.uri().path().starts_with("/livez") {
             return reply::text(StatusCode::OK, "ok\n");
+        }
+        if status::is_asked(request.uri().path()) {
+            return status::starting(&self.0);
         }
         let waits = self.0.waits().list().len();
         if request.uri().path() == "/metrics" && waits > 0 {

@@ -13,6 +13,7 @@ use tokio::task::JoinSet;
 use super::joining::{self, Joined};
 use super::listeners::Sockets;
 use super::probes::Probes;
+use super::startup_page;
 use super::supervisor::Supervisor;
 use super::{importing, initial_snapshot, publish, readiness, restart, root_password, settings};
 use crate::background::{
@@ -24,6 +25,7 @@ use crate::member::auth::Authenticator;
 use crate::member::certificates::Certificates;
 use crate::member::lessor::{CheckpointSettings, Lessor};
 use crate::member::lifecycle::{Lifecycle, State};
+use crate::member::request::RequestRecorder;
 use crate::member::state::AppliedState;
 use crate::member::watch::{Hub, WatchService};
 use crate::member::{Member, SharedComponents};
@@ -76,6 +78,8 @@ pub async fn start(
     let Sockets { clients, peers, certificates } = Sockets::open(&config).await?;
     lifecycle.set_certificates(certificates.clone());
     let probes = Probes::on(&clients, &config, &lifecycle).context("cannot serve health probes")?;
+    let clients = startup_page::serve(clients, &config, &lifecycle)?;
+    let recorder = RequestRecorder::open(&config)?;
     back_off(&config, &lifecycle).await;
     importing::import(&config, &lifecycle).await?;
     initial_snapshot::restore(&config, &lifecycle).await?;
@@ -124,6 +128,7 @@ pub async fn start(
     let source = Arc::new(source);
     let watch_service = WatchService::new(parts.watchers.clone(), source.clone());
     let mut member = Member::new(node, settings::limits(&config), parts, watch_service);
+    member.recorder = recorder;
     member.cluster_token.clone_from(&config.boot.token);
     member.awaits_authentication = config.auth.root_password.is_some().into();
     let member = Arc::new(member);
@@ -319,5 +324,6 @@ impl Running {
         }
         self.tasks.shutdown().await;
         self.member.node.shutdown().await;
+        self.member.recorder.flush().await;
     }
 }

@@ -10,16 +10,19 @@ pub mod metrics;
 mod probes;
 mod query;
 pub mod reply;
-mod status;
+pub mod status;
 mod version;
 
 use std::sync::Arc;
 
 use http::{Method, Request, Response, StatusCode};
 use hyper::body::Incoming;
+use tonic::Code;
 
 use self::query::Query;
 use crate::member::Member;
+use crate::member::audit::AuditClass;
+use crate::member::request::{Api, ClientIdentity, RequestContext, RequestResult};
 use crate::routes::{json, v2};
 use transport::rpc::caller::Connection;
 use transport::rpc::response_body::Answer;
@@ -41,6 +44,14 @@ pub async fn handle_client(
         drain_body::arrive(&mut request).await;
     }
     if let Some(refusal) = refusal {
+        if is_for_gateway || is_for_v2 || is_for_registry {
+            record_refusal(
+                member,
+                if is_for_gateway { Api::Json } else { Api::V2 },
+                connection,
+                &request,
+            );
+        }
         return refusal;
     }
     let mut allowed = http::HeaderMap::new();
@@ -49,8 +60,7 @@ pub async fn handle_client(
         // A CORS preflight request, accepted for any path.
         Method::OPTIONS => Response::new(Answer::Empty),
         _ if is_for_gateway => Box::pin(json::serve(member, connection, request)).await,
-        _ if is_for_v2 => Box::pin(v2::serve(member, connection, request)).await,
-        _ if is_for_registry => Box::pin(v2::registry::serve(member, connection, request)).await,
+        _ if is_for_v2 || is_for_registry => Box::pin(v2::serve(member, connection, request)).await,
         _ if request.uri().path() == debug::VARS => debug::vars(member, request.method()),
         _ => handle(member, request).await,
     };
@@ -71,6 +81,15 @@ fn refusal(
     }
     has_named_certificate(member, connection, request.uri().path())
         .then(|| reply::error(StatusCode::BAD_REQUEST, CERTIFICATE_UNUSED))
+}
+
+/// Records an API request that [`refusal`] has rejected before any handler saw it.
+fn record_refusal(member: &Member, api: Api, connection: &Connection, request: &Request<Incoming>) {
+    let client = ClientIdentity::of(api, connection, request.headers());
+    let mut context =
+        RequestContext::new(&member.recorder, client, "HttpRequest", AuditClass::Routine);
+    context.describe(|event| event.add_target(request.method().as_str(), request.uri().path()));
+    context.finish(RequestResult::Grpc(Code::PermissionDenied, ""), context.elapsed(), 0);
 }
 
 const CERTIFICATE_UNUSED: &str = "the JSON gateway does not authenticate clients by certificate: send a token, or use a certificate without a \

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use http::header::AUTHORIZATION;
+use http::header::{AUTHORIZATION, USER_AGENT};
 use http::{HeaderMap, HeaderName};
 
 use super::errors;
@@ -21,7 +21,8 @@ pub fn of(headers: &HeaderMap) -> HeaderMap {
     for (name, value) in headers {
         let name = match name.as_str().strip_prefix(PREFIX) {
             Some(rest) => HeaderName::try_from(rest).ok(),
-            None => Some(name.clone()).filter(|name| [AUTHORIZATION, TIMEOUT].contains(name)),
+            None => Some(name.clone())
+                .filter(|name| [AUTHORIZATION, USER_AGENT, TIMEOUT].contains(name)),
         };
         if let Some(name) = name {
             metadata.append(name, value.clone());

@@ -86,9 +86,16 @@ mod tests {
     use super::*;
     use transport::rpc::method::ALL;
 
-    /// Calls without a path in etcd either.
-    const GRPC_ONLY: &[Method] =
-        &[Method::RangeStream, Method::HealthCheck, Method::HealthWatch, Method::HealthList];
+    /// Calls without a path in etcd either, and those that etcd does not have.
+    const GRPC_ONLY: &[Method] = &[
+        Method::RangeStream,
+        Method::HealthCheck,
+        Method::HealthWatch,
+        Method::HealthList,
+        Method::Usage,
+        Method::UsageV2,
+        Method::Top,
+    ];
 
     #[test]
     fn every_method_has_a_path() {

@@ -17,8 +17,10 @@ use super::errors::{self, JSON};
 use super::headers;
 use super::value_stream::Requests;
 use crate::member::Member;
+use crate::member::request::RequestContext;
 use crate::metrics::request_stages::{self, Stage};
-use crate::routes::{grpc, slow_log};
+use crate::routes::grpc;
+use crate::routes::unary_call::UnaryCall;
 use transport::rpc::caller::{Caller, Connection, Entry};
 use transport::rpc::frame::{Frame, PREFIX_BYTES};
 use transport::rpc::method::Method;
@@ -40,8 +42,10 @@ pub async fn serve(
 ) -> Response<Answer> {
     let metadata = headers::of(headers);
     let caller = Caller { connection, headers: &metadata, entry: Entry::Gateway };
-    let answer = answer_in_time(member, method, call, &caller, body);
-    let outcome = slow_log::watched(member, method, answer).await;
+    let mut unary = UnaryCall::begin(member, method, &caller);
+    let answer = answer_in_time(member, method, call, &caller, &mut unary.context, body);
+    let (outcome, trace) = request_stages::timed(answer).await;
+    unary.finish(&outcome, trace);
     let encoded = outcome.and_then(|mut frame| {
         frame.advance(PREFIX_BYTES);
         object(call.response, frame.into_bytes()).map_err(|error| unwritable(&error))
@@ -57,6 +61,7 @@ async fn answer_in_time(
     method: Method,
     call: &'static Call,
     caller: &Caller<'_>,
+    context: &mut RequestContext<'_>,
     body: Incoming,
 ) -> Result<Frame, Failure> {
     let timeout = headers::timeout(caller.headers)?;
@@ -64,7 +69,7 @@ async fn answer_in_time(
     let answer = async {
         let request = requests.only().await?;
         request_stages::passed(Stage::Message);
-        grpc::respond(member, method, caller, request.into()).await
+        grpc::respond(member, method, caller, context, request.into()).await
     };
     match timeout {
         None => answer.await,

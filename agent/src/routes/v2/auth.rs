@@ -12,6 +12,7 @@ use store::v2::{Error, ErrorCode};
 use super::{answer, login, percent};
 use crate::member::Member;
 use crate::member::auth::Credentials;
+use crate::member::request::RequestContext;
 use crate::routes::http::drain_body;
 use crate::services::v2::auth::{self, Refusal, Role, User};
 use crate::services::v2::{Permission, Principal};
@@ -90,6 +91,7 @@ type Outcome = Result<(StatusCode, Answer), Refusal>;
 pub async fn serve(
     member: &Arc<Member>,
     connection: &Connection,
+    context: &mut RequestContext<'_>,
     page: Page,
     mut request: Request<Incoming>,
 ) -> Response<Answer> {
@@ -105,8 +107,10 @@ pub async fn serve(
     let outcome = if page == Page::Enable && method == Method::GET {
         show(member, page).await
     } else {
-        match admit_root(member, connection, request.headers()).await {
-            Ok(root) if method == Method::PUT => change(member, &root, page, request).await,
+        match admit_root(member, connection, context, request.headers()).await {
+            Ok(root) if method == Method::PUT => {
+                change(member, context, &root, page, request).await
+            }
             Ok(root) if method == Method::DELETE => remove(member, &root, page).await,
             Ok(_) => show(member, page).await,
             Err(error) => {
@@ -138,11 +142,12 @@ pub async fn serve(
 async fn admit_root(
     member: &Member,
     connection: &Connection,
+    context: &mut RequestContext<'_>,
     headers: &HeaderMap,
 ) -> Result<Principal, Error> {
     let credentials = Credentials::of(&Caller { connection, headers, entry: Entry::Gateway });
     let login = login::of(connection, headers);
-    let root = Principal::admit(member, &credentials, &login, Permission::Root).await?;
+    let root = Principal::admit(member, context, &credentials, &login, Permission::Root).await?;
     member.read_index().await?;
     root.check(member, Permission::Root)?;
     Ok(root)
@@ -180,6 +185,7 @@ async fn show(member: &Arc<Member>, page: Page) -> Outcome {
 
 async fn change(
     member: &Arc<Member>,
+    context: &mut RequestContext<'_>,
     root: &Principal,
     page: Page,
     mut request: Request<Incoming>,
@@ -188,6 +194,11 @@ async fn change(
         Page::User(name) => {
             let user: User = read(&mut request).await?;
             check_name("User", &name, &user.user)?;
+            context.describe(|event| {
+                let granted = user.names().chain(user.grant.iter().map(String::as_str));
+                granted.for_each(|role| event.add_target("grant role", role));
+                user.revoke.iter().for_each(|role| event.add_target("revoke role", role));
+            });
             let (user, is_new) = put_user(member, root, user).await?;
             Ok((status(is_new), json(&user.shown())))
         }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use client::audit::KeyAction;
 use http::{Method, Request, Response, StatusCode};
 use hyper::body::Incoming;
 use store::v2::{Error, ErrorCode, Path};
@@ -12,6 +13,7 @@ use super::percent::{self, Plus};
 use super::{KEYS, answer, below, events, login};
 use crate::member::Member;
 use crate::member::auth::Credentials;
+use crate::member::request::{ClientIdentity, KeyExcerpt, RequestContext};
 use crate::member::v2::now;
 use crate::routes::http::drain_body;
 use crate::services::v2::{self, Permission, Principal, Watching, auth};
@@ -34,6 +36,7 @@ pub enum PutMode {
 pub async fn serve(
     member: &Arc<Member>,
     connection: &Connection,
+    context: &mut RequestContext<'_>,
     mut request: Request<Incoming>,
     puts: PutMode,
 ) -> Response<Answer> {
@@ -41,7 +44,7 @@ pub async fn serve(
         drain_body::arrive(&mut request).await;
         return answer::method_not_allowed(ALLOWED);
     }
-    match respond(member, connection, request, puts).await {
+    match respond(member, connection, context, request, puts).await {
         Ok(response) => response,
         Err(error) => answer::of_error(member, &error),
     }
@@ -50,6 +53,7 @@ pub async fn serve(
 async fn respond(
     member: &Arc<Member>,
     connection: &Connection,
+    context: &mut RequestContext<'_>,
     mut request: Request<Incoming>,
     puts: PutMode,
 ) -> Result<Response<Answer>, Error> {
@@ -63,16 +67,20 @@ async fn respond(
     drop(form);
     let key = below(KEYS, request.uri().path()).unwrap_or_default();
     let path = Path::parse(&percent::decode(key.as_bytes(), Plus::Plus).map_err(invalid)?)?;
+    describe(context, method, &path, parameters.is_recursive());
     let caller = Caller { connection, headers: request.headers(), entry: Entry::Gateway };
     let login = login::of(connection, request.headers());
     let writes = !matches!(*method, Method::GET | Method::HEAD);
     let permission = Permission::Key { path: &path, writes, recursive: parameters.is_recursive() };
-    let principal = Principal::admit(member, &Credentials::of(&caller), &login, permission).await?;
+    let principal =
+        Principal::admit(member, context, &Credentials::of(&caller), &login, permission).await?;
     if auth::is_hidden(&path) {
         return Err(wrong(ErrorCode::KeyNotFound, path.as_str()));
     }
     let outcome = match *method {
-        Method::GET if parameters.waits() => return wait(member, principal, path, &parameters),
+        Method::GET if parameters.waits() => {
+            return wait(member, &context.client, principal, path, &parameters);
+        }
         Method::GET | Method::HEAD => {
             let read = parameters.to_read(method, path.clone());
             let is_quorum_read = read.quorum;
@@ -86,22 +94,51 @@ async fn respond(
         _ => {
             let tells_values = !parameters.no_value_on_success;
             let write = parameters.into_write(method, path, now());
-            v2::write(member, &principal, write, tells_values).await?
+            let outcome = v2::write(member, &principal, write, tells_values).await?;
+            context.describe(|event| {
+                event.revision = i64::try_from(outcome.index.0).ok();
+                if let (Some(first), Some(path)) = (event.keys.first_mut(), &outcome.path) {
+                    first.key = path.to_string().into();
+                }
+            });
+            outcome
         }
     };
     let status = if outcome.is_creation { StatusCode::CREATED } else { StatusCode::OK };
     Ok(answer::of_keys(member, status, outcome.index, Answer::Full(outcome.json)))
 }
 
+/// Notes the request's key in its context.
+fn describe(context: &mut RequestContext<'_>, method: &Method, path: &Path, is_recursive: bool) {
+    let action = match *method {
+        Method::GET | Method::HEAD => KeyAction::Get,
+        Method::DELETE => KeyAction::Delete,
+        _ => KeyAction::Put,
+    };
+    let is_recursive = is_recursive && action != KeyAction::Put;
+    let key = path.as_str();
+    context.keys = Some(match v2::before_hidden_name(key) {
+        // The slow-request log must not have a hidden name.
+        Some(visible) => KeyExcerpt::new(visible.as_bytes(), b""),
+        None if is_recursive || *method == Method::POST => {
+            KeyExcerpt::new(format!("{key}/").as_bytes(), b"")
+        }
+        None => KeyExcerpt::new(key.as_bytes(), b""),
+    });
+    context.describe(|event| event.add_path(action, path, is_recursive));
+}
+
 /// The headers go at once; the event follows when there is one.
 fn wait(
     member: &Arc<Member>,
+    client: &ClientIdentity,
     principal: Principal,
     path: Path,
     parameters: &Parameters,
 ) -> Result<Response<Answer>, Error> {
     let recursive = parameters.is_recursive();
-    let watching = Watching::begin(member, principal, path, recursive, parameters.wait_index)?;
+    let watching =
+        Watching::begin(member, client, principal, path, recursive, parameters.wait_index)?;
     let index = watching.index();
     Ok(answer::of_keys(member, StatusCode::OK, index, events::body(watching, parameters.stream)))
 }

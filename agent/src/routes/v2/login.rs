@@ -54,7 +54,8 @@ mod tests {
             assert!(matches!(read(Some(header)), BasicLogin::Malformed), "{header}");
         }
         assert!(matches!(read(None), BasicLogin::Nobody));
-        let connection = Connection { common_name: Some("a".into()), is_secure: true };
+        let connection =
+            Connection { common_name: Some("a".into()), is_secure: true, address: None };
         assert!(matches!(of(&connection, &HeaderMap::new()), BasicLogin::Certificate(_)));
     }
 }

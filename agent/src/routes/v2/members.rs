@@ -15,6 +15,7 @@ use store::MemberId;
 use super::{answer, login};
 use crate::config::Url;
 use crate::member::auth::{self, Access, Credentials};
+use crate::member::request::RequestContext;
 use crate::member::{Member, admission};
 use crate::routes::http::{drain_body, reply};
 use crate::services::{cluster, v2};
@@ -65,6 +66,7 @@ type Refusal = (StatusCode, String);
 pub async fn serve(
     member: &Arc<Member>,
     connection: &Connection,
+    context: &mut RequestContext<'_>,
     place: &str,
     mut request: Request<Incoming>,
 ) -> Response<Answer> {
@@ -78,7 +80,7 @@ pub async fn serve(
         drain_body::arrive(&mut request).await;
         return reply::error(StatusCode::METHOD_NOT_ALLOWED, "Method Not Allowed");
     }
-    if method != Method::GET && !may_change(member, connection, request.headers()).await {
+    if method != Method::GET && !may_change(member, connection, context, request.headers()).await {
         drain_body::arrive(&mut request).await;
         return super::auth::unauthorized();
     }
@@ -87,7 +89,7 @@ pub async fn serve(
             drain_body::arrive(&mut request).await;
             show(member, name)
         }
-        _ => change(member, connection, name, request).await,
+        _ => change(member, connection, context, name, request).await,
     };
     match outcome {
         Ok((status, body)) => answer::with_json(member, status, body),
@@ -95,9 +97,20 @@ pub async fn serve(
     }
 }
 
-async fn may_change(member: &Member, connection: &Connection, headers: &HeaderMap) -> bool {
+async fn may_change(
+    member: &Member,
+    connection: &Connection,
+    context: &mut RequestContext<'_>,
+    headers: &HeaderMap,
+) -> bool {
     let caller = Caller { connection, headers, entry: Entry::Gateway };
-    v2::may_change_members(member, &Credentials::of(&caller), &login::of(connection, headers)).await
+    v2::may_change_members(
+        member,
+        context,
+        &Credentials::of(&caller),
+        &login::of(connection, headers),
+    )
+    .await
 }
 
 fn show(member: &Member, name: &str) -> Result<(StatusCode, Answer), Refusal> {
@@ -124,6 +137,7 @@ fn show(member: &Member, name: &str) -> Result<(StatusCode, Answer), Refusal> {
 async fn change(
     member: &Arc<Member>,
     connection: &Connection,
+    context: &mut RequestContext<'_>,
     name: &str,
     mut request: Request<Incoming>,
 ) -> Result<(StatusCode, Answer), Refusal> {
@@ -138,6 +152,7 @@ async fn change(
         }
         _ => peer_urls(&mut request).await?,
     };
+    context.describe(|event| urls.iter().for_each(|url| event.add_target("peer URL", url)));
     let caller = Caller { connection, headers: request.headers(), entry: Entry::Gateway };
     let credentials = Credentials::of(&caller);
     let told = |error| refusal(member, name, &error);

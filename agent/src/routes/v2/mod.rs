@@ -7,7 +7,7 @@ mod auth;
 mod events;
 mod form;
 mod keys;
-mod login;
+pub(super) mod login;
 mod machines;
 mod members;
 mod parameters;
@@ -15,14 +15,21 @@ mod percent;
 pub mod registry;
 mod stats;
 
+use std::pin::pin;
 use std::sync::Arc;
+use std::time::Instant;
 
-use http::{Request, Response};
+use http::{Method, Request, Response};
+use http_body::Body;
 use hyper::body::Incoming;
 
 use self::keys::PutMode;
 use self::stats::Page;
+use super::slow_log::FinishedRequest;
 use crate::member::Member;
+use crate::member::audit::AuditClass;
+use crate::member::request::{Api, ClientIdentity, RequestContext, RequestResult};
+use crate::metrics::request_stages;
 use crate::routes::http::{drain_body, reply};
 use transport::rpc::caller::Connection;
 use transport::rpc::response_body::Answer;
@@ -70,28 +77,86 @@ fn below<'a>(place: &str, path: &'a str) -> Option<&'a str> {
     path.strip_prefix(place).filter(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 
-/// Answers a request whose path [`is_asked`] knows.
+/// Answers a request whose path [`is_asked`] or [`registry::is_asked`] knows.
 pub async fn serve(
     member: &Arc<Member>,
     connection: &Connection,
-    mut request: Request<Incoming>,
+    request: Request<Incoming>,
 ) -> Response<Answer> {
     let path = request.uri().path().to_owned();
-    let place = V2Route::of(&path);
-    if !matches!(place, Some(V2Route::Keys | V2Route::Members(_) | V2Route::Auth(_))) {
-        drain_body::arrive(&mut request).await;
+    let route = V2Route::of(&path);
+    let (operation, class) = operation(route, request.method());
+    let client = ClientIdentity::of(Api::V2, connection, request.headers());
+    let mut context = RequestContext::new(&member.recorder, client, operation, class);
+    let query_bytes = request.uri().query().map_or(0, str::len);
+    context.received_bytes = path.len() + query_bytes + known_bytes(request.body());
+    let started = Instant::now();
+    let (response, trace) = {
+        let response = pin!(respond(member, connection, &mut context, route, request));
+        request_stages::timed(response).await
+    };
+    let (result, took) = (RequestResult::Http(response.status()), started.elapsed());
+    let answer_bytes = known_bytes(response.body());
+    context.finish(result, took, answer_bytes);
+    FinishedRequest { method: None, result, took, spent: trace.spent, answer_bytes }
+        .report_if_slow(member, &context);
+    response
+}
+
+/// The name of a request in logs, and its class in the audit log. A request without a route is for the registry.
+fn operation(route: Option<V2Route<'_>>, method: &Method) -> (&'static str, AuditClass) {
+    let only_reads = !matches!(*method, Method::PUT | Method::POST | Method::DELETE);
+    match route {
+        Some(V2Route::Keys) | None => match *method {
+            Method::PUT => ("V2Put", AuditClass::Write),
+            Method::POST => ("V2Post", AuditClass::Write),
+            Method::DELETE => ("V2Delete", AuditClass::Write),
+            _ => ("V2Get", AuditClass::Read),
+        },
+        Some(V2Route::Auth(_)) if only_reads => ("V2AuthGet", AuditClass::Read),
+        Some(V2Route::Auth(_)) => ("V2AuthChange", AuditClass::Administration),
+        Some(V2Route::Members(_)) if !only_reads => ("V2MemberChange", AuditClass::Administration),
+        Some(V2Route::Members(_) | V2Route::Machines | V2Route::Stats(_)) => {
+            ("V2Status", AuditClass::Routine)
+        }
     }
-    match place {
-        Some(V2Route::Members(place)) => members::serve(member, connection, place, request).await,
+}
+
+/// The length of a body, or 0 if it is streamed.
+fn known_bytes(body: &impl Body) -> usize {
+    u32::try_from(body.size_hint().lower()).unwrap_or(u32::MAX) as usize
+}
+
+async fn respond(
+    member: &Arc<Member>,
+    connection: &Connection,
+    context: &mut RequestContext<'_>,
+    route: Option<V2Route<'_>>,
+    mut request: Request<Incoming>,
+) -> Response<Answer> {
+    match route {
+        Some(V2Route::Machines | V2Route::Stats(_)) => drain_body::arrive(&mut request).await,
+        Some(V2Route::Members(_) | V2Route::Auth(_)) => {
+            context.describe(|event| {
+                event.add_target(request.method().as_str(), request.uri().path())
+            });
+        }
+        Some(V2Route::Keys) | None => {}
+    }
+    match route {
+        Some(V2Route::Members(place)) => {
+            members::serve(member, connection, context, place, request).await
+        }
         Some(V2Route::Machines) => machines::serve(member, request.method()),
         Some(V2Route::Stats(page)) => stats::serve(member, page, request.method()),
         Some(V2Route::Auth(rest)) => match auth::Page::of(rest) {
-            Some(page) => auth::serve(member, connection, page, request).await,
+            Some(page) => auth::serve(member, connection, context, page, request).await,
             None => reply::not_found(),
         },
-        Some(V2Route::Keys) | None => {
-            keys::serve(member, connection, request, PutMode::AsAsked).await
+        Some(V2Route::Keys) => {
+            keys::serve(member, connection, context, request, PutMode::AsAsked).await
         }
+        None => registry::serve(member, connection, context, request).await,
     }
 }
 

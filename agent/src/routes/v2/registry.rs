@@ -16,7 +16,9 @@ use super::form::Form;
 use super::keys::{self, PutMode};
 use super::{KEYS, answer, login};
 use crate::member::Member;
+use crate::member::audit::AuditClass;
 use crate::member::auth::Credentials;
+use crate::member::request::RequestContext;
 use crate::member::v2::now;
 use crate::routes::http::{drain_body, reply};
 use crate::services::v2::{self, Permission, Principal};
@@ -60,14 +62,15 @@ fn token(path: &str) -> Option<&str> {
 }
 
 /// Answers a request whose path [`is_asked`] knows.
-pub async fn serve(
+pub(super) async fn serve(
     member: &Arc<Member>,
     connection: &Connection,
+    context: &mut RequestContext<'_>,
     mut request: Request<Incoming>,
 ) -> Response<Answer> {
     let Some(token) = token(request.uri().path()).map(str::to_owned) else {
         drain_body::arrive(&mut request).await;
-        return new(member, connection, &request).await;
+        return new(member, connection, context, &request).await;
     };
     if !METHODS.contains(request.method()) {
         drain_body::arrive(&mut request).await;
@@ -85,13 +88,14 @@ pub async fn serve(
     }
     // Registrations are create-only, so that no client can overwrite another's.
     let puts = if is_record { PutMode::AsAsked } else { PutMode::Create };
-    keys::serve(member, connection, request, puts).await
+    keys::serve(member, connection, context, request, puts).await
 }
 
 /// Handles `/new`: creates a token for the requested number of initial members.
 async fn new(
     member: &Arc<Member>,
     connection: &Connection,
+    context: &mut RequestContext<'_>,
     request: &Request<Incoming>,
 ) -> Response<Answer> {
     let size = match size(request.uri().query().unwrap_or_default()) {
@@ -99,7 +103,7 @@ async fn new(
         Err(line) => return reply::error(StatusCode::BAD_REQUEST, &line),
     };
     let caller = Caller { connection, headers: request.headers(), entry: Entry::Gateway };
-    match register(member, &caller, size).await {
+    match register(member, context, &caller, size).await {
         // No trailing newline: the body is passed to --discovery as is.
         Ok(token) => reply::text(StatusCode::OK, format!("{}/{token}", base(connection, request))),
         Err(error) => answer::of_error(member, &error),
@@ -127,12 +131,22 @@ fn base<B>(connection: &Connection, request: &Request<B>) -> String {
     format!("{scheme}://{}", host.unwrap_or("localhost"))
 }
 
-async fn register(member: &Arc<Member>, caller: &Caller<'_>, size: u32) -> Result<String, Error> {
+async fn register(
+    member: &Arc<Member>,
+    context: &mut RequestContext<'_>,
+    caller: &Caller<'_>,
+    size: u32,
+) -> Result<String, Error> {
+    context.describe(|event| {
+        event.class = AuditClass::Write;
+        event.add_target("new discovery token for size", size);
+    });
     let token = format!("{:032x}", rand::rng().random::<u128>());
     let directory = Path::parse(&format!("{REGISTRY}/{token}"))?;
     let login = login::of(caller.connection, caller.headers);
     let permission = Permission::Key { path: &directory, writes: true, recursive: true };
-    let principal = Principal::admit(member, &Credentials::of(caller), &login, permission).await?;
+    let principal =
+        Principal::admit(member, context, &Credentials::of(caller), &login, permission).await?;
     let place = directory.child("_config").child("size");
     let expires = now().after_s(LIFETIME_S);
     let lasting = New { directory: true, expires, ..New::default() };

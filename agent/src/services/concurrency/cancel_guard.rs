@@ -10,6 +10,8 @@ use tokio::task::JoinHandle;
 use tonic::Code;
 
 use super::requests::deletion;
+use crate::member::Member;
+use crate::member::proposal::Submit;
 use crate::services::kv;
 
 /// Removes the key when dropped, unless [`Self::disarm`] was called.
@@ -41,19 +43,6 @@ impl CancelGuard {
         Self { node, runtime, key, own_lease, key_state: KeyState::Absent }
     }
 
-    /// Proposes the command that makes the key. Ends with the time limit of proposals.
-    pub async fn create(&mut self, command: Command) -> Outcome {
-        let node = self.node.clone();
-        let task = self.runtime.spawn(async move {
-            kv::whole_txn(node.store().clone(), node.propose_command(command).await).await
-        });
-        self.key_state = KeyState::Creating(task);
-        let KeyState::Creating(task) = &mut self.key_state else { unreachable!("set just now") };
-        let outcome = task.await.unwrap_or(Err(Error::Stopped));
-        self.key_state = after(&outcome);
-        outcome
-    }
-
     /// The key was created at this revision, now or by an earlier call with the same lease.
     pub fn created(&mut self, revision: i64) {
         self.key_state = KeyState::Created(revision);
@@ -63,6 +52,24 @@ impl CancelGuard {
     pub fn disarm(&mut self) {
         self.key_state = KeyState::Absent;
         self.own_lease = None;
+    }
+}
+
+impl Submit for CancelGuard {
+    /// Proposes the command that makes the key. Ends with the time limit of proposals.
+    async fn submit(&mut self, member: &Member, command: Command) -> Outcome {
+        let node = self.node.clone();
+        let task = self.runtime.spawn(async move {
+            kv::whole_txn(node.store().clone(), node.propose_command(command).await).await
+        });
+        self.key_state = KeyState::Creating(task);
+        let KeyState::Creating(task) = &mut self.key_state else { unreachable!("set just now") };
+        let outcome = task.await.unwrap_or(Err(Error::Stopped));
+        self.key_state = after(&outcome);
+        if outcome.as_ref().is_err_and(|error| error.code() == Code::Unavailable) {
+            member.metrics.proposal_failed();
+        }
+        outcome
     }
 }
 

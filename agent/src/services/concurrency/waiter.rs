@@ -9,19 +9,15 @@ use api::mvccpb::KeyValue;
 use api::mvccpb::event::EventType;
 use bytes::Bytes;
 use store::{Op, Reply};
-use tonic::Code;
 
 use super::cancel_guard::CancelGuard;
 use super::keys::Queue;
 use super::requests::{created_at, one_of, op, range_at, txn, unmapped};
 use super::session::session;
+use crate::member::Member;
 use crate::member::auth::Access;
 use crate::member::fault;
-use crate::member::{Member, quota};
 use transport::rpc::status::Failure;
-
-/// Maximum number of attempts to create the key when the auth revision changes meanwhile.
-const RENEWALS_MAX: usize = 5;
 
 /// A key in a queue. Dropping it removes the key, unless [`Self::keep`] was called.
 pub struct Waiter {
@@ -153,29 +149,16 @@ async fn create(
 ) -> Result<TxnResponse, Error> {
     store::check_txn(&request, member.limits.txn_ops_max)?;
     access.check(member, |store, who| store.check_txn_permitted(who, &request)).await?;
-    quota::admit(member, store::txn_cost(&request)).await?;
     member.metrics.store.txn();
-    let operation = Op::Txn(request);
-    for _ in 0..RENEWALS_MAX {
-        // The session may have been revoked during the lease grant or the previous attempt.
-        access.check_not_revoked(member)?;
-        let command = member.command_of(access, operation.clone())?;
-        match cancel_guard.create(command).await {
-            Ok(Reply::Txn(mut response)) => {
-                member.complete(&mut response.header);
-                return Ok(response);
-            }
-            Ok(_) => return Err(fault::mismatched_reply()),
-            Err(Error::AuthOldRevision) if access.can_be_renewed() => {}
-            Err(error) => {
-                if error.code() == Code::Unavailable {
-                    member.metrics.proposal_failed();
-                }
-                return Err(error);
-            }
-        }
-    }
-    Err(Error::AuthOldRevision)
+    // The session may have been revoked during the lease grant.
+    access.check_not_revoked(member)?;
+    let command = member.command_of(access, Op::Txn(request))?;
+    let Reply::Txn(mut response) = member.propose_through(cancel_guard, access, command).await?
+    else {
+        return Err(fault::mismatched_reply());
+    };
+    member.complete(&mut response.header);
+    Ok(response)
 }
 
 /// The key that already existed, if the transaction did not create it.

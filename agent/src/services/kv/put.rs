@@ -4,9 +4,9 @@ use bytes::Bytes;
 use store::{CommandKind, Op};
 
 use super::response;
+use crate::member::Member;
 use crate::member::auth::Access;
 use crate::member::fault;
-use crate::member::{Member, quota};
 use crate::services::reply::Reply;
 use transport::rpc::status::Failure;
 
@@ -21,8 +21,6 @@ pub async fn put(member: &Member, access: &Access, raw: Bytes) -> Result<Reply, 
     let Op::Put(request) = command.op() else { return Err(fault::mismatched_reply().into()) };
     store::check_put(request)?;
     access.check(member, |store, who| store.check_put_permitted(who, request)).await?;
-    let cost = store::put_cost(request) + response::copied_bytes(member, command.op())?;
-    quota::admit(member, cost).await?;
     let response = response::of_write(member, member.propose(access, command).await?);
     response.await
 }

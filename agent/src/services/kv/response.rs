@@ -6,29 +6,13 @@ use api::Error;
 use api::etcdserverpb::TxnResponse;
 use futures::future::{Either, ready};
 use prost::Message;
-use store::{Deferred, Op, Outcome, SharedStore};
+use store::{Deferred, Outcome, SharedStore};
 
 use super::long_range::LongRange;
 use crate::member::{Member, fault};
 use crate::services::reply::Reply;
 use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;
-
-/// Bytes that the `ignore_value` puts of one request may copy. Every member holds them in memory
-/// while it applies the request.
-const COPIED_BYTES_MAX: u64 = 256 << 20;
-
-/// Bytes that `op` writes in addition to its own content, for the quota.
-///
-/// # Errors
-/// `RequestTooLarge` beyond [`COPIED_BYTES_MAX`].
-pub(super) fn copied_bytes(member: &Member, op: &Op) -> Result<u64, Error> {
-    if !op.copies_values() {
-        return Ok(0);
-    }
-    let bytes = member.store.read(|store| store.copied_bytes(op));
-    if bytes > COPIED_BYTES_MAX { Err(Error::RequestTooLarge) } else { Ok(bytes) }
-}
 
 /// The response to a request that was applied.
 ///

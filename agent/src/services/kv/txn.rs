@@ -8,7 +8,7 @@ use store::{Command, CommandKind, Op};
 use super::response;
 use crate::member::auth::Access;
 use crate::member::fault;
-use crate::member::{Member, admission, quota};
+use crate::member::{Member, admission};
 use crate::metrics::request_stages::{self, Stage};
 use crate::services::reply::Reply;
 use transport::backlog;
@@ -32,10 +32,6 @@ pub async fn txn(member: &Member, access: &Access, raw: Bytes) -> Result<Reply, 
         return Box::pin(read(member, access, command, serializable)).await;
     }
     access.check(member, |store, who| store.check_txn_permitted(who, request)).await?;
-    let cost = store::txn_cost(request) + response::copied_bytes(member, command.op())?;
-    if cost > 0 {
-        quota::admit(member, cost).await?;
-    }
     let response = response::of_write(member, member.propose(access, command).await?);
     response.await
 }

@@ -8,7 +8,7 @@ use store::{LEASE_TTL_S_MAX, Op, Reply};
 
 use crate::member::auth::Access;
 use crate::member::fault;
-use crate::member::{Member, decode, quota};
+use crate::member::{Member, decode};
 use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;
 
@@ -20,7 +20,6 @@ pub async fn grant(member: &Member, access: &Access, raw: Bytes) -> Result<Frame
     let request = settle(decode(raw)?, member.limits.lease_ttl_min_s)?;
     // On apply, the store only checks that the user exists.
     access.check_user(member).await?;
-    quota::admit(member, store::LEASE_COST_BYTES).await?;
     let command = member.command_of(access, Op::LeaseGrant(request))?;
     match member.propose(access, command).await? {
         Reply::LeaseGrant(mut response) => {

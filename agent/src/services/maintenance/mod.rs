@@ -19,3 +19,4 @@ pub use hash_kv::hash_kv;
 pub use move_leader::move_leader;
 pub use snapshot::{snapshot, snapshot_file};
 pub use status::status;
+pub(super) use v2_backup::v2_root;

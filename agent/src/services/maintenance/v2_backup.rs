@@ -15,7 +15,7 @@ use crate::services::v2::auth::{self, BasicLogin};
 use crate::services::v2::{Permission, Principal};
 
 /// The caller as a v2 user, if it is one with the root role and v2 authentication is on.
-pub(super) async fn v2_root(
+pub(in crate::services) async fn v2_root(
     member: &Member,
     caller: &Caller<'_>,
     query: &V2Query,

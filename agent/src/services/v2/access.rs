@@ -14,6 +14,7 @@ use store::v2::{Error, ErrorCode, Index, Path};
 use super::auth::{self, BasicLogin, GUEST, ROOT, Role, User};
 use crate::member::Member;
 use crate::member::auth::{Access, Credentials, identify};
+use crate::member::request::RequestContext;
 
 /// etcd's cause.
 const INSUFFICIENT: &str = "Insufficient credentials";
@@ -52,6 +53,27 @@ pub enum Permission<'a> {
     Root,
 }
 
+/// The keys that a principal may read.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ReadScope {
+    /// All keys.
+    Everything,
+    /// The keys that match a read pattern of one of these roles.
+    Roles(Vec<Role>),
+}
+
+impl ReadScope {
+    /// Whether the node at `path` may be read, and with `recursive` every node below it too.
+    pub fn covers(&self, path: &Path, recursive: bool) -> bool {
+        match self {
+            Self::Everything => true,
+            Self::Roles(roles) => {
+                roles.iter().any(|role| role.may_touch(key(path), false, recursive))
+            }
+        }
+    }
+}
+
 impl Principal {
     /// Authenticates a request with the credentials that apply, and checks the permission.
     ///
@@ -59,22 +81,68 @@ impl Principal {
     /// `Unauthorized`, and those of a linearizable read.
     pub async fn admit(
         member: &Member,
+        context: &mut RequestContext<'_>,
         credentials: &Credentials,
         login: &BasicLogin,
         permission: Permission<'_>,
     ) -> Result<Self, Error> {
-        if !auth::is_enabled(member) {
-            return Ok(Self::V3(v3_root(member, credentials).await?));
-        }
-        let principal = match login {
-            BasicLogin::Nobody => Self::Guest,
-            _ => {
-                let user = login.user(member).await.ok_or_else(unauthorized)?;
-                Self::User { name: user.user, password_hash: user.password }
-            }
-        };
+        let principal = Self::identify(member, context, credentials, login).await?;
         principal.check(member, permission)?;
         Ok(principal)
+    }
+
+    /// Authenticates a request with the credentials that apply, and notes the user in `context`.
+    ///
+    /// # Errors
+    /// `Unauthorized`, and those of a linearizable read.
+    pub async fn identify(
+        member: &Member,
+        context: &mut RequestContext<'_>,
+        credentials: &Credentials,
+        login: &BasicLogin,
+    ) -> Result<Self, Error> {
+        if !auth::is_enabled(member) {
+            return Ok(Self::V3(v3_root(member, context, credentials).await?));
+        }
+        if matches!(login, BasicLogin::Nobody) {
+            return Ok(Self::Guest);
+        }
+        let Some(user) = login.user(member).await else {
+            if let BasicLogin::User(name, _) = login {
+                context.describe(|event| event.add_target("failed login of", name));
+            }
+            return Err(unauthorized());
+        };
+        context.client.user = Some(user.user.as_str().into());
+        Ok(Self::User { name: user.user, password_hash: user.password })
+    }
+
+    /// The keys that the principal may read according to this member's current users and roles.
+    ///
+    /// # Errors
+    /// `Unauthorized` if the principal has no role with a read pattern.
+    pub fn read_scope(&self, member: &Member) -> Result<ReadScope, Error> {
+        if self.check(member, Permission::Root).is_ok() {
+            return Ok(ReadScope::Everything);
+        }
+        let mut roles: Vec<Role> = match self {
+            _ if !auth::is_enabled(member) => Vec::new(),
+            Self::User { name, password_hash } => {
+                let user = User::find(member, name).filter(|user| user.password == *password_hash);
+                user.iter()
+                    .flat_map(User::names)
+                    .filter_map(|name| Role::find(member, name))
+                    .collect()
+            }
+            _ => Role::find(member, GUEST)
+                .filter(|_| auth::admits_guests(member))
+                .into_iter()
+                .collect(),
+        };
+        roles.retain(|role| {
+            role.permissions.kv.read.as_ref().is_some_and(|patterns| !patterns.is_empty())
+        });
+        if roles.is_empty() { Err(unauthorized()) } else { Ok(ReadScope::Roles(roles)) }
     }
 
     /// Checks the permission against this member's current users and roles. Called again after a
@@ -101,20 +169,28 @@ impl Principal {
 /// Whether a request may add, update or remove members.
 pub async fn may_change_members(
     member: &Member,
+    context: &mut RequestContext<'_>,
     credentials: &Credentials,
     login: &BasicLogin,
 ) -> bool {
     match member.store.auth_is_enabled() {
-        true => v3_root(member, credentials).await.is_ok(),
-        false => Principal::admit(member, credentials, login, Permission::Root).await.is_ok(),
+        true => v3_root(member, context, credentials).await.is_ok(),
+        false => {
+            Principal::admit(member, context, credentials, login, Permission::Root).await.is_ok()
+        }
     }
 }
 
-async fn v3_root(member: &Member, credentials: &Credentials) -> Result<Access, Error> {
+async fn v3_root(
+    member: &Member,
+    context: &mut RequestContext<'_>,
+    credentials: &Credentials,
+) -> Result<Access, Error> {
     if !member.store.auth_is_enabled() {
         return Ok(Access::open());
     }
     let access = Box::pin(identify(member, credentials)).await.map_err(refused)?;
+    context.client.user = access.user();
     access.check(member, |store, who| store.auth().check_admin(who)).await.map_err(refused)?;
     Ok(access)
 }

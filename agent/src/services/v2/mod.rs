@@ -5,16 +5,18 @@
 
 mod access;
 pub mod auth;
+mod hidden;
 mod read;
 mod watch;
 mod write;
 
-pub use access::{Permission, Principal, may_change_members};
+pub use access::{Permission, Principal, ReadScope, may_change_members};
+pub use hidden::before_hidden_name;
 pub use read::{Read, get};
 pub use watch::Watching;
 pub use write::{event_json, write};
 
-use store::v2::Index;
+use store::v2::{Index, Path};
 
 /// A successful answer.
 pub struct Answer {
@@ -22,6 +24,8 @@ pub struct Answer {
     pub is_creation: bool,
     /// The tree's index.
     pub index: Index,
+    /// The node that a write changed. The server chooses its name for an in-order key.
+    pub path: Option<Path>,
     /// The event, as JSON.
     pub json: bytes::Bytes,
 }

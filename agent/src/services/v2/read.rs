@@ -97,7 +97,7 @@ fn try_list(
 }
 
 fn answer(listing: &Listing, json: Bytes) -> Answer {
-    Answer { is_creation: false, index: listing.index, json }
+    Answer { is_creation: false, index: listing.index, path: None, json }
 }
 
 /// Rejects requests while this member is marked corrupt.

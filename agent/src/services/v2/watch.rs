@@ -7,6 +7,8 @@ use store::v2::{Error, Event, Index, Path, Wait};
 use super::access::{Permission, Principal};
 use super::read::check_not_corrupt;
 use crate::member::Member;
+use crate::member::request::ClientIdentity;
+use crate::member::traffic::{WatchRegistration, WatchedKeys};
 
 /// Maximum concurrent v2 watches per member. Each takes a few hundred bytes here, plus the memory of an
 /// idle connection.
@@ -19,6 +21,7 @@ pub struct Watching {
     path: Path,
     recursive: bool,
     wait: Wait,
+    _registration: WatchRegistration,
 }
 
 impl Watching {
@@ -29,6 +32,7 @@ impl Watching {
     /// `TooManyRequests` beyond 16384 waiting clients, and when the member is corrupt.
     pub fn begin(
         member: &Arc<Member>,
+        client: &ClientIdentity,
         principal: Principal,
         path: Path,
         recursive: bool,
@@ -40,7 +44,9 @@ impl Watching {
             return Err(api::Error::TooManyRequests.into());
         }
         let wait = waiters.wait(&member.store, &path, recursive, since)?;
-        Ok(Self { member: member.clone(), principal, path, recursive, wait })
+        let watched = format!("{}{}", path.as_str(), if recursive { "/" } else { "" });
+        let _registration = member.recorder.watches.register(client, WatchedKeys::V2(watched));
+        Ok(Self { member: member.clone(), principal, path, recursive, wait, _registration })
     }
 
     /// The tree's index when the waiting began.

@@ -16,9 +16,6 @@ use crate::member::{Member, admission, fault, quota};
 /// long, deep key takes up to 128 times its length.
 const DIRECTORY_BYTES_MAX: usize = 512 << 10;
 
-/// Up to this size the tree is not consulted, which keeps the lock off the path of usual writes.
-const DIRECTORY_BYTES_UNCOUNTED: usize = 4 << 10;
-
 /// Answers a write; `tells_values` is false when the client wants none back.
 ///
 /// # Errors
@@ -31,7 +28,7 @@ pub async fn write(
 ) -> Result<Answer, Error> {
     admission::admit_voter(member).map_err(|error| member.unprocessed(error))?;
     check_not_corrupt(member)?;
-    let cost = write.cost() + directory_cost(member, &write)?;
+    check_directories(member, &write)?;
     let op = Op::V2(Request { at: now(), write });
     let (access, command) = match principal {
         Principal::V3(access) => (access, member.command_of(access, op)?),
@@ -40,24 +37,15 @@ pub async fn write(
             (&Access::open(), member.authorized_command(op)?)
         }
     };
-    if cost > 0 {
-        quota::admit(member, cost).await?;
-    }
     match member.propose(access, command).await.map_err(refused)? {
         Reply::V2(outcome) => Ok(answer(&*outcome?, tells_values).await),
         _ => Err(fault::mismatched_reply().into()),
     }
 }
 
-/// Bytes of the directories that `write` would create.
-///
-/// # Errors
-/// `InvalidField` beyond [`DIRECTORY_BYTES_MAX`].
-fn directory_cost(member: &Member, write: &Write) -> Result<u64, Error> {
-    if write.directory_bytes_max() <= DIRECTORY_BYTES_UNCOUNTED {
-        return Ok(0);
-    }
-    let bytes = member.store.read(|store| store.v2().missing_directory_bytes(write));
+/// Refuses a write that would create more than [`DIRECTORY_BYTES_MAX`] of directories, with `InvalidField`.
+fn check_directories(member: &Member, write: &Write) -> Result<(), Error> {
+    let bytes = quota::directory_bytes(member, write);
     if bytes > DIRECTORY_BYTES_MAX {
         let cause = format!(
             "the paths of the directories above this key would take {bytes} bytes, and one write \
@@ -65,7 +53,7 @@ fn directory_cost(member: &Member, write: &Write) -> Result<u64, Error> {
         );
         return Err(Error::new(ErrorCode::InvalidField, cause, Index(0)));
     }
-    Ok(bytes as u64)
+    Ok(())
 }
 
 /// The response to an applied write. It lacks the values when there is no memory for them.
@@ -75,7 +63,12 @@ async fn answer(event: &Event, tells_values: bool) -> Answer {
         false => None,
     };
     let json = json.unwrap_or_else(|| json::acknowledgement(event.action).into());
-    Answer { is_creation: event.is_creation(), index: event.index(), json }
+    Answer {
+        is_creation: event.is_creation(),
+        index: event.index(),
+        path: Some(event.path.clone()),
+        json,
+    }
 }
 
 /// An event as JSON, within the memory limit for responses; `None` when slow clients hold it all.

@@ -19,6 +19,7 @@ const OPEN: &[Method] =
 
 /// Methods that any user may call, or whose permissions depend on the request. All others require root.
 const FOR_USERS: &[Method] = &[
+    Method::Usage,
     Method::Range,
     Method::Put,
     Method::Txn,
@@ -60,6 +61,7 @@ async fn cve_2026_33413_anonymous_requests_are_rejected() {
     for method in unary() {
         match answer(&nobody, method).await {
             Err(text) if text == USER_EMPTY => {}
+            Err(text) if text == DENIED && method == Method::UsageV2 => {}
             Err(text) if EMPTY.contains(&&*text) => {}
             _ => {
                 answered.insert(method.name());

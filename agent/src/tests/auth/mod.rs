@@ -1,6 +1,8 @@
 //! Authentication and authorization, tested through a member's handlers.
 
 mod advisories;
+mod audit;
+mod diagnostics;
 mod gap;
 mod keys;
 mod lagging;

@@ -14,12 +14,17 @@ const ANONYMOUS: &str = "";
 const ROOT_USER: &str = r#"{"user":"root","password":"v2"}"#;
 const NO_GUESTS: &str = r#"{"role":"guest","revoke":{"kv":{"read":["/*"],"write":["/*"]}}}"#;
 
-fn basic(login: &str) -> String {
+pub(super) fn basic(login: &str) -> String {
     format!("Basic {}", BASE64_STANDARD.encode(login))
 }
 
 /// Sends `METHOD PATH` below `/v2` with this `Authorization` header and returns the status.
-async fn status(world: &AuthFixture, authorization: &str, request: &str, body: &str) -> u16 {
+pub(super) async fn status(
+    world: &AuthFixture,
+    authorization: &str,
+    request: &str,
+    body: &str,
+) -> u16 {
     let (method, path) = request.split_once(' ').expect("a method and a path");
     let method: Method = method.parse().expect("a method");
     let mut headers = vec![("content-type", "application/json")];
@@ -27,7 +32,7 @@ async fn status(world: &AuthFixture, authorization: &str, request: &str, body: &
     world.test.http_with(method, &format!("/v2{path}"), &headers, body).await.0
 }
 
-async fn enable_v2(world: &AuthFixture, authorization: &str) {
+pub(super) async fn enable_v2(world: &AuthFixture, authorization: &str) {
     assert_eq!(status(world, authorization, "PUT /auth/users/root", ROOT_USER).await, 201);
     assert_eq!(status(world, authorization, "PUT /auth/enable", "").await, 200);
 }

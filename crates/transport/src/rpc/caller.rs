@@ -1,5 +1,6 @@
 //! The identity that a caller presents through its connection and metadata. Authentication happens elsewhere.
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 use http::HeaderMap;
@@ -12,6 +13,8 @@ pub struct Connection {
     pub common_name: Option<Arc<str>>,
     /// The connection uses TLS.
     pub is_secure: bool,
+    /// The client's address; `None` on a Unix socket.
+    pub address: Option<SocketAddr>,
 }
 
 /// The protocol over which a call arrived.

@@ -127,12 +127,16 @@ methods! {
     HealthCheck: Unary "grpc.health.v1.Health" / "Check";
     HealthWatch: ServerStream "grpc.health.v1.Health" / "Watch";
     HealthList: Unary "grpc.health.v1.Health" / "List";
+    Usage: Unary "quoratepb.Diagnostics" / "Usage";
+    UsageV2: Unary "quoratepb.Diagnostics" / "UsageV2";
+    Top: Unary "quoratepb.Diagnostics" / "Top";
 }
 
 impl Method {
     /// Whether a learner may answer it, as in etcd; reads then check that they are serializable.
     pub fn served_by_learner(self) -> bool {
         matches!(self, Self::Range | Self::RangeStream | Self::Status | Self::Snapshot)
+            || matches!(self, Self::Usage | Self::UsageV2 | Self::Top)
     }
 
     /// Whether a member may serve the method from local state, even while it is joining or leaving the cluster.

@@ -20,6 +20,7 @@ use api::v3electionpb::{
 };
 use api::v3lockpb::{LockRequest, LockResponse, UnlockRequest, UnlockResponse};
 use bytes::Bytes;
+use client::usage::{UsageRequest, UsageResponse};
 use futures::stream;
 use http::{Request, Response};
 use hyper::body::Incoming;
@@ -29,7 +30,7 @@ use tonic::{Code, Status};
 use transport::rpc::frame::Frame;
 use transport::rpc::request_body::RequestBody;
 use transport::rpc::response_body::{self, Answer};
-use transport::rpc::status::Failure;
+use transport::rpc::status::{self, Failure};
 
 use super::messages::{Messages, REQUEST_BYTES_MAX};
 
@@ -55,7 +56,7 @@ trait HasKeys: Message + Default {
 type Rewrite = fn(&Namespace, Bytes) -> Result<Bytes, Failure>;
 
 /// The methods whose messages contain keys, with the rewrite functions for request and response.
-const CALLS: [(&str, Rewrite, Rewrite); 13] = [
+const CALLS: [(&str, Rewrite, Rewrite); 14] = [
     ("/etcdserverpb.KV/Range", rewrite::<RangeRequest>, rewrite::<RangeResponse>),
     ("/etcdserverpb.KV/RangeStream", rewrite::<RangeRequest>, rewrite::<RangeStreamResponse>),
     ("/etcdserverpb.KV/Put", rewrite::<PutRequest>, rewrite::<PutResponse>),
@@ -72,9 +73,13 @@ const CALLS: [(&str, Rewrite, Rewrite); 13] = [
     ("/v3electionpb.Election/Campaign", rewrite::<CampaignRequest>, rewrite::<CampaignResponse>),
     ("/v3electionpb.Election/Proclaim", rewrite::<ProclaimRequest>, rewrite::<ProclaimResponse>),
     ("/v3electionpb.Election/Resign", rewrite::<ResignRequest>, rewrite::<ResignResponse>),
+    ("/quoratepb.Diagnostics/Usage", rewrite::<UsageRequest>, rewrite::<UsageResponse>),
     // `Observe` has the same messages.
     ("/v3electionpb.Election/Leader", rewrite::<LeaderRequest>, rewrite::<LeaderResponse>),
 ];
+
+/// The methods whose responses name keys that cannot be limited to the namespace.
+const UNSUPPORTED: [&str; 2] = ["/quoratepb.Diagnostics/UsageV2", "/quoratepb.Diagnostics/Top"];
 
 const OBSERVE: &str = "/v3electionpb.Election/Observe";
 const LEADER: &str = "/v3electionpb.Election/Leader";
@@ -139,6 +144,10 @@ impl Namespace {
     {
         let path = match request.uri().path() {
             OBSERVE => LEADER,
+            path if UNSUPPORTED.contains(&path) => {
+                let text = "grpc-proxy: this call reports keys outside the proxy's --namespace; connect to a member";
+                return status::failure(Code::FailedPrecondition, text);
+            }
             path => path,
         };
         let Some(&(_, outgoing, incoming)) = CALLS.iter().find(|(known, ..)| *known == path) else {
@@ -199,6 +208,22 @@ fn end<B>(messages: &Messages<B>) -> Option<Failure> {
             Code::Unavailable,
             "lost the connection to the member during its response",
         )),
+    }
+}
+
+impl HasKeys for UsageRequest {
+    /// An empty prefix means the whole namespace, so it is prefixed too.
+    fn rewrite(&mut self, namespace: &Namespace) {
+        self.prefix = [&namespace.0, &self.prefix[..]].concat();
+    }
+}
+
+impl HasKeys for UsageResponse {
+    fn rewrite(&mut self, namespace: &Namespace) {
+        let lists = [&mut self.prefixes, &mut self.largest_keys, &mut self.most_rewritten_keys];
+        for usage in lists.into_iter().flatten().chain([&mut self.total]) {
+            usage.name = namespace.stripped(&std::mem::take(&mut usage.name).into()).into();
+        }
     }
 }
 

@@ -37,7 +37,7 @@ use crate::roles::logged;
 const OWN_PAGE: &str = "/v2/config/local/proxy";
 
 /// Calls that change nothing, for `--proxy readonly`.
-const READS: [&str; 9] = [
+const READS: [&str; 12] = [
     "/etcdserverpb.KV/Range",
     "/etcdserverpb.KV/RangeStream",
     "/etcdserverpb.Watch/Watch",
@@ -47,6 +47,9 @@ const READS: [&str; 9] = [
     "/etcdserverpb.Maintenance/Status",
     "/etcdserverpb.Auth/Authenticate",
     "/grpc.health.v1.Health/Check",
+    "/quoratepb.Diagnostics/Usage",
+    "/quoratepb.Diagnostics/UsageV2",
+    "/quoratepb.Diagnostics/Top",
 ];
 
 /// Threads beside the first one.

@@ -101,6 +101,13 @@ fn process(member: &Member, e: &mut DescriptorEncoder<'_>) -> fmt::Result {
     let slow = member.metrics.slow_requests() as f64;
     let help = "Requests that took longer than --warning-unary-request-duration";
     counter(e, "quorate_slow_requests", help, slow)?;
+    let audit = member.recorder.audit.as_ref();
+    counter(
+        e,
+        "quorate_audit_lines_dropped",
+        "Audit log lines dropped because the output was too slow or failed",
+        audit.map_or(0, |audit| audit.dropped_total()) as f64,
+    )?;
     let dropped = logging::dropped_total() as f64;
     counter(
         e,

@@ -65,6 +65,8 @@ pub struct MemberFacts {
     pub answer: ReportOutcome,
     /// Entries that were committed before it was asked and that it had not applied.
     pub behind: u64,
+    /// Seconds without contact, as this member sees it; `None` if it has never tried to reach the member.
+    pub silent_s: Option<i64>,
 }
 
 impl Facts {
@@ -93,6 +95,10 @@ impl Facts {
                 votes: info.votes,
                 client_url: info.client_urls.first().cloned(),
                 behind: behind(status.committed_index, &answer),
+                silent_s: member
+                    .node
+                    .last_contact(info.id)
+                    .and_then(|ago| ago.as_secs().try_into().ok()),
                 answer,
             })
             .collect();

@@ -9,11 +9,15 @@ use crate::member::report::{Report, ReportOutcome};
 pub fn section(page: &mut Html, facts: &Facts) {
     page.markup("<section><h2>Members</h2><ul class=\"cards\" role=\"list\">");
     for member in &facts.members {
-        page.markup("<li><h3><bdi>").text(&member.name).markup("</bdi></h3>");
+        page.markup(if member.is_leader { "<li class=\"leader\">" } else { "<li>" });
+        page.markup("<h3><bdi>").text(&member.name).markup("</bdi></h3>");
         state(page, member);
         page.markup("<dl>");
         if let ReportOutcome::Received(report) = &member.answer {
             report_details(page, member, report, facts.now_s);
+        }
+        if member.answer == ReportOutcome::Unreachable {
+            last_seen(page, member, facts.now_s);
         }
         address(page, member);
         page.markup("</dl></li>");
@@ -24,7 +28,7 @@ pub fn section(page: &mut Html, facts: &Facts) {
 /// Renders the member's role and reachability.
 fn state(page: &mut Html, member: &MemberFacts) {
     page.markup("<p>").markup(match (member.is_leader, member.votes) {
-        (true, _) => "Leader, ",
+        (true, _) => "<strong>Leader</strong>, ",
         (false, true) => "Follower, ",
         (false, false) => "Learner (non-voting), ",
     });
@@ -38,6 +42,19 @@ fn state(page: &mut Html, member: &MemberFacts) {
         }
         ReportOutcome::Received(_) => "<span class=\"state good\">reachable</span></p>",
     });
+}
+
+/// After a restart this member knows only how long it has tried in vain, so the time is a bound.
+fn last_seen(page: &mut Html, member: &MemberFacts, now_s: i64) {
+    page.markup("<dt>Last seen</dt><dd>");
+    match member.silent_s {
+        Some(silent_s) => {
+            page.markup("no contact for ").text(words::span(silent_s));
+            page.markup(", since ").text(words::moment(now_s.saturating_sub(silent_s)))
+        }
+        None => page.markup("not since this member started"),
+    };
+    page.markup("</dd>");
 }
 
 fn report_details(page: &mut Html, member: &MemberFacts, report: &Report, now_s: i64) {

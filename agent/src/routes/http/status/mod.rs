@@ -30,6 +30,7 @@ use self::facts::Facts;
 use super::query::Query;
 use super::reply;
 use crate::member::Member;
+use crate::member::lifecycle::Lifecycle;
 use transport::rpc::response_body::Answer;
 
 /// The path.
@@ -54,13 +55,27 @@ const HEADERS: [(HeaderName, &str); 4] = [
 ];
 
 /// The page as this member sees the cluster now. Takes up to two seconds when others do not answer.
-pub async fn answer(member: &Member, query: &Query<'_>) -> Response<Answer> {
+pub(super) async fn answer(member: &Member, query: &Query<'_>) -> Response<Answer> {
     let is_live = query.has("live");
     let page = page::render(&Facts::gather(member).await, is_live);
     let mut response = reply::with(StatusCode::OK, "text/html; charset=utf-8", page);
     if is_live {
         response.headers_mut().insert(REFRESH, HeaderValue::from_static(REFRESH_S));
     }
+    with_headers(response)
+}
+
+/// Whether `path` is that of the page, with or without its final slash.
+pub fn is_asked(path: &str) -> bool {
+    path == PATH || path == SHORT_PATH
+}
+
+/// The page of a process that does not serve clients yet. It reloads itself until the real page takes over.
+pub fn starting(lifecycle: &Lifecycle) -> Response<Answer> {
+    let page = page::render_starting(lifecycle.name(), lifecycle.stage().state);
+    let mut response =
+        reply::with(StatusCode::SERVICE_UNAVAILABLE, "text/html; charset=utf-8", page);
+    response.headers_mut().insert(REFRESH, HeaderValue::from_static(REFRESH_S));
     with_headers(response)
 }
 

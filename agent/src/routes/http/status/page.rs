@@ -4,12 +4,13 @@ use super::facts::Facts;
 use super::html::Html;
 use super::verdict::{Severity, Verdict};
 use super::{latencies, members, words};
+use crate::member::lifecycle::State;
 
 /// Renders the page. `is_live` means that the browser reloads it automatically.
 pub fn render(facts: &Facts, is_live: bool) -> String {
     let verdict = Verdict::of(facts);
     let mut page = Html::default();
-    head(&mut page, facts, &verdict);
+    head(&mut page, own_name(facts), verdict.title);
     page.markup("<body><header><h1>Cluster ").text(format_args!("{:016x}", facts.cluster_id));
     page.markup("</h1></header><main>");
     show_verdict(&mut page, facts, &verdict);
@@ -23,15 +24,38 @@ pub fn render(facts: &Facts, is_live: bool) -> String {
     page.finish()
 }
 
+/// Renders the page of a process without a serving member. The reason for its state is left out, because that can
+/// name paths and discovery URLs.
+pub fn render_starting(name: &str, state: State) -> String {
+    let (title, explanation) = match state {
+        State::Joining => {
+            ("Joining", "waits to join its cluster, or for the other initial members")
+        }
+        State::Starting | State::Member => {
+            ("Starting", "is loading its data, or waits for a quorum of members")
+        }
+        State::Leaving | State::Left => ("Not a member", "has left its cluster or is leaving it"),
+        State::Refused => ("Operator needed", "cannot start"),
+    };
+    let mut page = Html::default();
+    head(&mut page, name, title);
+    page.markup("<body><main><section class=\"verdict warning\"><h2>")
+        .text(title)
+        .markup("</h2><p><bdi>");
+    page.text(name).markup("</bdi> ").text(explanation).markup(", and does not serve clients. ");
+    page.markup("For details, see its log or run quorate admin status.</p></section></main></body></html>\n");
+    page.finish()
+}
+
 fn own_name(facts: &Facts) -> &str {
     facts.own().map_or("a removed member", |own| &own.name)
 }
 
-fn head(page: &mut Html, facts: &Facts, verdict: &Verdict) {
+fn head(page: &mut Html, name: &str, title: &str) {
     page.markup("<!DOCTYPE html>\n<html lang=\"en\"><head><meta charset=\"utf-8\"/>");
     page.markup("<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\"/>");
-    page.markup("<link rel=\"icon\" href=\"data:,\"/><title>").text(verdict.title);
-    page.markup(" - ").text(own_name(facts)).markup(" - Quorate</title><style>");
+    page.markup("<link rel=\"icon\" href=\"data:,\"/><title>").text(title);
+    page.markup(" - ").text(name).markup(" - Quorate</title><style>");
     page.markup(include_str!("style.css")).markup("</style></head>");
 }
 

@@ -35,6 +35,7 @@ fn member(name: &str, answer: ReportOutcome) -> MemberFacts {
         client_url: Some(format!("https://{name}.example:2379/")),
         answer,
         behind: 0,
+        silent_s: None,
     }
 }
 
@@ -92,11 +93,22 @@ fn is_harmless(node: Node<'_, '_>) {
 }
 
 #[test]
+fn leader_is_highlighted_and_a_dead_member_has_its_last_contact() {
+    let mut facts = facts();
+    facts.members[2] =
+        MemberFacts { silent_s: Some(7200), ..member("c", ReportOutcome::Unreachable) };
+    let page = render(&facts, false);
+    assert_eq!(page.matches("<li class=\"leader\"><h3><bdi>a<").count(), 1);
+    assert_eq!(page.matches("Last seen").count(), 1);
+    assert!(text_of(&facts).contains("Last seen|no contact for 2 hours, since "), "{page}");
+}
+
+#[test]
 fn healthy_cluster_is_summarized_in_one_line() {
     let text = text_of(&facts());
     for expected in [
         "Healthy|All 3 members are reachable, and all requests are being served.|",
-        "Leader, |this member|",
+        "Leader|, |this member|",
         "Follower, |reachable|",
         "|Lag|none|",
         "|1 MiB of 4 MiB (25 %)|",

@@ -1,0 +1,88 @@
+//! The one path from a client's command into the raft log: quota, retries and the audit trail.
+
+use api::Error;
+use store::{Command, Outcome};
+
+use super::auth::Access;
+use super::{Member, quota};
+
+/// Maximum number of attempts for a command that is rejected because the auth revision changed.
+const RENEWALS_MAX: usize = 5;
+
+/// Hands one attempt of a command to raft.
+pub trait Submit: Send {
+    /// Proposes the command and waits until it is applied locally.
+    fn submit(&mut self, member: &Member, command: Command)
+    -> impl Future<Output = Outcome> + Send;
+}
+
+/// Proposes within the request's own task, so a canceled request stops waiting for the outcome.
+struct Inline;
+
+impl Submit for Inline {
+    fn submit(
+        &mut self,
+        member: &Member,
+        command: Command,
+    ) -> impl Future<Output = Outcome> + Send {
+        member.propose_once(command)
+    }
+}
+
+impl<S: Submit> Submit for &mut S {
+    fn submit(
+        &mut self,
+        member: &Member,
+        command: Command,
+    ) -> impl Future<Output = Outcome> + Send {
+        S::submit(self, member, command)
+    }
+}
+
+impl Member {
+    /// Proposes a client's command and waits until it is applied locally. If it is rejected only because
+    /// the auth revision changed meanwhile, and the client's session is still valid, it is proposed again
+    /// and its permissions are rechecked.
+    ///
+    /// # Errors
+    /// Those of [`quota::admit`], the error from applying the command, and those of a proposal.
+    pub fn propose(
+        &self,
+        access: &Access,
+        command: Command,
+    ) -> impl Future<Output = Outcome> + Send {
+        self.propose_through(Inline, access, command)
+    }
+
+    /// As [`Self::propose`], with each attempt made by `submitter`.
+    ///
+    /// # Errors
+    /// As [`Self::propose`].
+    pub async fn propose_through(
+        &self,
+        mut submitter: impl Submit,
+        access: &Access,
+        mut command: Command,
+    ) -> Outcome {
+        quota::admit(self, command.op()).await?;
+        for _ in 0..RENEWALS_MAX {
+            let kept =
+                (access.can_be_renewed() || access.trail().is_some()).then(|| command.clone());
+            match (submitter.submit(self, command).await, kept) {
+                (Err(Error::AuthOldRevision), Some(refused)) if access.can_be_renewed() => {
+                    access.check_not_revoked(self)?;
+                    command = self.command_of(access, refused.op().clone())?;
+                }
+                (outcome, kept) => {
+                    if let (Some(trail), Some(command), Ok(reply)) =
+                        (access.trail(), kept, &outcome)
+                    {
+                        trail.applied(command.op(), reply);
+                    }
+                    return outcome;
+                }
+            }
+        }
+        Err(Error::AuthOldRevision)
+    }
+}

@@ -1,0 +1,140 @@
+//! The request context: who sent a request, what the request is about, and how it ended.
+//!
+//! Every gRPC, JSON, v2 and admin request has one [`RequestContext`]. Authentication adds the user to it. The traffic
+//! counts, the audit log and the slow-request log read it. With the audit log off, a context allocates nothing.
+
+mod identity;
+mod key_excerpt;
+mod recorder;
+mod result;
+mod stream;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use client::top::Load;
+use tonic::Code;
+use transport::rpc::caller::{Caller, Entry};
+use transport::rpc::method::Method;
+
+pub use self::identity::{Api, ClientIdentity};
+pub use self::key_excerpt::KeyExcerpt;
+pub use self::recorder::RequestRecorder;
+pub use self::result::RequestResult;
+pub use self::stream::StreamContext;
+use crate::member::audit::{AuditClass, AuditEvent, PendingEvent};
+use crate::member::auth::Access;
+use crate::metrics::request_stages::coarse_ms;
+
+/// One request in progress. If it is dropped before [`Self::finish`], it is recorded as canceled.
+pub struct RequestContext<'a> {
+    /// Who sent the request.
+    pub client: ClientIdentity,
+    /// The first key or range of the request, if it names one.
+    pub keys: Option<KeyExcerpt>,
+    /// The size of the request message.
+    pub received_bytes: usize,
+    recorder: &'a Arc<RequestRecorder>,
+    operation: &'static str,
+    started_ms: u64,
+    /// `None` while the audit log is off.
+    audit: Option<Box<PendingEvent>>,
+    is_finished: bool,
+}
+
+impl<'a> RequestContext<'a> {
+    /// Begins a request.
+    pub fn new(
+        recorder: &'a Arc<RequestRecorder>,
+        client: ClientIdentity,
+        operation: &'static str,
+        class: AuditClass,
+    ) -> Self {
+        Self {
+            client,
+            keys: None,
+            received_bytes: 0,
+            recorder,
+            operation,
+            started_ms: coarse_ms(),
+            audit: recorder.audit.as_ref().map(|_| Box::new(PendingEvent::new(class))),
+            is_finished: false,
+        }
+    }
+
+    /// Begins a v3 call, by gRPC or through the JSON gateway.
+    pub fn of_call(
+        recorder: &'a Arc<RequestRecorder>,
+        method: Method,
+        caller: &Caller<'_>,
+    ) -> Self {
+        let api = match (method, caller.entry) {
+            // Its user is a v2 user, whose name only the v2 root may see.
+            (Method::UsageV2, _) => Api::V2,
+            (_, Entry::Grpc) => Api::Grpc,
+            (_, Entry::Gateway) => Api::Json,
+        };
+        let client = ClientIdentity::of(api, caller.connection, caller.headers);
+        Self::new(recorder, client, method.name(), AuditClass::of(method))
+    }
+
+    /// The gRPC method's name, or that of another operation.
+    pub fn operation(&self) -> &'static str {
+        self.operation
+    }
+
+    /// Notes the request message of a v3 call.
+    pub fn received(&mut self, method: Method, message: &Bytes) {
+        self.received_bytes = message.len();
+        self.keys = KeyExcerpt::of_message(method, message);
+        if let Some(pending) = &mut self.audit {
+            pending.message = Some((method, message.clone()));
+        }
+    }
+
+    /// Returns `access` such that the commands proposed with it appear in this request's audit line.
+    pub fn audited(&mut self, access: Access) -> Access {
+        match self.audit.as_mut().and_then(|pending| pending.trail()) {
+            Some(trail) => access.with_trail(trail),
+            None => access,
+        }
+    }
+
+    /// Lets `describe` fill in the audit line. Does nothing while the audit log is off.
+    pub fn describe(&mut self, describe: impl FnOnce(&mut AuditEvent)) {
+        if let Some(pending) = &mut self.audit {
+            describe(&mut pending.event);
+        }
+    }
+
+    /// Counts the request and writes its audit line.
+    pub fn finish(&mut self, result: RequestResult<'_>, took: Duration, sent_bytes: usize) {
+        self.is_finished = true;
+        let load = Load {
+            requests: 1,
+            errors: result.is_error().into(),
+            received_bytes: self.received_bytes as u64,
+            sent_bytes: sent_bytes as u64,
+            time_us: u64::try_from(took.as_micros()).unwrap_or(u64::MAX),
+            watches: 0,
+        };
+        self.recorder.traffic.record(&self.client, self.keys.as_ref(), load);
+        if let (Some(log), Some(pending)) = (&self.recorder.audit, self.audit.take()) {
+            log.finish(&self.client, self.operation, *pending, result);
+        }
+    }
+
+    /// The time since the request began, accurate to a few milliseconds.
+    pub fn elapsed(&self) -> Duration {
+        Duration::from_millis(coarse_ms().saturating_sub(self.started_ms))
+    }
+}
+
+impl Drop for RequestContext<'_> {
+    fn drop(&mut self) {
+        if !self.is_finished {
+            self.finish(RequestResult::Grpc(Code::Cancelled, ""), self.elapsed(), 0);
+        }
+    }
+}

@@ -1,0 +1,212 @@
+//! What the audit log says about requests of every API, and what it must never say.
+
+use api::etcdserverpb::request_op::Request;
+use api::etcdserverpb::{DeleteRangeRequest, LeaseGrantRequest, LeaseRevokeRequest, PutRequest};
+use api::v3lockpb::LockRequest;
+use client::audit::AuditLine;
+use futures::FutureExt;
+use tempfile::NamedTempFile;
+use transport::rpc::method::Method;
+
+use super::v2::{basic, enable_v2, status};
+use super::world::{AuthFixture, Nothing, change_password, put, range, txn};
+use crate::tests::client::eventually;
+
+struct Audited {
+    world: AuthFixture,
+    file: NamedTempFile,
+}
+
+impl Audited {
+    async fn start(flags: &[&str]) -> Self {
+        let file = NamedTempFile::new().expect("a file for the test");
+        let flag = format!("--audit-log={}", file.path().display());
+        Self { world: AuthFixture::with_users(&[&[&*flag], flags].concat()).await, file }
+    }
+
+    async fn text(&self) -> String {
+        self.world.member.recorder.flush().await;
+        std::fs::read_to_string(self.file.path()).expect("the log")
+    }
+
+    /// One summary for each line after the fixture's setup, once the last one begins with `last`.
+    async fn summaries(&self, last: &str) -> Vec<String> {
+        eventually(last, async || {
+            let text = self.text().await;
+            let lines =
+                text.lines().map(|line| serde_json::from_str(line).map(|line| summary(&line)));
+            let lines: Vec<String> = lines.collect::<Result<_, _>>().ok()?;
+            let setup = lines.iter().position(|line| line.contains("AuthEnable"))?;
+            lines.last()?.starts_with(last).then(|| lines[setup + 1..].to_vec())
+        })
+        .await
+    }
+}
+
+fn summary(line: &AuditLine<'_>) -> String {
+    let keys = line.keys.iter().map(|key| {
+        let deleted = key.deleted.map(|count| format!("={count}")).unwrap_or_default();
+        format!("{:?}:{}..{}{deleted}", key.action, key.key, key.range_end)
+    });
+    let head = [&line.api, &line.user, &line.operation, &line.result, &line.target]
+        .map(ToString::to_string);
+    let revision = line.revision.map(|revision| format!("@{revision}"));
+    head.into_iter()
+        .chain(keys)
+        .chain(revision)
+        .filter(|word| !word.is_empty())
+        .collect::<Vec<_>>()
+        .join(" ")
+}
+
+fn delete(key: &str, range_end: &str) -> DeleteRangeRequest {
+    let range = range(key, range_end);
+    DeleteRangeRequest { key: range.key, range_end: range.range_end, prev_kv: false }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn writes_changes_and_refusals_are_logged_without_secrets() {
+    let audited = Audited::start(&[]).await;
+    let world = &audited.world;
+    let token = world.login("root", "root").await.expect("a token");
+    let (root, alice) = (world.with_token(&token), world.user("alice").await);
+    let secret = |key| PutRequest { value: "s3cret".into(), ..put(key) };
+    let _: Nothing = alice.call(Method::Put, &secret("w/\n\u{1b}\"")).await.expect("allowed");
+    alice.get("a").await.expect("a read, which is not logged");
+    alice.txn(vec![Request::RequestRange(range("a", ""))]).await.expect("a read too");
+    alice.refused(Method::Put, &secret("a")).await;
+    alice.refused(Method::Range, &range("x", "y")).await;
+    let mut watch = alice.watch().await;
+    watch.create("x", "").await;
+    assert!(watch.watched().await.canceled);
+    world.login("alice", "s3cret").await.expect_err("a wrong password");
+    let mut either = txn(vec![
+        Request::RequestDeleteRange(delete("w/", "w0")),
+        Request::RequestPut(secret("t")),
+    ]);
+    either.failure = txn(vec![Request::RequestPut(put("not taken"))]).success;
+    let _: Nothing = root.call(Method::Txn, &either).await.expect("applied");
+    root.add_user("bob", "s3cret").await;
+    change_password(&root, "bob").await;
+    root.grant_role("bob", "keys").await;
+    let headers = [("authorization", &*token), ("user-agent", "agent\t\"1\"")];
+    for (body, expected) in
+        [(r#"{"key":"ag==","value":"czNjcmV0"}"#, 200), (r#"{"key":"ag==","lease":"s3cret"}"#, 400)]
+    {
+        assert_eq!(
+            world.test.http_with(http::Method::POST, "/v3/kv/put", &headers, body).await.0,
+            expected
+        );
+    }
+    enable_v2(world, &token).await;
+    for (login, request) in [
+        ("root:v2", "PUT /keys/d/k?value=s3cret"),
+        ("root:s3cret", "DELETE /keys/d/k"),
+        ("root:v2", "DELETE /keys/d?recursive=true"),
+    ] {
+        status(world, &basic(login), request, "").await;
+    }
+
+    let lines = audited.summaries("v2 root V2Delete").await;
+    let lines: Vec<_> =
+        lines
+            .iter()
+            .map(|line| {
+                if line.starts_with("v2") { line.split(" @").next().expect("a part") } else { line }
+            })
+            .collect();
+    let expected = [
+        r#"grpc alice Put OK Put:w/\x0a\x1b".. @2"#,
+        "grpc alice Put PermissionDenied Put:a..",
+        "grpc alice Range PermissionDenied Get:x..y",
+        "grpc alice Watch PermissionDenied Get:x..",
+        "grpc Authenticate InvalidArgument user alice",
+        "grpc root Txn OK Delete:w/..w0=1 Put:t.. @3",
+        "grpc root UserAdd OK user bob",
+        "grpc root UserChangePassword OK user bob",
+        "grpc root UserGrantRole OK user bob, role keys",
+        "json root Put OK Put:j.. @4",
+        "json Put InvalidArgument",
+        "v2 root V2AuthChange OK PUT /v2/auth/users/root",
+        "v2 root V2AuthChange OK PUT /v2/auth/enable",
+        "v2 root V2Put OK Put:/d/k..",
+        "v2 V2Delete 401 Unauthorized failed login of root Delete:/d/k..",
+        "v2 root V2Delete OK Delete:/d.. Delete:/d/../d0",
+    ];
+    assert_eq!(lines, expected);
+    let text = audited.text().await;
+    assert!(
+        text.contains(r#""user_agent":"agent\\x09\"1\"""#)
+            && text.contains(r#""address":"127.0.0.1:"#),
+        "{text}"
+    );
+    for secret in ["s3cret", "czNjcmV0", "$2", &token] {
+        assert!(!text.contains(secret), "{secret} in {text}");
+    }
+    drop(watch);
+    audited.world.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn keys_deleted_with_a_lease_are_named() {
+    let audited = Audited::start(&[]).await;
+    let root = audited.world.user("root").await;
+    root.lease(1).await.expect("granted");
+    let _: Nothing =
+        root.call(Method::Lock, &LockRequest { name: "l".into(), lease: 1 }).await.expect("locked");
+    let _: Nothing =
+        root.call(Method::LeaseRevoke, &LeaseRevokeRequest { id: 1 }).await.expect("revoked");
+    let _: Nothing =
+        root.call(Method::LeaseGrant, &LeaseGrantRequest { id: 2, ttl: 2 }).await.expect("granted");
+    let leased =
+        |number| Request::RequestPut(PutRequest { lease: 2, ..put(&format!("{number:0200}")) });
+    root.txn((0..100).map(leased).collect()).await.expect("written");
+
+    let lines = audited.summaries("cluster LeaseExpire").await;
+    assert_eq!(lines[1], "grpc root Lock OK Put:l/1.. @2");
+    assert_eq!(lines[2], "grpc root LeaseRevoke OK lease 0000000000000001 Delete:l/1..=1 @3");
+    let expired = eventually("all keys of the expired lease", async || {
+        let lines = audited.summaries("cluster LeaseExpire OK lease 0000000000000002").await;
+        let lines: Vec<_> = lines.into_iter().filter(|line| line.starts_with("cluster")).collect();
+        (lines.concat().matches("Delete:").count() == 100).then_some(lines)
+    });
+    let expired = expired.await;
+    assert!(expired.len() > 1 && expired.iter().all(|line| line.ends_with("@5")), "{expired:?}");
+    audited.world.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn filters_limit_reads_and_writes_but_not_refusals() {
+    let flags = ["--audit-log-reads", "--audit-log-prefixes=r/,w/kept", "--audit-log-users=alice"];
+    let audited = Audited::start(&flags).await;
+    let (root, alice) = (audited.world.user("root").await, audited.world.user("alice").await);
+    root.put("w/kept").await.expect("another user");
+    alice.put("w/other").await.expect("another prefix");
+    alice.get("r/1").await.expect("readable");
+    let _: Nothing =
+        alice.call(Method::DeleteRange, &delete("w/", "w0")).await.expect("overlaps the prefix");
+    audited.world.user("idle").await.put("x").await.expect_err("no permission");
+    let expected = [
+        "grpc alice Range OK Get:r/1..",
+        "grpc alice DeleteRange OK Delete:w/..w0=2 @4",
+        "grpc idle Put PermissionDenied Put:x..",
+    ];
+    assert_eq!(audited.summaries("grpc idle").await, expected);
+    audited.world.stop().await;
+}
+
+/// Runs on one thread, so the deletion cannot finish within its first poll.
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn client_cannot_escape_the_log_by_canceling_its_request() {
+    let audited = std::sync::Arc::new(Audited::start(&[]).await);
+    let on_the_members_thread = tokio::spawn({
+        let audited = audited.clone();
+        async move {
+            let root = audited.world.user("root").await;
+            root.call::<_, Nothing>(Method::DeleteRange, &delete("k", "")).now_or_never().is_none()
+        }
+    });
+    assert!(on_the_members_thread.await.expect("no panic"));
+    assert_eq!(audited.summaries("grpc root").await, ["grpc root DeleteRange Canceled Delete:k.."]);
+    std::sync::Arc::into_inner(audited).expect("the task has ended").world.stop().await;
+}
