@@ -89,6 +89,12 @@ impl From<SetupError> for Failure {
     }
 }
 
+/// Whether the server does not know the method, as etcd and earlier releases do not know the Diagnostics service.
+pub fn is_unsupported(error: &CallError) -> bool {
+    const UNIMPLEMENTED: u32 = 12;
+    matches!(error, CallError::Status { code: UNIMPLEMENTED, .. })
+}
+
 /// Formats an RPC error as etcdctl does, and appends a remedy if one is known.
 pub fn explained(error: &CallError) -> String {
     if let CallError::Late(why) = error {

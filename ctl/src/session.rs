@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use base64::prelude::{BASE64_STANDARD, Engine};
 use bytes::Bytes;
 use client::{Answer, CallError, Client, Method, Request, Stream};
 use http::HeaderValue;
@@ -19,7 +20,7 @@ pub struct Session {
     client: Client,
     call_max: Duration,
     request_bytes_max: usize,
-    /// The credentials with which snapshots ask for v2 data.
+    /// The credentials with which snapshots and diagnostics ask for v2 data.
     pub v2_login: Option<Login>,
 }
 
@@ -54,6 +55,16 @@ impl Session {
     /// Makes watches fail when the member has no leader, as etcd's tools do.
     pub fn require_leader(&self) {
         self.client.add_metadata("hasleader", &HeaderValue::from_static("true"));
+    }
+
+    /// Sends the v2 user's name and password with every later call, as a v2 client does.
+    pub fn use_v2_login(&self) {
+        if let Some((name, password)) = &self.v2_login {
+            let basic = format!("Basic {}", BASE64_STANDARD.encode(format!("{name}:{password}")));
+            let mut basic = HeaderValue::try_from(basic).expect("Base64 is a valid header value");
+            basic.set_sensitive(true);
+            self.client.add_metadata("authorization", &basic);
+        }
     }
 
     /// Sends one request with the command timeout.

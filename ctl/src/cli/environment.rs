@@ -38,6 +38,9 @@ pub fn flags(typed: &ArgMatches) -> Vec<OsString> {
     let flags = all.get_arguments().filter_map(|flag| {
         let by_hand = typed.value_source(flag.get_id().as_str()) == Some(ValueSource::CommandLine);
         let name = flag.get_long().filter(|_| !by_hand)?;
+        // The --key of `audit` is a key of the store, and ETCDCTL_KEY is a TLS key.
+        let name =
+            Some(name).filter(|name| (typed.subcommand_name(), *name) != (Some("audit"), "key"))?;
         let value = std::env::var_os(variable(name)).filter(|value| !value.is_empty())?;
         let mut word = OsString::from(format!("--{name}="));
         word.push(value);

@@ -1,6 +1,7 @@
 //! The commands, one file for each.
 
 mod alarm;
+mod audit;
 mod auth;
 mod backup;
 mod check;
@@ -25,7 +26,9 @@ mod role;
 mod snapshot;
 mod status;
 mod tls;
+mod top;
 mod txn;
+mod usage;
 mod user;
 mod version;
 mod watch;
@@ -86,6 +89,21 @@ pub enum Command {
     ///
     /// Shows members, leader, lag, database sizes, alarms and certificate expiry. Exits with 0 if no action is needed.
     Status(status::Status),
+    /// Show which prefixes and keys take the most space, like du
+    ///
+    /// The member adds up the sizes, so no value is transferred. Only keys that the user may read are counted. LIVE is
+    /// the size of the current versions. HISTORY is the size of older versions and deletions, which a compaction frees.
+    Usage(usage::Usage),
+    /// Show which clients and prefixes cause the most load, like top
+    ///
+    /// Adds up the last minute of all members. TIME is the sum of the requests' latencies. Needs the root role while
+    /// authentication is enabled.
+    Top(top::Top),
+    /// Search the members' audit logs, for example for who deleted a key
+    ///
+    /// Reads files written by --audit-log, also compressed ones, and prints the matching requests in order of time. Each
+    /// member logs the requests that it serves, so give the files of all members. The file - is stdin.
+    Audit(audit::Audit),
     /// Query each endpoint's health, status or key hash
     Endpoint(endpoint::Endpoint),
     /// List and clear alarms
@@ -168,6 +186,9 @@ impl Command {
             Self::Elect(command) => command.run(context).await,
             Self::Member(command) => command.run(context).await,
             Self::Status(command) => command.run(context).await,
+            Self::Usage(command) => command.run(context).await,
+            Self::Top(command) => command.run(context).await,
+            Self::Audit(command) => command.run(context),
             Self::Endpoint(command) => command.run(context).await,
             Self::Alarm(command) => command.run(context).await,
             Self::Defrag(command) => command.run(context).await,

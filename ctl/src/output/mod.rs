@@ -1,11 +1,13 @@
 //! Prints responses in etcdctl's output formats.
 
+mod columns;
 mod fields;
 mod json;
 mod numbers;
 mod simple;
 mod table;
 
+pub use columns::{Align, Column, columns};
 pub use fields::{
     event_type, events as event_fields, field, header as header_fields, pair as pair_fields,
 };
@@ -78,6 +80,12 @@ pub const BARE: &[Format] = &[Format::Simple, Format::Json, Format::Protobuf];
 
 /// The formats of output that combines several responses.
 pub const ROWS: &[Format] = &[Format::Simple, Format::Fields, Format::Json, Format::Table];
+
+/// The formats of the commands that etcdctl does not have.
+pub const REPORT: &[Format] = &[Format::Simple, Format::Json];
+
+/// The ANSI sequence that moves the cursor to the top left and clears the screen.
+pub const CLEAR_SCREEN: &str = "\x1b[H\x1b[J";
 
 /// The method prefix of the membership RPCs.
 const MEMBERS: &str = "/etcdserverpb.Cluster/";
@@ -163,6 +171,15 @@ impl Printer {
     /// When stdout is closed.
     pub fn line(&mut self, text: &str) -> io::Result<()> {
         writeln!(self.out, "{text}")
+    }
+
+    /// Prints a value as one line of JSON.
+    ///
+    /// # Errors
+    /// When stdout is closed.
+    pub fn json_line(&mut self, value: &impl serde::Serialize) -> io::Result<()> {
+        serde_json::to_writer(&mut self.out, value)?;
+        writeln!(self.out)
     }
 
     /// The underlying writer, for custom output.

@@ -7,6 +7,7 @@
 #![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 mod connections;
+mod diagnostics;
 mod fixture;
 mod input;
 mod lines;
@@ -45,7 +46,8 @@ fn main() -> ExitCode {
             errors_match_etcdctl_exit_codes_and_messages
         ]
     );
-    for add in [connections::add, input::add, streams::add, surface::add, v2::add] {
+    for add in [connections::add, diagnostics::add, input::add, streams::add, surface::add, v2::add]
+    {
         add(&mut suite);
     }
     suite.main()

@@ -2,6 +2,8 @@
 
 use api::etcdserverpb::AlarmType;
 use client::details::MIGRATION_ADVICE;
+use client::printable::escape;
+use client::usage::UsageResponse;
 
 use super::poller::{ClusterStatus, MemberStatus};
 use crate::output::size;
@@ -15,6 +17,9 @@ const QUOTA_WARNING_RATIO: f64 = 0.8;
 
 /// Starts each entry of a status's `errors` that describes a condition with its remedy.
 const OPERATOR_NEEDED: &str = "operator needed: ";
+
+/// How many prefixes the advice for a NOSPACE alarm names.
+const PREFIXES_NAMED: usize = 3;
 
 const DAY_S: i64 = 24 * 3600;
 
@@ -39,12 +44,13 @@ pub fn advise(facts: &ClusterStatus, now_s: i64) -> Vec<String> {
     // Membership changes, compaction and clearing an alarm all go through the raft log.
     let can_commit = has_quorum && facts.leader().is_some();
     let when = if can_commit { "" } else { "once there is a leader, " };
+    let largest = facts.usage.as_ref().and_then(largest_prefixes).unwrap_or_default();
     advice.extend(facts.alarms.iter().map(|alarm| {
         let of = facts.members.iter().find(|seen| seen.member.id == alarm.member_id);
         let of = of.map_or_else(|| format!("{:x}", alarm.member_id), MemberStatus::name);
         match alarm.alarm() {
             AlarmType::Nospace => {
-                format!("{of} is out of space: {when}delete keys and compact (on etcd, also: defrag, alarm disarm)")
+                format!("{of} is out of space: {when}delete keys and compact (on etcd, also: defrag, alarm disarm){largest}")
             }
             _ => format!(
                 "data corruption: {of} differs from the other members: {when}remove the member and add it \
@@ -61,6 +67,17 @@ pub fn advise(facts: &ClusterStatus, now_s: i64) -> Vec<String> {
     advice.extend(facts.last_backup().and_then(|last| last.advice()).map(str::to_owned));
     advice.extend(releases(facts));
     advice
+}
+
+/// The end of the advice for a NOSPACE alarm; `None` if no key has a prefix.
+fn largest_prefixes(usage: &UsageResponse) -> Option<String> {
+    let largest = usage.disjoint_prefixes().into_iter().take(PREFIXES_NAMED);
+    let named: Vec<_> =
+        largest.map(|(prefix, bytes)| format!("{} ({})", escape(prefix), size(bytes))).collect();
+    let which = if usage.is_partial { " that this user may read" } else { "" };
+    (!named.is_empty()).then(|| {
+        format!("; the largest prefixes{which} are {}; see quoratectl usage", named.join(", "))
+    })
 }
 
 fn absence(seen: &MemberStatus, can_remove: bool) -> Option<String> {

@@ -13,15 +13,12 @@ use tokio::time::sleep;
 use super::NoArgs;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::output::Format;
+use crate::output::{CLEAR_SCREEN, Format};
 use advice::advise;
 use poller::StatusPoller;
 
 /// The refresh interval of `--watch`.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(1);
-
-/// The ANSI sequence that moves the cursor to the top left and clears the screen.
-const CLEAR_SCREEN: &str = "\x1b[H\x1b[J";
 
 /// The flags of `status`.
 #[derive(Args, Debug)]

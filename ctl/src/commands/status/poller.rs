@@ -1,14 +1,15 @@
 //! Collects the status of all members concurrently.
 
 use std::collections::HashMap;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use api::etcdserverpb::alarm_request::AlarmAction;
 use api::etcdserverpb::{
-    AlarmMember, Member, MemberListRequest, MemberListResponse, StatusResponse,
+    AlarmMember, AlarmType, Member, MemberListRequest, MemberListResponse, StatusResponse,
 };
 use client::CallError;
 use client::details::{BackupReport, Details, DetailsRequest};
+use client::usage::{DEPTH_DEFAULT, LIMIT_DEFAULT, UsageRequest, UsageResponse};
 use futures::future::join_all;
 use prost::Message;
 
@@ -21,6 +22,9 @@ use crate::target::Target;
 /// A member that takes longer than this to respond counts as unreachable.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 
+/// How long the usage by prefix is reused, so that `--watch` does not scan all keys every second.
+const USAGE_AGE_MAX: Duration = Duration::from_secs(30);
+
 const CERTIFICATES: &str = "quorate_certificate_expiry_seconds";
 
 /// What is known of a cluster.
@@ -32,6 +36,8 @@ pub struct ClusterStatus {
     pub members: Vec<MemberStatus>,
     /// The active alarms.
     pub alarms: Vec<AlarmMember>,
+    /// During a NOSPACE alarm, the space taken by the keys that the user may read.
+    pub usage: Option<UsageResponse>,
 }
 
 /// What is known of a member.
@@ -52,12 +58,13 @@ pub struct StatusPoller<'a> {
     target: &'a Target,
     any: Option<Session>,
     members: HashMap<String, Session>,
+    usage: Option<(Instant, Option<UsageResponse>)>,
 }
 
 impl<'a> StatusPoller<'a> {
     /// Creates the poller without connecting.
     pub fn at(target: &'a Target) -> Self {
-        Self { target, any: None, members: HashMap::new() }
+        Self { target, any: None, members: HashMap::new(), usage: None }
     }
 
     /// Queries the member list, every member's status, and the alarms.
@@ -72,11 +79,26 @@ impl<'a> StatusPoller<'a> {
         let members = join_all(listed.members.into_iter().map(|member| self.see(member))).await;
         let any = self.any.as_ref().expect("the member list was fetched");
         let alarms = alarm::ask(any, AlarmAction::Get, AlarmMember::default()).await;
+        let alarms = alarms.map(|answer| answer.message.alarms).unwrap_or_default();
+        let is_full = alarms.iter().any(|alarm| alarm.alarm() == AlarmType::Nospace);
+        let usage = if is_full { self.usage().await } else { None };
         Ok(ClusterStatus {
             cluster: listed.header.unwrap_or_default().cluster_id,
             members,
-            alarms: alarms.map(|answer| answer.message.alarms).unwrap_or_default(),
+            alarms,
+            usage,
         })
+    }
+
+    /// `None` if the server does not support the call, or the user may read no key.
+    async fn usage(&mut self) -> Option<UsageResponse> {
+        if self.usage.as_ref().is_none_or(|(at, _)| at.elapsed() > USAGE_AGE_MAX) {
+            let request =
+                UsageRequest { prefix: Vec::new(), depth: DEPTH_DEFAULT, limit: LIMIT_DEFAULT };
+            let answer = self.any.as_ref()?.ask(&request).await;
+            self.usage = Some((Instant::now(), answer.ok().map(|answer| answer.message)));
+        }
+        self.usage.as_ref()?.1.clone()
     }
 
     /// Reads the member list from one member's local state, so that it works without quorum.

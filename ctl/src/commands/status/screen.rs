@@ -2,7 +2,7 @@
 
 use super::poller::{ClusterStatus, MemberStatus};
 use crate::commands::alarm;
-use crate::output::size;
+use crate::output::{Align, columns, size};
 
 const TITLES: [&str; 8] =
     ["MEMBER", "ROLE", "VERSION", "SIZE", "IN USE", "BEHIND", "CERTIFICATE", "ENDPOINT"];
@@ -11,8 +11,8 @@ const DAY_S: i64 = 24 * 3600;
 
 /// Renders the whole output.
 pub fn show(facts: &ClusterStatus, advice: &[String], now_s: i64) -> String {
-    let rows = facts.members.iter().map(|seen| row(seen, facts, now_s));
-    let rows: Vec<[String; 8]> = std::iter::once(TITLES.map(str::to_owned)).chain(rows).collect();
+    let rows: Vec<_> = facts.members.iter().map(|seen| row(seen, facts, now_s).to_vec()).collect();
+    let members = columns(&TITLES.map(|title| (title, Align::Left)), &rows);
     let alarms: Vec<&str> = facts.alarms.iter().map(alarm::name).collect();
     let alarms = if alarms.is_empty() { "none".to_owned() } else { alarms.join(", ") };
     let advice: String = match advice {
@@ -20,7 +20,7 @@ pub fn show(facts: &ClusterStatus, advice: &[String], now_s: i64) -> String {
         lines => lines.iter().map(|line| format!("To do: {line}\n")).collect(),
     };
     let backup = last_backup(facts);
-    format!("{}\n\n{}\nAlarms: {alarms}\n{backup}{advice}", sentence(facts), columns(&rows))
+    format!("{}\n\n{members}\nAlarms: {alarms}\n{backup}{advice}", sentence(facts))
 }
 
 /// One line; empty if no member records backups, as with etcd.
@@ -74,20 +74,6 @@ fn row(seen: &MemberStatus, facts: &ClusterStatus, now_s: i64) -> [String; 8] {
         certificate.unwrap_or_default(),
         endpoint,
     ]
-}
-
-/// Aligns the columns, omitting those that are empty in every row.
-fn columns(rows: &[[String; 8]]) -> String {
-    let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max();
-    let is_empty = |column: usize| rows[1..].iter().all(|row| row[column].is_empty());
-    let shown = (0..TITLES.len()).filter(|column| !is_empty(*column));
-    let shown: Vec<(usize, usize)> =
-        shown.map(|column| (column, width(column).unwrap_or_default())).collect();
-    let lines = rows.iter().map(|row| {
-        let cells = shown.iter().map(|(column, width)| format!("{:width$}  ", row[*column]));
-        format!("{}\n", cells.collect::<String>().trim_end())
-    });
-    lines.collect()
 }
 
 #[cfg(test)]

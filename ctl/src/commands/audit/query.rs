@@ -1,0 +1,114 @@
+//! Selects audit lines.
+
+use client::audit::{AuditKey, AuditLine, KeyAction, OK};
+use client::printable::unescape;
+
+/// The flags of `audit` that select lines.
+#[derive(Debug, Default)]
+pub struct Query {
+    /// `--key`.
+    pub key: Option<Vec<u8>>,
+    /// `--prefix`.
+    pub is_prefix: bool,
+    /// `--caller`.
+    pub caller: Option<String>,
+    /// `--deletes`.
+    pub only_deletes: bool,
+}
+
+impl Query {
+    /// Returns the line with only its matching keys; `None` if the line does not match.
+    pub fn narrow<'a>(&self, mut line: AuditLine<'a>) -> Option<AuditLine<'a>> {
+        let is_caller = |name: &String| {
+            [&line.user, &line.certificate].iter().any(|known| unescape(known) == name.as_bytes())
+                || line.address.is_some_and(|address| address.ip().to_string() == *name)
+        };
+        if !self.caller.as_ref().is_none_or(is_caller) {
+            return None;
+        }
+        if self.key.is_none() && !self.only_deletes {
+            return Some(line);
+        }
+        // After a timeout or a cancellation, the write may still have been applied.
+        let may_be_applied =
+            line.result == OK || !(line.is_refused || line.result.starts_with('4'));
+        line.keys.retain(|key| {
+            let deletes =
+                key.action == KeyAction::Delete && key.deleted != Some(0) && may_be_applied;
+            (deletes || !self.only_deletes) && self.concerns(key)
+        });
+        (!line.keys.is_empty()).then_some(line)
+    }
+
+    /// A truncated key matches everything that it may stand for.
+    fn concerns(&self, logged: &AuditKey<'_>) -> bool {
+        let Some(asked) = &self.key else { return true };
+        let (start, end) = (unescape(&logged.key), unescape(&logged.range_end));
+        let may_begin_with = |part: &[u8]| logged.is_truncated && asked.starts_with(part);
+        if start == *asked || (self.is_prefix && start.starts_with(asked)) {
+            return true;
+        }
+        match &end[..] {
+            [] => may_begin_with(&start),
+            [0] => start <= *asked,
+            _ => start <= *asked && (*asked < end || may_begin_with(&end)),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn deletion(
+        key: &'static str,
+        range_end: &'static str,
+        deleted: Option<i64>,
+    ) -> AuditLine<'static> {
+        let key = AuditKey {
+            action: KeyAction::Delete,
+            key: key.into(),
+            range_end: range_end.into(),
+            deleted,
+            is_truncated: false,
+        };
+        AuditLine { keys: vec![key], result: OK.into(), ..AuditLine::default() }
+    }
+
+    #[test]
+    fn key_matches_itself_and_the_ranges_that_contain_it() {
+        for (asked, is_prefix, key, range_end, matches) in [
+            ("/a/b", false, "/a/b", "", true),
+            ("/a/b", false, "/a/bc", "", false),
+            ("/a/b", true, "/a/bc", "", true),
+            ("/a/b", false, "/a/", "/a0", true),
+            ("/a0", false, "/a/", "/a0", false),
+            ("/z", false, "/a/", r"\x00", true),
+            ("/", false, "/a/", r"\x00", false),
+            ("/a/", true, r"\x00", r"\x00", true),
+            ("a\nb", false, r"a\x0ab", "", true),
+        ] {
+            let query = Query { key: Some(asked.into()), is_prefix, ..Query::default() };
+            assert_eq!(
+                query.narrow(deletion(key, range_end, Some(1))).is_some(),
+                matches,
+                "{asked} in {key} {range_end}"
+            );
+        }
+    }
+
+    #[test]
+    fn deletes_include_unknown_outcomes_but_not_refusals_or_misses() {
+        let matches =
+            |line| Query { only_deletes: true, ..Query::default() }.narrow(line).is_some();
+        assert!(matches(deletion("k", "", Some(1))));
+        assert!(matches(AuditLine { result: "Canceled".into(), ..deletion("k", "", None) }));
+        assert!(!matches(deletion("k", "", Some(0))));
+        assert!(!matches(AuditLine { result: "404 Not Found".into(), ..deletion("k", "", None) }));
+        assert!(!matches(AuditLine {
+            result: "PermissionDenied".into(),
+            is_refused: true,
+            ..deletion("k", "", None)
+        }));
+    }
+}

@@ -1,0 +1,76 @@
+//! Renders the output of `top`.
+
+use client::printable::escape;
+use client::top::{ClientLoad, Load, PrefixLoad};
+
+use super::cluster_load::ClusterLoad;
+use crate::output::Align::{Left, Right};
+use crate::output::{Column, columns, size};
+
+const LOAD_COLUMNS: [Column; 6] = [
+    ("REQUESTS", Right),
+    ("ERRORS", Right),
+    ("RECEIVED", Right),
+    ("SENT", Right),
+    ("TIME", Right),
+    ("WATCHES", Right),
+];
+const CLIENT_COLUMNS: [Column; 5] =
+    [("API", Left), ("USER", Left), ("CERTIFICATE", Left), ("ADDRESS", Left), ("USER AGENT", Left)];
+const PREFIX_COLUMNS: [Column; 1] = [("PREFIX", Left)];
+
+/// Renders the whole output.
+pub fn show(load: &ClusterLoad) -> String {
+    let reported = load.members.iter().filter(|member| member.error.is_none()).count();
+    let Load { requests, errors, watches, .. } = load.total;
+    let mut text = format!(
+        "Last {} s, {reported} of {} members: {requests} requests ({}/s), {errors} errors, {watches} open watches\n",
+        load.window_ms / 1000,
+        load.members.len(),
+        requests.saturating_mul(1000) / load.window_ms.max(1000),
+    );
+    for member in &load.members {
+        if let Some(error) = &member.error {
+            text += &format!("Not counted: {}: {}\n", member.name, escape(error.as_bytes()));
+        }
+    }
+    if load.is_v2_withheld {
+        text += "v2 clients and prefixes are not shown: give the v2 root user with --v2-user.\n";
+    }
+    let clients: Vec<_> = load.clients.iter().map(client_row).collect();
+    let prefixes: Vec<_> = load.prefixes.iter().map(prefix_row).collect();
+    let clients = columns(&[&LOAD_COLUMNS[..], &CLIENT_COLUMNS].concat(), &clients);
+    let prefixes = columns(&[&LOAD_COLUMNS[..], &PREFIX_COLUMNS].concat(), &prefixes);
+    format!("{text}\n{clients}\n{prefixes}")
+}
+
+fn client_row(ClientLoad { client, load }: &ClientLoad) -> Vec<String> {
+    let names = [
+        client.api.as_bytes(),
+        &client.user,
+        &client.certificate,
+        client.address.as_bytes(),
+        &client.user_agent,
+    ];
+    cells(load).into_iter().chain(names.map(|name| escape(name).into_owned())).collect()
+}
+
+fn prefix_row(PrefixLoad { prefix, load }: &PrefixLoad) -> Vec<String> {
+    let name = match (prefix.prefix.is_empty(), prefix.is_v2) {
+        (true, _) => "(no prefix)".to_owned(),
+        (false, true) => format!("{} (v2)", escape(&prefix.prefix)),
+        (false, false) => escape(&prefix.prefix).into_owned(),
+    };
+    cells(load).into_iter().chain([name]).collect()
+}
+
+fn cells(load: &Load) -> [String; 6] {
+    [
+        load.requests.to_string(),
+        load.errors.to_string(),
+        size(load.received_bytes),
+        size(load.sent_bytes),
+        format!("{:.3} s", load.time_us as f64 / 1e6),
+        load.watches.to_string(),
+    ]
+}

@@ -1,0 +1,109 @@
+//! `usage`
+
+use std::ffi::OsString;
+use std::os::unix::ffi::OsStringExt;
+
+use clap::{Args, value_parser};
+use client::printable::escape;
+use client::usage::{
+    self, DEPTH_DEFAULT, DEPTH_MAX, LIMIT_DEFAULT, LIMIT_MAX, UsageRequest, UsageResponse,
+    UsageV2Request,
+};
+
+use crate::context::Context;
+use crate::failure::{Failure, is_unsupported};
+use crate::output::Align::{Left, Right};
+use crate::output::{Column, Format, REPORT, columns, size};
+
+const UNSUPPORTED: &str = "this endpoint does not support usage: it is etcd or an earlier release of Quorate; \
+     set --endpoints to an upgraded member";
+
+const PREFIX_COLUMNS: [Column; 6] = [
+    ("TOTAL", Right),
+    ("LIVE", Right),
+    ("HISTORY", Right),
+    ("KEYS", Right),
+    ("LEASED", Right),
+    ("PREFIX", Left),
+];
+const LARGEST_COLUMNS: [Column; 2] = [("LIVE", Right), ("LARGEST KEYS", Left)];
+const REWRITTEN_COLUMNS: [Column; 4] =
+    [("REVISIONS", Right), ("VERSION", Right), ("HISTORY", Right), ("MOST REWRITTEN KEYS", Left)];
+
+/// The arguments of `usage`.
+#[derive(Args, Debug)]
+pub struct Usage {
+    /// Count only the keys with this prefix
+    prefix: Option<OsString>,
+    /// Levels of /-separated prefixes to show
+    #[arg(long, value_name = "N", default_value_t = DEPTH_DEFAULT, value_parser = value_parser!(u32).range(..=i64::from(DEPTH_MAX)))]
+    depth: u32,
+    /// Show this many of the largest prefixes
+    #[arg(long, value_name = "N", default_value_t = LIMIT_DEFAULT, value_parser = value_parser!(u32).range(..=i64::from(LIMIT_MAX)))]
+    limit: u32,
+    /// Count the keys of the v2 API; the prefix is a directory
+    #[arg(long)]
+    v2: bool,
+}
+
+impl Usage {
+    /// Asks one member for the usage and prints it.
+    pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
+        context.printer.takes(REPORT)?;
+        let prefix = self.prefix.unwrap_or_default().into_vec();
+        let query = UsageRequest { prefix, depth: self.depth, limit: self.limit };
+        let session = context.session().await?;
+        let answer = if self.v2 {
+            session.use_v2_login();
+            session.ask(&UsageV2Request { query }).await
+        } else {
+            session.ask(&query).await
+        };
+        let response = match answer {
+            Err(error) if is_unsupported(&error) => {
+                return Err(Failure::Feature(UNSUPPORTED.to_owned()));
+            }
+            answer => answer?.message,
+        };
+        match context.printer.format {
+            Format::Json => context.printer.json_line(&response)?,
+            _ => context.printer.line(show(&response).trim_end())?,
+        }
+        Ok(())
+    }
+}
+
+fn show(response: &UsageResponse) -> String {
+    let prefix_row = |usage: &usage::Usage, name: String| {
+        let [total, live, history] =
+            [usage.bytes(), usage.live_bytes, usage.history_bytes].map(size);
+        vec![total, live, history, usage.keys.to_string(), usage.leased_keys.to_string(), name]
+    };
+    let total = prefix_row(
+        &response.total,
+        format!("{} (total)", name(&response.total)).trim_start().to_owned(),
+    );
+    let prefixes = response.prefixes.iter().map(|usage| prefix_row(usage, name(usage)));
+    let mut text =
+        columns(&PREFIX_COLUMNS, &std::iter::once(total).chain(prefixes).collect::<Vec<_>>());
+    if response.prefixes_omitted > 0 {
+        text += &format!(
+            "Smaller prefixes not shown: {}; raise --limit or give a prefix.\n",
+            response.prefixes_omitted
+        );
+    }
+    if response.is_partial {
+        text += "Only the keys that this user may read are counted.\n";
+    }
+    let largest = response.largest_keys.iter().map(|key| vec![size(key.live_bytes), name(key)]);
+    let rewritten = response.most_rewritten_keys.iter().map(|key| {
+        vec![key.revisions.to_string(), key.writes.to_string(), size(key.history_bytes), name(key)]
+    });
+    let largest = columns(&LARGEST_COLUMNS, &largest.collect::<Vec<_>>());
+    let rewritten = columns(&REWRITTEN_COLUMNS, &rewritten.collect::<Vec<_>>());
+    format!("{text}\n{largest}\n{rewritten}")
+}
+
+fn name(usage: &usage::Usage) -> String {
+    format!("{}{}", escape(&usage.name), if usage.is_truncated { "..." } else { "" })
+}

@@ -1,0 +1,151 @@
+//! `usage`, `top` and `audit`, which etcdctl does not have.
+
+use std::process::{Command, Output};
+
+use quorate_tests::{Cluster, ClusterConfig, Server, Suite, eventually};
+use serde_json::Value;
+
+use crate::fixture::QUORATECTL;
+
+pub fn add(suite: &mut Suite) {
+    suite.on_ours(
+        "diagnostics::each_command_names_the_right_one_of_three_clients",
+        None,
+        three_clients,
+    );
+    suite.on_ours("diagnostics::nospace_advice_names_the_largest_prefixes", None, nospace);
+    suite.on_references("diagnostics::etcd_is_reported_as_unsupported", |_| None, unsupported);
+}
+
+/// Runs quoratectl against a member, in the cluster's directory.
+fn attempt(cluster: &Cluster, member: usize, line: &str) -> Output {
+    let mut command = Command::new(QUORATECTL);
+    command.env_clear().current_dir(cluster.directory());
+    command.args([
+        "--command-timeout=60s",
+        "--dial-timeout=60s",
+        "--endpoints",
+        &cluster.members[member].client_url(),
+    ]);
+    command.args(line.split(' ')).output().unwrap()
+}
+
+fn run(cluster: &Cluster, member: usize, line: &str) -> String {
+    let output = attempt(cluster, member, line);
+    assert!(output.status.success(), "{line}: {}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8(output.stdout).unwrap()
+}
+
+/// One client fills a prefix, one lists in a loop and one deletes a key, each through another member.
+async fn three_clients(server: Server) {
+    let mut cluster = Cluster::prepare(&server, ClusterConfig::of(3).flag("--bcrypt-cost=4"));
+    for number in 0..3 {
+        let file = cluster.directory().join(format!("audit{number}.log"));
+        cluster.members[number].flags_mut().extra.push(format!("--audit-log={}", file.display()));
+        cluster.members[number].start();
+    }
+    cluster.all_ready().await;
+    let as_user = |user: &str, member, line: &str| {
+        run(&cluster, member, &format!("--user={user}:password {line}"))
+    };
+    for line in [
+        "role add app",
+        "role grant-permission app --prefix readwrite /app/",
+        "put /app/config/flag on",
+    ] {
+        run(&cluster, 0, line);
+    }
+    for (user, role) in [("root", "root"), ("filler", "app"), ("lister", "app"), ("deleter", "app")]
+    {
+        run(&cluster, 0, &format!("user add {user}:password"));
+        run(&cluster, 0, &format!("user grant-role {user} {role}"));
+    }
+    run(&cluster, 0, "auth enable");
+
+    for number in 0..4 {
+        as_user(
+            "filler",
+            0,
+            &format!("put /app/blobs/{number}\x1b[2J\n {}", "payload".repeat(5000)),
+        );
+    }
+    for turn in 0..8 {
+        as_user("lister", turn % 2, "get --prefix /app/config/");
+    }
+    as_user("deleter", 2, "del --prefix /app/config/");
+
+    let json = |line: &str| {
+        serde_json::from_str::<Value>(&as_user("root", 2, &format!("{line} -w json"))).unwrap()
+    };
+    let usage = json("usage /app/ --depth 1");
+    assert_eq!(
+        (&usage["prefixes"][0]["name"], &usage["prefixes"][0]["keys"]),
+        (&"/app/blobs/".into(), &4.into())
+    );
+
+    let top = json("top --once");
+    let first_user = |top: &Value| {
+        let users = top["clients"].as_array().unwrap().iter().filter(|client| client["user"] != "");
+        users.map(|client| (client["user"].clone(), client["requests"].clone())).next().unwrap()
+    };
+    assert_eq!(first_user(&top), ("lister".into(), 8.into()), "added up over two members");
+    assert_eq!(top["prefixes"][0]["prefix"], "/app/config/");
+    assert_eq!(first_user(&json("top --once --sort bytes")).0, "filler");
+    let refused = attempt(&cluster, 0, "--user=lister:password top --once");
+    assert!(String::from_utf8_lossy(&refused.stderr).contains("permission denied"), "{refused:?}");
+
+    let files = "audit0.log audit1.log audit2.log";
+    let deletions = eventually("the deletion in an audit log", async || {
+        Some(run(&cluster, 0, &format!("audit --key /app/config/flag --deletes -w json {files}")))
+            .filter(|it| !it.is_empty())
+    });
+    let deletion: Value = serde_json::from_str(&deletions.await).unwrap();
+    assert_eq!(
+        (&deletion["user"], &deletion["keys"][0]["deleted"]),
+        (&"deleter".into(), &1.into())
+    );
+    let with_tls_key = Command::new(QUORATECTL)
+        .env("ETCDCTL_KEY", "client.key")
+        .args(["audit", "audit2.log"])
+        .current_dir(cluster.directory())
+        .output();
+    assert!(String::from_utf8(with_tls_key.unwrap().stdout).unwrap().contains("deleter"));
+
+    for (line, expected) in [
+        ("usage", r"/app/blobs/0\x1b[2J\x0a"),
+        ("top --once", "3 of 3 members"),
+        (&format!("audit {files}"), r"0\x1b[2J\x0a"),
+    ] {
+        let text = as_user("root", 0, line);
+        assert!(
+            text.contains(expected) && !text.contains('\x1b') && !text.contains("payload"),
+            "{text}"
+        );
+    }
+}
+
+async fn nospace(server: Server) {
+    let cluster =
+        Cluster::start(&server, ClusterConfig::of(1).flag("--quota-backend-bytes=200000")).await;
+    for (prefix, bytes) in [("a/x", 10_000), ("b/x", 90_000), ("c/x", 50_000), ("d/x", 40_000)] {
+        run(&cluster, 0, &format!("put /{prefix}/key {}", "v".repeat(bytes)));
+    }
+    assert!(!attempt(&cluster, 0, &format!("put full {}", "v".repeat(50_000))).status.success());
+    let status = String::from_utf8(attempt(&cluster, 0, "status").stdout).unwrap();
+    assert!(
+        status.contains("the largest prefixes are /b/x/ (90 kB), /c/x/ (50 kB), /d/x/ (40 kB);"),
+        "{status}"
+    );
+}
+
+async fn unsupported(server: Server) {
+    let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
+    for line in ["usage", "usage --v2", "top --once"] {
+        let output = attempt(&cluster, 0, line);
+        let error = String::from_utf8_lossy(&output.stderr);
+        assert!(
+            output.status.code() == Some(4) && error.contains("it is etcd or an earlier release"),
+            "{line}: {error}"
+        );
+    }
+}
