@@ -35,6 +35,28 @@ defrag:
     size before and after. It does not block clients and is never required: Quorate reuses free
     space, and returns it automatically when it exceeds a quarter of the database.
   additionalProperties: false
+usage:
+  description: |
+    Show which prefixes and keys take the most space, with their live and history bytes. The results
+    contain key names, but no values.
+  params:
+    prefix:
+      type: string
+      description: |
+        Count only the keys with this prefix. Defaults to all keys.
+    depth:
+      type: integer
+      minimum: 0
+      maximum: 16
+      default: 2
+      description: |
+        Levels of /-separated prefixes to show.
+    v2:
+      type: boolean
+      default: false
+      description: |
+        Count the keys of the v2 API.
+  additionalProperties: false
 alarm-list:
   description: |
     List the active alarms and the member that raised each: NOSPACE (the quota is exceeded) and

@@ -103,6 +103,13 @@ options:
       URI of a secret that has root's password under the key root and is granted to this application.
       Updating the secret changes the password. If empty, the password is generated and kept in the
       secret labelled quorate-passwords. Used only while option auth is true.
+  audit-log:
+    type: boolean
+    default: false
+    description: |
+      Log writes, administrative changes and refused requests, with their callers, to
+      /var/log/quorate-<application>-<number>/audit.log on each unit. The files take up to 1.1 GB.
+      Set filters with extra-args, such as --audit-log-prefixes. A change causes a rolling restart.
   certificate-extra-sans:
     type: string
     default: ""

@@ -20,6 +20,7 @@ mod release;
 mod run;
 mod space;
 mod upgrade;
+mod usage;
 
 pub use alarms::{alarm_disarm, alarm_list};
 pub use backups::{create_backup, list_backups, restore};
@@ -33,3 +34,4 @@ pub use release::rollback_release;
 pub use run::{Action, run};
 pub use space::{compact, defrag};
 pub use upgrade::{pre_refresh_check, resume_refresh};
+pub use usage::usage;

@@ -304,6 +304,25 @@ impl Agent {
         self.ask(&["defragment"], MAINTENANCE_TIMEOUT)
     }
 
+    /// Reports the space that the v3 or v2 keys with `prefix` take, down to `depth` levels.
+    ///
+    /// # Errors
+    ///
+    /// When the request fails.
+    pub fn usage(
+        &self,
+        prefix: &str,
+        depth: Option<i64>,
+        is_v2: bool,
+    ) -> Result<Value, AgentError> {
+        let depth = depth.map(|depth| format!("--depth={depth}"));
+        let mut words = vec!["usage"];
+        words.extend(depth.as_deref());
+        words.extend(is_v2.then_some("--v2"));
+        words.extend(["--", prefix]);
+        self.ask(&words, MAINTENANCE_TIMEOUT)
+    }
+
     /// Clears all alarms.
     ///
     /// # Errors

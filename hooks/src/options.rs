@@ -49,7 +49,8 @@ const OWN_FLAGS: [&str; 16] = [
 ];
 
 /// Flags that are set through an option, each with that option's name.
-const OPTION_FLAGS: [(&str, &str); 19] = [
+const OPTION_FLAGS: [(&str, &str); 20] = [
+    ("audit-log", "audit-log"),
     ("auto-compaction-mode", "auto-compaction-mode"),
     ("auto-compaction-retention", "auto-compaction-retention"),
     ("election-timeout", "election-timeout"),
@@ -99,6 +100,9 @@ pub struct Options {
     /// `client-cert-auth`: clients must present a certificate.
     #[serde(default)]
     pub is_client_cert_demanded: bool,
+    /// `audit-log`: write an audit log file.
+    #[serde(default)]
+    pub is_audited: bool,
     /// `extra-args`, split into words.
     pub extra_args: Vec<String>,
 }
@@ -126,6 +130,7 @@ impl Options {
             is_tls: boolean(config, "tls", false)?,
             tls_grace_s: grace(config)?,
             is_client_cert_demanded: boolean(config, "client-cert-auth", false)?,
+            is_audited: boolean(config, "audit-log", false)?,
             extra_args: extra_args(&text(config, "extra-args", "")?)?,
         };
         options.check().map(|()| options)

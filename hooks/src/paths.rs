@@ -174,9 +174,14 @@ impl Paths {
         location.join("quorate")
     }
 
-    /// Name of the directory that systemd creates below `/run`.
+    /// Name of the directory that systemd creates below `/run`, and for the audit log below `/var/log`.
     pub fn runtime_directory(&self) -> String {
         format!("quorate-{}", self.unit)
+    }
+
+    /// The member's audit log. It stays when the unit is removed.
+    pub fn audit_log(&self) -> PathBuf {
+        self.root.join("var/log").join(self.runtime_directory()).join("audit.log")
     }
 
     /// The agent's admin socket.

@@ -122,8 +122,10 @@ impl Settings {
         }
         let owned = |(name, value): (&str, String)| (name.to_owned(), value);
         let tls = tls_variables(paths, options, reach.security);
+        let audit =
+            options.is_audited.then(|| ("ETCD_AUDIT_LOG", paths.audit_log().display().to_string()));
         Some(Self {
-            member: member.into_iter().chain(tls).map(owned).collect(),
+            member: member.into_iter().chain(tls).chain(audit).map(owned).collect(),
             bootstrap: bootstrap.into_iter().map(owned).collect(),
             seeds,
             options: options.clone(),
@@ -172,9 +174,18 @@ impl Settings {
             ("@STORAGE@", self.storage_line(paths)),
             ("@DATA@", text(self.data_dir.clone())),
             ("@RUNTIME@", paths.runtime_directory()),
+            ("@LOGS@", self.logs_line(paths)),
         ];
         fill.into_iter()
             .fold(UNIT_TEMPLATE.to_owned(), |unit, (name, value)| unit.replace(name, &value))
+    }
+
+    /// The unit file line that creates the audit log's directory and makes it writable; empty without an audit log.
+    fn logs_line(&self, paths: &Paths) -> String {
+        match self.options.is_audited {
+            true => format!("LogsDirectory={}\n", paths.runtime_directory()),
+            false => String::new(),
+        }
     }
 
     /// The unit file line that delays the member's start until its storage is mounted, which can be long after boot;

@@ -57,6 +57,7 @@ fn action(name: &str) -> Option<Action> {
         "restore" => actions::restore,
         "resume-refresh" => actions::resume_refresh,
         "rollback-release" => actions::rollback_release,
+        "usage" => actions::usage,
         _ => return None,
     })
 }

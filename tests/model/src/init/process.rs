@@ -96,7 +96,11 @@ impl Owner<'_> {
 
     /// Creates the directories that systemd manages for the service.
     pub(super) fn make_directories(&self) {
-        for (key, below) in [("RuntimeDirectory", "run"), ("StateDirectory", "var/lib")] {
+        for (key, below) in [
+            ("RuntimeDirectory", "run"),
+            ("StateDirectory", "var/lib"),
+            ("LogsDirectory", "var/log"),
+        ] {
             let mode = self.unit.last(&format!("{key}Mode"));
             let mode = mode.and_then(|text| u32::from_str_radix(text, 8).ok()).unwrap_or(0o755);
             for name in self.unit.last(key).unwrap_or_default().split_whitespace() {

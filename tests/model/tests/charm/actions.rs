@@ -5,6 +5,7 @@ use quorate_tests::{Client, pb};
 use serde_json::{Value, json};
 
 use super::common::{APP, Etcd};
+use super::config::variable;
 use super::upgrade::current;
 use super::upgrade_archive as archive;
 use super::upgrade_server::WebServer;
@@ -114,6 +115,27 @@ pub fn parameters() {
         assert!(etcd.model.run_action("etcd/0", "compact", &bad).is_err(), "{bad}");
     }
     assert!(etcd.model.run_action("etcd/0", "no-such-action", &Value::Null).is_err());
+}
+
+/// Option `audit-log` on a running unit, and action `usage`.
+pub fn audit_and_usage() {
+    let etcd = Etcd::healthy(64, 1);
+    etcd.model.set_config(APP, &[("audit-log", "true")]).unwrap();
+    let file = || variable(&etcd, "etcd/0", "ETCD_AUDIT_LOG");
+    etcd.settle("the member runs with the option", |etcd| {
+        etcd.what_is_wrong().is_none() && !file().is_empty()
+    });
+    assert!(file().ends_with("/var/log/quorate-etcd-0/audit.log"), "{}", file());
+    etcd.store().put("/app/blobs/1", "value");
+    etcd.eventually("the put is in the audit log", || {
+        std::fs::read_to_string(file()).ok().filter(|text| text.contains("/app/blobs/1"))
+    });
+
+    let usage = done(&etcd, "etcd/0", "usage", json!({"prefix": "/app/", "depth": 1}));
+    assert_eq!(usage.results["keys"], "1");
+    assert!(usage.results["output"].ends_with(" /app/blobs/"), "{:?}", usage.results);
+    assert!(usage.results["largest-keys"].ends_with(" /app/blobs/1"), "{:?}", usage.results);
+    etcd.hooks_never_failed();
 }
 
 /// A cluster with a member down, seen from a follower and from the leader; then after quorum loss.

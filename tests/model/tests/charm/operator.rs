@@ -32,6 +32,7 @@ fn main() -> ExitCode {
     let mut suite = Suite::new();
     suite.case("config_change_rolls_one_by_one_and_never_stops_writing", config::change_rolls);
     suite.case("config_each_invalid_value_is_reported_with_its_fix", config::bad_values);
+    suite.case("config_audit_log_is_written_and_action_usage_answers", actions::audit_and_usage);
     suite.case("config_bad_at_deploy_waits_for_a_good_one", config::bad_at_deploy);
     suite.case("config_extra_args_reach_the_member_or_change_nothing", config::extra_arguments);
     suite.case("config_new_ports_are_served_opened_and_published", config::ports);
