@@ -40,6 +40,13 @@ initialClusterState: ""
 autoCompactionMode: ""
 autoCompactionRetention: ""
 logLevel: info
+# One JSON line on stdout for each write, administrative change and refused request; see docs/audit.md.
+auditLog:
+  enabled: false
+  reads: false
+  # Limit the logged reads and writes to these key prefixes and users.
+  prefixes: []
+  users: []
 # Any flag of docs/flags.md. A variable here replaces the chart's variable of the same name.
 extraEnvVars: []
 extraEnvVarsCM: ""

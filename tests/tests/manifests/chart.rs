@@ -9,13 +9,14 @@ use crate::rendered::{Rendered, items};
 use crate::{rules, schemas};
 
 /// The cases that need only Helm.
-pub const CASES: [(&str, fn()); 10] = [
+pub const CASES: [(&str, fn()); 11] = [
     ("passes_helm_lint", passes_helm_lint),
     ("has_bitnamis_names_ports_and_secret_keys", has_bitnamis_names_ports_and_secret_keys),
     ("renders_the_same_every_time", renders_the_same_every_time),
     ("keeps_witness_and_password_with_the_claims", keeps_witness_and_password_with_the_claims),
     ("exposes_the_peer_port_to_members_only", exposes_the_peer_port_to_members_only),
     ("has_the_documented_alerts", has_the_documented_alerts),
+    ("writes_an_audit_log_only_on_request", writes_an_audit_log_only_on_request),
     ("refuses_unsafe_values_by_name", refuses_unsafe_values_by_name),
     ("takes_the_values_of_milvus", takes_the_values_of_milvus),
     ("takes_the_values_of_apisix", takes_the_values_of_apisix),
@@ -200,6 +201,14 @@ fn takes_the_values_of_apisix() {
     let it = dependant("apisix", ["periodic", "1h"]);
     assert_eq!(it.container()["securityContext"], json!({}));
     assert_eq!(it.pod()["securityContext"]["runAsUser"], 1001);
+}
+
+fn writes_an_audit_log_only_on_request() {
+    assert!(!render(&[NO_AUTH]).environment().contains_key("ETCD_AUDIT_LOG"));
+    let it = render(&[NO_AUTH, "--set=auditLog.enabled=true,auditLog.prefixes={/a/,/b/}"]);
+    let environment = it.environment();
+    let names = ["ETCD_AUDIT_LOG", "ETCD_AUDIT_LOG_READS", "ETCD_AUDIT_LOG_PREFIXES"];
+    assert_eq!(names.map(|name| &*environment[name]), ["stdout", "false", "/a/,/b/"]);
 }
 
 fn takes_the_values_of_mayastor() {

@@ -41,6 +41,16 @@
 - {name: ETCD_ADVERTISE_CLIENT_URLS, value: "{{ $client }}://{{ $host }}:{{ $ports.client }}"}
 - {name: ETCD_INITIAL_ADVERTISE_PEER_URLS, value: "{{ $peer }}://{{ $host }}:{{ $ports.peer }}"}
 - {name: ETCD_LOG_LEVEL, value: {{ if .Values.image.debug }}debug{{ else }}{{ .Values.logLevel }}{{ end }}}
+{{- if (.Values.auditLog).enabled }}
+- {name: ETCD_AUDIT_LOG, value: stdout}
+- {name: ETCD_AUDIT_LOG_READS, value: {{ .Values.auditLog.reads | default false | quote }}}
+{{- with .Values.auditLog.prefixes }}
+- {name: ETCD_AUDIT_LOG_PREFIXES, value: {{ join "," . | quote }}}
+{{- end }}
+{{- with .Values.auditLog.users }}
+- {name: ETCD_AUDIT_LOG_USERS, value: {{ join "," . | quote }}}
+{{- end }}
+{{- end }}
 - {name: ETCD_ENABLE_V2, value: "false"}
 {{- with .Values.initialClusterState }}
 - {name: ETCD_INITIAL_CLUSTER_STATE, value: {{ . }}}

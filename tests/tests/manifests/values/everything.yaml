@@ -10,6 +10,7 @@ auth:
   token: {privateKey: {existingSecret: token-key}}
   client: {secureTransport: true, enableAuthentication: true, existingSecret: client-tls}
   peer: {secureTransport: true, useAutoTLS: true}
+auditLog: {enabled: true, reads: true, prefixes: [/a/, /b/], users: [app]}
 autoCompactionMode: revision
 autoCompactionRetention: 1000000
 args: [--metrics=extensive]
