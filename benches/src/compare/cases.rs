@@ -154,11 +154,17 @@ const SPECS: [Spec; 14] = [
 ];
 
 /// The cases that are not rounds of load.
-const OTHERS: [&str; 6] = ["stalls", "footprint", "million", "restart", "put-snapshot", "failover"];
+const OTHERS: [&str; 8] =
+    ["stalls", "footprint", "million", "restart", "put-snapshot", "failover", "audit", "usage"];
 
 /// What `--cases` may name.
 pub fn names() -> impl Iterator<Item = &'static str> {
     SPECS.iter().map(|spec| spec.name).chain(OTHERS)
+}
+
+/// The case of load with this name.
+pub fn named(name: &str) -> Option<Spec> {
+    SPECS.into_iter().find(|spec| spec.name == name)
 }
 
 /// The cases of load that were asked for.

@@ -7,6 +7,7 @@ use api::etcdserverpb::{CompactionRequest, StatusRequest};
 use tokio::time::timeout;
 
 use crate::load::requests;
+use client::usage::{DEPTH_DEFAULT, LIMIT_DEFAULT, UsageRequest, UsageResponse};
 use client::{Channel, Credentials, Fields, Keep, Method, block_on, encode};
 
 /// The interval between polls of a server that is not ready.
@@ -98,6 +99,21 @@ pub fn compact(endpoint: &str) -> Result<()> {
         Ok(())
     };
     block_on(async { timeout(SNAPSHOT_MAX, calls).await })?.context("the compaction timed out")?
+}
+
+/// Asks for the usage of all keys, and returns how many keys were counted.
+///
+/// # Errors
+/// When the server refuses.
+pub fn usage(endpoint: &str) -> Result<u64> {
+    let call = async {
+        let channel = Channel::new(endpoint, &Credentials::default())?;
+        let request =
+            UsageRequest { prefix: Vec::new(), depth: DEPTH_DEFAULT, limit: LIMIT_DEFAULT };
+        let reply = channel.ask(Method::Usage, encode(&request), Keep::Whole).await?;
+        Ok(<UsageResponse as prost::Message>::decode(reply.message)?.total.keys)
+    };
+    block_on(async { timeout(SNAPSHOT_MAX, call).await })?.context("the usage call timed out")?
 }
 
 async fn answers(channel: &Channel) -> bool {

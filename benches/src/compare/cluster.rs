@@ -90,6 +90,21 @@ impl Cluster {
         Ok(started.elapsed())
     }
 
+    /// Restarts the members with an audit log each, beside their data directories.
+    ///
+    /// # Errors
+    /// When a member does not stop or does not become healthy.
+    pub fn enable_audit_log(&mut self) -> Result<()> {
+        self.stop_members()?;
+        for member in &mut self.members {
+            member.arguments.push(format!(
+                "--audit-log={}",
+                member.directory.with_extension("audit").display()
+            ));
+        }
+        self.start_members().map(drop)
+    }
+
     /// Stops all members with SIGTERM, keeping their data.
     ///
     /// # Errors

@@ -33,7 +33,9 @@ pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<()> {
         let puts = cases::offered(&bench.options, cluster.endpoints()?);
         for _ in 0..bench.options.rounds {
             thread::sleep(REST);
-            let (without, during) = (p99_us(&puts)?, p99_us_during_snapshots(&puts)?);
+            // The snapshots are discarded, because a real backup goes to another disk.
+            let snapshot = || client::snapshot(&puts.endpoints[0], &mut io::sink()).map(drop);
+            let (without, during) = (p99_us(&puts)?, p99_us_during(&puts, snapshot)?);
             for (values, value) in figures.iter_mut().zip([without, during, during / without]) {
                 values.entry(server.kind).or_default().push(value);
             }
@@ -45,7 +47,11 @@ pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<()> {
     Ok(())
 }
 
-fn p99_us(puts: &Workload) -> Result<f64> {
+/// The p99 of `puts`, in microseconds.
+///
+/// # Errors
+/// When a put fails.
+pub fn p99_us(puts: &Workload) -> Result<f64> {
     let report = load::run(puts, &mut |_| {})?;
     ensure!(
         report.operations > 0 && report.errors_total() == 0,
@@ -55,20 +61,22 @@ fn p99_us(puts: &Workload) -> Result<f64> {
     Ok(report.p99_us)
 }
 
-/// The p99 of puts while snapshots run back to back, so that every put overlaps one. The snapshots are discarded,
-/// because a real backup goes to another disk.
-fn p99_us_during_snapshots(puts: &Workload) -> Result<f64> {
-    let (is_over, endpoint) = (AtomicBool::new(false), &puts.endpoints[0]);
+/// The p99 of puts while `work` runs back to back, so that every put overlaps it.
+///
+/// # Errors
+/// When a put or `work` fails.
+pub fn p99_us_during(puts: &Workload, mut work: impl FnMut() -> Result<()> + Send) -> Result<f64> {
+    let is_over = AtomicBool::new(false);
     thread::scope(|scope| {
-        let snapshots = scope.spawn(|| {
+        let worker = scope.spawn(|| {
             while !is_over.load(Ordering::Relaxed) {
-                client::snapshot(endpoint, &mut io::sink())?;
+                work()?;
             }
             anyhow::Ok(())
         });
         let p99_us = p99_us(puts);
         is_over.store(true, Ordering::Relaxed);
-        snapshots.join().expect("the thread returns errors and does not panic")?;
+        worker.join().expect("the thread returns errors and does not panic")?;
         p99_us
     })
 }

@@ -4,6 +4,7 @@
 //! idle cluster of three still takes a percent or two of two cores. `benches/README.md` is the
 //! handbook.
 
+mod audit;
 mod bars;
 mod cases;
 mod client;
@@ -27,6 +28,7 @@ mod server;
 mod signals;
 mod stalls;
 mod table;
+mod usage;
 
 use std::io::Write as _;
 
@@ -57,6 +59,8 @@ pub fn main() -> Result<()> {
         restart::run(&bench, members, &mut outcome)?;
         million::run(&bench, members, &mut outcome)?;
         during_snapshot::run(&bench, members, &mut outcome)?;
+        audit::run(&bench, members, &mut outcome)?;
+        usage::run(&bench, members, &mut outcome)?;
     }
     bench.progress.finish_and_clear();
     if let Some(path) = &options.json {

@@ -44,7 +44,7 @@ pub struct Options {
     pub members: Vec<usize>,
     /// Cases to run, by name; without it all: put-1, put-100, put-1000, txn-100, get-1, get-100,
     /// get-serializable-100, list-1000, mixed-100, keepalive-100, watch-latency, watch-fanout,
-    /// watch-lists, put-offered, stalls, footprint, million, restart, put-snapshot, failover.
+    /// watch-lists, put-offered, stalls, footprint, million, restart, put-snapshot, failover, audit, usage.
     #[arg(long, value_delimiter = ',')]
     pub cases: Vec<String>,
     /// Measurement rounds per case and server.
@@ -56,10 +56,10 @@ pub struct Options {
     /// Keys loaded before the rounds (8 B keys, 256 B values).
     #[arg(long, default_value_t = 100_000)]
     pub keys: u64,
-    /// Keys of the cases `million` and `put-snapshot`.
+    /// Keys of the cases `million`, `put-snapshot` and `usage`.
     #[arg(long, default_value_t = 1_000_000)]
     pub million_keys: u64,
-    /// Puts per second of the cases `put-offered` and `put-snapshot`.
+    /// Puts per second of the cases `put-offered`, `put-snapshot` and `usage`.
     #[arg(long, default_value_t = 5_000)]
     pub offered: u64,
     /// Keys of the case `restart`.

@@ -71,7 +71,11 @@ pub fn load_keys(cluster: &Cluster, workload: &Workload) -> Result<load::Report>
     Ok(report)
 }
 
-fn turn(bench: &Bench, cluster: &Cluster, spec: &Spec) -> Result<RoundResult> {
+/// Resumes the cluster for one measurement window of a case.
+///
+/// # Errors
+/// When the load cannot run, or no operation succeeds.
+pub fn turn(bench: &Bench, cluster: &Cluster, spec: &Spec) -> Result<RoundResult> {
     cluster.resume()?;
     let workload = spec.workload(&bench.options, cluster.endpoints()?);
     let (report, used) = std::thread::scope(|scope| {
