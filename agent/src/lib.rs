@@ -19,12 +19,18 @@
 
 // Calls are async functions in async functions: layouts nest deeper than the default allows.
 #![recursion_limit = "256"]
+#![allow(
+    clippy::disallowed_methods,
+    reason = "only the layers marked below must use the `host` crate"
+)]
 
 pub mod admin;
+#[cfg_attr(not(test), warn(clippy::disallowed_methods))]
 pub mod background;
 pub mod cli;
 pub mod config;
 pub mod logging;
+#[cfg_attr(not(test), warn(clippy::disallowed_methods))]
 pub mod member;
 pub mod metrics;
 pub mod process;

@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
+use host::task::spawn_blocking;
 use storage::Note;
 use store::MemberId;
-use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
 
 use crate::member::Member;

@@ -8,8 +8,9 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::thread::available_parallelism;
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use tokio::time::Instant;
 
 /// A write must arrive this soon after the last response to enable polling. A client on the same machine is
 /// fast enough; one across a network is not.
@@ -31,7 +32,7 @@ const NO_RESPONSE: u64 = 0;
 impl Default for BusyPoll {
     fn default() -> Self {
         Self {
-            is_possible: available_parallelism().is_ok_and(|processors| processors.get() > 1),
+            is_possible: host::processors() > 1,
             epoch: Instant::now(),
             answered: Arc::new(AtomicU64::new(NO_RESPONSE)),
         }

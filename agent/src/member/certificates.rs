@@ -4,7 +4,7 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::UNIX_EPOCH;
 
 use anyhow::Context;
 use parking_lot::Mutex;
@@ -269,6 +269,6 @@ fn outgoing(side: &config::Side, showing: Option<&KeyPair>) -> anyhow::Result<Cl
 
 /// Seconds since 1970; a clock before that counts as 1970.
 pub fn now() -> i64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    let since = host::wall_clock().duration_since(UNIX_EPOCH).unwrap_or_default();
     i64::try_from(since.as_secs()).unwrap_or(i64::MAX)
 }

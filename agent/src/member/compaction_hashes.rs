@@ -57,7 +57,7 @@ impl CompactionHashes {
             let mut row_taken = || {
                 rows += 1;
                 if rows % rows_max.max(1) == 0 {
-                    std::thread::sleep(pause);
+                    host::thread::sleep(pause);
                     return goes_on();
                 }
                 true

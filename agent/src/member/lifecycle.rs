@@ -107,7 +107,7 @@ impl Lifecycle {
         let stage = Stage { state: State::Starting, reason: String::new() };
         let lifecycle = Self {
             name: name.to_owned(),
-            began: SystemTime::now(),
+            began: host::wall_clock(),
             stage: watch::Sender::new(stage),
             has_served: AtomicBool::new(false),
             member: Mutex::new(None),

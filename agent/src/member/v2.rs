@@ -34,7 +34,7 @@ impl Changes {
 
 /// The current wall-clock time, in the format used for v2 key expiry.
 pub fn now() -> UnixNanos {
-    moment(SystemTime::now())
+    moment(host::wall_clock())
 }
 
 /// Converts `time` to the format used for v2 key expiry.

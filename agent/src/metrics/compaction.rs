@@ -2,7 +2,7 @@
 
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, UNIX_EPOCH};
 
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::DescriptorEncoder;
@@ -45,7 +45,7 @@ impl CompactionMetrics {
     /// Records that all rows of a compaction have been removed.
     pub fn finished(&self, took: Duration) {
         self.all.took(took);
-        let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+        let now = host::wall_clock().duration_since(UNIX_EPOCH).unwrap_or_default();
         self.last_s.store(now.as_secs(), Relaxed);
     }
 }

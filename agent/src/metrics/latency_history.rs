@@ -1,9 +1,10 @@
 //! How long writes, reads and syncs of the log took during the last hour: a median and a p99 for every
 //! half minute, taken from what is counted anyway.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use parking_lot::Mutex;
+use tokio::time::Instant;
 
 use super::latencies::LatencyCounts;
 

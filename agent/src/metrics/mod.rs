@@ -22,9 +22,10 @@ mod v2;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, SystemTime};
 
 use parking_lot::Mutex;
+use tokio::time::Instant;
 
 pub use self::apply::ApplyMetrics;
 pub use self::client_versions::{ClientVersionMetrics, VERSION_HEADER};
@@ -114,8 +115,8 @@ impl Metrics {
             v2: V2Metrics::default(),
             feature_gates: options.feature_gates,
             latencies: LatencyHistory::new(Instant::now()),
-            began: SystemTime::now(),
-            leader_since: Mutex::new(SystemTime::now()),
+            began: host::wall_clock(),
+            leader_since: Mutex::new(host::wall_clock()),
             leader_changes: AtomicU64::new(0),
             slow_requests: AtomicU64::new(0),
         }
@@ -129,7 +130,7 @@ impl Metrics {
     /// This member sees another leader than before.
     pub fn leader_changed(&self) {
         self.leader_changes.fetch_add(1, Relaxed);
-        *self.leader_since.lock() = SystemTime::now();
+        *self.leader_since.lock() = host::wall_clock();
     }
 
     /// Ends a sample of latencies; due every [`SAMPLE_EVERY`].

@@ -1,7 +1,9 @@
 //! The maximum duration over the last few seconds, as context for a slow request's log line.
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use tokio::time::Instant;
 
 /// Seconds that are remembered.
 const SECONDS: usize = 32;

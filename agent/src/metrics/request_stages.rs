@@ -5,7 +5,7 @@ use std::future::poll_fn;
 use std::pin::pin;
 use std::time::Duration;
 
-use rustix::time::{ClockId, clock_gettime};
+use host::coarse_clock_ms;
 
 /// A stage of a unary call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -69,7 +69,7 @@ thread_local! {
 
 /// The time since the last stage ended was spent on this one.
 pub fn passed(stage: Stage) {
-    let now_ms = coarse_ms();
+    let now_ms = coarse_clock_ms();
     CURRENT.with(|current| {
         let mut clock = current.get();
         let since = now_ms.saturating_sub(clock.last_ms);
@@ -92,7 +92,7 @@ pub fn only_reads() {
 /// Runs a request and returns its output with its stage timings.
 pub(crate) async fn timed<F: Future>(request: F) -> (F::Output, RequestTrace) {
     let mut request = pin!(request);
-    let mut clock = StageClock { trace: RequestTrace::default(), last_ms: coarse_ms() };
+    let mut clock = StageClock { trace: RequestTrace::default(), last_ms: coarse_clock_ms() };
     let outcome = poll_fn(|context| {
         // One request may be polled within another one's poll, and on another thread the next time.
         let outer = CURRENT.replace(clock);
@@ -103,20 +103,14 @@ pub(crate) async fn timed<F: Future>(request: F) -> (F::Output, RequestTrace) {
     (outcome.await, clock.trace)
 }
 
-/// Milliseconds of a monotonic clock that is cheap to read and accurate to a few milliseconds.
-pub(crate) fn coarse_ms() -> u64 {
-    let now = clock_gettime(ClockId::MonotonicCoarse);
-    now.tv_sec.unsigned_abs() * 1000 + now.tv_nsec.unsigned_abs() / 1_000_000
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     /// Waits without giving the thread away: the coarse clock must have moved.
     fn pass_ms(ms: u64) {
-        let end = coarse_ms() + ms;
-        while coarse_ms() < end {
+        let end = coarse_clock_ms() + ms;
+        while coarse_clock_ms() < end {
             std::hint::spin_loop();
         }
     }

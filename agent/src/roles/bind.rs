@@ -66,14 +66,19 @@ pub async fn open<'a>(
                 let (listener, file) = unix_socket::listen(path, purpose).await?;
                 Listening::Unix(listener, file)
             }
-            Endpoint::Address(address) if names_other_family(options, address) => {
-                Listening::Tcp(bind_one_family(address, options.reuse_port)?)
-            }
-            Endpoint::Address(address) => Listening::Tcp(bind(address, options.reuse_port)?),
+            Endpoint::Address(address) => listen(address, options)?,
         };
         opened.push(BoundSocket { socket, urls });
     }
     Ok(opened)
+}
+
+fn listen(address: SocketAddr, options: &Urls) -> std::io::Result<Listening> {
+    if let Some(host) = host::simulation::current() {
+        return host.listen(address).map(Listening::Simulated);
+    }
+    let bind = if names_other_family(options, address) { bind_one_family } else { bind };
+    bind(address, options.reuse_port).map(Listening::Tcp)
 }
 
 /// Whether a listen URL has the port of `address` with an address of the other IP family, as in

@@ -18,6 +18,8 @@
 //! | `bootstrap` | from a directory to a member: bootstrap, join, recover |
 //! | `node` | assembly, the public handle, the handlers of peer requests |
 
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests run on the real host"))]
+
 // The test harness refers to this crate by its external name.
 #[cfg(test)]
 extern crate self as quorate_raft;
@@ -64,7 +66,7 @@ pub use model::url::each_address;
 pub use model::waits::{OperatorWait, OperatorWaits};
 pub use model::witness::{Witness, WitnessReading};
 pub use node::{Node, Status};
-pub use peer::{ForkStatus, PeerSocket, PeerStats, TransferProgress, TransferStats};
+pub use peer::{ForkStatus, PeerStats, TransferProgress, TransferStats};
 pub use peer::{PeerListener, ReverseLookup};
 pub use state_machine::FrozenState;
 pub use state_machine::restored::{

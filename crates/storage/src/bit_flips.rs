@@ -10,7 +10,7 @@ use store::{Change, History, LeaseId, MemberId, Options, Revision};
 use tempfile::TempDir;
 
 use crate::backend::tests::{batch, directory, flush, image, open, row};
-use crate::files::faulty::{Faulty, Unsynced};
+use crate::faulty_files::{Faulty, Unsynced};
 use crate::sample::{self, COMPACTED, FIRST_KEPT, LAST, watched, written};
 use crate::{
     Backend, BackendError, BackendOptions, DataDir, DataDirError, Health, Log, LogError,

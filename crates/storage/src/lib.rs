@@ -12,12 +12,15 @@
 //! - [`DataDir`]: lock, identity and the pinned incarnations of peers.
 //! - [`StagedDir`], [`DatabaseBuilder`]: a data directory and a database built from imported or restored data.
 
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests run on the real host"))]
+
 mod backend;
 #[cfg(test)]
 mod bit_flips;
 mod data_dir;
 mod export;
-mod files;
+#[cfg(test)]
+mod faulty_files;
 #[cfg(test)]
 mod kill;
 mod log;

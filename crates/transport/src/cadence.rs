@@ -1,8 +1,9 @@
 //! Detects clients that issue calls back to back. Any delay to one call directly reduces such a client's throughput.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use parking_lot::Mutex;
+use tokio::time::Instant;
 
 /// Maximum gap between a response and the next call of a back-to-back client: one round trip within a data center.
 const GAP_MAX: Duration = Duration::from_millis(1);

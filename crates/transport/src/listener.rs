@@ -2,12 +2,13 @@
 
 use std::pin::pin;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use http::{Request, Response};
 use hyper::body::Incoming;
 use tls::{AcceptPolicy, AcceptedConnection, HandshakeSlot, HandshakeSlots};
 use tokio::sync::{OwnedSemaphorePermit, watch};
+use tokio::time::Instant;
 
 use super::activity::{Activity, Call, CallBody};
 pub use super::bind::{bind, bind_one_family};
@@ -228,7 +229,7 @@ impl Handshake {
     /// Performs the TLS handshake, if any, and detects the protocol.
     async fn open(self, stream: Socket) -> Option<DetectedConnection> {
         stream.set_nodelay().ok()?;
-        let address = stream.peer_address();
+        let address = stream.peer_address().ok().flatten();
         // The TLS handshake has its own timeout, but that does not cover the wait for the first byte.
         let entering = tokio::time::timeout(2 * HEADERS_TIMEOUT, self.door.enter(stream));
         let AcceptedConnection { stream, peer } = entering.await.ok()?.ok()?;

@@ -1,12 +1,13 @@
-//! The two kinds of sockets that clients come in by, as one type: what serves connections is
-//! compiled once.
+//! TCP, Unix and simulated sockets as one type, so that the code that serves connections is compiled once.
 
+use std::future::poll_fn;
 use std::io::{self, IoSlice};
 use std::net::SocketAddr;
 use std::os::fd::AsFd;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
+use host::net::{SimulatedListener, SimulatedStream};
 use rustix::net::{RecvFlags, recv};
 use tls::Peek;
 use tokio::io::{AsyncRead, AsyncWrite, Interest, ReadBuf};
@@ -24,15 +25,29 @@ pub enum Listening {
     Unix(UnixListener, SocketFile),
     /// A TCP socket on which some requests are served before its server is ready.
     Early(EarlyListener),
+    /// A TCP socket of a simulated host.
+    Simulated(Box<dyn SimulatedListener>),
+}
+
+impl From<TcpListener> for Listening {
+    fn from(listener: TcpListener) -> Self {
+        Self::Tcp(listener)
+    }
 }
 
 impl Listening {
     /// Waits for a connection.
-    pub(super) async fn accept(&self) -> io::Result<Socket> {
+    ///
+    /// # Errors
+    /// If the process has no file descriptor left, for example. The socket remains usable.
+    pub async fn accept(&self) -> io::Result<Socket> {
         Ok(match self {
             Self::Tcp(listener) => Socket::Tcp(listener.accept().await?.0),
             Self::Unix(listener, _) => Socket::Unix(listener.accept().await?.0),
             Self::Early(listener) => Socket::Tcp(listener.accept().await?),
+            Self::Simulated(listener) => {
+                Socket::Simulated(poll_fn(|cx| listener.poll_accept(cx)).await)
+            }
         })
     }
 
@@ -42,16 +57,15 @@ impl Listening {
             Self::Tcp(listener) => listener.local_addr().ok(),
             Self::Unix(..) => None,
             Self::Early(listener) => listener.address(),
+            Self::Simulated(listener) => Some(listener.address()),
         }
     }
 
     /// The address or path, for messages.
     pub fn place(&self) -> String {
         match self {
-            Self::Tcp(_) | Self::Early(_) => {
-                self.address().map(|address| address.to_string()).unwrap_or_default()
-            }
             Self::Unix(_, file) => file.path().display().to_string(),
+            _ => self.address().map(|address| address.to_string()).unwrap_or_default(),
         }
     }
 }
@@ -63,21 +77,33 @@ pub enum Socket {
     Tcp(TcpStream),
     /// A Unix socket connection.
     Unix(UnixStream),
+    /// A TCP connection of a simulated host.
+    Simulated(Box<dyn SimulatedStream>),
 }
 
 impl Socket {
     /// Small answers must not wait for the client's acknowledgement of earlier ones.
-    pub(super) fn set_nodelay(&self) -> io::Result<()> {
+    ///
+    /// # Errors
+    /// If the connection is already closed.
+    pub fn set_nodelay(&self) -> io::Result<()> {
         match self {
             Self::Tcp(stream) => stream.set_nodelay(true),
-            Self::Unix(_) => Ok(()),
+            Self::Unix(_) | Self::Simulated(_) => Ok(()),
         }
     }
 
-    /// The remote address; `None` on a Unix socket. An IPv4 client of a dual-stack listener has its IPv4 address.
-    pub(super) fn peer_address(&self) -> Option<SocketAddr> {
-        let Self::Tcp(stream) = self else { return None };
-        stream.peer_addr().ok().map(|peer| SocketAddr::new(peer.ip().to_canonical(), peer.port()))
+    /// The remote address, with IPv4 in its usual form; `None` for a Unix socket.
+    ///
+    /// # Errors
+    /// If the connection is already closed.
+    pub fn peer_address(&self) -> io::Result<Option<SocketAddr>> {
+        let address = match self {
+            Self::Tcp(stream) => stream.peer_addr()?,
+            Self::Unix(_) => return Ok(None),
+            Self::Simulated(stream) => stream.ends().0,
+        };
+        Ok(Some(SocketAddr::new(address.ip().to_canonical(), address.port())))
     }
 
     /// Deregisters the socket from the current runtime, so that another thread's runtime can attach it.
@@ -85,6 +111,7 @@ impl Socket {
         Ok(match self {
             Self::Tcp(stream) => Detached::Tcp(stream.into_std()?),
             Self::Unix(stream) => Detached::Unix(stream.into_std()?),
+            Self::Simulated(stream) => Detached::Simulated(stream),
         })
     }
 }
@@ -94,6 +121,7 @@ impl Socket {
 pub(super) enum Detached {
     Tcp(std::net::TcpStream),
     Unix(std::os::unix::net::UnixStream),
+    Simulated(Box<dyn SimulatedStream>),
 }
 
 impl Detached {
@@ -102,6 +130,7 @@ impl Detached {
         Ok(match self {
             Self::Tcp(stream) => Socket::Tcp(TcpStream::from_std(stream)?),
             Self::Unix(stream) => Socket::Unix(UnixStream::from_std(stream)?),
+            Self::Simulated(stream) => Socket::Simulated(stream),
         })
     }
 }
@@ -118,6 +147,7 @@ impl Peek for Socket {
                 };
                 stream.async_io(Interest::READABLE, look).await
             }
+            Self::Simulated(_) => Err(io::Error::other("the simulator does not support TLS")),
         }
     }
 
@@ -125,6 +155,7 @@ impl Peek for Socket {
         match self {
             Self::Tcp(stream) => stream.ends(),
             Self::Unix(_) => None,
+            Self::Simulated(stream) => Some(stream.ends()),
         }
     }
 }
@@ -138,6 +169,7 @@ impl AsyncRead for Socket {
         match self.get_mut() {
             Self::Tcp(stream) => Pin::new(stream).poll_read(context, buffer),
             Self::Unix(stream) => Pin::new(stream).poll_read(context, buffer),
+            Self::Simulated(stream) => Pin::new(stream).poll_read(context, buffer),
         }
     }
 }
@@ -151,6 +183,7 @@ impl AsyncWrite for Socket {
         match self.get_mut() {
             Self::Tcp(stream) => Pin::new(stream).poll_write(context, bytes),
             Self::Unix(stream) => Pin::new(stream).poll_write(context, bytes),
+            Self::Simulated(stream) => Pin::new(stream).poll_write(context, bytes),
         }
     }
 
@@ -162,6 +195,7 @@ impl AsyncWrite for Socket {
         match self.get_mut() {
             Self::Tcp(stream) => Pin::new(stream).poll_write_vectored(context, slices),
             Self::Unix(stream) => Pin::new(stream).poll_write_vectored(context, slices),
+            Self::Simulated(stream) => Pin::new(stream).poll_write_vectored(context, slices),
         }
     }
 
@@ -169,6 +203,7 @@ impl AsyncWrite for Socket {
         match self {
             Self::Tcp(stream) => stream.is_write_vectored(),
             Self::Unix(stream) => stream.is_write_vectored(),
+            Self::Simulated(stream) => stream.is_write_vectored(),
         }
     }
 
@@ -176,6 +211,7 @@ impl AsyncWrite for Socket {
         match self.get_mut() {
             Self::Tcp(stream) => Pin::new(stream).poll_flush(context),
             Self::Unix(stream) => Pin::new(stream).poll_flush(context),
+            Self::Simulated(stream) => Pin::new(stream).poll_flush(context),
         }
     }
 
@@ -183,6 +219,7 @@ impl AsyncWrite for Socket {
         match self.get_mut() {
             Self::Tcp(stream) => Pin::new(stream).poll_shutdown(context),
             Self::Unix(stream) => Pin::new(stream).poll_shutdown(context),
+            Self::Simulated(stream) => Pin::new(stream).poll_shutdown(context),
         }
     }
 }

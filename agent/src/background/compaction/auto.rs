@@ -1,11 +1,12 @@
 //! Auto-compaction: every member watches the revision, the leader proposes what the policy decides.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use api::Error;
 use api::etcdserverpb::CompactionRequest;
 use store::Op;
+use tokio::time::Instant;
 
 use super::by_revision;
 use super::by_time::Periodic;

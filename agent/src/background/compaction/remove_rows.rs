@@ -1,7 +1,9 @@
 //! Removes compacted rows in small steps with pauses, so that reads and writes are not delayed.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use tokio::time::Instant;
 
 use crate::member::Member;
 
@@ -49,7 +51,7 @@ pub async fn run(member: Arc<Member>, steps: Steps) {
 /// removed.
 async fn hash(member: &Arc<Member>, steps: Steps) {
     let member = member.clone();
-    let hashing = tokio::task::spawn_blocking(move || {
+    let hashing = host::task::spawn_blocking(move || {
         let goes_on = || !*member.stop.borrow();
         member.applied.hashes.make(&member.store, steps.rows_max, steps.pause, goes_on);
     });
@@ -64,7 +66,7 @@ async fn remove(member: &Arc<Member>, revision: i64, steps: Steps) -> bool {
         wait_for_database(member).await;
         let node = member.node.clone();
         // Handing rows to a busy database may block.
-        let step = tokio::task::spawn_blocking(move || {
+        let step = host::task::spawn_blocking(move || {
             let begin = Instant::now();
             (node.compact_step(revision, steps.rows_max), begin.elapsed())
         });

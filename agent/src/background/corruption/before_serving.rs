@@ -2,12 +2,13 @@
 //! serves.
 
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use api::Error;
 use raft::Node;
 use store::{HashKv, MemberId};
 use thiserror::Error as ThisError;
+use tokio::time::Instant;
 
 use super::ask_all::ask_all;
 use super::majority::{HashComparison, are_comparable, compare_hashes, voters};

@@ -1,12 +1,13 @@
 //! One hash comparison across all members.
 
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use api::Error;
 use api::etcdserverpb::alarm_request::AlarmAction;
 use api::etcdserverpb::{AlarmMember, AlarmRequest, AlarmType};
 use store::{HashKv, MemberId, Op, WHOLE_CLUSTER};
+use tokio::time::Instant;
 
 use super::majority::{HashComparison, are_comparable, compare_hashes, voters};
 use super::peer_hash::{self, Keyspace};

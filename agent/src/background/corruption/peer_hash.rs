@@ -107,7 +107,7 @@ fn v2_hash(tree: &store::v2::Tree, index: Index) -> Option<HashKv> {
 /// # Errors
 /// Those of HashKV.
 pub async fn of_store(store: Arc<SharedStore>, revision: i64) -> Result<HashKv, Error> {
-    let digest = tokio::task::spawn_blocking(move || store.hash_kv(revision));
+    let digest = host::task::spawn_blocking(move || store.hash_kv(revision));
     digest.await.map_err(|_| Error::Stopped)?.map_err(fault::read)
 }
 

@@ -3,12 +3,13 @@
 mod checkpoints;
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use api::Error;
 use parking_lot::Mutex;
 use store::{Change, CheckpointChange, LeaseId, SharedStore};
 use tokio::sync::Notify;
+use tokio::time::Instant;
 
 pub use self::checkpoints::CheckpointSettings;
 use self::checkpoints::ClockReading;

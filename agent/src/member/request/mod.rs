@@ -25,7 +25,6 @@ pub use self::result::RequestResult;
 pub use self::stream::StreamContext;
 use crate::member::audit::{AuditClass, AuditEvent, PendingEvent};
 use crate::member::auth::Access;
-use crate::metrics::request_stages::coarse_ms;
 
 /// One request in progress. If it is dropped before [`Self::finish`], it is recorded as canceled.
 pub struct RequestContext<'a> {
@@ -57,7 +56,7 @@ impl<'a> RequestContext<'a> {
             received_bytes: 0,
             recorder,
             operation,
-            started_ms: coarse_ms(),
+            started_ms: host::coarse_clock_ms(),
             audit: recorder.audit.as_ref().map(|_| Box::new(PendingEvent::new(class))),
             is_finished: false,
         }
@@ -127,7 +126,7 @@ impl<'a> RequestContext<'a> {
 
     /// The time since the request began, accurate to a few milliseconds.
     pub fn elapsed(&self) -> Duration {
-        Duration::from_millis(coarse_ms().saturating_sub(self.started_ms))
+        Duration::from_millis(host::coarse_clock_ms().saturating_sub(self.started_ms))
     }
 }
 

@@ -19,7 +19,6 @@ use self::report::Report;
 pub use self::watches::{OpenWatches, WatchRegistration, WatchedKeys};
 use crate::member::request::{ClientIdentity, KeyExcerpt};
 use crate::member::watch::Hub;
-use crate::metrics::request_stages::coarse_ms;
 
 /// Threads beyond this number share shards.
 const SHARDS: usize = 16;
@@ -57,7 +56,7 @@ struct Slice {
 impl Default for Traffic {
     fn default() -> Self {
         let shards = (0..SHARDS).map(|_| Shard::default()).collect();
-        Self { shards, hasher: RandomState::default(), started_ms: coarse_ms() }
+        Self { shards, hasher: RandomState::default(), started_ms: host::coarse_clock_ms() }
     }
 }
 
@@ -76,7 +75,7 @@ impl Traffic {
     }
 
     fn age_ms(&self) -> u64 {
-        coarse_ms().saturating_sub(self.started_ms)
+        host::coarse_clock_ms().saturating_sub(self.started_ms)
     }
 
     fn record_at(&self, age_ms: u64, client: &ClientIdentity, key: Option<&[u8]>, load: Load) {

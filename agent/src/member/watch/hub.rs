@@ -229,7 +229,7 @@ async fn read(turn: CatchUp, source: &Arc<dyn WatchSource>) -> Result<Replay, Hi
         return turn.read(source.past());
     }
     let source = source.clone();
-    let reading = tokio::task::spawn_blocking(move || turn.read(source.past()));
+    let reading = host::task::spawn_blocking(move || turn.read(source.past()));
     reading.await.unwrap_or_else(|error| Err(HistoryError::Io(error.to_string())))
 }
 

@@ -18,7 +18,7 @@ use std::sync::Arc;
 
 use raft::{StartError, StartFault};
 
-use self::supervisor::Boot;
+pub use self::supervisor::Boot;
 use super::member;
 use crate::config::{Config, ProxyMode};
 

@@ -8,6 +8,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use raft::{Backups, BootSettings, RestartCause, StartError};
+use tokio::sync::watch;
 
 use super::backups::BackupStore;
 use super::client_seeds::ClientSeeds;
@@ -22,6 +23,7 @@ use crate::roles::member::{Supervisor, settings};
 const POLL_EVERY: Duration = Duration::from_secs(2);
 const POLL_EVERY_MIN: Duration = Duration::from_millis(300);
 
+/// The supervisor of a member in self-healing mode.
 pub struct Boot {
     config: Config,
     platform: Arc<Platform>,
@@ -78,7 +80,6 @@ impl Boot {
 
     fn complete(&self, raft: &mut raft::Config) {
         let boot = &self.config.boot;
-        raft.controller_config.platform = self.platform.facts();
         let join = raft.join.as_mut().expect("boot mode always configures joining");
         let (given, platform) = (join.seeds.clone(), self.platform.clone());
         let (clients, initial_members) = (self.client_seeds.clone(), self.initial_members.clone());
@@ -202,6 +203,10 @@ impl Supervisor for Boot {
                 None => platform.await,
             }
         })
+    }
+
+    fn platform(&self) -> watch::Receiver<raft::Platform> {
+        self.platform.facts()
     }
 
     fn join<'a>(

@@ -1,7 +1,5 @@
 //! Imports an etcd data directory at startup. etcd's own files are kept.
 
-use std::time::{SystemTime, UNIX_EPOCH};
-
 use anyhow::Context;
 use backup::{EtcdDir, Owner};
 
@@ -15,7 +13,7 @@ use crate::member::lifecycle::{Lifecycle, State};
 /// If etcd's data cannot be imported; the directory is then unchanged.
 pub async fn import(config: &Config, lifecycle: &Lifecycle) -> anyhow::Result<()> {
     let path = config.data_dir.clone();
-    let is_resumed = tokio::task::spawn_blocking(move || EtcdDir::resume(&path)).await?;
+    let is_resumed = host::task::spawn_blocking(move || EtcdDir::resume(&path)).await?;
     if is_resumed.context(START_CONTEXT)? {
         let data_dir = config.data_dir.display();
         tracing::info!(%data_dir, "finished an interrupted import of an etcd data directory");
@@ -25,11 +23,11 @@ pub async fn import(config: &Config, lifecycle: &Lifecycle) -> anyhow::Result<()
     let found_text = found.to_string();
     tracing::info!(found = found_text, "found an etcd data directory; importing it");
     lifecycle.enter(State::Starting, format!("importing the data of {found_text}"));
-    let (wal_dir, now_s) = (config.wal_dir.clone(), now_s());
+    let (wal_dir, now_s) = (config.wal_dir.clone(), host::unix_time_s());
     let owner = owner(config)?;
     wal_dir.iter().try_for_each(|wal_dir| owner.provide(wal_dir)).context(IMPORT_CONTEXT)?;
     let import = move || found.import(wal_dir.as_deref(), now_s);
-    let importing = tokio::task::spawn_blocking(move || owner.run(import));
+    let importing = host::task::spawn_blocking(move || owner.run(import));
     let imported = importing.await?.context(IMPORT_CONTEXT)?;
     tracing::info!(
         revision = imported.revision,
@@ -83,8 +81,3 @@ fn owner(config: &Config) -> anyhow::Result<Owner> {
 const IMPORT_CONTEXT: &str = "cannot import the etcd data";
 /// A neutral error prefix, because most unreadable directories have nothing to do with etcd.
 const START_CONTEXT: &str = "cannot start";
-
-/// Seconds since 1970; a clock before that counts as 1970.
-fn now_s() -> u64 {
-    SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs())
-}

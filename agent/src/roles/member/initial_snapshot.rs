@@ -26,7 +26,7 @@ pub async fn restore(config: &Config, lifecycle: &Lifecycle) -> anyhow::Result<(
     let restore = parameters(config, file).with_context(context)?;
     lifecycle.enter(State::Starting, format!("restoring the snapshot {}", file.display()));
     let restored =
-        tokio::task::spawn_blocking(move || restore.run()).await?.with_context(context)?;
+        host::task::spawn_blocking(move || restore.run()).await?.with_context(context)?;
     let file = file.display();
     tracing::info!(%file, revision = restored.revision, "restored the initial snapshot");
     for warning in restored.warnings {

@@ -5,13 +5,12 @@ use std::os::unix::fs::DirBuilderExt;
 use std::sync::Arc;
 
 use anyhow::Context;
-use raft::{PeerListener, PeerSocket};
+use raft::PeerListener;
 
 use crate::config::{Config, Url};
 use crate::member::certificates::Certificates;
 use crate::roles::bind::{self, BoundSocket, CLIENTS, PEERS};
 use transport::listener::{Listener, Port};
-use transport::socket::Listening;
 
 /// The mode of a new data directory, the same as when the member creates it.
 const PRIVATE: u32 = 0o700;
@@ -74,12 +73,7 @@ impl Sockets {
         let clients = clients.chain(http).chain(metrics).collect::<anyhow::Result<_>>()?;
         let peers = peers.into_iter().map(|bound| {
             let door = bound.door(&certificates, "peers")?;
-            let socket = match bound.socket {
-                Listening::Tcp(listener) => listener.into(),
-                Listening::Unix(listener, file) => PeerSocket::Unix(listener, Box::new(file)),
-                Listening::Early(_) => unreachable!("only client sockets are served early"),
-            };
-            Ok(PeerListener { socket, door, origin_check })
+            Ok(PeerListener { socket: bound.socket, door, origin_check })
         });
         let peers = peers.collect::<anyhow::Result<_>>()?;
         Ok(Self { clients, peers, certificates })

@@ -3,7 +3,7 @@
 mod check;
 mod importing;
 mod initial_snapshot;
-pub(super) mod joining;
+pub mod joining;
 mod listeners;
 mod peer_trust;
 mod probes;
@@ -14,7 +14,7 @@ mod restart;
 mod root_password;
 mod seeds;
 mod serving;
-pub(super) mod settings;
+pub mod settings;
 mod start;
 mod starting;
 mod startup_page;
@@ -25,12 +25,13 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
+use futures::future::LocalBoxFuture;
 use raft::{StartError, StartFault, StopReason};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
 use self::probes::Probes;
-use self::restart::Restart;
+pub use self::restart::Restart;
 use self::serving::ServeOutcome;
 use self::starting::Starting;
 pub use self::supervisor::Supervisor;
@@ -104,19 +105,36 @@ pub(super) fn run_logged(
         crate::process::mlock::lock()?;
     }
     let runtime = threads::runtime().context("cannot start the member's threads")?;
-    let outcome = runtime.block_on(live(config, supervisor));
+    let outcome = runtime.block_on(live(config, supervisor).1);
     // Any remaining tasks belong to connections that did not close in time.
     runtime.shutdown_background();
     outcome
 }
 
+/// Returns the state of a new member process, and the future that runs it on the current host until it has to exit.
+/// The future fails with a [`Restart`] if the process is to start again.
+pub fn live(
+    config: Config,
+    supervisor: Option<Arc<dyn Supervisor>>,
+) -> (Arc<Lifecycle>, LocalBoxFuture<'static, anyhow::Result<()>>) {
+    let (lifecycle, leave_requests) = Lifecycle::new(&config.name);
+    (
+        lifecycle.clone(),
+        Box::pin(run_with_admin_socket(config, lifecycle, leave_requests, supervisor)),
+    )
+}
+
 /// Runs the member, with the admin socket open for the whole life of the process.
-async fn live(config: Config, supervisor: Option<Arc<dyn Supervisor>>) -> anyhow::Result<()> {
+async fn run_with_admin_socket(
+    config: Config,
+    lifecycle: Arc<Lifecycle>,
+    leave_requests: mpsc::Receiver<LeaveRequest>,
+    supervisor: Option<Arc<dyn Supervisor>>,
+) -> anyhow::Result<()> {
     for warning in config.warnings.iter().chain(&peer_trust::warning(&config)) {
         tracing::warn!("{warning}");
     }
     listeners::create_socket_directory(&config)?;
-    let (lifecycle, leave_requests) = Lifecycle::new(&config.name);
     let admin = match &config.admin_socket {
         Some(path) => Some(admin::Server::open(path, lifecycle.clone()).await?),
         None => None,
@@ -138,9 +156,9 @@ async fn serve_and_leave(
     supervisor: Option<Arc<dyn Supervisor>>,
 ) -> anyhow::Result<()> {
     let mut signals = Signals::receive().context("cannot install signal handlers")?;
-    let cores = std::thread::available_parallelism().map_or(THREADS_MIN, usize::from);
-    let threads = ConnectionThreads::start(cores.max(THREADS_MIN) - 1)
-        .context("cannot start the member's threads")?;
+    let count = if host::simulation::is_active() { 1 } else { host::processors().max(THREADS_MIN) };
+    let threads =
+        ConnectionThreads::start(count - 1).context("cannot start the member's threads")?;
     let is_self_managing = config.join.is_some();
     let mut starting = Starting::begin(start::start(
         config.clone(),

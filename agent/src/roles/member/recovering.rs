@@ -1,7 +1,6 @@
 //! Carries out a recovery that an operator has confirmed on the admin socket.
 
 use std::sync::Arc;
-use std::time::{SystemTime, UNIX_EPOCH};
 
 use futures::FutureExt;
 
@@ -32,11 +31,10 @@ pub async fn recover(
     running.stop().await;
     let _probes = Probes::reopen(config, lifecycle).await;
     let (parent, bump_revision) = (node.cluster_id(), request.bump_revision);
-    let now_s = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs());
+    let now_s = host::unix_time_s();
     // On a thread of its own: copying the database must not block the admin socket or the probes.
-    let runtime = tokio::runtime::Handle::current();
-    let recovery = move || runtime.block_on(node.recover(bump_revision, now_s));
-    let outcome = tokio::task::spawn_blocking(recovery).await?;
+    let recovery = move || async move { node.recover(bump_revision, now_s).await };
+    let outcome = host::task::spawn_on_own_thread(recovery).await?;
     let outcome = outcome.map_err(|error| format!("cannot recover: {error}"));
     match &outcome {
         Ok(recovered) => tracing::warn!(

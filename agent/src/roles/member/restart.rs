@@ -53,18 +53,32 @@ impl Restart {
         Self { reason: "the member was stopped for a recovery".to_owned(), is_finding: false }
     }
 
+    /// The environment variables of the next process, given how long this one has run; `None` unsets one.
+    pub fn variables(
+        &self,
+        lived: Duration,
+        timers: Timers,
+    ) -> [(&'static str, Option<String>); 2] {
+        let before = if lived < timers.scaled(PAUSE_MAX) + pause(timers) { count() } else { 0 };
+        [
+            (COUNT, Some(before.saturating_add(1).to_string())),
+            (FINDING, self.is_finding.then(|| self.reason.clone())),
+        ]
+    }
+
     /// Re-executes the program. Returns only if `exec` fails.
     pub fn exec(self, lived: Duration, timers: Timers) -> ExitCode {
-        let before = if lived < timers.scaled(PAUSE_MAX) + pause(timers) { count() } else { 0 };
         let mut args = env::args_os();
         let name = args.next().unwrap_or_default();
         let program = env::current_exe().ok().filter(|path| path.exists());
         let mut command = Command::new(program.unwrap_or_else(|| name.clone().into()));
-        command.arg0(name).args(args).env(COUNT, before.saturating_add(1).to_string());
-        match self.is_finding {
-            true => command.env(FINDING, &self.reason),
-            false => command.env_remove(FINDING),
-        };
+        command.arg0(name).args(args);
+        for (name, value) in self.variables(lived, timers) {
+            match value {
+                Some(value) => command.env(name, value),
+                None => command.env_remove(name),
+            };
+        }
         eprintln!("quorate: {self}; cannot restart: {}", command.exec());
         ExitCode::FAILURE
     }
@@ -72,7 +86,7 @@ impl Restart {
 
 /// The problem that this process detected before it restarted itself.
 pub fn finding() -> Option<RestartCause> {
-    let reason = env::var(FINDING).ok().filter(|reason| !reason.is_empty())?;
+    let reason = host::variable(FINDING).filter(|reason| !reason.is_empty())?;
     // The variable holds text: the process that set it may have been another release.
     let is_quorum_lost = reason == StopReason::QuorumLost.to_string();
     Some(if is_quorum_lost { RestartCause::QuorumLost } else { RestartCause::Corrupt(reason) })
@@ -85,5 +99,5 @@ pub fn pause(timers: Timers) -> Duration {
 }
 
 fn count() -> u32 {
-    env::var(COUNT).ok().and_then(|count| count.parse().ok()).unwrap_or(0)
+    host::variable(COUNT).and_then(|count| count.parse().ok()).unwrap_or(0)
 }

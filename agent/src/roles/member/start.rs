@@ -105,7 +105,10 @@ pub async fn start(
         settings::raft(&config, peers, certificates.outgoing(), parts.metrics.disk.observers());
     raft.controller_config.waits = lifecycle.waits().clone();
     let joined = match &supervisor {
-        Some(supervisor) => supervisor.join(&mut raft, &lifecycle).await?,
+        Some(supervisor) => {
+            raft.controller_config.platform = supervisor.platform();
+            supervisor.join(&mut raft, &lifecycle).await?
+        }
         None => joining::join(&raft, &lifecycle).await?,
     };
     if joined == Joined::Left {

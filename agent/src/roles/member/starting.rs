@@ -5,7 +5,6 @@ use std::future::Future;
 use std::time::Duration;
 
 use anyhow::Context;
-use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 
@@ -26,14 +25,13 @@ impl Starting {
     /// Runs `start` on a blocking thread.
     pub fn begin(start: impl Future<Output = anyhow::Result<Started>> + Send + 'static) -> Self {
         let (go_on, given_up) = oneshot::channel();
-        let handle = Handle::current();
         let start = async move {
             tokio::select! {
                 started = start => Some(started),
                 _ = given_up => None,
             }
         };
-        Self { go_on, thread: tokio::task::spawn_blocking(move || handle.block_on(start)) }
+        Self { go_on, thread: host::task::spawn_on_own_thread(|| start) }
     }
 
     /// Waits for the startup's result.

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use tokio::sync::watch;
 
 use super::joining::Joined;
 use crate::member::lifecycle::Lifecycle;
@@ -12,6 +13,9 @@ use crate::member::lifecycle::Lifecycle;
 pub trait Supervisor: Send + Sync {
     /// Runs beside the member for as long as the process lives.
     fn run_alongside(&self, lifecycle: Arc<Lifecycle>) -> BoxFuture<'static, ()>;
+
+    /// The desired and the existing members, as the platform reports them.
+    fn platform(&self) -> watch::Receiver<raft::Platform>;
 
     /// Completes the raft configuration, and prepares the data directory so that the node can start.
     fn join<'a>(

@@ -26,7 +26,7 @@ pub(super) async fn run(
 ) -> Result<UsageTally, Error> {
     let permit = member.usage_scans.clone().acquire_owned().await;
     let (store, (sender, finished)) = (member.store.clone(), oneshot::channel());
-    tokio::task::spawn_blocking(move || {
+    host::task::spawn_blocking(move || {
         let _permit = permit;
         let mut position = None;
         while !sender.is_closed() {
@@ -39,7 +39,7 @@ pub(super) async fn run(
                 return;
             }
             if position.replace(now) != Some(now) {
-                std::thread::sleep(PAUSE);
+                host::thread::sleep(PAUSE);
             }
         }
     });

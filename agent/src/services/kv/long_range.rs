@@ -92,7 +92,7 @@ impl LongRange {
     ) -> Result<Self, Error> {
         let long_reads = member.long_reads.clone();
         let permit = long_reads.clone().acquire_owned().await;
-        let pieces = tokio::task::spawn_blocking(move || {
+        let pieces = host::task::spawn_blocking(move || {
             let _permit = permit;
             open()
         });
@@ -135,7 +135,7 @@ impl LongRange {
     /// The next piece, made on a blocking thread; `None` at the end.
     async fn make(mut self, bytes_max: usize) -> Result<(Option<Bytes>, Self), Error> {
         let permit = self.long_reads.clone().acquire_owned().await;
-        let made = tokio::task::spawn_blocking(move || {
+        let made = host::task::spawn_blocking(move || {
             let _permit = permit;
             (self.pieces.next(bytes_max), self)
         });

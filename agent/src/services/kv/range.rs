@@ -1,11 +1,10 @@
 //! Range: answered from memory where the request arrived, or piece by piece when it is long or needs
 //! the database.
 
-use std::time::Instant;
-
 use api::etcdserverpb::RangeRequest;
 use bytes::Bytes;
 use store::QuickReadLimits;
+use tokio::time::Instant;
 
 use super::long_range::LongRange;
 use crate::member::auth::Access;

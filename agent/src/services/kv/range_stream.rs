@@ -66,7 +66,7 @@ impl Stream {
     async fn next(self) -> Result<Option<(Frame, Self)>, Failure> {
         let mut chunks = self.chunks;
         let permit = self.member.long_reads.clone().acquire_owned().await;
-        let made = tokio::task::spawn_blocking(move || {
+        let made = host::task::spawn_blocking(move || {
             let _permit = permit;
             (chunks.next(), chunks)
         });

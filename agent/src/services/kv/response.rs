@@ -62,7 +62,7 @@ pub(super) async fn of_deferred(
 /// Those of `outcome`; `Unavailable` when the transaction was applied but its rows cannot be read.
 pub async fn whole_txn(store: Arc<SharedStore>, outcome: Outcome) -> Outcome {
     let Ok(store::Reply::Deferred(deferred)) = outcome else { return outcome };
-    let read = tokio::task::spawn_blocking(move || deferred.into_pieces(&store)?.next(usize::MAX));
+    let read = host::task::spawn_blocking(move || deferred.into_pieces(&store)?.next(usize::MAX));
     let encoded = read.await.map_err(|_| Error::Stopped)?;
     let encoded = encoded.map_err(|error| Error::Unavailable(fault::read(error).to_string()))?;
     let response = TxnResponse::decode(encoded.unwrap_or_default());

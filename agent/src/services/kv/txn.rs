@@ -78,7 +78,7 @@ async fn read(
 async fn look(member: &Member, command: Command) -> Result<store::Reply, Failure> {
     let permit = member.long_reads.clone().acquire_owned().await;
     let (store, header) = (member.store.clone(), member.header());
-    let response = tokio::task::spawn_blocking(move || {
+    let response = host::task::spawn_blocking(move || {
         let _permit = permit;
         match command.op() {
             Op::Txn(request) => store.txn_read_only(request, &header, backlog::whole_bytes()),

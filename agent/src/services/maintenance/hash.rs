@@ -1,8 +1,7 @@
 //! Hash: a digest of everything this member holds, for tests.
 
-use std::time::Instant;
-
 use api::etcdserverpb::HashResponse;
+use tokio::time::Instant;
 
 use super::hash_kv;
 use crate::member::Member;

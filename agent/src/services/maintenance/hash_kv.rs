@@ -1,11 +1,10 @@
 //! HashKV: a digest of the keys up to a revision, equal on all members that compacted equally.
 
-use std::time::Instant;
-
 use api::Error;
 use api::etcdserverpb::{HashKvRequest, HashKvResponse};
 use bytes::Bytes;
 use store::HashKv;
+use tokio::time::Instant;
 
 use crate::member::fault;
 use crate::member::{Member, decode};
@@ -36,7 +35,7 @@ pub async fn hash_kv(member: &Member, raw: Bytes) -> Result<Frame, Failure> {
 pub(super) async fn digest(member: &Member, revision: i64) -> Result<HashKv, Failure> {
     let permit = member.long_reads.clone().acquire_owned().await;
     let store = member.store.clone();
-    let digest = tokio::task::spawn_blocking(move || {
+    let digest = host::task::spawn_blocking(move || {
         let _permit = permit;
         store.hash_for_clients(revision)
     });

@@ -30,7 +30,7 @@ impl LockState {
         let request = RangeRequest { key: key.clone(), ..Default::default() };
         let (store, header) = (member.store.clone(), member.header());
         // The value may have to be read from disk.
-        let encoded = tokio::task::spawn_blocking(move || store.range(&request, &header));
+        let encoded = host::task::spawn_blocking(move || store.range(&request, &header));
         let encoded = encoded.await.map_err(|_| Error::Stopped)?.map_err(fault::read)?;
         let found = RangeResponse::decode(encoded).map_err(|error| {
             Error::Internal(format!("etcdserver: cannot decode the lock's range response: {error}"))

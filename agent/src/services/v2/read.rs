@@ -63,7 +63,7 @@ async fn list_long(member: &Arc<Member>, read: Read) -> Result<Answer, Error> {
     for _ in 0..ATTEMPTS_MAX {
         let place = member.long_reads.clone().acquire_owned().await;
         let (member, read, permit) = (member.clone(), read.clone(), reserved.take());
-        let attempt = tokio::task::spawn_blocking(move || {
+        let attempt = host::task::spawn_blocking(move || {
             let _place = place;
             try_list(&member, &read, permit)
         });

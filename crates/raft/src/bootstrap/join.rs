@@ -29,9 +29,10 @@ mod witnessed;
 
 use std::fmt;
 use std::sync::atomic::Ordering;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use futures::future::BoxFuture;
+use host::task::blocking;
 use rand::RngExt;
 use storage::{DataDir, DataDirError, Incarnation, KnownCluster, MembershipStatus};
 use store::MemberId;
@@ -52,7 +53,6 @@ use crate::model::fail_point::fail_point;
 use crate::model::join_request::STANDBY;
 use crate::model::seeds::SeedSource;
 use crate::peer::{Dialer, DiscoveryServer};
-use crate::state_machine::blocking;
 
 /// The first pause between two rounds; it doubles up to [`PAUSE_MAX`].
 const PAUSE_FIRST: Duration = Duration::from_secs(1);
@@ -325,7 +325,9 @@ impl JoinProcedure<'_> {
         let facts = self.gather(&directory).await?;
         // A cluster that no seed points to can be detected only by its incoming connections.
         let listens = facts.boot.is_some() && self.started.elapsed() < self.config.election_timeout;
-        let action = decide(&facts.situation(self.config));
+        let inputs = facts.situation(self.config);
+        let action = decide(&inputs);
+        tracing::debug!(directory = ?inputs.state, ?action, "startup decision");
         if !matches!(action, JoinAction::AwaitRecoveredCluster { .. } | JoinAction::Foreign(_)) {
             superseded::note_recovered_cluster(&directory, false)?;
         }
@@ -428,7 +430,7 @@ impl JoinProcedure<'_> {
 
     /// Archives the data of the former member in this directory.
     fn archive(&self, directory: DataDir) -> Result<RoundOutcome, StartError> {
-        let archive = blocking(|| directory.archive(now_s()))?;
+        let archive = blocking(|| directory.archive(host::unix_time_s()))?;
         let archive = archive.display();
         tracing::warn!(%archive, "archived the data of the former member");
         fail_point("claimant:archived");
@@ -464,9 +466,4 @@ impl JoinProcedure<'_> {
             is_news
         });
     }
-}
-
-/// Seconds since 1970; a clock before that counts as 1970.
-fn now_s() -> u64 {
-    SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs())
 }

@@ -8,12 +8,13 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use openraft::async_runtime::watch::WatchReceiver;
 use storage::Incarnation;
 use store::MemberId;
 use tokio::task::JoinSet;
+use tokio::time::Instant;
 
 use crate::consensus::Shared;
 use crate::peer::high_water::HighWaterMark;

@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
+use host::task::blocking;
 use openraft::raft::VoteRequest;
 use storage::{BootRecord, Note};
 
 use crate::consensus::Shared;
 use crate::model::types::TypeConfig;
 use crate::peer::forks::{ForkStatus, QuorumRole, SavedState};
-use crate::state_machine::blocking;
 
 /// The kind under which a fork is reported as an operator wait.
 const WAIT_KIND: &str = "fork";

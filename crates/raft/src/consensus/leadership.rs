@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::{Duration, Instant as StdInstant};
+use std::time::Duration;
 
-use openraft::Instant;
+use openraft::Instant as _;
 use openraft::async_runtime::watch::WatchReceiver;
 use store::MemberId;
 use tokio::sync::watch;
+use tokio::time::Instant;
 
 use crate::consensus::Shared;
 use crate::consensus::failover::trusted_for;
@@ -29,19 +30,19 @@ pub struct Leadership {
 /// resumes.
 #[derive(Debug, Default)]
 pub(crate) struct LeaderTenure {
-    since: Option<StdInstant>,
+    since: Option<Instant>,
     /// Deadline for the next update. If it is missed, the process is assumed to have been suspended.
-    next_look: Option<StdInstant>,
+    next_look: Option<Instant>,
 }
 
 impl LeaderTenure {
-    fn note(&mut self, now: StdInstant, leads: bool, next_look_in: Duration) {
+    fn note(&mut self, now: Instant, leads: bool, next_look_in: Duration) {
         let since = self.since(now).unwrap_or(now);
         self.since = leads.then_some(since);
         self.next_look = now.checked_add(next_look_in);
     }
 
-    fn since(&self, now: StdInstant) -> Option<StdInstant> {
+    fn since(&self, now: Instant) -> Option<Instant> {
         self.since.filter(|_| self.next_look.is_none_or(|by| now < by))
     }
 }
@@ -66,8 +67,8 @@ impl Shared {
     }
 
     /// Since when this member has been the leader without being suspended.
-    pub(crate) fn leads_since(&self) -> Option<StdInstant> {
-        self.leading.lock().since(StdInstant::now())
+    pub(crate) fn leads_since(&self) -> Option<Instant> {
+        self.leading.lock().since(Instant::now())
     }
 
     /// Whether this member is the leader and no other leader can exist now, because the quorum that last
@@ -110,7 +111,7 @@ impl Shared {
 impl Shared {
     /// Backdates the start of this member's leadership by `age`.
     pub(crate) fn pretend_to_lead_for(&self, age: Duration) {
-        let since = StdInstant::now().checked_sub(age);
+        let since = Instant::now().checked_sub(age);
         self.leading.lock().since = Some(since.expect("the host's uptime is long enough"));
     }
 }
@@ -139,7 +140,7 @@ pub(crate) async fn observe(shared: Arc<Shared>, leadership: watch::Sender<Leade
                 changed
             });
             let next_look_in = if alone { FOREVER } else { 3 * shared.election_timeout / 2 };
-            shared.leading.lock().note(StdInstant::now(), is_self, next_look_in);
+            shared.leading.lock().note(Instant::now(), is_self, next_look_in);
             if is_self {
                 shared.local.machine.members_to_tend.notify_one();
             }
@@ -185,7 +186,7 @@ mod tests {
     #[test]
     fn suspension_restarts_the_leaders_tenure() {
         let second = Duration::from_secs(1);
-        let (began, mut leading) = (StdInstant::now(), LeaderTenure::default());
+        let (began, mut leading) = (Instant::now(), LeaderTenure::default());
         assert_eq!(leading.since(began), None);
         leading.note(began, true, second);
         leading.note(began + second / 2, true, second);

@@ -1,5 +1,6 @@
 //! What a running member reports about itself in a discovery response.
 
+use host::task::blocking;
 use openraft::async_runtime::watch::WatchReceiver;
 use storage::BootRecord;
 
@@ -8,7 +9,6 @@ use crate::model::marker::ProcessIdentity;
 use crate::model::operation::RemovalReason;
 use crate::model::owner::Owner;
 use crate::peer::{DiskState, Presence, Running};
-use crate::state_machine::blocking;
 
 impl Shared {
     /// Describes this running member.

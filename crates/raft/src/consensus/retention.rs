@@ -9,10 +9,11 @@ mod catch_up;
 mod tests;
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use openraft::async_runtime::watch::WatchReceiver;
 use storage::Health;
+use tokio::time::Instant;
 
 use self::catch_up::{CatchUpTracker, Follower};
 use crate::consensus::Shared;

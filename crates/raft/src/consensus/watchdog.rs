@@ -7,10 +7,11 @@
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use openraft::async_runtime::watch::WatchReceiver;
 use store::MemberId;
+use tokio::time::Instant;
 
 use crate::consensus::Shared;
 use crate::log::StallDetector;

@@ -2,13 +2,13 @@
 
 use std::io;
 use std::sync::Arc;
-use std::time::Instant;
 
 use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use openraft::{EntryPayload, OptionalSend};
 use parking_lot::Mutex;
 use storage::{Done, Log, LogPosition, LogRecord};
 use tokio::sync::oneshot;
+use tokio::time::Instant;
 
 use super::history::LogHistory;
 use super::reader::LogReader;

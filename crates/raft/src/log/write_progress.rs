@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use storage::Done;
 use tokio::sync::watch;
+use tokio::time::Instant;
 
 /// Counters that the log store updates with relaxed atomics. Reading them takes no lock and never blocks on the
 /// disk.

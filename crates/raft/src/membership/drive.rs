@@ -1,13 +1,14 @@
 //! Executes membership operations, step by step, from recording one to closing it.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use api::Error;
 use bytes::Bytes;
 use openraft::ChangeMembers;
 use rand::RngExt;
 use store::{Command, Op};
+use tokio::time::Instant;
 
 use super::Controller;
 use super::admission::Liveness;
@@ -119,7 +120,7 @@ impl Controller {
             removal_safety,
             has_caught_up: self.has_caught_up(operation.member),
             join_failure: self.join_failure_of(operation.member),
-            now_s: now_s(),
+            now_s: host::unix_time_s(),
         })
     }
 
@@ -203,6 +204,7 @@ impl Controller {
     /// Performs one step, followed by a fail point named after the operation's kind and the step's phase.
     pub(super) async fn take(&self, operation: &OpenOperation, step: Step) -> Result<(), Error> {
         let phase = step.phase();
+        tracing::debug!(kind = operation.kind.as_str(), phase, "membership step");
         self.perform(operation, step).await?;
         fail_point(&format!("{}:{phase}", operation.kind.as_str()));
         Ok(())
@@ -289,7 +291,7 @@ impl Controller {
 
 /// Creates an operation that starts now.
 pub(super) fn new_operation(kind: OperationKind, member: u64, name: &str) -> OpenOperation {
-    let started_s = now_s();
+    let started_s = host::unix_time_s();
     OpenOperation {
         id: rand::rng().random(),
         kind,
@@ -302,9 +304,4 @@ pub(super) fn new_operation(kind: OperationKind, member: u64, name: &str) -> Ope
         started_s,
         deadline_s: started_s + OPERATION_LASTS_MAX.as_secs(),
     }
-}
-
-/// Seconds since 1970; a clock before that counts as 1970.
-fn now_s() -> u64 {
-    SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs())
 }

@@ -5,6 +5,7 @@ use std::io;
 use std::sync::atomic::Ordering;
 
 use futures::future::join_all;
+use host::task::blocking;
 use storage::BootRecord;
 use thiserror::Error;
 use tokio::sync::Mutex;
@@ -20,7 +21,6 @@ use crate::model::types::StoredMembership;
 use crate::model::url::PeerAddress;
 use crate::peer::PeerListener;
 use crate::peer::{Discovered, DiskState, Presence, Running, survey};
-use crate::state_machine::blocking;
 
 /// Election timeouts after which an unconfirmed move is reported.
 const REPORTED_AFTER: u32 = 10;
@@ -88,7 +88,7 @@ impl Controller {
         let advertised = &self.hold.advertised;
         let is_elsewhere = |url: &String| {
             let address = PeerAddress::parse(url).and_then(|it| it.authority.parse().ok());
-            address.is_some_and(|at| !listeners.iter().any(|it| it.socket.is_at(at)))
+            address.is_some_and(|at| !listeners.iter().any(|it| it.is_at(at)))
         };
         let may_have_moved = membership.get_node(&self.shared.local.member).is_some_and(|listed| {
             BTreeSet::from_iter(&listed.peer_urls) != BTreeSet::from_iter(advertised)

@@ -2,9 +2,10 @@
 //! requests and open operations do not wait for it ([`super::drive`]).
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use openraft::async_runtime::watch::WatchReceiver;
+use tokio::time::Instant;
 
 use super::Controller;
 use super::admission::ClusterView;

@@ -294,7 +294,7 @@ impl Controller {
         match &left {
             Ok(()) => {
                 crate::model::fail_point::fail_point("leaver:removed");
-                let marking = tokio::task::block_in_place(|| {
+                let marking = host::task::blocking(|| {
                     self.shared.local.data_dir.retire(MembershipStatus::Left)
                 });
                 marking.map_err(|error| {

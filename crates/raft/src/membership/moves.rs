@@ -149,7 +149,7 @@ pub(crate) async fn announce_addresses(controller: Arc<Controller>) {
 
 /// Every address of the seeds.
 pub(super) async fn seed_addresses(seeds: &SeedSource) -> BTreeSet<PeerAddress> {
-    let seeds = tokio::task::block_in_place(|| seeds());
+    let seeds = host::task::blocking(|| seeds());
     let seeds = join_all(seeds.iter().map(|url| each_address(url))).await;
     seeds.iter().flatten().filter_map(|url| PeerAddress::parse(url)).take(ADDRESSES_MAX).collect()
 }

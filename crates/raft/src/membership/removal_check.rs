@@ -27,7 +27,7 @@ pub(crate) async fn ask_seeds_when_forgotten(shared: Arc<Shared>, seeds: SeedSou
         if hears || shared.leadership.borrow().is_self {
             continue;
         }
-        let seeds = tokio::task::block_in_place(|| seeds());
+        let seeds = host::task::blocking(|| seeds());
         let asked = seeds.iter().filter_map(|url| PeerAddress::parse(url)).take(SEEDS_MAX);
         let dialer = &shared.local.dialer;
         let asked = asked.map(|address| async move {

@@ -1,10 +1,10 @@
 //! The state that the leader collects from each voter before it takes an automatic action.
 
 use std::collections::BTreeMap;
-use std::time::Instant;
 
 use bytes::{Bytes, BytesMut};
 use futures::future::join_all;
+use tokio::time::Instant;
 
 use super::Controller;
 use crate::model::codec::{DecodeError, Wire};

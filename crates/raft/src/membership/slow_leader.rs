@@ -1,10 +1,11 @@
 //! Transfers leadership from a leader with a slow disk to a member with a fast one.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use store::MemberId;
+use tokio::time::Instant;
 
 use super::Controller;
 use crate::model::observers::Observers;

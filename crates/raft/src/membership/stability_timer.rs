@@ -1,6 +1,8 @@
 //! Measures how long a value has stayed the same.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use tokio::time::Instant;
 
 /// A polled value and the time at which it was first seen.
 #[derive(Debug, Default)]

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use host::task::blocking;
 use openraft::async_runtime::watch::WatchReceiver;
 
 use super::Controller;
@@ -11,7 +12,6 @@ use crate::consensus::Shared;
 use crate::membership::members::PROMOTION_PAUSE;
 use crate::model::stop_reason::StopReason;
 use crate::peer::Kind;
-use crate::state_machine::blocking;
 
 /// Times out proposals whose deadline has passed.
 pub(crate) async fn expire_proposals(shared: Arc<Shared>) {
@@ -55,7 +55,7 @@ pub(crate) async fn follow_removals(shared: Arc<Shared>) {
         local.machine.membership_applied.notified().await;
         for (member, _) in local.data_dir.pins() {
             if local.machine.is_removed(member.0)
-                && let Err(error) = tokio::task::block_in_place(|| local.data_dir.unpin(member))
+                && let Err(error) = host::task::blocking(|| local.data_dir.unpin(member))
             {
                 tracing::warn!(%member, %error, "cannot delete the pinned incarnation of a removed member");
             }

@@ -14,7 +14,7 @@ const ADDRESSES_MAX: usize = 16;
 pub async fn each_address(url: &str) -> Vec<String> {
     let mut urls = vec![url.to_owned()];
     let Some(named) = PeerAddress::parse(url).filter(|it| !it.is_file) else { return urls };
-    let lookup = tokio::time::timeout(LOOKUP_TIMEOUT, tokio::net::lookup_host(&named.authority));
+    let lookup = tokio::time::timeout(LOOKUP_TIMEOUT, host::net::look_up(&named.authority));
     let found: Vec<_> = lookup.await.into_iter().flatten().flatten().take(ADDRESSES_MAX).collect();
     let ipv4 = found.iter().filter(|address| address.is_ipv4()).count();
     // One IPv4 and one IPv6 address count as a single host.

@@ -66,7 +66,7 @@ fn bootstrap_status_for(
         local.incarnation_of(from, peer).is_none() && names().iter().any(|it| it.member.0 == from)
     });
     // Pinning writes a file.
-    if was_there || tokio::task::block_in_place(|| local.check_peer(&hello)).is_err() {
+    if was_there || host::task::blocking(|| local.check_peer(&hello)).is_err() {
         return BootstrapStatus::Bootstrapped;
     }
     let applied = local.machine.membership.read();

@@ -8,12 +8,12 @@ use api::Error;
 use bytes::{Bytes, BytesMut};
 use openraft::raft::AppendEntriesRequest;
 use storage::SnapshotWriter;
-use tls::{HandshakeSlot, HandshakeSlots, Stream};
+use tls::{HandshakeSlot, HandshakeSlots};
 use tokio::io::{AsyncReadExt, BufReader};
-use tokio::net::TcpStream;
 use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinSet;
 use transport::scheduling::in_turn;
+use transport::socket::Socket;
 
 use super::appends::{APPENDS_QUEUED_MAX, Append, answer_appends};
 use crate::consensus::Shared;
@@ -25,6 +25,7 @@ use crate::model::join_request::{JoinRequest, JoinResponse};
 use crate::model::types::{LogId, SnapshotMeta, TypeConfig, Vote};
 use crate::node::discovery;
 use crate::peer::PeerListener;
+use crate::peer::Stream;
 use crate::peer::connection::written;
 use crate::peer::frame::{self, Frame, Kind, PREFACE};
 use crate::peer::halves::{ReadHalf, WriteHalf, split};
@@ -69,14 +70,15 @@ pub(crate) async fn serve(controller: Arc<Controller>, listener: PeerListener) {
         while connections.try_join_next().is_some() {}
         let Ok(permit) = pool.permits.clone().acquire_owned().await else { return };
         match socket.accept().await {
-            Ok((stream, from)) => {
+            Ok(stream) => {
+                let from = stream.peer_address().ok().flatten();
                 let (controller, connection_checks) =
                     (controller.clone(), connection_checks.clone());
                 let place = openings.enter().await;
                 connections.spawn(async move {
                     if let Err(error) = exchange(controller, connection_checks, stream, place).await
                     {
-                        tracing::debug!(%from, %error, "peer connection ended");
+                        tracing::debug!(?from, %error, "peer connection ended");
                     }
                     drop(permit);
                 });
@@ -93,7 +95,7 @@ pub(crate) async fn serve(controller: Arc<Controller>, listener: PeerListener) {
 async fn exchange(
     controller: Arc<Controller>,
     connection_checks: ConnectionChecks,
-    stream: TcpStream,
+    stream: Socket,
     place: HandshakeSlot,
 ) -> io::Result<()> {
     let opening = async {
@@ -241,7 +243,7 @@ async fn accept_handshake(
     let hello = Hello::parse(&mut payload).map_err(io::Error::other)?;
     shared.local.check_released()?;
     // Pinning a peer seen for the first time writes a file.
-    let checked = tokio::task::block_in_place(|| shared.local.check_peer(&hello));
+    let checked = host::task::blocking(|| shared.local.check_peer(&hello));
     match checked.and_then(|()| shared.local.hear_log_summary(hello.from, payload)) {
         Ok(()) => {
             let answer = shared.local.hello(hello.from);
@@ -450,7 +452,7 @@ impl Session {
                     wire::take_snapshot_begin(&mut payload).map_err(io::Error::other)?;
                 let backend = &self.shared.local.machine.backend;
                 let writer =
-                    tokio::task::block_in_place(|| backend.receive()).map_err(io::Error::other)?;
+                    host::task::blocking(|| backend.receive()).map_err(io::Error::other)?;
                 let index = meta.last_log_id.map_or(0, |id| id.index);
                 let received = &self.shared.local.traffic(self.from).snapshots_received;
                 let transfer = received.begin(store::MemberId(self.from), index, bytes_expected);
@@ -459,7 +461,7 @@ impl Session {
             }
             Kind::SnapshotChunk => {
                 let incoming = self.snapshot.as_mut().ok_or_else(no_snapshot)?;
-                tokio::task::block_in_place(|| incoming.writer.write(&payload))
+                host::task::blocking(|| incoming.writer.write(&payload))
                     .map_err(io::Error::other)?;
                 incoming.transfer.advance(payload.len());
                 Ok(Bytes::new())
@@ -471,7 +473,7 @@ impl Session {
     async fn finish_snapshot(&mut self) -> io::Result<Bytes> {
         let mut incoming = self.snapshot.take().ok_or_else(no_snapshot)?;
         incoming.transfer.installing();
-        tokio::task::block_in_place(|| incoming.writer.finish()).map_err(io::Error::other)?;
+        host::task::blocking(|| incoming.writer.finish()).map_err(io::Error::other)?;
         let data = SnapshotData::Incoming(Box::new(incoming.writer));
         let snapshot = Snapshot { meta: incoming.meta, snapshot: data };
         let vote = install(self.shared.clone(), incoming.vote, snapshot).await?;
@@ -563,7 +565,7 @@ fn stopped(error: impl std::fmt::Display) -> Error {
 async fn install(shared: Arc<Shared>, vote: Vote, snapshot: Snapshot) -> io::Result<Vote> {
     let installing = tokio::spawn(async move {
         let is_held = |last: LogId| {
-            let found = tokio::task::block_in_place(|| shared.log.position_of(last.index));
+            let found = host::task::blocking(|| shared.log.position_of(last.index));
             matches!(found, Ok(Some(position)) if position == to_position(last))
         };
         shared.gate.install(&shared.raft, vote, snapshot, is_held).await

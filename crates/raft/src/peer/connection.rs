@@ -4,13 +4,14 @@ use std::collections::HashMap;
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use api::Error;
 use bytes::{Bytes, BytesMut};
 use parking_lot::Mutex;
 use tokio::io::{AsyncWriteExt, BufReader};
 use tokio::sync::{Notify, mpsc, oneshot};
+use tokio::time::Instant;
 use transport::scheduling::in_turn;
 
 use super::frame::{self, Frame, Kind};
@@ -356,6 +357,7 @@ mod tests {
     use store::MemberId;
     use tls::Stream;
     use tokio::net::{TcpListener, TcpStream};
+    use transport::socket::Socket;
 
     use super::*;
 
@@ -367,7 +369,7 @@ mod tests {
         let (mut peer, _) = listener.accept().await.expect("connected");
         let traffic = Arc::new(Traffic::default());
         let opened = OpenedConnection {
-            stream: Stream::Plain(stream),
+            stream: Stream::Plain(Socket::Tcp(stream)),
             number: 1,
             is_called_back: false,
             answers_echo: false,

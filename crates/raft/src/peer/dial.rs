@@ -8,12 +8,12 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use tls::Stream;
-use tokio::net::TcpStream;
 use tokio::sync::watch;
+use transport::socket::Socket;
 
 use super::resolver::Resolver;
 use super::socket;
+use super::socket::Stream;
 use crate::model::controller_config::Platform;
 use crate::model::url::PeerAddress;
 
@@ -97,7 +97,7 @@ impl Dialer {
         &self,
         reported: SocketAddr,
         address: &PeerAddress,
-    ) -> io::Result<TcpStream> {
+    ) -> io::Result<Socket> {
         let mut direct = pin!(socket::connect_from(self.local, vec![reported]));
         let mut by_name = pin!(self.connect_by_name(address));
         match tokio::time::timeout(PLATFORM_HEAD_START, &mut direct).await {
@@ -111,7 +111,7 @@ impl Dialer {
         }
     }
 
-    async fn connect_by_name(&self, address: &PeerAddress) -> io::Result<TcpStream> {
+    async fn connect_by_name(&self, address: &PeerAddress) -> io::Result<Socket> {
         match self.resolver.get().filter(|_| !address.is_file) {
             Some(resolver) => {
                 socket::connect_from(self.local, resolver.resolve(&address.authority).await?).await

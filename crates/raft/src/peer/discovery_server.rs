@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::convert::Infallible;
 use std::io;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures::StreamExt;
 use futures::future::join_all;
@@ -12,8 +12,9 @@ use parking_lot::Mutex;
 use storage::Incarnation;
 use tls::{HandshakeSlot, HandshakeSlots};
 use tokio::io::AsyncReadExt;
-use tokio::net::TcpStream;
 use tokio::sync::{Notify, watch};
+use tokio::time::Instant;
+use transport::socket::Socket;
 
 use super::discover::{BootstrapStatus, Discovered, InitialMemberIdentity, Responder};
 use super::frame::{self, Frame, Kind, PREFACE};
@@ -112,7 +113,7 @@ impl DiscoveryServer {
             }
             tokio::select! {
                 accepted = listener.socket.accept() => match accepted {
-                    Ok((stream, _)) => {
+                    Ok(stream) => {
                         let place = openings.enter().await;
                         conversations.push(self.exchange(&connection_checks, stream, place));
                     }
@@ -134,7 +135,7 @@ impl DiscoveryServer {
     async fn exchange(
         &self,
         connection_checks: &ConnectionChecks,
-        stream: TcpStream,
+        stream: Socket,
         place: HandshakeSlot,
     ) -> io::Result<()> {
         let answered = place.wait_for(self.answer(connection_checks, stream));
@@ -142,11 +143,7 @@ impl DiscoveryServer {
         answered.ok().flatten().unwrap_or_else(|| Err(io::ErrorKind::TimedOut.into()))
     }
 
-    async fn answer(
-        &self,
-        connection_checks: &ConnectionChecks,
-        stream: TcpStream,
-    ) -> io::Result<()> {
+    async fn answer(&self, connection_checks: &ConnectionChecks, stream: Socket) -> io::Result<()> {
         let mut stream = connection_checks.enter(stream).await?;
         let mut preface = [0; PREFACE.len()];
         stream.read_exact(&mut preface).await?;

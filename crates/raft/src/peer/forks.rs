@@ -13,6 +13,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::{Bytes, BytesMut};
+use host::task::blocking;
 use openraft::raft::AppendEntriesRequest;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -25,7 +26,6 @@ use super::pool::LocalMember;
 use crate::log::{LogHistory, scan_history, to_position};
 use crate::model::codec::{DecodeError, Wire};
 use crate::model::types::TypeConfig;
-use crate::state_machine::blocking;
 
 /// Peers that are tracked: far more than a cluster has members.
 const PEERS_MAX: usize = 64;

@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::{Bytes, BytesMut};
+use host::task::blocking;
 use parking_lot::Mutex;
 use storage::{BootRecord, Incarnation, LogPosition, MembershipStatus};
 use tokio::sync::Notify;
@@ -18,7 +19,6 @@ use super::message::HandshakeRejection;
 use super::pool::LocalMember;
 use crate::log::to_position;
 use crate::model::codec::{DecodeError, Wire};
-use crate::state_machine::blocking;
 
 /// Marks kept: far more than a cluster has members.
 const MARKS_MAX: usize = 64;

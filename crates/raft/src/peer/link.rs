@@ -2,13 +2,14 @@
 
 use std::io;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bytes::{BufMut, Bytes, BytesMut};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use store::Command;
 use tokio::sync::{Mutex, oneshot};
+use tokio::time::Instant;
 use tokio::time::{timeout, timeout_at};
 
 use super::connection::{Connection, LinkError, Notices, reply};

@@ -2,16 +2,16 @@
 
 use std::collections::HashSet;
 use std::io;
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use tls::{AcceptPolicy, Stream};
-use tokio::net::TcpStream;
+use tls::AcceptPolicy;
+use transport::socket::{Listening, Socket};
 
 use super::frame::{self, Frame};
 use super::origin;
-use super::socket::PeerSocket;
+use super::socket::Stream;
 
 /// Maximum size of the first frame; the largest join request is far smaller. Any client may send one, on every
 /// connection that is still in its handshake.
@@ -24,11 +24,23 @@ const WARNINGS_MAX: usize = 64;
 #[derive(Debug)]
 pub struct PeerListener {
     /// The socket.
-    pub socket: PeerSocket,
+    pub socket: Listening,
     /// Which connections the socket accepts.
     pub door: AcceptPolicy,
     /// When set, a certificate with SANs is accepted only from an address that matches one of them.
     pub origin_check: Option<ReverseLookup>,
+}
+
+impl PeerListener {
+    /// Whether connections to `address` arrive here without any forwarding.
+    pub(crate) fn is_at(&self, address: SocketAddr) -> bool {
+        // Only an address of this host can be bound.
+        let is_local = || std::net::UdpSocket::bind((address.ip(), 0)).is_ok();
+        self.socket.address().is_some_and(|own| {
+            own == address
+                || (own.port() == address.port() && own.ip().is_unspecified() && is_local())
+        })
+    }
 }
 
 /// Returns every host name of an address; none if the lookup fails.
@@ -48,7 +60,7 @@ impl ConnectionChecks {
         Self { door, origin_check, complained: Arc::default() }
     }
 
-    pub(crate) async fn enter(&self, stream: TcpStream) -> io::Result<Stream> {
+    pub(crate) async fn enter(&self, stream: Socket) -> io::Result<Stream> {
         let from = super::socket::prepare(&stream)?;
         let entered = self.door.enter(stream).await.map_err(io::Error::other)?;
         if let (Some(certificate), Some(from), Some(names_of)) =

@@ -49,6 +49,6 @@ pub(crate) use network::NetworkFactory;
 pub(crate) use notes::keep_notes;
 pub(crate) use pool::{LinkPool, LocalMember};
 pub(crate) use presence::{DiskState, Presence, Running};
-pub use socket::PeerSocket;
+pub(crate) use socket::Stream;
 pub use traffic::PeerStats;
 pub use transfer::{TransferProgress, TransferStats};

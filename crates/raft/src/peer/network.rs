@@ -252,7 +252,7 @@ impl Network {
         let begin = wire::put_snapshot_begin(&vote, &snapshot.meta, bytes_expected);
         let mut pending = VecDeque::from([snapshot_chunk(link, Kind::SnapshotBegin, begin).await?]);
         loop {
-            let chunk = tokio::task::block_in_place(|| reader.next_chunk(SNAPSHOT_CHUNK_BYTES))
+            let chunk = host::task::blocking(|| reader.next_chunk(SNAPSHOT_CHUNK_BYTES))
                 .map_err(|error| NetworkError::new(&io::Error::other(error)))?;
             let Some(chunk) = chunk else { break };
             transfer.advance(chunk.len());

@@ -3,12 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use host::task::blocking;
 use storage::Note;
 use tokio::sync::Notify;
 
 use super::pool::LocalMember;
 use super::resolver::Resolver;
-use crate::state_machine::blocking;
 
 /// Loads the saved high-water marks and addresses immediately. The returned future saves each when it changes, at
 /// most once per `pause`, until it is dropped.

@@ -6,16 +6,16 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::select_ok;
-use tls::Stream;
+use host::task::blocking;
 use tokio::io::AsyncWriteExt;
 
 use super::frame::{self, Frame, Kind, PREFACE};
 use super::message::{HandshakeRejection, Hello};
 use super::path::Path;
 use super::pool::LocalMember;
+use super::socket::Stream;
 use crate::model::codec::Wire;
 use crate::model::url::PeerAddress;
-use crate::state_machine::blocking;
 
 /// How long opening a connection may take, hand-shake included.
 pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);

@@ -104,7 +104,7 @@ async fn name_of(address: IpAddr) -> Option<String> {
 /// caller has timed out.
 async fn look_up<A: Send + 'static>(ask: impl FnOnce() -> Option<A> + Send + 'static) -> Option<A> {
     let place = LOOK_UPS.acquire().await.ok()?;
-    let answer = tokio::task::spawn_blocking(move || {
+    let answer = host::task::spawn_blocking(move || {
         let _place = place;
         ask()
     });

@@ -3,13 +3,15 @@
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bytes::Bytes;
+use host::task::blocking;
 use parking_lot::{Mutex, Once};
 use storage::{DataDir, Incarnation, KnownCluster, MembershipStatus, PinMismatch};
 use store::MemberId;
 use tokio::sync::watch;
+use tokio::time::Instant;
 
 use super::connection::Notice;
 use super::dial::Dialer;
@@ -24,7 +26,7 @@ use crate::model::hooks::Hooks;
 use crate::model::stop_reason::StopReason;
 use crate::model::types::{Peer, StoredMembership};
 use crate::model::url::PeerAddress;
-use crate::state_machine::{MachineState, blocking};
+use crate::state_machine::MachineState;
 
 /// The error message for a member whose incarnation differs from the one that the cluster has recorded.
 fn other_incarnation(member: u64, pinned: Incarnation) -> String {

@@ -7,10 +7,11 @@ use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
+use tokio::time::Instant;
 
 /// Maximum cached names. The least recently used one is evicted.
 const NAMES_MAX: usize = 256;
@@ -62,7 +63,7 @@ impl Resolver {
             return Ok(vec![address]);
         }
         let name = authority.to_owned();
-        let lookup = async { Some(tokio::net::lookup_host(name).await.ok()?.collect()) };
+        let lookup = async move { host::net::look_up(&name).await.ok() };
         let unknown =
             || io::Error::new(io::ErrorKind::NotFound, format!("{authority} does not resolve"));
         self.resolve_by(authority, lookup).await.ok_or_else(unknown)

@@ -1,66 +1,23 @@
-//! Connections between members, over TCP or a Unix socket.
-//!
-//! Both are streams that are read and written through their file descriptor alone. A Unix stream is therefore
-//! wrapped in a `TcpStream`, so that the protocol code is compiled once. Such a stream has no IP address.
+//! Opens connections between members, over TCP or a Unix socket.
 
-use std::fmt::Debug;
 use std::io;
 use std::net::{IpAddr, SocketAddr};
-use std::os::fd::OwnedFd;
 use std::sync::Once;
 
-use tokio::net::{TcpListener, TcpSocket, TcpStream, UnixListener, UnixStream};
+use tokio::net::{TcpSocket, UnixStream};
+use transport::socket::Socket;
 
 use crate::model::url::PeerAddress;
 
-/// An open socket for peers.
-#[derive(Debug)]
-pub enum PeerSocket {
-    /// A TCP listener.
-    Tcp(TcpListener),
-    /// A Unix socket, and a guard that must live as long as the socket.
-    Unix(UnixListener, Box<dyn Debug + Send + Sync>),
-}
-
-impl PeerSocket {
-    /// Whether connections to `address` arrive here without any forwarding.
-    pub(crate) fn is_at(&self, address: SocketAddr) -> bool {
-        let Self::Tcp(listener) = self else { return false };
-        // Only an address of this host can be bound.
-        let is_local = || std::net::UdpSocket::bind((address.ip(), 0)).is_ok();
-        listener.local_addr().is_ok_and(|own| {
-            own == address
-                || (own.port() == address.port() && own.ip().is_unspecified() && is_local())
-        })
-    }
-
-    /// Accepts a connection and returns it with a description of its source, for logging.
-    pub(crate) async fn accept(&self) -> io::Result<(TcpStream, String)> {
-        match self {
-            Self::Tcp(listener) => {
-                let (stream, from) = listener.accept().await?;
-                Ok((stream, SocketAddr::new(from.ip().to_canonical(), from.port()).to_string()))
-            }
-            Self::Unix(listener, _) => {
-                let (stream, _) = listener.accept().await?;
-                Ok((by_descriptor(stream)?, "this machine".to_owned()))
-            }
-        }
-    }
-}
-
-impl From<TcpListener> for PeerSocket {
-    fn from(listener: TcpListener) -> Self {
-        Self::Tcp(listener)
-    }
-}
+/// A connection between members, with or without TLS.
+pub(crate) type Stream = tls::Stream<Socket>;
 
 /// Opens a connection; `local` as in [`connect_from`].
-pub(super) async fn connect(address: &PeerAddress, local: Option<IpAddr>) -> io::Result<TcpStream> {
+pub(super) async fn connect(address: &PeerAddress, local: Option<IpAddr>) -> io::Result<Socket> {
     if address.is_file {
-        return by_descriptor(UnixStream::connect(&address.authority).await?);
+        return UnixStream::connect(&address.authority).await.map(Socket::Unix);
     }
-    connect_from(local, tokio::net::lookup_host(&address.authority).await?.collect()).await
+    connect_from(local, host::net::look_up(&address.authority).await?).await
 }
 
 /// Connects to the first of `remotes` that accepts. With a `local` source address, those of its IP
@@ -68,7 +25,7 @@ pub(super) async fn connect(address: &PeerAddress, local: Option<IpAddr>) -> io:
 pub(super) async fn connect_from(
     local: Option<IpAddr>,
     mut remotes: Vec<SocketAddr>,
-) -> io::Result<TcpStream> {
+) -> io::Result<Socket> {
     let source = |remote: &SocketAddr| local.filter(|local| local.is_ipv4() == remote.is_ipv4());
     remotes.sort_by_key(|remote| source(remote).is_none());
     let mut outcome = Err(io::Error::new(io::ErrorKind::InvalidInput, "the host has no address"));
@@ -81,8 +38,11 @@ pub(super) async fn connect_from(
     outcome
 }
 
-async fn connect_one(local: Option<IpAddr>, remote: SocketAddr) -> io::Result<TcpStream> {
+async fn connect_one(local: Option<IpAddr>, remote: SocketAddr) -> io::Result<Socket> {
     static WARNING: Once = Once::new();
+    if let Some(connecting) = host::simulation::current().map(|host| host.connect(remote)) {
+        return connecting.await.map(Socket::Simulated);
+    }
     let socket = if remote.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
     // Behind NAT the advertised address is not one of this host. The member must still connect.
     if let Some(local) = local
@@ -97,29 +57,22 @@ async fn connect_one(local: Option<IpAddr>, remote: SocketAddr) -> io::Result<Tc
             );
         });
     }
-    socket.connect(remote).await
+    socket.connect(remote).await.map(Socket::Tcp)
 }
 
 /// Sets `TCP_NODELAY` and returns the peer's IP address; `None` for a Unix socket.
-pub(super) fn prepare(stream: &TcpStream) -> io::Result<Option<IpAddr>> {
-    match stream.peer_addr() {
-        Ok(address) => {
-            stream.set_nodelay(true)?;
-            Ok(Some(address.ip().to_canonical()))
-        }
-        // A Unix socket has no IP address. A closed connection gives a different error.
-        Err(error) if error.kind() == io::ErrorKind::InvalidInput => Ok(None),
-        Err(error) => Err(error),
-    }
-}
-
-fn by_descriptor(stream: UnixStream) -> io::Result<TcpStream> {
-    TcpStream::from_std(OwnedFd::from(stream.into_std()?).into())
+///
+/// # Errors
+/// If the connection is already closed.
+pub(super) fn prepare(socket: &Socket) -> io::Result<Option<IpAddr>> {
+    socket.set_nodelay()?;
+    Ok(socket.peer_address()?.map(|address| address.ip()))
 }
 
 #[cfg(test)]
 mod tests {
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use tokio::net::{TcpListener, UnixListener};
 
     use super::*;
 
@@ -138,16 +91,14 @@ mod tests {
     async fn unix_socket_connection_works_and_has_no_address() {
         let directory = tempfile::tempdir().expect("a directory");
         let path = directory.path().join("peer.sock");
-        let socket = PeerSocket::Unix(UnixListener::bind(&path).expect("bound"), Box::new(()));
+        let socket = UnixListener::bind(&path).expect("bound");
         let address = PeerAddress::parse(&format!("unix://{}", path.display())).expect("valid");
         let (connected, accepted) = tokio::join!(connect(&address, None), socket.accept());
-        let (mut connected, (mut accepted, _)) =
-            (connected.expect("there"), accepted.expect("there"));
+        let (mut connected, mut accepted) =
+            (connected.expect("there"), Socket::Unix(accepted.expect("there").0));
         assert_eq!(prepare(&connected).expect("open"), None);
         assert_eq!(prepare(&accepted).expect("open"), None);
         connected.write_all(b"ping").await.expect("written");
-        let mut first = [0];
-        assert_eq!(accepted.peek(&mut first).await.expect("there"), 1);
         connected.shutdown().await.expect("shut down");
         let mut text = String::new();
         accepted.read_to_string(&mut text).await.expect("read");

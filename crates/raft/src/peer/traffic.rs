@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use store::MemberId;
+use tokio::time::Instant;
 
 use super::transfer::{TransferStats, Transfers};
 use crate::model::durations::{DurationCounts, DurationHistogram};

@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use store::MemberId;
+use tokio::time::Instant;
 
 use crate::model::durations::{DurationCounts, DurationHistogram};
 

@@ -6,9 +6,9 @@
 use std::fmt::Write;
 use std::io;
 
-use tls::Stream;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
+use super::socket::Stream;
 use crate::model::member_info::MemberInfo;
 
 /// Longest request that is read, in bytes; a proxy's has some two hundred.

@@ -1,16 +1,17 @@
 //! Applying committed entries.
 
 use std::io;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use api::Error;
 use futures::{Stream, TryStreamExt};
+use host::task::blocking;
 use openraft::EntryPayload;
 use openraft::storage::{ApplyResponder, EntryResponder};
 use storage::Batch;
 use store::{Change, Command, MemberId, Op, Outcome, Reply};
+use tokio::time::Instant;
 
-use super::snapshot::blocking;
 use super::state::MachineState;
 use crate::log::to_position;
 use crate::model::codec::Wire;

@@ -1,7 +1,6 @@
 //! The state of this member at one moment, for a backup.
 
 use std::io;
-use std::sync::mpsc;
 use std::time::Duration;
 
 use storage::Export;
@@ -49,19 +48,12 @@ impl MachineState {
 
     /// A blocking version of [`MachineState::flush`].
     fn flush_here(&self) -> io::Result<()> {
-        let (sender, receiver) = mpsc::sync_channel(1);
-        self.backend.flush(Box::new(move |outcome| {
-            // The receiver is gone after the timeout.
-            let _ = sender.send(outcome);
-        }));
-        match receiver.recv_timeout(FLUSH_LIMIT) {
-            Ok(outcome) => outcome.map(drop).map_err(io::Error::other),
-            Err(mpsc::RecvTimeoutError::Timeout) => {
-                Err(io::Error::other("timed out flushing the database; check its disk"))
-            }
-            Err(mpsc::RecvTimeoutError::Disconnected) => {
-                Err(io::Error::other("the database thread has stopped"))
-            }
+        let (sender, receiver) = host::thread::oneshot();
+        self.backend.flush(Box::new(move |outcome| sender.send(outcome)));
+        match receiver.wait_for(FLUSH_LIMIT) {
+            Ok(Some(outcome)) => outcome.map(drop).map_err(io::Error::other),
+            Ok(None) => Err(io::Error::other("the database thread has stopped")),
+            Err(_) => Err(io::Error::other("timed out flushing the database; check its disk")),
         }
     }
 }

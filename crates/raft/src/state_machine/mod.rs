@@ -21,5 +21,5 @@ mod tests;
 pub use export::FrozenState;
 pub(crate) use lineage::Lineage;
 pub(crate) use membership::ClusterMembership;
-pub(crate) use snapshot::{SnapshotData, blocking, stored_membership};
+pub(crate) use snapshot::{SnapshotData, stored_membership};
 pub(crate) use state::{Machine, MachineState};

@@ -4,10 +4,10 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use host::task::{blocking, spawn_blocking};
 use openraft::storage::RaftSnapshotBuilder;
 use storage::{FlushDone, LogPosition, SnapshotReader, SnapshotWriter};
 use tokio::sync::oneshot;
-use tokio::task::spawn_blocking;
 
 use super::compact::PendingRowDeletions;
 use super::membership::ClusterMembership;
@@ -143,12 +143,4 @@ pub(crate) fn stored_membership(blob: Option<bytes::Bytes>) -> io::Result<Cluste
         || Ok(ClusterMembership::default()),
         |mut bytes| ClusterMembership::parse(&mut bytes).map_err(io::Error::other),
     )
-}
-
-/// Runs something that waits for the disk without holding up the tasks of this thread.
-pub(crate) fn blocking<T>(work: impl FnOnce() -> T) -> T {
-    match tokio::runtime::Handle::current().runtime_flavor() {
-        tokio::runtime::RuntimeFlavor::MultiThread => tokio::task::block_in_place(work),
-        _ => work(),
-    }
 }

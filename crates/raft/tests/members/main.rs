@@ -1,6 +1,8 @@
 //! Integration tests with members on loopback, through the crate's public API. They share one binary because each
 //! binary takes ten seconds to build.
 
+#![allow(clippy::disallowed_methods, reason = "these tests run on the real host")]
+
 mod back_pressure;
 mod cluster;
 mod common;

@@ -66,7 +66,12 @@ impl BackgroundSync {
         }
         self.wait()?;
         let path = path.to_owned();
-        self.0 = Some(std::thread::spawn(move || File::open(path)?.sync_data()));
+        #[allow(
+            clippy::disallowed_methods,
+            reason = "the thread changes nothing that a simulation can observe"
+        )]
+        let thread = std::thread::spawn(move || File::open(path)?.sync_data());
+        self.0 = Some(thread);
         Ok(())
     }
 

@@ -3,10 +3,9 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use host::files::is_full;
 use rusqlite::ffi::{SQLITE_IOERR_SHMSIZE, SQLITE_IOERR_TRUNCATE, SQLITE_IOERR_WRITE};
 use thiserror::Error;
-
-use crate::files::is_full;
 
 /// The database cannot be opened, read or written.
 #[derive(Clone, Debug, Error)]

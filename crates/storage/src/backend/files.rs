@@ -41,7 +41,7 @@ pub(super) fn incoming_path(directory: &Path, number: u64) -> PathBuf {
 pub(crate) fn scratch(directory: &Path, number: u64) -> Result<fs::File, BackendError> {
     let path = directory.join(format!("{SCRATCH_PREFIX}{number:08}"));
     let file = fs::File::options().read(true).write(true).create_new(true).open(&path);
-    let file = file.map_err(|error| match crate::files::is_full(&error) {
+    let file = file.map_err(|error| match host::files::is_full(&error) {
         true => BackendError::DiskFull { path: path.clone() },
         false => BackendError::io("making", &path, error),
     })?;

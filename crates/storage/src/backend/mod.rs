@@ -28,10 +28,10 @@ mod writer;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
-use std::thread::JoinHandle;
 use std::time::Duration;
 
 use bytes::Bytes;
+use host::thread::{self, JoinHandle};
 use parking_lot::{Mutex, RwLock};
 
 pub use builder::{BulkRow, DatabaseBuilder, DatabaseMetadata};
@@ -111,7 +111,7 @@ pub struct Backend(Arc<Inner>);
 
 struct Inner {
     shared: Arc<Shared>,
-    thread: Mutex<Option<JoinHandle<()>>>,
+    thread: Mutex<Option<JoinHandle>>,
     verification: Mutex<Option<Verification>>,
 }
 
@@ -240,9 +240,7 @@ impl Backend {
             free_bytes: AtomicU64::new(u64::MAX),
         });
         let writer = Writer::new(shared.clone(), connection, &path)?;
-        let thread = std::thread::Builder::new()
-            .name("db-writer".to_owned())
-            .spawn(move || writer.run())
+        let thread = thread::spawn("db-writer", move || writer.run())
             .map_err(|error| BackendError::io("starting the writer of", &path, error))?;
         Ok(Self(Arc::new(Inner {
             shared,
@@ -356,13 +354,10 @@ impl Backend {
     /// When the snapshot was not finished; any other error is fatal.
     pub fn install(&self, snapshot: SnapshotWriter) -> Result<(), BackendError> {
         let received = snapshot.into_received()?;
-        let (sender, receiver) = std::sync::mpsc::sync_channel(1);
-        let done = Box::new(move |outcome| {
-            // The receiver waits below.
-            let _ = sender.send(outcome);
-        });
+        let (sender, receiver) = thread::oneshot();
+        let done = Box::new(move |outcome| sender.send(outcome));
         self.0.shared.queue.order(WriterRequest::Install(Box::new(received), done));
-        receiver.recv().unwrap_or(Err(BackendError::Closed))
+        receiver.wait().unwrap_or(Err(BackendError::Closed))
     }
 
     /// The state of the writer. The disk also counts as full if the queued batches would fill it.
@@ -434,11 +429,7 @@ impl Inner {
         let verification = self.verification.lock().take();
         verification.into_iter().for_each(Verification::stop);
         let Some(thread) = self.thread.lock().take() else { return };
-        // A `FlushDone` may own the last handle, in which case this runs on the writer's own thread.
-        if thread.thread().id() != std::thread::current().id() {
-            // A panic of the thread has been reported by the panic hook.
-            let _ = thread.join();
-        }
+        thread.join();
     }
 }
 

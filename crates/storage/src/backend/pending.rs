@@ -1,10 +1,12 @@
 //! Batches that are enqueued but not committed: the writer's queue, and an overlay that makes their rows readable.
 
 use std::collections::VecDeque;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bytes::Bytes;
-use parking_lot::{Condvar, Mutex};
+use host::Instant;
+use host::thread::Condvar;
+use parking_lot::Mutex;
 use store::{Change, Record, Revision, Row, RowKind};
 
 use super::writer::WriterRequest;
@@ -298,7 +300,7 @@ impl Queue {
                 None if state.closing => return Work::Close,
                 _ if spare_time.is_some_and(|from| Instant::now() >= from) => return Work::Idle,
                 _ => match deadline.into_iter().chain(spare_time).min() {
-                    Some(until) => drop(self.filled.wait_until(&mut state, until)),
+                    Some(until) => _ = self.filled.wait_until(&mut state, until),
                     None => self.filled.wait(&mut state),
                 },
             }
@@ -318,7 +320,7 @@ impl Queue {
         let deadline = Instant::now() + pause;
         while !(state.closing || state.draining)
             && state.syncs.is_empty()
-            && !self.filled.wait_until(&mut state, deadline).timed_out()
+            && !self.filled.wait_until(&mut state, deadline)
         {}
         state.closing || state.draining
     }

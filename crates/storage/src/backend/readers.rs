@@ -3,7 +3,8 @@
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
-use parking_lot::{Condvar, Mutex};
+use host::thread::Condvar;
+use parking_lot::Mutex;
 use rusqlite::Connection;
 
 use super::digest::Baseline;
@@ -29,7 +30,7 @@ impl Generation {
     pub fn open(number: u64, path: &Path) -> Result<Self, BackendError> {
         let idle = (0..READERS).map(|_| schema::open_reader(path)).collect::<Result<_, _>>()?;
         let (path, baseline) = (path.to_owned(), Baseline::default());
-        Ok(Self { number, path, baseline, idle: Mutex::new(idle), returned: Condvar::new() })
+        Ok(Self { number, path, baseline, idle: Mutex::new(idle), returned: Condvar::default() })
     }
 
     /// Runs a read that is short: while it runs, the write-ahead file cannot be reused.

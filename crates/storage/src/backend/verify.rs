@@ -3,9 +3,10 @@
 //! A miss alone proves nothing: compaction or a snapshot installation may have removed the row just before, and
 //! reporting that as damage would have a sound member rebuilt.
 
-use std::thread::JoinHandle;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use host::Instant;
+use host::thread::{self, JoinHandle};
 use rusqlite::InterruptHandle;
 
 use super::digest::Digests;
@@ -18,15 +19,14 @@ const VERIFY_PAUSE: Duration = Duration::from_secs(60);
 pub(super) struct Verification {
     started: Instant,
     interrupt: InterruptHandle,
-    thread: JoinHandle<()>,
+    thread: JoinHandle,
 }
 
 impl Verification {
     /// Interrupts the scan and waits until its connection is closed.
     pub fn stop(self) {
         self.interrupt.interrupt();
-        // A panic of the thread has been reported by the panic hook.
-        let _ = self.thread.join();
+        self.thread.join();
     }
 }
 
@@ -57,7 +57,7 @@ impl Backend {
                 warn(&report.pass(BackendError::sqlite_read("reading", &generation.path, &error)));
             }
         };
-        let thread = std::thread::Builder::new().name("db-verify".to_owned()).spawn(verify);
+        let thread = thread::spawn("db-verify", verify);
         let thread = thread.map_err(|error| BackendError::io("verifying", &path, error))?;
         Ok(Verification { started: Instant::now(), interrupt, thread })
     }

@@ -5,12 +5,13 @@ mod migrate;
 mod shrink;
 mod vacuum;
 
-use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use host::Instant;
+use host::files::File;
 use rusqlite::Connection;
 use store::{Change, Revision};
 
@@ -61,7 +62,7 @@ pub(super) struct Writer {
     shared: Arc<Shared>,
     connection: Tables,
     path: PathBuf,
-    wal: File,
+    wal: Arc<dyn File>,
     /// Pages in the write-ahead file, as SQLite reports them after each commit on this thread.
     wal_pages: Arc<AtomicU64>,
     /// The position of the last committed transaction.
@@ -135,8 +136,7 @@ impl Writer {
 
     /// Works until the backend is closed or fails.
     pub fn run(mut self) {
-        // Best effort: without permission the thread keeps its normal priority.
-        let _ = rustix::process::setpriority_process(None, NICE);
+        host::thread::set_nice(NICE);
         let outcome = self.work();
         if let Err(error) = &outcome {
             self.shared.fail(error);
@@ -318,7 +318,7 @@ impl Writer {
     /// finds the last commit in it.
     fn sync(&mut self) -> Result<(), BackendError> {
         self.wal
-            .sync_data()
+            .sync()
             .map_err(|error| BackendError::io("syncing", &wal_path(&self.path), error))?;
         self.shared.state.lock().durable = self.committed;
         Ok(())
@@ -398,15 +398,13 @@ impl Writer {
 
 /// Opens a separate handle on the write-ahead file for fsyncs, and makes its directory entry durable. SQLite holds
 /// its locks on other files, so closing this handle releases none.
-fn open_wal(connection: &Connection, path: &Path) -> Result<File, BackendError> {
+fn open_wal(connection: &Connection, path: &Path) -> Result<Arc<dyn File>, BackendError> {
     // The file comes into being with the first transaction.
     connection
         .execute_batch("BEGIN IMMEDIATE; DELETE FROM meta WHERE name = ''; COMMIT")
         .map_err(|error| BackendError::sqlite_read("opening", path, &error))?;
     let wal = wal_path(path);
-    let file = File::options()
-        .read(true)
-        .write(true)
+    let file = host::files::current()
         .open(&wal)
         .map_err(|error| BackendError::io("opening", &wal, error))?;
     super::readers::sync_directory(path.parent().expect("the database is in a directory"))?;

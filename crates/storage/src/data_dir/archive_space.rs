@@ -4,9 +4,10 @@ use std::fs;
 use std::io;
 use std::path::Path;
 
+use host::files::free_bytes;
+
 use super::archive::{identity_in, listed};
 use super::{BootRecord, DATABASE, DataDir, DataDirError, LOG, MEMBER, log_location};
-use crate::files::free_bytes;
 
 /// The disk of a data directory, as a new member of one cluster would find it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

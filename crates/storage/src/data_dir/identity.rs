@@ -21,7 +21,7 @@ impl Incarnation {
     /// When the operating system has no random numbers.
     pub fn random() -> io::Result<Self> {
         let mut bytes = [0; 16];
-        rustix::rand::getrandom(&mut bytes, rustix::rand::GetRandomFlags::empty())?;
+        getrandom::fill(&mut bytes).map_err(io::Error::other)?;
         Ok(Self(bytes))
     }
 }

@@ -21,7 +21,7 @@ impl DataDir {
     /// Clears the mark: a member has started here.
     pub fn forget_refusal(&self) {
         if is_marked(&self.path) {
-            set_mark(&self.path, SystemTime::now());
+            set_mark(&self.path, host::wall_clock());
         }
     }
 }

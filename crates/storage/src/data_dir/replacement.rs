@@ -15,6 +15,7 @@ use std::io;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, lchown};
 use std::path::{Path, PathBuf};
 
+use host::files::free_bytes;
 use store::MemberId;
 
 use super::identity::{Identity, Incarnation, MembershipStatus};
@@ -24,7 +25,6 @@ use super::{
     log_location, sealed,
 };
 use crate::backend::{Backend, BackendError};
-use crate::files::free_bytes;
 use crate::log::LogOptions;
 
 /// The folder that is to take the place of `member`.

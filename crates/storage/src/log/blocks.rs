@@ -6,7 +6,7 @@
 
 use std::io;
 
-use crate::files::{BLOCK_BYTES, File};
+use host::files::{BLOCK_BYTES, File};
 
 /// Longest run of records that is written this way, bytes. Longer ones profit from the page cache.
 const RECORDS_BYTES_MAX: usize = 64 << 10;

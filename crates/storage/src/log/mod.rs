@@ -17,10 +17,11 @@ mod writer;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
-use std::thread::JoinHandle;
 use std::time::Duration;
 
 use bytes::Bytes;
+use host::files::{self, Fs};
+use host::thread::{self, JoinHandle};
 use parking_lot::{Mutex, RwLock};
 
 pub use error::LogError;
@@ -33,7 +34,6 @@ pub use stored::StoredLog;
 use view::View;
 use writer::Writer;
 
-use crate::files::{Disk, Fs};
 use crate::position::LogPosition;
 
 /// Called once with the outcome, in the order of the calls, on the log's thread or on that of a
@@ -131,7 +131,7 @@ struct Inner {
     shared: Arc<Shared>,
     /// Held by the log's thread while it writes. Never waited for by callers.
     writer: Arc<Mutex<Writer>>,
-    threads: Mutex<Vec<JoinHandle<()>>>,
+    threads: Mutex<Vec<JoinHandle>>,
 }
 
 /// State shared by the callers and the writer thread.
@@ -153,7 +153,7 @@ impl Log {
     /// When the directory cannot be used, or holds a log that is damaged, missing though it must
     /// exist, or written by a newer release.
     pub fn open(options: LogOptions) -> Result<(Self, LogState), LogError> {
-        Self::open_in(Arc::new(Disk), options)
+        Self::open_in(files::current(), options)
     }
 
     /// Reads the log that [`Self::open`] would open, and changes nothing. It must be there.
@@ -199,9 +199,8 @@ impl Log {
         writer.start(recovered.end).map_err(at)?;
         let mut threads = vec![spares.start().map_err(at)?];
         let writer = Arc::new(Mutex::new(writer));
-        let thread = std::thread::Builder::new().name("log-writer".to_owned());
         let of_thread = writer.clone();
-        threads.push(thread.spawn(move || Writer::run(&of_thread)).map_err(at)?);
+        threads.push(thread::spawn("log-writer", move || Writer::run(&of_thread)).map_err(at)?);
         let threads = Mutex::new(threads);
         Ok((Self(Arc::new(Inner { shared, writer, threads })), state))
     }
@@ -394,7 +393,7 @@ impl Log {
 
     /// Free space on the log's file system, in bytes.
     pub fn free_bytes(&self) -> u64 {
-        Disk.free_bytes(self.directory())
+        files::free_bytes(self.directory())
     }
 
     /// Bytes used on disk, including preallocated space and spare files.
@@ -421,11 +420,7 @@ impl Inner {
         self.shared.spares.drain();
         let threads = std::mem::take(&mut *self.threads.lock());
         for thread in threads.into_iter().rev() {
-            // A `Done` may own the last handle on the log, in which case this runs on the log's own thread.
-            if thread.thread().id() != std::thread::current().id() {
-                // A panic of the thread has been reported by the panic hook.
-                let _ = thread.join();
-            }
+            thread.join();
             self.shared.spares.close();
         }
     }

@@ -3,7 +3,8 @@
 use std::io;
 
 use bytes::Bytes;
-use parking_lot::{Condvar, Mutex};
+use host::thread::Condvar;
+use parking_lot::Mutex;
 
 use super::{Done, LogRecord};
 use crate::position::LogPosition;

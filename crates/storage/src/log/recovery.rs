@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use host::files::{File, Fs};
 
 use super::error::LogError;
 use super::format::{
@@ -12,7 +13,6 @@ use super::format::{
 };
 use super::view::{MARK_DISTANCE_BYTES, Mark, Segment, View};
 use super::window::Window;
-use crate::files::{File, Fs};
 use crate::position::LogPosition;
 
 /// A log as it was found.

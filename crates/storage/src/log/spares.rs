@@ -5,14 +5,15 @@ use std::collections::VecDeque;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::thread::JoinHandle;
 use std::time::Duration;
 
-use parking_lot::{Condvar, Mutex};
+use host::files::{File, Fs, is_full};
+use host::thread::Condvar;
+use host::thread::{self, JoinHandle};
+use parking_lot::Mutex;
 
 use super::format::SPARE_SUFFIX;
 use super::{FIRST_SEGMENT_BYTES, LowSpaceObserver};
-use crate::files::{File, Fs, is_full};
 
 /// Spares are kept up to the bytes of this many full segments; purged ones beyond that are deleted.
 const SPARES_MAX: u64 = 2;
@@ -123,8 +124,8 @@ impl Spares {
         }
         Ok(Arc::new(Self {
             state: Mutex::new(state),
-            work: Condvar::new(),
-            ready: Condvar::new(),
+            work: Condvar::default(),
+            ready: Condvar::default(),
             fs,
             directory: directory.to_owned(),
             segment_bytes,
@@ -133,9 +134,9 @@ impl Spares {
     }
 
     /// Starts the thread.
-    pub fn start(self: &Arc<Self>) -> io::Result<JoinHandle<()>> {
+    pub fn start(self: &Arc<Self>) -> io::Result<JoinHandle> {
         let spares = self.clone();
-        std::thread::Builder::new().name("log-spares".to_owned()).spawn(move || spares.run())
+        thread::spawn("log-spares", move || spares.run())
     }
 
     /// Asks for a spare of at least `capacity` bytes to be ready some time later.
@@ -327,7 +328,7 @@ impl Spares {
             self.ready.notify_all();
         }
         if !state.closing && state.retired.is_empty() {
-            self.work.wait_for(&mut state, FULL_RETRY);
+            self.work.wait_until(&mut state, host::Instant::now() + FULL_RETRY);
         }
     }
 

@@ -4,10 +4,11 @@ use std::fs;
 use std::path::PathBuf;
 use std::time::SystemTime;
 
+use host::files::Disk;
+
 use super::recovery::{End, recover};
 use super::view::View;
 use super::{LogError, LogOptions, LogRecord, LogState, existing_segments, read};
-use crate::files::Disk;
 
 /// The log of a member that does not run.
 pub struct StoredLog {

@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, VecDeque};
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use host::files::File;
+
 use super::LogRecord;
-use crate::files::File;
 use crate::position::LogPosition;
 
 /// An entry gets a mark when this many bytes have been written since the last mark: a read from

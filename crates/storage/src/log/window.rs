@@ -2,7 +2,7 @@
 
 use std::io;
 
-use crate::files::File;
+use host::files::File;
 
 /// What is read at once, bytes; a longer record makes the window as long as itself.
 const WINDOW_BYTES: usize = 64 << 10;

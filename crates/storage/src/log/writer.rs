@@ -6,8 +6,10 @@
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use host::Instant;
+use host::files::{BLOCK_BYTES, File, Fs};
 use parking_lot::Mutex;
 
 use super::blocks::Blocks;
@@ -17,7 +19,6 @@ use super::recovery::{End, Recovered};
 use super::spares::{Pace, Spare, write_zeros};
 use super::view::{MARK_DISTANCE_BYTES, Mark, Segment};
 use super::{FIRST_SEGMENT_BYTES, LogOptions, Shared, SyncObserver};
-use crate::files::{BLOCK_BYTES, File, Fs};
 use crate::position::LogPosition;
 
 /// The buffer is given back to the allocator when a batch made it longer than this, bytes.
@@ -131,7 +132,7 @@ impl Writer {
             End::Sealed => self.make_segment()?,
         }
         let mut nonce = [0; 16];
-        rustix::rand::getrandom(&mut nonce, rustix::rand::GetRandomFlags::empty())?;
+        getrandom::fill(&mut nonce).map_err(io::Error::other)?;
         let (term, index) = nonce.split_at(8);
         let draft = Draft {
             kind: Kind::Opened,

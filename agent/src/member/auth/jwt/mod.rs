@@ -14,12 +14,13 @@ mod tests;
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use api::Error;
 use jsonwebtoken::{Algorithm, Header, Validation};
 use parking_lot::RwLock;
 use serde::{Deserialize, Serialize};
+use tokio::time::Instant;
 
 pub use self::keys::KeyError;
 use self::keys::{Files, Keys};
@@ -131,7 +132,7 @@ impl JwtTokens {
             return None;
         }
         let this = self.clone();
-        tokio::task::spawn_blocking(move || this.reload()).await.ok()?;
+        host::task::spawn_blocking(move || this.reload()).await.ok()?;
         self.verify(token)
     }
 
@@ -176,7 +177,7 @@ impl JwtTokens {
     fn reload_if_due(self: &Arc<Self>) {
         if self.begin_reload(RELOAD_EVERY) {
             let this = self.clone();
-            tokio::task::spawn_blocking(move || this.reload());
+            host::task::spawn_blocking(move || this.reload());
         }
     }
 
@@ -258,5 +259,5 @@ fn validation(algorithm: Algorithm) -> Validation {
 }
 
 fn now_s() -> u64 {
-    SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs())
+    host::unix_time_s()
 }

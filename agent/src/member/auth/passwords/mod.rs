@@ -45,7 +45,7 @@ pub struct Passwords {
 impl Passwords {
     /// Hashes cost 2 to the power of `cost` rounds; from 4 to 31.
     pub fn new(cost: u32) -> Self {
-        let processors = std::thread::available_parallelism().map_or(1, usize::from);
+        let processors = host::processors();
         Self {
             cost,
             dummy_hash: format!("$2a${cost:02}${DUMMY_HASH}").into(),
@@ -105,7 +105,7 @@ impl Passwords {
         hash: impl FnOnce() -> R + Send + 'static,
     ) -> Result<R, Error> {
         let permit = self.place().await?;
-        let hashing = tokio::task::spawn_blocking(move || {
+        let hashing = host::task::spawn_blocking(move || {
             let _permit = permit;
             hash()
         });

@@ -38,7 +38,7 @@ impl FileWitness {
     ) -> Result<T, String> {
         let working = async {
             let path = self.path.clone().lock_owned().await;
-            tokio::task::spawn_blocking(move || work(&path)).await?
+            host::task::spawn_blocking(move || work(&path)).await?
         };
         let outcome = tokio::time::timeout(ANSWER_MAX, working).await;
         let outcome = outcome.unwrap_or_else(|_| Err(ErrorKind::TimedOut.into()));

@@ -15,7 +15,7 @@ mod scratch;
 mod tests;
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use std::{io, thread};
 
 use api::Error;
@@ -28,6 +28,7 @@ use storage::Health;
 use store::{AuthInfo, Store};
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
+use tokio::time::Instant;
 use tonic::Code;
 
 use self::blocks::Block;
@@ -188,7 +189,7 @@ async fn unless_stopped<T>(
 async fn begin(member: Arc<Member>, scope: V2Scope) -> mpsc::Receiver<BlockResult> {
     let place = member.snapshots.clone().acquire_owned().await;
     let (sender, blocks) = mpsc::channel(BLOCKS_AHEAD);
-    tokio::task::spawn_blocking(move || {
+    host::task::spawn_blocking(move || {
         let _place = place;
         let begin = Instant::now();
         let blocks = Blocks { sender, runtime: Handle::current() };

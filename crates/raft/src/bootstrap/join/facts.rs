@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use host::task::blocking;
 use storage::{BootRecord, DataDir, Identity, Note, PriorMembership};
 
 use super::decide::{BootInputs, ClusterRecord, JoinInputs};
@@ -16,7 +17,6 @@ use crate::model::owner::{Owner, tokens_differ};
 use crate::model::url::PeerAddress;
 use crate::model::witness::WitnessReading;
 use crate::peer::{DiskState, InitialMemberIdentity, Presence};
-use crate::state_machine::blocking;
 
 /// How long a valid directory waits for the witness, and then for its peers. The running member learns anything
 /// that this misses.

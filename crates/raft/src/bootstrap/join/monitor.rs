@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use host::task::blocking;
 use storage::{BootRecord, KnownCluster};
 
 use super::debounce::Debounce;
@@ -21,7 +22,6 @@ use crate::model::seeds::SeedSource;
 use crate::model::stop_reason::StopReason;
 use crate::model::witness::{Witness, WitnessReading};
 use crate::peer::{DiskState, Presence};
-use crate::state_machine::blocking;
 
 /// Intervals, before scaling, between witness updates and between checks of the cluster.
 const PUBLISH_EVERY: Duration = Duration::from_secs(30);

@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
+use host::task::blocking;
 use storage::DataDir;
 
 use super::decide::{JoinAction, decide};
 use super::facts::JoinFacts;
 use super::probe::{PROBE_TIMEOUT, SeedResponse, probe};
-use super::{Backup, BootSettings, JoinProcedure, RestartCause, RoundOutcome, now_s};
+use super::{Backup, BootSettings, JoinProcedure, RestartCause, RoundOutcome};
 use crate::bootstrap::new_cluster::BootstrapPolicy;
 use crate::bootstrap::recovery::{
     self, QuorumAssessment, REVISIONS_SKIPPED, Survivor, SurvivorSummary,
@@ -15,7 +16,6 @@ use crate::bootstrap::recovery::{
 use crate::bootstrap::start::StartError;
 use crate::model::fail_point::fail_point;
 use crate::model::marker::{self, Marker, WITNESS_TIMEOUT};
-use crate::state_machine::blocking;
 
 /// More revisions than any cluster writes in a second. Multiplied by the Unix time, it stays exact in JSON.
 const REVISIONS_PER_S_MAX: i64 = 1_000_000;
@@ -200,7 +200,7 @@ impl JoinProcedure<'_> {
         let Some(boot) = &self.settings.boot else { return lowest };
         boot.reserve(reached, REVISIONS_SKIPPED).await.unwrap_or_else(|error| {
             tracing::warn!(error, "cannot reserve revisions in the backup store");
-            let now = i64::try_from(now_s()).unwrap_or(0);
+            let now = i64::try_from(host::unix_time_s()).unwrap_or(0);
             // Without a witness, only the clock tells this restore from an earlier one of the same backup.
             if boot.witness.is_some() {
                 lowest
@@ -222,7 +222,8 @@ impl JoinProcedure<'_> {
         let skipped = REVISIONS_SKIPPED.max(revision - found.revision);
         let size = self.config.controller_config.platform.borrow().admitted_size().unwrap_or(size);
         survivor.quarantine = Some(size / 2 + 1);
-        let recovered = survivor.recover(self.config.store.clone(), skipped, now_s()).await?;
+        let recovered =
+            survivor.recover(self.config.store.clone(), skipped, host::unix_time_s()).await?;
         fail_point("recovery:replaced");
         tracing::error!(
             parent = format!("{:x}", found.cluster),

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use host::task::blocking;
 use storage::{DataDir, KnownCluster};
 use store::MemberId;
 
@@ -11,7 +12,6 @@ use crate::bootstrap::config::Config;
 use crate::bootstrap::start::{StartError, initial_member_identity, peers};
 use crate::model::url::PeerAddress;
 use crate::peer::{discover, discover_at};
-use crate::state_machine::blocking;
 
 /// Join settings for a member without seeds. The other initial members serve as seeds.
 pub(super) fn settings(config: &Config) -> JoinSettings {

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use host::task::blocking;
 use storage::{DataDir, Incarnation, KnownCluster};
 use store::MemberId;
 
@@ -14,7 +15,6 @@ use crate::membership::INCARNATION_TAKEN;
 use crate::model::fail_point::fail_point;
 use crate::model::join_request::{JoinRequest, JoinRequestKind, JoinResponse};
 use crate::model::marker::ProcessIdentity;
-use crate::state_machine::blocking;
 
 /// Election timeouts after which `boot` treats a rejection as final. A member that has just died counts as alive
 /// for two.

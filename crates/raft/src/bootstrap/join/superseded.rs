@@ -1,5 +1,6 @@
 //! A member whose cluster was recovered without it, while no member of the recovered cluster answers.
 
+use host::task::blocking;
 use storage::{BootRecord, DataDir};
 
 use super::facts::JoinFacts;
@@ -7,7 +8,6 @@ use super::long_wait::STUCK_AFTER;
 use super::{JoinProcedure, RoundOutcome};
 use crate::bootstrap::recovery::Survivor;
 use crate::bootstrap::start::StartError;
-use crate::state_machine::blocking;
 
 impl JoinProcedure<'_> {
     /// Keeps the data and waits. After a delay, `quorate recover` is allowed to use this data. With `recovers`,

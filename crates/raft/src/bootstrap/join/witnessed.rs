@@ -4,6 +4,7 @@
 
 use std::time::Duration;
 
+use host::task::blocking;
 use rand::RngExt;
 use storage::{BootRecord, DataDir};
 use store::MemberId;
@@ -16,7 +17,6 @@ use crate::bootstrap::start_fault::StartFault;
 use crate::model::fail_point::fail_point;
 use crate::model::ids::joining_member_id;
 use crate::model::marker::{self, HexId, InitialMember, Marker, ProcessIdentity};
-use crate::state_machine::blocking;
 
 /// How long a majority of the initial members waits for the rest.
 const LATE_MEMBERS_WAIT: Duration = Duration::from_secs(3);

@@ -15,6 +15,7 @@ mod tests;
 use std::time::Duration;
 
 use futures::future::join_all;
+use host::task::blocking;
 use storage::{DataDir, Incarnation};
 use store::MemberId;
 use tokio::time::Instant;
@@ -24,7 +25,6 @@ use crate::bootstrap::config::Config;
 use crate::bootstrap::start::{StartError, initial_member_identity, initial_members_of};
 use crate::model::url::PeerAddress;
 use crate::peer::{Dialer, DiscoveryServer, InitialMemberIdentity, discover_as};
-use crate::state_machine::blocking;
 
 /// The shortest pause between two rounds of queries; it doubles up to [`PAUSE_MAX`]. A query from a newly started
 /// initial member ends the pause early.

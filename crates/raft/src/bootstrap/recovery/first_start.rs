@@ -4,13 +4,13 @@
 use std::collections::BTreeSet;
 
 use futures::future::join_all;
+use host::task::blocking;
 use storage::DataDir;
 
 use crate::bootstrap::config::Config;
 use crate::bootstrap::start::StartError;
 use crate::model::url::PeerAddress;
 use crate::peer::discover_at;
-use crate::state_machine::blocking;
 
 /// Rejects the first start while the old cluster has a quorum: an operator must choose between the two clusters.
 ///

@@ -1,6 +1,7 @@
 //! etcd's `--force-new-cluster`: the member keeps its cluster ID, member ID and revisions, and becomes the only
 //! member. The other members count as removed by an operator, and are told so when they come back.
 
+use host::task::blocking;
 use storage::{Identity, Log, LogRecord, LogState};
 
 use super::rebuild::{only_member, wait};
@@ -11,7 +12,7 @@ use crate::bootstrap::start::StartError;
 use crate::log::to_position;
 use crate::model::codec::{Wire, encode_payload};
 use crate::model::types::{Peer, Vote};
-use crate::state_machine::{ClusterMembership, blocking};
+use crate::state_machine::ClusterMembership;
 
 /// Rejects `--force-new-cluster` while the cluster has a quorum. The flag may have been left in a unit file, where
 /// etcd would create a second cluster at every start.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, mpsc};
+use std::sync::Arc;
 
 use api::Error;
 use bytes::Bytes;
@@ -213,12 +213,9 @@ fn begin_log(made: &Replacement, last: LogId) -> Result<(), RecoverError> {
 
 /// Submits a write to the log and waits until it is durable.
 pub(super) fn wait(write: impl FnOnce(Done)) -> io::Result<()> {
-    let (sender, receiver) = mpsc::sync_channel(1);
-    write(Box::new(move |outcome| {
-        // The receiver waits below.
-        let _ = sender.send(outcome);
-    }));
-    receiver.recv().unwrap_or_else(|_| Err(io::Error::other("the log thread has stopped")))
+    let (sender, receiver) = host::thread::oneshot();
+    write(Box::new(move |outcome| sender.send(outcome)));
+    receiver.wait().unwrap_or_else(|| Err(io::Error::other("the log thread has stopped")))
 }
 
 /// Hooks that do nothing.

@@ -1,9 +1,10 @@
 //! Tells followers that are catching up from followers that are stuck.
 
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use store::MemberId;
+use tokio::time::Instant;
 
 use crate::peer::TransferProgress;
 

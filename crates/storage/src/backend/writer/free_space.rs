@@ -5,12 +5,14 @@
 mod tests;
 
 use std::sync::atomic::Ordering;
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use host::Instant;
+use host::files::free_bytes;
 
 use super::{FULL_RETRY, Writer};
 use crate::backend::pending::{Batch, weight_of};
 use crate::backend::{BackendError, Health, Shared};
-use crate::files::free_bytes;
 
 /// Minimum reserved free space, in bytes. After a shortage, this much again must be free before writes resume, so
 /// that the next ones are not rejected again.

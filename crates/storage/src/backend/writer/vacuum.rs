@@ -4,8 +4,9 @@
 //! hundreds of milliseconds. Under write load, the writes therefore get time to reuse the pages, and the rest is
 //! released slowly.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use host::Instant;
 use rusqlite::Connection;
 
 use super::Writer;

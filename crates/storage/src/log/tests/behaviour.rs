@@ -322,7 +322,7 @@ fn short_segments_are_reused_after_the_log_has_grown() {
 
 #[test]
 fn long_write_is_padded_to_a_block_unless_no_record_fits_the_gap() {
-    const BLOCK: u64 = crate::files::BLOCK_BYTES as u64;
+    const BLOCK: u64 = host::files::BLOCK_BYTES as u64;
     let fs = Faulty::default();
     let options = || LogOptions { tail_cache_bytes_max: 0, ..LogOptions::new("/log") };
     let (log, _) = Log::open_in(Arc::new(fs.clone()), options()).unwrap();

@@ -1,7 +1,7 @@
 //! Power cuts, kills and failing disks.
 
 use super::*;
-use crate::files::faulty::Unsynced;
+use crate::faulty_files::Unsynced;
 
 /// What the log must hold after some of the calls.
 #[derive(Clone, Debug, Default, PartialEq)]

@@ -35,7 +35,7 @@ fn last_record_torn_at_any_byte_is_truncated() {
     let whole = fs.contents(&path);
     let last = begins[2];
     for length in 0..record_bytes(PAYLOAD) {
-        let torn = fs.after_crash(crate::files::faulty::Unsynced::Kept);
+        let torn = fs.after_crash(crate::faulty_files::Unsynced::Kept);
         let mut bytes = whole.clone();
         bytes[last + length..].fill(0);
         // Padding may be all that is missing: the record is complete then.

@@ -8,7 +8,7 @@ use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
 use super::*;
-use crate::files::faulty::Faulty;
+use crate::faulty_files::Faulty;
 
 /// A small segment: a few dozen small records.
 const SEGMENT_BYTES: u64 = 4 << 10;

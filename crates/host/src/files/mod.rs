@@ -1,21 +1,34 @@
-//! The few file operations the log needs, behind a trait so that tests can tear writes, fail syncs
-//! and fill the disk.
+//! The file operations on the write path, behind a trait so that tests and the simulator can tear writes, delay or
+//! fail fsyncs and fill the disk.
 
 mod disk;
-#[cfg(test)]
-pub(crate) mod faulty;
 
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-pub(crate) use disk::{Disk, free_bytes};
+pub use disk::Disk;
+
+use crate::simulation;
 
 /// Alignment of memory, offset and length in [`File::write_durably`], bytes: no disk asks for more.
-pub(crate) const BLOCK_BYTES: usize = 4096;
+pub const BLOCK_BYTES: usize = 4096;
+
+/// The file system of this host.
+pub fn current() -> Arc<dyn Fs> {
+    simulation::current().map_or_else(|| Arc::new(Disk) as Arc<dyn Fs>, |host| host.files())
+}
+
+/// Free disk space for the directory, in bytes; `u64::MAX` if it is unknown.
+pub fn free_bytes(directory: &Path) -> u64 {
+    match simulation::current() {
+        Some(host) => host.files().free_bytes(directory),
+        None => Disk.free_bytes(directory),
+    }
+}
 
 /// A directory tree. Names are durable only after [`Fs::sync_dir`].
-pub(crate) trait Fs: Send + Sync {
+pub trait Fs: Send + Sync {
     /// Makes the directory and its parents; fine when it exists.
     fn create_dir(&self, path: &Path) -> io::Result<()>;
     /// Names of the files directly in the directory, in no order.
@@ -35,12 +48,13 @@ pub(crate) trait Fs: Send + Sync {
 }
 
 /// Whether an operation failed because the disk is full or the user's disk quota is exceeded.
-pub(crate) fn is_full(error: &io::Error) -> bool {
+pub fn is_full(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
 }
 
 /// An open file, read and written at explicit offsets.
-pub(crate) trait File: Send + Sync {
+#[allow(clippy::len_without_is_empty, reason = "no caller asks whether a file is empty")]
+pub trait File: Send + Sync {
     /// Reads up to `buffer.len()` bytes; fewer only at the end of the file.
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize>;
     /// Writes all bytes.

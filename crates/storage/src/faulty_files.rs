@@ -5,9 +5,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use host::files::{BLOCK_BYTES, File, Fs};
 use parking_lot::Mutex;
-
-use super::{BLOCK_BYTES, File, Fs};
 
 /// The unit of an atomic disk write.
 const SECTOR_BYTES: usize = 512;

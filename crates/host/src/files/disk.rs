@@ -12,7 +12,7 @@ use rustix::fs::OFlags;
 use super::{File, Fs};
 
 /// Files of the operating system.
-pub(crate) struct Disk;
+pub struct Disk;
 
 impl Fs for Disk {
     fn create_dir(&self, path: &Path) -> io::Result<()> {
@@ -49,14 +49,9 @@ impl Fs for Disk {
     }
 
     fn free_bytes(&self, directory: &Path) -> u64 {
-        free_bytes(directory)
+        rustix::fs::statvfs(directory)
+            .map_or(u64::MAX, |found| found.f_bavail.saturating_mul(found.f_frsize))
     }
-}
-
-/// Free disk space for the directory, in bytes; `u64::MAX` if it is unknown.
-pub(crate) fn free_bytes(directory: &Path) -> u64 {
-    rustix::fs::statvfs(directory)
-        .map_or(u64::MAX, |found| found.f_bavail.saturating_mul(found.f_frsize))
 }
 
 struct DiskFile {
