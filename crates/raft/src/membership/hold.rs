@@ -265,7 +265,11 @@ impl Controller {
     async fn find_peers(&self, seeds: &BTreeSet<PeerAddress>) -> Vec<ObservedMember> {
         let known = self.with_members(seeds);
         let mut sightings = join_all(known.iter().map(|at| self.sight(at.clone()))).await;
-        let relayed = sightings.iter().flatten().flat_map(|it| &it.running.announced);
+        // A member that was down has missed the others' moves, which their memberships already have.
+        let listed = sightings.iter().flatten().flat_map(|it| &it.found.members);
+        let listed =
+            listed.filter(|it| it.id != self.shared.local.member).flat_map(|it| &it.peer_urls);
+        let relayed = sightings.iter().flatten().flat_map(|it| &it.running.announced).chain(listed);
         let relayed: BTreeSet<_> = relayed.filter_map(|url| PeerAddress::parse(url)).collect();
         let more = relayed.difference(&known).take(ADDRESSES_MAX).map(|at| self.sight(at.clone()));
         sightings.extend(join_all(more).await);
