@@ -1,5 +1,6 @@
 //! Learns from the seeds that this member was removed or its cluster superseded, when no known peer can report it:
-//! the member was admitted and removed before it first ran, or all other members have moved.
+//! the member was admitted and removed before it first ran, or all other members have moved. Also notices that the
+//! cluster was bootstrapped with an earlier disk of this member.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,7 +11,7 @@ use crate::consensus::Shared;
 use crate::model::seeds::SeedSource;
 use crate::model::stop_reason::StopReason;
 use crate::model::url::PeerAddress;
-use crate::peer::{Discovered, discover_at};
+use crate::peer::{BootstrapStatus, Discovered, InitialMemberIdentity, discover_as};
 use storage::KnownCluster;
 
 /// Pause between two rounds of queries to the seeds.
@@ -29,9 +30,9 @@ pub(crate) async fn ask_seeds_when_forgotten(shared: Arc<Shared>, seeds: SeedSou
         }
         let seeds = host::task::blocking(|| seeds());
         let asked = seeds.iter().filter_map(|url| PeerAddress::parse(url)).take(SEEDS_MAX);
-        let dialer = &shared.local.dialer;
+        let (dialer, identity) = (&shared.local.dialer, &unconfirmed_identity(&shared));
         let asked = asked.map(|address| async move {
-            let found = discover_at(dialer, &address).await.ok()?;
+            let found = discover_as(dialer, &address, identity.as_ref()).await.ok()?;
             Some((address, found))
         });
         let answers: Vec<_> = join_all(asked).await.into_iter().flatten().collect();
@@ -43,13 +44,37 @@ pub(crate) async fn ask_seeds_when_forgotten(shared: Arc<Shared>, seeds: SeedSou
                 KnownCluster { cluster: found.cluster, peer_urls: vec![at.to_string()] };
             return shared.local.record_successor(successor_cluster);
         }
-        if answers.iter().any(|(_, found)| has_tombstone(&shared, found)) {
+        let is_rejected = answers.iter().any(|(_, found)| knows_another_disk(found, cluster))
+            && unconfirmed_identity(&shared).is_some();
+        if is_rejected {
+            tracing::warn!(
+                "the cluster was bootstrapped with an earlier data directory of this member; joining as a new \
+                 member"
+            );
+        }
+        if is_rejected || answers.iter().any(|(_, found)| has_tombstone(&shared, found)) {
             if shared.local.learn_of_removal() {
                 shared.stopped(StopReason::Removed);
             }
             return;
         }
     }
+}
+
+/// The identity of an initial member whose log holds only the initial membership. No leader has reached it, so it
+/// loses nothing by giving up its member ID.
+fn unconfirmed_identity(shared: &Shared) -> Option<InitialMemberIdentity> {
+    let local = &shared.local;
+    let is_empty = local.machine.applied().is_none()
+        && shared.log.state().1.is_some_and(|last| last.index == 0);
+    let (cluster, member, incarnation) = (local.cluster, local.member, local.incarnation);
+    is_empty.then_some(InitialMemberIdentity { cluster, member, incarnation })
+}
+
+/// A disk can be lost between its answer to the other initial members and their bootstrap.
+fn knows_another_disk(found: &Discovered, cluster: u64) -> bool {
+    found.cluster == cluster
+        && found.responder.is_some_and(|it| it.bootstrap_status == BootstrapStatus::Bootstrapped)
 }
 
 fn has_tombstone(shared: &Shared, found: &Discovered) -> bool {
