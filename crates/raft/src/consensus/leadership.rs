@@ -72,7 +72,8 @@ impl Shared {
     }
 
     /// Whether this member is the leader and no other leader can exist now, because the quorum that last
-    /// acknowledged it is still bound by its lease. A leadership transfer ends that guarantee.
+    /// acknowledged it is still bound by its lease. A leadership transfer ends that guarantee, and so does
+    /// a suspension of this machine.
     pub(crate) fn leads_undisputed(&self) -> bool {
         let metrics = self.raft.metrics();
         let now = metrics.borrow_watched();
@@ -82,8 +83,15 @@ impl Shared {
             return false;
         }
         let lease = trusted_for(self.election_timeout);
-        now.last_quorum_acked.is_some_and(|at| at.elapsed() < lease)
-            || now.membership_config.voter_ids().eq([own])
+        now.membership_config.voter_ids().eq([own])
+            || now.last_quorum_acked.is_some_and(|at| at.elapsed() < lease.min(self.awake_for()))
+    }
+
+    /// The time since this machine was last found to have been suspended.
+    fn awake_for(&self) -> Duration {
+        let mut detector = self.suspension.lock();
+        let now = Instant::now();
+        now - detector.check(now, host::wall_clock())
     }
 
     /// Returns the leader as soon as one is known.
@@ -121,6 +129,8 @@ impl Shared {
 pub(crate) async fn observe(shared: Arc<Shared>, leadership: watch::Sender<Leadership>) {
     let mut metrics = shared.raft.server_metrics();
     loop {
+        // Frequent readings keep the slow drift of the clocks from looking like a suspension.
+        shared.awake_for();
         let alone = {
             let now = metrics.borrow_watched();
             let membership = &now.membership_config;

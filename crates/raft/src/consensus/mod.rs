@@ -18,6 +18,7 @@ pub(crate) mod read_index;
 pub(crate) mod retention;
 mod shared;
 mod successor;
+pub(crate) mod suspension;
 pub(crate) mod watchdog;
 
 pub(crate) use shared::Shared;

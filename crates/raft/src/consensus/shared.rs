@@ -14,6 +14,7 @@ use crate::consensus::departure::Departure;
 use crate::consensus::failover::Failover;
 use crate::consensus::group_commit::GroupCommit;
 use crate::consensus::leadership::{LeaderTenure, Leadership};
+use crate::consensus::suspension::SuspensionDetector;
 use crate::log::WriteProgress;
 use crate::log::snapshot_trigger::SnapshotTrigger;
 use crate::model::stop_reason::StopReason;
@@ -45,6 +46,7 @@ pub(crate) struct Shared {
     pub(crate) departure: Departure,
     /// Since when this member leads.
     pub(crate) leading: SyncMutex<LeaderTenure>,
+    pub(crate) suspension: SyncMutex<SuspensionDetector>,
     pub(crate) request_timeout: Duration,
     pub(crate) election_timeout: Duration,
     /// Where a condition that needs an operator is reported.

@@ -112,6 +112,7 @@ impl Node {
             gate: InstallLock::default(),
             departure: Departure::default(),
             leading: SyncMutex::default(),
+            suspension: SyncMutex::default(),
             request_timeout: config.request_timeout(),
             election_timeout: config.election_timeout,
             waits: config.controller_config.waits.clone(),
