@@ -20,6 +20,9 @@ jobs:
         include:
           - name: Failure scenarios
             command: cargo xtask scenarios
+          - name: Simulator
+            # Each night begins where no earlier one has been.
+            command: cargo xtask sim --seed "${GITHUB_RUN_NUMBER}000000" --minutes 60
           - name: Extended tests
             command: QUORATE_EXTENDED=1 cargo xtask test
     runs-on: ubuntu-24.04

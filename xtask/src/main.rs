@@ -14,6 +14,7 @@ mod proto;
 mod reference;
 mod release;
 mod scenarios;
+mod sim;
 mod step;
 mod test;
 mod workspace;
@@ -53,6 +54,16 @@ enum Command {
     Check(check::Options),
     /// Run all failure scenarios, and write their results into docs/scenarios.md (needs root).
     Scenarios(scenarios::Options),
+    /// Run whole clusters under random faults in the deterministic simulator.
+    #[command(
+        disable_help_flag = true,
+        after_help = "Examples:\n  cargo xtask sim --minutes 10\n  cargo xtask sim --seed 42 --verbose"
+    )]
+    Sim {
+        /// Arguments passed unchanged to the simulator; see --help.
+        #[arg(trailing_var_arg = true, allow_hyphen_values = true, value_name = "ARGS")]
+        args: Vec<String>,
+    },
     /// Check the member's module layering, formatting, clippy's lints and, if cargo-deny is installed, the
     /// dependencies.
     Lint,
@@ -101,6 +112,7 @@ fn main() -> ExitCode {
         Command::Test(options) => test::run(&options),
         Command::Check(options) => check::run(&options),
         Command::Scenarios(options) => scenarios::run(&options),
+        Command::Sim { args } => sim::run(&args),
         Command::Lint => lint::run(),
         Command::Bench { args } => bench::run(&args),
         Command::Charm(options) => charm::run(&options),

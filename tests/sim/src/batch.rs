@@ -1,0 +1,153 @@
+//! Runs many seeds, each in a child process, and sums up their reports.
+
+use std::collections::BTreeMap;
+use std::io::Read;
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::sync::mpsc;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result};
+use parking_lot::Mutex;
+
+use crate::faults::schedule::KINDS;
+use crate::report::Report;
+
+/// A run that takes longer in real time spins without advancing the simulated time.
+const RUN_TIME_MAX: Duration = Duration::from_secs(300);
+
+const PROGRESS_EVERY: Duration = Duration::from_secs(30);
+
+/// Failures beyond this number are listed without their timeline.
+const TIMELINES_MAX: usize = 3;
+
+/// Memory-backed on Linux. On a disk the members' fsyncs would take most of the time.
+const MEMORY_DIRECTORY: &str = "/dev/shm";
+
+/// What should be reached besides the faults, so that the summary can name what was not.
+const STARTUP_ACTIONS: &str = "Resume Bootstrap Propose Begin Recreate Retire Supersede AwaitRecoveredCluster Foreign \
+    UsedToken Unrecoverable JoinRequest Archive StayOut Wait Refuse";
+const MEMBERSHIP_STEPS: &str =
+    "settling removing adding promoting moving rolling-back giving-up closing";
+
+#[derive(Default)]
+pub struct Summary {
+    pub runs: u64,
+    pub failures: Vec<u64>,
+    simulated_s: u64,
+    counts: BTreeMap<String, u64>,
+}
+
+/// Runs this program with the hidden command `run` and these arguments.
+pub fn run_child(args: &[String]) -> Result<Report> {
+    let parent = Some(Path::new(MEMORY_DIRECTORY)).filter(|path| path.is_dir());
+    let parent = parent.map_or_else(std::env::temp_dir, Path::to_owned);
+    let directory = tempfile::Builder::new().prefix("quorate-sim-").tempdir_in(parent)?;
+    let mut command = Command::new(std::env::current_exe()?);
+    command.arg("--run-in").arg(directory.path()).args(args).env_clear();
+    let mut child = command.stdout(Stdio::piped()).spawn().context("cannot start a run")?;
+    let (mut stdout, (sender, output)) = (child.stdout.take().expect("piped"), mpsc::channel());
+    std::thread::spawn(move || {
+        let mut text = String::new();
+        sender.send(stdout.read_to_string(&mut text).map(|_| text))
+    });
+    let output = output.recv_timeout(RUN_TIME_MAX);
+    if output.is_err() {
+        child.kill()?;
+    }
+    let status = child.wait()?;
+    let failed = |failure| Report { failure: Some(failure), ..Report::default() };
+    Ok(match output {
+        Ok(text) => serde_json::from_str(&text?)
+            .unwrap_or_else(|_| failed(format!("the run crashed: {status}"))),
+        Err(_) => failed(format!("the run has not ended after {RUN_TIME_MAX:?} of real time")),
+    })
+}
+
+/// Runs `seeds` on `jobs` threads until they end, `limit` has passed or `failures_max` runs have failed.
+pub fn run_seeds(
+    seeds: impl Iterator<Item = u64> + Send,
+    jobs: usize,
+    limit: Option<Duration>,
+    failures_max: usize,
+) -> Result<Summary> {
+    let began = Instant::now();
+    let state = Mutex::new((seeds, Summary::default(), began));
+    let next = || {
+        let (seeds, summary, _) = &mut *state.lock();
+        let is_over = summary.failures.len() >= failures_max
+            || limit.is_some_and(|limit| began.elapsed() >= limit);
+        seeds.next().filter(|_| !is_over)
+    };
+    let work = || -> Result<()> {
+        while let Some(seed) = next() {
+            let report = run_child(&[format!("--seed={seed}")])?;
+            let (_, summary, shown_at) = &mut *state.lock();
+            summary.add(seed, report);
+            if shown_at.elapsed() >= PROGRESS_EVERY {
+                *shown_at = Instant::now();
+                eprintln!("{} seeds, {} failed", summary.runs, summary.failures.len());
+            }
+        }
+        Ok(())
+    };
+    std::thread::scope(|scope| {
+        let workers: Vec<_> = (0..jobs).map(|_| scope.spawn(work)).collect();
+        workers.into_iter().try_for_each(|worker| worker.join().expect("a worker does not panic"))
+    })?;
+    Ok(state.into_inner().1)
+}
+
+/// Prints a failure with its timeline and the arguments that replay it.
+pub fn print_failure(name: &str, replay: &str, report: &Report) {
+    let Some(failure) = &report.failure else { return };
+    println!("{name} failed: {failure}");
+    if !report.timeline.is_empty() {
+        report.timeline.iter().for_each(|line| println!("{line}"));
+        println!("replay it with: cargo xtask sim {replay} --verbose\n");
+    }
+}
+
+impl Summary {
+    fn add(&mut self, seed: u64, mut report: Report) {
+        self.runs += 1;
+        self.simulated_s += report.simulated_s;
+        if report.failure.is_some() {
+            self.failures.push(seed);
+            if self.failures.len() > TIMELINES_MAX {
+                report.timeline.clear();
+            }
+            print_failure(&format!("seed {seed}"), &format!("--seed {seed}"), &report);
+        }
+        report
+            .counts
+            .into_iter()
+            .for_each(|(what, count)| *self.counts.entry(what).or_default() += count);
+    }
+
+    pub fn print(&self, took: Duration) {
+        self.counts.iter().for_each(|(what, count)| println!("{count:>10}  {what}"));
+        let faults = KINDS.iter().map(|(name, ..)| (*name, "fault"));
+        let expected = faults
+            .chain(STARTUP_ACTIONS.split_whitespace().map(|name| (name, "startup")))
+            .chain(MEMBERSHIP_STEPS.split_whitespace().map(|name| (name, "step")));
+        let is_reached = |name: &str, group: &str| {
+            self.counts
+                .keys()
+                .any(|what| what.starts_with(group) && what.ends_with(&format!(" {name}")))
+        };
+        let missed: Vec<String> = expected
+            .filter(|(name, group)| !is_reached(name, group))
+            .map(|(name, group)| format!("{group} {name}"))
+            .collect();
+        if !missed.is_empty() {
+            println!("never reached: {}", missed.join(", "));
+        }
+        let (runs, minutes) = (self.runs, self.simulated_s / 60);
+        let rate = runs as f64 * 60.0 / took.as_secs_f64();
+        println!(
+            "{runs} seeds and {minutes} simulated minutes in {took:.0?} ({rate:.0} seeds a minute); {} failed",
+            self.failures.len()
+        );
+    }
+}

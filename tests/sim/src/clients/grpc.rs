@@ -1,0 +1,120 @@
+//! A gRPC client over the simulated network.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail};
+use bytes::{Buf, BufMut, Bytes, BytesMut};
+use h2::client::SendRequest;
+use h2::{RecvStream, SendStream};
+use http::HeaderMap;
+use prost::Message;
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+
+use crate::machine::network::{MachineId, Network};
+
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// How long a client waits for a response.
+pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(4);
+
+/// The length of the flag and the size that precede each message.
+const PREFIX_BYTES: usize = 5;
+
+pub struct Connection {
+    /// The server at the other end.
+    pub server: MachineId,
+    requests: SendRequest<Bytes>,
+    /// Dropping it closes the connection.
+    _task: JoinSet<Result<(), h2::Error>>,
+}
+
+/// A call whose requests are still open.
+pub struct Call {
+    requests: SendStream<Bytes>,
+    responses: RecvStream,
+    unread: BytesMut,
+}
+
+impl Connection {
+    pub async fn open(
+        network: Network,
+        from: MachineId,
+        server: MachineId,
+        address: SocketAddr,
+    ) -> Result<Self> {
+        let stream = timeout(CONNECT_TIMEOUT, network.connect(from, address)).await??;
+        let (requests, connection) = h2::client::handshake(stream).await?;
+        let mut task = JoinSet::new();
+        task.spawn(connection);
+        Ok(Self { server, requests, _task: task })
+    }
+
+    /// Sends one request to a method such as `KV/Put`, and returns the first response.
+    pub async fn unary<R: Message + Default>(
+        &self,
+        method: &str,
+        request: &impl Message,
+    ) -> Result<R> {
+        timeout(REQUEST_TIMEOUT, async { self.begin(method, request, true).await?.next().await })
+            .await?
+    }
+
+    pub async fn stream(&self, method: &str, request: &impl Message) -> Result<Call> {
+        timeout(REQUEST_TIMEOUT, self.begin(method, request, false)).await?
+    }
+
+    async fn begin(&self, method: &str, request: &impl Message, is_last: bool) -> Result<Call> {
+        let head = http::Request::post(format!("http://member/etcdserverpb.{method}"));
+        let head =
+            head.header("content-type", "application/grpc").header("te", "trailers").body(())?;
+        let (response, mut requests) =
+            self.requests.clone().ready().await?.send_request(head, false)?;
+        requests.send_data(encode(request), is_last)?;
+        let (head, responses) = response.await?.into_parts();
+        if head.headers.contains_key("grpc-status") {
+            bail!("{}", message_of(&head.headers));
+        }
+        Ok(Call { requests, responses, unread: BytesMut::new() })
+    }
+}
+
+impl Call {
+    pub fn send(&mut self, request: &impl Message) -> Result<()> {
+        Ok(self.requests.send_data(encode(request), false)?)
+    }
+
+    /// The next response. Cancel safe. The end of the stream is an error.
+    pub async fn next<R: Message + Default>(&mut self) -> Result<R> {
+        loop {
+            let length = self.unread.get(1..PREFIX_BYTES).map(|mut size| size.get_u32() as usize);
+            if let Some(length) = length.filter(|length| self.unread.len() >= PREFIX_BYTES + length)
+            {
+                self.unread.advance(PREFIX_BYTES);
+                return Ok(R::decode(self.unread.split_to(length).freeze())
+                    .expect("members send valid messages"));
+            }
+            let Some(chunk) = self.responses.data().await.transpose()? else {
+                bail!("{}", message_of(&self.responses.trailers().await?.context("no status")?));
+            };
+            self.responses.flow_control().release_capacity(chunk.len())?;
+            self.unread.extend_from_slice(&chunk);
+        }
+    }
+}
+
+fn encode(message: &impl Message) -> Bytes {
+    let mut frame = BytesMut::new();
+    frame.put_u8(0);
+    frame.put_u32(message.encoded_len() as u32);
+    message.encode(&mut frame).expect("the buffer grows");
+    frame.freeze()
+}
+
+fn message_of(status: &HeaderMap) -> String {
+    status
+        .get("grpc-message")
+        .map(|text| String::from_utf8_lossy(text.as_bytes()).into_owned())
+        .unwrap_or_default()
+}

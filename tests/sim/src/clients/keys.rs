@@ -1,0 +1,183 @@
+//! A client that writes, reads and compacts a few keys.
+
+use std::rc::Rc;
+
+use anyhow::{Context, Result};
+use api::etcdserverpb::compare::{CompareTarget, TargetUnion};
+use api::etcdserverpb::request_op::Request;
+use api::etcdserverpb::response_op::Response;
+use api::etcdserverpb::{
+    CompactionRequest, CompactionResponse, Compare, PutRequest, PutResponse, RangeRequest,
+    RangeResponse, RequestOp, ResponseHeader, TxnRequest, TxnResponse,
+};
+use quorate_tests::Outcome;
+use tokio::time::{Instant, sleep};
+
+use super::Shared;
+use super::grpc::Connection;
+use super::record::text;
+use crate::machine::clock::seconds_between;
+use crate::machine::network::MachineId;
+use crate::setup::pick;
+use crate::trace;
+
+const KEYS: [&str; 5] = ["a", "b", "c", "d", "e"];
+
+/// The longest pause between two requests, in seconds.
+const PAUSE_MAX_S: f64 = 0.8;
+
+/// How often a client changes to another server although its own works.
+const RECONNECT_PROBABILITY: f64 = 0.05;
+
+/// Filler for some values, so that rows span pages and the log changes its segment now and then.
+const FILLER_BYTES: [usize; 8] = [0, 0, 0, 0, 0, 0, 300, 9000];
+
+pub struct Session<'a> {
+    pub shared: &'a Shared,
+    pub client: usize,
+    pub connection: Connection,
+}
+
+pub async fn run(shared: Rc<Shared>, client: usize) {
+    loop {
+        let session = Session { shared: &shared, client, connection: shared.connect().await };
+        while session.request().await.is_ok() && !rand::random_bool(RECONNECT_PROBABILITY) {
+            sleep(seconds_between(0.0, PAUSE_MAX_S)).await;
+        }
+    }
+}
+
+pub async fn read_all(shared: Rc<Shared>, server: MachineId) -> Result<()> {
+    let session = Session {
+        shared: &shared,
+        client: usize::MAX,
+        connection: shared.connect_to(server).await?,
+    };
+    futures::future::try_join_all(KEYS.map(|key| session.read(key, false))).await.map(drop)
+}
+
+impl Session<'_> {
+    async fn request(&self) -> Result<()> {
+        let key = pick(&KEYS);
+        let first = if self.shared.is_read_only.get() { 52 } else { 0 };
+        match rand::random_range(first..100) {
+            0..35 => self.put(key, 0).await,
+            35..50 => self.compare_and_swap(key).await,
+            50..52 => self.compact(key).await,
+            52..80 => self.read(key, false).await.map(drop),
+            _ => self.read(key, true).await.map(drop),
+        }
+    }
+
+    pub async fn put(&self, key: &str, lease: i64) -> Result<()> {
+        let (request, write) = self.begin_write(key, lease);
+        let response: PutResponse = self.connection.unary("KV/Put", &request).await?;
+        self.shared.record.borrow_mut().acknowledge(write, &header(response.header)?);
+        trace::count("client put");
+        Ok(())
+    }
+
+    /// Returns the key's mod revision, or 0, and the revision of the store.
+    async fn read(&self, key: &str, serializable: bool) -> Result<(i64, i64)> {
+        let began = Instant::now();
+        let floor = self.shared.record.borrow().floor_of(self.connection.server);
+        let request = RangeRequest { serializable, ..range(key) };
+        let response: RangeResponse = self.connection.unary("KV/Range", &request).await?;
+        let header = header(response.header)?;
+        let (outcome, mut record) =
+            (outcome(key, &response, &header), self.shared.record.borrow_mut());
+        if serializable {
+            record.stale_read(self.client, self.connection.server, floor, &header, outcome);
+            trace::count("client serializable read");
+        } else {
+            record.read(self.client, began, &header, outcome);
+            trace::count("client linearizable read");
+        }
+        Ok((response.kvs.first().map_or(0, |found| found.mod_revision), header.revision))
+    }
+
+    /// Writes the key if it is unchanged since a serializable read, and otherwise reads it.
+    async fn compare_and_swap(&self, key: &str) -> Result<()> {
+        let (expected, _) = self.read(key, true).await?;
+        let (began, (put, write)) = (Instant::now(), self.begin_write(key, 0));
+        let unchanged = Compare {
+            target: CompareTarget::Mod.into(),
+            key: put.key.clone(),
+            target_union: Some(TargetUnion::ModRevision(expected)),
+            ..Compare::default()
+        };
+        let op = |request| RequestOp { request: Some(request) };
+        let read = op(Request::RequestRange(range(key)));
+        let success = vec![read.clone(), op(Request::RequestPut(put))];
+        let request = TxnRequest { compare: vec![unchanged], success, failure: vec![read] };
+        let response: TxnResponse = self.connection.unary("KV/Txn", &request).await?;
+        let header = header(response.header)?;
+        let Some(Response::ResponseRange(found)) = &response.responses[0].response else {
+            panic!("the first response of the transaction is not its range");
+        };
+        let compared = found.kvs.first().map_or(0, |found| found.mod_revision);
+        assert_eq!(
+            response.succeeded,
+            compared == expected,
+            "the transaction took the wrong branch"
+        );
+        let mut record = self.shared.record.borrow_mut();
+        // The read precedes the transaction's own write.
+        let before =
+            ResponseHeader { revision: header.revision - i64::from(response.succeeded), ..header };
+        match response.succeeded {
+            true => {
+                record.acknowledge(write, &header);
+                record.stale_read(
+                    self.client,
+                    self.connection.server,
+                    0,
+                    &before,
+                    outcome(key, found, &before),
+                );
+            }
+            false => {
+                record.reject(write);
+                record.read(self.client, began, &header, outcome(key, found, &header));
+            }
+        }
+        trace::count("client transaction");
+        Ok(())
+    }
+
+    async fn compact(&self, key: &str) -> Result<()> {
+        let (_, current) = self.read(key, true).await?;
+        let request =
+            CompactionRequest { revision: current - pick(&[0, 5, 50]), physical: rand::random() };
+        let _: CompactionResponse = self.connection.unary("KV/Compact", &request).await?;
+        trace::count("client compaction");
+        Ok(())
+    }
+
+    fn begin_write(&self, key: &str, lease: i64) -> (PutRequest, usize) {
+        let (write, value) = self.shared.record.borrow_mut().begin_write(self.client, key);
+        let value = value + &" ".repeat(pick(&FILLER_BYTES));
+        (
+            PutRequest {
+                key: key.to_owned().into(),
+                value: value.into(),
+                lease,
+                ..PutRequest::default()
+            },
+            write,
+        )
+    }
+}
+
+fn range(key: &str) -> RangeRequest {
+    RangeRequest { key: key.to_owned().into(), ..RangeRequest::default() }
+}
+
+fn header(header: Option<ResponseHeader>) -> Result<ResponseHeader> {
+    header.context("the response has no header")
+}
+
+fn outcome(key: &str, response: &RangeResponse, header: &ResponseHeader) -> Outcome {
+    let found = response.kvs.first().map(|found| (text(&found.value), found.mod_revision));
+    Outcome::Read { key: key.to_owned(), found, revision: header.revision }
+}

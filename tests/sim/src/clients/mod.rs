@@ -1,0 +1,111 @@
+//! Clients that use the cluster through its gRPC API throughout a run, and record what they see.
+//!
+//! They run on a machine of their own, which reaches every server, also across a partition.
+
+mod grpc;
+mod keys;
+mod leases;
+pub mod record;
+mod watcher;
+
+use std::cell::{Cell, RefCell};
+use std::net::{Ipv4Addr, SocketAddr};
+use std::rc::Rc;
+use std::time::Duration;
+
+use tokio::time::sleep;
+
+use self::grpc::Connection;
+use self::record::Record;
+use crate::cluster::{CLIENT_PORT, Cluster};
+use crate::machine::network::{Interface, MachineId, Network};
+use crate::machine::process::{Hardware, Process};
+use crate::server::Role;
+use crate::setup::pick;
+
+/// The clients' machine. Servers are numbered from 0.
+const MACHINE: MachineId = MachineId::MAX;
+
+const KEY_CLIENTS: usize = 3;
+const LEASE_CLIENTS: usize = 2;
+const WATCHERS: usize = 2;
+
+const RECONNECT_PAUSE: Duration = Duration::from_millis(200);
+
+pub struct Clients {
+    process: Process,
+    shared: Rc<Shared>,
+}
+
+struct Shared {
+    network: Network,
+    /// The servers to connect to.
+    servers: RefCell<Vec<MachineId>>,
+    record: RefCell<Record>,
+    /// While true, no client sends a write.
+    is_read_only: Cell<bool>,
+}
+
+impl Clients {
+    pub fn start(cluster: &Cluster) -> Self {
+        let network = cluster.network.clone();
+        let interface =
+            Interface { ip: Ipv4Addr::new(10, 1, 0, 1).into(), is_up: true, delay: Duration::ZERO };
+        network.lock().interfaces.insert(MACHINE, interface);
+        let process = Process::new(Hardware::new(MACHINE, network.clone()), Default::default());
+        let (servers, record, is_read_only) = Default::default();
+        let clients =
+            Self { process, shared: Rc::new(Shared { network, servers, record, is_read_only }) };
+        clients.follow(cluster);
+        let shared = || clients.shared.clone();
+        (0..KEY_CLIENTS)
+            .for_each(|number| drop(clients.process.spawn(keys::run(shared(), number))));
+        (0..LEASE_CLIENTS).for_each(|number| {
+            drop(clients.process.spawn(leases::run(shared(), KEY_CLIENTS + number)))
+        });
+        (0..WATCHERS).for_each(|_| drop(clients.process.spawn(watcher::run(shared()))));
+        clients
+    }
+
+    /// Learns which servers exist. Like a load balancer, the clients do not know which of them are copies.
+    pub fn follow(&self, cluster: &Cluster) {
+        let present =
+            (0..cluster.servers.len()).filter(|id| cluster.servers[*id].role != Role::Retired);
+        self.shared.servers.replace(present.collect());
+    }
+
+    pub fn tick(&mut self) {
+        self.process.tick();
+    }
+
+    pub fn set_read_only(&self, is_read_only: bool) {
+        self.shared.is_read_only.set(is_read_only);
+    }
+
+    pub fn record(&self) -> std::cell::RefMut<'_, Record> {
+        self.shared.record.borrow_mut()
+    }
+
+    /// Reads every key from `server`, for the history. The task's result says whether all reads succeeded.
+    pub fn read_all(&self, server: MachineId) -> tokio::task::JoinHandle<anyhow::Result<()>> {
+        self.process.spawn(keys::read_all(self.shared.clone(), server))
+    }
+}
+
+impl Shared {
+    /// Connects to any server.
+    async fn connect(&self) -> Connection {
+        loop {
+            sleep(RECONNECT_PAUSE).await;
+            let server = pick(&self.servers.borrow());
+            if let Ok(connection) = self.connect_to(server).await {
+                return connection;
+            }
+        }
+    }
+
+    async fn connect_to(&self, server: MachineId) -> anyhow::Result<Connection> {
+        let address = SocketAddr::new(self.network.lock().interface(server).ip, CLIENT_PORT);
+        Connection::open(self.network.clone(), MACHINE, server, address).await
+    }
+}

@@ -1,0 +1,220 @@
+//! What the clients have seen, and the promises that it must keep.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use api::etcdserverpb::ResponseHeader;
+use quorate_tests::{History, Operation, Outcome};
+use tokio::time::Instant;
+
+use crate::damage::Damage;
+use crate::machine::clock::{self, TICK};
+use crate::machine::network::MachineId;
+
+#[derive(Default)]
+pub struct Record {
+    /// The operations, each with the ID of the cluster that has responded. A rejected write is `None`.
+    operations: Vec<Option<(Option<u64>, Operation)>>,
+    /// The time of the first operation.
+    start: Option<Instant>,
+    /// The puts that watchers have seen, by cluster ID and revision.
+    events: BTreeMap<(u64, i64), BTreeSet<(String, String)>>,
+    /// By the lease's key: until when a grant or renewal has promised it, and when it was first seen to be gone.
+    leases: BTreeMap<String, (Option<Instant>, Option<Instant>)>,
+    /// By server: the highest acknowledged revision when it got its empty disk.
+    floors: BTreeMap<MachineId, i64>,
+    /// The first read from a member that had not caught up.
+    early_read: Option<String>,
+    violation: Option<String>,
+    pub revision_max: i64,
+    pub last_acknowledged_at: Duration,
+    /// The longest time between two acknowledged writes since this field was reset.
+    pub gap_max: Duration,
+}
+
+impl Record {
+    /// Records a write with an unknown outcome. Returns its number and its unique value.
+    pub fn begin_write(&mut self, client: usize, key: &str) -> (usize, String) {
+        let number = self.operations.len();
+        let value = format!("v{number}");
+        self.add(
+            client,
+            Instant::now(),
+            None,
+            Outcome::Unknown { key: key.to_owned(), value: value.clone() },
+        );
+        (number, value)
+    }
+
+    pub fn acknowledge(&mut self, write: usize, header: &ResponseHeader) {
+        let Some((cluster, operation)) = &mut self.operations[write] else {
+            unreachable!("a write has one outcome")
+        };
+        let Outcome::Unknown { key, value } = operation.outcome.clone() else {
+            unreachable!("a write has one outcome")
+        };
+        *cluster = Some(header.cluster_id);
+        operation.ended = Instant::now().into_std();
+        operation.outcome = Outcome::Written { key, value, revision: header.revision };
+        self.revision_max = self.revision_max.max(header.revision);
+        self.gap_max = self.gap_max.max(clock::now() - self.last_acknowledged_at);
+        self.last_acknowledged_at = clock::now();
+    }
+
+    /// The write has certainly not happened.
+    pub fn reject(&mut self, write: usize) {
+        self.operations[write] = None;
+    }
+
+    pub fn read(
+        &mut self,
+        client: usize,
+        began: Instant,
+        header: &ResponseHeader,
+        outcome: Outcome,
+    ) {
+        self.add(client, began, Some(header.cluster_id), outcome);
+    }
+
+    /// A read that may return any earlier state, back to the revision `floor`.
+    pub fn stale_read(
+        &mut self,
+        client: usize,
+        server: MachineId,
+        floor: i64,
+        header: &ResponseHeader,
+        outcome: Outcome,
+    ) {
+        if header.revision < floor {
+            let revision = header.revision;
+            self.early_read.get_or_insert(format!("server {server} has joined after revision {floor} and served a read at revision {revision}"));
+        }
+        let began = *self.start.get_or_insert_with(Instant::now);
+        self.read(client, began, header, outcome);
+    }
+
+    pub fn floor_of(&self, server: MachineId) -> i64 {
+        self.floors.get(&server).copied().unwrap_or_default()
+    }
+
+    /// The server has an empty disk: it must not serve before it has what is acknowledged now.
+    pub fn raise_floor(&mut self, server: MachineId) {
+        self.floors.insert(server, self.revision_max);
+    }
+
+    /// The server has another disk, which may be older.
+    pub fn clear_floor(&mut self, server: MachineId) {
+        self.floors.remove(&server);
+    }
+
+    pub fn event(&mut self, cluster: u64, revision: i64, key: String, value: String) {
+        self.events.entry((cluster, revision)).or_default().insert((key, value));
+    }
+
+    pub fn lease_is_valid(&mut self, key: String, until: Instant) {
+        let (promised, _) = self.leases.entry(key).or_default();
+        *promised = Some(until).max(*promised);
+    }
+
+    pub fn lease_is_gone(&mut self, key: &str) {
+        self.leases.entry(key.to_owned()).or_default().1.get_or_insert_with(Instant::now);
+    }
+
+    /// Records a broken promise that no fault excuses.
+    pub fn violation(&mut self, text: String) {
+        self.violation.get_or_insert(format!("at {:.2?}, {text}", clock::now()));
+    }
+
+    /// Checks every promise that the damage has not lifted.
+    pub fn check(&self, damage: &Damage) -> Result<(), String> {
+        self.violation.clone().map_or(Ok(()), Err)?;
+        if damage.may_fork {
+            return Ok(());
+        }
+        self.check_revisions()?;
+        if damage.may_lose_writes {
+            let clusters: BTreeSet<u64> =
+                self.operations.iter().flatten().filter_map(|(cluster, _)| *cluster).collect();
+            return clusters.into_iter().try_for_each(|cluster| self.check_history(Some(cluster)));
+        }
+        self.check_history(None)?;
+        self.early_read.clone().map_or(Ok(()), Err)?;
+        self.check_leases()
+    }
+
+    /// No revision has two meanings, for writers and watchers, in all clusters that a recovery has created.
+    fn check_revisions(&self) -> Result<(), String> {
+        let written =
+            self.operations.iter().flatten().filter_map(|(_, operation)| {
+                match &operation.outcome {
+                    Outcome::Written { key, value, revision } => Some((*revision, key, value)),
+                    _ => None,
+                }
+            });
+        let watched = self.events.iter().flat_map(|((_, revision), puts)| {
+            puts.iter().map(|(key, value)| (*revision, key, value))
+        });
+        let mut seen = BTreeMap::new();
+        for (revision, key, value) in written.chain(watched) {
+            let first = *seen.entry(revision).or_insert((key, value));
+            if first != (key, value) {
+                return Err(format!(
+                    "revision {revision} is both {}={} and {key}={value}",
+                    first.0, first.1
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    /// With `only`, checks one cluster, which may or may not have inherited the writes of the others.
+    fn check_history(&self, only: Option<u64>) -> Result<(), String> {
+        let in_view = |(cluster, operation): &(Option<u64>, Operation)| match operation
+            .outcome
+            .clone()
+        {
+            _ if only.is_none() || *cluster == only => Some(operation.clone()),
+            Outcome::Written { key, value, .. } | Outcome::Unknown { key, value } => {
+                Some(Operation { outcome: Outcome::Unknown { key, value }, ..operation.clone() })
+            }
+            Outcome::Read { .. } => None,
+        };
+        let mut history = History::default();
+        history.extend(self.operations.iter().flatten().filter_map(in_view));
+        let outcome = history.check().and_then(|()| history.values_keep_their_revision());
+        outcome.map_err(|violation| format!("the history is not linearizable: {violation}"))
+    }
+
+    fn check_leases(&self) -> Result<(), String> {
+        for (key, (promised, gone)) in &self.leases {
+            // Within a tick, processes do not agree on the time.
+            let early =
+                promised.zip(*gone).map(|(until, gone)| until.saturating_duration_since(gone));
+            if let Some((early, (gone, start))) =
+                early.filter(|early| *early > TICK).zip(gone.zip(self.start))
+            {
+                return Err(format!(
+                    "{key} expired {early:.2?} early, about {:.0?} into the run",
+                    gone - start
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    fn add(&mut self, client: usize, began: Instant, cluster: Option<u64>, outcome: Outcome) {
+        self.start.get_or_insert(began);
+        let operation = Operation {
+            client,
+            began: began.into_std(),
+            ended: Instant::now().into_std(),
+            outcome,
+        };
+        self.operations.push(Some((cluster, operation)));
+    }
+}
+
+/// A key, or a value without its filler.
+pub fn text(bytes: &[u8]) -> String {
+    String::from_utf8_lossy(bytes).trim_end().to_owned()
+}

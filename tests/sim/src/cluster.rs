@@ -1,0 +1,210 @@
+//! The servers, their network and the platform that deploys them.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::net::{IpAddr, Ipv4Addr};
+use std::time::Duration;
+
+use agent::member::lifecycle::State;
+use tokio::sync::watch;
+
+use crate::machine::clock;
+use crate::machine::network::{Interface, MachineId, Network};
+use crate::machine::process::Hardware;
+use crate::server::{Role, Server};
+use crate::setup::{Platform, Setup};
+use crate::trace;
+
+pub const CLIENT_PORT: u16 = 2379;
+const PEER_PORT: u16 = 2380;
+
+/// The volume that holds the witness's file, and the file of seeds.
+pub const WITNESS_VOLUME: &str = "witness";
+const SEEDS_FILE: &str = "seeds";
+
+/// How often a pod polls the orchestrator.
+const POLL_EVERY_MS: u128 = 5000;
+
+pub struct Cluster {
+    pub setup: Setup,
+    pub network: Network,
+    /// By machine ID.
+    pub servers: Vec<Server>,
+    /// While true, pods learn nothing from the orchestrator.
+    pub is_orchestrator_down: bool,
+    initial_cluster: String,
+    addresses_used: u32,
+}
+
+impl Cluster {
+    pub fn new(setup: Setup) -> Self {
+        fs::create_dir(WITNESS_VOLUME).expect("the simulator's directory is writable");
+        let (network, servers, initial_cluster) = Default::default();
+        let mut cluster = Self {
+            setup,
+            network,
+            servers,
+            is_orchestrator_down: false,
+            initial_cluster,
+            addresses_used: 0,
+        };
+        let members: Vec<_> = (0..cluster.setup.size).map(|_| cluster.add_member()).collect();
+        let entry =
+            |id: &MachineId| format!("{}={}", cluster.servers[*id].name, cluster.peer_url(*id));
+        cluster.initial_cluster = members.iter().map(entry).collect::<Vec<_>>().join(",");
+        cluster
+    }
+
+    /// Adds a server with an empty disk.
+    pub fn add_member(&mut self) -> MachineId {
+        let name = format!("m{}", self.servers.len());
+        self.add_server(name.clone(), name, Role::Member)
+    }
+
+    pub fn add_server(&mut self, label: String, name: String, role: Role) -> MachineId {
+        let (id, ip) = (self.servers.len(), self.unused_address());
+        self.network
+            .lock()
+            .interfaces
+            .insert(id, Interface { ip, is_up: true, delay: Duration::ZERO });
+        let mut server = Server::new(label, name, role, Hardware::new(id, self.network.clone()));
+        server.facts = (self.setup.platform == Platform::Pods).then(watch::Sender::default);
+        self.servers.push(server);
+        self.publish_addresses();
+        id
+    }
+
+    pub fn unused_address(&mut self) -> IpAddr {
+        self.addresses_used += 1;
+        (Ipv4Addr::from_bits(Ipv4Addr::new(10, 0, 0, 0).to_bits() + self.addresses_used)).into()
+    }
+
+    pub fn ip(&self, id: MachineId) -> IpAddr {
+        self.network.lock().interface(id).ip
+    }
+
+    /// Updates DNS and the file of seeds.
+    pub fn publish_addresses(&self) {
+        let present = self.servers.iter().filter(|server| server.role != Role::Retired);
+        let names =
+            present.map(|server| (server.label.clone(), self.ip(server.hardware.id))).collect();
+        self.network.lock().names = names;
+        let members = self.members().into_iter().chain(self.with_role(Role::Leaving));
+        let seeds: Vec<String> =
+            members.take(self.setup.seeds_max).map(|id| self.peer_url(id)).collect();
+        fs::write(SEEDS_FILE, seeds.join("\n")).expect("the simulator's directory is writable");
+    }
+
+    pub fn retire(&mut self, id: MachineId) {
+        self.servers[id].cut_power();
+        self.servers[id].role = Role::Retired;
+        self.publish_addresses();
+    }
+
+    /// The servers that should be members.
+    pub fn members(&self) -> Vec<MachineId> {
+        self.with_role(Role::Member)
+    }
+
+    pub fn with_role(&self, role: Role) -> Vec<MachineId> {
+        (0..self.servers.len()).filter(|id| self.servers[*id].role == role).collect()
+    }
+
+    /// The running member that leads in the highest term.
+    pub fn leader(&self) -> Option<MachineId> {
+        let term = |server: &Server| {
+            server
+                .with_member(|member| member.node.status())
+                .filter(|it| it.is_leader)
+                .map(|it| it.term)
+        };
+        let leaders =
+            self.servers.iter().filter_map(|server| Some((term(server)?, server.hardware.id)));
+        leaders.max().map(|(_, id)| id)
+    }
+
+    /// Runs all servers for one tick.
+    pub fn tick(&mut self) {
+        for id in 0..self.servers.len() {
+            // Pods poll at different moments, so they disagree for a while.
+            let is_due = self.servers[id].is_due();
+            if is_due || (clock::now().as_millis() + 700 * id as u128).is_multiple_of(POLL_EVERY_MS)
+            {
+                self.poll_orchestrator(id);
+            }
+            if is_due {
+                let args = self.arguments(id);
+                self.servers[id].start(&args);
+            }
+            self.servers[id].tick();
+        }
+        self.network.lock().deliver(trace::hash);
+    }
+
+    pub fn poll_orchestrator(&self, id: MachineId) {
+        let Some(sender) = &self.servers[id].facts else { return };
+        let names = |counts: &dyn Fn(&Server) -> bool| {
+            let pods = self
+                .servers
+                .iter()
+                .filter(|server| matches!(server.role, Role::Member | Role::Leaving));
+            Some(
+                pods.filter(|pod| counts(pod)).map(|pod| pod.name.clone()).collect::<BTreeSet<_>>(),
+            )
+        };
+        let is_ready = |pod: &Server| {
+            pod.pauses == 0
+                && pod.state() == Some(State::Member)
+                && pod.with_member(|it| it.has_leader()) == Some(true)
+        };
+        let facts = match self.is_orchestrator_down {
+            true => raft::Platform::default(),
+            false => raft::Platform {
+                desired_size: Some(self.members().len()),
+                desired_names: names(&|pod| pod.role == Role::Member),
+                existing_names: names(&|_| true),
+                ready_names: names(&is_ready),
+                ..raft::Platform::default()
+            },
+        };
+        sender.send_if_modified(|known| std::mem::replace(known, facts) != *known);
+    }
+
+    fn peer_url(&self, id: MachineId) -> String {
+        match self.setup.uses_names {
+            true => format!("http://{}:{PEER_PORT}", self.servers[id].label),
+            false => format!("http://{}:{PEER_PORT}", self.ip(id)),
+        }
+    }
+
+    /// The command line of a server. Timers have their default length, except for the two that take many minutes.
+    fn arguments(&self, id: MachineId) -> Vec<String> {
+        let (setup, server, ip) = (&self.setup, &self.servers[id], self.ip(id));
+        let is_initial = self.servers[..setup.size].iter().any(|it| it.name == server.name);
+        let mut flags = vec![
+            format!("name={}", server.name),
+            format!("data-dir={}", server.data_dir().display()),
+            format!("listen-peer-urls=http://{ip}:{PEER_PORT}"),
+            format!("initial-advertise-peer-urls={}", self.peer_url(id)),
+            format!("listen-client-urls=http://{ip}:{CLIENT_PORT}"),
+            format!("advertise-client-urls=http://{ip}:{CLIENT_PORT}"),
+            format!("initial-cluster={}", self.initial_cluster),
+            format!("initial-cluster-state={}", if is_initial { "new" } else { "existing" }),
+            format!("snapshot-count={}", setup.snapshot_count),
+            format!("snapshot-catchup-entries={}", setup.snapshot_catchup_entries),
+            format!("backend-batch-interval={}ms", setup.batch_interval_ms),
+            "value-cache-bytes=1048576".to_owned(),
+        ];
+        let optional = [
+            (setup.is_self_healing, "self-healing".to_owned()),
+            (setup.is_self_healing, format!("join-seeds-file={SEEDS_FILE}")),
+            (setup.is_self_healing, "agent-dead-after=1m".to_owned()),
+            (setup.platform == Platform::FixedSize, format!("cluster-size={}", setup.size)),
+            (setup.has_witness, format!("witness=file:{WITNESS_VOLUME}/cluster")),
+            (setup.recovers_automatically, "quorum-loss-policy=auto".to_owned()),
+            (setup.recovers_automatically, "quorum-loss-after=15s".to_owned()),
+        ];
+        flags.extend(optional.into_iter().filter_map(|(is_on, flag)| is_on.then_some(flag)));
+        flags.into_iter().map(|flag| format!("--{flag}")).collect()
+    }
+}

@@ -1,0 +1,257 @@
+//! The faults: what each does to the cluster, and how it ends.
+
+mod bit_flip;
+pub mod schedule;
+
+use std::fs;
+use std::time::Duration;
+
+use crate::cluster::{Cluster, WITNESS_VOLUME};
+use crate::damage::{Damage, LossKind};
+use crate::machine::image::Image;
+use crate::machine::network::MachineId;
+use crate::operator;
+use crate::server::{Role, Server};
+
+const UNMOUNTED_VOLUME: &str = "unmounted";
+
+type Machines = Vec<MachineId>;
+
+#[derive(Clone, Debug)]
+pub enum Fault {
+    /// No packets pass between the two groups.
+    Partition(Machines, Machines),
+    /// Packets from the first group to the second are dropped.
+    OneWayPartition(Machines, Machines),
+    Delay(MachineId, Duration),
+    ResetConnections(MachineId),
+    DnsDown,
+    WitnessDown,
+    /// The witness's file is deleted.
+    WitnessWiped,
+    OrchestratorDown,
+    Kill(Machines),
+    /// SIGTERM.
+    Stop(Machines),
+    PowerCut(Machines),
+    /// SIGSTOP: the monotonic clock keeps running.
+    Pause(MachineId),
+    /// The machine sleeps, and its monotonic clock stands still.
+    Suspend(MachineId),
+    /// The wall clock jumps by this many seconds, and back.
+    ClockJump(MachineId, i64),
+    SlowDisk(Machines, Duration),
+    FullDisk(Machines),
+    /// Every fsync fails.
+    FailingDisk(MachineId),
+    WipeDisk(Machines),
+    /// When the fault ends, the disk is reverted to its state at the beginning.
+    RollBackDisk(MachineId),
+    /// Copies of the disks are started on other machines.
+    CopyDisk(Machines),
+    /// Two members run with each other's disk.
+    SwapDisks(MachineId, MachineId),
+    FlipBit(MachineId),
+    NewAddress(Machines),
+    SwapAddresses(MachineId, MachineId),
+    ScaleOut(usize),
+    ScaleIn(Machines),
+    MoveLeader(MachineId),
+    /// An operator removes a member that is still wanted.
+    RemoveMember(MachineId),
+}
+
+/// Ends a fault.
+pub type Repair = Box<dyn FnOnce(&mut Cluster, &mut Damage)>;
+
+impl Fault {
+    /// The name of the variant.
+    pub fn kind(&self) -> String {
+        format!("{self:?}").split('(').next().unwrap_or_default().to_owned()
+    }
+
+    pub fn inject(self, cluster: &mut Cluster, damage: &mut Damage) -> Repair {
+        match self {
+            Self::Partition(one, other) => {
+                block(cluster, [pairs(&one, &other), pairs(&other, &one)].concat())
+            }
+            Self::OneWayPartition(from, to) => block(cluster, pairs(&from, &to)),
+            Self::Delay(id, delay) => {
+                set(cluster, delay, move |it, delay| it.network.lock().interface(id).delay = delay)
+            }
+            Self::ResetConnections(id) => {
+                cluster.network.lock().reset_connections(id);
+                nothing()
+            }
+            Self::DnsDown => {
+                set(cluster, true, |it, is_down| it.network.lock().is_dns_down = is_down)
+            }
+            Self::WitnessDown => set(cluster, true, |_, is_down| {
+                let (from, to) = if is_down {
+                    (WITNESS_VOLUME, UNMOUNTED_VOLUME)
+                } else {
+                    (UNMOUNTED_VOLUME, WITNESS_VOLUME)
+                };
+                // Fails only if an overlapping fault has done the same.
+                let _ = fs::rename(from, to);
+            }),
+            Self::WitnessWiped => {
+                Image::default().write_to(WITNESS_VOLUME.as_ref());
+                fs::create_dir(WITNESS_VOLUME).expect("the simulator's directory is writable");
+                nothing()
+            }
+            Self::OrchestratorDown => {
+                set(cluster, true, |it, is_down| it.is_orchestrator_down = is_down)
+            }
+            Self::Kill(ids) => outage(cluster, ids, Server::kill),
+            Self::Stop(ids) => outage(cluster, ids, Server::terminate),
+            Self::PowerCut(ids) => outage(cluster, ids, Server::cut_power),
+            Self::Pause(id) => pause(cluster, id, 0),
+            Self::Suspend(id) => pause(cluster, id, 1),
+            Self::ClockJump(id, seconds) => set(cluster, seconds, move |it, seconds| {
+                it.servers[id].hardware.clock_error_s.set(seconds)
+            }),
+            Self::SlowDisk(ids, by) => set(cluster, by, move |it, by| {
+                ids.iter().for_each(|id| it.servers[*id].hardware.disk.set_slowness(by))
+            }),
+            Self::FullDisk(ids) => set(cluster, true, move |it, is_full| {
+                ids.iter().for_each(|id| _ = it.servers[*id].hardware.disk.set_full(is_full))
+            }),
+            Self::FailingDisk(id) => {
+                set(cluster, true, move |it, fails| it.servers[id].hardware.disk.set_failing(fails))
+            }
+            Self::WipeDisk(ids) => {
+                ids.iter().for_each(|id| damage.lose(*id, LossKind::Destroyed));
+                outage(cluster, ids, |server| server.replace_disk(&Image::default()))
+            }
+            Self::RollBackDisk(id) => {
+                let image = cluster.servers[id].image();
+                Box::new(move |cluster, damage| {
+                    damage.lose(id, LossKind::Silent);
+                    cluster.servers[id].replace_disk(&image);
+                })
+            }
+            Self::CopyDisk(ids) => copy(cluster, damage, &ids),
+            Self::SwapDisks(one, other) => {
+                set(cluster, (), move |it, ()| swap_disks(it, one, other))
+            }
+            Self::FlipBit(id) => {
+                damage.lose(id, bit_flip::flip(&mut cluster.servers[id]));
+                outage(cluster, vec![id], Server::kill)
+            }
+            Self::NewAddress(ids) => {
+                let addresses = ids.iter().map(|_| cluster.unused_address()).collect();
+                readdress(cluster, damage, ids, addresses)
+            }
+            Self::SwapAddresses(one, other) => {
+                let addresses = vec![cluster.ip(other), cluster.ip(one)];
+                readdress(cluster, damage, vec![one, other], addresses)
+            }
+            Self::ScaleOut(count) => {
+                (0..count).for_each(|_| _ = cluster.add_member());
+                nothing()
+            }
+            Self::ScaleIn(ids) => {
+                operator::scale_in(cluster, &ids);
+                nothing()
+            }
+            Self::MoveLeader(to) => {
+                cluster.leader().into_iter().for_each(|id| {
+                    operator::move_leader(&cluster.servers[id], &cluster.servers[to])
+                });
+                nothing()
+            }
+            Self::RemoveMember(whom) => {
+                damage.lose(whom, LossKind::Removed);
+                cluster
+                    .leader()
+                    .into_iter()
+                    .for_each(|id| operator::remove(&cluster.servers[id], &cluster.servers[whom]));
+                nothing()
+            }
+        }
+    }
+}
+
+fn nothing() -> Repair {
+    Box::new(|_, _| ())
+}
+
+/// Applies `value` now, and the default value when the fault ends.
+fn set<T: Default>(
+    cluster: &mut Cluster,
+    value: T,
+    apply: impl Fn(&mut Cluster, T) + 'static,
+) -> Repair {
+    apply(cluster, value);
+    Box::new(move |cluster, _| apply(cluster, T::default()))
+}
+
+fn pairs(from: &[MachineId], to: &[MachineId]) -> Vec<(MachineId, MachineId)> {
+    from.iter().flat_map(|from| to.iter().map(|to| (*from, *to))).collect()
+}
+
+fn block(cluster: &Cluster, directions: Vec<(MachineId, MachineId)>) -> Repair {
+    cluster.network.lock().blocked.extend(&directions);
+    Box::new(move |cluster, _| {
+        let blocked = &mut cluster.network.lock().blocked;
+        for direction in directions {
+            blocked.iter().position(|it| *it == direction).map(|at| blocked.swap_remove(at));
+        }
+    })
+}
+
+/// Ends the processes with `end`, and keeps them from starting.
+fn outage(cluster: &mut Cluster, ids: Machines, end: impl Fn(&mut Server)) -> Repair {
+    for id in &ids {
+        cluster.servers[*id].outages += 1;
+        end(&mut cluster.servers[*id]);
+    }
+    Box::new(move |cluster, _| ids.iter().for_each(|id| cluster.servers[*id].outages -= 1))
+}
+
+fn pause(cluster: &mut Cluster, id: MachineId, suspensions: usize) -> Repair {
+    cluster.servers[id].pauses += 1;
+    cluster.servers[id].suspensions += suspensions;
+    Box::new(move |cluster, _| {
+        cluster.servers[id].pauses -= 1;
+        cluster.servers[id].suspensions -= suspensions;
+    })
+}
+
+fn copy(cluster: &mut Cluster, damage: &mut Damage, originals: &[MachineId]) -> Repair {
+    let mut start = |original: &MachineId| {
+        let (name, image) =
+            (cluster.servers[*original].name.clone(), cluster.servers[*original].image());
+        let id = cluster.add_server(format!("c{}", cluster.servers.len()), name, Role::Copy);
+        cluster.servers[id].replace_disk(&image);
+        damage.copied(id, *original);
+        id
+    };
+    let copies: Machines = originals.iter().map(&mut start).collect();
+    Box::new(move |cluster, _| copies.into_iter().for_each(|id| cluster.retire(id)))
+}
+
+fn swap_disks(cluster: &mut Cluster, one: MachineId, other: MachineId) {
+    let [of_one, of_other] = [one, other].map(|id| {
+        cluster.servers[id].kill();
+        cluster.servers[id].image()
+    });
+    cluster.servers[one].replace_disk(&of_other);
+    cluster.servers[other].replace_disk(&of_one);
+}
+
+fn readdress(
+    cluster: &mut Cluster,
+    damage: &mut Damage,
+    ids: Machines,
+    addresses: Vec<std::net::IpAddr>,
+) -> Repair {
+    let repair = outage(cluster, ids.clone(), Server::cut_power);
+    ids.iter().zip(addresses).for_each(|(id, ip)| cluster.network.lock().interface(*id).ip = ip);
+    cluster.publish_addresses();
+    if !cluster.setup.uses_names {
+        damage.moved();
+    }
+    repair
+}

@@ -1,0 +1,207 @@
+//! Chooses faults at random. Each run uses only a few kinds, so that rare combinations of them occur often.
+
+use std::time::Duration;
+
+use rand::seq::{IndexedRandom, SliceRandom};
+
+use super::Fault;
+use crate::cluster::Cluster;
+use crate::damage::Damage;
+use crate::machine::clock::seconds_between;
+use crate::machine::network::MachineId;
+use crate::server::Role;
+use crate::setup::{Platform, Setup, pick};
+
+/// The most members of a cluster, and the most machines of a run.
+const MEMBERS_MAX: usize = 7;
+const MACHINES_MAX: usize = 16;
+
+/// The state of the cluster from which a fault takes its targets.
+pub struct Targets<'a> {
+    cluster: &'a Cluster,
+    damage: &'a Damage,
+    /// The members in random order, except that the first is often the leader or has just acted.
+    members: Vec<MachineId>,
+    may_destroy_quorum: bool,
+}
+
+/// A kind of fault: its name, the setups in which it can occur, and how its targets are chosen.
+type Kind = (&'static str, fn(&Setup) -> bool, fn(&Targets<'_>) -> Option<Fault>);
+
+fn always(_: &Setup) -> bool {
+    true
+}
+
+fn heals(setup: &Setup) -> bool {
+    setup.is_self_healing
+}
+
+fn scales(setup: &Setup) -> bool {
+    setup.is_self_healing && setup.platform != Platform::FixedSize
+}
+
+pub const KINDS: &[Kind] = &[
+    ("Partition", always, |it| it.halves().map(|(one, other)| Fault::Partition(one, other))),
+    ("OneWayPartition", always, |it| {
+        it.halves().map(|(one, other)| {
+            pick(&[
+                Fault::OneWayPartition(one.clone(), other.clone()),
+                Fault::OneWayPartition(other, one),
+            ])
+        })
+    }),
+    ("Delay", always, |it| Some(Fault::Delay(it.one(), seconds_between(0.05, 1.5)))),
+    ("ResetConnections", always, |it| Some(Fault::ResetConnections(it.one()))),
+    ("DnsDown", |setup| setup.uses_names, |_| Some(Fault::DnsDown)),
+    ("WitnessDown", |setup| setup.has_witness, |_| Some(Fault::WitnessDown)),
+    (
+        "OrchestratorDown",
+        |setup| setup.platform == Platform::Pods,
+        |_| Some(Fault::OrchestratorDown),
+    ),
+    ("Kill", always, |it| Some(Fault::Kill(it.some()))),
+    ("Stop", always, |it| Some(Fault::Stop(it.some()))),
+    ("PowerCut", always, |it| Some(Fault::PowerCut(it.some()))),
+    ("Pause", always, |it| Some(Fault::Pause(it.one()))),
+    ("Suspend", always, |it| Some(Fault::Suspend(it.one()))),
+    ("ClockJump", always, |it| {
+        Some(Fault::ClockJump(it.one(), pick(&[-86_400, -3600, -20, 20, 3600, 86_400])))
+    }),
+    ("SlowDisk", always, |it| Some(Fault::SlowDisk(it.some(), seconds_between(0.05, 1.2)))),
+    ("FullDisk", always, |it| Some(Fault::FullDisk(it.some()))),
+    ("FailingDisk", always, |it| Some(Fault::FailingDisk(it.one()))),
+    ("WipeDisk", heals, |it| match it.may_destroy_quorum {
+        true => Some(Fault::WipeDisk(it.some())),
+        false => it.spare().map(|id| Fault::WipeDisk(vec![id])),
+    }),
+    ("RollBackDisk", heals, |it| it.spare().map(Fault::RollBackDisk)),
+    ("FlipBit", heals, |it| it.spare().map(Fault::FlipBit)),
+    ("CopyDisk", heals, |it| {
+        let ids = it.some();
+        (it.is_settled() && it.cluster.servers.len() + ids.len() <= MACHINES_MAX)
+            .then_some(Fault::CopyDisk(ids))
+    }),
+    ("SwapDisks", heals, |it| {
+        it.two().filter(|_| it.is_settled()).map(|(one, other)| Fault::SwapDisks(one, other))
+    }),
+    ("NewAddress", heals, |it| it.damage.was_healthy.then(|| Fault::NewAddress(it.some()))),
+    ("SwapAddresses", heals, |it| {
+        it.two()
+            .filter(|_| it.damage.was_healthy)
+            .map(|(one, other)| Fault::SwapAddresses(one, other))
+    }),
+    ("ScaleOut", scales, |it| {
+        let present = it.members.len() + it.cluster.with_role(Role::Leaving).len();
+        let count =
+            pick(&[1, 2]).min(MEMBERS_MAX - present).min(MACHINES_MAX - it.cluster.servers.len());
+        (count > 0 && it.damage.was_healthy).then_some(Fault::ScaleOut(count))
+    }),
+    ("ScaleIn", scales, |it| {
+        let members = it.cluster.members();
+        let kept = rand::random_range(1..=members.len())
+            .max(members.len().saturating_sub(pick(&[1, 2, 4])));
+        (kept < members.len() && it.is_settled()).then(|| Fault::ScaleIn(members[kept..].to_vec()))
+    }),
+    ("MoveLeader", always, |it| it.members.last().copied().map(Fault::MoveLeader)),
+    ("RemoveMember", heals, |it| {
+        it.spare().filter(|id| *id < it.cluster.setup.size).map(Fault::RemoveMember)
+    }),
+];
+
+/// The faults of one run.
+pub struct Schedule {
+    kinds: Vec<&'static Kind>,
+    /// The run may destroy more copies than the cluster can spare.
+    may_destroy_quorum: bool,
+    pause_max_s: f64,
+    duration_max_s: f64,
+}
+
+impl Schedule {
+    pub fn random(setup: &Setup) -> Self {
+        let possible: Vec<&Kind> = KINDS.iter().filter(|(_, applies, _)| applies(setup)).collect();
+        let count = pick(&[2, 3, 4, 6, 10]);
+        let mut kinds: Vec<&Kind> = possible.sample(&mut rand::rng(), count).copied().collect();
+        // Most decisions of self-healing follow a lost disk.
+        kinds.extend(
+            possible
+                .iter()
+                .find(|(name, ..)| *name == "WipeDisk")
+                .filter(|_| rand::random_bool(0.3)),
+        );
+        Self {
+            kinds,
+            may_destroy_quorum: rand::random_bool(0.25),
+            pause_max_s: pick(&[4.0, 12.0, 30.0]),
+            duration_max_s: pick(&[5.0, 20.0, 50.0]),
+        }
+    }
+
+    /// The time until the next fault.
+    pub fn pause(&self) -> Duration {
+        seconds_between(0.0, self.pause_max_s)
+    }
+
+    /// A fault and its duration; `None` if the chosen kind has no target now.
+    pub fn next(
+        &self,
+        cluster: &Cluster,
+        damage: &Damage,
+        first: Option<MachineId>,
+    ) -> Option<(Fault, Duration)> {
+        let mut members = cluster.members();
+        members.shuffle(&mut rand::rng());
+        let first = first.or_else(|| cluster.leader().filter(|_| rand::random_bool(0.4)));
+        members.sort_by_key(|id| Some(*id) != first);
+        let (_, _, choose) = pick(&self.kinds);
+        let fault = choose(&Targets {
+            cluster,
+            damage,
+            members,
+            may_destroy_quorum: self.may_destroy_quorum,
+        })?;
+        Some((fault, seconds_between(0.0, self.duration_max_s)))
+    }
+}
+
+impl std::fmt::Display for Schedule {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let names: Vec<&str> = self.kinds.iter().map(|(name, ..)| *name).collect();
+        f.write_str(&names.join(", "))
+    }
+}
+
+impl Targets<'_> {
+    fn one(&self) -> MachineId {
+        self.members[0]
+    }
+
+    fn two(&self) -> Option<(MachineId, MachineId)> {
+        Some((self.one(), *self.members.get(1)?))
+    }
+
+    /// Usually one member, sometimes several or all.
+    fn some(&self) -> Vec<MachineId> {
+        let all = self.members.len();
+        self.members[..pick(&[1, 1, 1, rand::random_range(1..=all), all])].to_vec()
+    }
+
+    /// Two groups of members. Members that are in neither reach both.
+    fn halves(&self) -> Option<(Vec<MachineId>, Vec<MachineId>)> {
+        self.two()?;
+        let (one, other) =
+            self.members.split_at(pick(&[1, rand::random_range(1..self.members.len())]));
+        Some((one.to_vec(), other[..pick(&[other.len(), other.len(), 1])].to_vec()))
+    }
+
+    /// A member whose copy may be destroyed.
+    fn spare(&self) -> Option<MachineId> {
+        Some(self.one())
+            .filter(|id| self.may_destroy_quorum || self.damage.can_spare(self.cluster, *id))
+    }
+
+    /// Whether every member has its data, and no scale-in is in progress.
+    fn is_settled(&self) -> bool {
+        self.damage.is_whole() && self.cluster.with_role(Role::Leaving).is_empty()
+    }
+}

@@ -1,0 +1,107 @@
+//! Judges the cluster from the members' own status.
+
+use std::collections::BTreeSet;
+
+use agent::member::lifecycle::State;
+use raft::VotingStatus;
+
+use crate::cluster::Cluster;
+use crate::server::{Role, Server};
+
+/// How many committed entries a healthy member may not have applied yet.
+const LAG_ENTRIES_MAX: u64 = 20;
+
+/// Succeeds if exactly the wanted members are voters of one cluster, follow one leader and report nothing.
+pub fn check(cluster: &Cluster) -> Result<(), String> {
+    if let Some(other) =
+        cluster.servers.iter().find(|it| matches!(it.role, Role::Leaving | Role::Copy))
+    {
+        return Err(format!("{} is still {:?}", other.label, other.role));
+    }
+    let leader = &cluster.servers[cluster.leader().ok_or("there is no leader")?];
+    let view = leader.with_member(|it| {
+        (it.node.cluster_id(), it.node.status(), it.node.members(), it.node.operation())
+    });
+    let (cluster_id, status, listed, operation) = view.ok_or("there is no leader")?;
+    if let Some(operation) = operation {
+        return Err(format!("a membership operation is open: {operation:?}"));
+    }
+    let mut ids = BTreeSet::new();
+    for server in cluster.members().into_iter().map(|id| &cluster.servers[id]) {
+        let label = &server.label;
+        if !serves(server) {
+            return Err(format!(
+                "{label} does not serve as a voter: {:?}",
+                server.inspect(|it| it.stage())
+            ));
+        }
+        let own = server.with_member(|it| {
+            (
+                it.node.cluster_id(),
+                it.node.status(),
+                it.node.member_id(),
+                it.applied.is_corrupt() || it.applied.is_out_of_space(),
+            )
+        });
+        let (own_cluster, own, id, has_alarm) = own.expect("it serves");
+        if own_cluster != cluster_id || own.leader != status.leader {
+            return Err(format!("{label} does not follow {}", leader.label));
+        }
+        if own.applied_index + LAG_ENTRIES_MAX < status.committed_index {
+            return Err(format!(
+                "{label} has applied {} of {} entries",
+                own.applied_index, status.committed_index
+            ));
+        }
+        if has_alarm {
+            return Err(format!("{label} has an alarm"));
+        }
+        ids.insert(id);
+    }
+    if !listed.iter().map(|member| (member.id, member.votes)).eq(ids.iter().map(|id| (*id, true))) {
+        return Err(format!("the membership is {listed:?}, and the running voters are {ids:?}"));
+    }
+    waits(cluster).into_iter().next().map_or(Ok(()), |(_, message)| Err(message))
+}
+
+/// Whether the server runs a voter that has a leader and serves clients.
+pub fn serves(server: &Server) -> bool {
+    let is_voter =
+        server.with_member(|it| it.has_leader() && it.voting_status() == VotingStatus::Voter);
+    server.pauses == 0 && server.state() == Some(State::Member) && is_voter == Some(true)
+}
+
+/// The kinds and messages of the conditions for which members ask for an operator.
+pub fn waits(cluster: &Cluster) -> Vec<(&'static str, String)> {
+    let mut all = Vec::new();
+    for server in cluster.servers.iter().filter(|server| server.role != Role::Retired) {
+        let own = server.inspect(|lifecycle| lifecycle.waits().list()).unwrap_or_default();
+        all.extend(
+            own.into_iter().map(|wait| (wait.kind, format!("{}: {}", server.label, wait.message))),
+        );
+    }
+    all
+}
+
+/// Succeeds if the members that serve under one cluster ID have the same data. The clients must be idle.
+pub fn compare_data(cluster: &Cluster) -> Result<(), String> {
+    let hash = |server: &Server| {
+        let (cluster, hash) =
+            server.with_member(|it| (it.node.cluster_id(), it.store.hash_kv(0)))?;
+        Some((server.label.clone(), cluster, hash.map_err(|error| error.to_string())))
+    };
+    let is_fenced =
+        |server: &Server| server.with_member(|it| it.applied.is_corrupt()) == Some(true);
+    let serving = cluster.servers.iter().filter(|server| serves(server) && !is_fenced(server));
+    let hashes: Vec<_> = serving.filter_map(hash).collect();
+    for (at, (one, one_cluster, one_hash)) in hashes.iter().enumerate() {
+        let differs =
+            |(_, cluster, hash): &&(_, u64, _)| cluster == one_cluster && hash != one_hash;
+        if let Some((other, _, other_hash)) = hashes[..at].iter().find(differs) {
+            return Err(format!(
+                "{one} and {other} serve different data: {one_hash:?} and {other_hash:?}"
+            ));
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,205 @@
+//! A machine's disk: real files in memory-backed storage, with simulated latency, free space and power cuts.
+//!
+//! A power cut loses any of the sectors that the raft log has not synced, and the transactions that the database has
+//! not synced. Directory changes and the small files, which are replaced and synced in one call, are always durable.
+
+use std::collections::BTreeMap;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+use std::{fs, io};
+
+use host::files::{self, File, Fs};
+use parking_lot::Mutex;
+
+use super::threads::wait_for_disk;
+
+/// The unit of an atomic write.
+const SECTOR_BYTES: u64 = 512;
+
+/// The free space of a disk that is not full.
+const FREE_BYTES: u64 = 64 << 30;
+
+/// The longest fsync of a healthy disk.
+const SYNC_MS_MAX: u64 = 12;
+
+const EIO: i32 = 5;
+
+/// The suffix of SQLite's write-ahead file.
+const WAL_SUFFIX: &str = "-wal";
+
+/// The disk; cloning shares it.
+#[derive(Clone, Default)]
+pub struct Disk(Arc<Mutex<State>>);
+
+#[derive(Default)]
+struct State {
+    /// Added to every fsync.
+    slowness: Duration,
+    is_full: bool,
+    /// Every fsync fails with an I/O error.
+    is_failing: bool,
+    open: Vec<Weak<OpenFile>>,
+}
+
+impl Disk {
+    pub fn set_slowness(&self, slowness: Duration) {
+        self.0.lock().slowness = slowness;
+    }
+
+    pub fn set_failing(&self, is_failing: bool) {
+        self.0.lock().is_failing = is_failing;
+    }
+
+    /// Returns whether the disk was full.
+    pub fn set_full(&self, is_full: bool) -> bool {
+        std::mem::replace(&mut self.0.lock().is_full, is_full)
+    }
+
+    /// Forgets the files of a process that has died. With `loses_power`, their unsynced writes are lost first.
+    pub fn close_all(&self, loses_power: bool) {
+        let open = std::mem::take(&mut self.0.lock().open);
+        for file in open.iter().filter(|_| loses_power).filter_map(Weak::upgrade) {
+            file.lose_unsynced().expect("the simulator's files are writable");
+        }
+    }
+
+    fn sync(&self) -> io::Result<()> {
+        let slowness = self.0.lock().slowness;
+        wait_for_disk(slowness + Duration::from_millis(rand::random_range(0..=SYNC_MS_MAX)));
+        if self.0.lock().is_failing { Err(io::Error::from_raw_os_error(EIO)) } else { Ok(()) }
+    }
+
+    fn track(&self, file: Arc<dyn File>, path: &Path) -> io::Result<Arc<dyn File>> {
+        let (disk, inode, path) = (self.clone(), fs::metadata(path)?.ino(), path.to_owned());
+        let (unsynced, synced_database) = Default::default();
+        let file = Arc::new(OpenFile { disk, file, path, inode, unsynced, synced_database });
+        let open = &mut self.0.lock().open;
+        open.retain(|file| file.strong_count() > 0);
+        open.push(Arc::downgrade(&file));
+        Ok(file)
+    }
+}
+
+impl Fs for Disk {
+    fn create_dir(&self, path: &Path) -> io::Result<()> {
+        files::Disk.create_dir(path)
+    }
+
+    fn list(&self, directory: &Path) -> io::Result<Vec<String>> {
+        let mut names = files::Disk.list(directory)?;
+        names.sort();
+        Ok(names)
+    }
+
+    fn create(&self, path: &Path) -> io::Result<Arc<dyn File>> {
+        self.track(files::Disk.create(path)?, path)
+    }
+
+    fn open(&self, path: &Path) -> io::Result<Arc<dyn File>> {
+        self.track(files::Disk.open(path)?, path)
+    }
+
+    fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
+        files::Disk.rename(from, to)
+    }
+
+    fn remove(&self, path: &Path) -> io::Result<()> {
+        files::Disk.remove(path)
+    }
+
+    fn sync_dir(&self, _: &Path) -> io::Result<()> {
+        self.sync()
+    }
+
+    fn free_bytes(&self, _: &Path) -> u64 {
+        if self.0.lock().is_full { 0 } else { FREE_BYTES }
+    }
+}
+
+struct OpenFile {
+    disk: Disk,
+    file: Arc<dyn File>,
+    /// The name at the time of opening.
+    path: PathBuf,
+    inode: u64,
+    /// The durable content of the sectors that were overwritten since the last fsync, by offset.
+    unsynced: Mutex<BTreeMap<u64, Vec<u8>>>,
+    /// For a write-ahead file: its content and that of its database at the last fsync.
+    synced_database: Mutex<Vec<(PathBuf, Vec<u8>)>>,
+}
+
+impl OpenFile {
+    fn is_still_at_its_path(&self) -> bool {
+        fs::metadata(&self.path).is_ok_and(|found| found.ino() == self.inode)
+    }
+
+    fn lose_unsynced(&self) -> io::Result<()> {
+        let share_lost = [1.0, 0.5][rand::random_range(0..2)];
+        for (offset, durable) in self.unsynced.lock().iter() {
+            if rand::random_bool(share_lost) {
+                self.file.write_at(durable, *offset)?;
+            }
+        }
+        let database = self.synced_database.lock();
+        if !self.is_still_at_its_path() {
+            return Ok(());
+        }
+        // New files, because the dying process's connections still use the old ones when they close.
+        database.iter().try_for_each(|(path, bytes)| {
+            fs::remove_file(path).and_then(|()| fs::write(path, bytes))
+        })
+    }
+
+    /// SQLite writes its files itself, so the state at an fsync is copied.
+    fn copy_database(&self) -> io::Result<()> {
+        let database = self.path.to_str().and_then(|path| path.strip_suffix(WAL_SUFFIX));
+        if let Some(database) = database.filter(|_| self.is_still_at_its_path()) {
+            let read = |path: &Path| Ok((path.to_owned(), fs::read(path)?));
+            let both = [Path::new(database), &self.path].into_iter().map(read);
+            *self.synced_database.lock() = both.collect::<io::Result<_>>()?;
+        }
+        Ok(())
+    }
+}
+
+impl File for OpenFile {
+    fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
+        self.file.read_at(buffer, offset)
+    }
+
+    fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
+        let (end, length) = (offset + bytes.len() as u64, self.len()?);
+        if end > length && self.disk.0.lock().is_full {
+            return Err(io::ErrorKind::StorageFull.into());
+        }
+        let first = offset - offset % SECTOR_BYTES;
+        let mut before =
+            vec![0; end.next_multiple_of(SECTOR_BYTES).min(length).saturating_sub(first) as usize];
+        self.file.read_at(&mut before, first)?;
+        let mut unsynced = self.unsynced.lock();
+        let offsets = (first..).step_by(SECTOR_BYTES as usize);
+        for (at, sector) in offsets.zip(before.chunks(SECTOR_BYTES as usize)) {
+            unsynced.entry(at).or_insert_with(|| sector.to_vec());
+        }
+        self.file.write_at(bytes, offset)
+    }
+
+    fn write_durably(&self, blocks: &[u8], offset: u64) -> io::Result<bool> {
+        self.write_at(blocks, offset)?;
+        self.disk.sync()?;
+        self.unsynced.lock().retain(|at, _| !(offset..offset + blocks.len() as u64).contains(at));
+        Ok(true)
+    }
+
+    fn sync(&self) -> io::Result<()> {
+        self.disk.sync()?;
+        self.unsynced.lock().clear();
+        self.copy_database()
+    }
+
+    fn len(&self) -> io::Result<u64> {
+        self.file.len()
+    }
+}

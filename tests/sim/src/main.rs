@@ -1,0 +1,118 @@
+//! The deterministic simulator: whole clusters of real members under random faults, in simulated time.
+//! docs/simulator.md explains how to use it and what it does not cover.
+//!
+//! | Layer | Holds |
+//! |---|---|
+//! | `entropy`, `machine`, `trace` | seeded randomness; time, network, disks, threads and processes; the timeline |
+//! | `setup`, `pod`, `server`, `cluster` | members, and what starts them |
+//! | `health`, `damage`, `operator`, `faults`, `clients` | what is done to a cluster, and what must hold |
+//! | `simulation`, `random_run`, `scenarios` | one run |
+//! | `report`, `batch` | one process for each run |
+
+mod batch;
+mod clients;
+mod cluster;
+mod damage;
+mod entropy;
+mod faults;
+mod health;
+mod machine;
+mod operator;
+mod pod;
+mod random_run;
+mod report;
+mod scenarios;
+mod server;
+mod setup;
+mod simulation;
+mod trace;
+
+use std::path::PathBuf;
+use std::process::ExitCode;
+use std::time::{Duration, Instant};
+
+use anyhow::Result;
+use clap::Parser;
+
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
+/// Run clusters under random faults in simulated time. One seed always gives the same run.
+#[derive(Parser)]
+#[command(name = "cargo xtask sim", bin_name = "cargo xtask sim")]
+struct Options {
+    /// Run this seed alone and print its trace hash; with --seeds or --minutes, the first seed.
+    #[arg(long, value_name = "N")]
+    seed: Option<u64>,
+    /// Run this many consecutive seeds [default: 200].
+    #[arg(long, value_name = "N")]
+    seeds: Option<u64>,
+    /// Run consecutive seeds for this long.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
+    minutes: Option<u64>,
+    /// Run a scripted scenario; the seed chooses only its timing.
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["seeds", "minutes"], value_parser = clap::builder::PossibleValuesParser::new(scenarios::names()))]
+    scenario: Option<String>,
+    /// Print the names of the scenarios.
+    #[arg(long, exclusive = true)]
+    list: bool,
+    /// Stop after this many failures.
+    #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u32).range(1..))]
+    failures: u32,
+    /// Seeds that run at once [default: one for each core].
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024))]
+    jobs: Option<u16>,
+    /// Print every fault and log line of a single run.
+    #[arg(long, conflicts_with_all = ["seeds", "minutes"])]
+    verbose: bool,
+    /// Marks the child process of one run.
+    #[arg(long, hide = true)]
+    run_in: Option<PathBuf>,
+}
+
+const SEEDS_DEFAULT: u64 = 200;
+
+fn main() -> Result<ExitCode> {
+    let options = Options::parse();
+    let seed = options.seed.unwrap_or_default();
+    if let Some(directory) = &options.run_in {
+        report::run_and_exit(seed, directory, options.verbose, || match &options.scenario {
+            Some(name) => scenarios::run(name),
+            None => random_run::run(),
+        });
+    }
+    if options.list {
+        scenarios::names().for_each(|name| println!("{name}"));
+        return Ok(ExitCode::SUCCESS);
+    }
+    let is_single = options.seed.is_some() || options.scenario.is_some() || options.verbose;
+    let has_passed = match (options.seeds, options.minutes) {
+        (None, None) if is_single => run_one(seed, &options)?,
+        (seeds, minutes) => {
+            let count = seeds.unwrap_or(if minutes.is_some() { u64::MAX } else { SEEDS_DEFAULT });
+            let (began, limit) =
+                (Instant::now(), minutes.map(|minutes| Duration::from_secs(60 * minutes)));
+            let jobs = options.jobs.map_or_else(host::processors, usize::from);
+            let summary = batch::run_seeds(
+                seed..seed.saturating_add(count),
+                jobs,
+                limit,
+                options.failures as usize,
+            )?;
+            summary.print(began.elapsed());
+            summary.failures.is_empty()
+        }
+    };
+    Ok(if has_passed { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+}
+
+fn run_one(seed: u64, options: &Options) -> Result<bool> {
+    let mut args = vec![format!("--seed={seed}")];
+    args.extend(options.scenario.iter().map(|name| format!("--scenario={name}")));
+    let replay = args.join(" ");
+    args.extend(options.verbose.then(|| "--verbose".to_owned()));
+    let report = batch::run_child(&args)?;
+    batch::print_failure(&format!("seed {seed}"), &replay, &report);
+    println!("{} simulated seconds, trace hash {:016x}", report.simulated_s, report.trace_hash);
+    Ok(report.failure.is_none())
+}

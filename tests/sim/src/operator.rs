@@ -1,0 +1,114 @@
+//! The operator's commands. Each makes the calls of the admin socket's handler.
+
+use agent::member::lifecycle::State;
+use raft::{MemberCondition, REVISIONS_SKIPPED, RecoveryVerdict, RemovalReason};
+use store::MemberId;
+
+use crate::cluster::Cluster;
+use crate::damage::{Damage, LossKind};
+use crate::machine::network::MachineId;
+use crate::server::{Role, Server};
+use crate::setup::Platform;
+use crate::{health, trace};
+
+/// Asks the leader to hand over to `to`.
+pub fn move_leader(leader: &Server, to: &Server) {
+    let Some(id) = to.with_member(|member| member.node.member_id()) else { return };
+    leader.command(move |lifecycle| async move {
+        if let Some(member) = lifecycle.member() {
+            report("move-leader", member.node.move_leader(id).await);
+        }
+    });
+}
+
+/// Asks `at` to remove the member of `whom`.
+pub fn remove(at: &Server, whom: &Server) {
+    let Some(id) = whom.with_member(|member| member.node.member_id()) else { return };
+    at.command(move |lifecycle| async move {
+        if let Some(member) = lifecycle.member() {
+            report("remove", member.node.remove_member(id, RemovalReason::Operator).await);
+        }
+    });
+}
+
+/// Begins to take a server out of the cluster; [`continue_scale_in`] completes that.
+pub fn scale_in(cluster: &mut Cluster, ids: &[MachineId]) {
+    ids.iter().for_each(|id| cluster.servers[*id].role = Role::Leaving);
+    for id in
+        ids.iter().filter(|_| cluster.setup.platform == Platform::Pods).copied().collect::<Vec<_>>()
+    {
+        cluster.poll_orchestrator(id);
+        cluster.servers[id].outages += 1;
+        cluster.servers[id].terminate();
+    }
+}
+
+/// Switches off the servers that have left. A pod is deleted whether or not it could leave.
+pub fn continue_scale_in(cluster: &mut Cluster, damage: &mut Damage) {
+    for id in cluster.with_role(Role::Leaving) {
+        let server = &cluster.servers[id];
+        match (cluster.setup.platform, server.state()) {
+            (Platform::Pods, Some(_)) => {}
+            (Platform::Pods, None) => {
+                let is_voter = |other: &Server| {
+                    let listed =
+                        other.with_member(|member| member.node.members()).unwrap_or_default();
+                    listed.iter().any(|member| member.name == server.name)
+                };
+                if cluster.leader().is_none_or(|leader| is_voter(&cluster.servers[leader])) {
+                    damage.lose(id, LossKind::Destroyed);
+                }
+                cluster.retire(id);
+            }
+            (_, Some(State::Left)) => cluster.retire(id),
+            (_, Some(State::Member)) => {
+                server.command(|lifecycle| async move { report("leave", lifecycle.leave().await) });
+            }
+            _ => {}
+        }
+    }
+}
+
+/// Does what the members' messages advise, once every server is back: confirms moves, and recovers from quorum loss
+/// on the member that the recovery plan names.
+pub fn follow_advice(cluster: &Cluster) {
+    let waits = health::waits(cluster);
+    let is_held = waits.iter().any(|(kind, _)| *kind == "address_change");
+    if cluster.leader().is_some_and(|id| health::serves(&cluster.servers[id])) && !is_held {
+        return;
+    }
+    let present = || cluster.servers.iter().filter(|server| server.role != Role::Retired);
+    let running: Vec<MemberId> =
+        present().filter_map(|it| it.with_member(|member| member.node.member_id())).collect();
+    for server in present() {
+        let running = running.clone();
+        server.command(|lifecycle| async move {
+            let Some(member) = lifecycle.member() else { return };
+            if lifecycle.waits().list().iter().any(|wait| wait.kind == "address_change")
+                && member.node.confirm_move().await.is_ok_and(|was_held| was_held)
+            {
+                return report::<_, String>("confirm-move", Ok(()));
+            }
+            // The plan is confirmed only if the members that it could not reach are really lost.
+            let plan = member.node.recovery_plan().await;
+            let is_missed = |(member, it): &(raft::MemberInfo, _)| {
+                matches!(it, MemberCondition::Unreachable(_)) && running.contains(&member.id)
+            };
+            if plan.verdict() == RecoveryVerdict::RecoverHere && !plan.members.iter().any(is_missed)
+            {
+                drop(member);
+                report("recover", lifecycle.recover(REVISIONS_SKIPPED).await);
+            }
+        });
+    }
+}
+
+fn report<T, E: ToString>(command: &str, outcome: Result<T, E>) {
+    match outcome {
+        Ok(_) => {
+            trace::count(format!("operator {command}"));
+            trace::note(format!("operator: {command} succeeded"));
+        }
+        Err(error) => trace::note(format!("operator: {command} failed: {}", error.to_string())),
+    }
+}

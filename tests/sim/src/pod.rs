@@ -1,0 +1,46 @@
+//! Stands in for the Kubernetes client of `quorate boot`, whose HTTP requests the simulator does not carry. It only
+//! reports facts; the member decides.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use agent::member::lifecycle::Lifecycle;
+use agent::roles::boot::Boot;
+use agent::roles::member::Supervisor;
+use agent::roles::member::joining::Joined;
+use futures::future::BoxFuture;
+use tokio::sync::watch;
+
+/// What a pod has for leaving of the default grace period.
+const TIME_TO_LEAVE: Duration = Duration::from_secs(20);
+
+pub struct Pod {
+    pub name: String,
+    pub boot: Boot,
+    /// What the pod has last heard from the orchestrator.
+    pub facts: watch::Receiver<raft::Platform>,
+}
+
+impl Supervisor for Pod {
+    fn run_alongside(&self, lifecycle: Arc<Lifecycle>) -> BoxFuture<'static, ()> {
+        self.boot.run_alongside(lifecycle)
+    }
+
+    fn platform(&self) -> watch::Receiver<raft::Platform> {
+        self.facts.clone()
+    }
+
+    fn join<'a>(
+        &'a self,
+        raft: &'a mut raft::Config,
+        lifecycle: &'a Arc<Lifecycle>,
+    ) -> BoxFuture<'a, anyhow::Result<Joined>> {
+        self.boot.join(raft, lifecycle)
+    }
+
+    fn time_to_leave(&self) -> BoxFuture<'_, Option<Duration>> {
+        let is_scaled_in =
+            self.facts.borrow().desired_names.iter().any(|names| !names.contains(&self.name));
+        Box::pin(std::future::ready(is_scaled_in.then_some(TIME_TO_LEAVE)))
+    }
+}

@@ -1,0 +1,58 @@
+//! A run in which the seed chooses the setup and all faults.
+
+use std::time::Duration;
+
+use crate::faults::schedule::Schedule;
+use crate::machine::clock::{self, seconds_between};
+use crate::setup::{Setup, pick};
+use crate::simulation::{Ending, Simulation};
+use crate::trace;
+
+/// How long faults keep beginning.
+const FAULTS_FOR: Duration = Duration::from_secs(120);
+
+/// How long a cluster may take to form when nothing disturbs it.
+const BOOTSTRAP_MAX: Duration = Duration::from_secs(60);
+
+/// The most faults of a run that follow a member's decision at once.
+const AIMED_FAULTS_MAX: usize = 6;
+
+pub fn run() -> Result<Ending, String> {
+    let setup = Setup::random();
+    let schedule = Schedule::random(&setup);
+    let simulation = Simulation::start(setup);
+    trace::note(format!("faults: {schedule}"));
+    if rand::random_bool(0.8) && !simulation.run_until(BOOTSTRAP_MAX, Simulation::is_healthy) {
+        return Err(format!("the cluster has not formed within {BOOTSTRAP_MAX:?}"));
+    }
+    let (end, mut aimed_left) = (clock::now() + FAULTS_FOR, pick(&[0, AIMED_FAULTS_MAX]));
+    while clock::now() < end {
+        // Faults do the most harm between two steps, which a random moment rarely hits.
+        let mut actor = None;
+        trace::take_last_actor();
+        simulation.run_until(schedule.pause().min(end - clock::now()), |_| {
+            actor = trace::take_last_actor().filter(|_| aimed_left > 0 && rand::random_bool(0.3));
+            actor.is_some()
+        });
+        if actor.is_some() {
+            aimed_left -= 1;
+            simulation.run_for(seconds_between(0.0, 0.1));
+        }
+        let first =
+            simulation.cluster.servers.iter().position(|it| Some(&it.label) == actor.as_ref());
+        if let Some((fault, duration)) =
+            schedule.next(&simulation.cluster, &simulation.damage, first)
+            && simulation.admits(&fault)
+        {
+            simulation.inject(fault, duration);
+        }
+    }
+    let ending = simulation.finish();
+    let damage = &simulation.damage;
+    trace::count(match (damage.may_fork, damage.may_lose_writes) {
+        (true, _) => "run that may fork",
+        (false, true) => "run that may lose writes",
+        (false, false) => "run that must keep every write",
+    });
+    ending
+}

@@ -1,0 +1,28 @@
+//! Scripted runs: rows of docs/scenarios.md, and regression tests. Each asserts its end state, and then the promises of every run.
+
+mod disks;
+mod membership;
+mod network;
+mod processes;
+mod regressions;
+mod script;
+
+use self::script::Script;
+use crate::simulation::Ending;
+
+type Scenario = (&'static str, fn() -> Script);
+
+const ALL: [&[Scenario]; 5] =
+    [processes::ALL, disks::ALL, membership::ALL, network::ALL, regressions::ALL];
+
+pub fn names() -> impl Iterator<Item = &'static str> {
+    ALL.into_iter().flatten().map(|(name, _)| *name)
+}
+
+/// # Panics
+/// If an assertion of the script fails. The panic hook reports that like any other failure.
+pub fn run(name: &str) -> Result<Ending, String> {
+    let (_, play) =
+        ALL.into_iter().flatten().find(|(known, _)| *known == name).expect("a known name");
+    play().finish()
+}

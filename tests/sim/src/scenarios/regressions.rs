@@ -1,0 +1,58 @@
+//! Faults of the product that random seeds have found. A seed stops reproducing one as soon as the code changes.
+
+use super::{Scenario, Script};
+use crate::faults::Fault;
+use crate::machine::image::Image;
+use crate::setup::Setup;
+
+pub const ALL: &[Scenario] = &[
+    ("member_moves_after_missing_the_others_moves", member_moves_after_missing_the_others_moves),
+    ("cluster_has_pinned_an_earlier_disk", cluster_has_pinned_an_earlier_disk),
+    ("suspended_leader_renews_no_lease", suspended_leader_renews_no_lease),
+];
+
+/// The last member needs three voters to confirm its move, and its only seed is one of them.
+fn member_moves_after_missing_the_others_moves() -> Script {
+    let mut script =
+        Script::running(Setup { uses_names: false, seeds_max: 1, ..Setup::of_size(5) });
+    let before = script.member_ids();
+    script.begin(Fault::NewAddress(vec![4]));
+    for id in [2, 3] {
+        script.suffer(Fault::NewAddress(vec![id]), 0);
+        script.wait(15);
+    }
+    script.expect_same_members(30, &before)
+}
+
+/// An initial member has bootstrapped with another disk than the one that the others know it by.
+fn cluster_has_pinned_an_earlier_disk() -> Script {
+    let mut script = Script::starting(Setup::of_size(3));
+    script.expect(30, "m2 has bootstrapped", |it| {
+        it.cluster.servers[2].with_member(|_| ()).is_some()
+    });
+    let unknown = script.cluster.servers[2].image();
+    script.cluster.servers.iter_mut().for_each(|server| server.replace_disk(&Image::default()));
+    script.expect(30, "m2 has bootstrapped again", |it| {
+        it.cluster.servers[2].with_member(|_| ()).is_some()
+    });
+    script.begin(Fault::Kill(vec![2]));
+    script.expect_writes();
+    script.cluster.servers[2].replace_disk(&unknown);
+    script.end_faults();
+    script.expect_healthy(60);
+    script
+}
+
+/// A leader renews leases without asking its voters only while it is certain to lead.
+fn suspended_leader_renews_no_lease() -> Script {
+    let mut script = Script::running(Setup::of_size(3));
+    let leader = script.leader();
+    script.begin(Fault::Suspend(leader));
+    script.expect_new_leader(3, leader);
+    script.end_faults();
+    assert_eq!(
+        script.cluster.servers[leader].with_member(|it| it.node.leads_undisputed()),
+        Some(false)
+    );
+    script
+}

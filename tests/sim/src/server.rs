@@ -1,0 +1,255 @@
+//! A machine with a service manager that runs one member.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use agent::cli::Request;
+use agent::member::Member;
+use agent::member::lifecycle::{Lifecycle, State};
+use agent::roles::boot::Boot;
+use agent::roles::member::{self, Restart, Supervisor, settings};
+use futures::FutureExt;
+use tokio::sync::watch;
+use tokio::task::JoinHandle;
+use tokio::time::Instant;
+
+use crate::machine::clock;
+use crate::machine::image::Image;
+use crate::machine::process::{Hardware, Process};
+use crate::pod::Pod;
+use crate::trace;
+
+/// How long a process may take to exit after SIGTERM.
+const GRACE_PERIOD: Duration = Duration::from_secs(30);
+
+/// The pause before a restart. It doubles while the process exits sooner than the longest pause.
+const RESTART_PAUSE_MIN: Duration = Duration::from_secs(1);
+const RESTART_PAUSE_MAX: Duration = Duration::from_secs(16);
+
+/// What the operator wants of a server.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Role {
+    Member,
+    /// Is being scaled in.
+    Leaving,
+    /// Runs a copy of another member's disk, by mistake.
+    Copy,
+    /// Is switched off for good.
+    Retired,
+}
+
+pub struct Server {
+    /// The name in the timeline; for a copy it differs from the member's name.
+    pub label: String,
+    pub name: String,
+    pub role: Role,
+    pub hardware: Hardware,
+    /// The number of faults that keep the process from starting.
+    pub outages: usize,
+    /// The number of faults that keep the process from running, and of those that also stop its clock.
+    pub pauses: usize,
+    pub suspensions: usize,
+    /// The orchestrator's facts, for a pod.
+    pub facts: Option<watch::Sender<raft::Platform>>,
+    /// The error with which the last process has exited, until another has run for a while.
+    pub exit_error: Option<String>,
+    running: Option<Running>,
+    variables: BTreeMap<&'static str, String>,
+    start_at: Duration,
+    restart_pause: Duration,
+}
+
+struct Running {
+    process: Process,
+    lifecycle: Arc<Lifecycle>,
+    main: JoinHandle<Exit>,
+    started_at: Duration,
+    kill_at: Option<Duration>,
+}
+
+enum Exit {
+    Success,
+    Failure(String),
+    /// The process executes itself again, with these variables.
+    Exec([(&'static str, Option<String>); 2]),
+}
+
+impl Server {
+    pub fn new(label: String, name: String, role: Role, hardware: Hardware) -> Self {
+        Self {
+            label,
+            name,
+            role,
+            hardware,
+            outages: 0,
+            pauses: 0,
+            suspensions: 0,
+            facts: None,
+            exit_error: None,
+            running: None,
+            variables: BTreeMap::new(),
+            start_at: clock::now() + clock::seconds_between(0.0, 2.0),
+            restart_pause: RESTART_PAUSE_MIN,
+        }
+    }
+
+    /// Relative, so that messages do not depend on where the simulation runs.
+    pub fn data_dir(&self) -> PathBuf {
+        PathBuf::from(&self.label)
+    }
+
+    /// Whether the service manager would start the process now.
+    pub fn is_due(&self) -> bool {
+        self.running.is_none()
+            && self.role != Role::Retired
+            && self.outages == 0
+            && clock::now() >= self.start_at
+    }
+
+    /// Starts `quorate` with these arguments.
+    pub fn start(&mut self, args: &[String]) {
+        trace::set_source(&self.label);
+        self.hardware.network.lock().interface(self.hardware.id).is_up = true;
+        let no_file = |_: &_| Err(std::io::ErrorKind::NotFound.into());
+        let config = match agent::cli::parse(args, &[], &no_file) {
+            Ok(Request::Start(config)) => *config,
+            Ok(_) => unreachable!("the arguments start a member"),
+            Err(error) => panic!("{error}: {args:?}"),
+        };
+        let process = Process::new(self.hardware.clone(), std::mem::take(&mut self.variables));
+        let timers = settings::timers(&config);
+        let (lifecycle, life) = process.enter(|| {
+            let supervisor = config.boot.is_on.then(|| self.supervisor(&config));
+            member::live(config, supervisor)
+        });
+        let main = process.spawn(async move {
+            let began = Instant::now();
+            match life.await.map_err(anyhow::Error::downcast::<Restart>) {
+                Ok(()) => Exit::Success,
+                Err(Ok(restart)) => Exit::Exec(restart.variables(began.elapsed(), timers)),
+                Err(Err(error)) => Exit::Failure(format!("{error:#}")),
+            }
+        });
+        self.running =
+            Some(Running { process, lifecycle, main, started_at: clock::now(), kill_at: None });
+    }
+
+    fn supervisor(&self, config: &agent::config::Config) -> Arc<dyn Supervisor> {
+        let boot = Boot::open(config).expect("the settings name no external source");
+        match &self.facts {
+            Some(facts) => {
+                Arc::new(Pod { name: self.name.clone(), boot, facts: facts.subscribe() })
+            }
+            None => Arc::new(boot),
+        }
+    }
+
+    /// Runs the process for one tick, and handles its exit.
+    pub fn tick(&mut self) {
+        let Some(running) = &mut self.running else { return };
+        if running.kill_at.is_some_and(|at| clock::now() >= at) {
+            trace::note(format!("{} is killed after its grace period", self.label));
+            return self.kill();
+        }
+        if self.pauses > 0 {
+            if self.suspensions == 0 {
+                running.process.skip_tick();
+            }
+            return;
+        }
+        trace::set_source(&self.label);
+        running.process.tick();
+        if clock::now() - running.started_at > RESTART_PAUSE_MAX {
+            (self.restart_pause, self.exit_error) = (RESTART_PAUSE_MIN, None);
+        }
+        if running.main.is_finished() {
+            let exit = (&mut running.main).now_or_never().and_then(Result::ok);
+            self.exited(exit.expect("a panic ends the run"));
+        }
+    }
+
+    fn exited(&mut self, exit: Exit) {
+        self.kill();
+        match exit {
+            Exit::Exec(variables) => {
+                trace::count("process restarts itself");
+                self.variables = variables
+                    .into_iter()
+                    .filter_map(|(name, value)| Some((name, value?)))
+                    .collect();
+                self.start_at = clock::now();
+            }
+            Exit::Success => trace::note(format!("{} exits", self.label)),
+            Exit::Failure(error) => {
+                trace::count("process exits with an error");
+                trace::note(format!("{} exits: {error}", self.label));
+                self.exit_error = Some(error);
+                self.restart_pause = (2 * self.restart_pause).min(RESTART_PAUSE_MAX);
+            }
+        }
+    }
+
+    /// Sends SIGTERM, and SIGKILL after the grace period.
+    pub fn terminate(&mut self) {
+        if let Some(running) = self.running.as_mut().filter(|it| it.kill_at.is_none()) {
+            running.process.terminate();
+            running.kill_at = Some(clock::now() + GRACE_PERIOD);
+        }
+    }
+
+    pub fn kill(&mut self) {
+        self.end_process(false);
+    }
+
+    /// The machine stays off the network until the process starts again.
+    pub fn cut_power(&mut self) {
+        self.hardware.network.lock().power_off(self.hardware.id);
+        self.end_process(true);
+    }
+
+    fn end_process(&mut self, loses_power: bool) {
+        self.variables.clear();
+        let Some(Running { process, lifecycle, main, .. }) = self.running.take() else { return };
+        self.hardware.disk.close_all(loses_power);
+        let image = self.image();
+        trace::set_source(&self.label);
+        process.kill((lifecycle, main));
+        image.write_to(&self.data_dir());
+        self.start_at = clock::now() + self.restart_pause;
+    }
+
+    /// What a snapshot of the volume would hold.
+    pub fn image(&self) -> Image {
+        Image::of(&self.data_dir())
+    }
+
+    /// Kills the process and replaces the content of its disk.
+    pub fn replace_disk(&mut self, image: &Image) {
+        self.kill();
+        image.write_to(&self.data_dir());
+    }
+
+    /// Looks at the process, as `quorate admin status` does.
+    pub fn inspect<T>(&self, read: impl FnOnce(&Lifecycle) -> T) -> Option<T> {
+        let running = self.running.as_ref()?;
+        Some(running.process.enter(|| read(&running.lifecycle)))
+    }
+
+    pub fn with_member<T>(&self, read: impl FnOnce(&Member) -> T) -> Option<T> {
+        self.inspect(|lifecycle| lifecycle.member().map(|member| read(&member)))?
+    }
+
+    pub fn state(&self) -> Option<State> {
+        self.inspect(|lifecycle| lifecycle.stage().state)
+    }
+
+    /// Runs an operator's command in the process, as the admin socket does. Returns false if no process runs.
+    pub fn command<F: Future<Output = ()> + 'static>(
+        &self,
+        command: impl FnOnce(Arc<Lifecycle>) -> F,
+    ) -> bool {
+        self.running.as_ref().map(|it| it.process.spawn(command(it.lifecycle.clone()))).is_some()
+    }
+}

@@ -1,0 +1,98 @@
+//! How a cluster is deployed and configured.
+
+use std::fmt;
+
+use rand::seq::IndexedRandom;
+
+/// What tells the members which of them should exist.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Platform {
+    /// Nothing: an operator starts members and tells them to leave.
+    Hosts,
+    /// `--cluster-size`.
+    FixedSize,
+    /// An orchestrator that names the desired, existing and ready pods, as Kubernetes does.
+    Pods,
+}
+
+#[derive(Clone, Debug)]
+pub struct Setup {
+    /// The number of initial members.
+    pub size: usize,
+    /// `quorate boot` instead of etcd's flags alone. The next three settings need it.
+    pub is_self_healing: bool,
+    pub platform: Platform,
+    pub has_witness: bool,
+    /// `--quorum-loss-policy auto`.
+    pub recovers_automatically: bool,
+    /// Peer URLs have host names instead of IP addresses.
+    pub uses_names: bool,
+    /// How many of the members the file of seeds names.
+    pub seeds_max: usize,
+    pub snapshot_count: u32,
+    pub snapshot_catchup_entries: u32,
+    pub batch_interval_ms: u32,
+}
+
+impl Setup {
+    /// Self-healing members with host names, and a raft log that is purged often.
+    pub fn of_size(size: usize) -> Self {
+        Self {
+            size,
+            is_self_healing: true,
+            platform: Platform::FixedSize,
+            has_witness: false,
+            recovers_automatically: false,
+            uses_names: true,
+            seeds_max: usize::MAX,
+            snapshot_count: 100,
+            snapshot_catchup_entries: 20,
+            batch_interval_ms: 100,
+        }
+    }
+
+    pub fn random() -> Self {
+        let is_self_healing = rand::random_bool(0.85);
+        let platforms = [Platform::Hosts, Platform::FixedSize, Platform::Pods];
+        let platform = if is_self_healing { pick(&platforms) } else { Platform::Hosts };
+        Self {
+            size: pick(&[1, 2, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 4, 4, 5, 5, 5, 6, 7]),
+            is_self_healing,
+            platform,
+            has_witness: is_self_healing && rand::random_bool(0.5),
+            recovers_automatically: is_self_healing && rand::random_bool(0.4),
+            uses_names: platform == Platform::Pods || rand::random_bool(0.3),
+            seeds_max: usize::MAX,
+            snapshot_count: pick(&[30, 200, 100_000]),
+            snapshot_catchup_entries: pick(&[5, 100]),
+            batch_interval_ms: pick(&[100, 1000, 3000]),
+        }
+    }
+}
+
+impl fmt::Display for Setup {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mode = if self.is_self_healing { "self-healing" } else { "plain" };
+        write!(f, "{} {mode} members on {:?}", self.size, self.platform)?;
+        let options = [
+            (self.has_witness, "a witness"),
+            (self.recovers_automatically, "automatic recovery"),
+            (self.uses_names, "host names"),
+        ];
+        options
+            .iter()
+            .filter(|(is_on, _)| *is_on)
+            .try_for_each(|(_, name)| write!(f, ", {name}"))?;
+        write!(f, ", a snapshot every {} entries", self.snapshot_count)
+    }
+}
+
+/// One of `choices`, at random.
+pub fn pick<T: Clone>(choices: &[T]) -> T {
+    choices.choose(&mut rand::rng()).expect("there is a choice").clone()
+}
+
+/// The number of voters that form a quorum.
+pub fn quorum(voters: usize) -> usize {
+    voters / 2 + 1
+}

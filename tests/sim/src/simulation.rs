@@ -1,0 +1,268 @@
+//! A cluster with its clients and the faults in effect, advanced tick by tick.
+
+use std::time::Duration;
+
+use futures::FutureExt;
+
+use crate::clients::Clients;
+use crate::cluster::Cluster;
+use crate::damage::{Conditions, Damage};
+use crate::faults::{Fault, Repair};
+use crate::machine::clock::{self, TICK};
+use crate::machine::network::MachineId;
+use crate::server::Role;
+use crate::setup::Setup;
+use crate::{health, operator, trace};
+
+/// How often the members' status is read, and how often the operator acts.
+const OBSERVE_EVERY_MS: u128 = 100;
+const OPERATE_EVERY_MS: u128 = 2000;
+
+/// The cluster counts as healthy once it has been so for this long.
+const STEADY: Duration = Duration::from_secs(3);
+
+/// The effects of a fault, such as a member that lags, last this long after its end.
+const AFTERMATH: Duration = Duration::from_secs(10);
+
+/// How long the cluster may take to heal once no fault is in effect.
+const HEALING_MAX: Duration = Duration::from_secs(400);
+
+/// Where an operator may be needed: how long the cluster is left alone first, and the pause between attempts.
+const OPERATOR_DELAY: Duration = Duration::from_secs(60);
+const OPERATOR_PAUSE: Duration = Duration::from_secs(20);
+
+/// After this long, a cluster that asks for an operator is no longer expected to heal.
+const WAITING_MAX: Duration = Duration::from_secs(160);
+
+/// How long the last leases take to expire and the members to apply the last entries.
+const SETTLING_MAX: Duration = Duration::from_secs(20);
+
+pub struct Simulation {
+    pub cluster: Cluster,
+    pub clients: Clients,
+    pub damage: Damage,
+    active: Vec<ActiveFault>,
+    /// When a fault other than a lying disk last began or ended.
+    disturbed_at: Duration,
+    healthy_since: Option<Duration>,
+}
+
+struct ActiveFault {
+    fault: Fault,
+    until: Duration,
+    repair: Repair,
+}
+
+/// How a run ends without a failure.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Ending {
+    Healed,
+    /// The faults exceeded what the cluster can repair, and it says so.
+    WaitsForOperator,
+}
+
+impl Simulation {
+    /// The simulation lasts as long as its process: a simulated process cannot simply be dropped.
+    pub fn start(setup: Setup) -> &'static mut Self {
+        trace::note(setup.to_string());
+        let cluster = Cluster::new(setup);
+        let clients = Clients::start(&cluster);
+        Box::leak(Box::new(Self {
+            cluster,
+            clients,
+            damage: Damage::default(),
+            active: Vec::new(),
+            disturbed_at: Duration::ZERO,
+            healthy_since: None,
+        }))
+    }
+
+    /// Starts a fault that ends after `duration`, or with [`Self::end_faults`].
+    pub fn inject(&mut self, fault: Fault, duration: Duration) {
+        trace::count(format!("fault {}", fault.kind()));
+        trace::note(format!("fault begins: {fault:?}"));
+        let known = self.cluster.servers.len();
+        let repair = fault.clone().inject(&mut self.cluster, &mut self.damage);
+        let mut record = self.clients.record();
+        match &fault {
+            Fault::WipeDisk(ids) => ids.iter().for_each(|id| record.raise_floor(*id)),
+            Fault::ScaleOut(_) => {
+                (known..self.cluster.servers.len()).for_each(|id| record.raise_floor(id))
+            }
+            _ => {}
+        }
+        drop(record);
+        self.note_change(&fault);
+        self.active.push(ActiveFault {
+            fault,
+            until: clock::now().saturating_add(duration),
+            repair,
+        });
+        self.clients.follow(&self.cluster);
+    }
+
+    /// Whether `fault` can begin now. A swap is undone by swapping again, so its disks must stay as they are.
+    pub fn admits(&self, fault: &Fault) -> bool {
+        let changes_disks = |fault: &Fault| {
+            use Fault::*;
+            matches!(
+                fault,
+                WipeDisk(_)
+                    | RollBackDisk(_)
+                    | CopyDisk(_)
+                    | SwapDisks(..)
+                    | FlipBit(_)
+                    | RemoveMember(_)
+                    | ScaleIn(_)
+            )
+        };
+        let conflict = |one: &Fault, other: &Fault| {
+            matches!(one, Fault::SwapDisks(..)) && changes_disks(other)
+        };
+        !self.active.iter().any(|it| conflict(&it.fault, fault) || conflict(fault, &it.fault))
+    }
+
+    pub fn end_faults(&mut self) {
+        self.end_faults_due(Duration::MAX);
+    }
+
+    pub fn run_for(&mut self, duration: Duration) {
+        self.run_until(duration, |_| false);
+    }
+
+    /// Returns whether `is_done` became true within `limit`.
+    pub fn run_until(&mut self, limit: Duration, mut is_done: impl FnMut(&Self) -> bool) -> bool {
+        let deadline = clock::now() + limit;
+        while !is_done(self) {
+            if clock::now() >= deadline {
+                return false;
+            }
+            self.tick();
+        }
+        true
+    }
+
+    pub fn is_healthy(&self) -> bool {
+        self.healthy_since.is_some_and(|since| clock::now() - since >= STEADY)
+    }
+
+    /// Ends all faults, lets the cluster heal, and checks every promise.
+    pub fn finish(&mut self) -> Result<Ending, String> {
+        self.end_faults();
+        let ending = self.heal();
+        if ending == Ok(Ending::Healed) {
+            self.cluster.members().into_iter().try_for_each(|id| self.read_all(id))?;
+        }
+        self.clients.set_read_only(true);
+        self.run_for(STEADY);
+        self.run_until(SETTLING_MAX, |it| {
+            is_multiple(OBSERVE_EVERY_MS) && health::compare_data(&it.cluster).is_ok()
+        });
+        self.clients.record().check(&self.damage)?;
+        health::compare_data(&self.cluster)?;
+        ending
+    }
+
+    fn heal(&mut self) -> Result<Ending, String> {
+        let began = clock::now();
+        let is_healed = |it: &Self| {
+            it.is_healthy() && it.clients.record().last_acknowledged_at + STEADY > clock::now()
+        };
+        while !self.run_until(OPERATOR_PAUSE, is_healed) {
+            let elapsed = clock::now() - began;
+            let waits = health::waits(&self.cluster);
+            let has_refusal = self
+                .cluster
+                .servers
+                .iter()
+                .any(|it| it.role == Role::Member && it.exit_error.is_some());
+            if self.damage.may_need_operator
+                && elapsed >= WAITING_MAX
+                && (has_refusal || !waits.is_empty())
+            {
+                waits.iter().for_each(|(kind, _)| trace::count(format!("wait {kind}")));
+                return Ok(Ending::WaitsForOperator);
+            }
+            if elapsed >= HEALING_MAX {
+                let cause =
+                    health::check(&self.cluster).err().unwrap_or("no write succeeds".to_owned());
+                return Err(format!(
+                    "the cluster has not healed {HEALING_MAX:?} after the last fault: {cause}"
+                ));
+            }
+            if self.damage.may_need_operator && elapsed >= OPERATOR_DELAY {
+                operator::follow_advice(&self.cluster);
+            }
+        }
+        Ok(Ending::Healed)
+    }
+
+    /// Reads every key from one server.
+    pub fn read_all(&mut self, server: MachineId) -> Result<(), String> {
+        let mut reading = self.clients.read_all(server);
+        self.run_until(SETTLING_MAX, |_| reading.is_finished());
+        match (&mut reading).now_or_never() {
+            Some(Ok(Ok(()))) => Ok(()),
+            outcome => {
+                Err(format!("the healed member on server {server} cannot be read: {outcome:?}"))
+            }
+        }
+    }
+
+    fn tick(&mut self) {
+        self.clients.tick();
+        self.cluster.tick();
+        clock::advance();
+        self.end_faults_due(clock::now());
+        if is_multiple(OBSERVE_EVERY_MS) {
+            self.observe();
+        }
+        if is_multiple(OPERATE_EVERY_MS) {
+            operator::continue_scale_in(&mut self.cluster, &mut self.damage);
+            self.clients.follow(&self.cluster);
+        }
+    }
+
+    fn observe(&mut self) {
+        let is_healthy = health::check(&self.cluster).is_ok();
+        self.healthy_since = is_healthy.then(|| self.healthy_since.unwrap_or(clock::now()));
+        let is_settled = clock::now() >= self.disturbed_at + AFTERMATH;
+        let mut faults = self.active.iter().map(|it| &it.fault);
+        let conditions = Conditions {
+            is_calm: is_settled && faults.clone().all(is_silent),
+            is_network_prompt: !faults.any(|it| matches!(it, Fault::Delay(..) | Fault::DnsDown)),
+        };
+        let is_healthy = self.is_healthy();
+        self.damage.observe(&self.cluster, conditions, is_healthy);
+    }
+
+    fn end_faults_due(&mut self, now: Duration) {
+        while let Some(at) = self.active.iter().position(|fault| fault.until <= now) {
+            let ActiveFault { fault, repair, .. } = self.active.remove(at);
+            trace::note(format!("fault ends: {fault:?}"));
+            repair(&mut self.cluster, &mut self.damage);
+            if let Fault::RollBackDisk(id) = fault {
+                self.clients.record().clear_floor(id);
+            }
+            self.note_change(&fault);
+            self.clients.follow(&self.cluster);
+        }
+    }
+
+    fn note_change(&mut self, fault: &Fault) {
+        self.healthy_since = None;
+        if !is_silent(fault) {
+            self.disturbed_at = clock::now();
+        }
+    }
+}
+
+/// The faults that give a member a disk which looks valid and is not the current one.
+fn is_silent(fault: &Fault) -> bool {
+    matches!(fault, Fault::RollBackDisk(_) | Fault::FlipBit(_) | Fault::CopyDisk(_))
+}
+
+fn is_multiple(period_ms: u128) -> bool {
+    const { assert!(OBSERVE_EVERY_MS.is_multiple_of(TICK.as_millis())) };
+    clock::now().as_millis().is_multiple_of(period_ms)
+}
