@@ -10,7 +10,7 @@ use crate::damage::{Conditions, Damage};
 use crate::faults::{Fault, Repair};
 use crate::machine::clock::{self, TICK};
 use crate::machine::network::MachineId;
-use crate::server::Role;
+use crate::server::{Role, Server};
 use crate::setup::Setup;
 use crate::{health, operator, trace};
 
@@ -23,6 +23,12 @@ const STEADY: Duration = Duration::from_secs(3);
 
 /// The effects of a fault, such as a member that lags, last this long after its end.
 const AFTERMATH: Duration = Duration::from_secs(10);
+
+/// How long writes may fail while all members run and only harmless faults are in effect.
+const STALL_MAX: Duration = Duration::from_secs(25);
+
+/// The longest fsync that counts as harmless.
+const HARMLESS_SYNC_MAX: Duration = Duration::from_millis(700);
 
 /// How long the cluster may take to heal once no fault is in effect.
 const HEALING_MAX: Duration = Duration::from_secs(400);
@@ -45,6 +51,8 @@ pub struct Simulation {
     /// When a fault other than a lying disk last began or ended.
     disturbed_at: Duration,
     healthy_since: Option<Duration>,
+    /// When failing writes last had an excuse.
+    excused_at: Duration,
 }
 
 struct ActiveFault {
@@ -74,6 +82,7 @@ impl Simulation {
             active: Vec::new(),
             disturbed_at: Duration::ZERO,
             healthy_since: None,
+            excused_at: Duration::ZERO,
         }))
     }
 
@@ -234,6 +243,26 @@ impl Simulation {
         };
         let is_healthy = self.is_healthy();
         self.damage.observe(&self.cluster, conditions, is_healthy);
+        self.check_availability();
+    }
+
+    fn check_availability(&mut self) {
+        let runs = |server: &Server| {
+            server.role == Role::Retired
+                || server.role == Role::Member && server.with_member(|_| ()).is_some()
+        };
+        let is_able = self.damage.is_whole()
+            && !self.damage.may_need_operator
+            && self.cluster.servers.iter().all(runs)
+            && self.active.iter().all(|it| is_harmless(&it.fault));
+        let mut record = self.clients.record();
+        if !is_able || self.clients.is_read_only() {
+            self.excused_at = clock::now();
+        } else if clock::now() > self.excused_at.max(record.last_acknowledged_at) + STALL_MAX {
+            record.violation(format!(
+                "no write has succeeded for {STALL_MAX:?} although all members run"
+            ));
+        }
     }
 
     fn end_faults_due(&mut self, now: Duration) {
@@ -260,6 +289,18 @@ impl Simulation {
 /// The faults that give a member a disk which looks valid and is not the current one.
 fn is_silent(fault: &Fault) -> bool {
     matches!(fault, Fault::RollBackDisk(_) | Fault::FlipBit(_) | Fault::CopyDisk(_))
+}
+
+/// The faults that must not keep a cluster from accepting writes. Some act only when they begin.
+fn is_harmless(fault: &Fault) -> bool {
+    use Fault::*;
+    match fault {
+        SlowDisk(_, by) => *by <= HARMLESS_SYNC_MAX,
+        ClockJump(..) | WitnessDown | OrchestratorDown | ResetConnections(_) | MoveLeader(_) => {
+            true
+        }
+        _ => false,
+    }
 }
 
 fn is_multiple(period_ms: u128) -> bool {

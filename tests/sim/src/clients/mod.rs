@@ -82,6 +82,10 @@ impl Clients {
         self.shared.is_read_only.set(is_read_only);
     }
 
+    pub fn is_read_only(&self) -> bool {
+        self.shared.is_read_only.get()
+    }
+
     pub fn record(&self) -> std::cell::RefMut<'_, Record> {
         self.shared.record.borrow_mut()
     }
