@@ -3,6 +3,10 @@
 use client::audit::{AuditKey, AuditLine, KeyAction, OK};
 use client::printable::unescape;
 
+/// The gRPC codes after which a write may still have been applied. Locks and elections report a timeout as `Unknown`.
+const UNKNOWN_OUTCOMES: [&str; 5] =
+    ["Canceled", "DeadlineExceeded", "Unavailable", "Unknown", "Internal"];
+
 /// The flags of `audit` that select lines.
 #[derive(Debug, Default)]
 pub struct Query {
@@ -29,12 +33,10 @@ impl Query {
         if self.key.is_none() && !self.only_deletes {
             return Some(line);
         }
-        // After a timeout or a cancellation, the write may still have been applied.
-        let may_be_applied =
-            line.result == OK || !(line.is_refused || line.result.starts_with('4'));
+        let may_be_applied = may_be_applied(&line);
         line.keys.retain(|key| {
-            let deletes =
-                key.action == KeyAction::Delete && key.deleted != Some(0) && may_be_applied;
+            let deletes = key.action == KeyAction::Delete
+                && key.deleted.map_or(may_be_applied, |count| count > 0);
             (deletes || !self.only_deletes) && self.concerns(key)
         });
         (!line.keys.is_empty()).then_some(line)
@@ -54,6 +56,12 @@ impl Query {
             _ => start <= *asked && (*asked < end || may_begin_with(&end)),
         }
     }
+}
+
+fn may_be_applied(line: &AuditLine<'_>) -> bool {
+    let result = &*line.result;
+    let is_server_error = result.starts_with('5');
+    !line.is_refused && (result == OK || is_server_error || UNKNOWN_OUTCOMES.contains(&result))
 }
 
 #[cfg(test)]
@@ -104,7 +112,14 @@ mod tests {
         assert!(matches(deletion("k", "", Some(1))));
         assert!(matches(AuditLine { result: "Canceled".into(), ..deletion("k", "", None) }));
         assert!(!matches(deletion("k", "", Some(0))));
-        assert!(!matches(AuditLine { result: "404 Not Found".into(), ..deletion("k", "", None) }));
+        for result in ["404 Not Found", "InvalidArgument", "NotFound", "ResourceExhausted"] {
+            assert!(!matches(AuditLine { result: result.into(), ..deletion("k", "", None) }));
+        }
+        // The deletion was applied, and only its response failed.
+        assert!(matches(AuditLine {
+            result: "ResourceExhausted".into(),
+            ..deletion("k", "", Some(1))
+        }));
         assert!(!matches(AuditLine {
             result: "PermissionDenied".into(),
             is_refused: true,
