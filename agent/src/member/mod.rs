@@ -79,6 +79,8 @@ pub struct Member {
     pub snapshots: Arc<Semaphore>,
     /// Lets one scan for `quoratectl usage` run at a time; the next ones wait.
     pub usage_scans: Arc<Semaphore>,
+    /// Lets one report for `quoratectl top` run at a time. Separate from `long_reads`, whose load it must diagnose.
+    pub top_reports: Arc<Semaphore>,
     /// Records finished requests for `quoratectl top` and the audit log.
     pub recorder: Arc<request::RequestRecorder>,
     /// Rate-limits log lines about slow requests.
@@ -140,6 +142,7 @@ impl Member {
             long_reads: Arc::new(Semaphore::new(LONG_READS_MAX)),
             snapshots: Arc::new(Semaphore::new(SNAPSHOTS_MAX)),
             usage_scans: Arc::new(Semaphore::new(1)),
+            top_reports: Arc::new(Semaphore::new(1)),
             recorder: Arc::default(),
             slow_lines: Limiter::default(),
             leadership: node.leadership(),

@@ -20,18 +20,21 @@ pub use self::watches::{OpenWatches, WatchRegistration, WatchedKeys};
 use crate::member::request::{ClientIdentity, KeyExcerpt};
 use crate::member::watch::Hub;
 
-/// Threads beyond this number share shards.
-const SHARDS: usize = 16;
+/// A member has at least two connection threads, even on one core.
+const SHARDS_MIN: usize = 2;
+
+/// Bounds the memory. Threads beyond this number share shards.
+const SHARDS_MAX: usize = 128;
 
 const SLICE_MS: u64 = 10_000;
 
 /// A whole minute, and the slice in progress.
 const SLICES: usize = 7;
 
-static NEXT_SHARD: AtomicUsize = AtomicUsize::new(0);
+static NEXT_THREAD: AtomicUsize = AtomicUsize::new(0);
 
 thread_local! {
-    static SHARD: usize = NEXT_SHARD.fetch_add(1, Ordering::Relaxed) % SHARDS;
+    static THREAD: usize = NEXT_THREAD.fetch_add(1, Ordering::Relaxed);
 }
 
 /// The recent load of one member.
@@ -54,8 +57,10 @@ struct Slice {
 }
 
 impl Default for Traffic {
+    /// One shard for each connection thread, of which a member starts one per core.
     fn default() -> Self {
-        let shards = (0..SHARDS).map(|_| Shard::default()).collect();
+        let threads = host::processors();
+        let shards = (0..threads.clamp(SHARDS_MIN, SHARDS_MAX)).map(|_| Shard::default()).collect();
         Self { shards, hasher: RandomState::default(), started_ms: host::coarse_clock_ms() }
     }
 }
@@ -80,7 +85,7 @@ impl Traffic {
 
     fn record_at(&self, age_ms: u64, client: &ClientIdentity, key: Option<&[u8]>, load: Load) {
         let number = age_ms / SLICE_MS;
-        let mut slices = self.shards[SHARD.with(|shard| *shard)].0.lock();
+        let mut slices = self.shards[THREAD.with(|thread| *thread) % self.shards.len()].0.lock();
         let slice = &mut slices[(number % SLICES as u64) as usize];
         if slice.number != number {
             slice.number = number;

@@ -21,7 +21,7 @@ pub async fn top(member: &Member, caller: &Caller<'_>, raw: Bytes) -> Result<Fra
     let includes_v2 =
         !v2::auth::is_enabled(member) || v2_root(member, caller, &request.v2_login).await.is_some();
     let (recorder, hub) = (member.recorder.clone(), member.watchers.clone());
-    let permit = member.long_reads.clone().acquire_owned().await;
+    let permit = member.top_reports.clone().acquire_owned().await;
     let report = host::task::spawn_blocking(move || {
         let _permit = permit;
         Frame::encode(&recorder.traffic.report(&recorder.watches, &hub, includes_v2))

@@ -44,7 +44,11 @@ impl Watching {
             return Err(api::Error::TooManyRequests.into());
         }
         let wait = waiters.wait(&member.store, &path, recursive, since)?;
-        let watched = format!("{}{}", path.as_str(), if recursive { "/" } else { "" });
+        let watched = match super::before_hidden_name(path.as_str()) {
+            // `quoratectl top` must not show a hidden name.
+            Some(visible) => visible.to_owned(),
+            None => format!("{}{}", path.as_str(), if recursive { "/" } else { "" }),
+        };
         let _registration = member.recorder.watches.register(client, WatchedKeys::V2(watched));
         Ok(Self { member: member.clone(), principal, path, recursive, wait, _registration })
     }

@@ -100,6 +100,11 @@ async fn top_counts_errors_and_open_watches() {
         let prefix = top.prefixes.iter().find(|it| it.prefix.prefix == b"r/").expect("her prefix");
         [client.load, prefix.load].map(|load| (load.errors, load.watches))
     };
+    let long_reads = &world.member.long_reads;
+    let all = u32::try_from(long_reads.available_permits()).expect("a few");
+    let busy = long_reads.acquire_many(all).await.expect("open");
+    let _: TopResponse = root.call(Method::Top, &TopRequest::default()).await.expect("no wait");
+    drop(busy);
     alice.put("r/1").await.expect_err("read-only");
     let mut stream = alice.watch().await;
     for key in ["r/1", "r/2"] {
