@@ -8,6 +8,7 @@ use api::Error;
 use store::{LeaseId, Op};
 
 use crate::member::Member;
+use crate::member::audit::planned_revocations;
 use crate::member::lessor::CheckpointSettings;
 
 /// Leases revoked by one entry of the log: many that end together make few entries.
@@ -108,9 +109,11 @@ pub async fn run(member: Arc<Member>) {
 /// Revokes leases that this member found expired as the leader of `term`. A later leader may have renewed them,
 /// so the revocation enters the log in that term or not at all.
 async fn revoke(member: &Member, term: u64, expired: Vec<LeaseId>) -> Result<(), Error> {
-    let revoked = member.node.propose_as_leader(Op::LeaseRevoke(expired), term).await;
-    if let Some(audit) = &member.recorder.audit {
-        audit.leases_expired(&revoked);
+    let audit = member.recorder.audit.as_ref();
+    let planned = audit.map(|_| member.store.read(|store| planned_revocations(store, &expired)));
+    let mut revoked = member.node.propose_as_leader(Op::LeaseRevoke(expired), term).await;
+    if let Some((audit, planned)) = audit.zip(planned) {
+        audit.leases_expired(planned, &mut revoked);
     }
     if !leads_in(member, term) {
         member.lessor.demote_from(term);

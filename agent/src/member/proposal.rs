@@ -1,7 +1,7 @@
 //! The one path from a client's command into the raft log: quota, retries and the audit trail.
 
 use api::Error;
-use store::{Command, Outcome};
+use store::{Command, Op, Outcome};
 
 use super::auth::Access;
 use super::{Member, quota};
@@ -65,6 +65,9 @@ impl Member {
         mut command: Command,
     ) -> Outcome {
         quota::admit(self, command.op()).await?;
+        if let (Some(trail), Op::LeaseRevoke(leases)) = (access.trail(), command.op()) {
+            self.store.read(|store| trail.revoking(store, leases));
+        }
         for _ in 0..RENEWALS_MAX {
             let kept =
                 (access.can_be_renewed() || access.trail().is_some()).then(|| command.clone());
@@ -73,9 +76,9 @@ impl Member {
                     access.check_not_revoked(self)?;
                     command = self.command_of(access, refused.op().clone())?;
                 }
-                (outcome, kept) => {
+                (mut outcome, kept) => {
                     if let (Some(trail), Some(command), Ok(reply)) =
-                        (access.trail(), kept, &outcome)
+                        (access.trail(), kept, &mut outcome)
                     {
                         trail.applied(command.op(), reply);
                     }

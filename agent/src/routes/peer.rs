@@ -64,7 +64,13 @@ impl AgentHooks {
     fn audit(&self, changes: &[Change]) {
         let may_be_logged = |change: &&Change| match change {
             Change::V2(applied) => applied.event.action == Action::Expire,
-            other => matches!(other, Change::MemberAttributes(_) | Change::MemberRemoved(_)),
+            other => matches!(
+                other,
+                Change::MemberAttributes(_)
+                    | Change::MemberRemoved(_)
+                    | Change::AlarmRaised(_)
+                    | Change::AlarmCleared(_)
+            ),
         };
         for change in changes.iter().filter(may_be_logged) {
             if let Some(member) = self.member.get().and_then(Weak::upgrade)

@@ -163,6 +163,11 @@ impl Store {
         self.leases.info(id)
     }
 
+    /// The keys of a lease in order, without a copy; none if the lease does not exist.
+    pub fn lease_keys(&self, id: LeaseId) -> impl Iterator<Item = &[u8]> {
+        self.leases.keys(id)
+    }
+
     /// Every lease with its time to live in seconds, in order of id.
     pub fn leases(&self) -> Vec<(LeaseId, i64)> {
         self.leases.all()

@@ -6,18 +6,30 @@ use api::etcdserverpb::{DeleteRangeRequest, TxnRequest, TxnResponse};
 use bytes::Bytes;
 use client::audit::KeyAction;
 use parking_lot::Mutex;
-use store::{Op, Reply, RevokedLease};
+use store::{LeaseId, Op, Reply, RevokedLease, Store};
 
 use super::event::{AuditClass, AuditEvent, KeyOperation};
+use super::line::KEY_BYTES_MAX;
+
+/// The keys that are copied under the store's lock before one command revokes leases.
+const PLANNED_KEYS_MAX: usize = 1024;
 
 /// Collects the effects of a request's commands. A lock, for example, may grant a lease and then write a key.
 #[derive(Debug, Default)]
-pub struct WriteTrail(Mutex<Option<AuditEvent>>);
+pub struct WriteTrail {
+    applied: Mutex<Option<AuditEvent>>,
+    planned: Mutex<Option<AuditEvent>>,
+}
 
 impl WriteTrail {
-    /// Notes a command that was applied.
-    pub fn applied(&self, op: &Op, reply: &Reply) {
-        let mut event = self.0.lock();
+    /// Notes the keys of a lease that the request is about to revoke, since its message does not name them.
+    pub fn revoking(&self, store: &Store, leases: &[LeaseId]) {
+        *self.planned.lock() = planned_revocations(store, leases).pop();
+    }
+
+    /// Notes a command that was applied. Takes the keys of revoked leases out of `reply`.
+    pub fn applied(&self, op: &Op, reply: &mut Reply) {
+        let mut event = self.applied.lock();
         let event = event.get_or_insert_with(|| AuditEvent {
             class: AuditClass::Write,
             ..AuditEvent::default()
@@ -55,7 +67,7 @@ impl WriteTrail {
                 response.header
             }
             (_, Reply::LeaseRevoke(response, leases)) => {
-                leases.iter().for_each(|lease| add_revocation(event, lease));
+                leases.iter_mut().for_each(|lease| add_revocation(event, lease));
                 response.header
             }
             _ => None,
@@ -63,21 +75,40 @@ impl WriteTrail {
         event.revision = header.map(|header| header.revision);
     }
 
-    /// The effects so far; `None` if no command was applied.
-    pub(super) fn take(&self) -> Option<AuditEvent> {
-        self.0.lock().take()
+    /// The effects so far, or else the revocation that may have been applied; `None` if there is neither.
+    pub(super) fn take(&self, is_outcome_unknown: bool) -> Option<AuditEvent> {
+        let applied = self.applied.lock().take();
+        applied.or_else(|| self.planned.lock().take().filter(|_| is_outcome_unknown))
     }
 }
 
-/// Adds a lease and the keys that were deleted with it.
-pub(super) fn add_revocation(event: &mut AuditEvent, lease: &RevokedLease) {
+/// Adds a lease, and moves the keys that were deleted with it to the event.
+pub(super) fn add_revocation(event: &mut AuditEvent, lease: &mut RevokedLease) {
     event.add_target("lease", format_args!("{:016x}", lease.id.0));
-    event.keys.extend(lease.keys.iter().map(|key| KeyOperation {
-        action: KeyAction::Delete,
-        key: Bytes::copy_from_slice(key),
-        range_end: Bytes::new(),
-        deleted: Some(1),
-    }));
+    event.revoked_keys.push(std::mem::take(&mut lease.keys));
+}
+
+/// One event for each lease, with its current keys, for a revocation whose outcome turns out to be unknown. Call it
+/// before the proposal: afterwards the keys may be gone.
+pub fn planned_revocations(store: &Store, leases: &[LeaseId]) -> Vec<AuditEvent> {
+    let mut keys_left = PLANNED_KEYS_MAX;
+    let plan = |&lease: &LeaseId| {
+        let mut event = AuditEvent { class: AuditClass::Write, ..AuditEvent::default() };
+        event.add_target("lease", format_args!("{:016x}", lease.0));
+        let mut keys = store.lease_keys(lease);
+        for key in keys.by_ref().take(keys_left) {
+            // The extra byte makes the line mark the key as truncated.
+            let kept = Bytes::copy_from_slice(&key[..key.len().min(KEY_BYTES_MAX + 1)]);
+            event.add_keys(KeyAction::Delete, kept, Bytes::new());
+        }
+        keys_left -= event.keys.len();
+        if keys.next().is_some() {
+            event.has_unnamed_keys = true;
+            event.add_target("more keys than", event.keys.len());
+        }
+        event
+    };
+    leases.iter().map(plan).collect()
 }
 
 fn add_deletion(event: &mut AuditEvent, request: &DeleteRangeRequest, deleted: i64) {

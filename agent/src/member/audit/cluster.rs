@@ -1,25 +1,66 @@
-//! Audit lines for changes that no client requested. The leader writes them.
+//! Audit lines for changes that no client requested. The member that proposes the change writes the line, or else the
+//! leader.
 
+use bytes::Bytes;
 use client::audit::KeyAction;
 use store::v2::Action;
-use store::{Change, Outcome, Reply};
+use store::{AuthOp, Change, Op, Outcome, Reply};
 
 use super::event::{AuditClass, AuditEvent};
-use super::{AuditLog, applied};
+use super::{AuditLog, WriteTrail, applied};
 use crate::member::request::{ClientIdentity, RequestResult};
 
+const LEASE_EXPIRE: &str = "LeaseExpire";
+
 impl AuditLog {
-    /// Logs each lease that the leader has revoked because it expired, with the keys that were deleted.
-    pub fn leases_expired(&self, outcome: &Outcome) {
-        let Ok(Reply::LeaseRevoke(_, leases)) = outcome else { return };
-        for lease in leases {
-            let mut event = event(AuditClass::Write, Some(lease.revision));
-            applied::add_revocation(&mut event, lease);
-            self.write_own("LeaseExpire", event);
+    /// Logs each lease that the leader has revoked because it expired, and takes the deleted keys out of `outcome`. If
+    /// the outcome is unknown, logs `planned`, the result of [`applied::planned_revocations`].
+    pub fn leases_expired(&self, planned: Vec<AuditEvent>, outcome: &mut Outcome) {
+        let client = ClientIdentity::cluster();
+        if let Ok(Reply::LeaseRevoke(_, leases)) = outcome {
+            let events = leases.iter_mut().map(|lease| {
+                let mut event = event(AuditClass::Write, Some(lease.revision));
+                applied::add_revocation(&mut event, lease);
+                event
+            });
+            self.write_applied(&client, LEASE_EXPIRE, events.collect::<Vec<_>>());
+            return;
+        }
+        let result = RequestResult::of_command(&*outcome);
+        if result.is_outcome_unknown() {
+            for event in planned {
+                self.write(&client, LEASE_EXPIRE, event, result);
+            }
         }
     }
 
-    /// Logs an expired v2 node, a member that has started, or a member that was removed. Ignores other changes.
+    /// Logs the command that removes `key` after a lock or campaign request has failed or was canceled.
+    pub fn waiter_removed(&self, key: Bytes, removal: &Op, outcome: &mut Outcome) {
+        let trail = WriteTrail::default();
+        if let Ok(reply) = outcome {
+            trail.applied(removal, reply);
+        }
+        let event = trail.take(false).unwrap_or_else(|| {
+            let mut event = event(AuditClass::Write, None);
+            event.add_keys(KeyAction::Delete, key, Bytes::new());
+            event
+        });
+        let result = RequestResult::of_command(&*outcome);
+        self.write(&ClientIdentity::cluster(), "LockCleanup", event, result);
+    }
+
+    /// Logs a change that `ETCD_ROOT_PASSWORD` has caused, unless it was rejected.
+    pub fn root_bootstrapped(&self, change: &AuthOp, outcome: &Outcome) {
+        let result = RequestResult::of_command(outcome);
+        if result.is_ok() || result.is_outcome_unknown() {
+            let mut event = event(AuditClass::Administration, None);
+            event.add_auth_change(change);
+            self.write(&ClientIdentity::cluster(), "RootPasswordBootstrap", event, result);
+        }
+    }
+
+    /// Logs an expired v2 node, a raised or cleared alarm, and a member that has started or was removed. Ignores other
+    /// changes.
     pub fn changed(&self, change: &Change) {
         match change {
             Change::V2(applied) if applied.event.action == Action::Expire => {
@@ -38,6 +79,13 @@ impl AuditLog {
                 let mut event = event(AuditClass::Administration, None);
                 event.add_target("member", format_args!("{:x}", member.0));
                 self.write_own("MemberRemoved", event);
+            }
+            Change::AlarmRaised(alarm) | Change::AlarmCleared(alarm) => {
+                let mut event = event(AuditClass::Administration, None);
+                event.add_target("alarm", alarm.alarm().as_str_name());
+                event.add_target("member", format_args!("{:x}", alarm.member_id));
+                let is_raised = matches!(change, Change::AlarmRaised(_));
+                self.write_own(if is_raised { "AlarmRaised" } else { "AlarmCleared" }, event);
             }
             _ => {}
         }

@@ -1,5 +1,6 @@
 //! What an audit line says about a request, apart from its caller and its result.
 
+use std::collections::BTreeSet;
 use std::fmt::{Display, Write};
 
 use bytes::Bytes;
@@ -34,6 +35,10 @@ pub struct AuditEvent {
     pub target: String,
     /// The keys and ranges concerned.
     pub keys: Vec<KeyOperation>,
+    /// The keys of revoked leases, as the store returned them. They join `keys` only on the thread that encodes them.
+    pub revoked_keys: Vec<BTreeSet<Box<[u8]>>>,
+    /// More keys are concerned than `keys` names, so the prefix filter must keep the event.
+    pub has_unnamed_keys: bool,
     /// The revision or v2 index after the write, if the write was applied.
     pub revision: Option<i64>,
 }
@@ -164,6 +169,24 @@ impl AuditEvent {
     /// Adds an operation on a key or range.
     pub fn add_keys(&mut self, action: KeyAction, key: Bytes, range_end: Bytes) {
         self.keys.push(KeyOperation { action, key, range_end, deleted: None });
+    }
+
+    pub(super) fn concerns_keys(&self) -> bool {
+        !self.keys.is_empty() || self.revoked_key_count() > 0
+    }
+
+    pub(super) fn revoked_key_count(&self) -> usize {
+        self.revoked_keys.iter().map(BTreeSet::len).sum()
+    }
+
+    /// Turns `revoked_keys` into deletions in `keys`.
+    pub(super) fn expand_revoked_keys(&mut self) {
+        self.keys.extend(self.revoked_keys.drain(..).flatten().map(|key| KeyOperation {
+            action: KeyAction::Delete,
+            key: key.into(),
+            range_end: Bytes::new(),
+            deleted: Some(1),
+        }));
     }
 
     /// Adds an operation on a v2 node, and with `is_recursive` on the range of paths below the node.

@@ -52,6 +52,7 @@ impl Filter {
         });
         event.class == AuditClass::Administration
             || self.prefixes.is_empty()
+            || event.has_unnamed_keys
             || !event.keys.is_empty()
     }
 

@@ -18,17 +18,26 @@ mod requested;
 
 use std::io;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use thiserror::Error;
+use tokio::runtime::Handle;
+use tokio::sync::watch;
 use transport::rpc::method::Method;
 
-pub use self::applied::WriteTrail;
+pub use self::applied::{WriteTrail, planned_revocations};
 pub use self::event::{AuditClass, AuditEvent, KeyOperation};
 use self::filter::Filter;
 use crate::config::{AuditConfig, Config, LogOutput};
 use crate::logging::BatchedLog;
 use crate::member::request::{ClientIdentity, RequestResult};
+
+/// More keys of revoked leases than this are encoded on a blocking thread.
+const INLINE_KEYS_MAX: usize = 1024;
+
+/// How long [`AuditLog::flush`] waits for blocking threads.
+const ENCODING_WAIT_MAX: Duration = Duration::from_secs(1);
 
 /// The audit log cannot be opened.
 #[derive(Debug, Error)]
@@ -39,12 +48,15 @@ pub struct AuditOpenError {
 }
 
 /// The audit log of one member.
+#[derive(Clone)]
 pub struct AuditLog {
-    member: String,
-    filter: Filter,
+    member: Arc<str>,
+    filter: Arc<Filter>,
     /// Bounds the decoding of a transaction that the member has rejected.
     txn_ops_max: usize,
-    output: BatchedLog,
+    output: Arc<BatchedLog>,
+    /// Each blocking thread holds a receiver while it encodes lines.
+    encoders: watch::Sender<()>,
 }
 
 /// What is known of a request that has not finished.
@@ -80,10 +92,11 @@ impl AuditLog {
             line::dropped(&member, dropped)
         });
         Ok(Some(Self {
-            member: config.name.clone(),
-            filter: Filter::of(audit),
+            member: config.name.as_str().into(),
+            filter: Arc::new(Filter::of(audit)),
             txn_ops_max: config.limits.txn_ops_max,
-            output: output.map_err(|error| AuditOpenError::new(audit, error))?,
+            output: Arc::new(output.map_err(|error| AuditOpenError::new(audit, error))?),
+            encoders: watch::Sender::new(()),
         }))
     }
 
@@ -100,7 +113,7 @@ impl AuditLog {
     pub fn finish(
         &self,
         client: &ClientIdentity,
-        operation: &str,
+        operation: &'static str,
         pending: PendingEvent,
         result: RequestResult<'_>,
     ) {
@@ -108,16 +121,46 @@ impl AuditLog {
         if !result.is_refused() && !self.filter.includes(event.class, client) {
             return;
         }
-        let applied = trail.and_then(|trail| trail.take());
+        let applied = trail.and_then(|trail| trail.take(result.is_outcome_unknown()));
         match (applied, message) {
             // A failed request without applied keys may still have had a command in flight.
-            (Some(applied), _) if result.is_ok() || !applied.keys.is_empty() => event = applied,
+            (Some(applied), _) if result.is_ok() || applied.concerns_keys() => event = applied,
             (_, Some((method, message))) => {
                 requested::describe(&mut event, method, message, self.txn_ops_max)
             }
             (_, None) => {}
         }
-        self.write(client, operation, event, result);
+        if result.is_ok() {
+            self.write_applied(client, operation, [event]);
+        } else {
+            self.write(client, operation, event, result);
+        }
+    }
+
+    /// Logs successful events. A lease can have any number of keys, so large revocations go to a blocking thread.
+    fn write_applied<Events>(
+        &self,
+        client: &ClientIdentity,
+        operation: &'static str,
+        events: Events,
+    ) where
+        Events: AsRef<[AuditEvent]> + IntoIterator<Item = AuditEvent> + Send + 'static,
+    {
+        let keys: usize = events.as_ref().iter().map(AuditEvent::revoked_key_count).sum();
+        let write = move |log: &Self, client: &ClientIdentity| {
+            for event in events {
+                log.write(client, operation, event, RequestResult::OK);
+            }
+        };
+        if keys <= INLINE_KEYS_MAX || Handle::try_current().is_err() {
+            write(self, client);
+            return;
+        }
+        let (log, client, encoder) = (self.clone(), client.detached(), self.encoders.subscribe());
+        tokio::task::spawn_blocking(move || {
+            write(&log, &client);
+            drop(encoder);
+        });
     }
 
     /// Logs an event, unless the filters exclude it. A refusal is always logged.
@@ -128,6 +171,7 @@ impl AuditLog {
         mut event: AuditEvent,
         result: RequestResult<'_>,
     ) {
+        event.expand_revoked_keys();
         if result.is_refused() || self.filter.narrow(&mut event, client) {
             line::encode(&self.member, client, operation, &event, result, |line| {
                 self.output.push(line)
@@ -140,8 +184,9 @@ impl AuditLog {
         self.output.dropped_total()
     }
 
-    /// Waits until the lines so far are written, for a second at most.
+    /// Waits until the lines so far are written, for two seconds at most.
     pub async fn flush(&self) {
+        let _ = tokio::time::timeout(ENCODING_WAIT_MAX, self.encoders.closed()).await;
         self.output.flush().await;
     }
 }

@@ -27,7 +27,7 @@ impl RequestRecorder {
         Ok(Arc::new(Self { audit, ..Self::default() }))
     }
 
-    /// Waits until the audit lines so far are written, for a second at most.
+    /// Waits until the audit lines so far are written, for two seconds at most.
     pub async fn flush(&self) {
         if let Some(audit) = &self.audit {
             audit.flush().await;

@@ -38,11 +38,31 @@ impl<'a> RequestResult<'a> {
             .map_or_else(|failure| Self::Grpc(failure.code, &failure.text), |_| Self::OK)
     }
 
+    /// The result of a command that the member has proposed by itself.
+    pub fn of_command<T>(outcome: &'a Result<T, Error>) -> Self {
+        outcome.as_ref().map_or_else(|error| Self::Grpc(error.code(), error.text()), |_| Self::OK)
+    }
+
     /// Whether the request succeeded.
     pub fn is_ok(self) -> bool {
         match self {
             Self::Grpc(code, _) => code == Code::Ok,
             Self::Http(status) => status.is_success(),
+        }
+    }
+
+    /// Whether the request failed in a way that leaves open whether its write was applied.
+    pub fn is_outcome_unknown(self) -> bool {
+        match self {
+            Self::Grpc(code, _) => matches!(
+                code,
+                Code::Cancelled
+                    | Code::DeadlineExceeded
+                    | Code::Unavailable
+                    | Code::Unknown
+                    | Code::Internal
+            ),
+            Self::Http(status) => status.is_server_error(),
         }
     }
 

@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use api::Error;
-use store::{AuthOp, Op, PasswordHash};
+use store::{AuthOp, Op, Outcome, PasswordHash};
 
 use crate::config::RootPassword;
 use crate::member::Member;
@@ -52,7 +52,7 @@ pub async fn enable_authentication(member: &Member, password: &RootPassword) {
 
 /// Safe to repeat from any point, and on several members at once.
 async fn propose_changes(member: &Member, password: &RootPassword) -> Result<(), Error> {
-    let propose = |op| member.node.propose_op_of_client(None, Op::Auth(op));
+    let propose = |change| propose_change(member, change);
     let root = || ROOT.to_owned();
     match propose(AuthOp::RoleAdd { name: root() }).await {
         Ok(_) | Err(Error::RoleAlreadyExist) => {}
@@ -71,6 +71,14 @@ async fn propose_changes(member: &Member, password: &RootPassword) -> Result<(),
     }
     propose(AuthOp::UserGrantRole { user: root(), role: root() }).await?;
     propose(AuthOp::Enable).await.map(drop)
+}
+
+async fn propose_change(member: &Member, change: AuthOp) -> Outcome {
+    let outcome = member.node.propose_op_of_client(None, Op::Auth(change.clone())).await;
+    if let Some(audit) = &member.recorder.audit {
+        audit.root_bootstrapped(&change, &outcome);
+    }
+    outcome
 }
 
 #[cfg(test)]
@@ -97,7 +105,9 @@ mod tests {
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn root_gets_the_password_only_while_authentication_is_off() {
-        let test = TestMember::start(&["--bcrypt-cost=4"]).await;
+        let log = tempfile::NamedTempFile::new().expect("a file for the test");
+        let audit = format!("--audit-log={}", log.path().display());
+        let test = TestMember::start(&["--bcrypt-cost=4", &audit]).await;
         let member = test.lifecycle.member().expect("the member is serving");
         let hash = member.authenticator.passwords.hash(Password::new("planted".into())).await;
         let hashed_password = PasswordHash(hash.expect("a hash").into());
@@ -110,6 +120,12 @@ mod tests {
             enable_authentication(&member, &first)
         );
         assert!(member.store.auth_is_enabled() && logs_in(&member, "first").await);
+
+        member.recorder.flush().await;
+        let lines = std::fs::read_to_string(log.path()).expect("the log");
+        for change in ["add role root", "change password of root", "enable authentication"] {
+            assert!(lines.contains(change) && !lines.contains("$2"), "{change} in {lines}");
+        }
 
         // A lagging member still believes that authentication is off.
         let revision = member.store.auth_revision();

@@ -11,10 +11,11 @@ use store::v2::{Error, ErrorCode};
 
 use super::{answer, login, percent};
 use crate::member::Member;
+use crate::member::audit::AuditEvent;
 use crate::member::auth::Credentials;
 use crate::member::request::RequestContext;
 use crate::routes::http::drain_body;
-use crate::services::v2::auth::{self, Refusal, Role, User};
+use crate::services::v2::auth::{self, Refusal, Role, Rules, User};
 use crate::services::v2::{Permission, Principal};
 use transport::rpc::caller::{Caller, Connection, Entry};
 use transport::rpc::response_body::Answer;
@@ -205,6 +206,11 @@ async fn change(
         Page::Role(name) => {
             let role: Role = read(&mut request).await?;
             check_name("Role", &name, &role.role)?;
+            context.describe(|event| {
+                add_rules(event, "grant", &role.permissions);
+                role.grant.iter().for_each(|rules| add_rules(event, "grant", rules));
+                role.revoke.iter().for_each(|rules| add_rules(event, "revoke", rules));
+            });
             match role.is_change() {
                 true => Ok((StatusCode::OK, json(&role.change(member, root).await?))),
                 false => Ok((StatusCode::CREATED, json(&role.create(member, root).await?))),
@@ -214,6 +220,15 @@ async fn change(
             drain_body::arrive(&mut request).await;
             auth::enable(member, root).await?;
             Ok((StatusCode::OK, Answer::Empty))
+        }
+    }
+}
+
+/// Adds each pattern to the audit line's target, for example `grant read /app/*`.
+fn add_rules(event: &mut AuditEvent, verb: &str, rules: &Rules) {
+    for (access, patterns) in [("read", &rules.kv.read), ("write", &rules.kv.write)] {
+        for pattern in patterns.iter().flatten() {
+            event.add_target(verb, format_args!("{access} {pattern}"));
         }
     }
 }

@@ -54,6 +54,11 @@ pub fn is_asked(path: &str) -> bool {
     path == NEW || token(path).is_some()
 }
 
+/// The key that a path with a token stands for; `None` for any other path.
+pub fn key_of(path: &str) -> Option<String> {
+    token(path).map(|_| format!("{REGISTRY}{path}"))
+}
+
 /// The token that a path begins with.
 fn token(path: &str) -> Option<&str> {
     let token = path.strip_prefix('/')?.split('/').next()?;

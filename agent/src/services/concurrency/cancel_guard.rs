@@ -1,6 +1,8 @@
 //! Removes a waiter's key when its request ends unsuccessfully (disconnect, timeout or error), so that an
 //! abandoned key does not block other waiters.
 
+use std::sync::Arc;
+
 use api::Error;
 use bytes::Bytes;
 use raft::Node;
@@ -12,11 +14,13 @@ use tonic::Code;
 use super::requests::deletion;
 use crate::member::Member;
 use crate::member::proposal::Submit;
+use crate::member::request::RequestRecorder;
 use crate::services::kv;
 
 /// Removes the key when dropped, unless [`Self::disarm`] was called.
 pub(super) struct CancelGuard {
     node: Node,
+    recorder: Arc<RequestRecorder>,
     /// The runtime for the removal, captured early because the drop may happen outside of a runtime.
     runtime: Handle,
     key: Bytes,
@@ -38,9 +42,10 @@ enum KeyState {
 }
 
 impl CancelGuard {
-    pub fn new(node: Node, key: Bytes, own_lease: Option<i64>) -> Self {
+    pub fn new(member: &Member, key: Bytes, own_lease: Option<i64>) -> Self {
         let runtime = Handle::current();
-        Self { node, runtime, key, own_lease, key_state: KeyState::Absent }
+        let (node, recorder) = (member.node.clone(), member.recorder.clone());
+        Self { node, recorder, runtime, key, own_lease, key_state: KeyState::Absent }
     }
 
     /// The key was created at this revision, now or by an earlier call with the same lease.
@@ -80,7 +85,7 @@ impl Drop for CancelGuard {
             return;
         }
         let (node, key, own_lease) = (self.node.clone(), self.key.clone(), self.own_lease);
-        self.runtime.spawn(remove(node, key, own_lease, key_state));
+        self.runtime.spawn(remove(node, self.recorder.clone(), key, own_lease, key_state));
     }
 }
 
@@ -99,16 +104,26 @@ fn after(outcome: &Outcome) -> KeyState {
 
 /// Deletes the key, or revokes the lease granted for it. Runs with the member's own authority, because the
 /// client may have lost its permissions since creating the key. On failure the key expires with its lease.
-async fn remove(node: Node, key: Bytes, own_lease: Option<i64>, mut key_state: KeyState) {
+async fn remove(
+    node: Node,
+    recorder: Arc<RequestRecorder>,
+    key: Bytes,
+    own_lease: Option<i64>,
+    mut key_state: KeyState,
+) {
     if let KeyState::Creating(task) = key_state {
         key_state = after(&task.await.unwrap_or(Err(Error::Stopped)));
     }
     let removal = match (own_lease, key_state) {
         (Some(lease), _) => Op::LeaseRevoke(vec![LeaseId(lease)]),
-        (None, KeyState::Created(revision)) => Op::Txn(deletion(key, revision)),
+        (None, KeyState::Created(revision)) => Op::Txn(deletion(key.clone(), revision)),
         (None, _) => return,
     };
-    if let Err(error) = node.propose_op(removal).await {
+    let mut outcome = node.propose_op(removal.clone()).await;
+    if let Some(audit) = &recorder.audit {
+        audit.waiter_removed(key, &removal, &mut outcome);
+    }
+    if let Err(error) = outcome {
         tracing::debug!(%error, "cannot delete the key of a cancelled lock or campaign request; it expires with its lease");
     }
 }

@@ -1,15 +1,20 @@
 //! What the audit log says about requests of every API, and what it must never say.
 
+use api::etcdserverpb::alarm_request::AlarmAction;
 use api::etcdserverpb::request_op::Request;
-use api::etcdserverpb::{DeleteRangeRequest, LeaseGrantRequest, LeaseRevokeRequest, PutRequest};
+use api::etcdserverpb::{
+    AlarmRequest, AlarmType, DeleteRangeRequest, LeaseGrantRequest, LeaseRevokeRequest, PutRequest,
+};
 use api::v3lockpb::LockRequest;
 use client::audit::AuditLine;
 use futures::FutureExt;
+use store::{LeaseId, Op};
 use tempfile::NamedTempFile;
 use transport::rpc::method::Method;
 
 use super::v2::{basic, enable_v2, status};
 use super::world::{AuthFixture, Nothing, change_password, put, range, txn};
+use crate::member::audit::planned_revocations;
 use crate::tests::client::eventually;
 
 struct Audited {
@@ -209,4 +214,108 @@ async fn client_cannot_escape_the_log_by_canceling_its_request() {
     assert!(on_the_members_thread.await.expect("no panic"));
     assert_eq!(audited.summaries("grpc root").await, ["grpc root DeleteRange Canceled Delete:k.."]);
     std::sync::Arc::into_inner(audited).expect("the task has ended").world.stop().await;
+}
+
+/// Runs on one thread, so the revocation cannot finish within its first poll.
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn revocation_with_unknown_outcome_names_the_keys() {
+    let audited = std::sync::Arc::new(Audited::start(&["--audit-log-prefixes=k"]).await);
+    let on_the_members_thread = tokio::spawn({
+        let audited = audited.clone();
+        async move {
+            let (root, member) = (audited.world.user("root").await, &audited.world.member);
+            root.lease(1).await.expect("granted");
+            root.txn(vec![Request::RequestPut(PutRequest { lease: 1, ..put("k") })])
+                .await
+                .expect("written");
+            let planned = member.store.read(|store| planned_revocations(store, &[LeaseId(1)]));
+            let log = member.recorder.audit.as_ref().expect("the audit log is on");
+            log.leases_expired(planned, &mut Err(api::Error::Timeout));
+            let request = LeaseRevokeRequest { id: 1 };
+            root.call::<_, Nothing>(Method::LeaseRevoke, &request).now_or_never().is_none()
+        }
+    });
+    assert!(on_the_members_thread.await.expect("no panic"));
+    let expected = [
+        "cluster LeaseExpire Unavailable lease 0000000000000001 Delete:k..",
+        "grpc root LeaseRevoke Canceled lease 0000000000000001 Delete:k..",
+    ];
+    assert_eq!(audited.summaries("grpc root LeaseRevoke").await[1..], expected);
+    std::sync::Arc::into_inner(audited).expect("the task has ended").world.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn large_revocation_is_logged_completely_but_planned_within_a_bound() {
+    let audited = Audited::start(&[]).await;
+    let root = audited.world.user("root").await;
+    root.lease(1).await.expect("granted");
+    for batch in 0..11 {
+        let leased = |number| {
+            Request::RequestPut(PutRequest { lease: 1, ..put(&format!("{batch}/{number}")) })
+        };
+        root.txn((0..100).map(leased).collect()).await.expect("written");
+    }
+    let planned =
+        audited.world.member.store.read(|store| planned_revocations(store, &[LeaseId(1)]));
+    assert_eq!((planned[0].keys.len(), planned[0].has_unnamed_keys), (1024, true));
+    let _: Nothing =
+        root.call(Method::LeaseRevoke, &LeaseRevokeRequest { id: 1 }).await.expect("revoked");
+    eventually("all keys of the lease", async || {
+        (audited.text().await.matches(r#""deleted":1"#).count() == 1100).then_some(())
+    })
+    .await;
+    audited.world.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn cleanup_of_a_canceled_lock_and_automatic_alarms_are_logged() {
+    let audited = Audited::start(&[]).await;
+    let (root, member) = (audited.world.user("root").await, &audited.world.member);
+    root.lease(1).await.expect("granted");
+    root.lease(2).await.expect("granted");
+    let [holder, waiter] = [1, 2].map(|lease| LockRequest { name: "l".into(), lease });
+    let _: Nothing = root.call(Method::Lock, &holder).await.expect("locked");
+    let is_queued = async || root.get("l/2").await.ok().filter(|found| found.count == 1);
+    tokio::select! {
+        _ = root.call::<_, Nothing>(Method::Lock, &waiter) => panic!("the lock is held"),
+        _ = eventually("the waiter's key", is_queued) => {}
+    }
+    let lines = audited.summaries("cluster LockCleanup").await;
+    assert_eq!(lines.last().expect("a line"), "cluster LockCleanup OK Delete:l/2..=1 @4");
+
+    let (action, alarm) = (AlarmAction::Activate.into(), AlarmType::Nospace.into());
+    let raise = Op::Alarm(AlarmRequest { action, member_id: member.node.member_id().0, alarm });
+    member.node.propose_op(raise).await.expect("raised");
+    eventually("the alarm's line", async || {
+        audited.text().await.contains(r#""AlarmRaised","target":"alarm NOSPACE"#).then_some(())
+    })
+    .await;
+    audited.world.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn v2_permissions_are_named_and_discovery_tokens_are_masked() {
+    let audited = Audited::start(&[]).await;
+    let world = &audited.world;
+    enable_v2(world, &world.login("root", "root").await.expect("a token")).await;
+    for (request, body) in [
+        (
+            "PUT /auth/roles/r",
+            r#"{"role":"r","permissions":{"kv":{"read":["/_etcd/registry/s3cret"],"write":["/a"]}}}"#,
+        ),
+        ("PUT /auth/roles/r", r#"{"role":"r","revoke":{"kv":{"write":["/a"]}}}"#),
+        ("PUT /keys/_etcd/registry/s3cret/m?value=1", ""),
+        ("DELETE /keys/_etcd/registry/s3cret?recursive=true", ""),
+    ] {
+        assert!(status(world, &basic("root:v2"), request, body).await < 300, "{request}");
+    }
+    let lines = audited.summaries("v2 root V2Delete").await.join("\n");
+    for part in [
+        "grant read /_etcd/registry/***, grant write /a",
+        "revoke write /a",
+        "Put:/_etcd/registry/***/m..",
+    ] {
+        assert!(lines.contains(part) && !lines.contains("s3cret"), "{part} in {lines}");
+    }
+    audited.world.stop().await;
 }
