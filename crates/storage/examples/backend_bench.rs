@@ -3,6 +3,8 @@
 //!
 //! Usage: `backend_bench [directory]`. Build in release mode and run on the disk to be measured.
 
+#![allow(clippy::disallowed_methods, reason = "a benchmark runs on the real host")]
+
 use std::error::Error;
 use std::path::Path;
 use std::sync::mpsc;

@@ -2,6 +2,8 @@
 //!
 //! Usage: `log_bench [directory]`. Build in release mode and run on the disk to be measured.
 
+#![allow(clippy::disallowed_methods, reason = "a benchmark runs on the real host")]
+
 use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt;

@@ -157,7 +157,7 @@ impl AuditLog {
             return;
         }
         let (log, client, encoder) = (self.clone(), client.detached(), self.encoders.subscribe());
-        tokio::task::spawn_blocking(move || {
+        host::task::spawn_blocking(move || {
             write(&log, &client);
             drop(encoder);
         });

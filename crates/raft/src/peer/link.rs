@@ -124,7 +124,7 @@ impl Link {
         };
         let Ok(opened) = opened else { return false };
         let last_chance = (began + 2 * patience).max(Instant::now() + patience / 4);
-        if timeout_at(last_chance.into(), &mut asking).await.is_err() {
+        if timeout_at(last_chance, &mut asking).await.is_err() {
             self.opener.path().give_up();
             let connection = self.start(opened);
             // Send an echo immediately: the peer may be waiting for a connection over which to request call-backs.
