@@ -101,7 +101,8 @@ pub struct PeerRelation {
     pub own: BTreeMap<String, String>,
     /// The databags of the other current units. Any key may be missing.
     pub units: BTreeMap<UnitName, BTreeMap<String, String>>,
-    /// The last databags of departed units, if Juju still has them. No step waits for these units.
+    /// The last databags of departed units, if Juju still has them. A dying unit has departed from all other units, and
+    /// they from it.
     pub departed: BTreeMap<UnitName, BTreeMap<String, String>>,
 }
 
@@ -136,6 +137,15 @@ impl PeerRelation {
     /// False for a databag that still describes a cluster replaced by a restore.
     pub fn is_current(&self, bag: &BTreeMap<String, String>) -> bool {
         Restore::missing_in(self, bag).is_none()
+    }
+
+    /// The databags of the other units that are dying, whether or not the relation still lists them.
+    pub fn bags_of_dying<'a>(
+        &'a self,
+        goal: Option<&'a Goal>,
+    ) -> impl Iterator<Item = (&'a UnitName, &'a BTreeMap<String, String>)> {
+        let all = self.units.iter().chain(&self.departed);
+        all.filter(move |(unit, _)| goal.is_some_and(|goal| goal.get(*unit) == Some(&true)))
     }
 
     /// The unit that bootstraps the cluster.

@@ -1,7 +1,7 @@
 //! Gathers the facts from Juju, the agent and the machine. Changes nothing except the cache of Juju's responses in the
 //! stored state.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io::Read;
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -148,11 +148,20 @@ fn peer(
     }
     // Juju normally keeps a departed unit's databag. A missing one is ignored.
     let last_databag = |unit: UnitName| bag(&unit).ok().map(|entries| (unit, entries));
-    let departed = gone.into_iter().chain(departed_now(environment)).filter_map(last_databag);
-    let departed = departed.collect();
+    let parted = parted_by_removal(&environment.unit, goal).filter(|one| !units.contains_key(one));
+    let departed: BTreeSet<UnitName> =
+        gone.into_iter().chain(departed_now(environment)).chain(parted).collect();
+    let departed = departed.into_iter().filter_map(last_databag).collect();
     let app = tools.relation_get(&id, &Bag::App(environment.unit.app().to_owned()))?;
     let own = bag(&environment.unit)?;
     Ok(PeerRelation { id, app, own, units, departed })
+}
+
+/// Units that still exist but may have left this unit's view of the relation, because one of the two is dying.
+fn parted_by_removal(own: &UnitName, goal: Option<&Goal>) -> impl Iterator<Item = UnitName> {
+    let is_own_dying = goal.is_some_and(|goal| goal.get(own) == Some(&true));
+    let others = goal.into_iter().flatten().filter(move |(unit, _)| *unit != own);
+    others.filter(move |(_, is_dying)| is_own_dying || **is_dying).map(|(unit, _)| unit.clone())
 }
 
 /// The other unit that departs in this hook.

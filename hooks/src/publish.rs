@@ -63,7 +63,10 @@ fn publish_once(
         let settings = outcome.settings.as_ref();
         let mut entries =
             settings.map(|settings| databag::peer_unit(facts, settings, agent)).unwrap_or_default();
-        entries.extend(tls.unit_entries());
+        // A member that still has to hand over its data keeps its published CAs and phase.
+        if !outcome.is_handing_over(&plan.member_plan) {
+            entries.extend(tls.unit_entries());
+        }
         if settings.is_some() {
             entries
                 .insert(databag::DB_ADDRESS, db_address(facts, tls).cloned().unwrap_or_default());

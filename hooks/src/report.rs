@@ -48,6 +48,13 @@ pub struct Outcome {
     pub auth: Option<StatusMessage>,
 }
 
+impl Outcome {
+    /// True if the unit is leaving, but its member keeps serving until another unit has the data.
+    pub fn is_handing_over(&self, member_plan: &MemberPlan) -> bool {
+        matches!(member_plan, MemberPlan::Leave(_)) && self.pending.is_some()
+    }
+}
+
 /// The unit's status. An outage comes first in the message, whatever else needs attention.
 pub fn unit_status(facts: &Facts, member_plan: &MemberPlan, outcome: &Outcome) -> StatusMessage {
     let (status, line) = most_urgent(facts, member_plan, outcome);
@@ -222,7 +229,8 @@ fn is_cluster_lost(facts: &Facts) -> bool {
     let are_all_known = expected.iter().all(|unit| {
         *unit == facts.unit || peer.units.get(unit).is_some_and(|bag| bag.contains_key("state"))
     });
-    are_all_known && !peer.units.values().any(has_it)
+    let dying = peer.bags_of_dying(facts.goal.as_ref()).map(|(_, bag)| bag);
+    are_all_known && !peer.units.values().chain(dying).any(has_it)
 }
 
 fn cluster_lost(archive: Option<&Path>) -> String {

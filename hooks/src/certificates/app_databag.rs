@@ -1,7 +1,7 @@
 //! The TLS state that the Juju leader publishes in the peer relation's application databag.
 //!
-//! All of it is derived from the unit databags, so a new leader can resume a transition. The only state that just the
-//! leader reads is the key of the built-in CA.
+//! All of it is derived from the unit databags, so a new leader can resume a transition. The only other state is the
+//! key of the built-in CA.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -48,8 +48,10 @@ pub struct IssuedCertificate {
 /// Inputs to the Juju leader's decision.
 #[derive(Debug, Clone)]
 pub struct LeaderView<'a> {
-    /// Every unit's databag, the leader's included.
+    /// The databags of the units that stay, the leader's included.
     pub databags: &'a [UnitDatabag],
+    /// The last databags of dying units that may still be members. They hold the phase and keep a CA, but add none.
+    pub dying: &'a [UnitDatabag],
     /// The final target phase.
     pub target: Phase,
     /// Certificate of the built-in CA, PEM, while that CA is the issuer.
@@ -104,7 +106,7 @@ impl AppDatabag {
             (false, false) => phase::next(
                 self.phase,
                 view.target,
-                view.databags.iter().map(UnitDatabag::confirmed),
+                view.databags.iter().chain(view.dying).map(UnitDatabag::confirmed),
                 self.announced_since_s,
                 view.now_s,
                 view.grace_s,
@@ -132,11 +134,13 @@ impl AppDatabag {
             view.databags.iter().flat_map(|databag| databag.authorities.iter().map(String::as_str));
         let mut needed: BTreeMap<String, &str> =
             used.chain(view.authority).map(|pem| (fingerprint(pem), pem)).collect();
+        let of_dying: BTreeSet<String> =
+            view.dying.iter().flat_map(UnitDatabag::authority_names).collect();
         let mut trust = Vec::new();
         let mut unneeded = BTreeMap::new();
         for pem in &self.trust {
             let name = fingerprint(pem);
-            if needed.remove(&name).is_some() {
+            if needed.remove(&name).is_some() || of_dying.contains(&name) {
                 trust.push(pem.clone());
                 continue;
             }
@@ -258,6 +262,7 @@ mod tests {
     fn view<'a>(databags: &'a [UnitDatabag], target: Phase, now_s: u64) -> LeaderView<'a> {
         LeaderView {
             databags,
+            dying: &[],
             target,
             authority: None,
             is_before_bootstrap: false,

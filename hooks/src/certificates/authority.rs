@@ -1,8 +1,8 @@
 //! The application's built-in CA and the storage of its key.
 //!
-//! From Juju 3 on, the key is in an application secret that the leader reads. Juju 2.9 has no secrets, so there the key
-//! is in the peer relation's application databag, which only this application's units and the controller's
-//! administrators can read. The first leader with secret support moves it into a secret.
+//! From Juju 3 on, the key is in an application secret, which all units can read. Juju 2.9 has no secrets, so
+//! there the key is in the peer relation's application databag, which only this application's units and the
+//! controller's administrators can read. The first leader with secret support moves it into a secret.
 
 use std::collections::BTreeMap;
 
@@ -69,7 +69,7 @@ impl BuiltInCa {
     }
 }
 
-/// Loads and saves the built-in CA for the Juju leader during one hook.
+/// Loads the built-in CA during one hook. Only the Juju leader saves it.
 #[derive(Debug)]
 pub struct CaStore {
     secret: OwnedSecret,
@@ -89,7 +89,7 @@ impl Default for CaStore {
 }
 
 impl CaStore {
-    /// Returns the CA, if there is one. Juju leader only.
+    /// Returns the CA, if there is one.
     ///
     /// # Errors
     ///

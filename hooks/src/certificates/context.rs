@@ -10,6 +10,7 @@ use super::authority::{BuiltInCa, CERTIFICATE_DAYS};
 use super::credentials::{CredentialStore, Issuer, MEMBER, SubjectNames};
 use super::crypto::{self, KeyAndRequest};
 use super::extra_sans;
+use super::handover::dying_members;
 use super::issuer::ProviderState;
 use super::pem::fingerprint;
 use super::phase::Phase;
@@ -35,6 +36,8 @@ pub(super) struct Context<'a> {
     pub(super) provider: Option<Provider>,
     pub(super) provider_state: ProviderState,
     pub(super) issuer: Option<Issuer>,
+    /// The last databags of dying units that may still be members.
+    pub(super) dying: Vec<UnitDatabag>,
     pub(super) relations: BTreeMap<RelationId, String>,
     pub(super) has_secrets: bool,
     pub(super) auth: Option<AuthState>,
@@ -47,6 +50,7 @@ impl<'a> Context<'a> {
         facts: &'a Facts,
         peer: &'a PeerRelation,
         store: &CredentialStore,
+        phase: Phase,
     ) -> Result<Self, Error> {
         let ids = listed(&unit.tools, &unit.environment, provider::ENDPOINT)?;
         let read = |id: &RelationId| unless_gone(read_provider(unit, id.clone())).transpose();
@@ -63,6 +67,12 @@ impl<'a> Context<'a> {
             }
             None => ProviderState::None,
         };
+        let dying: Vec<_> =
+            dying_members(facts, peer).map(|(_, bag)| UnitDatabag::read(bag)).collect();
+        // Turning TLS off waits for a dying member, so a unit that joins meanwhile needs an issuer.
+        let lacks_certificate = store.active(MEMBER).is_none()
+            || staying_units(facts, peer).any(|databag| databag.has_no_certificate);
+        let is_own_needed = !dying.is_empty() && phase.accepts_tls() && lacks_certificate;
         Ok(Self {
             unit,
             facts,
@@ -71,7 +81,8 @@ impl<'a> Context<'a> {
             relations: BTreeMap::new(),
             provider,
             provider_state,
-            issuer: provider_state.issuer(is_own_wanted),
+            issuer: provider_state.issuer(is_own_wanted).or(is_own_needed.then_some(Issuer::Own)),
+            dying,
             has_secrets: has_secrets(unit),
             auth: AuthState::read(&peer.app),
             now_s: i64::try_from(facts.now_s).unwrap_or(i64::MAX),
@@ -178,7 +189,7 @@ impl<'a> Context<'a> {
         self.provider.as_ref().map(answers).unwrap_or_default()
     }
 
-    /// Every unit's databag, starting with this unit's.
+    /// The databags of the units that stay, starting with this unit's.
     pub(super) fn databags(
         &self,
         store: &CredentialStore,
@@ -186,9 +197,7 @@ impl<'a> Context<'a> {
     ) -> Vec<UnitDatabag> {
         let has_run = self.peer.own.contains_key("state");
         let own = UnitDatabag::own(store, offers, has_run);
-        std::iter::once(own)
-            .chain(self.peer.units.values().filter_map(UnitDatabag::of_member))
-            .collect()
+        std::iter::once(own).chain(staying_units(self.facts, self.peer)).collect()
     }
 
     /// Units that Juju expects but that have published nothing in the peer relation.
@@ -240,6 +249,12 @@ impl<'a> Context<'a> {
         // Ignore errors so that logging cannot fail the hook.
         drop(self.unit.tools.juju_log(level, line));
     }
+}
+
+/// The databags of the other units that are not being removed.
+fn staying_units(facts: &Facts, peer: &PeerRelation) -> impl Iterator<Item = UnitDatabag> {
+    let staying = peer.units.iter().filter(|(unit, _)| facts.stays(unit));
+    staying.filter_map(|(_, bag)| UnitDatabag::of_member(bag))
 }
 
 fn read_provider(unit: &Unit, relation: RelationId) -> Result<Provider, juju::Error> {

@@ -22,6 +22,7 @@ use crate::error::Error;
 use crate::facts::Service;
 use crate::files;
 use crate::limits::Limits;
+use crate::paths::Paths;
 
 /// Mode of files that the member's account reads.
 const MEMBER_MODE: u32 = 0o640;
@@ -65,18 +66,38 @@ fn now_ms() -> u64 {
     u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
 }
 
+/// Writes the TLS files that the member reads.
+pub(super) fn write_files(paths: &Paths, store: &CredentialStore) -> Result<(), Error> {
+    if store.credentials.is_empty() && store.phase == Phase::Plain {
+        return Ok(files::remove(&paths.certificates())?);
+    }
+    let changed = [
+        (paths.trust_pem(), store.trust.concat()),
+        (paths.client_trust_pem(), store.trust.concat() + &store.client_trust.concat()),
+        (
+            paths.member_pem(),
+            store.active(MEMBER).map(|active| active.chain() + &active.key.0).unwrap_or_default(),
+        ),
+    ];
+    for (path, text) in changed.into_iter().filter(|(_, text)| !text.is_empty()) {
+        files::write_for_group(&path, &text, MEMBER_MODE)?;
+    }
+    Ok(())
+}
+
 impl Context<'_> {
-    /// Installs the CAs that the leader publishes. The member reloads the file by itself, and the reload is confirmed
-    /// later.
+    /// Installs the CAs to trust. The member reloads the file by itself, and the reload is confirmed later.
     pub(super) fn install_trust(
         &self,
         store: &mut CredentialStore,
+        offers: &BTreeMap<String, Offer>,
         app_databag: &AppDatabag,
     ) -> Result<(), Error> {
+        let trust = self.wanted_trust(store, offers, app_databag);
         // An empty list while TLS is on means that the databag was lost. Installing it would break the cluster.
         let is_lost = app_databag.trust.is_empty() && store.phase.accepts_tls();
-        if store.trust != app_databag.trust && !is_lost {
-            store.trust.clone_from(&app_databag.trust);
+        if store.trust != trust && !is_lost {
+            store.trust = trust;
             store.is_trust_read = false;
             store.write(&self.unit.paths.credential_store())?;
         }
@@ -89,7 +110,7 @@ impl Context<'_> {
         if store.is_trust_read {
             return Ok(());
         }
-        self.write_files(store)?;
+        write_files(&self.unit.paths, store)?;
         store.is_trust_read = match store.phase.accepts_tls() && self.facts.service == Service::Up {
             true => self.is_trust_read()?,
             false => true,
@@ -125,11 +146,11 @@ impl Context<'_> {
     ) -> Result<Option<String>, Error> {
         let databags = self.databags(store, offers);
         let is_trusted = |authority: &str| {
-            let own = &databags[0];
-            let is_known = app_databag.trust.iter().any(|pem| fingerprint(pem) == authority);
-            is_known
-                && own.trusts.contains(authority)
-                && is_trusted_by_all(&databags[1..], authority)
+            databags[0].trusts.contains(authority) && is_trusted_by_all(&databags[1..], authority)
+        };
+        let is_known_to_clients = |authority: &str| {
+            app_databag.trust.iter().any(|pem| fingerprint(pem) == authority)
+                && !app_databag.is_new(authority)
         };
         let mut taken = Vec::new();
         let mut refused = None;
@@ -141,7 +162,7 @@ impl Context<'_> {
             let active = store.active(purpose);
             // A unit keeps its current certificate until clients know the CA of the new one.
             let is_known = |authority: &str| {
-                is_trusted(authority) && (active.is_none() || !app_databag.is_new(authority))
+                is_trusted(authority) && (active.is_none() || is_known_to_clients(authority))
             };
             match unit::judge(candidate, active, &details, is_known, self.now_s) {
                 OfferDecision::Take(active) => taken.push((purpose.clone(), *active)),
@@ -168,29 +189,6 @@ impl Context<'_> {
                 *store = CredentialStore::default();
             }
         }
-    }
-
-    /// Writes the TLS files that the member reads.
-    pub(super) fn write_files(&self, store: &CredentialStore) -> Result<(), Error> {
-        let paths = &self.unit.paths;
-        if store.credentials.is_empty() && store.phase == Phase::Plain {
-            return Ok(files::remove(&paths.certificates())?);
-        }
-        let changed = [
-            (paths.trust_pem(), store.trust.concat()),
-            (paths.client_trust_pem(), store.trust.concat() + &store.client_trust.concat()),
-            (
-                paths.member_pem(),
-                store
-                    .active(MEMBER)
-                    .map(|active| active.chain() + &active.key.0)
-                    .unwrap_or_default(),
-            ),
-        ];
-        for (path, text) in changed.into_iter().filter(|(_, text)| !text.is_empty()) {
-            files::write_for_group(&path, &text, MEMBER_MODE)?;
-        }
-        Ok(())
     }
 
     /// The Juju leader's client certificates for all relations. Every unit publishes the same ones.
@@ -233,7 +231,6 @@ impl Context<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::paths::Paths;
     use std::fs;
     use std::os::unix::fs::PermissionsExt;
     use std::time::Duration;

@@ -9,6 +9,8 @@
 //!   been given its successor ([`app_databag`]).
 //! - No two units are more than one phase apart ([`phase`]).
 //!
+//! A dying unit confirms nothing, so it follows the other units' CAs by itself ([`handover`]).
+//!
 //! Certificates come from relation [`certificates`](provider) or from the application's built-in CA ([`authority`]),
 //! for which the Juju leader signs; [`issuer`] chooses between them. A member's key never leaves its unit, unless a
 //! reactive (version 0) provider generates it. A client's key is published in the client's relation, identically by
@@ -24,6 +26,7 @@ mod context;
 pub mod credentials;
 pub mod crypto;
 pub mod extra_sans;
+mod handover;
 mod install;
 pub mod issuer;
 mod owned_secret;
@@ -32,7 +35,7 @@ pub mod phase;
 pub mod provider;
 mod reconcile;
 pub mod renew;
-mod secret_values;
+pub(crate) mod secret_values;
 mod security;
 pub mod unit;
 pub mod unit_databag;

@@ -7,7 +7,9 @@ use juju::{Level, RelationId, Scope, SecretContent, Version};
 use super::app_databag::{AppDatabag, LeaderView};
 use super::authority::{BAG_KEY, BuiltInCa, CaStore};
 use super::context::{Context, relations_of};
-use super::credentials::{CredentialStore, Issuer};
+use super::credentials::{ActiveCertificate, CredentialStore, Issuer, MEMBER};
+use super::handover;
+use super::install::write_files;
 use super::owned_secret::OwnedSecret;
 use super::pem::fingerprint;
 use super::phase::Phase;
@@ -19,7 +21,7 @@ use super::unit_databag::UnitDatabag;
 use crate::databag::Entries;
 use crate::decide;
 use crate::error::Error;
-use crate::facts::Facts;
+use crate::facts::{Facts, PeerRelation};
 use crate::run::Unit;
 
 /// The first Juju version with reliable secrets.
@@ -97,9 +99,10 @@ impl Certificates {
         let found = store.clone();
         let app_databag = AppDatabag::read(&peer.app);
         if decide::is_leaving(facts) {
+            self.follow_staying_units(unit, facts, peer, &mut store, &app_databag)?;
             return Ok(unchanged(store, app_databag));
         }
-        let mut context = Context::new(unit, facts, peer, &store)?;
+        let mut context = Context::new(unit, facts, peer, &store, app_databag.phase)?;
         let is_concerned = context.issuer.is_some()
             || app_databag != AppDatabag::default()
             || store != CredentialStore::default();
@@ -122,14 +125,14 @@ impl Certificates {
             false => (app_databag, Entries::new()),
         };
         if context.issuer == Some(Issuer::Own) {
-            offers = app_databag.offers(&store.credentials);
+            offers = self.built_in_offers(&context, &store, &app_databag)?;
         }
         store.write(&unit.paths.credential_store())?;
-        context.install_trust(&mut store, &app_databag)?;
+        context.install_trust(&mut store, &offers, &app_databag)?;
         let refused = context.install_certificates(&mut store, &offers, &app_databag)?;
         context.clear_when_off(&mut store, &app_databag);
         store.write(&unit.paths.credential_store())?;
-        context.write_files(&store)?;
+        write_files(&unit.paths, &store)?;
         if facts.is_juju_leader {
             let is_on = context.issuer.is_some() || app_databag.phase.accepts_tls();
             app_databag.clients = is_on.then(|| context.clients(&store));
@@ -186,6 +189,56 @@ impl Certificates {
         }
     }
 
+    /// Keeps a leaving unit's member reachable for the units that stay. The member reloads the files by itself.
+    fn follow_staying_units(
+        &mut self,
+        unit: &Unit,
+        facts: &Facts,
+        peer: &PeerRelation,
+        store: &mut CredentialStore,
+        app_databag: &AppDatabag,
+    ) -> Result<(), Error> {
+        let active = store.active(MEMBER).filter(|_| facts.stored.leaving.is_none());
+        let Some(active) = active.cloned() else { return Ok(()) };
+        handover::trust_staying_units(facts, peer, store);
+        let trust = &app_databag.trust;
+        if !handover::contains(trust, &active.authority)
+            && let Some(trusted) = self.trusted_certificate(unit, facts, peer, &active, trust)?
+        {
+            store.credentials.entry(MEMBER.to_owned()).or_default().active = Some(trusted);
+        }
+        store.write(&unit.paths.credential_store())?;
+        write_files(&unit.paths, store)
+    }
+
+    /// A replacement for `active` from a CA in `trust`: the last certificate that Juju committed to the unit's secret,
+    /// or a new one from the built-in CA. An unreadable secret must not block the unit's removal.
+    fn trusted_certificate(
+        &mut self,
+        unit: &Unit,
+        facts: &Facts,
+        peer: &PeerRelation,
+        active: &ActiveCertificate,
+        trust: &[String],
+    ) -> Result<Option<ActiveCertificate>, Error> {
+        let now_s = i64::try_from(facts.now_s).unwrap_or(i64::MAX);
+        let has_secrets = has_secrets(unit);
+        let content = if has_secrets { self.secret.read(&unit.tools).ok().flatten() } else { None };
+        let saved = content.and_then(|one| secret_values::credentials(one).remove(MEMBER)?.active);
+        let is_usable = |saved: &ActiveCertificate| {
+            handover::contains(trust, &saved.authority) && saved.not_after_s > now_s
+        };
+        if let Some(saved) = saved.filter(is_usable) {
+            return Ok(Some(saved));
+        }
+        match self.authority_store.read(&unit.tools, has_secrets, &peer.app) {
+            Ok(Some(ca)) if handover::contains(trust, &ca.pair.certificate) => {
+                handover::reissue(ca, active, now_s)
+            }
+            _ => Ok(None),
+        }
+    }
+
     /// Restores credentials from the unit's secret, in case the file was lost with its disk.
     fn restored(
         &mut self,
@@ -224,6 +277,7 @@ impl Certificates {
         };
         let view = LeaderView {
             databags: &databags,
+            dying: &context.dying,
             target: context.target(app_databag.phase),
             authority: authority.as_ref().map(|one| one.pair.certificate.as_str()),
             is_before_bootstrap: context.is_before_bootstrap(),
@@ -239,6 +293,29 @@ impl Certificates {
             entries.insert(BAG_KEY, text);
         }
         Ok((app_databag, entries))
+    }
+
+    /// This unit's certificates from the built-in CA. Signed locally if the Juju leader may be dying.
+    fn built_in_offers(
+        &mut self,
+        context: &Context<'_>,
+        store: &CredentialStore,
+        app_databag: &AppDatabag,
+    ) -> Result<BTreeMap<String, Offer>, Error> {
+        let offers = app_databag.offers(&store.credentials);
+        if !offers.is_empty() || !context.may_lack_a_signer(store, app_databag) {
+            return Ok(offers);
+        }
+        let tools = &context.unit.tools;
+        match self.authority_store.read(tools, context.has_secrets, &context.peer.app) {
+            Ok(Some(authority)) => context.sign_locally(authority, store),
+            Ok(None) => Ok(offers),
+            // The Juju leader may still sign, so a failed read must not fail the hook.
+            Err(error) => {
+                context.log(Level::Warning, &format!("cannot read the built-in CA: {error}"));
+                Ok(offers)
+            }
+        }
     }
 
     /// Returns the built-in CA, creating or replacing it when due.
@@ -278,7 +355,7 @@ fn partitioned(
     (offers, refusals)
 }
 
-/// A leaving unit does not change its certificates.
+/// A leaving unit requests no certificates and decides nothing.
 fn unchanged(store: CredentialStore, app_databag: AppDatabag) -> TlsOutcome {
     let security = Security { phase: Some(store.phase), ..Security::default() };
     let is_leaving = store != CredentialStore::default() || app_databag != AppDatabag::default();

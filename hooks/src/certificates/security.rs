@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::app_databag::AppDatabag;
 use super::context::Context;
 use super::credentials::{CredentialStore, MEMBER};
+use super::handover::dying_members;
 use super::issuer::{Issuer, ProviderState};
 use super::phase::Phase;
 use super::provider::Refusal;
@@ -111,6 +112,10 @@ impl Context<'_> {
         let whom = match (self.provider_state, self.issuer) {
             (ProviderState::Silent, _) => self.provider_name(),
             _ if store.active(MEMBER).is_some() || !app_databag.phase.accepts_tls() => return None,
+            (_, Some(Issuer::Own)) if self.may_lack_a_signer(store, app_databag) => format!(
+                "{}; if the leader is being removed, integrate a certificate provider",
+                self.issuer_name()
+            ),
             (_, Some(Issuer::Own)) => self.issuer_name(),
             _ => self.provider_name(),
         };
@@ -130,7 +135,9 @@ impl Context<'_> {
         let is_behind = |bag: &BTreeMap<String, String>| {
             UnitDatabag::of_member(bag).is_some_and(|databag| databag.phase != app_databag.phase)
         };
-        let others = self.peer.units.iter().filter(|(_, bag)| is_behind(bag));
+        let dying = dying_members(self.facts, self.peer);
+        let staying = self.peer.units.iter().filter(|(unit, _)| self.facts.stays(unit));
+        let others = staying.chain(dying).filter(|(_, bag)| is_behind(bag));
         let own = (store.phase != app_databag.phase).then_some(&self.facts.unit);
         let here = own.into_iter().chain(others.map(|(unit, _)| unit));
         let behind: Vec<String> = here.chain(&self.missing()).map(ToString::to_string).collect();

@@ -20,7 +20,7 @@ const TOOL: &str = r#"#!/bin/sh
 d=${0%/*}/..; t=${0##*/}
 echo "$t $*" >> "$d/calls"
 case "$t" in
-  is-leader) echo true ;;
+  is-leader) [ -e "$d/follower" ] && echo false || echo true ;;
   config-get) cat "$d/config" ;;
   goal-state) cat "$d/goal" ;;
   network-get) echo '{"bind-addresses":[{"addresses":[{"value":"10.0.0.1"}]}],"ingress-addresses":["10.0.0.1"]}' ;;
@@ -30,7 +30,8 @@ case "$t" in
     echo 'ERROR resource not found' >&2; exit 1 ;;
   relation-ids) case "$1" in cluster|proxy) echo "[\"$1:0\"]" ;;
     cos-agent) [ -e "$d/bag-cos-agent" ] && echo '["cos-agent:7"]' || echo '[]' ;; *) echo '[]' ;; esac ;;
-  secret-get) echo 'ERROR secret not found' >&2; exit 1 ;;
+  secret-get) case "$*" in *certificates-next*) ;; *certificates*) [ -e "$d/secret" ] && exec cat "$d/secret" ;; esac
+    echo 'ERROR secret not found' >&2; exit 1 ;;
   storage-list) cat "$d/storages" ;;
   storage-get) [ -s "$d/storage" ] || { echo 'ERROR storage not found' >&2; exit 1; }; cat "$d/storage" ;;
   relation-list) case "$*" in *--app*) echo null ;; *) cat "$d/listed" ;; esac ;;

@@ -6,6 +6,7 @@ mod data_locations;
 mod decisions;
 mod defaults;
 mod fixture;
+mod handover;
 mod health;
 mod hook_runs;
 mod machine;

@@ -276,6 +276,7 @@ impl Simulation {
         let authority = self.authority.clone();
         let view = LeaderView {
             databags,
+            dying: &[],
             target,
             authority: is_own.then_some(authority.as_str()),
             is_before_bootstrap: false,
