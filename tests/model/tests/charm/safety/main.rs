@@ -9,6 +9,7 @@ mod catalog;
 #[path = "../common/mod.rs"]
 mod common;
 mod gateway;
+mod handover;
 mod invariants;
 mod operator;
 mod plan;
@@ -27,6 +28,9 @@ fn main() -> ExitCode {
     }
     let long = common::extended_only();
     suite.fault_with("member_that_the_quorum_needs_keeps_serving", &long, scenarios::needed_member);
+    suite.fault("data_is_handed_over_while_tls_is_turned_on", handover::tls_turned_on);
+    suite.fault("data_is_handed_over_while_tls_is_turned_off", handover::tls_turned_off);
+    suite.fault_with("data_is_handed_over_by_a_leader_without_a_ca", &long, handover::no_issuer);
     suite.fault("bad_option_does_not_hide_an_outage", scenarios::bad_option_in_an_outage);
     suite.fault("replaced_secret_is_not_read_again", scenarios::replaced_secret);
     suite.fault("db_follows_its_space_binding", scenarios::db_binding);
