@@ -1,14 +1,16 @@
 //! Faults of the product that random seeds have found. A seed stops reproducing one as soon as the code changes.
 
+use super::script::listed;
 use super::{Scenario, Script};
 use crate::faults::Fault;
 use crate::machine::image::Image;
-use crate::setup::Setup;
+use crate::setup::{Platform, Setup};
 
 pub const ALL: &[Scenario] = &[
     ("member_moves_after_missing_the_others_moves", member_moves_after_missing_the_others_moves),
     ("cluster_has_pinned_an_earlier_disk", cluster_has_pinned_an_earlier_disk),
     ("suspended_leader_renews_no_lease", suspended_leader_renews_no_lease),
+    ("evicted_joining_member_tries_again", evicted_joining_member_tries_again),
 ];
 
 /// The last member needs three voters to confirm its move, and its only seed is one of them.
@@ -54,5 +56,19 @@ fn suspended_leader_renews_no_lease() -> Script {
         script.cluster.servers[leader].with_member(|it| it.node.leads_undisputed()),
         Some(false)
     );
+    script
+}
+
+/// No platform and no size says that the new member is wanted.
+fn evicted_joining_member_tries_again() -> Script {
+    let mut script = Script::running(Setup { platform: Platform::Hosts, ..Setup::of_size(3) });
+    script.begin(Fault::ScaleOut(1));
+    // The member is admitted, and then cannot create its raft log.
+    script.cluster.servers[3].hardware.disk.set_failing(true);
+    script.expect(30, "it is added", |it| listed(it).len() == 4);
+    script.expect_voters(60, 3);
+    script.end_faults();
+    script.cluster.servers[3].hardware.disk.set_failing(false);
+    script.expect_healthy(60);
     script
 }

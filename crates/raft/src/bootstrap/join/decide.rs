@@ -51,6 +51,8 @@ pub(super) struct BootInputs {
     pub(super) token: Option<String>,
     /// The name and token that the directory last ran with.
     pub(super) owner: Owner,
+    /// The directory's member was removed before it had received any log entry.
+    pub(super) was_removed_without_data: bool,
     /// The directory's incarnation, if it may be an initial member.
     pub(super) offer: Option<[u8; 16]>,
     pub(super) initial_members: Vec<ProcessIdentity>,

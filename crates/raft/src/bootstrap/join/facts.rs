@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use host::task::blocking;
-use storage::{BootRecord, DataDir, Identity, Note, PriorMembership};
+use storage::{
+    BootRecord, DataDir, Identity, LogError, MembershipStatus, Note, PriorMembership, StoredLog,
+};
 
 use super::decide::{BootInputs, ClusterRecord, JoinInputs};
 use super::directory::{DirectoryState, state_of};
@@ -167,6 +169,7 @@ impl JoinProcedure<'_> {
             agent: agent(&config.name, &config.advertise_peer_urls),
             token: settings.token.clone(),
             owner: blocking(|| Owner::of(directory)),
+            was_removed_without_data: blocking(|| was_removed_without_data(directory)),
             offer: own.map(|own| own.incarnation.0),
             initial_members: config
                 .initial_cluster
@@ -275,4 +278,15 @@ async fn ask_backups(settings: &BootSettings, config: &Config, boot: &mut BootIn
             boot.memory = ClusterRecord::Unknown(format!("waiting for the backup store: {error}"))
         }
     }
+}
+
+fn was_removed_without_data(directory: &DataDir) -> bool {
+    let is_log_empty = || match StoredLog::open(directory.log_directory()) {
+        Ok(log) => log.state().last.is_none(),
+        Err(error) => matches!(error, LogError::Missing { .. }),
+    };
+    // A member that has noted its peers has data, so its log, which may be long, need not be read.
+    directory.identity().is_some_and(|it| it.standing == MembershipStatus::Removed)
+        && directory.note(Note::Peers).is_ok_and(|peers| peers.is_empty())
+        && is_log_empty()
 }

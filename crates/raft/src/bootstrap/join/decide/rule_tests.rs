@@ -213,6 +213,16 @@ fn rule_6_removed_member_rejoins_when_desired() {
 }
 
 #[test]
+fn rule_6_evicted_joining_member_tries_again() {
+    let told = [running(&[2, 3], Running { dismissed: vec![1], ..quorum() })];
+    let is_new = |it: &mut BootInputs| {
+        it.initial_members.clear();
+        it.was_removed_without_data = true;
+    };
+    assert_eq!(decided(Removed, &told, is_new), JoinAction::Archive);
+}
+
+#[test]
 fn rule_7_rolled_back_disk_is_kept_until_the_join_is_accepted() {
     let state = DirectoryState::RolledBack { last: (1, 1) };
     waits(&plainly(state, &[leaderless()]), "keeps its data");

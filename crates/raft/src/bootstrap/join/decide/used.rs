@@ -52,6 +52,9 @@ pub(super) fn of_former_member(now: &JoinInputs<'_>) -> JoinAction {
     let told = || now.answers.iter().filter_map(SeedResponse::running);
     let is_wanted = if told().any(|it| it.scaled_in.contains(&member.0)) {
         false
+    } else if boot.was_removed_without_data {
+        // The leader evicts a joining member that does not catch up, and records that like an operator's removal.
+        true
     } else if told().any(|it| it.dismissed.contains(&member.0)) {
         let is_listed = !now.is_lone && is_initial_member(boot, &boot.agent.name);
         boot.platform.admitted_size().map_or(is_listed, |size| peer.found.members.len() < size)
