@@ -244,6 +244,18 @@ impl Simulation {
         let is_healthy = self.is_healthy();
         self.damage.observe(&self.cluster, conditions, is_healthy);
         self.check_availability();
+        self.check_copies();
+    }
+
+    fn check_copies(&self) {
+        let takes_part = |server: &&Server| {
+            server.role == Role::Copy && server.with_member(|it| it.has_leader()) == Some(true)
+        };
+        if let Some(copy) =
+            self.cluster.servers.iter().find(takes_part).filter(|_| !self.damage.may_fork)
+        {
+            self.clients.record().violation(format!("the copy {} takes part in raft", copy.label));
+        }
     }
 
     fn check_availability(&mut self) {
