@@ -4,7 +4,7 @@ use api::etcdserverpb::SnapshotRequest;
 use bytes::Buf;
 use http_body_util::BodyExt;
 use tokio::runtime::{Builder, Runtime};
-use tokio::time::{Instant as UnixNanos, advance};
+use tokio::time::advance;
 
 use super::*;
 use crate::member::SNAPSHOTS_MAX;
@@ -72,7 +72,7 @@ fn slow_snapshot_download_continues_and_stalled_one_releases_its_slot() {
         }
         next(&mut answer).await.expect("a block, although the whole download exceeds the timeout");
 
-        let (left_at, begin) = (UnixNanos::now(), Instant::now());
+        let (left_at, begin) = (Instant::now(), std::time::Instant::now());
         while member.snapshots.available_permits() < SNAPSHOTS_MAX {
             assert!(begin.elapsed() < DEADLINE, "the snapshot slot was not released");
             advance(STEP).await;
