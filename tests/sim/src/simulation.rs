@@ -249,7 +249,10 @@ impl Simulation {
 
     fn check_copies(&self) {
         let takes_part = |server: &&Server| {
-            server.role == Role::Copy && server.with_member(|it| it.has_leader()) == Some(true)
+            server.role == Role::Copy
+                && server.with_member(|it| {
+                    it.node.peer_stats().iter().any(|peer| peer.received_bytes > 0)
+                }) == Some(true)
         };
         if let Some(copy) =
             self.cluster.servers.iter().find(takes_part).filter(|_| !self.damage.may_fork)
