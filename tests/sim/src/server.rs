@@ -36,7 +36,7 @@ pub enum Role {
     Leaving,
     /// Runs a copy of another member's disk, by mistake.
     Copy,
-    /// Is switched off for good.
+    /// The server is powered off permanently.
     Retired,
 }
 
