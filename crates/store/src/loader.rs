@@ -17,16 +17,17 @@ use crate::v2;
 pub struct Loader {
     store: Store,
     last: Revision,
-    rows: usize,
+    /// Bytes of records since the memory budget was last enforced.
+    slice_bytes: usize,
 }
 
-/// Rows loaded between two checks of the memory budget.
-const SLICE_ROWS: usize = 1024;
+/// Bytes of records loaded between two checks of the memory budget.
+const SLICE_BYTES: usize = 256 << 10;
 
 impl Store {
     /// Starts loading.
     pub fn loader(options: Options) -> Loader {
-        Loader { store: Self::new(options), last: Revision::default(), rows: 0 }
+        Loader { store: Self::new(options), last: Revision::default(), slice_bytes: 0 }
     }
 }
 
@@ -55,8 +56,9 @@ impl Loader {
         let new = NewVersion { revision, create, version, lease, record };
         self.store.set(view.key, |_| new);
         self.store.current = self.store.current.max(revision.main);
-        self.rows += 1;
-        if self.rows.is_multiple_of(SLICE_ROWS) {
+        self.slice_bytes += encoded.len();
+        if self.slice_bytes >= SLICE_BYTES {
+            self.slice_bytes = 0;
             self.store.begin_slice();
         }
         Ok(())
@@ -139,6 +141,30 @@ impl Store {
         let attached = self.index.all().filter(|entry| entry.lease() != LeaseId::NONE);
         for entry in attached {
             self.leases.move_key(entry.key(), LeaseId::NONE, entry.lease());
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::record::RecordView;
+
+    /// Regression test: the budget was enforced only every 1,024 rows, so a member that loaded large values ran out
+    /// of memory.
+    #[test]
+    fn large_values_stay_within_the_cache_size_while_they_are_loaded() {
+        const VALUE_BYTES: usize = 300 << 10;
+        let value_bytes_max = 4 * VALUE_BYTES as u64;
+        let mut loader = Store::loader(Options { value_bytes_max, ..Options::default() });
+        let value = vec![7; VALUE_BYTES];
+        for main in 2..40_i64 {
+            let (key, value) = (&main.to_be_bytes()[..], &value[..]);
+            let view =
+                RecordView { key, value, mod_revision: main, version: 1, ..RecordView::default() };
+            let encoded = Record::encode(&view).as_bytes().into();
+            loader.row(Revision::new(main, 0), RowKind::Put, &encoded).expect("a valid record");
+            assert!(loader.store.hot_bytes() <= value_bytes_max, "at revision {main}");
         }
     }
 }
