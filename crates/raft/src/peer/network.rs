@@ -17,7 +17,7 @@ use openraft::raft::{
     TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use store::MemberId;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use transport::scheduling::in_turn;
 
 use super::connection::{LinkError, reply};
@@ -40,6 +40,8 @@ const VOTE_TIMEOUT_FACTOR: u32 = 10;
 
 /// Appends on their way to one follower. The follower queues as many.
 const APPENDS_IN_FLIGHT_MAX: usize = 64;
+/// Their total size, which both members keep in memory. Fills a link of 1 Gbit/s up to a round trip of 60 ms.
+const APPEND_BYTES_IN_FLIGHT_MAX: usize = 8 << 20;
 
 /// The size of a snapshot chunk, and the timeout for storing one.
 const SNAPSHOT_CHUNK_BYTES: usize = 1 << 20;
@@ -189,7 +191,9 @@ impl RaftNetworkV2<TypeConfig> for Network {
     }
 }
 
-type PendingAppend = Result<oneshot::Receiver<Result<Bytes, LinkError>>, LinkError>;
+/// The reply to come, and the append's share of [`APPEND_BYTES_IN_FLIGHT_MAX`].
+type PendingAppend =
+    (Result<oneshot::Receiver<Result<Bytes, LinkError>>, LinkError>, OwnedSemaphorePermit);
 
 /// Ends the sending half when openraft drops the receiving one.
 struct AbortOnDrop(tokio::task::JoinHandle<()>);
@@ -205,10 +209,15 @@ async fn send_appends<S>(link: Arc<Link>, mut input: S, replies: mpsc::Sender<Pe
 where
     S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin,
 {
+    let budget = Arc::new(Semaphore::new(APPEND_BYTES_IN_FLIGHT_MAX));
     while let Some(request) = input.next().await {
-        let sent = link.send(Kind::Append, wire::put_append(&request)).await;
+        let payload = wire::put_append(&request);
+        drop(request);
+        let bytes = payload.len().min(APPEND_BYTES_IN_FLIGHT_MAX) as u32;
+        let Ok(share) = budget.clone().acquire_many_owned(bytes).await else { return };
+        let sent = link.send(Kind::Append, payload).await;
         let failed = sent.is_err();
-        if replies.send(sent).await.is_err() || failed {
+        if replies.send((sent, share)).await.is_err() || failed {
             return;
         }
     }
@@ -228,7 +237,8 @@ fn append_results(
 }
 
 async fn append_result(pending: PendingAppend) -> RpcResult<StreamAppendResult<TypeConfig>> {
-    let receiver = pending.map_err(rpc_error)?;
+    let (sent, _share) = pending;
+    let receiver = sent.map_err(rpc_error)?;
     let mut payload = reply(receiver, APPEND_TIMEOUT).await.map_err(rpc_error)?;
     wire::take_append_result(&mut payload).map_err(malformed)
 }
@@ -261,7 +271,7 @@ impl Network {
                 snapshot_stored(&mut pending).await?;
             }
         }
-        // SQLite's write-ahead log grows for as long as the view is open.
+        // Compacted rows are not deleted while the view is open.
         drop(reader);
         while !pending.is_empty() {
             snapshot_stored(&mut pending).await?;
