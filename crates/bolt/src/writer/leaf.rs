@@ -6,6 +6,9 @@ use super::FILL_BYTES;
 use super::pages::Pages;
 use crate::format::{ELEMENT_BYTES, HEADER_BYTES, Kind, LeafElement, PAGE_BYTES, PageId};
 
+/// The most that a leaf with several pairs takes, with its overflow pages.
+const SHARED_BYTES_MAX: usize = 16 * PAGE_BYTES;
+
 /// Pairs that go into the next page.
 #[derive(Default)]
 pub(super) struct Leaf {
@@ -20,10 +23,14 @@ impl Leaf {
         self.lengths.is_empty()
     }
 
-    /// Whether the pair fits into this page.
+    /// Whether the pair goes into this leaf. A leaf grows into overflow pages rather than leave much of its last page
+    /// empty: with one leaf each, values of 4 KiB would take twice their size.
     pub fn fits(&self, key: &[u8], value: &[u8]) -> bool {
-        let elements = (self.lengths.len() + 1) * ELEMENT_BYTES;
-        HEADER_BYTES + elements + self.data.len() + key.len() + value.len() <= FILL_BYTES
+        let used = HEADER_BYTES + self.lengths.len() * ELEMENT_BYTES + self.data.len();
+        let needed = used + ELEMENT_BYTES + key.len() + value.len();
+        let allocated = used.next_multiple_of(PAGE_BYTES);
+        let is_wasteful = allocated - used > (allocated / 8).max(PAGE_BYTES / 4);
+        needed <= FILL_BYTES || (is_wasteful && needed <= SHARED_BYTES_MAX)
     }
 
     pub fn push(&mut self, key: &[u8], value: &[u8]) {

@@ -25,7 +25,7 @@ pub const BUCKETS_MAX: usize = 1024;
 const FILL_BYTES: usize = PAGE_BYTES / 10 * 9;
 
 /// Writes a bbolt file sequentially into an empty sink. Holds in memory a 256 KiB buffer, about one page per tree level
-/// of the current bucket, and the bucket names. Values larger than a page are written without being copied.
+/// of the current bucket, and the bucket names. Values larger than 64 KiB are written without being copied.
 pub struct Writer<W: Write + Seek> {
     pages: Pages<W>,
     buckets: BTreeMap<Vec<u8>, PageId>,
