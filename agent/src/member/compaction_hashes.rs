@@ -1,6 +1,9 @@
 //! Keeps the HashKV result from just before each compaction, as etcd does. A request for the last compacted
 //! revision then gets the same hash before, during and after the compaction, and the same as from an etcd
 //! with this history.
+//!
+//! That hash reads every row before any is deleted, so a large store goes without it. HashKV then covers the remaining
+//! rows, as in an etcd that has restarted since.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -10,6 +13,9 @@ use store::{HashKv, SharedStore};
 
 /// Maximum number of stored hashes, and of compactions waiting to be hashed. Same as in etcd.
 const COMPACTIONS_MAX: usize = 10;
+
+/// A larger store is not hashed before a compaction.
+const STORE_BYTES_MAX: u64 = 128 << 20;
 
 /// Stands for no compaction.
 const NONE: i64 = -1;
@@ -31,7 +37,11 @@ pub struct CompactionHashes {
 
 impl CompactionHashes {
     /// Queues a compaction at `revision` for hashing; `before` is the previous compaction, 0 for none.
-    pub fn compacted(&self, before: i64, revision: i64) {
+    /// `store_bytes` is the size in use before it.
+    pub fn compacted(&self, before: i64, revision: i64, store_bytes: u64) {
+        if store_bytes > STORE_BYTES_MAX {
+            return;
+        }
         let before = if before == 0 { NONE } else { before };
         push(&mut self.due.lock(), Compaction { before, revision });
     }
@@ -84,4 +94,18 @@ fn push<T>(queue: &mut VecDeque<T>, item: T) {
         queue.pop_front();
     }
     queue.push_back(item);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn compaction_of_a_large_store_is_not_queued_for_hashing() {
+        let hashes = CompactionHashes::default();
+        hashes.compacted(0, 5, STORE_BYTES_MAX);
+        hashes.compacted(5, 9, STORE_BYTES_MAX + 1);
+        let due: Vec<_> = hashes.due.lock().iter().map(|it| (it.before, it.revision)).collect();
+        assert_eq!(due, [(NONE, 5)]);
+    }
 }

@@ -107,7 +107,8 @@ impl Hooks for AgentHooks {
                 }
                 Change::Compacted(revision) => {
                     let applied = &self.parts.applied;
-                    applied.hashes.compacted(*applied.compacted.borrow(), *revision);
+                    let before = *applied.compacted.borrow();
+                    applied.hashes.compacted(before, *revision, applied.bytes_in_use());
                     applied.compacted_up_to(*revision);
                 }
                 Change::Auth(change) => self.parts.authenticator.applied(change),

@@ -1,16 +1,23 @@
 //! `--feature-gates=CompactHashCheck=true`: the leader compares the members' hashes after each compaction.
 //!
 //! Data at or below the compacted revision does not change until the next compaction, so all members hash
-//! the same data however far each has applied. Each member hashes once per compaction.
+//! the same data however far each has applied. A hash reads all of a member's data, so a large store skips
+//! compactions.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use api::Error;
+use tokio::time::Instant;
 
 use super::comparison::HashCheck;
 use super::peer_hash;
 use crate::member::Member;
+
+/// After a comparison, the next one waits this many times as long as it took.
+const REST_FACTOR: u32 = 20;
+/// The longest such wait, because a comparison is also slow when a member does not respond.
+const REST_MAX: Duration = Duration::from_secs(3600);
 
 /// Compares after compactions while this member leads, until the node stops. `None` is never.
 pub async fn run(member: Arc<Member>, every: Option<Duration>) {
@@ -36,8 +43,13 @@ async fn follow(member: &Member, every: Duration) {
             return;
         }
         tokio::time::sleep(every).await;
+        let begin = Instant::now();
         match look(member, &mut open).await {
-            Ok(Some(revision)) => done = revision,
+            Ok(Some(revision)) => {
+                done = revision;
+                let rest = (begin.elapsed() * REST_FACTOR).min(REST_MAX);
+                tokio::time::sleep(rest.saturating_sub(every)).await;
+            }
             Ok(None) => {}
             Err(error) => tracing::warn!(%error, "cannot compare hashes after a compaction"),
         }
