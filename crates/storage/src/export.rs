@@ -15,15 +15,18 @@ use rusqlite::types::Type;
 use rusqlite::{Connection, Row};
 use store::{LeaseId, MemberAttributes, MemberId, RecordView, Revision, RowKind};
 
-use crate::backend::digest::{self, Digest, Digests};
-use crate::backend::history::in_order;
+use crate::backend::digest::{self, Digests};
+use crate::backend::history::row_kind;
+use crate::backend::holds::{FrozenVersions, RowHold, Version};
 use crate::backend::readers::Generation;
 use crate::backend::tables::Table;
-use crate::backend::{Backend, BackendError, CorruptionReport, auth, checksum, files, schema};
+use crate::backend::{Backend, BackendError, CorruptionReport, auth, files, schema};
 use crate::position::LogPosition;
 
-/// A consistent view of the state. SQLite's write-ahead file keeps growing while it exists, so drop it soon. All
-/// reads block. A missing row is detected only at the end of its table, so the rows given to a visitor are valid
+/// A consistent view of the state. While it exists, either compacted rows stay in the database or SQLite's
+/// write-ahead file grows, so drop it soon. All reads block.
+///
+/// A missing row is detected only at the end of its table, so the rows given to a visitor are valid
 /// only once the call has succeeded.
 pub struct Export {
     connection: Connection,
@@ -33,13 +36,13 @@ pub struct Export {
     position: Option<LogPosition>,
     membership: Option<Bytes>,
     compacted: Option<i64>,
-    /// For each key, the version that is visible at the compacted revision. `None` in the usual case that
-    /// compaction has already removed all other versions.
-    survivors: Option<Survivors>,
+    /// The compacted revision, if the database may still have rows that this compaction discards.
+    untrimmed: Option<i64>,
+    versions: FrozenVersions,
 }
 
-/// Key to revision, of rows up to the compacted revision. Takes memory for every key with such a
-/// row, as the index of the store does; it lives as long as the export.
+/// For each key, the version that is visible at the compacted revision. Takes memory for every such key, as the index
+/// of the store does.
 type Survivors = HashMap<Box<[u8]>, Revision>;
 
 /// One version of one key.
@@ -72,8 +75,21 @@ impl Backend {
     /// # Errors
     /// If another connection to the database cannot be opened, or a read fails.
     pub fn export(&self, trimmed_at: Option<i64>) -> Result<Export, BackendError> {
+        self.export_holding(trimmed_at, None)
+    }
+
+    /// As [`Self::export`]. With `hold`, the write-ahead file stops growing at [`Export::release_tables`].
+    ///
+    /// # Errors
+    /// As [`Self::export`].
+    pub fn export_holding(
+        &self,
+        trimmed_at: Option<i64>,
+        hold: Option<RowHold>,
+    ) -> Result<Export, BackendError> {
         let generation = self.generation();
-        let export = Export::open(&generation, trimmed_at, self.corruption_report(&generation));
+        let export =
+            Export::open(&generation, trimmed_at, hold, self.corruption_report(&generation));
         if self.generation().number == generation.number {
             return export;
         }
@@ -81,7 +97,7 @@ impl Backend {
         // described the old database, so it no longer applies.
         drop(export);
         let generation = self.generation();
-        Export::open(&generation, None, self.corruption_report(&generation))
+        Export::open(&generation, None, None, self.corruption_report(&generation))
     }
 
     /// Creates an unlinked file in the database directory. Its disk space is freed when it is closed, even if the
@@ -98,37 +114,46 @@ impl Export {
     fn open(
         generation: &Generation,
         trimmed_at: Option<i64>,
+        hold: Option<RowHold>,
         report: CorruptionReport,
     ) -> Result<Self, BackendError> {
-        let connection = schema::open_reader(&generation.path)?;
-        let mut export = Self {
+        let path = generation.path.clone();
+        let connection = schema::open_reader(&path)?;
+        let hold = hold.filter(RowHold::is_effective);
+        let at = |error| report.pass(BackendError::sqlite_read("reading", &path, &error));
+        // The first read of the transaction fixes the view.
+        connection.execute_batch("BEGIN").map_err(at)?;
+        let expected = generation.baseline.expected(&connection).map_err(at)?;
+        let position = schema::position(&connection).map_err(at)?;
+        let membership: Option<Vec<u8>> =
+            schema::meta(&connection, schema::META_MEMBERSHIP).map_err(at)?;
+        let compacted = schema::meta(&connection, schema::META_COMPACTED).map_err(at)?;
+        let versions = FrozenVersions::new(&connection, hold).map_err(at)?;
+        Ok(Self {
             connection,
-            path: generation.path.clone(),
+            path,
             report,
-            expected: Digests::default(),
-            position: None,
-            membership: None,
-            compacted: None,
-            survivors: None,
-        };
-        export.freeze(generation, trimmed_at).map_err(|error| export.failed(&error))?;
-        Ok(export)
+            expected,
+            position,
+            membership: membership.map(Bytes::from),
+            compacted,
+            untrimmed: compacted.filter(|_| compacted != trimmed_at),
+            versions,
+        })
     }
 
-    /// Begins the read transaction. Its first read fixes the view.
-    fn freeze(&mut self, generation: &Generation, trimmed_at: Option<i64>) -> rusqlite::Result<()> {
-        self.connection.execute_batch("BEGIN")?;
-        self.expected = generation.baseline.expected(&self.connection)?;
-        self.position = schema::position(&self.connection)?;
-        let membership: Option<Vec<u8>> = schema::meta(&self.connection, schema::META_MEMBERSHIP)?;
-        self.membership = membership.map(Bytes::from);
-        self.compacted = schema::meta(&self.connection, schema::META_COMPACTED)?;
-        if let Some(compacted) = self.compacted
-            && self.compacted != trimmed_at
-        {
-            self.survivors = Some(survivors(&self.connection, compacted)?);
-        }
-        Ok(())
+    /// Ends the read transaction if the rows are held. Only [`Self::each_row`] may read afterwards.
+    ///
+    /// # Errors
+    /// When the database cannot be read.
+    pub fn release_tables(&self) -> Result<(), BackendError> {
+        self.versions.end_transaction(&self.connection).map_err(|error| self.failed(&error))
+    }
+
+    /// The connection, for reading any table but the versions.
+    fn tables(&self) -> &Connection {
+        assert!(!self.connection.is_autocommit(), "the tables are read before they are released");
+        &self.connection
     }
 
     /// The applied position; `None` when nothing had been applied.
@@ -151,7 +176,7 @@ impl Export {
     /// # Errors
     /// When the database cannot be read.
     pub fn cluster_version(&self) -> Result<Option<String>, BackendError> {
-        schema::meta(&self.connection, schema::META_CLUSTER_VERSION)
+        schema::meta(self.tables(), schema::META_CLUSTER_VERSION)
             .map_err(|error| self.failed(&error))
     }
 
@@ -163,22 +188,45 @@ impl Export {
         &self,
         mut visit: impl FnMut(ExportedRow<'_>) -> Result<(), E>,
     ) -> Result<(), E> {
-        let mut last = Revision::default();
-        self.each(digest::VERSIONS, &["SELECT * FROM rev ORDER BY main, sub"], |row, digest| {
-            let row = exported(row)?;
-            last = in_order(last, row.revision)?;
-            digest.add_version(last);
-            Ok(if self.survives(&row) { visit(row) } else { Ok(()) })
-        })
+        let mut read = || -> rusqlite::Result<Result<(), E>> {
+            let survivors = self.untrimmed.map(|at| self.survivors(at).map(|them| (at, them)));
+            let survivors = survivors.transpose()?;
+            let survives = |row: &ExportedRow<'_>| {
+                survivors.as_ref().is_none_or(|(compacted, survivors)| {
+                    row.revision.main >= *compacted
+                        || (row.kind == RowKind::Put
+                            && survivors.get(row.key) == Some(&row.revision))
+                })
+            };
+            let (mut found, mut outcome) = (Digests::default(), Ok(()));
+            let digest = found.of_mut(digest::VERSIONS);
+            let is_complete = self.versions.each(&self.connection, |version| {
+                let row = exported(version)?;
+                digest.add_version(row.revision);
+                if survives(&row) {
+                    outcome = visit(row);
+                }
+                Ok(outcome.is_ok())
+            })?;
+            if is_complete {
+                self.expected.check(digest::VERSIONS, &found)?;
+            }
+            Ok(outcome)
+        };
+        read().map_err(|error| E::from(self.failed(&error)))?
     }
 
-    /// Whether a row survives compaction: it is at or after the compacted revision, or is visible at that revision.
-    fn survives(&self, row: &ExportedRow<'_>) -> bool {
-        let (Some(compacted), Some(survivors)) = (self.compacted, &self.survivors) else {
-            return true;
-        };
-        row.revision.main >= compacted
-            || (row.kind == RowKind::Put && survivors.get(row.key) == Some(&row.revision))
+    fn survivors(&self, compacted: i64) -> rusqlite::Result<Survivors> {
+        let mut survivors = Survivors::new();
+        self.versions.each(&self.connection, |version| {
+            let row = exported(version)?;
+            let is_compacted = row.revision.main <= compacted;
+            if is_compacted {
+                survivors.insert(row.key.into(), row.revision);
+            }
+            Ok(is_compacted)
+        })?;
+        Ok(survivors)
     }
 
     /// Every lease and its time to live in seconds, in the order of the ids as unsigned numbers.
@@ -234,10 +282,9 @@ impl Export {
     /// # Errors
     /// When the database cannot be read.
     pub fn auth(&self) -> Result<ExportedAuth, BackendError> {
-        let enabled = schema::meta(&self.connection, schema::META_AUTH_ENABLED);
+        let enabled = schema::meta(self.tables(), schema::META_AUTH_ENABLED);
         let enabled = enabled.map_err(|error| self.failed(&error))?;
-        let (_, revision) =
-            auth::standing(&self.connection).map_err(|error| self.failed(&error))?;
+        let (_, revision) = auth::standing(self.tables()).map_err(|error| self.failed(&error))?;
         Ok(ExportedAuth { enabled, revision })
     }
 
@@ -273,39 +320,28 @@ impl Export {
         Ok(members)
     }
 
+    /// Runs queries that together return all rows of `table`, then verifies its digest. The outer error of `visit`
+    /// reports a damaged row, the inner one the caller's own failure.
     fn each_pair<E: From<BackendError>>(
         &self,
         table: Table,
         queries: &[&str],
         mut visit: impl FnMut(&Row<'_>) -> rusqlite::Result<Result<(), E>>,
     ) -> Result<(), E> {
-        self.each(table.name, queries, |row, digest| {
-            table.count(row, 0, digest)?;
-            visit(row)
-        })
-    }
-
-    /// Runs queries that together return all rows of `table`, then verifies the digest to which `visit` has added
-    /// them. The outer error of `visit` reports a damaged row, the inner one the caller's own failure.
-    fn each<E: From<BackendError>>(
-        &self,
-        table: &str,
-        queries: &[&str],
-        mut visit: impl FnMut(&Row<'_>, &mut Digest) -> rusqlite::Result<Result<(), E>>,
-    ) -> Result<(), E> {
         let mut read = || -> rusqlite::Result<Result<(), E>> {
             let mut found = Digests::default();
-            let digest = found.of_mut(table);
+            let digest = found.of_mut(table.name);
             for sql in queries {
-                let mut statement = self.connection.prepare(sql)?;
+                let mut statement = self.tables().prepare(sql)?;
                 let mut rows = statement.query([])?;
                 while let Some(row) = rows.next()? {
-                    if let Err(refusal) = visit(row, digest)? {
+                    table.count(row, 0, digest)?;
+                    if let Err(refusal) = visit(row)? {
                         return Ok(Err(refusal));
                     }
                 }
             }
-            self.expected.check(table, &found).map(Ok)
+            self.expected.check(table.name, &found).map(Ok)
         };
         read().map_err(|error| E::from(self.failed(&error)))?
     }
@@ -315,16 +351,10 @@ impl Export {
     }
 }
 
-/// Reads main, sub, kind and record; a damaged row is an error, never skipped.
-fn exported<'a>(row: &'a Row<'_>) -> rusqlite::Result<ExportedRow<'a>> {
-    let (main, sub, kind, record) = checksum::version(row)?;
-    let kind = match kind {
-        schema::KIND_PUT => RowKind::Put,
-        schema::KIND_DELETE => RowKind::Delete,
-        _ => return Err(damaged(2)("unknown kind of row")),
-    };
+/// A damaged row is an error, never skipped.
+fn exported((revision, kind, record): Version<'_>) -> rusqlite::Result<ExportedRow<'_>> {
     let key = RecordView::parse(record).map_err(damaged(3))?.key;
-    Ok(ExportedRow { revision: Revision::new(main, sub), kind, record, key })
+    Ok(ExportedRow { revision, kind: row_kind(kind)?, record, key })
 }
 
 fn damaged<E>(column: usize) -> impl FnOnce(E) -> rusqlite::Error
@@ -332,16 +362,4 @@ where
     E: Into<Box<dyn std::error::Error + Send + Sync>>,
 {
     move |error| rusqlite::Error::FromSqlConversionFailure(column, Type::Blob, error.into())
-}
-
-fn survivors(connection: &Connection, compacted: i64) -> rusqlite::Result<Survivors> {
-    let mut statement =
-        connection.prepare("SELECT * FROM rev WHERE main <= ?1 ORDER BY main, sub")?;
-    let mut rows = statement.query([compacted])?;
-    let mut survivors = Survivors::new();
-    while let Some(row) = rows.next()? {
-        let row = exported(row)?;
-        survivors.insert(row.key.into(), row.revision);
-    }
-    Ok(survivors)
 }

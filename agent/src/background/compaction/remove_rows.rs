@@ -7,13 +7,12 @@ use tokio::time::Instant;
 
 use crate::member::Member;
 
-/// A step waits while more rows than this are queued for the database: a quarter of the queue's capacity.
-const PENDING_ROWS_MAX: usize = 10_000;
-/// Interval and maximum number of queue checks per step. The bound keeps compaction going under any load.
-const CHECK_INTERVAL: Duration = Duration::from_millis(10);
-const CHECKS_MAX: usize = 100;
+/// A step waits while this many deletions are queued for the database. New rows queue behind them, and nothing is
+/// applied while that queue is full.
+const PENDING_REMOVALS_MAX: usize = 1_000;
+const CHECK_INTERVAL: Duration = Duration::from_millis(5);
 
-/// Pause between attempts while a reader pins rows of a compaction.
+/// Pause between attempts while a reader pins or a snapshot holds rows of a compaction.
 const PINNED_RETRY: Duration = Duration::from_millis(100);
 
 /// Size and pace of the steps.
@@ -60,7 +59,7 @@ async fn hash(member: &Arc<Member>, steps: Steps) {
 }
 
 /// Removes the rows compacted up to `revision` and reports how far it got. Returns `false` if a
-/// reader pins some of them. Rows of a later compaction stay: they have not been hashed.
+/// reader still needs some of them. Rows of a later compaction stay: they have not been hashed.
 async fn remove(member: &Arc<Member>, revision: i64, steps: Steps) -> bool {
     loop {
         wait_for_database(member).await;
@@ -68,25 +67,25 @@ async fn remove(member: &Arc<Member>, revision: i64, steps: Steps) -> bool {
         // Handing rows to a busy database may block.
         let step = host::task::spawn_blocking(move || {
             let begin = Instant::now();
-            (node.compact_step(revision, steps.rows_max), begin.elapsed())
+            let more = node.compact_step(revision, steps.rows_max);
+            (more, begin.elapsed(), node.has_rows_to_delete())
         });
-        let (more, took) = step.await.unwrap_or_default();
+        let (more, took, are_held) = step.await.unwrap_or_default();
         member.metrics.compaction.step_took(took);
         if !more {
             let trimmed = member.store.read(|store| store.trimmed_revision());
+            // A physical compaction does not wait for a snapshot: no other reader can find the rows that it holds.
             member.applied.rows_removed(trimmed.min(revision));
-            return trimmed >= revision;
+            return trimmed >= revision && !are_held;
         }
         tokio::time::sleep(steps.pause).await;
     }
 }
 
-/// Rows are found faster than the database deletes them, and nothing is applied while its queue is full.
+/// Rows are found faster than the database deletes them. The wait ends with its next commit, or with the member.
 async fn wait_for_database(member: &Member) {
-    for _ in 0..CHECKS_MAX {
-        if member.node.backend().pending_rows() <= PENDING_ROWS_MAX {
-            return;
-        }
+    while member.node.backend().pending_removals() >= PENDING_REMOVALS_MAX && !*member.stop.borrow()
+    {
         tokio::time::sleep(CHECK_INTERVAL).await;
     }
 }

@@ -37,6 +37,7 @@ pub fn storage_version(cluster: Option<&str>) -> String {
 }
 
 /// Writes the whole state as a database file of etcd, with all v2 data: for the local operator. Blocks.
+/// A state can be written only once.
 ///
 /// # Errors
 /// When writing to the sink fails, the database cannot be read, or something does not fit the format.
@@ -60,7 +61,6 @@ pub fn write_for<W: Write + Seek>(
         fill(&mut file, "meta", |bucket| meta(state, bucket))?;
         return Ok(file.finish()?);
     }
-    fill(&mut file, "key", |bucket| keys(state, bucket))?;
     fill(&mut file, "lease", |bucket| leases(state, bucket))?;
     fill(&mut file, "alarm", |bucket| alarms(state, bucket))?;
     fill(&mut file, "auth", |bucket| auth(state, bucket))?;
@@ -74,6 +74,9 @@ pub fn write_for<W: Write + Seek>(
     fill(&mut file, "members", |bucket| members(state, bucket))?;
     fill(&mut file, "members_removed", |bucket| removed(state, bucket))?;
     fill(&mut file, "meta", |bucket| meta(state, bucket))?;
+    // The keys take longest, and need no open transaction.
+    state.rows.release_tables()?;
+    fill(&mut file, "key", |bucket| keys(state, bucket))?;
     Ok(file.finish()?)
 }
 

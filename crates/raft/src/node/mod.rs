@@ -393,6 +393,11 @@ impl Node {
         self.shared.local.machine.compact_step(upto, rows_max)
     }
 
+    /// Whether compacted rows still have to be deleted, although they have left the index. Blocks briefly.
+    pub fn has_rows_to_delete(&self) -> bool {
+        self.shared.local.machine.has_rows_to_delete()
+    }
+
     /// Freezes what this member has applied, with everything it has acknowledged. Blocks on the disk.
     ///
     /// # Errors

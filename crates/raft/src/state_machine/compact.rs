@@ -24,7 +24,7 @@ const SCANS_PER_STEP: usize = 8;
 #[derive(Default)]
 pub(super) struct PendingRowDeletions {
     rows: BinaryHeap<Reverse<Revision>>,
-    /// The rows are being deleted; none is added until all are gone.
+    /// The rows are being deleted. None is added until all are gone, unless a snapshot holds them.
     are_leaving: bool,
 }
 
@@ -36,7 +36,8 @@ impl PendingRowDeletions {
 
 impl MachineState {
     /// Removes at most `rows_max` rows that compactions up to `upto` made obsolete. Returns `false` only if this
-    /// call found none left, apart from rows that a reader pins. The rows leave the database with the next batch;
+    /// call found none left, apart from rows that a reader pins or a snapshot holds.
+    /// The rows leave the database with the next batch;
     /// deletions lost in a crash are found again at the next start. Blocks; may be called from any thread.
     ///
     /// No entry is applied during a scan or a removal. Otherwise rows that have not reached the database yet could
@@ -47,6 +48,10 @@ impl MachineState {
         for _ in 0..SCANS_PER_STEP {
             if removals.are_leaving {
                 let Some(applied) = self.applied() else { return false };
+                let Some(_permit) = self.backend.permit_removal() else {
+                    let has_room = removals.rows.len() < SORTED_ROWS_MAX;
+                    return has_room && self.find_rows(&mut removals, upto, rows_max);
+                };
                 self.remove_rows(&mut removals, to_position(applied), rows_max);
                 // These rows may belong to an earlier compaction. Only another scan of the index shows whether a
                 // later one was applied, or a reader finished, since they were found.
@@ -60,6 +65,11 @@ impl MachineState {
             MutexGuard::bump(&mut removals);
         }
         true
+    }
+
+    /// Whether rows have left the index but their deletion is not queued yet. Blocks during a step.
+    pub(crate) fn has_rows_to_delete(&self) -> bool {
+        !self.changing.lock().is_empty()
     }
 
     /// Moves rows from the index to `removals`. Returns whether the index may have more.

@@ -26,9 +26,10 @@ pub struct FrozenState {
 impl MachineState {
     /// Freezes the state, with everything that was acknowledged here before the call. Blocks.
     pub(crate) fn freeze(&self) -> io::Result<FrozenState> {
+        let hold = self.backend.hold_rows();
         let trimmed_at = self.trimmed_at();
         self.flush_here()?;
-        let rows = self.backend.export(trimmed_at).map_err(io::Error::other)?;
+        let rows = self.backend.export_holding(trimmed_at, hold).map_err(io::Error::other)?;
         let membership = stored_membership(rows.membership())?;
         let attributes = rows.members().map_err(io::Error::other)?;
         Ok(FrozenState {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use host::task::{blocking, spawn_blocking};
 use openraft::storage::RaftSnapshotBuilder;
-use storage::{FlushDone, LogPosition, SnapshotReader, SnapshotWriter};
+use storage::{FlushDone, LogPosition, RowHold, SnapshotReader, SnapshotWriter};
 use tokio::sync::oneshot;
 
 use super::compact::PendingRowDeletions;
@@ -33,7 +33,7 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
     type SnapshotData = SnapshotData;
 
     async fn build_snapshot(&mut self) -> Result<Snapshot, io::Error> {
-        self.0.frozen_view().await
+        self.0.frozen_view(None).await
     }
 }
 
@@ -64,18 +64,19 @@ impl MachineState {
         if self.applied().is_none() {
             return Ok(None);
         }
-        self.frozen_view().await.map(Some)
+        self.frozen_view(self.backend.hold_rows()).await.map(Some)
     }
 
     /// The log may be purged up to the view's position, so the whole view must be durable. The second sync covers
     /// transactions committed between the first sync and opening the view.
-    async fn frozen_view(&self) -> io::Result<Snapshot> {
+    async fn frozen_view(&self, hold: Option<RowHold>) -> io::Result<Snapshot> {
         let synced = match tokio::time::timeout(FLUSH_TIMEOUT, self.flush()).await {
             Ok(outcome) => outcome?,
             Err(_) => self.sync().await?,
         };
         let backend = self.backend.clone();
-        let reader = spawn_blocking(move || backend.snapshot()).await?.map_err(io::Error::other)?;
+        let reader = spawn_blocking(move || backend.snapshot_holding(hold)).await?;
+        let reader = reader.map_err(io::Error::other)?;
         if reader.position() > synced {
             self.sync().await?;
         }

@@ -295,6 +295,29 @@ async fn a_compaction_applied_while_rows_are_removed_is_finished_too() {
     assert_eq!(stored_revisions(&machine), [9, 10]);
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn compactions_during_a_backup_delete_their_rows_after_it() {
+    let directory = tempfile::tempdir().expect("a temporary directory");
+    let machine = machine(directory.path());
+    apply(&machine, (1..10).map(put)).await;
+    let frozen = machine.freeze().expect("frozen");
+    frozen.rows.release_tables().expect("readable");
+    for (index, revision) in [(10, 4), (11, 8)] {
+        let compaction = CompactionRequest { revision, physical: false };
+        apply(&machine, [entry(index, Op::Compact(compaction))]).await;
+        while machine.compact_step(revision, 1) {}
+        assert_eq!(machine.store.read(|store| store.trimmed_revision()), revision);
+    }
+    machine.flush().await.expect("on disk");
+    assert_eq!(super::export::tests::mains(&frozen), Vec::from_iter(2..=10));
+    assert_eq!(super::export::tests::mains(&machine.freeze().expect("frozen")), [8, 9, 10]);
+    drop(frozen);
+    assert!(machine.has_rows_to_delete());
+    while machine.compact_step(8, 1) {}
+    machine.flush().await.expect("on disk");
+    assert_eq!(stored_revisions(&machine), [8, 9, 10]);
+}
+
 /// Regression test: they were deleted together with the first compaction's rows, before they were hashed.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn rows_of_a_second_compaction_stay_until_it_runs() {

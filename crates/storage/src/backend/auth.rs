@@ -186,9 +186,6 @@ mod tests {
         target.close();
         drop(target);
         assert_is_there(&open(&there), 2_000);
-        // An interrupted transfer resumes in the middle of the users.
-        assert!(reader.rewind(7));
-        assert_eq!(self::chunks(&mut reader, 4 << 10), chunks[7..]);
     }
 
     #[test]

@@ -1,9 +1,7 @@
 //! Builds a complete database in one pass from imported or restored data, before any process opens it.
 
-use std::fs::{self, File};
-use std::io;
+use std::fs;
 use std::path::{Path, PathBuf};
-use std::thread::JoinHandle;
 
 use api::etcdserverpb::AlarmMember;
 use bytes::Bytes;
@@ -13,6 +11,7 @@ use store::{LeaseId, MemberAttributes, Revision, Role, RowKind, User};
 use super::error::BackendError;
 use super::tables::Tables;
 use super::transaction::{insert_alarm, insert_lease, insert_member, member_message};
+use super::write_behind::WriteBehind;
 use super::{auth, files, rows, schema, v2};
 use crate::position::LogPosition;
 
@@ -39,7 +38,7 @@ pub struct DatabaseBuilder {
     directory: PathBuf,
     connection: Tables,
     uncommitted_bytes: usize,
-    writing_back: BackgroundSync,
+    writing_back: WriteBehind,
     /// Declared after `connection`, so that the connection is closed before the file is removed.
     unfinished: UnfinishedFile,
 }
@@ -51,35 +50,6 @@ impl Drop for UnfinishedFile {
     fn drop(&mut self) {
         // A leftover file is removed when the directory is next opened or rebuilt.
         let _ = fs::remove_file(&self.0);
-    }
-}
-
-/// Fsyncs committed data in the background, so that the final fsync is short.
-#[derive(Default)]
-struct BackgroundSync(Option<JoinHandle<io::Result<()>>>);
-
-impl BackgroundSync {
-    /// Starts another background fsync unless one is still running.
-    fn start_if_idle(&mut self, path: &Path) -> io::Result<()> {
-        if self.0.as_ref().is_some_and(|running| !running.is_finished()) {
-            return Ok(());
-        }
-        self.wait()?;
-        let path = path.to_owned();
-        #[allow(
-            clippy::disallowed_methods,
-            reason = "the thread changes nothing that a simulation can observe"
-        )]
-        let thread = std::thread::spawn(move || File::open(path)?.sync_data());
-        self.0 = Some(thread);
-        Ok(())
-    }
-
-    /// Waits for the background fsync. The kernel reports a write error only once, so it must be propagated.
-    fn wait(&mut self) -> io::Result<()> {
-        let outcome =
-            self.0.take().map(|running| running.join().expect("the fsync thread does not panic"));
-        outcome.unwrap_or(Ok(()))
     }
 }
 
@@ -109,7 +79,7 @@ impl DatabaseBuilder {
             .and_then(|connection| connection.begin().map(|()| connection))
             .map_err(|error| BackendError::sqlite("making", &path, &error))?;
         let (directory, unfinished) = (directory.to_owned(), UnfinishedFile(path));
-        let writing_back = BackgroundSync::default();
+        let writing_back = WriteBehind::default();
         Ok(Self { directory, connection, uncommitted_bytes: 0, writing_back, unfinished })
     }
 
@@ -121,10 +91,10 @@ impl DatabaseBuilder {
         self.run(|connection| rows::insert_all(connection, versions))?;
         self.uncommitted_bytes += versions.iter().map(|row| row.record.len()).sum::<usize>();
         if self.uncommitted_bytes >= COMMIT_BYTES {
-            self.uncommitted_bytes = 0;
+            let bytes = std::mem::take(&mut self.uncommitted_bytes);
             self.run(|connection| connection.commit().and_then(|()| connection.begin()))?;
             let path = &self.unfinished.0;
-            let went_on = self.writing_back.start_if_idle(path);
+            let went_on = self.writing_back.wrote(path, bytes);
             went_on.map_err(|error| BackendError::io("syncing", path, error))?;
         }
         Ok(())

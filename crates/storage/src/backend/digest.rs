@@ -44,6 +44,10 @@ pub(crate) struct Digest {
 }
 
 impl Digest {
+    pub fn rows(self) -> u64 {
+        self.rows
+    }
+
     pub fn add_pair(&mut self, checksum: i32) {
         self.add(checksum.cast_unsigned().into());
     }
@@ -99,7 +103,7 @@ impl Digests {
         self.tables.get_mut(table).expect("inserted above")
     }
 
-    fn of(&self, table: &str) -> Digest {
+    pub fn of(&self, table: &str) -> Digest {
         self.tables.get(table).copied().unwrap_or_default()
     }
 

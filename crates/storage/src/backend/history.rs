@@ -161,7 +161,7 @@ pub(crate) fn in_order(last: Revision, next: Revision) -> rusqlite::Result<Revis
     Ok(next)
 }
 
-pub(super) fn row_kind(kind: i64) -> rusqlite::Result<RowKind> {
+pub(crate) fn row_kind(kind: i64) -> rusqlite::Result<RowKind> {
     match kind {
         schema::KIND_PUT => Ok(RowKind::Put),
         schema::KIND_DELETE => Ok(RowKind::Delete),

@@ -52,14 +52,15 @@ fn read_verified(generation: &Generation, options: Options) -> Result<Loaded, Ba
     let connection = schema::open_reader(path)?;
     connection.execute_batch("BEGIN").map_err(at)?;
     if let Some(expected) = baseline.known(&connection).map_err(at)? {
-        let loaded = read_all(connection, options).map_err(at)?;
+        let rows = expected.of(digest::VERSIONS).rows();
+        let loaded = read_all(connection, options, Some(rows)).map_err(at)?;
         expected.check_all(&loaded.found).map_err(at)?;
         return Ok(loaded);
     }
     // An earlier release wrote last. Its rows become the baseline, unless the pages show that some are hidden.
     let loaded = thread::scope(|scope| {
         let checking = scope.spawn(|| check_pages(path));
-        let loaded = read_all(connection, options).map_err(at)?;
+        let loaded = read_all(connection, options, None).map_err(at)?;
         checking.join().expect("the checking thread does not panic").map(|()| loaded)
     })?;
     baseline.set(loaded.found.clone());
@@ -71,7 +72,7 @@ fn check_pages(path: &Path) -> Result<(), BackendError> {
         .map_err(|error| BackendError::sqlite_read("checking", path, &error))
 }
 
-fn read_all(reader: Connection, options: Options) -> rusqlite::Result<Loaded> {
+fn read_all(reader: Connection, options: Options, rows: Option<u64>) -> rusqlite::Result<Loaded> {
     let connection = &reader;
     let (mut loader, mut found) = (Store::loader(options), Digests::default());
     ROWID_TABLES.into_iter().try_for_each(|table| digest::check_structure(connection, table))?;
@@ -90,7 +91,7 @@ fn read_all(reader: Connection, options: Options) -> rusqlite::Result<Loaded> {
     load_members(connection, &mut loader, &mut found)?;
     auth::load(connection, &mut loader, &mut found)?;
     v2::load(connection, &mut loader, &mut found)?;
-    let revisions = versions::load(reader, &mut loader, found.of_mut(digest::VERSIONS))?;
+    let revisions = versions::load(reader, &mut loader, found.of_mut(digest::VERSIONS), rows)?;
     Ok(Loaded { loader, found, revisions })
 }
 

@@ -8,6 +8,7 @@ pub(crate) mod digest;
 mod error;
 pub(crate) mod files;
 pub(crate) mod history;
+pub(crate) mod holds;
 pub(crate) mod lease_checkpoints;
 mod load;
 mod migration;
@@ -23,6 +24,7 @@ pub(crate) mod tests;
 pub(crate) mod transaction;
 pub(crate) mod v2;
 mod verify;
+pub(crate) mod write_behind;
 mod writer;
 
 use std::path::{Path, PathBuf};
@@ -37,6 +39,8 @@ use parking_lot::{Mutex, RwLock};
 pub use builder::{BulkRow, DatabaseBuilder, DatabaseMetadata};
 use digest::Digests;
 pub use error::BackendError;
+use holds::Holds;
+pub use holds::{RemovalPermit, RowHold};
 pub use pending::{Batch, Batching};
 use pending::{Overlay, Queue};
 use readers::Generation;
@@ -119,6 +123,7 @@ struct Inner {
 struct Shared {
     view: RwLock<View>,
     queue: Queue,
+    holds: Mutex<Holds>,
     state: Mutex<WriterStatus>,
     directory: PathBuf,
     on_fatal: Option<FailureObserver>,
@@ -222,6 +227,7 @@ impl Backend {
                 generation,
             }),
             queue: Queue::new(options.batching),
+            holds: Mutex::default(),
             state: Mutex::new(WriterStatus {
                 durable: None,
                 membership: membership.map(Bytes::from),
@@ -327,15 +333,23 @@ impl Backend {
     /// # Errors
     /// If another connection to the database cannot be opened.
     pub fn snapshot(&self) -> Result<SnapshotReader, BackendError> {
+        self.snapshot_holding(None)
+    }
+
+    /// As [`Self::snapshot`]. With `hold`, the write-ahead file does not grow while the versions are read.
+    ///
+    /// # Errors
+    /// As [`Self::snapshot`].
+    pub fn snapshot_holding(&self, hold: Option<RowHold>) -> Result<SnapshotReader, BackendError> {
         let generation = self.generation();
-        let reader = SnapshotReader::open(&generation, self.corruption_report(&generation));
+        let reader = SnapshotReader::open(&generation, hold, self.corruption_report(&generation));
         if self.generation().number == generation.number {
             return reader;
         }
         // A snapshot installation has removed the files, possibly while they were being opened.
         drop(reader);
         let generation = self.generation();
-        SnapshotReader::open(&generation, self.corruption_report(&generation))
+        SnapshotReader::open(&generation, None, self.corruption_report(&generation))
     }
 
     /// Starts receiving a snapshot into a new database next to the active one.
@@ -378,6 +392,11 @@ impl Backend {
     /// The number of rows that are enqueued and not committed.
     pub fn pending_rows(&self) -> usize {
         self.0.shared.queue.waiting().rows
+    }
+
+    /// The number of deletions that are enqueued and not committed.
+    pub fn pending_removals(&self) -> usize {
+        self.0.shared.queue.waiting().removals
     }
 
     /// The size of the database's pages as of the last commit, including free pages. The write-ahead file is not

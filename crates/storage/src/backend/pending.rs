@@ -57,7 +57,7 @@ pub(super) struct BatchSize {
     pub rows: usize,
     pub bytes: usize,
     /// How many of the rows are deletions.
-    removals: usize,
+    pub removals: usize,
 }
 
 impl BatchSize {

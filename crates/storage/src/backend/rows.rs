@@ -135,7 +135,7 @@ fn sum(revision: Revision, kind: i64, record: &[u8]) -> i32 {
 }
 
 /// Writes many rows, as [`insert`] does with each.
-pub(super) fn insert_all(
+pub(crate) fn insert_all(
     tables: &Tables,
     rows: &[BulkRow<impl AsRef<[u8]>>],
 ) -> rusqlite::Result<()> {

@@ -41,8 +41,8 @@ impl Export {
     pub fn has_v2_node(&self, path: &Path) -> Result<bool, BackendError> {
         let find = || {
             let sql = "SELECT 1 FROM v2_node WHERE path = ?1";
-            Ok(v2::is_there(&self.connection)?
-                && self.connection.prepare(sql)?.exists([path.as_str()])?)
+            Ok(v2::is_there(self.tables())?
+                && self.tables().prepare(sql)?.exists([path.as_str()])?)
         };
         find().map_err(|error| self.failed(&error))
     }
@@ -53,7 +53,7 @@ impl Export {
         query: &str,
         visit: impl FnMut(&Row<'_>) -> rusqlite::Result<Result<(), E>>,
     ) -> Result<(), E> {
-        let has_tables = v2::is_there(&self.connection).map_err(|error| self.failed(&error))?;
+        let has_tables = v2::is_there(self.tables()).map_err(|error| self.failed(&error))?;
         if has_tables { self.each_pair(table, &[query], visit) } else { Ok(()) }
     }
 }

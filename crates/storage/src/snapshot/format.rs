@@ -87,7 +87,8 @@ impl Header {
 
 /// Starts a chunk; the header is filled in by [`finish_chunk`].
 pub(super) fn start_chunk(bytes_max: usize) -> Vec<u8> {
-    let mut chunk = Vec::with_capacity(CHUNK_HEADER_BYTES + bytes_max);
+    // The last record ends beyond `bytes_max`.
+    let mut chunk = Vec::with_capacity(CHUNK_HEADER_BYTES + bytes_max + bytes_max / 16);
     chunk.resize(CHUNK_HEADER_BYTES, 0);
     chunk
 }
@@ -130,12 +131,12 @@ pub(super) fn open_chunk(chunk: &[u8], expected_number: u64) -> Result<&[u8], Ba
     Ok(body)
 }
 
-/// Takes the next record off the body of a chunk: its kind, its payload and its whole length.
-pub(super) fn take_record<'a>(body: &mut &'a [u8]) -> Result<(u8, &'a [u8], usize), BackendError> {
+/// Takes the next record off the body of a chunk: its kind and its payload.
+pub(super) fn take_record<'a>(body: &mut &'a [u8]) -> Result<(u8, &'a [u8]), BackendError> {
     let cut = || damaged("a record extends past the end of its chunk");
     let (mut header, rest) = body.split_at_checked(RECORD_HEADER_BYTES).ok_or_else(cut)?;
     let (kind, length) = (header.get_u8(), header.get_u32_le() as usize);
     let (payload, rest) = rest.split_at_checked(length).ok_or_else(cut)?;
     *body = rest;
-    Ok((kind, payload, RECORD_HEADER_BYTES + length))
+    Ok((kind, payload))
 }

@@ -1,11 +1,11 @@
-//! Producing a snapshot: chunks out of one read transaction, made only when asked for.
+//! Producing a snapshot: chunks out of one frozen view, made only when asked for.
 
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use rusqlite::Connection;
 use rusqlite::types::ValueRef;
-use rusqlite::{Connection, params};
 use store::Revision;
 
 use super::format::{
@@ -15,25 +15,23 @@ use super::format::{
 };
 use super::{lease_deadline, v2_node};
 use crate::backend::digest::{self, Digests};
-use crate::backend::history::in_order;
+use crate::backend::holds::{FrozenVersions, RowHold};
 use crate::backend::readers::Generation;
 use crate::backend::tables::Table;
-use crate::backend::{
-    BackendError, CorruptionReport, auth, checksum, lease_checkpoints, schema, v2,
-};
+use crate::backend::{BackendError, CorruptionReport, auth, lease_checkpoints, schema, v2};
 use crate::position::LogPosition;
 
-/// A frozen view of the state as a stream of chunks. While it exists, the write-ahead file of the
-/// database only grows: drop it soon.
+/// A frozen view of the state as a stream of chunks. While it exists, either compacted rows stay in the database or
+/// the write-ahead file grows: drop it soon.
 pub struct SnapshotReader {
     connection: Connection,
     path: PathBuf,
     report: CorruptionReport,
     header: Header,
     expected: Digests,
+    versions: FrozenVersions,
     cursor: Cursor,
-    /// The start of each chunk returned so far, for [`Self::rewind`].
-    starts: Vec<Cursor>,
+    next_number: u64,
 }
 
 /// Where the next chunk begins.
@@ -55,25 +53,29 @@ enum Stage {
     Roles { from: i64 },
     Leases { from: i64 },
     LeaseDeadlines { from: i64 },
-    Rows { after: Revision },
     V2Nodes { after: Arc<str> },
     V2Events { from: i64 },
+    // Last, because only this stage can go on without the read transaction.
+    Rows { after: Revision },
     Trailer,
     Done,
 }
 
+const ROWS: Stage = Stage::Rows { after: FrozenVersions::START };
+
 impl SnapshotReader {
     pub(crate) fn open(
         generation: &Generation,
+        hold: Option<RowHold>,
         report: CorruptionReport,
     ) -> Result<Self, BackendError> {
         let path = generation.path.clone();
         let connection = schema::open_reader(&path).map_err(|error| report.pass(error))?;
-        let (header, expected) = freeze(&connection, generation)
+        let (header, expected, versions) = freeze(&connection, generation, hold)
             .map_err(|error| report.pass(BackendError::sqlite_read("reading", &path, &error)))?;
         let cursor =
             Cursor { stage: Stage::Small, records: 0, checksum: 0, found: Digests::default() };
-        Ok(Self { connection, path, report, header, expected, cursor, starts: Vec::new() })
+        Ok(Self { connection, path, report, header, expected, versions, cursor, next_number: 0 })
     }
 
     /// The applied position the snapshot holds; `None` when nothing had been applied.
@@ -84,11 +86,6 @@ impl SnapshotReader {
     /// The membership at that position.
     pub fn membership(&self) -> Option<Bytes> {
         self.header.membership.clone()
-    }
-
-    /// Number of the chunk that comes next; the first is 0.
-    pub fn next_number(&self) -> u64 {
-        self.starts.len() as u64
     }
 
     /// The next chunk: records until they take about `bytes_max`, at least one; `None` at the end.
@@ -112,19 +109,9 @@ impl SnapshotReader {
                     .pass(BackendError::sqlite_read("reading", &self.path, &error)));
             }
         }
-        finish_chunk(&mut chunk, self.next_number());
-        self.starts.push(start);
+        finish_chunk(&mut chunk, self.next_number);
+        self.next_number += 1;
         Ok(Some(chunk.into()))
-    }
-
-    /// Rewinds so that chunk `number` comes next, for example after a broken connection. With the same `bytes_max`
-    /// the chunk is identical. Returns false if `number` is beyond the next chunk.
-    pub fn rewind(&mut self, number: u64) -> bool {
-        let start = usize::try_from(number).ok().and_then(|at| self.starts.get(at).cloned());
-        let Some(start) = start else { return number == self.next_number() };
-        self.cursor = start;
-        self.starts.truncate(number as usize);
-        true
     }
 
     fn fill(&mut self, chunk: &mut Vec<u8>, bytes_max: usize) -> rusqlite::Result<()> {
@@ -154,10 +141,10 @@ impl SnapshotReader {
             }
             Stage::LeaseDeadlines { from } => {
                 let (next, records) = lease_deadline::put(connection, from, found, chunk, end)?;
-                let rows = Stage::Rows { after: Revision::new(i64::MIN, 0) };
-                (next.map_or(rows, |from| Stage::LeaseDeadlines { from }), records)
+                let has_v2 = v2::is_there(connection)?;
+                let following = if has_v2 { Stage::V2Nodes { after: "".into() } } else { ROWS };
+                (next.map_or(following, |from| Stage::LeaseDeadlines { from }), records)
             }
-            Stage::Rows { after } => put_rows(connection, after, found, chunk, end)?,
             Stage::V2Nodes { after } => {
                 let (last, records) = v2_node::put(connection, &after, found, chunk, end)?;
                 let next = Stage::V2Events { from: i64::MIN };
@@ -165,7 +152,19 @@ impl SnapshotReader {
             }
             Stage::V2Events { from } => {
                 let (next, records) = V2_EVENTS.put(connection, from, found, chunk, end)?;
-                (next.map_or(Stage::Trailer, |from| Stage::V2Events { from }), records)
+                (next.map_or(ROWS, |from| Stage::V2Events { from }), records)
+            }
+            Stage::Rows { after } => {
+                self.versions.end_transaction(connection)?;
+                let (digest, mut records) = (found.of_mut(digest::VERSIONS), 0);
+                let last = self.versions.step(connection, after, |(revision, kind, record)| {
+                    digest.add_version(revision);
+                    let (main, sub) = (revision.main.to_le_bytes(), revision.sub.to_le_bytes());
+                    put_record(chunk, RECORD_ROW, &[&main, &sub, &[kind as u8], record]);
+                    records += 1;
+                    Ok(chunk.len() < end)
+                })?;
+                (last.map_or(Stage::Trailer, |after| Stage::Rows { after }), records)
             }
             Stage::Trailer => {
                 // A receiver installs nothing without the trailer.
@@ -223,12 +222,18 @@ impl SnapshotReader {
 }
 
 /// Begins the read transaction. Its first read fixes the view.
-fn freeze(connection: &Connection, generation: &Generation) -> rusqlite::Result<(Header, Digests)> {
+fn freeze(
+    connection: &Connection,
+    generation: &Generation,
+    hold: Option<RowHold>,
+) -> rusqlite::Result<(Header, Digests, FrozenVersions)> {
+    let hold = hold.filter(RowHold::is_effective);
     connection.execute_batch("BEGIN")?;
     let expected = generation.baseline.expected(connection)?;
     let position = schema::position(connection)?;
     let membership: Option<Vec<u8>> = schema::meta(connection, schema::META_MEMBERSHIP)?;
-    Ok((Header { position, membership: membership.map(Bytes::from) }, expected))
+    let header = Header { position, membership: membership.map(Bytes::from) };
+    Ok((header, expected, FrozenVersions::new(connection, hold)?))
 }
 
 /// A table that is sent in order of rowid, one record for each row.
@@ -273,33 +278,4 @@ impl RowidTable {
         }
         Ok((None, records))
     }
-}
-
-fn put_rows(
-    connection: &Connection,
-    mut after: Revision,
-    found: &mut Digests,
-    chunk: &mut Vec<u8>,
-    end: usize,
-) -> rusqlite::Result<(Stage, u64)> {
-    let mut statement = connection
-        .prepare_cached("SELECT * FROM rev WHERE (main, sub) > (?1, ?2) ORDER BY main, sub")?;
-    let mut rows = statement.query(params![after.main, after.sub])?;
-    let (digest, mut records) = (found.of_mut(digest::VERSIONS), 0);
-    while chunk.len() < end {
-        let Some(row) = rows.next()? else {
-            let has_v2 = v2::is_there(connection)?;
-            let next = if has_v2 { Stage::V2Nodes { after: "".into() } } else { Stage::Trailer };
-            return Ok((next, records));
-        };
-        let (main, sub, kind, record) = checksum::version(row)?;
-        after = in_order(after, Revision::new(main, sub))?;
-        digest.add_version(after);
-        let kind = [kind as u8];
-        let parts: [&[u8]; 4] =
-            [&after.main.to_le_bytes(), &after.sub.to_le_bytes(), &kind, record];
-        put_record(chunk, RECORD_ROW, &parts);
-        records += 1;
-    }
-    Ok((Stage::Rows { after }, records))
 }

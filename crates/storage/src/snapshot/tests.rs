@@ -90,20 +90,6 @@ fn snapshot_neither_sees_nor_blocks_later_writes() {
 }
 
 #[test]
-fn interrupted_transfer_resumes_where_it_stopped() {
-    let temporary = directory();
-    let backend = filled(&temporary, 600);
-    let mut reader = backend.snapshot().unwrap();
-    let all = chunks(&mut reader);
-    assert!(all.len() > 10);
-    for number in [0, 1, all.len() as u64 / 2, all.len() as u64 - 1] {
-        assert!(reader.rewind(number));
-        assert_eq!(chunks(&mut reader), all[number as usize..]);
-    }
-    assert!(!reader.rewind(all.len() as u64 + 1));
-}
-
-#[test]
 fn a_damaged_missing_or_repeated_chunk_is_refused_and_can_be_sent_again() {
     let (here, there) = (directory(), directory());
     let all = chunks(&mut filled(&here, 300).snapshot().unwrap());

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use bytes::{Buf, Bytes};
 use store::v2::Event;
-use store::{Record, Revision};
+use store::{RecordView, Revision};
 
 use super::format::{
     Header, RECORD_ALARM, RECORD_AUTH, RECORD_DOWNGRADE, RECORD_HEADER, RECORD_LEASE,
@@ -12,9 +12,11 @@ use super::format::{
     RECORD_V2_EVENT, RECORD_V2_NODE, damaged, open_chunk, take_record,
 };
 use super::v2_node;
+use crate::backend::history::row_kind;
 use crate::backend::tables::Tables;
 use crate::backend::transaction::{insert_alarm, insert_lease, insert_member};
-use crate::backend::{BackendError, auth, lease_checkpoints, rows, schema, v2};
+use crate::backend::write_behind::WriteBehind;
+use crate::backend::{BackendError, BulkRow, auth, lease_checkpoints, rows, schema, v2};
 use crate::position::LogPosition;
 
 /// A database that is being received. Dropped before it is installed, it leaves nothing behind.
@@ -22,6 +24,7 @@ pub struct SnapshotWriter {
     path: PathBuf,
     /// `None` once the snapshot is finished.
     connection: Option<Tables>,
+    writing_back: WriteBehind,
     header: Option<Header>,
     next_number: u64,
     records: u64,
@@ -40,16 +43,13 @@ pub(crate) struct Received {
 
 impl SnapshotWriter {
     pub(crate) fn create(path: PathBuf) -> Result<Self, BackendError> {
-        // Each chunk is synced: all at the end would hold up the logs on this disk.
-        let begin = |tables: &Tables| {
-            tables.execute_batch("PRAGMA synchronous = normal").and_then(|()| tables.begin())
-        };
         let connection = schema::create(&path)
-            .and_then(|connection| begin(&connection).map(|()| connection))
+            .and_then(|connection| connection.begin().map(|()| connection))
             .map_err(|error| BackendError::sqlite("making", &path, &error))?;
         Ok(Self {
             path,
             connection: Some(connection),
+            writing_back: WriteBehind::default(),
             header: None,
             next_number: 0,
             records: 0,
@@ -80,23 +80,28 @@ impl SnapshotWriter {
     /// If the chunk is damaged or out of order, nothing changes and the right chunk can be sent. If a record is
     /// invalid or a write fails, the snapshot must be abandoned.
     pub fn write(&mut self, chunk: &[u8]) -> Result<(), BackendError> {
-        let mut body = open_chunk(chunk, self.next_number)?;
+        let all = open_chunk(chunk, self.next_number)?;
+        let (mut body, mut versions) = (all, Vec::new());
         while !body.is_empty() {
-            let whole = body;
-            let (kind, payload, length) = take_record(&mut body)?;
-            self.take(kind, payload)?;
-            if kind != RECORD_TRAILER {
-                self.checksum = crc32c::crc32c_append(self.checksum, &whole[..length]);
-                self.records += 1;
+            let before = &all[..all.len() - body.len()];
+            let (kind, payload) = take_record(&mut body)?;
+            if kind == RECORD_TRAILER {
+                self.checksum = crc32c::crc32c_append(self.checksum, before);
             }
+            self.take(kind, payload, &mut versions)?;
+            self.records += 1;
+        }
+        if !self.trailer_seen {
+            self.checksum = crc32c::crc32c_append(self.checksum, all);
         }
         self.next_number += 1;
-        self.commit_some()
-    }
-
-    /// Ends the transaction with every chunk: the memory it takes stays bounded.
-    fn commit_some(&self) -> Result<(), BackendError> {
-        self.run(|connection| connection.commit().and_then(|()| connection.begin()))
+        // One transaction for each chunk bounds the memory that it takes.
+        self.run(|tables| {
+            rows::insert_all(tables, &versions)?;
+            tables.commit().and_then(|()| tables.begin())
+        })?;
+        let wrote = self.writing_back.wrote(&self.path, chunk.len());
+        wrote.map_err(|error| BackendError::io("syncing", &self.path, error))
     }
 
     fn run<R>(&self, run: impl FnOnce(&Tables) -> rusqlite::Result<R>) -> Result<R, BackendError> {
@@ -104,7 +109,13 @@ impl SnapshotWriter {
         run(connection).map_err(|error| BackendError::sqlite("writing", &self.path, &error))
     }
 
-    fn take(&mut self, kind: u8, mut payload: &[u8]) -> Result<(), BackendError> {
+    /// Stores a record. A version is only added to `versions`, because inserting many at once is faster.
+    fn take<'a>(
+        &mut self,
+        kind: u8,
+        mut payload: &'a [u8],
+        versions: &mut Vec<BulkRow<&'a [u8]>>,
+    ) -> Result<(), BackendError> {
         if self.trailer_seen || (self.header.is_none()) != (kind == RECORD_HEADER) {
             return Err(damaged("records are out of order"));
         }
@@ -141,9 +152,11 @@ impl SnapshotWriter {
             }
             RECORD_ROW => {
                 let revision = Revision::new(payload.get_i64_le(), payload.get_i64_le());
-                let kind = i64::from(payload.get_u8());
-                Record::from_encoded(payload).map_err(|error| damaged(error.to_string()))?;
-                self.run(|connection| rows::insert(connection, revision, kind, payload))
+                let kind = row_kind(payload.get_u8().into());
+                let kind = kind.map_err(|_| damaged("a row has an unknown kind"))?;
+                RecordView::parse(payload).map_err(|error| damaged(error.to_string()))?;
+                versions.push(BulkRow { revision, kind, record: payload });
+                Ok(())
             }
             RECORD_AUTH => self.take_auth(payload),
             RECORD_DOWNGRADE => self.take_downgrade(payload),
@@ -247,7 +260,9 @@ impl SnapshotWriter {
         self.run(Tables::commit)?;
         let connection = self.connection.take().expect("the connection was used above");
         connection.close().map_err(|error| BackendError::sqlite("closing", &self.path, &error))?;
-        std::fs::File::open(&self.path)
+        self.writing_back
+            .wait()
+            .and_then(|()| std::fs::File::open(&self.path))
             .and_then(|file| file.sync_all())
             .map_err(|error| BackendError::io("syncing", &self.path, error))
     }

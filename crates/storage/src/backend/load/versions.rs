@@ -9,8 +9,10 @@
 use std::ops::Range;
 use std::sync::Arc;
 use std::sync::mpsc::{self, SyncSender, TrySendError};
+use std::time::Duration;
 use std::{mem, thread};
 
+use host::Instant;
 use rusqlite::Connection;
 use store::{Loader, Revision, RowKind};
 
@@ -26,6 +28,9 @@ const BATCH_BYTES: usize = 128 << 10;
 const BATCHES_MAX: usize = 16;
 /// No page is read twice, and a cache this small stays in the CPU cache.
 const CACHE_PAGES: i64 = 32;
+
+/// Time between two log lines about the progress of a load.
+const PROGRESS_PERIOD: Duration = Duration::from_secs(5);
 
 enum Batch {
     Read(ReadRows),
@@ -68,17 +73,26 @@ impl ReadRows {
 }
 
 /// Passes all rows to `loader` and adds them to `found`. Returns the revisions at or after the compacted revision.
+/// `rows_expected` is for the progress in the log.
 pub(super) fn load(
     connection: Connection,
     loader: &mut Loader,
     found: &mut Digest,
+    rows_expected: Option<u64>,
 ) -> rusqlite::Result<Revisions> {
     let compacted = schema::meta(&connection, schema::META_COMPACTED)?.unwrap_or(0);
     let (mut revisions, mut last) = (Revisions::default(), Revision::default());
     let (sender, batches) = mpsc::sync_channel(BATCHES_MAX);
     thread::scope(|scope| {
         let reading = scope.spawn(move || read(&connection, &sender));
+        let mut logged = Instant::now();
         for batch in batches {
+            if logged.elapsed() >= PROGRESS_PERIOD {
+                logged = Instant::now();
+                let rows = found.rows();
+                let percent = rows_expected.and_then(|all| (rows * 100).checked_div(all));
+                tracing::info!(rows, rows_expected, percent, "still loading the database");
+            }
             for (revision, kind, record) in batch.checked()? {
                 last = in_order(last, revision)?;
                 found.add_version(revision);

@@ -95,11 +95,6 @@ fn sent(from: &Backend, to: &Backend) {
     while let Some(chunk) = reader.next_chunk(4 << 10).unwrap() {
         chunks.push(chunk);
     }
-    // An interrupted transfer resumes at the failed chunk.
-    for number in [chunks.len() - 1, chunks.len() / 2, 0] {
-        assert!(reader.rewind(number as u64));
-        assert_eq!(reader.next_chunk(4 << 10).unwrap().as_ref(), Some(&chunks[number]));
-    }
     let mut writer = to.receive().unwrap();
     chunks.iter().for_each(|chunk| writer.write(chunk).unwrap());
     writer.finish().unwrap();

@@ -1,0 +1,91 @@
+//! Tests of readers that hold rows.
+
+use store::{Change, Revision};
+use tempfile::TempDir;
+
+use crate::backend::readers::wal_path;
+use crate::backend::tests::{batch, flush, row, scan};
+use crate::{Backend, BackendError, BackendOptions, ExportedRow};
+
+const ROWS: i64 = 600;
+
+fn open() -> (TempDir, Backend) {
+    let directory = tempfile::tempdir().expect("a temporary directory");
+    let backend = Backend::open(BackendOptions::new(directory.path())).expect("the database opens");
+    (directory, backend)
+}
+
+fn filled() -> (TempDir, Backend) {
+    let (directory, backend) = open();
+    backend.enqueue(batch(1, (1..=ROWS).map(|main| row(main, 4_000)).collect()));
+    flush(&backend);
+    (directory, backend)
+}
+
+/// Writes 16 MB in commits of 1 MB, and returns the size of the write-ahead file.
+fn wal_bytes_after_writes(backend: &Backend) -> u64 {
+    for index in 2..18 {
+        let first = index * 1_000;
+        let rows = (first..first + 250).map(|main| row(main, 4_000)).collect();
+        backend.enqueue(batch(index.cast_unsigned(), rows));
+        flush(backend);
+    }
+    std::fs::metadata(wal_path(&backend.generation().path)).expect("the file exists").len()
+}
+
+#[test]
+fn wal_does_not_grow_during_a_snapshot_that_holds_its_rows() {
+    let ((_here, source), (_there, target)) = (filled(), open());
+    let mut reader = source.snapshot_holding(source.hold_rows()).unwrap();
+    let mut writer = target.receive().unwrap();
+    writer.write(&reader.next_chunk(64 << 10).unwrap().unwrap()).unwrap();
+    let wal_bytes = wal_bytes_after_writes(&source);
+    assert!(wal_bytes < 6 << 20, "{wal_bytes} bytes");
+    while let Some(chunk) = reader.next_chunk(64 << 10).unwrap() {
+        writer.write(&chunk).unwrap();
+    }
+    writer.finish().unwrap();
+    target.install(writer).unwrap();
+    assert_eq!(scan(&target, 1, i64::MAX), Vec::from_iter(1..=ROWS));
+}
+
+#[test]
+fn wal_does_not_grow_during_an_export_that_holds_its_rows() {
+    let (_directory, backend) = filled();
+    let export = backend.export_holding(None, backend.hold_rows()).unwrap();
+    export.release_tables().unwrap();
+    let wal_bytes = wal_bytes_after_writes(&backend);
+    assert!(wal_bytes < 6 << 20, "{wal_bytes} bytes");
+    let mut mains = Vec::new();
+    let note = |row: ExportedRow<'_>| {
+        mains.push(row.revision.main);
+        Ok::<_, BackendError>(())
+    };
+    export.each_row(note).unwrap();
+    assert_eq!(mains, Vec::from_iter(1..=ROWS));
+}
+
+#[test]
+fn reader_keeps_its_transaction_when_a_deletion_is_still_under_way() {
+    let (_directory, backend) = filled();
+    let permit = backend.permit_removal().expect("there is no reader");
+    let mut reader = backend.snapshot_holding(backend.hold_rows()).unwrap();
+    reader.next_chunk(64 << 10).unwrap();
+    backend.enqueue(batch(1, vec![Change::RowsRemoved(vec![Revision::new(ROWS - 1, 0)])]));
+    drop(permit);
+    flush(&backend);
+    // The last chunk is produced only if every row was found.
+    while reader.next_chunk(64 << 10).unwrap().is_some() {}
+}
+
+#[test]
+fn deletions_wait_for_a_reader_but_not_for_the_next_one() {
+    let (_directory, backend) = open();
+    let first = backend.hold_rows().expect("nothing waits");
+    assert!(backend.permit_removal().is_none());
+    assert!(backend.hold_rows().is_none(), "an overlapping reader");
+    drop(first);
+    assert!(backend.hold_rows().is_none(), "a reader that follows at once");
+    assert!(backend.permit_removal().is_some());
+    assert!(backend.hold_rows().is_some());
+}
