@@ -157,9 +157,12 @@ const SPECS: [Spec; 14] = [
 const OTHERS: [&str; 8] =
     ["stalls", "footprint", "million", "restart", "put-snapshot", "failover", "audit", "usage"];
 
+/// The cases that run only when they are named, because they need much time and disk space.
+pub const ON_REQUEST: [&str; 2] = ["large", "soak"];
+
 /// What `--cases` may name.
 pub fn names() -> impl Iterator<Item = &'static str> {
-    SPECS.iter().map(|spec| spec.name).chain(OTHERS)
+    SPECS.iter().map(|spec| spec.name).chain(OTHERS).chain(ON_REQUEST)
 }
 
 /// The case of load with this name.
@@ -213,6 +216,18 @@ pub fn bulk(endpoints: Vec<String>, keys: u64) -> Workload {
     }
 }
 
+/// Loads `gigabytes` of values of `value_bytes` each, in transactions.
+pub fn bulk_by_size(endpoints: Vec<String>, gigabytes: f64, value_bytes: usize) -> Workload {
+    let keys = (gigabytes * 1e9 / value_bytes as f64) as u64;
+    Workload { value_bytes, ..bulk(endpoints, keys) }
+}
+
+/// 100 clients that work on the keys that `loaded` has stored. For [`crate::load::run_during`].
+pub fn on_keys_of(loaded: &Workload, case: Case, endpoints: Vec<String>) -> Workload {
+    let (value_bytes, limit) = (loaded.value_bytes, Limit::Duration(Duration::ZERO));
+    Workload { case, value_bytes, limit, ..base(endpoints, loaded.keyspace.count) }
+}
+
 /// Puts `keys` keys one by one, 100 at a time in flight.
 pub fn puts(endpoints: Vec<String>, keys: u64) -> Workload {
     let mut workload = Workload { limit: Limit::Operations(keys), ..base(endpoints, keys) };
@@ -263,6 +278,6 @@ mod tests {
         let mut all: Vec<_> = names().collect();
         all.sort_unstable();
         all.dedup();
-        assert_eq!(all.len(), SPECS.len() + OTHERS.len());
+        assert_eq!(all.len(), SPECS.len() + OTHERS.len() + ON_REQUEST.len());
     }
 }

@@ -3,7 +3,11 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, bail};
-use api::etcdserverpb::{CompactionRequest, StatusRequest};
+use api::etcdserverpb::{
+    CompactionRequest, MemberAddRequest, MemberListRequest, MemberListResponse,
+    MemberRemoveRequest, StatusRequest,
+};
+use bytes::Bytes;
 use tokio::time::timeout;
 
 use crate::load::requests;
@@ -17,7 +21,10 @@ const POLL: Duration = Duration::from_millis(2);
 const CALL_MAX: Duration = Duration::from_millis(500);
 
 /// Timeout for a snapshot or a compaction.
-const SNAPSHOT_MAX: Duration = Duration::from_secs(300);
+const SNAPSHOT_MAX: Duration = Duration::from_secs(1800);
+
+/// How long a membership change is retried. It is refused until the members have been connected for 5 s.
+const MEMBERSHIP_MAX: Duration = Duration::from_secs(60);
 
 /// Waits until every endpoint serves a linearizable read, calling `alive` between polls.
 ///
@@ -86,19 +93,54 @@ pub fn snapshot(endpoint: &str, sink: &mut dyn std::io::Write) -> Result<u64> {
     block_on(async { timeout(SNAPSHOT_MAX, stream).await })?.context("the snapshot timed out")?
 }
 
-/// Compacts the history up to the current revision.
+/// The current revision.
 ///
 /// # Errors
 /// When the server refuses.
-pub fn compact(endpoint: &str) -> Result<()> {
-    let calls = async {
+pub fn revision(endpoint: &str) -> Result<i64> {
+    let response = call(endpoint, Method::Range, requests::get("health".into(), false))?;
+    Ok(client::header_revision(&response)?)
+}
+
+/// Compacts the history up to `revision`. With `physical`, returns when the rows are removed.
+///
+/// # Errors
+/// When the server refuses.
+pub fn compact(endpoint: &str, revision: i64, physical: bool) -> Result<()> {
+    call(endpoint, Method::Compact, encode(&CompactionRequest { revision, physical })).map(drop)
+}
+
+/// Removes the member with this peer URL and adds a new one with the same URL.
+///
+/// # Errors
+/// When the server keeps refusing.
+pub fn replace_member(endpoint: &str, peer_url: &str) -> Result<()> {
+    let list = call(endpoint, Method::MemberList, encode(&MemberListRequest::default()))?;
+    let members = <MemberListResponse as prost::Message>::decode(list)?.members;
+    let old = members.iter().find(|member| member.peer_ur_ls.iter().any(|url| url == peer_url));
+    let remove = MemberRemoveRequest { id: old.context("the member is not listed")?.id };
+    let add = MemberAddRequest { peer_ur_ls: vec![peer_url.to_owned()], ..Default::default() };
+    let deadline = Instant::now() + MEMBERSHIP_MAX;
+    for (method, frame) in
+        [(Method::MemberRemove, encode(&remove)), (Method::MemberAdd, encode(&add))]
+    {
+        while let Err(error) = call(endpoint, method, frame.clone()) {
+            if Instant::now() > deadline {
+                return Err(error);
+            }
+            std::thread::sleep(CALL_MAX);
+        }
+    }
+    Ok(())
+}
+
+fn call(endpoint: &str, method: Method, frame: Bytes) -> Result<Bytes> {
+    let call = async {
         let channel = Channel::new(endpoint, &Credentials::default())?;
-        let now = channel.call(Method::Range, requests::get("health".into(), false), Keep::Head);
-        let request = CompactionRequest { revision: now.await?.revision()?, physical: false };
-        channel.call(Method::Compact, encode(&request), Keep::Head).await?;
-        Ok(())
+        Ok(channel.ask(method, frame, Keep::Whole).await?.message)
     };
-    block_on(async { timeout(SNAPSHOT_MAX, calls).await })?.context("the compaction timed out")?
+    let outcome = block_on(async { timeout(SNAPSHOT_MAX, call).await })?;
+    outcome.with_context(|| format!("{} timed out", method.name()))?
 }
 
 /// Asks for the usage of all keys, and returns how many keys were counted.
@@ -106,14 +148,9 @@ pub fn compact(endpoint: &str) -> Result<()> {
 /// # Errors
 /// When the server refuses.
 pub fn usage(endpoint: &str) -> Result<u64> {
-    let call = async {
-        let channel = Channel::new(endpoint, &Credentials::default())?;
-        let request =
-            UsageRequest { prefix: Vec::new(), depth: DEPTH_DEFAULT, limit: LIMIT_DEFAULT };
-        let reply = channel.ask(Method::Usage, encode(&request), Keep::Whole).await?;
-        Ok(<UsageResponse as prost::Message>::decode(reply.message)?.total.keys)
-    };
-    block_on(async { timeout(SNAPSHOT_MAX, call).await })?.context("the usage call timed out")?
+    let request = UsageRequest { prefix: Vec::new(), depth: DEPTH_DEFAULT, limit: LIMIT_DEFAULT };
+    let response = call(endpoint, Method::Usage, encode(&request))?;
+    Ok(<UsageResponse as prost::Message>::decode(response)?.total.keys)
 }
 
 async fn answers(channel: &Channel) -> bool {

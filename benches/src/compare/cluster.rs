@@ -14,8 +14,8 @@ use crate::compare::processes::Processes;
 use crate::compare::server::Server;
 use crate::process::{self, Memory, Usage};
 
-/// The time allowed from start to healthy, even with a million keys on disk.
-const HEALTHY_MAX: Duration = Duration::from_secs(120);
+/// The time allowed from start to healthy, even for a member that receives many gigabytes.
+const HEALTHY_MAX: Duration = Duration::from_secs(900);
 
 /// The delay after resuming, so that the members exchange heartbeats again before anything is measured.
 const SETTLE: Duration = Duration::from_millis(500);
@@ -23,10 +23,16 @@ const SETTLE: Duration = Duration::from_millis(500);
 /// etcd stops writes at 2 GiB unless told otherwise, and many rounds write more than that.
 const QUOTA: (&str, &str) = ("ETCD_QUOTA_BACKEND_BYTES", "8589934592");
 
+/// For large stores: a quota that is never reached, and settings with which three members fit in memory.
+const LARGE_QUOTA: &str = "--quota-backend-bytes=1000000000000";
+const LARGE_OURS: &str = "--value-cache-bytes=536870912";
+const LARGE_ETCD: &str = "--snapshot-count=2000";
+
 struct Member {
     arguments: Vec<String>,
     directory: PathBuf,
     endpoint: String,
+    peer_url: String,
     pid: Option<u32>,
 }
 
@@ -44,6 +50,26 @@ impl Cluster {
     /// # Errors
     /// When a member cannot be started or does not become healthy.
     pub fn start(bench: &Bench, server: &Server, members: usize) -> Result<(Self, Duration)> {
+        let mut cluster = Self::new(bench, server, members)?;
+        let took = cluster.start_members()?;
+        Ok((cluster, took))
+    }
+
+    /// Starts an empty cluster that will hold gigabytes.
+    ///
+    /// # Errors
+    /// As [`start`](Self::start).
+    pub fn start_large(bench: &Bench, server: &Server, members: usize) -> Result<Self> {
+        let mut cluster = Self::new(bench, server, members)?;
+        let memory = if server.kind.is_etcd() { LARGE_ETCD } else { LARGE_OURS };
+        for member in &mut cluster.members {
+            member.arguments.extend([LARGE_QUOTA, memory].map(str::to_owned));
+        }
+        cluster.start_members()?;
+        Ok(cluster)
+    }
+
+    fn new(bench: &Bench, server: &Server, members: usize) -> Result<Self> {
         let directory = tempfile::Builder::new().prefix("cluster-").tempdir_in(&bench.directory)?;
         let directory = directory.keep(); // removed with the whole working directory
         let ports = free_ports(2 * members)?;
@@ -61,9 +87,7 @@ impl Cluster {
             })
             .collect();
         let (server, processes) = (server.clone(), bench.processes.clone());
-        let mut cluster = Self { server, members, processes };
-        let took = cluster.start_members()?;
-        Ok((cluster, took))
+        Ok(Self { server, members, processes })
     }
 
     /// The client endpoints, the leader's first, so that a load with few connections goes to the leader.
@@ -126,6 +150,49 @@ impl Cluster {
         let pid = member.and_then(|member| member.pid.take()).context("no such member")?;
         let processes = self.processes.clone();
         Ok(move || processes.kill(pid))
+    }
+
+    /// Kills the member with this endpoint and deletes its data.
+    ///
+    /// # Errors
+    /// When no running member has this endpoint.
+    pub fn destroy(&mut self, endpoint: &str) -> Result<()> {
+        self.killer(endpoint)?();
+        Ok(fs::remove_dir_all(self.directory(endpoint)?)?)
+    }
+
+    /// Replaces a destroyed member in the membership through the member at `through`. [`Self::start_members`] then
+    /// starts the new one.
+    ///
+    /// # Errors
+    /// When the cluster refuses.
+    pub fn readmit(&mut self, endpoint: &str, through: &str) -> Result<()> {
+        let member = self.members.iter_mut().find(|member| member.endpoint == endpoint);
+        let member = member.context("no such member")?;
+        for argument in member.arguments.iter_mut().filter(|argument| *argument == "new") {
+            "existing".clone_into(argument);
+        }
+        client::replace_member(through, &member.peer_url)
+    }
+
+    /// The data directory of the member with this endpoint.
+    ///
+    /// # Errors
+    /// When there is no such member.
+    pub fn directory(&self, endpoint: &str) -> Result<PathBuf> {
+        Ok(self.member(endpoint)?.directory.clone())
+    }
+
+    /// Memory of the member with this endpoint.
+    ///
+    /// # Errors
+    /// When it does not run.
+    pub fn memory_of(&self, endpoint: &str) -> Result<Memory> {
+        process::memory(&self.member(endpoint)?.pid.context("the member is stopped")?.to_string())
+    }
+
+    fn member(&self, endpoint: &str) -> Result<&Member> {
+        self.members.iter().find(|member| member.endpoint == endpoint).context("no such member")
     }
 
     /// Suspends all members with SIGSTOP.
@@ -211,21 +278,21 @@ impl Drop for Cluster {
 impl Member {
     fn new(directory: &Path, name: &str, client: u16, peer: u16, initial_cluster: &str) -> Self {
         let endpoint = format!("127.0.0.1:{client}");
-        let directory = directory.join(name);
+        let (directory, peer_url) = (directory.join(name), format!("http://127.0.0.1:{peer}"));
         let arguments = [
             ("--name", name.to_owned()),
             ("--data-dir", directory.display().to_string()),
             ("--listen-client-urls", format!("http://{endpoint}")),
             ("--advertise-client-urls", format!("http://{endpoint}")),
-            ("--listen-peer-urls", format!("http://127.0.0.1:{peer}")),
-            ("--initial-advertise-peer-urls", format!("http://127.0.0.1:{peer}")),
+            ("--listen-peer-urls", peer_url.clone()),
+            ("--initial-advertise-peer-urls", peer_url.clone()),
             ("--initial-cluster", initial_cluster.to_owned()),
             ("--initial-cluster-state", "new".to_owned()),
             ("--initial-cluster-token", "compare".to_owned()),
             ("--log-level", "error".to_owned()),
         ];
         let arguments = arguments.into_iter().flat_map(|(flag, value)| [flag.to_owned(), value]);
-        Self { arguments: arguments.collect(), directory, endpoint, pid: None }
+        Self { arguments: arguments.collect(), directory, endpoint, peer_url, pid: None }
     }
 
     fn log(&self) -> PathBuf {
@@ -235,7 +302,11 @@ impl Member {
     fn spawn(&self, server: &Server, processes: &Processes) -> Result<u32> {
         let log = File::options().create(true).append(true).open(self.log())?;
         let mut command = Command::new(&server.program);
-        command.args(&self.arguments).env(QUOTA.0, QUOTA.1);
+        command.args(&self.arguments);
+        // etcd refuses a variable beside its flag.
+        if !self.arguments.iter().any(|argument| argument == LARGE_QUOTA) {
+            command.env(QUOTA.0, QUOTA.1);
+        }
         command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log);
         processes.spawn(&mut command)
     }

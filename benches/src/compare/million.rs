@@ -3,6 +3,7 @@
 
 use std::fs::File;
 use std::io::BufWriter;
+use std::path::Path;
 use std::thread::sleep;
 use std::time::Instant;
 
@@ -80,12 +81,15 @@ fn one(bench: &Bench, server: &Server, figures: &mut Figures) -> Result<()> {
 
     bench.say(format!("{}: {keys} keys by page", kind.label()));
     let (before, started) = (cluster.usage()?, Instant::now());
-    pages::list(&cluster.endpoints()?[0], &load.keyspace)?;
+    pages::list(&cluster.endpoints()?[0], &load.keyspace, 0..keys, true)?;
     push(&mut figures.pages_s, started.elapsed().as_secs_f64());
     push(&mut figures.pages_cpu_s, (cluster.usage()? - before).cpu.as_secs_f64());
 
     bench.say(format!("{}: snapshot of {keys} keys", kind.label()));
-    match snapshot(bench, &cluster) {
+    let path = bench.directory.path().join("snapshot");
+    let saved = save_snapshot(&cluster, &path);
+    std::fs::remove_file(path)?;
+    match saved {
         Ok((seconds, bytes)) => {
             push(&mut figures.snapshot_s, seconds);
             push(&mut figures.snapshot_mb, bytes as f64 / MB);
@@ -104,15 +108,16 @@ fn one(bench: &Bench, server: &Server, figures: &mut Figures) -> Result<()> {
 }
 
 /// Seconds and bytes of a snapshot, written to a file and synced.
-fn snapshot(bench: &Bench, cluster: &Cluster) -> Result<(f64, u64)> {
-    let path = bench.directory.path().join("snapshot");
+///
+/// # Errors
+/// When the server refuses or the file cannot be written.
+pub fn save_snapshot(cluster: &Cluster, path: &Path) -> Result<(f64, u64)> {
+    let mut file = BufWriter::new(File::create(path)?);
     let endpoint = &cluster.endpoints()?[0];
     let started = Instant::now();
-    let mut file = BufWriter::new(File::create(&path)?);
     let bytes = client::snapshot(endpoint, &mut file)?;
     file.into_inner().map_err(|error| error.into_error())?.sync_all()?;
     let seconds = started.elapsed().as_secs_f64();
-    std::fs::remove_file(path)?;
     ensure!(bytes > 0, "{} sent an empty snapshot", cluster.server.kind.label());
     Ok((seconds, bytes))
 }

@@ -9,6 +9,7 @@ mod bars;
 mod cases;
 mod client;
 mod cluster;
+mod database_file;
 mod device;
 mod disk_alone;
 mod during_snapshot;
@@ -16,6 +17,8 @@ mod failover;
 mod fetch;
 mod figure;
 mod footprint;
+mod large;
+mod large_member;
 mod machine;
 mod million;
 mod options;
@@ -26,6 +29,7 @@ mod restart;
 mod rounds;
 mod server;
 mod signals;
+mod soak;
 mod stalls;
 mod table;
 mod usage;
@@ -61,6 +65,9 @@ pub fn main() -> Result<()> {
         during_snapshot::run(&bench, members, &mut outcome)?;
         audit::run(&bench, members, &mut outcome)?;
         usage::run(&bench, members, &mut outcome)?;
+        large::run(&bench, members, &mut outcome)?;
+        large_member::run(&bench, members, &mut outcome)?;
+        soak::run(&bench, members, &mut outcome)?;
     }
     bench.progress.finish_and_clear();
     if let Some(path) = &options.json {

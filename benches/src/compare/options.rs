@@ -45,6 +45,7 @@ pub struct Options {
     /// Cases to run, by name; without it all: put-1, put-100, put-1000, txn-100, get-1, get-100,
     /// get-serializable-100, list-1000, mixed-100, keepalive-100, watch-latency, watch-fanout,
     /// watch-lists, put-offered, stalls, footprint, million, restart, put-snapshot, failover, audit, usage.
+    /// Only when named: large, soak.
     #[arg(long, value_delimiter = ',')]
     pub cases: Vec<String>,
     /// Measurement rounds per case and server.
@@ -69,6 +70,12 @@ pub struct Options {
     /// restart.
     #[arg(long, default_value_t = 60.0)]
     pub stall_seconds: f64,
+    /// Gigabytes of values in the cases `large` and `soak`. Three members need five times as much disk space.
+    #[arg(long, default_value_t = 2.0)]
+    pub gigabytes: f64,
+    /// Minutes that the case `soak` runs.
+    #[arg(long, default_value_t = 30.0)]
+    pub soak_minutes: f64,
     /// Seconds over which idle CPU time is measured.
     #[arg(long, default_value_t = 10.0)]
     pub idle_seconds: f64,
@@ -84,6 +91,7 @@ const EXAMPLES: &str = "Examples:
   compare                                              all cases, about 70 minutes
   compare --members 1 --cases put-100,get-100          two cases
   compare --rounds 3 --seconds 2 --json figures.json
+  compare --members 3 --cases large --gigabytes 10     compaction and replacement
   compare --servers etcd34,etcd35                      without Quorate
   compare --servers ours --earlier ./quorate-old       against an earlier build
   compare --ours /usr/bin/etcd --cases failover        etcd in place of Quorate";
@@ -100,6 +108,8 @@ impl Options {
         }
         ensure!((1000..=10_000_000).contains(&self.keys), "--keys must be 1000 to 10,000,000");
         ensure!(self.million_keys > 0, "--million-keys must be above 0");
+        ensure!((0.01..=100.0).contains(&self.gigabytes), "--gigabytes must be 0.01 to 100");
+        ensure!((0.1..=1440.0).contains(&self.soak_minutes), "--soak-minutes must be 0.1 to 1440");
         for &members in &self.members {
             ensure!(members % 2 == 1 && members <= 7, "--members {members}: use 1, 3, 5 or 7");
         }
@@ -122,7 +132,8 @@ impl Options {
 
     /// Whether the case was asked for.
     pub fn wants(&self, case: &str) -> bool {
-        self.cases.is_empty() || self.cases.iter().any(|wanted| wanted == case)
+        (self.cases.is_empty() && !cases::ON_REQUEST.contains(&case))
+            || self.cases.iter().any(|wanted| wanted == case)
     }
 
     /// Seconds measured per round.
@@ -203,9 +214,9 @@ mod tests {
     }
 
     #[test]
-    fn everything_runs_unless_cases_are_named() {
+    fn ordinary_cases_run_unless_cases_are_named() {
         let all = parse("").unwrap();
-        assert!(cases::names().all(|name| all.wants(name)));
+        assert!(cases::names().all(|name| all.wants(name) != cases::ON_REQUEST.contains(&name)));
         assert_eq!((all.members.as_slice(), all.rounds, all.keys), (&[1, 3][..], 5, 100_000));
         let some = parse("--cases put-1,million --members 3").unwrap();
         assert!(some.wants("put-1") && some.wants("million") && !some.wants("get-1"));

@@ -1,6 +1,7 @@
 //! The results of a `compare` run.
 
 use std::collections::BTreeMap;
+use std::io::{self, Write as _};
 
 use anyhow::Result;
 use serde::Serialize;
@@ -102,5 +103,33 @@ impl Outcome {
     ) {
         let values = values.into_iter().map(|(kind, values)| (kind, median(values))).collect();
         self.figures.push(Figure { members, case: case.to_owned(), measure, better, values, bar });
+    }
+}
+
+/// Values of several measures, in the order in which the measures first appeared.
+#[derive(Default)]
+pub struct Measures(Vec<(&'static str, BTreeMap<ServerKind, Vec<f64>>)>);
+
+impl Measures {
+    /// Adds a value, and prints it: these cases take long, and their single runs matter.
+    pub fn push(&mut self, bench: &Bench, kind: ServerKind, measure: &'static str, value: f64) {
+        // Fails only when stderr is closed.
+        let _ = bench
+            .progress
+            .suspend(|| writeln!(io::stderr(), "{}: {measure}: {value:.2}", kind.label()));
+        let known = self.0.iter().position(|(name, _)| *name == measure);
+        let at = known.unwrap_or_else(|| {
+            self.0.push((measure, BTreeMap::new()));
+            self.0.len() - 1
+        });
+        self.0[at].1.entry(kind).or_default().push(value);
+    }
+
+    /// Adds the medians to `outcome`. Higher is better for a measure per second, lower for all others.
+    pub fn add_to(self, outcome: &mut Outcome, members: usize, case: &str) {
+        for (measure, values) in self.0 {
+            let better = if measure.ends_with("/s") { Better::Higher } else { Better::Lower };
+            outcome.add_as(better, members, case, measure, values, None);
+        }
     }
 }

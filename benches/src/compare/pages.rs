@@ -1,6 +1,7 @@
 //! Lists all keys in pages, as Kubernetes does: later pages are read at the first page's revision while writes
 //! continue. Each response counts the keys from its page onward.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
@@ -19,27 +20,33 @@ const PAGES_PER_PUT: u64 = 10;
 /// Timeout for one page.
 const PAGE_MAX: Duration = Duration::from_secs(60);
 
-/// Lists the keyspace and checks that every key is there once and that every count is right.
+/// Lists the keys with these numbers and checks that every key is there once and that every count is right. With
+/// `creates_keys`, keys are added to the range meanwhile, so it cannot be listed again.
 ///
 /// # Errors
 /// When a call fails, or a page is not what it must be.
-pub fn list(endpoint: &str, keyspace: &Keyspace) -> Result<()> {
+pub fn list(
+    endpoint: &str,
+    keyspace: &Keyspace,
+    keys: Range<u64>,
+    creates_keys: bool,
+) -> Result<()> {
     block_on(async {
         let channel = Channel::new(endpoint, &Credentials::default())?;
         let mut revision = 0;
-        for (page, first) in (0..keyspace.count).step_by(PAGE_KEYS as usize).enumerate() {
+        for (page, first) in keys.clone().step_by(PAGE_KEYS as usize).enumerate() {
             let key = keyspace.key(first);
-            let range_end = keyspace.key(keyspace.count);
+            let range_end = keyspace.key(keys.end);
             let limit = PAGE_KEYS as i64;
             let request = RangeRequest { key, range_end, limit, revision, ..Default::default() };
             let call = channel.call(Method::Range, encode(&request), Keep::Whole);
             let reply = timeout(PAGE_MAX, call).await.context("a page request timed out")??;
-            let left = keyspace.count - first;
+            let left = keys.end - first;
             check(&reply.message, left).with_context(|| format!("page {page}"))?;
             if revision == 0 {
                 revision = reply.revision()?;
             }
-            if (page as u64).is_multiple_of(PAGES_PER_PUT) {
+            if creates_keys && (page as u64).is_multiple_of(PAGES_PER_PUT) {
                 let beside = [&keyspace.key(first)[..], b"+"].concat();
                 channel
                     .call(Method::Put, requests::put(beside.into(), "v".into()), Keep::Head)

@@ -73,7 +73,8 @@ pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<()> {
     Ok(())
 }
 
-fn settle() {
+/// Waits until the disk has finished earlier work.
+pub fn settle() {
     rustix::fs::sync();
     thread::sleep(SETTLE);
 }
@@ -95,7 +96,7 @@ fn during_maintenance(
         pause();
         client::snapshot(leader, &mut io::sink())?;
         pause();
-        client::compact(leader)?;
+        client::compact(leader, client::revision(leader)?, false)?;
         pause();
         cluster.start_members()?;
         report.join().expect("the thread returns errors and does not panic")

@@ -1,5 +1,7 @@
 //! Which keys the load touches.
 
+use std::ops::Range;
+
 use anyhow::{Result, ensure};
 use bytes::Bytes;
 use rand::RngExt as _;
@@ -51,6 +53,12 @@ impl Keyspace {
         Bytes::from(format!("{}{number:0digits$}", self.prefix))
     }
 
+    /// The numbers of one of `parts` equal parts.
+    pub fn part(&self, part: usize, parts: usize) -> Range<u64> {
+        let start = |part: usize| self.count * part as u64 / parts as u64;
+        start(part)..start(part + 1)
+    }
+
     /// A number below `count`, evenly spread.
     pub fn random(&self, rng: &mut SmallRng) -> u64 {
         rng.random_range(0..self.count)
@@ -72,6 +80,12 @@ mod tests {
         assert_eq!(&keys.key(7)[..], b"k/000007");
         assert!(keys.key(99_999) < keys.key(100_000));
         assert_eq!(keys.key(100_000).len(), 8);
+    }
+
+    #[test]
+    fn parts_cover_all_keys_once() {
+        let keys = keyspace("", 8, 10);
+        assert_eq!([0, 1, 2].map(|part| keys.part(part, 3)), [0..3, 3..6, 6..10]);
     }
 
     #[test]

@@ -22,7 +22,7 @@ use clap::Parser as _;
 
 pub use keys::{Keyspace, Order};
 pub use report::Report;
-pub use run::{WindowBoundary, run};
+pub use run::{WindowBoundary, run, run_during};
 pub use workload::{Case, Limit, Workload};
 
 /// The `load` program.

@@ -66,6 +66,12 @@ enum CaseOption {
         #[arg(long, default_value_t = 10)]
         watchers: usize,
     },
+    /// Like the Leases of Kubernetes: updates that compare the mod revision, of 100 keys per client that change slowly.
+    Update {
+        /// Watches that divide the keys between them.
+        #[arg(long, default_value_t = 1000)]
+        watchers: usize,
+    },
     /// One lease and one stream per client, one renewal per operation.
     Keepalive,
     /// Watch all keys. An operation is one delivered event, and its latency is measured from the put. --clients is the
@@ -95,6 +101,7 @@ impl From<CaseOption> for Case {
             CaseOption::Get { serializable } => Self::Get { serializable },
             CaseOption::List { keys, serializable } => Self::Range { keys, serializable },
             CaseOption::Mixed { watchers } => Self::Mixed { watchers },
+            CaseOption::Update { watchers } => Self::Update { watchers },
             CaseOption::Keepalive => Self::LeaseKeepalive,
             CaseOption::Watch { watchers, streams } => {
                 Self::Watch { watchers, streams: streams.unwrap_or(watchers) }

@@ -39,6 +39,27 @@ pub enum WindowBoundary {
 /// When the workload is invalid or clients cannot be set up. Failed operations are not an error here: they are counted
 /// in the report.
 pub fn run(workload: &Workload, edge: &mut dyn FnMut(WindowBoundary)) -> Result<Report> {
+    start(workload, edge, None)
+}
+
+/// Runs a timed load for as long as `work` takes, instead of for the workload's own duration. `work` runs on this
+/// thread.
+///
+/// # Errors
+/// As [`run`], and those of `work`.
+pub fn run_during<T>(workload: &Workload, work: impl FnOnce() -> Result<T>) -> Result<(Report, T)> {
+    let (mut work, mut outcome) = (Some(work), None);
+    let mut window = || outcome = work.take().map(|work| work());
+    let report = start(workload, &mut |_| {}, Some(&mut window))?;
+    Ok((report, outcome.context("the window did not open")??))
+}
+
+/// The window lasts as long as `window` runs, or else as the workload's limit says.
+fn start(
+    workload: &Workload,
+    edge: &mut dyn FnMut(WindowBoundary),
+    window: Option<&mut dyn FnMut()>,
+) -> Result<Report> {
     workload.check()?;
     let budget = match workload.limit {
         Limit::Operations(operations) => {
@@ -47,7 +68,7 @@ pub fn run(workload: &Workload, edge: &mut dyn FnMut(WindowBoundary)) -> Result<
         Limit::Duration(_) => i64::MAX,
     };
     let shared = Arc::new(Shared::new(budget));
-    let outcome = lead(workload, &shared, edge);
+    let outcome = lead(workload, &shared, edge, window);
     shared.enter(Phase::Done); // also after an error, so that all workers exit
     outcome
 }
@@ -56,6 +77,7 @@ fn lead(
     workload: &Workload,
     shared: &Arc<Shared>,
     edge: &mut dyn FnMut(WindowBoundary),
+    window: Option<&mut dyn FnMut()>,
 ) -> Result<Report> {
     let shares = Share::divide(workload);
     let (expected, workers) = (shares.iter().map(Share::tasks).sum(), shares.len());
@@ -89,7 +111,13 @@ fn lead(
     let start = Instant::now();
     shared.enter(Phase::Measure);
     let mut total = Tally::default();
-    let early = wait_for_end(workload.limit, &tallies, workers, &mut total)?;
+    let early = match window {
+        Some(window) => {
+            window();
+            0
+        }
+        None => wait_for_end(workload.limit, &tallies, workers, &mut total)?,
+    };
     shared.enter(Phase::Done);
     let window = start.elapsed();
     let generator = process::usage("self")? - generator;

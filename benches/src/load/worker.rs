@@ -16,7 +16,7 @@ use tokio::time::timeout;
 use crate::load::cases;
 use crate::load::shared::{Phase, Shared};
 use crate::load::tally::Tally;
-use crate::load::workload::{Case, STAMP_BYTES, Workload};
+use crate::load::workload::{Case, STAMP_BYTES, UPDATE_WATCHES_PER_STREAM, Workload};
 use client::{CallError, Channel};
 
 /// Calls in flight at the end of the window get this long; then they count as unanswered.
@@ -44,6 +44,7 @@ impl Share {
         let watchers = match workload.case {
             Case::Watch { streams, .. } => streams,
             Case::Mixed { watchers } => watchers,
+            Case::Update { watchers } => watchers.div_ceil(UPDATE_WATCHES_PER_STREAM),
             _ => 0,
         };
         let threads = workload.threads;

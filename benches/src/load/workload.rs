@@ -10,6 +10,9 @@ use client::Credentials;
 /// Bytes at the beginning of a watched value that hold the time of the put.
 pub const STAMP_BYTES: usize = 8;
 
+/// The watches of [`Case::Update`] that share a stream.
+pub const UPDATE_WATCHES_PER_STREAM: usize = 100;
+
 /// The kind of load. `benches/README.md` describes each one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Case {
@@ -32,6 +35,11 @@ pub enum Case {
     /// What an API server of Kubernetes does to its etcd.
     Mixed {
         /// Watches on the whole keyspace, open during the run.
+        watchers: usize,
+    },
+    /// Updates that compare the mod revision, mostly of a few keys per client. An operation is a successful update.
+    Update {
+        /// Watches that divide the keyspace between them, so that each update is delivered once.
         watchers: usize,
     },
     /// One lease and one stream per client, one renewal per operation.
@@ -118,6 +126,10 @@ impl Workload {
                 keys > 0 && keys <= self.keyspace.count,
                 "--keys {keys} must be between 1 and --key-count {}",
                 self.keyspace.count
+            ),
+            Case::Update { watchers } => ensure!(
+                self.keyspace.count >= watchers.max(self.clients) as u64,
+                "--key-count must be at least --watchers and --clients"
             ),
             Case::Bulk { keys_per_txn } => ensure!(keys_per_txn > 0, "--keys-per-txn is 0"),
             _ => {}

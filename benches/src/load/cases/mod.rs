@@ -6,12 +6,14 @@ mod lease;
 mod mixed;
 mod put;
 mod read;
+mod update;
 mod watch;
 
+use std::iter::once;
 use std::rc::Rc;
 
 use crate::load::worker::Worker;
-use crate::load::workload::Case;
+use crate::load::workload::{Case, UPDATE_WATCHES_PER_STREAM};
 
 /// A client: sets itself up, waits for the others, makes calls until told to stop.
 pub async fn client(worker: Rc<Worker>, number: usize) {
@@ -27,6 +29,7 @@ pub async fn client(worker: Rc<Worker>, number: usize) {
             read::client(&worker, number, keys, serializable).await;
         }
         Case::Mixed { .. } => mixed::client(&worker, number).await,
+        Case::Update { .. } => update::client(&worker, number).await,
         Case::LeaseKeepalive => keepalive::client(&worker, number).await,
         Case::Watch { .. } => watch::writer(&worker, number).await,
         Case::Bulk { keys_per_txn } => bulk::client(&worker, number, keys_per_txn).await,
@@ -40,6 +43,12 @@ pub async fn watcher(worker: Rc<Worker>, number: usize) {
             let watches = watchers / streams + usize::from(number < watchers % streams);
             watch::measure(&worker, number, watches).await;
         }
-        _ => watch::drain(&worker, number).await,
+        Case::Update { watchers } => {
+            let first = number * UPDATE_WATCHES_PER_STREAM;
+            let parts = first..watchers.min(first + UPDATE_WATCHES_PER_STREAM);
+            let keyspace = &worker.workload.keyspace;
+            watch::drain(&worker, number, parts.map(|part| keyspace.part(part, watchers))).await;
+        }
+        _ => watch::drain(&worker, number, once(0..worker.workload.keyspace.count)).await,
     }
 }

@@ -1,6 +1,8 @@
 //! Watches and the puts they see. Each value carries the time of its put, so a delivery's latency
 //! spans the put, its commit and the way to the watcher.
 
+use std::ops::Range;
+
 use bytes::{BufMut, Bytes, BytesMut};
 
 use crate::load::requests;
@@ -36,15 +38,21 @@ pub async fn measure(worker: &Worker, number: usize, watches: usize) {
         let value = Fields::bytes(event, EVENT_KV).and_then(|kv| Fields::bytes(kv, KV_VALUE));
         worker.delivered(value.unwrap_or_default());
     };
+    let watches = std::iter::repeat_n(0..worker.workload.keyspace.count, watches);
     listen(worker, number, watches, &mut seen).await;
 }
 
-/// Watches the whole keyspace and drops what comes.
-pub async fn drain(worker: &Worker, number: usize) {
-    listen(worker, number, 1, &mut |_| {}).await;
+/// Watches these ranges of key numbers and drops what comes.
+pub async fn drain(worker: &Worker, number: usize, watches: impl Iterator<Item = Range<u64>>) {
+    listen(worker, number, watches, &mut |_| {}).await;
 }
 
-async fn listen(worker: &Worker, number: usize, watches: usize, seen: &mut dyn FnMut(&[u8])) {
+async fn listen(
+    worker: &Worker,
+    number: usize,
+    watches: impl Iterator<Item = Range<u64>>,
+    seen: &mut dyn FnMut(&[u8]),
+) {
     let Some(mut stream) = worker.set_up(open(worker, number, watches)).await else { return };
     worker.shared.add_ready();
     let error = loop {
@@ -61,12 +69,16 @@ async fn listen(worker: &Worker, number: usize, watches: usize, seen: &mut dyn F
     worker.broke(&error);
 }
 
-async fn open(worker: &Worker, number: usize, watches: usize) -> Result<Stream, CallError> {
+async fn open(
+    worker: &Worker,
+    number: usize,
+    watches: impl Iterator<Item = Range<u64>>,
+) -> Result<Stream, CallError> {
     let keyspace = &worker.workload.keyspace;
     let mut stream = worker.channel(number).stream(Method::Watch).await?;
     // Create the watches one at a time. No puts have started, so only the creation responses can arrive.
-    for _ in 0..watches {
-        stream.send(requests::watch(keyspace.key(0), keyspace.key(keyspace.count)))?;
+    for keys in watches {
+        stream.send(requests::watch(keyspace.key(keys.start), keyspace.key(keys.end)))?;
         let created = stream.next().await?.ok_or(CallError::Reply("watch stream ended"))?;
         if Fields::number(&created, CREATED) != Some(1) {
             return Err(CallError::Reply("watch was not created"));

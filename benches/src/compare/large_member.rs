@@ -1,0 +1,90 @@
+//! One member with gigabytes of data: load, compaction, restart, snapshot and restore, to compare between sizes.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+use std::time::Instant;
+
+use anyhow::{Result, ensure};
+
+use crate::compare::cluster::Cluster;
+use crate::compare::footprint::MB;
+use crate::compare::large::VALUE_BYTES;
+use crate::compare::million::save_snapshot;
+use crate::compare::options::Bench;
+use crate::compare::outcome::{Measures, Outcome};
+use crate::compare::rounds::load_keys;
+use crate::compare::server::Server;
+use crate::compare::{cases, client, database_file};
+use crate::load::{self, Case, Limit};
+
+/// One key in this many is overwritten before the compaction.
+const OVERWRITTEN_SHARE: u64 = 100;
+
+/// Runs the steps once for each server.
+///
+/// # Errors
+/// When a step fails.
+pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<()> {
+    if members != 1 || !bench.options.wants("large") {
+        return Ok(());
+    }
+    let (gigabytes, mut measures) = (bench.options.gigabytes, Measures::default());
+    for server in &bench.servers {
+        bench.say(format!("{}: {gigabytes} GB", server.kind.label()));
+        one(bench, server, &mut |measure, value| {
+            measures.push(bench, server.kind, measure, value);
+        })?;
+    }
+    measures.add_to(outcome, members, &format!("{gigabytes} GB"));
+    Ok(())
+}
+
+fn one(bench: &Bench, server: &Server, note: &mut dyn FnMut(&'static str, f64)) -> Result<()> {
+    let mut cluster = Cluster::start_large(bench, server, 1)?;
+    let endpoints = cluster.endpoints()?;
+    let endpoint = &endpoints[0];
+    let loaded = cases::bulk_by_size(endpoints.clone(), bench.options.gigabytes, VALUE_BYTES);
+    note("load, s", load_keys(&cluster, &loaded)?.seconds);
+
+    let mut puts = cases::on_keys_of(&loaded, Case::Put, endpoints.clone());
+    puts.limit = Limit::Operations(loaded.keyspace.count.div_ceil(OVERWRITTEN_SHARE));
+    ensure!(load::run(&puts, &mut |_| {})?.errors_total() == 0, "puts failed");
+    let (revision, started) = (client::revision(endpoint)?, Instant::now());
+    client::compact(endpoint, revision, true)?;
+    note("compaction of 1% of the rows, s", started.elapsed().as_secs_f64());
+
+    cluster.stop_members()?;
+    note("restart, s", cluster.start_members()?.as_secs_f64());
+    note("memory, MB", cluster.memory()?.resident_bytes as f64 / MB);
+    note("disk, MB", cluster.disk_bytes()? as f64 / MB);
+
+    let file = bench.directory.path().join("snapshot");
+    let database = database_file::find(&cluster.directory(endpoint)?)?;
+    note("plain copy of the database, s", database_file::copy(&database, &file)?);
+    let (seconds, bytes) = save_snapshot(&cluster, &file)?;
+    note("snapshot to a file, s", seconds);
+    note("snapshot, MB", bytes as f64 / MB);
+    drop(cluster);
+    // etcd restores with another program.
+    if !server.kind.is_etcd() {
+        note("restore, s", restore(server, &file)?);
+    }
+    Ok(fs::remove_file(file)?)
+}
+
+/// Restores a snapshot file into a directory beside it, and returns the seconds taken.
+fn restore(server: &Server, file: &Path) -> Result<f64> {
+    let (directory, started) = (file.with_extension("restored"), Instant::now());
+    let mut command = Command::new(&server.program);
+    let output = command
+        .args(["snapshot", "restore"])
+        .arg(file)
+        .arg("--data-dir")
+        .arg(&directory)
+        .output()?;
+    let seconds = started.elapsed().as_secs_f64();
+    ensure!(output.status.success(), "restore: {}", String::from_utf8_lossy(&output.stderr));
+    fs::remove_dir_all(directory)?;
+    Ok(seconds)
+}

@@ -1,0 +1,140 @@
+//! A long run shaped like a large Kubernetes cluster: conditional updates at the highest rate, with watchers and paged
+//! lists, in six periods that each begin with a compaction.
+
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::time::{Duration, Instant};
+use std::{io, thread};
+
+use anyhow::Result;
+
+use crate::compare::cluster::Cluster;
+use crate::compare::footprint::MB;
+use crate::compare::options::Bench;
+use crate::compare::outcome::{Measures, Outcome};
+use crate::compare::rounds::load_keys;
+use crate::compare::{cases, client, pages};
+use crate::load::{self, Case, Keyspace, Report, Workload};
+
+const OBJECT_BYTES: usize = 1_024;
+const WATCHERS: usize = 1_000;
+const CLIENTS: usize = 500;
+
+/// One list of this many keys runs every [`LIST_PAUSE`].
+const LISTED_KEYS: u64 = 10_000;
+const LIST_PAUSE: Duration = Duration::from_secs(1);
+
+/// What happens in a period besides the load and the compaction.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Event {
+    None,
+    Backup,
+    ReplaceFollower,
+    KillLeader,
+}
+
+const PERIODS: [(&str, Event); 6] = [
+    ("1", Event::None),
+    ("2", Event::None),
+    ("3, backup", Event::Backup),
+    ("4, follower replaced", Event::ReplaceFollower),
+    ("5, leader killed", Event::KillLeader),
+    ("6", Event::None),
+];
+
+/// Runs the soak once for each server.
+///
+/// # Errors
+/// When an event fails. Failed updates and lists are counted.
+pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<()> {
+    if members != 3 || !bench.options.wants("soak") {
+        return Ok(());
+    }
+    let length = Duration::from_secs_f64(bench.options.soak_minutes * 60.0 / PERIODS.len() as f64);
+    let mut measures: [Measures; PERIODS.len()] = Default::default();
+    for server in &bench.servers {
+        let mut cluster = Cluster::start_large(bench, server, members)?;
+        let loaded =
+            cases::bulk_by_size(cluster.endpoints()?, bench.options.gigabytes, OBJECT_BYTES);
+        load_keys(&cluster, &loaded)?;
+        // Like Kubernetes, a period compacts up to the revision at which the previous one began.
+        let mut previous = None;
+        for ((name, event), measures) in PERIODS.into_iter().zip(&mut measures) {
+            bench.say(format!("{members} x {}: soak, period {name}", server.kind.label()));
+            let compact_to = previous.replace(client::revision(&cluster.endpoints()?[0])?);
+            let (report, failed_lists) = period(&mut cluster, &loaded, event, compact_to, length)?;
+            let mut note = |measure, value| measures.push(bench, server.kind, measure, value);
+            note("updates/s", report.ops_per_s);
+            note("p99, ms", report.p99_us / 1e3);
+            note("longest, ms", report.max_us / 1e3);
+            note("failed requests", (report.errors_total() + failed_lists) as f64);
+            note("memory, MB", cluster.memory()?.resident_bytes as f64 / MB);
+            note("disk, MB", cluster.disk_bytes()? as f64 / MB);
+        }
+    }
+    for ((name, _), measures) in PERIODS.into_iter().zip(measures) {
+        measures.add_to(outcome, members, &format!("soak, period {name}"));
+    }
+    Ok(())
+}
+
+/// Returns the report on the updates and the number of failed lists. The clients avoid the member that will be killed,
+/// because the generator does not switch endpoints.
+fn period(
+    cluster: &mut Cluster,
+    loaded: &Workload,
+    event: Event,
+    compact_to: Option<i64>,
+    length: Duration,
+) -> Result<(Report, u64)> {
+    let mut endpoints = cluster.endpoints()?;
+    let victim = match event {
+        Event::ReplaceFollower => endpoints.remove(2),
+        Event::KillLeader => endpoints.remove(0),
+        Event::None | Event::Backup => String::new(),
+    };
+    let updates = cases::on_keys_of(loaded, Case::Update { watchers: WATCHERS }, endpoints);
+    let updates = Workload { clients: CLIENTS, ..updates };
+    let endpoint = &updates.endpoints[0];
+    let steps = || {
+        let end = Instant::now() + length;
+        compact_to.map(|revision| client::compact(endpoint, revision, false)).transpose()?;
+        thread::sleep(length / 10);
+        match event {
+            Event::None => {}
+            Event::Backup => _ = client::snapshot(endpoint, &mut io::sink())?,
+            Event::ReplaceFollower => {
+                cluster.destroy(&victim)?;
+                cluster.readmit(&victim, endpoint)?;
+            }
+            Event::KillLeader => {
+                cluster.killer(&victim)?();
+                thread::sleep(length / 10);
+            }
+        }
+        cluster.start_members()?;
+        thread::sleep(end.saturating_duration_since(Instant::now()));
+        anyhow::Ok(())
+    };
+    load::run_during(&updates, || failed_lists_during(endpoint, &loaded.keyspace, steps))
+}
+
+/// Lists one part of the keyspace after the other while `work` runs, and counts the lists that fail.
+fn failed_lists_during(
+    endpoint: &str,
+    keyspace: &Keyspace,
+    work: impl FnOnce() -> Result<()>,
+) -> Result<u64> {
+    let (running, ended) = mpsc::channel::<()>();
+    let parts = keyspace.count.div_ceil(LISTED_KEYS) as usize;
+    thread::scope(|scope| {
+        let lister = scope.spawn(move || {
+            let goes_on =
+                |_: &usize| ended.recv_timeout(LIST_PAUSE) == Err(RecvTimeoutError::Timeout);
+            let list = |part| pages::list(endpoint, keyspace, keyspace.part(part, parts), false);
+            (0..parts).cycle().take_while(goes_on).filter(|part| list(*part).is_err()).count()
+        });
+        let outcome = work();
+        drop(running);
+        outcome.map(|()| lister.join().expect("the thread does not panic") as u64)
+    })
+}
