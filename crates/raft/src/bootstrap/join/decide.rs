@@ -224,6 +224,12 @@ fn no_quorum(now: &JoinInputs<'_>, cluster: u64) -> JoinAction {
     };
     let all = running().map(|it| it.found.members.len()).max().unwrap_or_default();
     let up: BTreeSet<_> = running().map(|it| it.found.responder.map(|it| it.member)).collect();
+    if up.len() >= all {
+        return JoinAction::Wait(format!(
+            "cluster {cluster:x} has no leader although all its members are up with data; if this outlasts an \
+             election, check that they reach each other's peer URLs"
+        ));
+    }
     let remedy = match now.boot.is_some_and(|boot| boot.recovers) {
         true => {
             "it recovers automatically once all members have been reachable for --quorum-loss-after"

@@ -298,6 +298,14 @@ fn rule_14_leader_decides_whether_a_full_cluster_has_a_vacancy() {
 }
 
 #[test]
+fn rule_15_an_election_is_no_reason_to_recover() {
+    let mut other = running(&[2, 3], Running::default());
+    other.found.responder = Some(Responder { member: 3, bootstrap_status: BootstrapStatus::None });
+    let all = [running(&[2, 3], Running::default()), other];
+    waits(&plainly(New, &all), "no leader although all its members are up");
+}
+
+#[test]
 fn rule_15_no_bootstrap_while_any_peer_has_data() {
     waits(&plainly(New, &[leaderless(), empty("c")]), "1 of 3 members");
     let old = holder("b", DiskState::RolledBack { last: (1, 1) });
