@@ -102,7 +102,7 @@ impl AppliedState {
         EMPTY_BYTES + self.bytes_in_use()
     }
 
-    /// Says that the rows up to a compaction are gone.
+    /// Records that the rows up to a compaction are deleted, or kept only for a running snapshot.
     pub fn rows_removed(&self, revision: i64) {
         self.removed.send_if_modified(|removed| {
             let newer = revision > *removed;
@@ -111,7 +111,7 @@ impl AppliedState {
         });
     }
 
-    /// Waits until the rows up to a compaction are gone.
+    /// Waits for [`Self::rows_removed`] with at least this revision.
     pub async fn removed_up_to(&self, revision: i64) {
         // The sender lives as long as this value.
         let _ = self.removed.subscribe().wait_for(|removed| *removed >= revision).await;

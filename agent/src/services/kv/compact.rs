@@ -11,7 +11,8 @@ use transport::rpc::frame::Frame;
 use transport::rpc::method::Method;
 use transport::rpc::status::Failure;
 
-/// Answers a `CompactionRequest`; with `physical` only when the rows are gone from this member.
+/// Answers a `CompactionRequest`; with `physical` only when this member has removed the rows, or keeps them
+/// only for a running snapshot.
 ///
 /// # Errors
 /// `Compacted`, `FutureRevision`, and those of a proposal.

@@ -40,7 +40,7 @@ impl<W: Write + Seek> Pages<W> {
         let header = PageHeader {
             id: self.next,
             kind,
-            count: u16::try_from(count).expect("a page holds at most 4096 / 16 elements"),
+            count: u16::try_from(count).expect("64 KiB hold fewer than 65,536 elements"),
             overflow: u32::try_from(pages - 1).expect("values are below 2 GiB"),
         };
         self.failed = true;

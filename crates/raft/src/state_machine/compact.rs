@@ -98,6 +98,7 @@ impl MachineState {
         self.backend.enqueue(Batch { position, membership: None, changes });
         if removals.is_empty() {
             *removals = PendingRowDeletions::default();
+            self.backend.removals_are_queued();
         }
     }
 }

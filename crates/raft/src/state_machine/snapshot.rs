@@ -92,6 +92,7 @@ impl MachineState {
     ) -> io::Result<()> {
         let mut removals = blocking(|| self.changing.lock());
         *removals = PendingRowDeletions::default();
+        self.backend.removals_are_queued();
         let replacement = blocking(|| self.store.begin_replacement());
         let loaded = blocking(|| {
             let writer = match snapshot {

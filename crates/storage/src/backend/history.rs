@@ -26,7 +26,9 @@ impl History for Backend {
         };
         let found = generation.read(|connection| load_row(connection, revision));
         found.map_err(|error| self.unreadable(&generation, error))?.ok_or_else(|| {
-            self.verify_soon();
+            if !self.0.shared.view.read().awaits_load {
+                self.verify_soon();
+            }
             HistoryError::Missing(revision)
         })
     }

@@ -20,7 +20,8 @@ const STEP_BYTES: usize = 1 << 20;
 pub(super) struct Holds {
     readers: usize,
     removers: usize,
-    /// A deletion was refused. It goes before the next reader, so that back-to-back readers cannot starve it.
+    /// A deletion was refused. No reader gets a hold until the postponed rows are queued, so that back-to-back readers
+    /// cannot starve compaction.
     is_removal_waiting: bool,
 }
 
@@ -36,7 +37,9 @@ impl Backend {
     pub fn hold_rows(&self) -> Option<RowHold> {
         let mut holds = self.0.shared.holds.lock();
         if holds.is_removal_waiting {
-            holds.is_removal_waiting = holds.readers > 0;
+            tracing::info!(
+                "compacted rows are waiting to be deleted, so SQLite's WAL grows during this snapshot"
+            );
             return None;
         }
         holds.readers += 1;
@@ -46,12 +49,17 @@ impl Backend {
     /// Must be held while deletions are enqueued. `None` while a [`RowHold`] exists.
     pub fn permit_removal(&self) -> Option<RemovalPermit<'_>> {
         let mut holds = self.0.shared.holds.lock();
-        holds.is_removal_waiting = holds.readers > 0;
-        if holds.is_removal_waiting {
+        if holds.readers > 0 {
+            holds.is_removal_waiting = true;
             return None;
         }
         holds.removers += 1;
         Some(RemovalPermit(&self.0.shared))
+    }
+
+    /// Records that the caller has no more deletions to enqueue, so readers get holds again.
+    pub fn removals_are_queued(&self) {
+        self.0.shared.holds.lock().is_removal_waiting = false;
     }
 }
 

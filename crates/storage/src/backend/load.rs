@@ -40,6 +40,7 @@ impl Backend {
         let mut view = self.0.shared.view.write();
         if view.generation.number == generation.number {
             view.revisions.adopt(loaded.revisions);
+            view.awaits_load = false;
         }
         drop(view);
         Ok(loaded.loader.finish())

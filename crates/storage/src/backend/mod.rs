@@ -147,6 +147,8 @@ struct View {
     overlay: Overlay,
     revisions: Revisions,
     generation: Arc<Generation>,
+    /// A snapshot was installed and is not loaded yet. Readers of the old state then miss rows without any damage.
+    awaits_load: bool,
 }
 
 struct WriterStatus {
@@ -225,6 +227,7 @@ impl Backend {
                 overlay: Overlay::default(),
                 revisions: Revisions::default(),
                 generation,
+                awaits_load: false,
             }),
             queue: Queue::new(options.batching),
             holds: Mutex::default(),

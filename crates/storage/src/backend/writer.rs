@@ -382,6 +382,7 @@ impl Writer {
             let mut view = self.shared.view.write();
             view.overlay.clear();
             view.revisions = Revisions::default();
+            view.awaits_load = true;
             std::mem::replace(&mut view.generation, generation)
         };
         self.shared.queue.discard();

@@ -32,10 +32,11 @@ pub struct SnapshotReader {
     versions: FrozenVersions,
     cursor: Cursor,
     next_number: u64,
+    /// Repeated for every later call: the cursor may be in the middle of a chunk.
+    failure: Option<BackendError>,
 }
 
 /// Where the next chunk begins.
-#[derive(Clone)]
 struct Cursor {
     stage: Stage,
     /// The number of records before the cursor.
@@ -75,7 +76,17 @@ impl SnapshotReader {
             .map_err(|error| report.pass(BackendError::sqlite_read("reading", &path, &error)))?;
         let cursor =
             Cursor { stage: Stage::Small, records: 0, checksum: 0, found: Digests::default() };
-        Ok(Self { connection, path, report, header, expected, versions, cursor, next_number: 0 })
+        Ok(Self {
+            connection,
+            path,
+            report,
+            header,
+            expected,
+            versions,
+            cursor,
+            next_number: 0,
+            failure: None,
+        })
     }
 
     /// The applied position the snapshot holds; `None` when nothing had been applied.
@@ -97,16 +108,14 @@ impl SnapshotReader {
         if matches!(self.cursor.stage, Stage::Done) {
             return Ok(None);
         }
-        let start = self.cursor.clone();
+        self.failure.clone().map_or(Ok(()), Err)?;
         let mut chunk = start_chunk(bytes_max);
         while chunk.len() < CHUNK_HEADER_BYTES + bytes_max
             && !matches!(self.cursor.stage, Stage::Done)
         {
             if let Err(error) = self.fill(&mut chunk, bytes_max) {
-                self.cursor = start;
-                return Err(self
-                    .report
-                    .pass(BackendError::sqlite_read("reading", &self.path, &error)));
+                let error = BackendError::sqlite_read("reading", &self.path, &error);
+                return Err(self.failure.insert(self.report.pass(error)).clone());
             }
         }
         finish_chunk(&mut chunk, self.next_number);

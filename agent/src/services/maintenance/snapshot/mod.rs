@@ -53,7 +53,7 @@ const BLOCKS_AHEAD: usize = 8;
 const SEND_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Nice value of the thread that writes and sends: behind requests and the database's writer. Not the lowest, as the
-/// database's write-ahead file grows for as long as the state is frozen.
+/// database grows for as long as the state is frozen.
 const NICE: i32 = 10;
 
 /// Answers a `SnapshotRequest` with the file in blocks, and its SHA-256 as the last one.

@@ -87,5 +87,7 @@ fn deletions_wait_for_a_reader_but_not_for_the_next_one() {
     drop(first);
     assert!(backend.hold_rows().is_none(), "a reader that follows at once");
     assert!(backend.permit_removal().is_some());
+    assert!(backend.hold_rows().is_none(), "a reader between two steps of the deletion");
+    backend.removals_are_queued();
     assert!(backend.hold_rows().is_some());
 }
