@@ -3,6 +3,7 @@
 #
 # Lays out the image's file system in the new directory ROOT: quorate and quoratectl from the directory
 # PROGRAMS, with this machine's BusyBox and C library, and the file NOTICES (`cargo xtask notices`).
+# The variable BUSYBOX names another BusyBox than the one on the PATH.
 # Run by `cargo xtask image` and by the Dockerfile.
 set -eu
 umask 022
@@ -19,7 +20,7 @@ libraries() {
     done
 }
 
-busybox=$(command -v busybox) || fail "no busybox on the PATH; install the package busybox"
+busybox=$(command -v "${BUSYBOX:-busybox}") || fail "no busybox on the PATH; install the package busybox"
 command -v strip >/dev/null || fail "no strip on the PATH; install the package binutils"
 # Older glibc versions resolve host names through NSS plug-ins, which ldd does not list.
 case $(getconf GNU_LIBC_VERSION 2>/dev/null) in

@@ -35,7 +35,8 @@ pub async fn names() {
     assert_eq!(host.uid("registry").await, "65532");
     let inside = async |line: &str| host.sh(&format!("docker exec $ID-registry {line}")).await;
     assert!(inside("wget -qO- http://127.0.0.1:2379/new?size=3").await.starts_with("http://"));
-    assert!(inside("wget -T3 -qO- http://127.0.0.1:2379/version").await.contains("etcdserver"));
+    let in_script = "sh -c 'wget -T3 -qO- http://127.0.0.1:2379/version'";
+    assert!(inside(in_script).await.contains("etcdserver"));
     assert!(inside("quorate --version").await.starts_with("etcd Version"));
     assert!(inside("etcdutl version").await.starts_with("etcdutl version"));
     inside("grep -q ^tokio /usr/share/doc/quorate/THIRD-PARTY-NOTICES").await;

@@ -1,6 +1,7 @@
 //! The container image, made without a container engine or a registry: the same bytes from the same
 //! programs, BusyBox and C library.
 
+mod busybox;
 mod layer;
 mod oci;
 
@@ -74,6 +75,7 @@ fn assemble(programs: &Path, place: &Path) -> Result<Vec<u8>> {
     let tree = scratch.path().join("root");
     let notices = replace(&scratch.path().join(notices::FILE), notices::text()?.as_bytes())?;
     let script = root().join("deploy/image/assemble.sh");
-    must(Command::new("sh").args([&script, programs, &notices, &tree]))?;
+    let busybox = busybox::replacement(place).map(|program| ("BUSYBOX", program));
+    must(Command::new("sh").args([&script, programs, &notices, &tree]).envs(busybox))?;
     layer::pack(&tree).with_context(|| format!("cannot pack {}", tree.display()))
 }
