@@ -18,6 +18,7 @@ pub fn register(list: &mut List) {
     list.run(9, "members_restart_and_rejoin_without_the_api", stateful_set::api_is_down);
     list.run(36, "a_stateful_set_grows_and_shrinks", stateful_set::scaling);
     list.run(36, "a_stopping_pod_waits_for_the_api", stateful_set::api_is_down_during_a_scale_in);
+    list.run(36, "a_pod_remembers_a_scale_in", stateful_set::api_goes_down_after_a_scale_in);
     list.run(36, "a_dead_pod_is_removed_first", stateful_set::dead_pod_is_scaled_in_too);
     list.covered_by(36, CHARM, "scale_1_3_5_3_1_under_load");
     list.run(37, "two_pods_leave_and_one_leads", stateful_set::two_go_with_the_leader);

@@ -99,6 +99,27 @@ pub async fn api_is_down_during_a_scale_in(kubelet: Kubelet) {
     assert_eq!(tokio::join!(set.scale(1), outage).0, ids[..1]);
 }
 
+/// A pod that has already seen the scale-in leaves, even if the API server is unreachable for its whole grace period.
+pub async fn api_goes_down_after_a_scale_in(kubelet: Kubelet) {
+    /// Enough polls of two members for each to have completed one.
+    const POLLS: usize = 6;
+    let set = Set::new(&kubelet, 2, "Parallel").await;
+    let (ids, pods) = (set.scale(2).await, &set.pods[..2]);
+    // Otherwise the leader would remove the undesired member by itself. Joins need the controller, so pause it late.
+    for pod in pods {
+        pod.set_env("ETCD_AGENT_PAUSE", true);
+        pod.delete();
+    }
+    kubelet.start(pods).await;
+    set.api.scale(SET, 1);
+    let polled = set.api.pod_lists() + POLLS;
+    until("the pods have polled", async || (set.api.pod_lists() >= polled).then_some(())).await;
+    set.api.set_down(true);
+    pods[1].logs("cannot query the Kubernetes API").await;
+    assert_eq!(kubelet.healthy(pods).await, ids);
+    assert_eq!(set.scale(1).await, ids[..1]);
+}
+
 /// Regression test: the live pod could not leave while the dead pod was a voter, and exited before the leader had
 /// removed that voter. The timers are not scaled, because the leader was too slow only in real time.
 pub async fn dead_pod_is_scaled_in_too(kubelet: Kubelet) {

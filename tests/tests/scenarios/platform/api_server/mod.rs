@@ -114,6 +114,11 @@ impl ApiServer {
         self.0.lock().denied.clone()
     }
 
+    /// How often the pods were listed, which ends each of a member's polls.
+    pub fn pod_lists(&self) -> usize {
+        self.0.lock().pod_lists
+    }
+
     async fn serve(self, tls: tls::Server, stream: TcpStream) {
         if self.0.lock().is_down {
             return;

@@ -30,6 +30,8 @@ pub struct Objects {
     pub is_down: bool,
     pub gathered_writes: Option<Arc<Barrier>>,
     pub denied: Vec<String>,
+    /// How often the pods were listed.
+    pub pod_lists: usize,
     /// With their labels.
     pub pods: Vec<(Pod, Value)>,
     stored: Vec<Value>,
@@ -61,6 +63,7 @@ impl Objects {
             self.denied.push(format!("{verb} {resource} {name}"));
             return Err((403, "Forbidden"));
         }
+        self.pod_lists += usize::from((verb, kind) == ("list", "Pod"));
         match verb {
             "list" => Ok((200, self.list(kind, head.uri.query().unwrap_or_default()))),
             "get" => Ok((200, self.get(kind, name).ok_or(NOT_FOUND)?)),
