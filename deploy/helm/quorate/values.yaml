@@ -264,9 +264,10 @@ metrics:
 ## Pods
 
 # resources takes precedence over resourcesPreset: none, nano, micro, small, medium, large, xlarge or 2xlarge.
-# Without either, a member requests 100m and 128Mi and has no limits.
+# Without either, a member requests 100m and 256Mi, and is limited to 1Gi; none removes that limit.
+# The value cache takes a quarter of the memory limit.
 resources: {}
-resourcesPreset: none
+resourcesPreset: ""
 
 podSecurityContext:
   enabled: true

@@ -121,9 +121,11 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 3
-          # No limits: members hold the same data, so all would reach a memory limit together.
+          # The value cache takes a quarter of the memory limit; docs/kubernetes.md has the sizing.
+          # No CPU limit: a throttled leader misses heartbeats.
           resources:
-            requests: {cpu: 100m, memory: 128Mi}
+            requests: {cpu: 100m, memory: 256Mi}
+            limits: {memory: 1Gi}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -86,6 +86,9 @@ pub fn agrees_with_kustomize() {
             own.remove(chart_only);
         }
         assert_eq!(own, settings(&manifests), "{directory}");
+        if directory == "base" {
+            assert_eq!(chart.container()["resources"], manifests.container()["resources"]);
+        }
     }
 }
 

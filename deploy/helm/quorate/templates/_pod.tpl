@@ -68,7 +68,10 @@ terminationMessagePolicy: FallbackToLogsOnError
 requests: {cpu: {{ index $preset 0 | quote }}, memory: {{ index $preset 1 }}}
 limits: {cpu: {{ index $preset 2 | quote }}, memory: {{ index $preset 3 }}}
 {{- else -}}
-requests: {cpu: 100m, memory: 128Mi}
+requests: {cpu: 100m, memory: 256Mi}
+{{- if ne (toString .resourcesPreset) "none" }}
+limits: {memory: 1Gi}
+{{- end }}
 {{- end -}}
 {{- end -}}
 

@@ -25,4 +25,5 @@ spec:
       containers:
         - name: quorate
           resources:
-            requests: {cpu: 500m, memory: 1Gi}
+            requests: {cpu: 500m, memory: 2Gi}
+            limits: {memory: 2Gi}
