@@ -11,7 +11,7 @@ use super::types::{Config, JoinSeeds};
 use super::url::Url;
 
 /// Flags that mean nothing without `quorate boot`.
-const BOOT_ONLY_FLAGS: [&str; 8] = [
+const BOOT_ONLY_FLAGS: [&str; 11] = [
     "other-peers-client-urls",
     "witness",
     "kubernetes-statefulset",
@@ -20,6 +20,9 @@ const BOOT_ONLY_FLAGS: [&str; 8] = [
     "restore-from",
     "restore-line",
     "restore-identity-file",
+    "restore-file",
+    "initial-backup",
+    "initial-backup-flags",
 ];
 
 /// The lower bound, long enough that a rebooting machine is not considered dead.
@@ -61,6 +64,12 @@ pub struct Boot {
     pub restore_line: Option<u64>,
     /// The key and credentials for that store.
     pub restore_access: StoreAccess,
+    /// A snapshot that an operator may place here, to be restored at the next start.
+    pub restore_file: Option<PathBuf>,
+    /// The backup store from which a new cluster gets its data.
+    pub initial_backup: Option<String>,
+    /// Flags of `quoratectl backup restore` that select a backup of that store.
+    pub initial_backup_flags: Vec<String>,
     /// How long a member may be unreachable before it can be replaced.
     pub dead_after: Duration,
     /// The controller changes nothing.
@@ -100,11 +109,6 @@ impl Config {
     /// # Errors
     /// If a setting conflicts with self-healing mode.
     pub fn for_boot(&mut self) -> Result<(), ConfigError> {
-        if self.initial_snapshot.is_some() {
-            let line = "ETCD_START_FROM_SNAPSHOT is unsafe in self-healing mode: a member that lost its \
-             disk would restore the old snapshot; unset it, and use --restore-from or quorate snapshot restore";
-            return Err(ConfigError::Rule(line.to_owned()));
-        }
         self.boot.is_on = true;
         self.falls_back_to_proxy = false;
         self.join.get_or_insert(JoinSeeds { urls: Vec::new(), file: None });
@@ -117,7 +121,27 @@ impl Config {
             let line = "--bootstrap-policy witness and force need --witness or --discovery";
             return Err(ConfigError::Rule(line.to_owned()));
         }
-        Ok(())
+        self.check_initial_data()
+    }
+
+    /// Only a witness tells a first start from the loss of all disks, after which the initial data is out of date.
+    fn check_initial_data(&self) -> Result<(), ConfigError> {
+        let setting = match (&self.initial_snapshot, &self.boot.initial_backup) {
+            (None, None) => return Ok(()),
+            (Some(_), None) => "ETCD_START_FROM_SNAPSHOT",
+            (None, Some(_)) => "--initial-backup",
+            (Some(_), Some(_)) => {
+                let line = "ETCD_START_FROM_SNAPSHOT and --initial-backup exclude each other; set only one";
+                return Err(ConfigError::Rule(line.to_owned()));
+            }
+        };
+        if self.boot.witness.is_some() && self.needs_witness() {
+            return Ok(());
+        }
+        Err(ConfigError::Rule(format!(
+            "{setting} is unsafe in self-healing mode without a witness: members that lost their disks \
+             would restore the old data; set --witness with --bootstrap-policy witness, or use --restore-file"
+        )))
     }
 
     /// Completes the settings for a member that is started without `boot`.
@@ -128,6 +152,12 @@ impl Config {
         if self.needs_witness() {
             let line = "--bootstrap-policy witness and force need self-healing mode: run quorate boot or set \
              --self-healing";
+            return Err(ConfigError::Rule(line.to_owned()));
+        }
+        // Ignoring the flag would bootstrap an empty cluster.
+        if self.boot.initial_backup.is_some() {
+            let line =
+                "--initial-backup needs self-healing mode: run quorate boot or set --self-healing";
             return Err(ConfigError::Rule(line.to_owned()));
         }
         if self.boot.is_requested {
@@ -166,6 +196,9 @@ pub(super) fn boot(get: &FlagReader<'_>) -> Result<Boot, ConfigError> {
             identity_file: given("restore-identity-file").map(PathBuf::from),
             may_ask_instance: get.bool("restore-instance-credentials")?,
         },
+        restore_file: given("restore-file").map(PathBuf::from),
+        initial_backup: given("initial-backup"),
+        initial_backup_flags: get.list("initial-backup-flags")?,
         dead_after,
         is_paused: get.bool("agent-pause")?,
         scaled_second: scaled_second(get)?,

@@ -89,6 +89,8 @@ fn may_need_root(config: &Config) -> Option<&'static str> {
         (config.join.as_ref().is_some_and(|join| join.file.is_some()), "--join-seeds-file"),
         (matches!(boot.witness, Some(WitnessLocation::File(_))), "--witness"),
         (boot.restore_from.is_some(), "--restore-from"),
+        (boot.restore_file.is_some(), "--restore-file"),
+        (boot.initial_backup.is_some(), "--initial-backup"),
     ];
     uses.into_iter().find_map(|(is_used, what)| is_used.then_some(what))
 }

@@ -175,7 +175,7 @@ backupStore:
   encryptTo: []
   identityFilename: ""
 
-# Fill a new cluster. Disable it after installing: if the witness is lost, the old snapshot could be restored again.
+# Fill a new cluster. Nothing is restored while the witness knows a cluster, or a pod has data or has not responded.
 startFromSnapshot:
   enabled: false
   # All members mount it.

@@ -61,13 +61,23 @@ pub(super) const FLAGS: &[Flag] = &[
     Flag::new("restore-from", Kind::Text, "", Works,
         "Backup store of this cluster. If it contains a backup, quorate boot does not bootstrap an empty \
          cluster, and --quorum-loss-policy auto restores the newest backup."),
+    Flag::new("restore-file", Kind::Text, "", Works,
+        "Path outside the data directory. If a snapshot is there at the start, quorate boot restores it into an \
+         empty data directory as a new cluster, and deletes it."),
+    Flag::new("initial-backup", Kind::Text, "", Works,
+        "Backup store from which quorate boot restores a new cluster instead of bootstrapping an empty one. \
+         Needs --witness."),
+    Flag::new("initial-backup-flags", Kind::List, "", Works,
+        "Comma-separated flags of quoratectl backup restore that select the backup in --initial-backup, such \
+         as --line=2. By default the newest is restored."),
     Flag::new("restore-line", COUNT, "0", Works,
         "Timeline of --restore-from to restore when quorate boot reports that the choice is doubtful; 0 \
          chooses automatically."),
     Flag::new("restore-identity-file", Kind::Text, "", Works,
-        "File with the age private key for the encrypted backups in --restore-from."),
+        "File with the age private key for the encrypted backups in --restore-from and --initial-backup."),
     Flag::new("restore-instance-credentials", Kind::Bool, "false", Works,
-        "Read --restore-from with the credentials of this cloud instance, if the environment has none."),
+        "Read --restore-from and --initial-backup with the credentials of this cloud instance, if the \
+         environment has none."),
     Flag::new("self-healing", Kind::Bool, "false", Works,
         "Run in self-healing mode, like quorate boot: rejoin the cluster without an operator after the data \
          directory was lost or corrupted."),

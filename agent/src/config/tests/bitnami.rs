@@ -47,10 +47,20 @@ fn password_is_required_only_in_the_image() {
 }
 
 #[test]
-fn self_healing_member_refuses_an_initial_snapshot() {
-    let variables = [("ETCD_START_FROM_SNAPSHOT", "yes"), ("ETCD_INIT_SNAPSHOT_FILENAME", "db")];
-    let line = config_of(&variables).for_boot().unwrap_err().to_string();
-    assert!(line.contains("unsafe in self-healing mode"), "{line}");
+fn self_healing_member_takes_initial_data_only_with_a_witness() {
+    let snapshot = [("ETCD_START_FROM_SNAPSHOT", "yes"), ("ETCD_INIT_SNAPSHOT_FILENAME", "db")];
+    let (backup, witness) = ([("ETCD_INITIAL_BACKUP", "/b")], [("ETCD_WITNESS", "file:/w/formed")]);
+    let majority = [("ETCD_BOOTSTRAP_POLICY", "majority")];
+    let refusal = |variables: &[&[(&str, &str)]]| {
+        run(&["boot"], &variables.concat(), &[]).err().map(|error| error.to_string())
+    };
+    for source in [&snapshot[..], &backup] {
+        assert_eq!(refusal(&[source, &witness]), None);
+        assert!(refusal(&[source]).unwrap().contains("unsafe in self-healing mode"));
+        assert!(refusal(&[source, &witness, &majority]).is_some());
+    }
+    assert!(refusal(&[&snapshot, &backup, &witness]).unwrap().contains("exclude each other"));
+    assert!(run(&[], &backup, &[]).is_err());
 }
 
 #[test]

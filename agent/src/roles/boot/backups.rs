@@ -104,11 +104,7 @@ impl Backups for BackupStore {
 
     fn restore(&self, owner: &BackupOwner, data_dir: &Path) -> Result<Backup, String> {
         let (line, cluster) = self.choose(owner)?.timeline()?.ok_or("the backup store is empty")?;
-        let mut command = self.command("restore");
-        command.arg(format!("--line={line}")).arg(format!("--cluster-id={cluster}"));
-        let report = output(command.args(["-w", "json", "--data-dir"]).arg(data_dir))?;
-        tracing::warn!(report = String::from_utf8_lossy(&report).trim(), "restored a backup");
-        serde_json::from_slice::<ListedBackup>(&report).map_err(|error| error.to_string())?.backup()
+        self.restore_with(&[format!("--line={line}"), format!("--cluster-id={cluster}")], data_dir)
     }
 }
 
@@ -118,6 +114,14 @@ impl BackupStore {
         let (line, data_dir) = (config.boot.restore_line, config.data_dir.clone());
         let access = config.boot.restore_access.clone();
         Self { location, line, access, data_dir, last_choice: Mutex::default() }
+    }
+
+    /// Runs `backup restore` with these flags. Blocks.
+    pub fn restore_with(&self, flags: &[String], data_dir: &Path) -> Result<Backup, String> {
+        let mut command = self.command("restore");
+        let report = output(command.args(flags).args(["-w", "json", "--data-dir"]).arg(data_dir))?;
+        tracing::warn!(report = String::from_utf8_lossy(&report).trim(), "restored a backup");
+        serde_json::from_slice::<ListedBackup>(&report).map_err(|error| error.to_string())?.backup()
     }
 
     fn choose(&self, owner: &BackupOwner) -> Result<Choice, String> {

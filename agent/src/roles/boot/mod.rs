@@ -10,6 +10,7 @@ pub mod environment;
 mod kubernetes;
 mod platform;
 mod registration;
+mod restore;
 mod supervisor;
 mod witness;
 

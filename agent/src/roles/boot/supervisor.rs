@@ -6,13 +6,16 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use host::task::blocking;
 use parking_lot::Mutex;
 use raft::{Backups, BootSettings, RestartCause, StartError};
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 
 use super::backups::BackupStore;
 use super::client_seeds::ClientSeeds;
 use super::platform::Platform;
+use super::restore::{RestoreSource, restore_if_requested};
+use super::witness::{BootstrapGate, WitnessedBackups};
 use crate::config::{Config, Discovery};
 use crate::member::lifecycle::Lifecycle;
 use crate::roles::discovery::{self, CompleteCluster};
@@ -103,6 +106,56 @@ impl Boot {
         });
     }
 
+    async fn restore_and_join(
+        &self,
+        raft: &mut raft::Config,
+        lifecycle: &Lifecycle,
+    ) -> anyhow::Result<Joined> {
+        let Some(source) = blocking(|| RestoreSource::pending(&self.config))? else {
+            return self.join_with_latest(raft, lifecycle).await;
+        };
+        if let Some(joined) = self.join_existing_cluster(raft, lifecycle).await? {
+            return Ok(joined);
+        }
+        source.restore(&self.config, lifecycle).await?;
+        self.join_with_latest(raft, lifecycle).await
+    }
+
+    /// Joins without ever bootstrapping an empty cluster. Returns `None` on the first initial member once it is certain
+    /// that no cluster exists. The other members keep waiting for its cluster.
+    async fn join_existing_cluster(
+        &self,
+        raft: &mut raft::Config,
+        lifecycle: &Lifecycle,
+    ) -> anyhow::Result<Option<Joined>> {
+        let settings = boot_settings(raft).clone();
+        let witness = settings.witness.clone().expect("the flags' check demands a witness");
+        let gate = Arc::new(BootstrapGate { witness, attempted: Notify::new() });
+        let backups = settings.backups.clone().map(|it| Arc::new(WitnessedBackups(it)) as _);
+        *boot_settings(raft) =
+            BootSettings { witness: Some(gate.clone()), backups, ..settings.clone() };
+        let may_restore = async {
+            gate.attempted.notified().await;
+            while !self.is_first_initial_member() {
+                gate.attempted.notified().await;
+            }
+        };
+        let joined = tokio::select! {
+            biased;
+            () = may_restore => Ok(None),
+            joined = self.join_with_latest(raft, lifecycle) => joined.map(Some),
+        };
+        // The running member must be able to write the first marker.
+        *boot_settings(raft) = settings;
+        joined
+    }
+
+    /// By name, because members may list each other in any order.
+    fn is_first_initial_member(&self) -> bool {
+        let initial = self.initial_members.lock();
+        initial.members.iter().map(|(name, _)| name).min() == Some(&self.config.name)
+    }
+
     async fn join_with_latest(
         &self,
         raft: &mut raft::Config,
@@ -174,6 +227,10 @@ impl Boot {
     }
 }
 
+fn boot_settings(raft: &mut raft::Config) -> &mut BootSettings {
+    raft.join.as_mut().and_then(|join| join.boot.as_mut()).expect("`Boot::complete` has set them")
+}
+
 const HAD_DATA: &str = "this member has belonged to a cluster before";
 
 /// Finds the initial members through v3 discovery keys or SRV records, as a plain member does.
@@ -215,13 +272,14 @@ impl Supervisor for Boot {
         lifecycle: &'a Arc<Lifecycle>,
     ) -> BoxFuture<'a, anyhow::Result<Joined>> {
         self.complete(raft);
-        // If the data directory cannot be inspected, the join reports the error.
-        let has_data = discovery::has_data(&self.config).unwrap_or(true);
         Box::pin(async move {
+            restore_if_requested(&self.config, lifecycle).await?;
+            // If the data directory cannot be inspected, the join reports the error.
+            let has_data = discovery::has_data(&self.config).unwrap_or(true);
             tokio::select! {
                 biased;
                 never = self.poll_initial_members(has_data, lifecycle) => match never {},
-                joined = self.join_with_latest(raft, lifecycle) => joined,
+                joined = self.restore_and_join(raft, lifecycle) => joined,
             }
         })
     }

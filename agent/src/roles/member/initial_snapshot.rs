@@ -11,23 +11,28 @@ use crate::config::{ClusterState, Config};
 use crate::member::lifecycle::{Lifecycle, State};
 
 /// Restores the configured snapshot, unless the directory has or had a member, or the member is to join an existing
-/// cluster. The restore is atomic, so the next start repeats an interrupted one.
+/// cluster. The restore is atomic, so the next start repeats an interrupted one. In self-healing mode the supervisor
+/// restores instead, once it has ruled out an existing cluster.
 ///
 /// # Errors
 /// If the snapshot is needed and cannot be restored. Starting empty instead would hide the loss of the data.
 pub async fn restore(config: &Config, lifecycle: &Lifecycle) -> anyhow::Result<()> {
     let Some(file) = &config.initial_snapshot else { return Ok(()) };
     let context = || format!("cannot start from the snapshot {}", file.display());
-    if config.cluster_state == ClusterState::Existing
+    if config.boot.is_on
+        || config.cluster_state == ClusterState::Existing
         || has_had_member(&config.data_dir).with_context(context)?
     {
         return Ok(());
     }
     let restore = parameters(config, file).with_context(context)?;
     lifecycle.enter(State::Starting, format!("restoring the snapshot {}", file.display()));
-    let restored =
-        host::task::spawn_blocking(move || restore.run()).await?.with_context(context)?;
-    let file = file.display();
+    host::task::spawn_blocking(move || restore_logged(&restore)).await?.with_context(context)
+}
+
+/// Runs the restore, and logs its result and warnings. Blocks.
+pub fn restore_logged(restore: &Restore) -> anyhow::Result<()> {
+    let (restored, file) = (restore.run()?, restore.file.display());
     tracing::info!(%file, revision = restored.revision, "restored the initial snapshot");
     for warning in restored.warnings {
         tracing::warn!("{warning}");
@@ -36,7 +41,7 @@ pub async fn restore(config: &Config, lifecycle: &Lifecycle) -> anyhow::Result<(
 }
 
 /// Whether the directory has a member's data, or an archive of a former member.
-fn has_had_member(data_dir: &Path) -> anyhow::Result<bool> {
+pub fn has_had_member(data_dir: &Path) -> anyhow::Result<bool> {
     let context = || format!("cannot read {}", data_dir.display());
     let entries = match std::fs::read_dir(data_dir) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(false),

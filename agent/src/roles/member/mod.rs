@@ -2,7 +2,7 @@
 
 mod check;
 mod importing;
-mod initial_snapshot;
+pub mod initial_snapshot;
 pub mod joining;
 mod listeners;
 mod peer_trust;

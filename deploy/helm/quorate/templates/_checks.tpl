@@ -14,7 +14,7 @@
 {{- end }}
 {{- end }}
 {{- if .Values.command }}
-command: members must start through the chart's script; pass flags in args or extraEnvVars
+command: members must run in self-healing mode; pass flags in args or extraEnvVars
 {{- end }}
 {{- range $key := list "args" "lifecycleHooks" "customStartupProbe" "customLivenessProbe" "customReadinessProbe" }}
 {{- if regexMatch "/opt/bitnami/(scripts|etcd/bin)|\\bbash\\b" (get $.Values $key | toJson) }}
@@ -98,6 +98,8 @@ auth.peer.certManager.issuerRef: with the clients' issuer, every client certific
 startFromSnapshot.snapshotFilename: set either this value or startFromSnapshot.backupStore
 {{- else if not (or .existingClaim (contains "://" (toString .backupStore))) }}
 startFromSnapshot.existingClaim: name the claim that holds the snapshot or backup store
+{{- else if eq (toString $.Values.initialClusterState) "existing" }}
+initialClusterState: with "existing", no member restores startFromSnapshot; remove it
 {{- end }}
 {{- end }}
 {{- if .Values.disasterRecovery.enabled }}

@@ -1,4 +1,4 @@
-{{/* The member's environment, start script and placement. */}}
+{{/* The member's environment, placement and probes. */}}
 
 {{- define "quorate.quorumLossPolicy" -}}
 {{- $isAuto := or .Values.disasterRecovery.enabled (not .Values.persistence.enabled) -}}
@@ -112,8 +112,22 @@
 {{- end -}}
 
 {{- define "quorate.restoreEnv" -}}
+{{- $start := .Values.startFromSnapshot }}
+- {name: ETCD_RESTORE_FILE, value: /bitnami/etcd/restore.db}
 {{- if .Values.disasterRecovery.enabled }}
 - {name: ETCD_RESTORE_FROM, value: {{ include "quorate.backupStore" . | quote }}}
+{{- end }}
+{{- if not $start.enabled }}
+{{- else if $start.backupStore }}
+- {name: ETCD_INITIAL_BACKUP, value: {{ print (contains "://" $start.backupStore | ternary "" "/init-snapshot/") $start.backupStore | quote }}}
+{{- with $start.backupFlags }}
+- {name: ETCD_INITIAL_BACKUP_FLAGS, value: {{ join "," . | quote }}}
+{{- end }}
+{{- else }}
+- {name: ETCD_START_FROM_SNAPSHOT, value: "yes"}
+- {name: ETCD_INIT_SNAPSHOT_FILENAME, value: {{ quote $start.snapshotFilename }}}
+{{- end }}
+{{- if or .Values.disasterRecovery.enabled (and $start.enabled $start.backupStore) }}
 {{- if .Values.backupStore.instanceCredentials }}
 - {name: ETCD_RESTORE_INSTANCE_CREDENTIALS, value: "true"}
 {{- end }}
@@ -121,55 +135,6 @@
 - {name: ETCD_RESTORE_IDENTITY_FILE, value: "/etc/quorate/backup/{{ . }}"}
 {{- end }}
 {{- end }}
-{{- if .Values.startFromSnapshot.enabled }}
-- name: WITNESS_MARKER
-  valueFrom:
-    configMapKeyRef: {name: {{ include "quorate.fullname" . }}-witness, key: formed, optional: true}
-{{- end }}
-{{- end -}}
-
-{{/*
-With startFromSnapshot, the first member restores and the others join it. This happens only while the witness
-knows no cluster and no other pod serves as a member: a member that loses its claim later must rejoin instead of
-restoring old data. The check covers at least seven pods, so that scaling up to seven changes no pod template.
-*/}}
-{{- define "quorate.startScript" -}}
-{{- with .Values.startFromSnapshot -}}
-{{- if .enabled -}}
-# Never bootstrap an empty cluster. Only an automatic recovery may recreate a cluster that the witness knows.
-if [ -z "$WITNESS_MARKER" ] || [ "$ETCD_QUORUM_LOSS_POLICY" != auto ]; then
-  export ETCD_INITIAL_CLUSTER_STATE=existing
-fi
-# The witness may have been deleted or emptied. This probe passes on a member, also without quorum, but not on a waiting pod.
-another_member_serves() {
-  for ordinal in {{ untilStep 1 (max 7 (int $.Values.replicaCount) | int) 1 | join " " }}; do
-    pod=${ETCD_NAME%-*}-$ordinal
-    if wget -q -T 3 -Y off -O /dev/null "http://$pod.{{ include "quorate.memberDomain" $ }}:{{ $.Values.containerPorts.metrics }}/readyz/serializable_read" 2>/dev/null; then
-      echo "startFromSnapshot is skipped: $pod is already a member of a cluster; set startFromSnapshot.enabled=false" >&2
-      return 0
-    fi
-  done
-  return 1
-}
-if [ -z "$WITNESS_MARKER" ]; then
-  if [ "${ETCD_NAME##*-}" = 0 ] && ! ls "$ETCD_DATA_DIR"/member/snap/*db >/dev/null 2>&1; then
-    rm -f /bitnami/etcd/restore.db
-    if ! another_member_serves; then
-      {{- if .backupStore }}
-      {{- $store := contains "://" .backupStore | ternary .backupStore (print "/init-snapshot/" .backupStore) }}
-      {{- $flags := prepend (.backupFlags | default list) (print "--from=" $store) }}
-      {{- with $.Values.backupStore.identityFilename }}{{ $flags = append $flags (print "--identity-file=/etc/quorate/backup/" .) }}{{ end }}
-      {{- if $.Values.backupStore.instanceCredentials }}{{ $flags = append $flags "--instance-credentials" }}{{ end }}
-      quoratectl backup export /bitnami/etcd/restore.db {{- range $flags }} {{ replace "'" "'\\''" . | squote }}{{ end }}
-      {{- else }}
-      cp {{ print "/init-snapshot/" .snapshotFilename | replace "'" "'\\''" | squote }} /bitnami/etcd/restore.db
-      {{- end }}
-    fi
-  fi
-fi
-{{ end -}}
-{{- end -}}
-{{- .Files.Get "files/start.sh" -}}
 {{- end -}}
 
 {{- define "quorate.affinity" -}}

@@ -58,12 +58,7 @@ spec:
           {{- if .Values.diagnosticMode.enabled }}
           {{- include "quorate.fields" (list . .Values.diagnosticMode "command" "args") | indent 10 }}
           {{- else }}
-          command:
-            - /bin/sh
-            - -ec
-            - |
-              {{- include "quorate.startScript" . | trim | nindent 14 }}
-            - boot
+          command: [/usr/local/bin/boot]
           {{- include "quorate.fields" (list . .Values "args") | indent 10 }}
           {{- include "quorate.probes" . | indent 10 }}
           lifecycle:

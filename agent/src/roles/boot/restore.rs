@@ -1,0 +1,125 @@
+//! Restores a snapshot or a backup as a new cluster of this member alone. The other members then join it.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, ensure};
+use backup::{InitialCluster, Restore};
+use host::task::spawn_blocking;
+use storage::{DataDir, StagedDir};
+
+use super::backups::BackupStore;
+use crate::config::Config;
+use crate::member::lifecycle::{Lifecycle, State};
+use crate::roles::member::initial_snapshot::{has_had_member, restore_logged};
+use crate::roles::member::settings::texts;
+
+/// The data that a new cluster starts with.
+#[derive(Clone)]
+pub enum RestoreSource {
+    /// A snapshot file.
+    Snapshot(PathBuf),
+    /// The location of a backup store.
+    Backup(String),
+}
+
+impl RestoreSource {
+    /// The source that `ETCD_START_FROM_SNAPSHOT` or `--initial-backup` names, unless the data directory has or had a
+    /// member. Removes the leftovers of an interrupted restore, which would fail the join. Blocks.
+    pub fn pending(config: &Config) -> anyhow::Result<Option<Self>> {
+        let backup = || config.boot.initial_backup.clone().map(Self::Backup);
+        let source = config.initial_snapshot.clone().map(Self::Snapshot).or_else(backup);
+        if source.is_none() || has_had_member(&config.data_dir)? {
+            return Ok(None);
+        }
+        if StagedDir::check_is_free(&config.data_dir).is_ok() {
+            drop(StagedDir::begin(&config.data_dir)?);
+        }
+        Ok(source)
+    }
+
+    /// Fills the data directory atomically.
+    ///
+    /// # Errors
+    /// If the directory has or had a member, or the source cannot be restored.
+    pub async fn restore(self, config: &Config, lifecycle: &Lifecycle) -> anyhow::Result<()> {
+        let what = match &self {
+            Self::Snapshot(file) => format!("the snapshot {}", file.display()),
+            Self::Backup(_) => "the initial backup".to_owned(),
+        };
+        lifecycle.enter(State::Starting, format!("restoring {what}"));
+        let config = config.clone();
+        let restored = spawn_blocking(move || self.restore_blocking(&config)).await?;
+        restored.with_context(|| format!("cannot start from {what}"))
+    }
+
+    fn restore_blocking(self, config: &Config) -> anyhow::Result<()> {
+        clear(&config.data_dir)?;
+        let (name, urls) = (&config.name, texts(&config.urls.advertise_peer));
+        let members = Vec::from_iter(urls.iter().map(|url| format!("{name}={url}"))).join(",");
+        let (token, urls) = (&config.cluster_token, urls.join(","));
+        // Clients have seen later revisions than the source has. The bump also changes the cluster ID at each restore.
+        let bump = host::unix_time_s();
+        match self {
+            Self::Snapshot(file) => restore_logged(&Restore {
+                file,
+                data_dir: config.data_dir.clone(),
+                wal_dir: config.wal_dir.clone(),
+                initial_members: InitialCluster::parse(name, &members, token, &urls)?,
+                skip_hash_check: false,
+                bump_revision: Some(bump),
+            }),
+            Self::Backup(location) => {
+                let mut flags = vec![
+                    format!("--name={name}"),
+                    format!("--initial-cluster={members}"),
+                    format!("--initial-cluster-token={token}"),
+                    format!("--initial-advertise-peer-urls={urls}"),
+                    format!("--bump-revision={bump}"),
+                    "--mark-compacted".to_owned(),
+                ];
+                flags.extend(config.wal_dir.iter().map(|it| format!("--wal-dir={}", it.display())));
+                flags.extend(config.boot.initial_backup_flags.iter().cloned());
+                let store = BackupStore::new(location, config);
+                store.restore_with(&flags, &config.data_dir).map(drop).map_err(anyhow::Error::msg)
+            }
+        }
+    }
+}
+
+/// Restores and deletes `--restore-file`, if it exists. A file that cannot be restored is renamed instead of failing
+/// the start: an operator can reach the volume of a pod only while its container runs.
+///
+/// # Errors
+/// If the file can be neither deleted nor renamed. A later start would restore it again.
+pub async fn restore_if_requested(config: &Config, lifecycle: &Lifecycle) -> anyhow::Result<()> {
+    let Some(file) = &config.boot.restore_file else { return Ok(()) };
+    let context = |verb| format!("cannot {verb} {}; check --restore-file", file.display());
+    if !file.try_exists().with_context(|| context("read"))? {
+        return Ok(());
+    }
+    let Err(error) = RestoreSource::Snapshot(file.clone()).restore(config, lifecycle).await else {
+        return fs::remove_file(file).with_context(|| context("delete"));
+    };
+    let mut refused = file.clone().into_os_string();
+    refused.push(".refused");
+    tracing::error!(renamed_to = %refused.display(), "{error:#}");
+    fs::rename(file, refused).with_context(|| context("rename"))
+}
+
+/// Removes the files that a waiting member has written, because a restore needs an empty directory.
+fn clear(data_dir: &Path) -> anyhow::Result<()> {
+    ensure!(
+        !has_had_member(data_dir)?,
+        "{} has the data of a member; restore on an empty volume",
+        data_dir.display()
+    );
+    let member = data_dir.join("member");
+    if member.exists() {
+        // Opening fails if another process uses the directory, or if it has data without an identity.
+        let _locked = DataDir::open(data_dir)?;
+        fs::remove_dir_all(&member)
+            .with_context(|| format!("cannot remove {}", member.display()))?;
+    }
+    Ok(())
+}
