@@ -9,6 +9,7 @@ use http::uri::PathAndQuery;
 use prost::Message;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
+use tonic::metadata::AsciiMetadataValue;
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Request, Status, Streaming};
 use tonic_prost::ProstCodec;
@@ -32,6 +33,7 @@ pub type RpcResult<T> = Result<T, Status>;
 pub struct Client {
     channel: Channel,
     call_timeout: Duration,
+    token: Option<AsciiMetadataValue>,
 }
 
 macro_rules! unary {
@@ -51,17 +53,25 @@ impl Client {
         let endpoint = Endpoint::from_shared(url.to_owned())
             .expect("the harness makes valid URLs")
             .connect_timeout(Duration::from_secs(2));
-        Self { channel: endpoint.connect_lazy(), call_timeout: CALL_TIMEOUT }
+        Self::over(endpoint.connect_lazy())
     }
 
     /// A client over a channel that the test has made itself.
     pub fn over(channel: Channel) -> Self {
-        Self { channel, call_timeout: CALL_TIMEOUT }
+        Self { channel, call_timeout: CALL_TIMEOUT, token: None }
     }
 
     /// The same connection with another deadline for unary calls.
     pub fn with_timeout(&self, call_timeout: Duration) -> Self {
-        Self { channel: self.channel.clone(), call_timeout }
+        Self { call_timeout, ..self.clone() }
+    }
+
+    /// The same connection, whose unary calls carry a token of this user.
+    pub async fn logged_in(&self, name: &str, password: &str) -> RpcResult<Self> {
+        let request = pb::AuthenticateRequest { name: name.into(), password: password.into() };
+        let response: pb::AuthenticateResponse =
+            self.unary("/etcdserverpb.Auth/Authenticate", request).await?;
+        Ok(Self { token: Some(response.token.parse().expect("tokens are ASCII")), ..self.clone() })
     }
 
     unary! {
@@ -97,8 +107,11 @@ impl Client {
         let call = async {
             let mut grpc = self.grpc();
             grpc.ready().await.map_err(unreachable_status)?;
-            grpc.unary(Request::new(request), PathAndQuery::from_static(path), codec::<Q, P>())
-                .await
+            let mut request = Request::new(request);
+            if let Some(token) = &self.token {
+                request.metadata_mut().insert("token", token.clone());
+            }
+            grpc.unary(request, PathAndQuery::from_static(path), codec::<Q, P>()).await
         };
         match tokio::time::timeout(self.call_timeout, call).await {
             Ok(answer) => answer.map(tonic::Response::into_inner),

@@ -107,7 +107,7 @@ const TOOLS: [Tool; 14] = [
         variable: Some("QUORATE_TEST_HELM"),
         source: Source::CondaForge("helm"),
         package: "kubernetes-helm",
-        skipped: "quorate-tests::manifests (the cases chart::)",
+        skipped: "quorate-tests::manifests and scenarios (the cases of the chart)",
     },
     Tool {
         executable: "bin/kubernetes-validate",

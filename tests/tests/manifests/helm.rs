@@ -8,7 +8,7 @@ use quorate_tests::provided;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use crate::rendered::Rendered;
+use super::rendered::Rendered;
 
 pub const CHART: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../deploy/helm/quorate");
 

@@ -84,8 +84,17 @@ impl Pod {
         Client::new(&self.client_url())
     }
 
+    /// A client that is logged in as root, if the pod has a root password.
+    pub async fn session(&self, timeout: Duration) -> Option<Client> {
+        let client = self.client().with_timeout(timeout);
+        match self.spec().root_password {
+            Some(password) => client.logged_in("root", password).await.ok(),
+            None => Some(client),
+        }
+    }
+
     pub async fn status(&self) -> Option<pb::StatusResponse> {
-        self.client().with_timeout(ANSWER_TIMEOUT).status(pb::Empty {}).await.ok()
+        self.session(ANSWER_TIMEOUT).await?.status(pb::Empty {}).await.ok()
     }
 
     /// Waits for a response and returns its header.
@@ -96,7 +105,7 @@ impl Pod {
     /// The linearizable member list: none without a quorum.
     pub async fn members(&self) -> Option<Vec<pb::Member>> {
         let request = pb::MemberListRequest { linearizable: true };
-        Some(self.client().with_timeout(ANSWER_TIMEOUT).member_list(request).await.ok()?.members)
+        Some(self.session(ANSWER_TIMEOUT).await?.member_list(request).await.ok()?.members)
     }
 
     /// A page of its metrics port.

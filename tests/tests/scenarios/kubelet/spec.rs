@@ -30,6 +30,8 @@ pub struct Spec {
     pub metrics_port: u16,
     /// Whether the writer uses this pod. False for a discovery service or a member of another cluster.
     pub is_written_to: bool,
+    /// The password with which the writer and the observers log in, if the members demand one.
+    pub root_password: Option<&'static str>,
 }
 
 /// A file or directory of the test, as the container sees it.
@@ -55,6 +57,7 @@ impl Spec {
             client_port: 2379,
             metrics_port: 2381,
             is_written_to: false,
+            root_password: None,
         }
     }
 

@@ -1,7 +1,7 @@
 //! Runs a case, checks its history and returns its measurements.
 
 use futures::future::join_all;
-use quorate_tests::pb;
+use quorate_tests::{CALL_TIMEOUT, pb};
 use serde_json::{Value, json};
 
 use super::history::{PREFIX, Record, SurvivingWrites};
@@ -40,7 +40,7 @@ async fn check_member(pod: &Pod, record: &Record) -> Option<()> {
     pod.members().await?;
     let range_end = PREFIX.replace('/', "0").into();
     let request = pb::RangeRequest { key: PREFIX.into(), range_end, ..Default::default() };
-    let answer = pod.client().range(request).await.ok()?;
+    let answer = pod.session(CALL_TIMEOUT).await?.range(request).await.ok()?;
     if let Err(violation) = record.check_stored(answer.header?.cluster_id, &answer.kvs) {
         panic!("{pod:?}: {violation}");
     }

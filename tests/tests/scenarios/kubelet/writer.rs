@@ -49,7 +49,10 @@ async fn work(number: usize, pod: Pod, record: Arc<Mutex<Record>>) {
         if !pod.is_running() || !pod.spec().is_written_to {
             continue;
         }
-        let client = connection.take().unwrap_or_else(|| pod.client().with_timeout(ANSWER_TIMEOUT));
+        if connection.is_none() {
+            connection = pod.session(ANSWER_TIMEOUT).await;
+        }
+        let Some(client) = connection.take() else { continue };
         let note = |began, (cluster, outcome)| {
             let operation = Operation { client: number, began, ended: Instant::now(), outcome };
             record.lock().answers.push((cluster, operation));

@@ -1,5 +1,9 @@
-//! The manifests of deploy/kubernetes, rendered by kustomize and run by our kubelet.
+//! The manifests of deploy/kubernetes, rendered by kustomize and run by our kubelet; and the Helm chart.
 
+mod chart;
+#[allow(dead_code, reason = "the suite `manifests` uses the rest")]
+#[path = "../../manifests/helm.rs"]
+mod helm;
 #[allow(dead_code, reason = "the suite `manifests` uses the rest")]
 #[path = "../../manifests/rendered.rs"]
 mod rendered;
@@ -24,6 +28,9 @@ pub fn register(list: &mut List) {
     list.run_unless(71, "the_ephemeral_overlay_rebuilds_itself", long(), ephemeral);
     list.run_unless(71, "probes_restart_only_a_member_that_hangs", long(), probes);
     list.run_unless(71, "the_discovery_deployment_keeps_its_tokens", long(), discovery);
+    let no_helm = || helm::program().is_none().then(|| "needs helm".to_owned());
+    list.run_unless(71, "the_chart_serves_no_anonymous_client", no_helm(), chart::default_install);
+    list.run_unless(71, "the_chart_restores_only_without_a_cluster", no_helm(), chart::restores);
 }
 
 async fn base(kubelet: Kubelet) {

@@ -6,7 +6,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::rendered::{Rendered, items};
-use crate::kubelet::{Probe, Probes, Spec, TIME_SCALE, secret_directory};
+use crate::kubelet::{Probe, Probes, SHARED, Spec, TIME_SCALE, secret_directory};
 use crate::platform::api_server::NAMESPACE;
 
 /// Probes run this many times as often as the template says. Timeouts and thresholds are unchanged.
@@ -32,12 +32,24 @@ pub fn spec(manifests: &Rendered, name: &str) -> Spec {
     for mount in items(&container["volumeMounts"]) {
         let target: String = read(&mount["mountPath"]);
         let volume = items(&pod["volumes"]).iter().find(|volume| volume["name"] == mount["name"]);
-        match volume.and_then(|volume| volume["secret"]["secretName"].as_str()) {
-            Some(secret) => _ = spec.mount(secret_directory(secret), &target),
+        let source = volume.and_then(|volume| {
+            let claim = volume["persistentVolumeClaim"]["claimName"].as_str();
+            let claim = claim.filter(|_| mount["readOnly"] == true).map(claim_directory);
+            volume["secret"]["secretName"].as_str().map(secret_directory).or(claim)
+        });
+        match source {
+            Some(source) => _ = spec.mount(source, &target),
             None => spec.volume_path = target,
         }
     }
     spec
+}
+
+/// Creates the directory of a claim that pods mount read-only.
+pub fn claim_directory(claim: &str) -> String {
+    let directory = format!("{SHARED}/claims/{claim}");
+    std::fs::create_dir_all(&directory).unwrap();
+    directory
 }
 
 pub fn probes(manifests: &Rendered) -> Probes {

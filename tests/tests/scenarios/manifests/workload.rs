@@ -3,13 +3,17 @@
 
 use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
+use std::fs;
+use std::os::unix::fs::chown;
 use std::rc::Rc;
 
+use base64::prelude::{BASE64_STANDARD, Engine};
 use futures::future::join_all;
+use serde_json::Value;
 
 use super::rendered::{Rendered, items};
 use super::template::{self, read};
-use crate::kubelet::{Kubelet, Pod, Probes, Supervisor, until, without};
+use crate::kubelet::{Kubelet, Pod, Probes, Supervisor, secret_directory, until, without};
 use crate::platform::api_server::ApiServer;
 
 pub struct Workload {
@@ -18,7 +22,7 @@ pub struct Workload {
     /// Restarts of all containers so far.
     pub restarts: Rc<Cell<u32>>,
     kubelet: Kubelet,
-    api: ApiServer,
+    pub api: ApiServer,
     manifests: Rendered,
     /// By name, of the pods that are neither terminating nor gone.
     supervisors: RefCell<HashMap<String, Supervisor>>,
@@ -27,7 +31,13 @@ pub struct Workload {
 impl Workload {
     /// `kubectl apply -k` of a directory of deploy/kubernetes. No pod runs yet.
     pub async fn apply(kubelet: &Kubelet, directory: &str) -> Self {
-        let (api, manifests) = (ApiServer::start().await, Rendered::new(directory));
+        Self::install(kubelet, Rendered::new(directory)).await
+    }
+
+    /// Creates these objects. No pod runs yet.
+    pub async fn install(kubelet: &Kubelet, manifests: Rendered) -> Self {
+        let api = ApiServer::start().await;
+        manifests.all("Secret").for_each(write_secret);
         manifests.objects.iter().for_each(|object| api.apply(object.clone()));
         let workload = manifests.workload();
         let pod = |ordinal: usize| {
@@ -97,8 +107,18 @@ impl Workload {
         }
     }
 
-    fn create(&self, pod: &Pod) {
+    /// Starts the pod, and gives it its volume as `fsGroup` does.
+    pub fn create(&self, pod: &Pod) {
+        chown(pod.volume().path(), Some(pod.spec().user), None).unwrap();
         let supervisor = Supervisor::start(pod.clone(), self.probes.clone(), self.restarts.clone());
         self.supervisors.borrow_mut().insert(pod.name().to_owned(), supervisor);
+    }
+}
+
+fn write_secret(secret: &Value) {
+    let directory = secret_directory(&read::<String>(&secret["metadata"]["name"]));
+    fs::create_dir_all(&directory).unwrap();
+    for (key, value) in read::<HashMap<String, String>>(&secret["data"]) {
+        fs::write(format!("{directory}/{key}"), BASE64_STANDARD.decode(value).unwrap()).unwrap();
     }
 }

@@ -1,0 +1,124 @@
+//! The Helm chart, rendered by Helm and run by our kubelet.
+
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt;
+use std::time::Duration;
+
+use futures::future::join_all;
+use quorate_tests::pb;
+use serde_json::json;
+
+use super::helm;
+use super::template::claim_directory;
+use super::workload::Workload;
+use crate::kubelet::{Kubelet, Pod, Spec, SurvivingWrites, holds, until};
+use crate::platform::api_server::NAMESPACE;
+
+const PASSWORD: &str = "s3cret";
+
+/// How long an anonymous client waits for a member that is not serving yet.
+const ANONYMOUS_TIMEOUT: Duration = Duration::from_secs(5);
+const ANONYMOUS_PAUSE: Duration = Duration::from_millis(50);
+
+async fn install(kubelet: &Kubelet, values: &str) -> Workload {
+    let flags = [&*format!("--namespace={NAMESPACE}"), &format!("--set={values}")];
+    Workload::install(kubelet, helm::render(&flags)).await
+}
+
+pub async fn default_install(kubelet: Kubelet) {
+    let set = install(&kubelet, &format!("auth.rbac.rootPassword={PASSWORD}")).await;
+    for pod in &set.pods {
+        pod.configure(|spec| spec.root_password = Some(PASSWORD));
+        // The default cost takes a second for each login in a debug build.
+        pod.set_env("ETCD_BCRYPT_COST", 4);
+    }
+    let faults = async {
+        let ids = set.healthy().await;
+        set.delete(&set.pods[..1]).await;
+        assert_eq!(set.healthy().await, ids);
+        set.delete(&set.pods[1..2]).await;
+        set.pods[1].lose_volume();
+        let after = set.healthy().await;
+        assert_eq!([0, 1, 2].map(|at| after[at] == ids[at]), [true, false, true]);
+    };
+    tokio::select! {
+        () = faults => {}
+        _ = join_all(set.pods.iter().map(never_serves_anonymous_clients)) => {}
+    }
+    for pod in &set.pods {
+        let rejection = pod.client().range(read("key")).await.unwrap_err();
+        assert!(rejection.message().contains("user name is empty"), "{rejection}");
+    }
+}
+
+/// Runs until it is dropped. A connection that waits for the client port gets the member's first response.
+async fn never_serves_anonymous_clients(pod: &Pod) {
+    loop {
+        if pod.is_running() {
+            let response = pod.client().with_timeout(ANONYMOUS_TIMEOUT).range(read("key")).await;
+            assert!(response.is_err(), "{pod:?} served a client without credentials");
+        }
+        tokio::time::sleep(ANONYMOUS_PAUSE).await;
+    }
+}
+
+pub async fn restores(kubelet: Kubelet) {
+    let snapshot = format!("{}/etcd.db", claim_directory("old"));
+    save_initial_snapshot(&kubelet, &snapshot).await;
+    let values = "auth.rbac.create=false,startFromSnapshot.enabled=true,\
+                  startFromSnapshot.existingClaim=old,startFromSnapshot.snapshotFilename=etcd.db";
+    let set = install(&kubelet, values).await;
+    let (first, others) = (&set.pods[0], &set.pods[1..]);
+    set.healthy().await;
+    assert_eq!(others[0].client().range(read("initial")).await.unwrap().count, 1);
+
+    // Regression test: without its disk and the witness, the first pod restored the snapshot as a second cluster.
+    set.delete(&set.pods).await;
+    set.api.apply(json!({"kind": "ConfigMap", "metadata": {"name": "x-etcd-witness"}}));
+    first.lose_volume();
+    set.create(first);
+    first.logs("no response from x-etcd-1, x-etcd-2").await;
+    holds(1, "nothing is restored", async || !first.log().contains("restored")).await;
+    set.healthy().await;
+
+    // The procedure of docs/kubernetes.md for the loss of all claims.
+    let revision = first.header().await.revision;
+    run(first, "etcdctl snapshot save /bitnami/etcd/backup.db").await;
+    set.delete(&set.pods).await;
+    let saved =
+        set.pods.iter().map(Pod::lose_volume).collect::<Vec<_>>()[0].path().join("backup.db");
+    set.pods.iter().for_each(|pod| set.create(pod));
+    first.logs("the token was used").await;
+    let file = first.volume().path().join("restore.db");
+    fs::copy(saved, &file).unwrap();
+    fs::set_permissions(&file, Permissions::from_mode(0o644)).unwrap();
+    kubelet.expect_new_cluster(SurvivingWrites::UpTo(revision));
+    set.delete(&set.pods[..1]).await;
+    set.healthy().await;
+    assert!(!file.exists());
+
+    // A member with data ignores the file.
+    fs::copy(&snapshot, &file).unwrap();
+    set.delete(&set.pods[..1]).await;
+    set.healthy().await;
+    assert!(file.with_extension("db.refused").exists());
+}
+
+async fn save_initial_snapshot(kubelet: &Kubelet, path: &str) {
+    let source = kubelet.pod("source", Spec { is_written_to: false, ..Spec::member() });
+    source.start();
+    until("the source is ready", async || source.is_ready().await.then_some(())).await;
+    run(&source, "etcdctl put initial value && etcdctl snapshot save /data/etcd.db").await;
+    fs::copy(source.volume().path().join("etcd.db"), path).unwrap();
+    fs::set_permissions(path, Permissions::from_mode(0o644)).unwrap();
+    source.delete();
+}
+
+async fn run(pod: &Pod, script: &str) {
+    let output = pod.exec(&["sh", "-c", script]).await;
+    assert!(output.status.success(), "{script}: {output:?}");
+}
+
+fn read(key: &'static str) -> pb::RangeRequest {
+    pb::RangeRequest { key: key.into(), serializable: true, ..Default::default() }
+}
