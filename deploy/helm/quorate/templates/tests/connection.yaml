@@ -16,8 +16,14 @@ spec:
         - -ec
         # Linearizable reads, which need a quorum and change no data.
         - |
+          # For 30 s after a pod's start, DNS may deny its name or return its former address.
+          attempts_left=6
+          until etcdctl endpoint health --endpoints {{ include "quorate.memberUrls" . | squote }}; do
+            attempts_left=$((attempts_left - 1))
+            [ "$attempts_left" -gt 0 ] || exit 1
+            sleep 8
+          done
           etcdctl get helm-test
-          etcdctl endpoint health --endpoints {{ include "quorate.memberUrls" . | squote }}
           {{- if include "quorate.hasAuth" . }}
           if ! etcdctl auth status | grep 'Status: true'; then
             echo "authentication is off; enable it with etcdctl auth enable" >&2
