@@ -2,10 +2,13 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use backup::{InitialCluster, Restore};
+use backup::{BackupFile, InitialCluster, Restore};
 use host::task::spawn_blocking;
+use raft::Witness;
+use serde::Deserialize;
 use storage::{DataDir, StagedDir};
 
 use super::backups::BackupStore;
@@ -13,6 +16,9 @@ use crate::config::Config;
 use crate::member::lifecycle::{Lifecycle, State};
 use crate::roles::member::initial_snapshot::{has_had_member, restore_logged};
 use crate::roles::member::settings::texts;
+
+/// How long a restore waits for the revision that the witness has recorded.
+const WITNESS_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The data that a new cluster starts with.
 #[derive(Clone)]
@@ -38,28 +44,33 @@ impl RestoreSource {
         Ok(source)
     }
 
-    /// Fills the data directory atomically.
+    /// Fills the data directory atomically. The former cluster is known to have reached revision `reached`.
     ///
     /// # Errors
     /// If the directory has or had a member, or the source cannot be restored.
-    pub async fn restore(self, config: &Config, lifecycle: &Lifecycle) -> anyhow::Result<()> {
+    pub async fn restore(
+        self,
+        reached: i64,
+        config: &Config,
+        lifecycle: &Lifecycle,
+    ) -> anyhow::Result<()> {
         let what = match &self {
             Self::Snapshot(file) => format!("the snapshot {}", file.display()),
             Self::Backup(_) => "the initial backup".to_owned(),
         };
         lifecycle.enter(State::Starting, format!("restoring {what}"));
         let config = config.clone();
-        let restored = spawn_blocking(move || self.restore_blocking(&config)).await?;
+        let restored = spawn_blocking(move || self.restore_blocking(reached, &config)).await?;
         restored.with_context(|| format!("cannot start from {what}"))
     }
 
-    fn restore_blocking(self, config: &Config) -> anyhow::Result<()> {
+    fn restore_blocking(self, reached: i64, config: &Config) -> anyhow::Result<()> {
         clear(&config.data_dir)?;
         let (name, urls) = (&config.name, texts(&config.urls.advertise_peer));
         let members = Vec::from_iter(urls.iter().map(|url| format!("{name}={url}"))).join(",");
         let (token, urls) = (&config.cluster_token, urls.join(","));
         // Clients have seen later revisions than the source has. The bump also changes the cluster ID at each restore.
-        let bump = host::unix_time_s();
+        let bump = host::unix_time_s() + self.revisions_below(reached);
         match self {
             Self::Snapshot(file) => restore_logged(&Restore {
                 file,
@@ -85,6 +96,15 @@ impl RestoreSource {
             }
         }
     }
+
+    /// At least the distance from the source's revision up to `reached`. The restore reports an unreadable file.
+    fn revisions_below(&self, reached: i64) -> u64 {
+        let own = match self {
+            Self::Snapshot(file) if reached > 0 => last_revision(file),
+            _ => None,
+        };
+        reached.saturating_sub(own.unwrap_or(0)).try_into().unwrap_or(0)
+    }
 }
 
 /// Restores and deletes `--restore-file`, if it exists. A file that cannot be restored is renamed instead of failing
@@ -92,19 +112,48 @@ impl RestoreSource {
 ///
 /// # Errors
 /// If the file can be neither deleted nor renamed. A later start would restore it again.
-pub async fn restore_if_requested(config: &Config, lifecycle: &Lifecycle) -> anyhow::Result<()> {
+pub async fn restore_if_requested(
+    config: &Config,
+    witness: Option<&dyn Witness>,
+    lifecycle: &Lifecycle,
+) -> anyhow::Result<()> {
     let Some(file) = &config.boot.restore_file else { return Ok(()) };
     let context = |verb| format!("cannot {verb} {}; check --restore-file", file.display());
     if !file.try_exists().with_context(|| context("read"))? {
         return Ok(());
     }
-    let Err(error) = RestoreSource::Snapshot(file.clone()).restore(config, lifecycle).await else {
+    let reached = witnessed_revision(witness).await.unwrap_or_else(|error| {
+        tracing::warn!("cannot read the witness, so the restore may repeat revisions: {error:#}");
+        0
+    });
+    let source = RestoreSource::Snapshot(file.clone());
+    let Err(error) = source.restore(reached, config, lifecycle).await else {
         return fs::remove_file(file).with_context(|| context("delete"));
     };
     let mut refused = file.clone().into_os_string();
     refused.push(".refused");
     tracing::error!(renamed_to = %refused.display(), "{error:#}");
     fs::rename(file, refused).with_context(|| context("rename"))
+}
+
+/// A revision that the witness's cluster has reached; 0 if it knows no cluster.
+async fn witnessed_revision(witness: Option<&dyn Witness>) -> anyhow::Result<i64> {
+    /// See docs/formats/boot.md.
+    #[derive(Deserialize)]
+    struct Marker {
+        #[serde(default)]
+        revision: i64,
+    }
+    let Some(witness) = witness else { return Ok(0) };
+    let reading = tokio::time::timeout(WITNESS_TIMEOUT, witness.read()).await?;
+    let Some(text) = reading.map_err(anyhow::Error::msg)?.text else { return Ok(0) };
+    Ok(serde_json::from_str::<Marker>(&text)?.revision)
+}
+
+fn last_revision(snapshot: &Path) -> Option<i64> {
+    let file = BackupFile::open(snapshot).ok()?;
+    let written = file.rows().ok()?.map_while(Result::ok).map(|row| row.main_revision()).max();
+    written.max(file.compacted_revision().ok()?)
 }
 
 /// Removes the files that a waiting member has written, because a restore needs an empty directory.

@@ -117,7 +117,7 @@ impl Boot {
         if let Some(joined) = self.join_existing_cluster(raft, lifecycle).await? {
             return Ok(joined);
         }
-        source.restore(&self.config, lifecycle).await?;
+        source.restore(0, &self.config, lifecycle).await?;
         self.join_with_latest(raft, lifecycle).await
     }
 
@@ -273,7 +273,8 @@ impl Supervisor for Boot {
     ) -> BoxFuture<'a, anyhow::Result<Joined>> {
         self.complete(raft);
         Box::pin(async move {
-            restore_if_requested(&self.config, lifecycle).await?;
+            restore_if_requested(&self.config, self.platform.witness().as_deref(), lifecycle)
+                .await?;
             // If the data directory cannot be inspected, the join reports the error.
             let has_data = discovery::has_data(&self.config).unwrap_or(true);
             tokio::select! {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use quorate_tests::pb;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::helm;
 use super::template::claim_directory;
@@ -15,6 +15,9 @@ use crate::kubelet::{Kubelet, Pod, Spec, SurvivingWrites, holds, until};
 use crate::platform::api_server::NAMESPACE;
 
 const PASSWORD: &str = "s3cret";
+
+/// A revision that the lost cluster reached after its snapshot, as through recoveries.
+const REACHED: i64 = 100_000_000_000;
 
 /// How long an anonymous client waits for a member that is not serving yet.
 const ANONYMOUS_TIMEOUT: Duration = Duration::from_secs(5);
@@ -89,6 +92,12 @@ pub async fn restores(kubelet: Kubelet) {
         set.pods.iter().map(Pod::lose_volume).collect::<Vec<_>>()[0].path().join("backup.db");
     set.pods.iter().for_each(|pod| set.create(pod));
     first.logs("the token was used").await;
+    let mut witness = set.api.get("ConfigMap", "x-etcd-witness");
+    let mut marker: Value =
+        serde_json::from_str(witness["data"]["formed"].as_str().unwrap()).unwrap();
+    marker["revision"] = REACHED.into();
+    witness["data"]["formed"] = marker.to_string().into();
+    set.api.apply(witness);
     let file = first.volume().path().join("restore.db");
     fs::copy(saved, &file).unwrap();
     fs::set_permissions(&file, Permissions::from_mode(0o644)).unwrap();
@@ -96,6 +105,7 @@ pub async fn restores(kubelet: Kubelet) {
     set.delete(&set.pods[..1]).await;
     set.healthy().await;
     assert!(!file.exists());
+    assert!((REACHED..2 * REACHED).contains(&first.header().await.revision));
 
     // A member with data ignores the file.
     fs::copy(&snapshot, &file).unwrap();
