@@ -1,14 +1,16 @@
 {{- range $side := list "client" "peer" }}
 {{- $tls := include "quorate.tls" (list $ $side) | fromYaml }}
 {{- $suffix := printf "-%s-tls" $side }}
-{{- $commonName := printf "%s-%s" (include "quorate.fullname" $) $side }}
+{{- $name := printf "%s-%s" (include "quorate.fullname" $) $side }}
+{{- /* A client certificate's common name is a user, and the JSON gateway rejects such certificates. */}}
+{{- $commonName := eq $side "peer" | ternary $name "" }}
 {{- $dnsNames := include "quorate.dnsNames" (list $ $side) | fromYamlArray }}
 {{- $addresses := eq $side "client" | ternary (list "127.0.0.1") list }}
 {{- if eq $tls.source "generated" }}
 {{- $data := include "quorate.storedSecret" (list $ $suffix) | fromYaml }}
 {{- if not $data }}
 {{- /* Each side has its own CA, so that no client certificate can join the cluster. */}}
-{{- $ca := genCA (print $commonName "-ca") 3650 }}
+{{- $ca := genCA (print $name "-ca") 3650 }}
 {{- $pair := genSignedCert $commonName $addresses $dnsNames 3650 $ca }}
 {{- $data = dict "ca.crt" (b64enc $ca.Cert) "tls.crt" (b64enc $pair.Cert) "tls.key" (b64enc $pair.Key) }}
 {{- end }}
@@ -26,7 +28,9 @@ kind: Certificate
 spec:
   secretName: {{ $tls.secret }}
   issuerRef: {{- toYaml (get $.Values.auth $side).certManager.issuerRef | nindent 4 }}
-  commonName: {{ $commonName }}
+  {{- with $commonName }}
+  commonName: {{ . }}
+  {{- end }}
   dnsNames: {{- toYaml $dnsNames | nindent 4 }}
   {{- with $addresses }}
   ipAddresses: {{ toJson . }}
