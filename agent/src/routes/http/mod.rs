@@ -97,8 +97,8 @@ fn record_refusal(member: &Member, api: Api, connection: &Connection, request: &
     context.finish(RequestResult::Grpc(Code::PermissionDenied, ""), context.elapsed(), 0);
 }
 
-const CERTIFICATE_UNUSED: &str = "the JSON gateway does not authenticate clients by certificate: send a token, or use a certificate without a \
- common name";
+const CERTIFICATE_UNUSED: &str = "the JSON gateway does not authenticate clients by certificate: use a certificate without a common name, \
+ and send a token";
 
 /// Whether a gateway request comes with a certificate that names a user. The client would expect to act as
 /// that user, but the gateway ignores the name: otherwise a proxy would lend its identity to all its
