@@ -204,7 +204,7 @@ impl Tool {
 }
 
 /// Runs `apt-get update`. A failure is only a warning: a stale index may still list the packages.
-fn update_index() {
+pub(crate) fn update_index() {
     if let Err(error) = apt(&["update"]) {
         eprintln!("warning: {error:#}");
     }

@@ -135,13 +135,31 @@ impl Config {
                 return Err(ConfigError::Rule(line.to_owned()));
             }
         };
-        if self.boot.witness.is_some() && self.needs_witness() {
-            return Ok(());
+        // The policy `force` would bootstrap an empty cluster.
+        if self.boot.witness.is_none() || self.bootstrap_policy != BootstrapPolicy::Witness {
+            return Err(ConfigError::Rule(format!(
+                "{setting} is unsafe in self-healing mode without a witness: members that lost their disks \
+                 would restore the old data; set --witness with --bootstrap-policy witness, or use --restore-file"
+            )));
         }
-        Err(ConfigError::Rule(format!(
-            "{setting} is unsafe in self-healing mode without a witness: members that lost their disks \
-             would restore the old data; set --witness with --bootstrap-policy witness, or use --restore-file"
-        )))
+        // The first member by name restores, so all members must have the same list.
+        let has_list = self.boot.has_initial_cluster
+            || self.boot.kubernetes_statefulset.is_some()
+            || self.discovery.is_some();
+        if self.names_other_members() && !has_list {
+            return Err(ConfigError::Rule(format!(
+                "{setting} needs the list of initial members, or each member would restore a cluster of its \
+                 own; set --initial-cluster"
+            )));
+        }
+        Ok(())
+    }
+
+    /// Whether seeds or a cluster size show that this member is one of several.
+    pub fn names_other_members(&self) -> bool {
+        self.join.iter().any(|seeds| !seeds.urls.is_empty() || seeds.file.is_some())
+            || !self.boot.other_peers_client_urls.is_empty()
+            || self.boot.cluster_size > Some(1)
     }
 
     /// Completes the settings for a member that is started without `boot`.

@@ -16,7 +16,11 @@ use crate::step::{must, on_path};
 /// other is available; `assemble.sh` then warns.
 pub(super) fn replacement(place: &Path) -> Option<PathBuf> {
     on_path("busybox").filter(|program| prefers_applets(program))?;
-    unpack(place).inspect_err(|error| eprintln!("warning: {error:#}")).ok()
+    let with_new_index = |_| {
+        crate::reference::update_index();
+        unpack(place)
+    };
+    unpack(place).or_else(with_new_index).inspect_err(|error| eprintln!("warning: {error:#}")).ok()
 }
 
 fn prefers_applets(program: &Path) -> bool {

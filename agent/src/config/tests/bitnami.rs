@@ -58,6 +58,9 @@ fn self_healing_member_takes_initial_data_only_with_a_witness() {
         assert_eq!(refusal(&[source, &witness]), None);
         assert!(refusal(&[source]).unwrap().contains("unsafe in self-healing mode"));
         assert!(refusal(&[source, &witness, &majority]).is_some());
+        assert!(refusal(&[source, &witness, &[("ETCD_BOOTSTRAP_POLICY", "force")]]).is_some());
+        let seeds = [("ETCD_JOIN_SEEDS", "http://b:2380")];
+        assert!(refusal(&[source, &witness, &seeds]).unwrap().contains("set --initial-cluster"));
     }
     assert!(refusal(&[&snapshot, &backup, &witness]).unwrap().contains("exclude each other"));
     assert!(run(&[], &backup, &[]).is_err());

@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use backup::{BackupFile, InitialCluster, Restore};
 use host::task::spawn_blocking;
-use raft::Witness;
+use raft::{Backups, Witness};
 use serde::Deserialize;
 use storage::{DataDir, StagedDir};
 
@@ -18,7 +18,10 @@ use crate::roles::member::initial_snapshot::{has_had_member, restore_logged};
 use crate::roles::member::settings::texts;
 
 /// How long a restore waits for the revision that the witness has recorded.
-const WITNESS_TIMEOUT: Duration = Duration::from_secs(10);
+const WITNESS_TIMEOUT: Duration = Duration::from_secs(60);
+/// The timeout of one attempt, and the pause before the next.
+const WITNESS_ATTEMPT: Duration = Duration::from_secs(10);
+const WITNESS_PAUSE: Duration = Duration::from_secs(1);
 
 /// The data that a new cluster starts with.
 #[derive(Clone)]
@@ -38,9 +41,7 @@ impl RestoreSource {
         if source.is_none() || has_had_member(&config.data_dir)? {
             return Ok(None);
         }
-        if StagedDir::check_is_free(&config.data_dir).is_ok() {
-            drop(StagedDir::begin(&config.data_dir)?);
-        }
+        remove_interrupted_restore(&config.data_dir)?;
         Ok(source)
     }
 
@@ -69,6 +70,7 @@ impl RestoreSource {
         let (name, urls) = (&config.name, texts(&config.urls.advertise_peer));
         let members = Vec::from_iter(urls.iter().map(|url| format!("{name}={url}"))).join(",");
         let (token, urls) = (&config.cluster_token, urls.join(","));
+        let reached = reached.max(revision_of_backups(config));
         // Clients have seen later revisions than the source has. The bump also changes the cluster ID at each restore.
         let bump = host::unix_time_s() + self.revisions_below(reached);
         match self {
@@ -122,10 +124,24 @@ pub async fn restore_if_requested(
     if !file.try_exists().with_context(|| context("read"))? {
         return Ok(());
     }
-    let reached = witnessed_revision(witness).await.unwrap_or_else(|error| {
-        tracing::warn!("cannot read the witness, so the restore may repeat revisions: {error:#}");
-        0
-    });
+    host::task::blocking(|| remove_interrupted_restore(&config.data_dir))?;
+    let deadline = tokio::time::Instant::now() + WITNESS_TIMEOUT;
+    let reached = loop {
+        match witnessed_revision(witness).await {
+            Ok(reached) => break reached,
+            Err(error) if tokio::time::Instant::now() < deadline => {
+                let wait = format!("reading the witness before the restore: {error:#}");
+                lifecycle.enter(State::Starting, wait);
+                tokio::time::sleep(WITNESS_PAUSE).await;
+            }
+            Err(error) => {
+                tracing::warn!(
+                    "cannot read the witness, so the restore may repeat revisions: {error:#}"
+                );
+                break 0;
+            }
+        }
+    };
     let source = RestoreSource::Snapshot(file.clone());
     let Err(error) = source.restore(reached, config, lifecycle).await else {
         return fs::remove_file(file).with_context(|| context("delete"));
@@ -145,9 +161,27 @@ async fn witnessed_revision(witness: Option<&dyn Witness>) -> anyhow::Result<i64
         revision: i64,
     }
     let Some(witness) = witness else { return Ok(0) };
-    let reading = tokio::time::timeout(WITNESS_TIMEOUT, witness.read()).await?;
+    let reading = tokio::time::timeout(WITNESS_ATTEMPT, witness.read()).await?;
     let Some(text) = reading.map_err(anyhow::Error::msg)?.text else { return Ok(0) };
     Ok(serde_json::from_str::<Marker>(&text)?.revision)
+}
+
+/// The highest revision that the store of `--restore-from` knows; 0 without one. Blocks.
+fn revision_of_backups(config: &Config) -> i64 {
+    let Some(location) = config.boot.restore_from.clone() else { return 0 };
+    BackupStore::new(location, config).reserve(0, 0).unwrap_or_else(|error| {
+        tracing::warn!(error, "cannot read the backup store, so the restore may repeat revisions");
+        0
+    })
+}
+
+/// The leftovers would take the disk space of the next attempt, and fail a join. Blocks.
+fn remove_interrupted_restore(data_dir: &Path) -> anyhow::Result<()> {
+    let is_empty = || fs::read_dir(data_dir).map_or(true, |mut entries| entries.next().is_none());
+    if !is_empty() && StagedDir::check_is_free(data_dir).is_ok() {
+        drop(StagedDir::begin(data_dir)?);
+    }
+    Ok(())
 }
 
 fn last_revision(snapshot: &Path) -> Option<i64> {

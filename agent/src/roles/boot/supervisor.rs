@@ -15,7 +15,7 @@ use super::backups::BackupStore;
 use super::client_seeds::ClientSeeds;
 use super::platform::Platform;
 use super::restore::{RestoreSource, restore_if_requested};
-use super::witness::{BootstrapGate, WitnessedBackups};
+use super::witness::{BootstrapGate, GatedBackups};
 use crate::config::{Config, Discovery};
 use crate::member::lifecycle::Lifecycle;
 use crate::roles::discovery::{self, CompleteCluster};
@@ -131,9 +131,20 @@ impl Boot {
         let settings = boot_settings(raft).clone();
         let witness = settings.witness.clone().expect("the flags' check demands a witness");
         let gate = Arc::new(BootstrapGate { witness, attempted: Notify::new() });
-        let backups = settings.backups.clone().map(|it| Arc::new(WitnessedBackups(it)) as _);
-        *boot_settings(raft) =
-            BootSettings { witness: Some(gate.clone()), backups, ..settings.clone() };
+        let boot = &self.config.boot;
+        let backups = settings.backups.clone().map(|store| {
+            let is_source = boot.initial_backup == boot.restore_from;
+            Arc::new(GatedBackups { store, is_source, recovers: settings.recovers_after.is_some() })
+                as Arc<dyn Backups>
+        });
+        // Without backups, an automatic recovery would recreate the cluster empty.
+        let recovers_after = settings.recovers_after.filter(|_| backups.is_some());
+        *boot_settings(raft) = BootSettings {
+            witness: Some(gate.clone()),
+            backups,
+            recovers_after,
+            ..settings.clone()
+        };
         let may_restore = async {
             gate.attempted.notified().await;
             while !self.is_first_initial_member() {
@@ -220,9 +231,8 @@ impl Boot {
     /// Whether this member may only join. Members with nothing but seeds would each bootstrap their own
     /// cluster.
     fn is_join_only(&self) -> bool {
-        let (boot, join) = (&self.config.boot, &self.config.join);
-        let has_seeds = join.iter().any(|seeds| !seeds.urls.is_empty() || seeds.file.is_some());
-        let has_others = has_seeds || self.client_seeds.is_some() || boot.cluster_size > Some(1);
+        let boot = &self.config.boot;
+        let has_others = self.config.names_other_members() || self.client_seeds.is_some();
         has_others && !boot.has_initial_cluster && boot.witness.is_none()
     }
 }

@@ -8,4 +8,4 @@ mod gate;
 pub use self::config_map::ConfigMapWitness;
 pub use self::discovery::{DiscoveryWitness, start_uptime};
 pub use self::file::FileWitness;
-pub use self::gate::{BootstrapGate, WitnessedBackups};
+pub use self::gate::{BootstrapGate, GatedBackups};
