@@ -51,6 +51,7 @@ impl Peek for TcpStream {
 pub struct AcceptPolicy {
     takes_plain: bool,
     tls: Option<Server>,
+    negotiates_http2: bool,
     refused: Arc<AtomicU64>,
 }
 
@@ -80,12 +81,18 @@ pub enum AcceptError {
 impl AcceptPolicy {
     /// Accepts only plaintext connections.
     pub fn plain() -> Self {
-        Self { takes_plain: true, tls: None, refused: Arc::default() }
+        Self { takes_plain: true, tls: None, negotiates_http2: true, refused: Arc::default() }
     }
 
     /// Accepts TLS connections, and also plaintext connections if `takes_plain`.
     pub fn tls(server: Server, takes_plain: bool) -> Self {
-        Self { takes_plain, tls: Some(server), refused: Arc::default() }
+        Self { takes_plain, tls: Some(server), negotiates_http2: true, refused: Arc::default() }
+    }
+
+    /// The same policy, except that a TLS handshake never agrees on HTTP/2.
+    #[must_use]
+    pub fn without_http2(&self) -> Self {
+        Self { negotiates_http2: false, ..self.clone() }
     }
 
     /// Whether the listener accepts TLS.
@@ -131,7 +138,10 @@ impl AcceptPolicy {
         let end = || io::Error::from(io::ErrorKind::UnexpectedEof);
         let first = stream.first_byte().await?.ok_or_else(end)?;
         if first == TLS_FIRST_BYTE {
-            let accepted = server.accept(stream).await?;
+            let accepted = match self.negotiates_http2 {
+                true => server.accept(stream).await?,
+                false => Box::pin(server.accept_http1(stream)).await?,
+            };
             return Ok(AcceptedConnection { stream: accepted.stream.into(), peer: accepted.peer });
         }
         if self.takes_plain {

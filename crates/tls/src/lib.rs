@@ -25,6 +25,8 @@ mod cipher;
 #[cfg(feature = "connections")]
 mod client;
 #[cfg(feature = "connections")]
+mod client_hello;
+#[cfg(feature = "connections")]
 mod contents;
 #[cfg(feature = "connections")]
 mod crl;
@@ -78,6 +80,8 @@ pub use accept_policy::{AcceptError, AcceptPolicy, AcceptedConnection, Peek, TLS
 pub use cipher::CipherSuite;
 #[cfg(feature = "connections")]
 pub use client::{Client, ClientFiles};
+#[cfg(feature = "connections")]
+pub use client_hello::offers_http1;
 pub use error::Error;
 #[cfg(feature = "connections")]
 pub use error::HandshakeError;

@@ -118,7 +118,29 @@ impl Server {
     where
         S: AsyncRead + AsyncWrite + Unpin,
     {
-        let acceptor = TlsAcceptor::from(Arc::clone(&self.0.loaded.read().config));
+        let config = Arc::clone(&self.0.loaded.read().config);
+        self.accept_with(config, stream).await
+    }
+
+    /// As [`Server::accept`], but never agrees on HTTP/2.
+    pub(crate) async fn accept_http1<S>(&self, stream: S) -> Result<Accepted<S>, HandshakeError>
+    where
+        S: AsyncRead + AsyncWrite + Unpin,
+    {
+        let mut config = ServerConfig::clone(&self.0.loaded.read().config);
+        config.alpn_protocols.retain(|name| name != Alpn::H2.name());
+        self.accept_with(Arc::new(config), stream).await
+    }
+
+    async fn accept_with<S>(
+        &self,
+        config: Arc<ServerConfig>,
+        stream: S,
+    ) -> Result<Accepted<S>, HandshakeError>
+    where
+        S: AsyncRead + AsyncWrite + Unpin,
+    {
+        let acceptor = TlsAcceptor::from(config);
         let handshake = within(self.0.policy.handshake_timeout, acceptor.accept(stream)).await;
         handshake.and_then(accepted).inspect_err(|_| {
             self.0.refused.fetch_add(1, Ordering::Relaxed);

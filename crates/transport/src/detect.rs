@@ -30,6 +30,16 @@ impl<S> Rewind<S> {
     pub fn hold(&mut self, slot: tokio::sync::OwnedSemaphorePermit) {
         self.slot = Some(slot);
     }
+
+    /// The bytes that were looked at.
+    pub fn seen(&self) -> &[u8] {
+        &self.seen[..self.seen_end]
+    }
+
+    /// The underlying stream.
+    pub fn inner(&self) -> &S {
+        &self.stream
+    }
 }
 
 /// Which protocol a client speaks.

@@ -7,7 +7,7 @@ use std::time::Duration;
 use http::{Request, Response};
 use hyper::body::Incoming;
 use tls::{AcceptPolicy, AcceptedConnection, HandshakeSlot, HandshakeSlots};
-use tokio::sync::{OwnedSemaphorePermit, watch};
+use tokio::sync::{OwnedSemaphorePermit, mpsc, watch};
 use tokio::time::Instant;
 
 use super::activity::{Activity, Call, CallBody};
@@ -120,7 +120,12 @@ impl<S: Service> Acceptor<S> {
 
     /// Accepts until told to stop.
     pub async fn run(mut self, listener: Listener, port: Port) {
-        let Listener { socket, door, names_users } = listener;
+        let Listener { mut socket, door, names_users } = listener;
+        if let Listening::Early(early) = &mut socket
+            && let Some(held) = early.take_opened()
+        {
+            tokio::spawn(self.clone().adopt_all(held, port));
+        }
         let handshake = Handshake { door, names_users, port };
         let mut warned_at = None;
         loop {
@@ -143,11 +148,25 @@ impl<S: Service> Acceptor<S> {
         }
     }
 
-    /// Serves one connection that was accepted elsewhere, under a listener's policy and without user names.
-    pub(super) async fn adopt(&self, stream: Socket, door: AcceptPolicy, port: Port) {
-        let opening = self.openings.enter().await;
-        let permit = slot(&self.slots, port, &mut None).await;
-        self.spawn(stream, Handshake { door, names_users: false, port }, opening, permit);
+    /// Serves the connections that were opened before this acceptor ran.
+    async fn adopt_all(self, mut held: mpsc::Receiver<DetectedConnection>, port: Port) {
+        let mut stop = self.stop.clone();
+        let adopt_all = async {
+            while let Some(opened) = held.recv().await {
+                self.adopt(opened, port).await;
+            }
+        };
+        tokio::select! {
+            () = adopt_all => {}
+            _ = stop.wait_for(|stop| *stop) => {}
+        }
+    }
+
+    /// Serves a connection that was opened elsewhere. It stays on the calling thread, because a TLS stream cannot be
+    /// moved to another runtime.
+    pub(super) async fn adopt(&self, mut opened: DetectedConnection, port: Port) {
+        opened.stream.hold(slot(&self.slots, port, &mut None).await);
+        tokio::spawn(self.clone().serve(opened, port));
     }
 
     fn spawn(
@@ -212,22 +231,22 @@ async fn slot(slots: &Slots, port: Port, warned_at: &mut Option<Instant>) -> Own
 
 /// The steps that a connection goes through before its first request.
 #[derive(Clone)]
-struct Handshake {
-    door: AcceptPolicy,
-    names_users: bool,
-    port: Port,
+pub(super) struct Handshake {
+    pub(super) door: AcceptPolicy,
+    pub(super) names_users: bool,
+    pub(super) port: Port,
 }
 
 /// A connection whose protocol has been detected.
-struct DetectedConnection {
+pub(super) struct DetectedConnection {
     protocol: Protocol,
-    stream: Rewind<tls::Stream<Socket>>,
+    pub(super) stream: Rewind<tls::Stream<Socket>>,
     connection: Connection,
 }
 
 impl Handshake {
     /// Performs the TLS handshake, if any, and detects the protocol.
-    async fn open(self, stream: Socket) -> Option<DetectedConnection> {
+    pub(super) async fn open(self, stream: Socket) -> Option<DetectedConnection> {
         stream.set_nodelay().ok()?;
         let address = stream.peer_address().ok().flatten();
         // The TLS handshake has its own timeout, but that does not cover the wait for the first byte.

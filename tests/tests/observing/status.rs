@@ -3,8 +3,12 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use quorate_tests::{Cluster, ClusterConfig, Server, Suite, WebRequest, eventually, fetch};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use futures::FutureExt;
+use quorate_tests::{
+    Certificates, Cluster, ClusterConfig, Port, Server, Suite, WebRequest, eventually, fetch,
+};
+use tls::{Alpn, Client, ClientFiles, Policy};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 use crate::put;
@@ -22,6 +26,7 @@ pub fn add(suite: &mut Suite) {
         status_page_names_unreachable_members,
     );
     suite.on_ours("status_page_answers_during_a_bootstrap", None, answers_during_a_bootstrap);
+    suite.on_ours("status_page_answers_over_tls_during_a_bootstrap", None, answers_over_tls);
     let skipped = browser().is_none().then(|| "no chromium on the PATH".to_owned());
     suite.on_ours("a_browser_shows_the_status_page", skipped, a_browser_shows_the_status_page);
 }
@@ -76,6 +81,68 @@ async fn answers_during_a_bootstrap(server: Server) {
     waiting.read_to_string(&mut response).await.unwrap();
     assert!(response.starts_with("HTTP/1.1 200") && response.contains("etcdserver"), "{response}");
     assert!(page(&cluster, 0).await.contains("<h2>Members</h2>"));
+}
+
+/// A gRPC client gets no handshake until the member serves, and another request keeps its certificate's name.
+async fn answers_over_tls(server: Server) {
+    let (certificates, port) = (Certificates::new(), Port::claim());
+    certificates.issue_client("operator");
+    let mut cluster = Cluster::prepare(&server, ClusterConfig::of(2));
+    let audit_log = cluster.directory().join("audit.log");
+    let member = &mut cluster.members[0];
+    let urls = format!("--listen-client-urls={},{}", member.client_url(), port.tls_url());
+    member.flags_mut().extra.extend([urls, format!("--audit-log={}", audit_log.display())]);
+    member.flags_mut().extra.extend(certificates.flags());
+    member.start();
+    let connect = async |alpn: &[Alpn], name: Option<&str>| {
+        let (ca, cert_and_key) = (certificates.authority(), name.map(|it| certificates.client(it)));
+        let files = ClientFiles { ca: Some(ca), cert_and_key, ..ClientFiles::default() };
+        let client = Client::open(files, Policy { alpn: alpn.to_vec(), ..Policy::default() });
+        let connect = async || TcpStream::connect(port.address()).await.ok();
+        client.unwrap().connect("127.0.0.1", eventually("the port", connect).await).await
+    };
+    let send = async |name, request: &str| {
+        let mut stream = connect(&[Alpn::H2, Alpn::Http11], name).await.unwrap();
+        let request = format!("{request} HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n");
+        // A server that rejects the certificate may have closed the connection already.
+        let _ = stream.write_all(request.as_bytes()).await;
+        stream
+    };
+    let mut waiting = Box::pin(response(send(Some("operator"), "PUT /v2/keys/k?value=v").await));
+    let mut grpc = Box::pin(connect(&[Alpn::H2], Some("operator")));
+    let pages = async {
+        let early = response(send(Some("operator"), "GET /status/").await).await;
+        assert!(early.starts_with("HTTP/1.1 503") && early.contains("does not serve"), "{early}");
+        assert_eq!(
+            response(send(None, "GET /status/").await).await,
+            "",
+            "mTLS applies to the page too"
+        );
+    };
+    tokio::select! {
+        biased;
+        _ = &mut grpc => panic!("the handshake of a gRPC client must wait"),
+        () = pages => {}
+    }
+    assert_eq!((&mut waiting).now_or_never(), None, "neither answered nor closed");
+    drop(grpc);
+
+    cluster.members[1].start();
+    let response = waiting.await;
+    assert!(response.contains("x-etcd-cluster-id"), "{response}");
+    eventually("the certificate's name in the audit log", async || {
+        let text = std::fs::read_to_string(&audit_log).unwrap();
+        text.contains(r#""certificate":"operator""#).then_some(())
+    })
+    .await;
+    connect(&[Alpn::H2], Some("operator")).await.unwrap();
+}
+
+/// All that arrives before the connection is closed or fails.
+async fn response(mut stream: impl AsyncRead + Unpin) -> String {
+    let mut response = String::new();
+    let _ = stream.read_to_string(&mut response).await;
+    response
 }
 
 /// Checks the parsed DOM, because a browser drops malformed markup.

@@ -1,4 +1,4 @@
-//! Serves the status page over plain HTTP while the client ports are not open yet, as during a bootstrap.
+//! Serves the status page while the client ports are not open yet, as during a bootstrap.
 
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ use crate::member::http_rules::HttpRules;
 use crate::member::lifecycle::Lifecycle;
 use crate::roles::bind;
 use crate::routes::http::{reply, status};
-use transport::early;
+use transport::early::EarlyServer;
 use transport::listener::{Acceptor, Listener, Port, Service};
 use transport::rpc::caller::Connection;
 use transport::rpc::response_body::Answer;
@@ -39,11 +39,12 @@ pub(super) fn serve(
     };
     let acceptor =
         Acceptor::new(page, bind::http2(config), stopped, Arc::new(ConnectionThreads::start(0)?));
+    let early = EarlyServer::new(acceptor, REQUEST_START);
     let serve_early = |(port, listener)| match port {
         Port::Grpc => (port, listener),
         // The probes answer there.
         Port::Metrics if config.join.is_some() => (port, listener),
-        _ => (port, early::serve(listener, port, REQUEST_START, acceptor.clone())),
+        _ => (port, early.serve(listener, port)),
     };
     Ok(listeners.into_iter().map(serve_early).collect())
 }
@@ -60,20 +61,20 @@ impl Service for StartupPage {
     async fn answer(
         self,
         port: Port,
-        _: Arc<Connection>,
+        connection: Arc<Connection>,
         request: Request<Incoming>,
     ) -> Response<Answer> {
-        let mut response =
-            if port != Port::Metrics && self.rules.access.foreign_host(&request).is_some() {
-                reply::error(
-                    StatusCode::MISDIRECTED_REQUEST,
-                    "this host name is not in --host-whitelist",
-                )
-            } else if status::is_asked(request.uri().path()) {
-                status::starting(&self.lifecycle)
-            } else {
-                reply::not_found()
-            };
+        let checks_host = port != Port::Metrics && !connection.is_secure;
+        let mut response = if checks_host && self.rules.access.foreign_host(&request).is_some() {
+            reply::error(
+                StatusCode::MISDIRECTED_REQUEST,
+                "this host name is not in --host-whitelist",
+            )
+        } else if status::is_asked(request.uri().path()) {
+            status::starting(&self.lifecycle)
+        } else {
+            reply::not_found()
+        };
         // The client's next request must reach the member.
         response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
         response
