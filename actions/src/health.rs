@@ -1,7 +1,7 @@
 //! `health`: the health of every member and of the cluster.
 
 use hooks::Unit;
-use hooks::agent::{AgentStatus, Member, State};
+use hooks::agent::{AgentStatus, Member, PrefixSize, State};
 use hooks::facts::Goal;
 use hooks::health::{Health, Reason, judge};
 use juju::Parameters;
@@ -52,7 +52,8 @@ fn outcome_of(status: &AgentStatus, goal: Option<&Goal>) -> Outcome {
     }
     match reasons.first() {
         Some(reason) if reason.is_refusing() => {
-            Err(Failure { message: format!("the cluster is {health}: {reason}"), results })
+            let message = format!("the cluster is {health}: {}", advice(status, reason));
+            Err(Failure { message, results })
         }
         _ => Ok(results),
     }
@@ -60,10 +61,10 @@ fn outcome_of(status: &AgentStatus, goal: Option<&Goal>) -> Outcome {
 
 fn describe(status: &AgentStatus, health: Health, reasons: &[Reason]) -> Results {
     let mut lines: Vec<String> = status.members.iter().map(|member| line(status, member)).collect();
-    lines.extend(reasons.iter().map(ToString::to_string));
+    let advice: Vec<String> = reasons.iter().map(|reason| advice(status, reason)).collect();
+    lines.extend(advice.iter().cloned());
     lines.push(format!("cluster is {health}"));
     let text = lines.join("\n");
-    let advice: Vec<String> = reasons.iter().map(ToString::to_string).collect();
     let reachable =
         status.members.iter().filter(|member| is_alive(status, member) == Some(true)).count();
     let leader = status.members.iter().find(|member| Some(&member.id) == status.leader.as_ref());
@@ -80,6 +81,18 @@ fn describe(status: &AgentStatus, health: Health, reasons: &[Reason]) -> Results
         ("revision", status.revision.to_string()),
         ("version", status.workload_version().to_owned()),
     ])
+}
+
+/// Prefixes are named here and not in the unit's status, which every `juju status` shows without being asked for keys.
+fn advice(status: &AgentStatus, reason: &Reason) -> String {
+    if !matches!(reason, Reason::NoSpace { .. }) || status.largest_prefixes.is_empty() {
+        return reason.to_string();
+    }
+    let describe = |PrefixSize { prefix, is_v2, bytes }: &PrefixSize| {
+        format!("{prefix} ({}{bytes} bytes)", if *is_v2 { "v2, " } else { "" })
+    };
+    let named: Vec<_> = status.largest_prefixes.iter().map(describe).collect();
+    format!("{reason}; the largest prefixes are {}; see action usage", named.join(", "))
 }
 
 fn line(status: &AgentStatus, member: &Member) -> String {
@@ -151,6 +164,18 @@ mod tests {
         assert!(failure.message.contains("down: no quorum"), "{}", failure.message);
         assert_eq!(failure.results["cluster"], "down");
         assert!(failure.results["output"].contains("etcd-2, leader) is unreachable"));
+    }
+
+    #[test]
+    fn exceeded_quota_is_reported_with_the_largest_prefixes() {
+        let largest =
+            r#"[{"prefix":"/a/","is_v2":false,"bytes":7},{"prefix":"/b/","is_v2":true,"bytes":2}]"#;
+        let largest_prefixes = serde_json::from_str(largest).unwrap();
+        let status = AgentStatus { in_use_bytes: 9, quota_bytes: 9, largest_prefixes, ..cluster() };
+        let failure = outcome_of(&status, None).unwrap_err();
+        let named = "the largest prefixes are /a/ (7 bytes), /b/ (v2, 2 bytes); see action usage";
+        assert!(failure.message.ends_with(named), "{}", failure.message);
+        assert!(failure.results["advice"].ends_with(named));
     }
 
     #[test]

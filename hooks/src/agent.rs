@@ -82,6 +82,8 @@ pub struct AgentStatus {
     pub in_use_bytes: u64,
     /// Quota in bytes, above which writes are rejected; 0 if disabled or not reported.
     pub quota_bytes: u64,
+    /// While the quota is exceeded, the prefixes that take the most space; empty if not reported.
+    pub largest_prefixes: Vec<PrefixSize>,
     /// When the agent last read its TLS files, in Unix milliseconds; `None` if not reported. Their contents at that
     /// time are either in use or listed in `certificate_problems`.
     pub certificates_read_ms: Option<u64>,
@@ -175,6 +177,18 @@ pub struct Alarm {
     pub member: String,
     /// `NOSPACE` or `CORRUPT`.
     pub alarm: String,
+}
+
+/// A key prefix and the space that it takes.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
+#[serde(default)]
+pub struct PrefixSize {
+    /// Escaped by the agent.
+    pub prefix: String,
+    /// True for a directory of the v2 API.
+    pub is_v2: bool,
+    /// Bytes that count towards the quota.
+    pub bytes: u64,
 }
 
 /// A request to the agent failed.

@@ -12,8 +12,10 @@ use store::MemberId;
 use crate::member::Member;
 use crate::member::certificates::{Certificates, FileExpiry, now};
 use crate::member::health::{self, Health, HealthInputs};
+use crate::member::largest_prefixes::PrefixSize;
 use crate::member::lifecycle::{Lifecycle, State};
 use crate::member::transfers::SnapshotTransfer;
+use crate::services::diagnostics;
 
 /// The status response; docs/admin.md describes each field.
 #[derive(Debug, Default, Serialize)]
@@ -44,6 +46,7 @@ pub struct Status {
     waits: Vec<WaitStatus>,
     in_use_bytes: u64,
     quota_bytes: u64,
+    largest_prefixes: Vec<PrefixSize>,
     archives: Vec<PathBuf>,
     snapshots: Vec<SnapshotTransfer>,
     certificates: Vec<CertificateStatus>,
@@ -148,8 +151,17 @@ pub async fn status(lifecycle: &Arc<Lifecycle>) -> Status {
             if stage.state != State::Member {
                 return status;
             }
-            let (health, advice) = health::judge(&HealthInputs::of(&member, is_ready));
-            Status { health: Some(health), advice, ..status }
+            let mut view = HealthInputs::of(&member, is_ready);
+            if view.is_quota_exceeded() {
+                view.largest_prefixes = diagnostics::largest_prefixes(&member).await;
+            }
+            let (health, advice) = health::judge(&view);
+            Status {
+                health: Some(health),
+                advice,
+                largest_prefixes: view.largest_prefixes,
+                ..status
+            }
         }
         None => process,
     }

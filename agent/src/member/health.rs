@@ -8,6 +8,7 @@ use serde::Serialize;
 use store::MemberId;
 
 use super::Member;
+use super::largest_prefixes::PrefixSize;
 use super::transfers::SnapshotTransfer;
 
 /// A member that cannot complete a linearizable read in this time is not ready.
@@ -43,6 +44,8 @@ pub struct HealthInputs {
     pub in_use_bytes: u64,
     /// 0 for no quota.
     pub quota_bytes: u64,
+    /// The prefixes to name if the quota is exceeded. Filled in only for a caller who may see all keys.
+    pub largest_prefixes: Vec<PrefixSize>,
     /// The conditions of this member that need an operator.
     pub waits: Vec<String>,
     /// The snapshots that this member is sending or receiving.
@@ -97,9 +100,15 @@ impl HealthInputs {
             full: raised(AlarmType::Nospace),
             in_use_bytes: member.applied.bytes_in_use(),
             quota_bytes: member.quota.bytes(),
+            largest_prefixes: Vec::new(),
             waits: member.node.waits().messages(),
             snapshots: SnapshotTransfer::all_of(member),
         }
+    }
+
+    /// Whether writes are refused because of the quota, with or without an alarm.
+    pub fn is_quota_exceeded(&self) -> bool {
+        !self.full.is_empty() || (self.quota_bytes > 0 && self.in_use_bytes >= self.quota_bytes)
     }
 }
 
@@ -138,7 +147,12 @@ pub fn judge(view: &HealthInputs) -> (Health, Vec<String>) {
 }
 
 fn quota_advice(view: &HealthInputs) -> Option<String> {
-    let remedy = "delete keys and compact, or raise --quota-backend-bytes";
+    let mut remedy = "delete keys and compact, or raise --quota-backend-bytes".to_owned();
+    if !view.largest_prefixes.is_empty() {
+        let named: Vec<_> = view.largest_prefixes.iter().map(ToString::to_string).collect();
+        remedy +=
+            &format!("; the largest prefixes are {}; see quorate admin usage", named.join(", "));
+    }
     if !view.full.is_empty() {
         let names = view.full.join(", ");
         return Some(format!(
@@ -146,8 +160,7 @@ fn quota_advice(view: &HealthInputs) -> Option<String> {
         ));
     }
     let (in_use, quota) = (view.in_use_bytes, view.quota_bytes);
-    let is_used_up = quota > 0 && in_use >= quota;
-    is_used_up.then(|| {
+    view.is_quota_exceeded().then(|| {
         format!(
             "writes are refused, the database uses {in_use} of {quota} bytes of its quota: {remedy}"
         )

@@ -9,6 +9,7 @@ pub(crate) mod compaction_hashes;
 pub mod fault;
 pub mod health;
 pub(crate) mod http_rules;
+pub mod largest_prefixes;
 pub mod last_backup;
 pub(crate) mod lessor;
 pub mod lifecycle;
@@ -79,6 +80,8 @@ pub struct Member {
     pub snapshots: Arc<Semaphore>,
     /// Lets one scan for `quoratectl usage` run at a time; the next ones wait.
     pub usage_scans: Arc<Semaphore>,
+    /// The prefixes that the admin socket names while the quota is exceeded.
+    pub largest_prefixes: largest_prefixes::LargestPrefixes,
     /// Lets one report for `quoratectl top` run at a time. Separate from `long_reads`, whose load it must diagnose.
     pub top_reports: Arc<Semaphore>,
     /// Records finished requests for `quoratectl top` and the audit log.
@@ -142,6 +145,7 @@ impl Member {
             long_reads: Arc::new(Semaphore::new(LONG_READS_MAX)),
             snapshots: Arc::new(Semaphore::new(SNAPSHOTS_MAX)),
             usage_scans: Arc::new(Semaphore::new(1)),
+            largest_prefixes: largest_prefixes::LargestPrefixes::default(),
             top_reports: Arc::new(Semaphore::new(1)),
             recorder: Arc::default(),
             slow_lines: Limiter::default(),

@@ -327,6 +327,29 @@ async fn alarms_are_listed_and_cleared() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn nospace_advice_names_the_largest_prefixes_except_on_the_status_page() {
+    let member = TestMember::start(&["--quota-backend-bytes=148000"]).await;
+    let socket = Socket::open(&member.lifecycle).await;
+    for (key, bytes) in [("/tiny/k", 10), ("/huge\n/k", 90_000), ("/big/k", 20_000)] {
+        member.put(key, &vec![0; bytes]).await.expect("written");
+    }
+    let old = format!("/v2/keys/old/_s3cret/k?value={}", "v".repeat(30_000));
+    assert_eq!(member.http(Method::PUT, &old).await.0, 201);
+    assert_eq!(socket.get("/v1/status").await["largest_prefixes"], json!([]));
+    member.put("full", &[0; 100_000]).await.expect_err("over the quota");
+
+    let status = socket.get("/v1/status").await;
+    let largest = status["largest_prefixes"].as_array().expect("a list");
+    let names: Vec<_> = largest.iter().map(|it| json!([it["prefix"], it["is_v2"]])).collect();
+    assert_eq!(json!(names), json!([[r"/huge\x0a/", false], ["/old/", true], ["/big/", false]]));
+    let advice = status["advice"][0].as_str().expect("advice");
+    assert!(advice.contains(r"largest prefixes are /huge\x0a/ (900"), "{advice}");
+    let page = member.http(Method::GET, "/status/").await.2;
+    assert!(page.contains("alarm NOSPACE") && !page.contains("/huge"), "{page}");
+    member.running.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn lock_has_one_holder_at_a_time() {
     let member = TestMember::start(&["--name=one"]).await;
     let socket = Socket::open(&member.lifecycle).await;

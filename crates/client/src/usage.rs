@@ -19,6 +19,9 @@ pub const DEPTH_MAX: u32 = 16;
 /// The most prefixes that a member reports.
 pub const LIMIT_MAX: u32 = 500;
 
+/// How many prefixes the advice for a NOSPACE alarm names.
+pub const PREFIXES_NAMED: usize = 3;
+
 /// Asks for the space that the v3 keys under a prefix take.
 #[derive(Clone, PartialEq, Message)]
 pub struct UsageRequest {

@@ -3,7 +3,7 @@
 use api::etcdserverpb::AlarmType;
 use client::details::MIGRATION_ADVICE;
 use client::printable::escape;
-use client::usage::UsageResponse;
+use client::usage::{PREFIXES_NAMED, UsageResponse};
 
 use super::poller::{ClusterStatus, MemberStatus};
 use crate::output::size;
@@ -17,9 +17,6 @@ const QUOTA_WARNING_RATIO: f64 = 0.8;
 
 /// Starts each entry of a status's `errors` that describes a condition with its remedy.
 const OPERATOR_NEEDED: &str = "operator needed: ";
-
-/// How many prefixes the advice for a NOSPACE alarm names.
-const PREFIXES_NAMED: usize = 3;
 
 const DAY_S: i64 = 24 * 3600;
 

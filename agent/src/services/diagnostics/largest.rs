@@ -1,0 +1,40 @@
+//! The largest prefixes of both APIs, for the advice when the quota is exceeded.
+
+use std::cmp::Reverse;
+use std::time::Duration;
+
+use client::printable::escape;
+use client::usage::{DEPTH_DEFAULT, LIMIT_DEFAULT, PREFIXES_NAMED, UsageRequest};
+
+use super::{usage_of_all, usage_v2_of_all};
+use crate::member::Member;
+use crate::member::largest_prefixes::PrefixSize;
+
+/// The status must not wait longer for the scan, or for the scans of clients before it.
+const SCAN_TIME_MAX: Duration = Duration::from_secs(3);
+
+/// The three largest prefixes, without a permission check. Empty if the scan takes too long.
+pub async fn largest_prefixes(member: &Member) -> Vec<PrefixSize> {
+    if let Some(prefixes) = member.largest_prefixes.recent() {
+        return prefixes;
+    }
+    let scanned = tokio::time::timeout(SCAN_TIME_MAX, scan(member)).await;
+    let prefixes = scanned.ok().flatten().unwrap_or_default();
+    member.largest_prefixes.set(prefixes.clone());
+    prefixes
+}
+
+async fn scan(member: &Member) -> Option<Vec<PrefixSize>> {
+    let request = UsageRequest { prefix: Vec::new(), depth: DEPTH_DEFAULT, limit: LIMIT_DEFAULT };
+    let v3 = usage_of_all(member, &request).await.ok()?;
+    let v2 = usage_v2_of_all(member, &request).await.ok()?;
+    let mut prefixes = Vec::new();
+    for (usage, is_v2) in [(v3, false), (v2, true)] {
+        let size =
+            |(prefix, bytes)| PrefixSize { prefix: escape(prefix).into_owned(), is_v2, bytes };
+        prefixes.extend(usage.disjoint_prefixes().into_iter().map(size));
+    }
+    prefixes.sort_by_key(|prefix| Reverse(prefix.bytes));
+    prefixes.truncate(PREFIXES_NAMED);
+    Some(prefixes)
+}
