@@ -12,6 +12,7 @@ use http::header::HeaderValue;
 use prost::Message;
 use tokio::time::{sleep, timeout};
 
+use crate::status::not_found_as_unimplemented;
 use crate::{Answer, CallError, Channel, Keep, Method, Request, Stream, encode};
 
 /// How long a connection attempt runs before the next endpoint is tried in parallel.
@@ -121,6 +122,9 @@ impl Client {
             let place = self.connected_until(last).await;
             let error = match self.channels[place].ask(method, frame.clone(), Keep::Whole).await {
                 Ok(reply) => return Ok(reply.message),
+                Err(error) if matches!(method, Method::Usage | Method::UsageV2 | Method::Top) => {
+                    not_found_as_unimplemented(error)
+                }
                 Err(error) => error,
             };
             if !renewed && is_old_token(&error) && self.renew_token(place).await {

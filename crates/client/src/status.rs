@@ -4,6 +4,8 @@ use http::{HeaderMap, Response, StatusCode};
 
 use crate::CallError;
 
+const UNIMPLEMENTED: u32 = 12;
+
 /// Reads `grpc-status`, which must be there, and turns anything but 0 into an error.
 pub fn check_trailers(trailers: &HeaderMap) -> Result<(), CallError> {
     let Some(status) = trailers.get("grpc-status") else {
@@ -34,12 +36,25 @@ fn decoded(text: &[u8]) -> String {
 /// Checks the response headers, which already contain the status if the call failed immediately.
 pub fn check_head<B>(response: &Response<B>) -> Result<(), CallError> {
     if response.status() != StatusCode::OK {
-        return Err(CallError::Transport(format!("HTTP status {}", response.status())));
+        return Err(http_error(response.status()));
     }
     match response.headers().contains_key("grpc-status") {
         true => check_trailers(response.headers()),
         false => Ok(()),
     }
+}
+
+/// Maps the HTTP status 404 to `Unimplemented`, as gRPC does. For methods that a server may lack; for others, a 404
+/// means a wrong endpoint and the next one is tried.
+pub fn not_found_as_unimplemented(error: CallError) -> CallError {
+    match error == http_error(StatusCode::NOT_FOUND) {
+        true => CallError::Status { code: UNIMPLEMENTED, message: error.to_string() },
+        false => error,
+    }
+}
+
+fn http_error(status: StatusCode) -> CallError {
+    CallError::Transport(format!("HTTP status {status}"))
 }
 
 #[cfg(test)]

@@ -3,7 +3,9 @@
 use std::ffi::OsString;
 use std::os::unix::ffi::OsStringExt;
 
+use api::etcdserverpb::MemberListRequest;
 use clap::{Args, value_parser};
+use client::CallError;
 use client::printable::escape;
 use client::usage::{
     self, DEPTH_DEFAULT, DEPTH_MAX, LIMIT_DEFAULT, LIMIT_MAX, UsageRequest, UsageResponse,
@@ -13,10 +15,12 @@ use client::usage::{
 use crate::context::Context;
 use crate::failure::{Failure, is_unsupported};
 use crate::output::Align::{Left, Right};
-use crate::output::{Column, Format, REPORT, columns, size};
+use crate::output::{Column, Format, REPORT, columns, complain, size};
+use crate::session::Session;
+use crate::target::Target;
 
-const UNSUPPORTED: &str = "this endpoint does not support usage: it is etcd or an earlier release of Quorate; \
-     set --endpoints to an upgraded member";
+const UNSUPPORTED: &str =
+    "this endpoint does not support usage: it is etcd or an earlier release of Quorate";
 
 const PREFIX_COLUMNS: [Column; 6] = [
     ("TOTAL", Right),
@@ -50,26 +54,57 @@ impl Usage {
     /// Asks one member for the usage and prints it.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         context.printer.takes(REPORT)?;
-        let prefix = self.prefix.unwrap_or_default().into_vec();
-        let query = UsageRequest { prefix, depth: self.depth, limit: self.limit };
-        let session = context.session().await?;
-        let answer = if self.v2 {
-            session.use_v2_login();
-            session.ask(&UsageV2Request { query }).await
-        } else {
-            session.ask(&query).await
-        };
-        let response = match answer {
-            Err(error) if is_unsupported(&error) => {
-                return Err(Failure::Feature(UNSUPPORTED.to_owned()));
-            }
-            answer => answer?.message,
+        let target = context.target().await?;
+        let session = target.open().await?;
+        let response = match self.ask(&session).await {
+            Err(error) if is_unsupported(&error) => self.ask_others(&target, &session).await?,
+            answer => answer?,
         };
         match context.printer.format {
             Format::Json => context.printer.json_line(&response)?,
             _ => context.printer.line(show(&response).trim_end())?,
         }
         Ok(())
+    }
+
+    async fn ask(&self, session: &Session) -> Result<UsageResponse, CallError> {
+        let prefix = self.prefix.clone().unwrap_or_default().into_vec();
+        let query = UsageRequest { prefix, depth: self.depth, limit: self.limit };
+        if self.v2 {
+            session.use_v2_login();
+            return Ok(session.ask(&UsageV2Request { query }).await?.message);
+        }
+        Ok(session.ask(&query).await?.message)
+    }
+
+    /// Every member has all keys, so during an upgrade any upgraded one can answer. Tries each endpoint, and then each
+    /// member that `session` lists.
+    async fn ask_others(
+        &self,
+        target: &Target,
+        session: &Session,
+    ) -> Result<UsageResponse, Failure> {
+        let listed = session.ask(&MemberListRequest { linearizable: false }).await;
+        let members = listed.map(|answer| answer.message.members).unwrap_or_default();
+        let advertised = members.into_iter().filter_map(|it| it.client_ur_ls.into_iter().next());
+        let advertised = advertised.filter(|url| !target.endpoints.contains(url));
+        let endpoints = target.endpoints.iter().filter(|_| target.endpoints.len() > 1);
+        for url in endpoints.cloned().chain(advertised) {
+            let Ok(session) = target.at(&url).open().await else { continue };
+            match self.ask(&session).await {
+                Ok(response) => {
+                    complain(&format!("{UNSUPPORTED}; asked {} instead", escape(url.as_bytes())))?;
+                    return Ok(response);
+                }
+                Err(error @ CallError::Status { .. }) if !is_unsupported(&error) => {
+                    return Err(error.into());
+                }
+                Err(_) => {}
+            }
+        }
+        Err(Failure::Feature(format!(
+            "{UNSUPPORTED}, and no upgraded member is reachable; upgrade a member, or set --endpoints to one"
+        )))
     }
 }
 

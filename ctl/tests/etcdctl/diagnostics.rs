@@ -2,10 +2,12 @@
 
 use std::process::{Command, Output};
 
+use http::StatusCode;
 use quorate_tests::{Cluster, ClusterConfig, Server, Suite, eventually};
 use serde_json::Value;
 
 use crate::fixture::QUORATECTL;
+use crate::older_member;
 
 pub fn add(suite: &mut Suite) {
     suite.on_ours(
@@ -14,19 +16,19 @@ pub fn add(suite: &mut Suite) {
         three_clients,
     );
     suite.on_ours("diagnostics::nospace_advice_names_the_largest_prefixes", None, nospace);
+    suite.on_ours("diagnostics::older_members_are_named_and_the_rest_is_shown", None, mixed);
     suite.on_references("diagnostics::etcd_is_reported_as_unsupported", |_| None, unsupported);
 }
 
 /// Runs quoratectl against a member, in the cluster's directory.
 fn attempt(cluster: &Cluster, member: usize, line: &str) -> Output {
+    attempt_at(cluster, &cluster.members[member].client_url(), line)
+}
+
+fn attempt_at(cluster: &Cluster, endpoints: &str, line: &str) -> Output {
     let mut command = Command::new(QUORATECTL);
     command.env_clear().current_dir(cluster.directory());
-    command.args([
-        "--command-timeout=60s",
-        "--dial-timeout=60s",
-        "--endpoints",
-        &cluster.members[member].client_url(),
-    ]);
+    command.args(["--command-timeout=60s", "--dial-timeout=60s", "--endpoints", endpoints]);
     command.args(line.split(' ')).output().unwrap()
 }
 
@@ -136,6 +138,51 @@ async fn nospace(server: Server) {
         status.contains("the largest prefixes are /b/x/ (90 kB), /c/x/ (50 kB), /d/x/ (40 kB);"),
         "{status}"
     );
+}
+
+/// Two of three members lack the calls: one answers `Unimplemented`, and one 404.
+async fn mixed(server: Server) {
+    let config = ClusterConfig::of(3).flag("--quota-backend-bytes=100000");
+    let mut cluster = Cluster::prepare(&server, config);
+    let older = [(0, StatusCode::OK), (1, StatusCode::NOT_FOUND)].map(|(number, status)| {
+        let member = &mut cluster.members[number];
+        let url = older_member::front(member.client_address(), status);
+        member.flags_mut().extra.push(format!("--advertise-client-urls={url}"));
+        url
+    });
+    cluster.members.iter_mut().for_each(quorate_tests::Member::start);
+    cluster.all_ready().await;
+    run(&cluster, 2, &format!("put /app/key {}", "v".repeat(96_000)));
+    assert!(!attempt(&cluster, 2, &format!("put full {}", "v".repeat(60_000))).status.success());
+    let texts = |endpoints: &str, line: &str| {
+        let Output { status, stdout, stderr } = attempt_at(&cluster, endpoints, line);
+        (status.code(), String::from_utf8(stdout).unwrap(), String::from_utf8(stderr).unwrap())
+    };
+    for endpoint in &older {
+        let (code, top, _) = texts(endpoint, "top --once");
+        assert!(
+            code == Some(1) && top.contains("1 of 3 members") && top.contains("/app/"),
+            "{top}"
+        );
+        assert_eq!(
+            top.matches("does not support top: it is etcd or an earlier").count(),
+            2,
+            "{top}"
+        );
+
+        let (code, usage, note) = texts(endpoint, "usage");
+        assert!(code == Some(0) && usage.contains("/app/key"), "{usage}{note}");
+        let instead = format!(
+            "earlier release of Quorate; asked {} instead",
+            cluster.members[2].client_url()
+        );
+        assert!(note.contains(&instead), "{note}");
+
+        let status = texts(endpoint, "status").1;
+        assert!(status.contains("the largest prefixes are /app/"), "{status}");
+    }
+    assert_eq!(texts(&older.join(","), "usage --v2").0, Some(0));
+    assert_eq!(texts(&older.join(","), "top --once --endpoints-only").0, Some(4));
 }
 
 async fn unsupported(server: Server) {

@@ -11,6 +11,7 @@ mod diagnostics;
 mod fixture;
 mod input;
 mod lines;
+mod older_member;
 mod running;
 mod streams;
 mod surface;

@@ -14,7 +14,7 @@ use futures::future::join_all;
 use prost::Message;
 
 use crate::commands::alarm;
-use crate::failure::{Failure, cause};
+use crate::failure::{Failure, cause, is_unsupported};
 use crate::metrics;
 use crate::session::Session;
 use crate::target::Target;
@@ -81,7 +81,7 @@ impl<'a> StatusPoller<'a> {
         let alarms = alarm::ask(any, AlarmAction::Get, AlarmMember::default()).await;
         let alarms = alarms.map(|answer| answer.message.alarms).unwrap_or_default();
         let is_full = alarms.iter().any(|alarm| alarm.alarm() == AlarmType::Nospace);
-        let usage = if is_full { self.usage().await } else { None };
+        let usage = if is_full { self.usage(&members).await } else { None };
         Ok(ClusterStatus {
             cluster: listed.header.unwrap_or_default().cluster_id,
             members,
@@ -90,12 +90,20 @@ impl<'a> StatusPoller<'a> {
         })
     }
 
-    /// `None` if the server does not support the call, or the user may read no key.
-    async fn usage(&mut self) -> Option<UsageResponse> {
+    /// `None` if no member supports the call, or the user may read no key.
+    async fn usage(&mut self, members: &[MemberStatus]) -> Option<UsageResponse> {
         if self.usage.as_ref().is_none_or(|(at, _)| at.elapsed() > USAGE_AGE_MAX) {
             let request =
                 UsageRequest { prefix: Vec::new(), depth: DEPTH_DEFAULT, limit: LIMIT_DEFAULT };
-            let answer = self.any.as_ref()?.ask(&request).await;
+            let mut answer = self.any.as_ref()?.ask(&request).await;
+            let reachable = members.iter().filter(|seen| seen.answer().is_some());
+            for session in
+                reachable.filter_map(|seen| self.members.get(seen.member.client_ur_ls.first()?))
+            {
+                if answer.as_ref().is_err_and(is_unsupported) {
+                    answer = session.ask(&request).await;
+                }
+            }
             self.usage = Some((Instant::now(), answer.ok().map(|answer| answer.message)));
         }
         self.usage.as_ref()?.1.clone()
