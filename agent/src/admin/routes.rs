@@ -115,7 +115,7 @@ pub async fn answer(lifecycle: &Arc<Lifecycle>, uid: u32, request: Request<Incom
             format!("timed out after {} s; the operation may still be running", limit.as_secs()),
         ))),
     };
-    context.finish(RequestResult::Http(reply.status()), context.elapsed(), 0);
+    context.finish(RequestResult::Http(reply.status()), 0);
     if matches!(call, Call::Leave | Call::Recover) {
         // The member has flushed for the last time, and the process may exit or restart next.
         recorder.flush().await;

@@ -10,7 +10,6 @@ use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::counter::ConstCounter;
-use tokio::time::Instant;
 use tonic::Code;
 
 use super::histogram::Histogram;
@@ -80,22 +79,29 @@ impl GrpcMetrics {
         }
     }
 
-    /// A call begins; the guard counts how it ends.
-    pub fn start(&self, method: Method) -> InFlightCall<'_> {
-        self.methods[method as usize].started.fetch_add(1, Relaxed);
-        InFlightCall {
-            metrics: self,
-            method,
-            started: Instant::now(),
-            code: Code::Cancelled,
-            took: None,
-            only_reads: false,
-        }
-    }
-
-    /// A call that outlives its request begins: a stream. It is ended with [`Self::end`].
+    /// Counts a started call. It is ended with [`Self::end`] or [`Self::end_unary`].
     pub fn begin(&self, method: Method) {
         self.methods[method as usize].started.fetch_add(1, Relaxed);
+    }
+
+    /// Counts the end of a unary call, with its latency and its response. `only_reads` says that it was a transaction
+    /// without writes.
+    pub fn end_unary(
+        &self,
+        method: Method,
+        code: Code,
+        only_reads: bool,
+        took: Duration,
+        sent_bytes: usize,
+    ) {
+        self.end(method, code);
+        if code == Code::Ok {
+            self.sent(method, 1, sent_bytes);
+        }
+        self.requests.took(method, only_reads, code == Code::Ok, took);
+        if let Some(histograms) = &self.seconds {
+            histograms[method as usize].took(took);
+        }
     }
 
     /// A call ended.
@@ -233,40 +239,6 @@ fn labels(method: Method) -> [(&'static str, &'static str); 3] {
     ]
 }
 
-/// A unary call in progress. Dropped without an end it counts as canceled: the client went away.
-#[derive(Debug)]
-pub struct InFlightCall<'a> {
-    metrics: &'a GrpcMetrics,
-    method: Method,
-    started: Instant,
-    code: Code,
-    /// Set with the end.
-    took: Option<Duration>,
-    only_reads: bool,
-}
-
-impl InFlightCall<'_> {
-    /// The call ended; returns how long it took. `only_reads` says that it was a transaction without
-    /// writes.
-    pub fn finish(mut self, code: Code, only_reads: bool) -> Duration {
-        let took = self.started.elapsed();
-        (self.code, self.took, self.only_reads) = (code, Some(took), only_reads);
-        took
-    }
-}
-
-impl Drop for InFlightCall<'_> {
-    fn drop(&mut self) {
-        self.metrics.end(self.method, self.code);
-        let took = self.took.unwrap_or_else(|| self.started.elapsed());
-        let is_good = self.code == Code::Ok;
-        self.metrics.requests.took(self.method, self.only_reads, is_good, took);
-        if let Some(histograms) = &self.metrics.seconds {
-            histograms[self.method as usize].took(took);
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use prometheus_client::registry::Registry;
@@ -276,8 +248,10 @@ mod tests {
     #[test]
     fn calls_are_counted_by_method_and_outcome() {
         let metrics = std::sync::Arc::new(GrpcMetrics::new(true));
-        metrics.start(Method::Put).finish(Code::Ok, false);
-        drop(metrics.start(Method::Put));
+        for code in [Code::Ok, Code::Cancelled] {
+            metrics.begin(Method::Put);
+            metrics.end_unary(Method::Put, code, false, Duration::ZERO, 0);
+        }
         let mut registry = Registry::default();
         registry.register_collector(Box::new(metrics));
         let mut text = String::new();

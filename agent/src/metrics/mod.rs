@@ -33,7 +33,7 @@ pub use self::compaction::CompactionMetrics;
 pub use self::consensus::ConsensusMetrics;
 pub use self::disk::DiskMetrics;
 pub use self::encode::{counter, gauge};
-pub use self::grpc::{GrpcMetrics, InFlightCall};
+pub use self::grpc::GrpcMetrics;
 pub use self::health::HealthMetrics;
 pub use self::latency_history::{Latency, SAMPLE_EVERY, Sample};
 use self::latency_history::{LatencyHistory, LatencyTotals};

@@ -55,10 +55,17 @@ pub(crate) struct RequestTrace {
 
 /// A request under way.
 #[derive(Clone, Copy)]
-struct StageClock {
+pub(crate) struct StageClock {
     trace: RequestTrace,
     /// When the last stage ended, milliseconds of the coarse clock.
     last_ms: u64,
+}
+
+impl StageClock {
+    /// The clock of a request that began at `started_ms` of the coarse clock.
+    pub(crate) fn since(started_ms: u64) -> Self {
+        Self { trace: RequestTrace::default(), last_ms: started_ms }
+    }
 }
 
 thread_local! {
@@ -90,9 +97,11 @@ pub fn only_reads() {
 }
 
 /// Runs a request and returns its output with its stage timings.
-pub(crate) async fn timed<F: Future>(request: F) -> (F::Output, RequestTrace) {
+pub(crate) async fn timed<F: Future>(
+    mut clock: StageClock,
+    request: F,
+) -> (F::Output, RequestTrace) {
     let mut request = pin!(request);
-    let mut clock = StageClock { trace: RequestTrace::default(), last_ms: coarse_clock_ms() };
     let outcome = poll_fn(|context| {
         // One request may be polled within another one's poll, and on another thread the next time.
         let outer = CURRENT.replace(clock);
@@ -106,6 +115,10 @@ pub(crate) async fn timed<F: Future>(request: F) -> (F::Output, RequestTrace) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    async fn timed<F: Future>(request: F) -> (F::Output, RequestTrace) {
+        super::timed(StageClock::since(coarse_clock_ms()), request).await
+    }
 
     /// Waits without giving the thread away: the coarse clock must have moved.
     fn pass_ms(ms: u64) {

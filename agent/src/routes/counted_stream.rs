@@ -1,44 +1,32 @@
 //! A response stream that records metrics: messages sent and the final status.
 
 use std::pin::Pin;
-use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use bytes::Buf;
 use http_body::{Body, Frame as BodyFrame};
 use tonic::{Code, Status};
 
-use crate::member::request::{RequestResult, StreamContext};
-use crate::metrics::GrpcMetrics;
+use crate::member::request::StreamContext;
 use transport::rpc::frame::{Frame, PREFIX_BYTES};
 use transport::rpc::method::Method;
 use transport::rpc::response_body::Frames;
 
-/// The response body of a streaming call. If it is dropped before its trailers, the call counts as
-/// cancelled.
+/// The response body of a streaming call.
 pub struct CountedStream {
-    metrics: Arc<GrpcMetrics>,
-    method: Method,
     context: StreamContext,
     frames: Frames,
-    /// The stream's gRPC status code; set with the trailers.
-    outcome: Option<Code>,
 }
 
 impl CountedStream {
-    /// Counts what these frames have.
-    pub fn new(
-        metrics: Arc<GrpcMetrics>,
-        method: Method,
-        context: StreamContext,
-        frames: Frames,
-    ) -> Self {
-        Self { metrics, method, context, frames, outcome: None }
+    /// Reports `frames` to `context` as they are sent.
+    pub fn new(context: StreamContext, frames: Frames) -> Self {
+        Self { context, frames }
     }
 
     fn count(&mut self, frame: &BodyFrame<Frame>) {
         if let Some(data) = frame.data_ref() {
-            let (messages, bytes) = match self.method {
+            let (messages, bytes) = match self.context.method() {
                 // Watch chunks are not parsed: each counts as one message, including its prefixes.
                 Method::Watch => (1, data.remaining()),
                 _ => {
@@ -46,15 +34,12 @@ impl CountedStream {
                     (messages as u64, data.remaining() - messages * PREFIX_BYTES)
                 }
             };
-            self.metrics.sent(self.method, messages, bytes);
-            let renewals = if self.method == Method::LeaseKeepAlive { messages } else { 0 };
-            self.context.sent(bytes, renewals);
+            self.context.sent(messages, bytes);
         } else if let Some(trailers) = frame.trailers_ref() {
             let status = trailers.get("grpc-status").map(|status| status.as_bytes());
             let code = status.map_or(Code::Unknown, Code::from_bytes);
             let text = trailers.get("grpc-message").and_then(|text| text.to_str().ok());
-            self.context.ended(RequestResult::Grpc(code, text.unwrap_or_default()));
-            self.outcome = Some(code);
+            self.context.ended(code, text.unwrap_or_default());
         }
     }
 }
@@ -75,12 +60,6 @@ impl Body for CountedStream {
     }
 
     fn is_end_stream(&self) -> bool {
-        self.outcome.is_some()
-    }
-}
-
-impl Drop for CountedStream {
-    fn drop(&mut self) {
-        self.metrics.end(self.method, self.outcome.unwrap_or(Code::Cancelled));
+        self.context.has_ended()
     }
 }

@@ -8,17 +8,15 @@ use std::pin::pin;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use http::{HeaderValue, Request, Response};
+use http::{Request, Response};
 use hyper::body::Incoming;
 
 use crate::member::auth::{Access, Credentials};
 use crate::member::request::{RequestContext, RequestResult, StreamContext};
 use crate::member::{Member, admission, auth as permissions};
-use crate::metrics::VERSION_HEADER;
 use crate::metrics::request_stages::{self, Stage};
 use crate::routes::counted_stream::CountedStream;
-use crate::routes::unary_call::UnaryCall;
-use crate::routes::v2;
+use crate::routes::{unary_call, v2};
 use crate::services::reply::Reply;
 use crate::services::{
     auth, cluster, diagnostics, election, health, kv, lease, lock, maintenance, watch,
@@ -40,8 +38,6 @@ pub async fn serve(
 ) -> Response<Answer> {
     let (head, body) = request.into_parts();
     let caller = Caller::grpc(connection, &head.headers);
-    let version = head.headers.get(&VERSION_HEADER).map(HeaderValue::as_bytes);
-    member.metrics.client_versions.request(method.kind(), version);
     match method.kind() {
         Kind::Unary => unary(&member, method, &caller, body).await,
         Kind::ServerStream | Kind::BidiStream => {
@@ -56,14 +52,15 @@ async fn unary(
     caller: &Caller<'_>,
     mut body: Incoming,
 ) -> Response<Answer> {
-    let mut call = UnaryCall::begin(member, method, caller);
+    let mut context = RequestContext::of_call(member, method, caller);
     let (outcome, trace) = {
+        let clock = context.stage_clock();
         // Passed by reference: a future moved into another takes its size twice there, and is copied on every
         // call.
-        let answer = pin!(answer_in_time(member, method, caller, &mut call.context, &mut body));
-        request_stages::timed(answer).await
+        let answer = pin!(answer_in_time(member, method, caller, &mut context, &mut body));
+        request_stages::timed(clock, answer).await
     };
-    call.finish(&outcome, trace);
+    unary_call::finish(member, &mut context, &outcome, trace);
     match outcome {
         Ok(reply) => status::with_body(reply.into()),
         Err(failure) if failure.is_unprocessed && admission::is_one_step(method) => {
@@ -112,8 +109,7 @@ async fn admit(
     context: &mut RequestContext<'_>,
     raw: &Bytes,
 ) -> Result<Access, Failure> {
-    member.metrics.grpc.received(method, 1, raw.len());
-    context.received(method, raw);
+    context.received(raw);
     admission::admit(member, method, metadata::requires_leader(caller.headers))?;
     let access = permissions::admit(member, method, caller, &mut context.client).await?;
     request_stages::passed(Stage::Admission);
@@ -248,23 +244,11 @@ pub async fn open(
     caller: &Caller<'_>,
     body: RequestBody,
 ) -> Result<Frames, Failure> {
-    let metrics = &member.metrics.grpc;
-    metrics.begin(method);
-    let mut context = RequestContext::of_call(&member.recorder, method, caller);
+    let mut context = RequestContext::of_call(member, method, caller);
     let opened = open_admitted(member, method, caller, &mut context, body).await;
-    context.finish(RequestResult::of(&opened), context.elapsed(), 0);
-    match opened {
-        Ok(frames) => Ok(Box::pin(CountedStream::new(
-            metrics.clone(),
-            method,
-            StreamContext::of(&context),
-            frames,
-        ))),
-        Err(failure) => {
-            metrics.end(method, failure.code);
-            Err(failure)
-        }
-    }
+    context.finish(RequestResult::of(&opened), 0);
+    let frames = opened?;
+    Ok(Box::pin(CountedStream::new(StreamContext::of(&context), frames)))
 }
 
 async fn open_admitted(
@@ -276,10 +260,10 @@ async fn open_admitted(
 ) -> Result<Frames, Failure> {
     admission::admit(member, method, metadata::requires_leader(caller.headers))?;
     let access = permissions::admit(member, method, caller, &mut context.client).await?;
-    if matches!(method, Method::RangeStream | Method::ElectionObserve) {
-        // The context needs the keys, and the handler reads the message again.
+    if method.kind() == Kind::ServerStream {
+        // The context needs the size and the keys, and the handler reads the message again.
         let raw = read_message::read(&mut body, member.limits.message_bytes_max()).await?;
-        context.received(method, &raw);
+        context.received(&raw);
         body = RequestBody::Whole(Frame::message(raw).into_bytes());
     }
     match method {

@@ -11,13 +11,10 @@ use client::printable;
 use crate::member::Member;
 use crate::member::request::{KeyExcerpt, RequestContext, RequestResult};
 use crate::metrics::request_stages::{Stage, StageTimes};
-use transport::rpc::method::Method;
 
 /// A unary call or v2 request that is over.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct FinishedRequest<'a> {
-    /// `None` for a v2 request.
-    pub(super) method: Option<Method>,
     /// The status that the client received.
     pub(super) result: RequestResult<'a>,
     /// The time from the call to its response.
@@ -48,7 +45,7 @@ impl FinishedRequest<'_> {
         // another member.
         tracing::warn!(
             method = context.operation(),
-            "response type" = self.method.map(|method| format!("/{}/{}", method.service(), method.name())),
+            "response type" = context.method().map(|method| format!("/{}/{}", method.service(), method.name())),
             api = client.api.as_str(),
             remote = client.address.map(|address| address.to_string()),
             user = text(client.user_name()),

@@ -4,7 +4,6 @@ use std::cell::OnceCell;
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::time::Duration;
 
 use api::Error;
 use api::etcdserverpb::ResponseHeader;
@@ -96,7 +95,7 @@ impl WatchPermissions {
             );
         });
         let outcome = outcome.clone().map_err(Failure::from);
-        context.finish(RequestResult::of(&outcome), Duration::ZERO, 0);
+        context.finish(RequestResult::of(&outcome), 0);
     }
 }
 

@@ -1,7 +1,7 @@
 //! The request context: who sent a request, what the request is about, and how it ended.
 //!
-//! Every gRPC, JSON, v2 and admin request has one [`RequestContext`]. Authentication adds the user to it. The traffic
-//! counts, the audit log and the slow-request log read it. With the audit log off, a context allocates nothing.
+//! Every gRPC, JSON, v2 and admin request has one [`RequestContext`]. Authentication adds the user to it. The call
+//! metrics, the traffic counts, the audit log and the slow-request log read it. With the audit log off, a context allocates nothing.
 
 mod identity;
 mod key_excerpt;
@@ -14,17 +14,22 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use client::top::Load;
+use host::Instant;
+use http::HeaderValue;
 use tonic::Code;
 use transport::rpc::caller::{Caller, Entry};
-use transport::rpc::method::Method;
+use transport::rpc::method::{Kind, Method};
 
 pub use self::identity::{Api, ClientIdentity};
 pub use self::key_excerpt::KeyExcerpt;
 pub use self::recorder::RequestRecorder;
 pub use self::result::RequestResult;
 pub use self::stream::StreamContext;
+use crate::member::Member;
 use crate::member::audit::{AuditClass, AuditEvent, PendingEvent};
 use crate::member::auth::Access;
+use crate::metrics::request_stages::StageClock;
+use crate::metrics::{GrpcMetrics, VERSION_HEADER};
 
 /// One request in progress. If it is dropped before [`Self::finish`], it is recorded as canceled.
 pub struct RequestContext<'a> {
@@ -34,8 +39,14 @@ pub struct RequestContext<'a> {
     pub keys: Option<KeyExcerpt>,
     /// The size of the request message.
     pub received_bytes: usize,
+    /// The request is a transaction without writes.
+    pub only_reads: bool,
     recorder: &'a Arc<RequestRecorder>,
+    /// The method of a v3 call, and the metrics that count the call.
+    call: Option<(Method, &'a Arc<GrpcMetrics>)>,
     operation: &'static str,
+    started: Instant,
+    /// The start by the coarse clock, from which the stages and the traffic counts take their time.
     started_ms: u64,
     /// `None` while the audit log is off.
     audit: Option<Box<PendingEvent>>,
@@ -54,8 +65,11 @@ impl<'a> RequestContext<'a> {
             client,
             keys: None,
             received_bytes: 0,
+            only_reads: false,
             recorder,
+            call: None,
             operation,
+            started: Instant::now(),
             started_ms: host::coarse_clock_ms(),
             audit: recorder.audit.as_ref().map(|_| Box::new(PendingEvent::new(class))),
             is_finished: false,
@@ -63,11 +77,11 @@ impl<'a> RequestContext<'a> {
     }
 
     /// Begins a v3 call, by gRPC or through the JSON gateway.
-    pub fn of_call(
-        recorder: &'a Arc<RequestRecorder>,
-        method: Method,
-        caller: &Caller<'_>,
-    ) -> Self {
+    pub fn of_call(member: &'a Member, method: Method, caller: &Caller<'_>) -> Self {
+        // Only gRPC clients report their version.
+        let version = caller.headers.get(&VERSION_HEADER).filter(|_| caller.entry == Entry::Grpc);
+        member.metrics.client_versions.request(method.kind(), version.map(HeaderValue::as_bytes));
+        member.metrics.grpc.begin(method);
         let api = match (method, caller.entry) {
             // Its user is a v2 user, whose name only the v2 root may see.
             (Method::UsageV2, _) => Api::V2,
@@ -75,7 +89,10 @@ impl<'a> RequestContext<'a> {
             (_, Entry::Gateway) => Api::Json,
         };
         let client = ClientIdentity::of(api, caller.connection, caller.headers);
-        Self::new(recorder, client, method.name(), AuditClass::of(method))
+        let mut context =
+            Self::new(&member.recorder, client, method.name(), AuditClass::of(method));
+        context.call = Some((method, &member.metrics.grpc));
+        context
     }
 
     /// The gRPC method's name, or that of another operation.
@@ -83,8 +100,20 @@ impl<'a> RequestContext<'a> {
         self.operation
     }
 
+    /// The method of a v3 call.
+    pub fn method(&self) -> Option<Method> {
+        self.call.map(|(method, _)| method)
+    }
+
+    /// The clock with which `request_stages::timed` times this request's stages.
+    pub(crate) fn stage_clock(&self) -> StageClock {
+        StageClock::since(self.started_ms)
+    }
+
     /// Notes the request message of a v3 call.
-    pub fn received(&mut self, method: Method, message: &Bytes) {
+    pub fn received(&mut self, message: &Bytes) {
+        let Some((method, metrics)) = self.call else { return };
+        metrics.received(method, 1, message.len());
         self.received_bytes = message.len();
         self.keys = KeyExcerpt::of_message(method, message);
         if let Some(pending) = &mut self.audit {
@@ -107,9 +136,18 @@ impl<'a> RequestContext<'a> {
         }
     }
 
-    /// Counts the request and writes its audit line.
-    pub fn finish(&mut self, result: RequestResult<'_>, took: Duration, sent_bytes: usize) {
+    /// Counts the request, writes its audit line, and returns how long the request took.
+    pub fn finish(&mut self, result: RequestResult<'_>, sent_bytes: usize) -> Duration {
         self.is_finished = true;
+        let took = self.started.elapsed();
+        if let (Some((method, metrics)), RequestResult::Grpc(code, _)) = (self.call, result) {
+            match method.kind() {
+                Kind::Unary => metrics.end_unary(method, code, self.only_reads, took, sent_bytes),
+                // The stream's context counts the end of a stream that has opened.
+                _ if code == Code::Ok => {}
+                _ => metrics.end(method, code),
+            }
+        }
         let load = Load {
             requests: 1,
             errors: result.is_error().into(),
@@ -118,22 +156,19 @@ impl<'a> RequestContext<'a> {
             time_us: u64::try_from(took.as_micros()).unwrap_or(u64::MAX),
             watches: 0,
         };
-        self.recorder.traffic.record(&self.client, self.keys.as_ref(), load);
+        let now_ms = self.started_ms.saturating_add(load.time_us / 1000);
+        self.recorder.traffic.record(now_ms, &self.client, self.keys.as_ref(), load);
         if let (Some(log), Some(pending)) = (&self.recorder.audit, self.audit.take()) {
             log.finish(&self.client, self.operation, *pending, result);
         }
-    }
-
-    /// The time since the request began, accurate to a few milliseconds.
-    pub fn elapsed(&self) -> Duration {
-        Duration::from_millis(host::coarse_clock_ms().saturating_sub(self.started_ms))
+        took
     }
 }
 
 impl Drop for RequestContext<'_> {
     fn drop(&mut self) {
         if !self.is_finished {
-            self.finish(RequestResult::Grpc(Code::Cancelled, ""), self.elapsed(), 0);
+            self.finish(RequestResult::Grpc(Code::Cancelled, ""), 0);
         }
     }
 }

@@ -3,45 +3,75 @@
 use std::sync::Arc;
 
 use client::top::Load;
+use tonic::Code;
+use transport::rpc::method::Method;
 
 use super::{ClientIdentity, KeyExcerpt, RequestContext, RequestRecorder, RequestResult};
 use crate::member::audit::AuditEvent;
+use crate::metrics::GrpcMetrics;
 
-/// Attributes a stream's messages to the client that opened it.
+/// Counts a stream's messages for its method and for the client that opened it. If it is dropped before
+/// [`Self::ended`], the call counts as canceled.
 pub struct StreamContext {
     recorder: Arc<RequestRecorder>,
+    metrics: Arc<GrpcMetrics>,
     client: ClientIdentity,
-    operation: &'static str,
+    method: Method,
     keys: Option<Box<KeyExcerpt>>,
+    code: Option<Code>,
 }
 
 impl StreamContext {
-    /// Continues the request that opened the stream.
+    /// Continues the request that opened the stream, which must be a v3 call.
     pub fn of(request: &RequestContext<'_>) -> Self {
+        let (method, metrics) = request.call.expect("only v3 calls open streams");
         Self {
             recorder: request.recorder.clone(),
+            metrics: metrics.clone(),
             client: request.client.detached(),
-            operation: request.operation,
+            method,
             keys: request.keys.clone().map(Box::new),
+            code: None,
         }
     }
 
-    /// Counts response bytes, and the requests within the stream that they answer.
-    pub fn sent(&self, bytes: usize, requests: u64) {
+    /// The method of the call.
+    pub fn method(&self) -> Method {
+        self.method
+    }
+
+    /// Counts response messages. Each one of `LeaseKeepAlive` answers a request within the stream.
+    pub fn sent(&self, messages: u64, bytes: usize) {
+        self.metrics.sent(self.method, messages, bytes);
+        let requests = if self.method == Method::LeaseKeepAlive { messages } else { 0 };
         self.count(Load { requests, sent_bytes: bytes as u64, ..Load::default() });
     }
 
     /// Records the stream's final status. It is audited only if the caller was refused.
-    pub fn ended(&self, result: RequestResult<'_>) {
+    pub fn ended(&mut self, code: Code, text: &str) {
+        self.code = Some(code);
+        let result = RequestResult::Grpc(code, text);
         if result.is_error() {
             self.count(Load { errors: 1, ..Load::default() });
         }
         if let Some(log) = &self.recorder.audit {
-            log.write(&self.client, self.operation, AuditEvent::default(), result);
+            log.write(&self.client, self.method.name(), AuditEvent::default(), result);
         }
     }
 
+    /// Whether the final status was sent.
+    pub fn has_ended(&self) -> bool {
+        self.code.is_some()
+    }
+
     fn count(&self, load: Load) {
-        self.recorder.traffic.record(&self.client, self.keys.as_deref(), load);
+        let now_ms = host::coarse_clock_ms();
+        self.recorder.traffic.record(now_ms, &self.client, self.keys.as_deref(), load);
+    }
+}
+
+impl Drop for StreamContext {
+    fn drop(&mut self) {
+        self.metrics.end(self.method, self.code.unwrap_or(Code::Cancelled));
     }
 }

@@ -66,9 +66,15 @@ impl Default for Traffic {
 }
 
 impl Traffic {
-    /// Adds load for a client, and for the prefix of `keys`.
-    pub fn record(&self, client: &ClientIdentity, keys: Option<&KeyExcerpt>, load: Load) {
-        self.record_at(self.age_ms(), client, keys.map(KeyExcerpt::key), load);
+    /// Adds load for a client, and for the prefix of `keys`. `now_ms` is by the coarse clock.
+    pub fn record(
+        &self,
+        now_ms: u64,
+        client: &ClientIdentity,
+        keys: Option<&KeyExcerpt>,
+        load: Load,
+    ) {
+        self.record_at(self.age_ms(now_ms), client, keys.map(KeyExcerpt::key), load);
     }
 
     /// The load of the last minute with the open watches. Blocks for a time that grows with the number of watches.
@@ -76,11 +82,11 @@ impl Traffic {
         let mut watching = Counts::default();
         let one = Load { watches: 1, ..Load::default() };
         watches.visit(hub, |client, key| watching.add(&self.hasher, client, Some(key), one));
-        self.report_at(self.age_ms(), &watching, includes_v2)
+        self.report_at(self.age_ms(host::coarse_clock_ms()), &watching, includes_v2)
     }
 
-    fn age_ms(&self) -> u64 {
-        host::coarse_clock_ms().saturating_sub(self.started_ms)
+    fn age_ms(&self, now_ms: u64) -> u64 {
+        now_ms.saturating_sub(self.started_ms)
     }
 
     fn record_at(&self, age_ms: u64, client: &ClientIdentity, key: Option<&[u8]>, load: Load) {

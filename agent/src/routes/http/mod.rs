@@ -94,7 +94,7 @@ fn record_refusal(member: &Member, api: Api, connection: &Connection, request: &
         let key = v2::registry::key_of(path);
         event.add_target(request.method().as_str(), key.as_deref().unwrap_or(path));
     });
-    context.finish(RequestResult::Grpc(Code::PermissionDenied, ""), context.elapsed(), 0);
+    context.finish(RequestResult::Grpc(Code::PermissionDenied, ""), 0);
 }
 
 const CERTIFICATE_UNUSED: &str = "the JSON gateway does not authenticate clients by certificate: use a certificate without a common name, \

@@ -62,8 +62,6 @@ pub async fn serve(
         return errors::method_not_allowed();
     }
     let (head, body) = request.into_parts();
-    // Counted without a version: only gRPC clients report theirs.
-    member.metrics.client_versions.request(method.kind(), None);
     match method.kind() {
         Kind::Unary => unary::serve(member, connection, method, call, &head.headers, body).await,
         Kind::ServerStream | Kind::BidiStream => {

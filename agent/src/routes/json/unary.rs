@@ -19,8 +19,7 @@ use super::value_stream::Requests;
 use crate::member::Member;
 use crate::member::request::RequestContext;
 use crate::metrics::request_stages::{self, Stage};
-use crate::routes::grpc;
-use crate::routes::unary_call::UnaryCall;
+use crate::routes::{grpc, unary_call};
 use transport::rpc::caller::{Caller, Connection, Entry};
 use transport::rpc::frame::{Frame, PREFIX_BYTES};
 use transport::rpc::method::Method;
@@ -42,10 +41,11 @@ pub async fn serve(
 ) -> Response<Answer> {
     let metadata = headers::of(headers);
     let caller = Caller { connection, headers: &metadata, entry: Entry::Gateway };
-    let mut unary = UnaryCall::begin(member, method, &caller);
-    let answer = answer_in_time(member, method, call, &caller, &mut unary.context, body);
-    let (outcome, trace) = request_stages::timed(answer).await;
-    unary.finish(&outcome, trace);
+    let mut context = RequestContext::of_call(member, method, &caller);
+    let clock = context.stage_clock();
+    let answer = answer_in_time(member, method, call, &caller, &mut context, body);
+    let (outcome, trace) = request_stages::timed(clock, answer).await;
+    unary_call::finish(member, &mut context, &outcome, trace);
     let encoded = outcome.and_then(|mut frame| {
         frame.advance(PREFIX_BYTES);
         object(call.response, frame.into_bytes()).map_err(|error| unwritable(&error))

@@ -17,7 +17,6 @@ mod stats;
 
 use std::pin::pin;
 use std::sync::Arc;
-use std::time::Instant;
 
 use http::{Method, Request, Response};
 use http_body::Body;
@@ -90,15 +89,15 @@ pub async fn serve(
     let mut context = RequestContext::new(&member.recorder, client, operation, class);
     let query_bytes = request.uri().query().map_or(0, str::len);
     context.received_bytes = path.len() + query_bytes + known_bytes(request.body());
-    let started = Instant::now();
     let (response, trace) = {
+        let clock = context.stage_clock();
         let response = pin!(respond(member, connection, &mut context, route, request));
-        request_stages::timed(response).await
+        request_stages::timed(clock, response).await
     };
-    let (result, took) = (RequestResult::Http(response.status()), started.elapsed());
+    let result = RequestResult::Http(response.status());
     let answer_bytes = known_bytes(response.body());
-    context.finish(result, took, answer_bytes);
-    FinishedRequest { method: None, result, took, spent: trace.spent, answer_bytes }
+    let took = context.finish(result, answer_bytes);
+    FinishedRequest { result, took, spent: trace.spent, answer_bytes }
         .report_if_slow(member, &context);
     response
 }

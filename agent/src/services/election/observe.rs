@@ -20,7 +20,6 @@ use crate::member::watch::Follower;
 use crate::member::{Member, decode};
 use crate::services::concurrency::{self, Queue};
 use transport::rpc::frame::Frame;
-use transport::rpc::method::Method;
 use transport::rpc::read_message;
 use transport::rpc::request_body::RequestBody;
 use transport::rpc::response_body::{Frames, frames};
@@ -38,7 +37,6 @@ pub async fn observe(
     mut body: RequestBody,
 ) -> Result<Frames, Failure> {
     let raw = read_message::read(&mut body, member.limits.message_bytes_max()).await?;
-    member.metrics.grpc.received(Method::ElectionObserve, 1, raw.len());
     let LeaderRequest { name } = decode(raw)?;
     let queue = Queue::named(&name);
     let stream = Stream {

@@ -9,7 +9,6 @@ use futures::stream::try_unfold;
 
 use crate::member::{Member, decode};
 use transport::rpc::frame::Frame;
-use transport::rpc::method::Method;
 use transport::rpc::read_message;
 use transport::rpc::request_body::RequestBody;
 use transport::rpc::response_body::{Frames, frames};
@@ -22,7 +21,6 @@ use transport::rpc::status::Failure;
 /// Those of reading the request.
 pub async fn watch(member: &Arc<Member>, mut body: RequestBody) -> Result<Frames, Failure> {
     let raw = read_message::read(&mut body, member.limits.message_bytes_max()).await?;
-    member.metrics.grpc.received(Method::HealthWatch, 1, raw.len());
     let HealthCheckRequest { service } = decode(raw)?;
     let stream = Stream { member: member.clone(), service, sent: None };
     Ok(frames(try_unfold(stream, Stream::next)))

@@ -12,7 +12,6 @@ use crate::member::fault;
 use crate::member::{Member, admission, decode};
 use transport::backlog;
 use transport::rpc::frame::Frame;
-use transport::rpc::method::Method;
 use transport::rpc::read_message;
 use transport::rpc::request_body::RequestBody;
 use transport::rpc::response_body::{Frames, frames};
@@ -31,7 +30,6 @@ pub async fn range_stream(
     mut body: RequestBody,
 ) -> Result<Frames, Failure> {
     let raw = read_message::read(&mut body, member.limits.message_bytes_max()).await?;
-    member.metrics.grpc.received(Method::RangeStream, 1, raw.len());
     let request: RangeRequest = decode(raw)?;
     store::check_range(&request)?;
     if !request.serializable {

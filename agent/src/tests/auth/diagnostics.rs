@@ -2,11 +2,14 @@
 
 use client::top::{TopRequest, TopResponse};
 use client::usage::{Usage, UsageRequest, UsageResponse, UsageV2Request};
+use transport::rpc::caller::{Caller, Connection};
 use transport::rpc::method::Method;
 
 use super::v2::{basic, enable_v2, status};
 use super::world::{AuthFixture, Client, DENIED, text};
-use crate::tests::client::{Refusal, eventually};
+use crate::member::request::RequestContext;
+use crate::tests::client::{Refusal, TestMember, eventually};
+use crate::tests::v2::watch;
 
 fn query(prefix: &str) -> UsageRequest {
     UsageRequest { prefix: prefix.into(), depth: 3, limit: 100 }
@@ -115,4 +118,46 @@ async fn top_counts_errors_and_open_watches() {
     drop(stream);
     eventually("no open watch", async || (loads().await == [(1, 0); 2]).then_some(())).await;
     world.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn dropped_request_counts_as_canceled_in_the_metrics_and_in_top() {
+    let test = TestMember::start(&[]).await;
+    let member = test.lifecycle.member().expect("a member");
+    let (connection, headers) = (Connection::default(), http::HeaderMap::new());
+    for method in [Method::Put, Method::Snapshot] {
+        drop(RequestContext::of_call(&member, method, &Caller::grpc(&connection, &headers)));
+    }
+    let metrics = test.http(http::Method::GET, "/metrics").await.2;
+    for method in ["Put", "Snapshot"] {
+        for series in ["started_total{", r#"handled_total{grpc_code="Canceled","#] {
+            let start = format!(r#"grpc_server_{series}grpc_method="{method}""#);
+            let line = metrics.lines().find(|line| line.starts_with(&start)).expect(&start);
+            assert!(line.ends_with(" 1"), "{line}");
+        }
+    }
+    let top = member.recorder.traffic.report(&member.recorder.watches, &member.watchers, true);
+    let local = top.clients.iter().find(|it| it.client.address.is_empty()).expect("the caller");
+    assert_eq!((local.load.requests, local.load.errors), (2, 2));
+    drop(member);
+    test.running.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn top_shows_no_hidden_name_of_a_v2_watch() {
+    let test = TestMember::start(&[]).await;
+    let mut watches = Vec::new();
+    for path in ["/_s3cret/key", "/app/_s3cret", "/app/_s3cret/a/b"] {
+        for recursive in [false, true] {
+            watches.push(watch(&test, &format!("{path}?wait=true&recursive={recursive}")).await);
+        }
+    }
+    let member = test.lifecycle.member().expect("a member");
+    let top = member.recorder.traffic.report(&member.recorder.watches, &member.watchers, true);
+    let v2 = top.prefixes.iter().filter(|it| it.prefix.is_v2);
+    let mut prefixes: Vec<_> = v2.map(|it| (&*it.prefix.prefix, it.load.watches)).collect();
+    prefixes.sort_unstable();
+    assert_eq!(prefixes, [(&b"/"[..], 2), (b"/app/", 4)]);
+    drop((watches, member));
+    test.running.stop().await;
 }

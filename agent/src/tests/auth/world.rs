@@ -23,8 +23,9 @@ use prost::Message;
 use tokio::sync::mpsc;
 
 use crate::member::Member;
+use crate::member::request::RequestContext;
 use crate::routes::grpc;
-use crate::routes::unary_call::UnaryCall;
+use crate::routes::unary_call;
 use crate::tests::client::{DEADLINE, Refusal, TestMember};
 use transport::rpc::caller::{Caller, Connection, Entry};
 use transport::rpc::frame::Frame;
@@ -131,10 +132,10 @@ impl Client<'_> {
     ) -> Result<A, Refusal> {
         let raw = Bytes::from(request.encode_to_vec());
         let caller = self.caller();
-        let mut call = UnaryCall::begin(self.member, method, &caller);
-        let answer = grpc::respond(self.member, method, &caller, &mut call.context, raw);
+        let mut context = RequestContext::of_call(self.member, method, &caller);
+        let answer = grpc::respond(self.member, method, &caller, &mut context, raw);
         let answer = tokio::time::timeout(DEADLINE, answer).await.expect("in time");
-        call.finish(&answer, Default::default());
+        unary_call::finish(self.member, &mut context, &answer, Default::default());
         let mut frame =
             answer.map_err(|failure| (failure.code as i32, failure.text.into_owned()))?;
         frame.advance(5);

@@ -40,7 +40,6 @@ use crate::member::{Member, decode};
 use crate::services::v2::{Permission, Principal};
 use transport::rpc::caller::Caller;
 use transport::rpc::frame::Frame;
-use transport::rpc::method::Method;
 use transport::rpc::read_message;
 use transport::rpc::request_body::RequestBody;
 use transport::rpc::response_body::{Frames, frames};
@@ -67,7 +66,6 @@ pub async fn snapshot(
     mut body: RequestBody,
 ) -> Result<Frames, Failure> {
     let raw = read_message::read(&mut body, member.limits.message_bytes_max()).await?;
-    member.metrics.grpc.received(Method::Snapshot, 1, raw.len());
     let query = decode::<V2Request>(raw)?.query.unwrap_or_default();
     let is_root = |store: &Store, who: Option<&AuthInfo>| store.auth().check_admin(who);
     let right =

@@ -5,6 +5,7 @@ use bytes::Buf;
 use http_body_util::BodyExt;
 use tokio::runtime::{Builder, Runtime};
 use tokio::time::advance;
+use transport::rpc::method::Method;
 
 use super::*;
 use crate::member::SNAPSHOTS_MAX;
