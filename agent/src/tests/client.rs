@@ -54,8 +54,14 @@ pub fn config(data_dir: &std::path::Path, flags: &[&str]) -> Config {
 
 impl TestMember {
     pub async fn start(flags: &[&str]) -> Self {
+        Self::start_with(flags, |_| {}).await
+    }
+
+    /// As [`Self::start`], with settings that no flag has.
+    pub async fn start_with(flags: &[&str], adjust: impl FnOnce(&mut Config)) -> Self {
         let directory = TempDir::new().expect("a directory for the test");
-        let config = config(&directory.path().join("data"), flags);
+        let mut config = config(&directory.path().join("data"), flags);
+        adjust(&mut config);
         let (lifecycle, _leave_requests) = Lifecycle::new(&config.name);
         let started = member::start(config, threads(), lifecycle.clone(), None).await;
         let Ok(Started::Serving(running)) = started else { panic!("the member does not start") };

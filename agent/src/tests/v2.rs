@@ -142,3 +142,22 @@ async fn disconnecting_removes_the_watcher() {
     drop(member);
     test.running.stop().await;
 }
+
+/// Regression test: with an encoded `..`, the holder of one token could list all others.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn discovery_token_gives_access_only_to_its_own_directory() {
+    let member =
+        TestMember::start_with(&["--enable-v2=false"], |config| config.web.discovery = true).await;
+    let url = member.http(Method::GET, "/new").await.2;
+    let token = url.rsplit('/').next().expect("a token");
+    for (method, below, status) in [
+        (Method::GET, "", 200),
+        (Method::GET, "/_config/%73ize", 200),
+        (Method::GET, "/%2e%2e", 404),
+        (Method::GET, "/..%2f..%2f..", 404),
+        (Method::PUT, "/%2e%2e/other?value=1", 404),
+    ] {
+        assert_eq!(member.http(method, &format!("/{token}{below}")).await.0, status, "{below}");
+    }
+    member.running.stop().await;
+}

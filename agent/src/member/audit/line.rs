@@ -7,7 +7,7 @@ use client::printable::escape;
 
 use super::event::{AuditEvent, KeyOperation, TARGET_BYTES_MAX};
 use crate::logging::timestamp_now;
-use crate::member::request::{Api, ClientIdentity, RequestResult};
+use crate::member::request::{Api, ClientIdentity, RequestResult, mask_discovery_tokens};
 
 /// Longer keys are cut.
 pub(super) const KEY_BYTES_MAX: usize = 1024;
@@ -20,12 +20,6 @@ const KEY_OVERHEAD_BYTES: usize = 48;
 
 /// Enough for a line with one key.
 const USUAL_LINE_BYTES: usize = 512;
-
-/// In a v2 path or a v3 key, the name after this prefix is a discovery token.
-const DISCOVERY_REGISTRY: &str = "/_etcd/registry/";
-
-/// Stands for a discovery token.
-const MASK: &str = "***";
 
 /// Passes the event's lines to `push`. A refused request gets only its first line, so that a caller without rights
 /// cannot fill the log much faster than by sending small requests.
@@ -95,25 +89,9 @@ fn audit_key(operation: &KeyOperation) -> AuditKey<'_> {
     }
 }
 
+/// Every key and target passes through here.
 fn cut(bytes: &[u8], bytes_max: usize) -> Cow<'_, str> {
     mask_discovery_tokens(escape(&bytes[..bytes.len().min(bytes_max)]))
-}
-
-/// Every key and target passes through here. A token ends at the next `/`, or with its part of a target.
-fn mask_discovery_tokens(text: Cow<'_, str>) -> Cow<'_, str> {
-    if !text.contains(DISCOVERY_REGISTRY) {
-        return text;
-    }
-    let mut parts = text.split(DISCOVERY_REGISTRY);
-    let mut masked = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
-        let end = [part.find('/'), part.find(", ")].into_iter().flatten().min();
-        let (token, rest) = part.split_at(end.unwrap_or(part.len()));
-        // A lone `*` is the wildcard of a v2 permission.
-        let shown = if matches!(token, "" | "*") { token } else { MASK };
-        masked.extend([DISCOVERY_REGISTRY, shown, rest]);
-    }
-    masked.into()
 }
 
 fn json(line: &AuditLine<'_>) -> Vec<u8> {

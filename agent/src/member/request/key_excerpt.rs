@@ -5,6 +5,8 @@
 use client::{Fields, Value, printable};
 use transport::rpc::method::Method;
 
+use super::mask_discovery_tokens;
+
 /// The bytes that are kept of a key and of a range end.
 const KEPT_BYTES_MAX: usize = 128;
 
@@ -117,7 +119,7 @@ impl Excerpt {
 
     fn text(&self) -> String {
         let ellipsis = if self.length > KEPT_BYTES_MAX { "..." } else { "" };
-        format!("{}{ellipsis}", printable::escape(self.kept()))
+        format!("{}{ellipsis}", mask_discovery_tokens(printable::escape(self.kept())))
     }
 }
 
@@ -149,6 +151,15 @@ mod tests {
             vec![Compare { key: "a".into(), range_end: "b".into(), ..Default::default() }];
         let txn = TxnRequest { compare, ..Default::default() };
         assert_eq!(texts(Method::Txn, &txn), ("a".into(), Some("b".into())));
+    }
+
+    #[test]
+    fn discovery_token_in_a_v3_key_is_masked() {
+        let [key, range_end] = ["/_etcd/registry/s3cret/members/", "/_etcd/registry/s3creu"];
+        let range =
+            RangeRequest { key: key.into(), range_end: range_end.into(), ..Default::default() };
+        let masked = ("/_etcd/registry/***/members/".into(), Some("/_etcd/registry/***".into()));
+        assert_eq!(texts(Method::Range, &range), masked);
     }
 
     #[test]

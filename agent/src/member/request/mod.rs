@@ -3,6 +3,7 @@
 //! Every gRPC, JSON, v2 and admin request has one [`RequestContext`]. Authentication adds the user to it. The call
 //! metrics, the traffic counts, the audit log and the slow-request log read it. With the audit log off, a context allocates nothing.
 
+mod discovery_token;
 mod identity;
 mod key_excerpt;
 mod recorder;
@@ -20,6 +21,7 @@ use tonic::Code;
 use transport::rpc::caller::{Caller, Entry};
 use transport::rpc::method::{Kind, Method};
 
+pub use self::discovery_token::mask_discovery_tokens;
 pub use self::identity::{Api, ClientIdentity};
 pub use self::key_excerpt::KeyExcerpt;
 pub use self::recorder::RequestRecorder;

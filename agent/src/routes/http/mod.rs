@@ -89,10 +89,7 @@ fn record_refusal(member: &Member, api: Api, connection: &Connection, request: &
     let mut context =
         RequestContext::new(&member.recorder, client, "HttpRequest", AuditClass::Routine);
     context.describe(|event| {
-        // The audit log recognizes a discovery token only as part of its key.
-        let path = request.uri().path();
-        let key = v2::registry::key_of(path);
-        event.add_target(request.method().as_str(), key.as_deref().unwrap_or(path));
+        event.add_target(request.method().as_str(), v2::logged_path(request.uri().path()));
     });
     context.finish(RequestResult::Grpc(Code::PermissionDenied, ""), 0);
 }

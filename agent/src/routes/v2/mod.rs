@@ -15,14 +15,17 @@ mod percent;
 pub mod registry;
 mod stats;
 
+use std::borrow::Cow;
 use std::pin::pin;
 use std::sync::Arc;
 
 use http::{Method, Request, Response};
 use http_body::Body;
 use hyper::body::Incoming;
+use store::v2::Path;
 
 use self::keys::PutMode;
+use self::percent::Plus;
 use self::stats::Page;
 use super::slow_log::FinishedRequest;
 use crate::member::Member;
@@ -69,6 +72,22 @@ impl<'a> V2Route<'a> {
 /// Whether a path belongs to the v2 API.
 pub fn is_asked(path: &str) -> bool {
     V2Route::of(path).is_some()
+}
+
+/// A request's path for the audit log, which recognizes a discovery token only in a decoded and normalized key. So the
+/// path of a key is given in that form, and without the key if the key is invalid.
+pub fn logged_path(path: &str) -> Cow<'_, str> {
+    let key = match (registry::key_of(path), below(KEYS, path)) {
+        (Some(key), _) => parse_key(&key),
+        (None, Some(key)) => parse_key(key),
+        (None, None) => return path.into(),
+    };
+    format!("{KEYS}{}", key.as_ref().map_or("", Path::as_str)).into()
+}
+
+/// The key that a percent-encoded path stands for; `None` if the path is invalid.
+fn parse_key(encoded: &str) -> Option<Path> {
+    Path::parse(&percent::decode(encoded.as_bytes(), Plus::Plus).ok()?).ok()
 }
 
 /// Returns the rest of `path` after the prefix `place`; empty if the two are equal.

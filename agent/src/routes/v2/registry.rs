@@ -14,7 +14,7 @@ use store::v2::{Error, ErrorCode, New, Path, Write};
 
 use super::form::Form;
 use super::keys::{self, PutMode};
-use super::{KEYS, answer, login};
+use super::{KEYS, answer, login, parse_key};
 use crate::member::Member;
 use crate::member::audit::AuditClass;
 use crate::member::auth::Credentials;
@@ -55,7 +55,7 @@ pub fn is_asked(path: &str) -> bool {
 }
 
 /// The key that a path with a token stands for; `None` for any other path.
-pub fn key_of(path: &str) -> Option<String> {
+pub(super) fn key_of(path: &str) -> Option<String> {
     token(path).map(|_| format!("{REGISTRY}{path}"))
 }
 
@@ -81,6 +81,10 @@ pub(super) async fn serve(
         drain_body::arrive(&mut request).await;
         return answer::method_not_allowed(ALLOWED);
     }
+    if leaves_token(request.uri().path(), &token) {
+        drain_body::arrive(&mut request).await;
+        return reply::not_found();
+    }
     // A cluster can outlive its token and this service's disk, and its leader then rewrites the record.
     // That does not restore the token's size, so it cannot enable a new bootstrap.
     let is_record = request.uri().path()[1 + TOKEN_DIGITS..] == *FORMED;
@@ -94,6 +98,12 @@ pub(super) async fn serve(
     // Registrations are create-only, so that no client can overwrite another's.
     let puts = if is_record { PutMode::AsAsked } else { PutMode::Create };
     keys::serve(member, connection, context, request, puts).await
+}
+
+/// Whether an encoded `..` leads out of the token's directory, for example to the list of all tokens.
+fn leaves_token(path: &str, token: &str) -> bool {
+    let Some(key) = key_of(path).and_then(|key| parse_key(&key)) else { return false };
+    super::below(&format!("{REGISTRY}/{token}"), key.as_str()).is_none()
 }
 
 /// Handles `/new`: creates a token for the requested number of initial members.

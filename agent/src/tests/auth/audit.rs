@@ -15,7 +15,7 @@ use transport::rpc::method::Method;
 use super::v2::{basic, enable_v2, status};
 use super::world::{AuthFixture, Nothing, change_password, put, range, txn};
 use crate::member::audit::planned_revocations;
-use crate::tests::client::eventually;
+use crate::tests::client::{TestMember, eventually};
 
 struct Audited {
     world: AuthFixture,
@@ -318,4 +318,29 @@ async fn v2_permissions_are_named_and_discovery_tokens_are_masked() {
         assert!(lines.contains(part) && !lines.contains("s3cret"), "{part} in {lines}");
     }
     audited.world.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn discovery_token_of_a_refused_request_is_masked_however_its_path_is_encoded() {
+    let file = NamedTempFile::new().expect("a file for the test");
+    let flags = [&*format!("--audit-log={}", file.path().display()), "--host-whitelist=other"];
+    let member = TestMember::start_with(&flags, |config| config.web.discovery = true).await;
+    let token = "0123456789abcdef0123456789abcdef";
+    let masked = "/v2/keys/_etcd/registry/***";
+    let cases = [
+        (format!("/{token}"), masked),
+        (format!("/{token}/%2e%2e/{token}"), masked),
+        (format!("/v2/keys/_etcd/registry/{token}"), masked),
+        (format!("/v2/keys/%5Fetcd%2fregistry%2F{token}"), masked),
+        (format!("/v2/keys/_etcd/registry/%2e/%2f{token}"), masked),
+        (format!("/v2/keys/%5Fetcd/registry/{token}/%zz"), "/v2/keys"),
+    ];
+    for (path, _) in &cases {
+        assert_eq!(member.http(http::Method::GET, path).await.0, 421, "{path}");
+    }
+    member.running.stop().await;
+    let text = std::fs::read_to_string(file.path()).expect("the log");
+    let lines = text.lines().map(|line| serde_json::from_str::<AuditLine<'_>>(line).expect("JSON"));
+    let targets: Vec<_> = lines.filter(|line| line.is_refused).map(|line| line.target).collect();
+    assert_eq!(targets, cases.map(|(_, logged)| format!("GET {logged}")));
 }
