@@ -22,6 +22,12 @@ impl LogPosition {
         Self { term, index }
     }
 
+    /// Whether a log can reach this position, so that the next term and index do not overflow. Readers of files and
+    /// peer messages must check it.
+    pub fn is_in_range(self) -> bool {
+        i64::try_from(self.term.max(self.index)).is_ok()
+    }
+
     pub(crate) fn to_bytes(self) -> [u8; POSITION_BYTES] {
         let mut bytes = [0; POSITION_BYTES];
         bytes[..8].copy_from_slice(&self.term.to_le_bytes());

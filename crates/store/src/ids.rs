@@ -19,6 +19,11 @@ impl Revision {
     pub const fn new(main: i64, sub: i64) -> Self {
         Self { main, sub }
     }
+
+    /// Whether the index can hold a row at this revision. Readers of files and snapshots must check it.
+    pub fn is_in_range(self) -> bool {
+        (0..i64::MAX).contains(&self.main) && u32::try_from(self.sub).is_ok()
+    }
 }
 
 impl fmt::Display for Revision {

@@ -24,6 +24,9 @@ pub struct Loader {
 /// Bytes of records loaded between two checks of the memory budget.
 const SLICE_BYTES: usize = 256 << 10;
 
+/// More writes than a key can get, and far enough from overflow for all later ones.
+const VERSION_MAX: i64 = i64::MAX / 2;
+
 impl Store {
     /// Starts loading.
     pub fn loader(options: Options) -> Loader {
@@ -35,7 +38,7 @@ impl Loader {
     /// Loads a row from the database.
     ///
     /// # Errors
-    /// When the bytes are not a valid record.
+    /// When the bytes are not a valid record, or a number is beyond what writes can reach.
     ///
     /// # Panics
     /// When `revision` is not greater than the previous row's, because the index would then order versions wrongly.
@@ -48,6 +51,9 @@ impl Loader {
         assert!(revision > self.last, "row {revision} follows {}", self.last);
         self.last = revision;
         let (record, view) = Record::with_view(encoded)?;
+        if !revision.is_in_range() || view.version > VERSION_MAX {
+            return Err(MalformedRecord);
+        }
         let lease = if kind == RowKind::Put { view.lease } else { LeaseId::NONE };
         let (create, version) = match kind {
             RowKind::Put => (view.create_revision, view.version),

@@ -51,7 +51,9 @@ impl<'a> Rows<'a> {
             let what = format!("row {} in bucket \"key\" {what}", key.escape_ascii());
             Err(ReadError::content(&self.path, what))
         };
-        let Some((revision, is_deletion)) = parse_revision(key) else {
+        let Some((revision, is_deletion)) =
+            parse_revision(key).filter(|(it, _)| it.sub <= u32::MAX.into())
+        else {
             return damaged("is not named by a valid revision");
         };
         if revision <= self.last {

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use openraft::type_config::alias::CommittedLeaderIdOf;
+use storage::LogPosition;
 use store::Command;
 use thiserror::Error;
 
@@ -136,8 +137,8 @@ impl<T: Wire> Wire for Vec<T> {
     }
     fn parse(bytes: &mut Bytes) -> Result<Self> {
         let length = take_length(bytes)?;
-        // Every item takes at least a byte, so a false length cannot make us reserve much.
-        let mut items = Vec::with_capacity(length.min(bytes.len()));
+        // A false length must not reserve more memory than the message itself takes.
+        let mut items = Vec::with_capacity(length.min(bytes.len() / size_of::<T>()));
         for _ in 0..length {
             items.push(T::parse(bytes)?);
         }
@@ -151,7 +152,11 @@ impl Wire for LogId {
         self.index.put(buffer);
     }
     fn parse(bytes: &mut Bytes) -> Result<Self> {
-        Ok(log_id(u64::parse(bytes)?, u64::parse(bytes)?))
+        let position = LogPosition::new(u64::parse(bytes)?, u64::parse(bytes)?);
+        if !position.is_in_range() {
+            return Err(DecodeError::Undefined("a log position"));
+        }
+        Ok(log_id(position.term, position.index))
     }
 }
 

@@ -201,7 +201,15 @@ impl Scan {
             }
             Kind::Opened | Kind::Seal => {}
         }
-        Ok(())
+        let Summary { committed, purged, last, .. } = self.summary;
+        match [committed, purged, last].into_iter().flatten().find(|it| !it.is_in_range()) {
+            None => Ok(()),
+            Some(position) => Err(LogError::Corrupt {
+                path: path.to_owned(),
+                offset: found.offset,
+                reason: format!("position {position} is out of range"),
+            }),
+        }
     }
 
     fn take_header(&mut self, sequence: u64, path: &Path, found: &Found) -> Result<(), LogError> {

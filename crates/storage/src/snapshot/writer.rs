@@ -152,6 +152,9 @@ impl SnapshotWriter {
             }
             RECORD_ROW => {
                 let revision = Revision::new(payload.get_i64_le(), payload.get_i64_le());
+                if !revision.is_in_range() {
+                    return Err(damaged(format!("revision {revision} is out of range")));
+                }
                 let kind = row_kind(payload.get_u8().into());
                 let kind = kind.map_err(|_| damaged("a row has an unknown kind"))?;
                 RecordView::parse(payload).map_err(|error| damaged(error.to_string()))?;
@@ -225,6 +228,9 @@ impl SnapshotWriter {
 
     fn take_auth(&self, mut payload: &[u8]) -> Result<(), BackendError> {
         let (enabled, revision) = (payload.get_u8() != 0, payload.get_u64_le());
+        if i64::try_from(revision).is_err() {
+            return Err(damaged("the auth revision is out of range"));
+        }
         self.run(|connection| {
             auth::set_enabled(connection, enabled)?;
             if let Some(clock) = payload.first_chunk() {

@@ -21,6 +21,7 @@ pub struct Malformed(&'static str);
 
 impl Malformed {
     pub(super) const PATH: Self = Self("invalid path");
+    pub(super) const INDEX: Self = Self("the index is out of range");
     pub(super) const GAP: Self = Self("an event is missing");
 }
 

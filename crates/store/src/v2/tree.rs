@@ -191,7 +191,10 @@ impl Tree {
     /// When it is damaged, or one before it is missing.
     pub fn load_event(&mut self, event: &[u8]) -> Result<(), Malformed> {
         let event = Event::from_bytes(event)?;
-        if self.index() != Index(0) && event.index() != self.index().next() {
+        if i64::try_from(event.index().0).is_err() {
+            return Err(Malformed::INDEX);
+        }
+        if self.events().next().is_some() && event.index() != self.index().next() {
             return Err(Malformed::GAP);
         }
         self.history.push(Arc::new(event));
