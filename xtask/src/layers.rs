@@ -19,7 +19,7 @@ const RAFT: &Layers = &[
     (&["consensus"], PeerImports::Forbidden),
     (&["membership"], PeerImports::Forbidden),
     (&["bootstrap"], PeerImports::Forbidden),
-    (&["node"], PeerImports::Forbidden),
+    (&["node", "fuzzing"], PeerImports::Forbidden),
 ];
 
 const AGENT: &Layers = &[

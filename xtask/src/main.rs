@@ -5,6 +5,7 @@ mod bench;
 mod charm;
 mod check;
 mod docs;
+mod fuzz;
 mod image;
 mod layers;
 mod lint;
@@ -64,6 +65,13 @@ enum Command {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true, value_name = "ARGS")]
         args: Vec<String>,
     },
+    /// Fuzz the parsers with libFuzzer. Needs cargo-fuzz and a C++ compiler.
+    ///
+    /// Inputs that reach new code collect in fuzz/corpus, and a failing one is saved in fuzz/artifacts.
+    #[command(
+        after_help = "Examples:\n  cargo xtask fuzz\n  cargo xtask fuzz --minutes 60 raft_log"
+    )]
+    Fuzz(fuzz::Options),
     /// Check the member's module layering, formatting, clippy's lints and, if cargo-deny is installed, the
     /// dependencies.
     Lint,
@@ -113,6 +121,7 @@ fn main() -> ExitCode {
         Command::Check(options) => check::run(&options),
         Command::Scenarios(options) => scenarios::run(&options),
         Command::Sim { args } => sim::run(&args),
+        Command::Fuzz(options) => fuzz::run(&options),
         Command::Lint => lint::run(),
         Command::Bench { args } => bench::run(&args),
         Command::Charm(options) => charm::run(&options),

@@ -42,6 +42,8 @@ mod write;
 
 pub use disk_space::bytes_free;
 pub use error::RestoreError;
+#[doc(hidden)]
+pub use etcd_dir::fuzzing;
 pub use etcd_dir::{EtcdDir, ImportError, Imported};
 pub use increment::{AuthState, Change, Trailer};
 pub use initial_members::{InitialCluster, InitialClusterError, InitialMember};

@@ -26,6 +26,8 @@ extern crate self as quorate_raft;
 
 mod bootstrap;
 mod consensus;
+#[doc(hidden)]
+pub mod fuzzing;
 #[cfg(test)]
 #[allow(dead_code, reason = "the integration tests use the rest")]
 #[path = "../tests/members/common/mod.rs"]

@@ -16,6 +16,8 @@
 mod decode;
 mod encode;
 mod errors;
+#[doc(hidden)]
+pub mod fuzzing;
 mod headers;
 mod routes;
 mod scalar;

@@ -6,6 +6,8 @@ mod answer;
 mod auth;
 mod events;
 mod form;
+#[doc(hidden)]
+pub mod fuzzing;
 mod keys;
 pub(super) mod login;
 mod machines;

@@ -9,6 +9,7 @@
 mod commands;
 mod data;
 mod error;
+pub mod fuzzing;
 mod log;
 mod membership;
 mod messages;

@@ -86,7 +86,7 @@ enum RemovalVerdict {
 
 /// The leader's decision, and whether the member may be removed before the requester retries.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct RemovalReply {
+pub(crate) struct RemovalReply {
     verdict: RemovalVerdict,
     is_under_way: bool,
 }

@@ -1,6 +1,8 @@
 //! One HTTP/2 connection, from its preface to its end.
 
 mod compat;
+#[doc(hidden)]
+pub mod fuzzing;
 mod inline_executor;
 mod write_coalescing;
 

@@ -1,0 +1,78 @@
+//! etcd's WAL and raft snapshot, as an import reads them, and the replay of the pending entries.
+//!
+//! [`backup::fuzzing`] defines the pieces.
+
+use std::collections::BTreeMap;
+use std::ops::ControlFlow;
+use std::sync::{Arc, LazyLock};
+
+use backup::BackupFile;
+use parking_lot::Mutex;
+use store::{
+    Change, Command, Delivery, History, HistoryError, Options, Record, Revision, RowKind,
+    SharedStore, Store,
+};
+
+use crate::{Target, bolt_file, input, sample};
+
+/// See the module.
+pub const TARGET: Target = Target { run, seeds };
+
+/// The same for all inputs. Its file is unlinked once it is open.
+static DATABASE: LazyLock<BackupFile> = LazyLock::new(|| {
+    let file = tempfile::NamedTempFile::new().expect("a temporary file");
+    let bytes = bolt_file::write(&bolt_file::etcd_buckets()).expect("valid buckets");
+    std::fs::write(file.path(), bytes).expect("the file is writable");
+    BackupFile::open(file.path()).expect("a database of etcd")
+});
+
+fn run(input: &[u8]) -> bool {
+    let member = tempfile::tempdir().expect("a temporary directory");
+    backup::fuzzing::write(member.path(), &input::pieces(input))
+        .expect("the directory is writable");
+    backup::fuzzing::read(member.path(), &DATABASE).map(|commands| replay(&commands)).is_some()
+}
+
+fn replay(commands: &[Command]) {
+    let history = Arc::new(MemoryHistory::default());
+    let store = SharedStore::new(Store::new(Options::default()), history.clone());
+    for command in commands.chunks(1) {
+        let mut changes = Vec::new();
+        store
+            .apply_each(command, &mut Vec::new(), &mut changes, |_| Delivery::Discard, || {})
+            .expect("the history has every row");
+        for change in changes {
+            if let Change::Row(row) = change {
+                let replaced = history.0.lock().insert(row.revision, (row.kind, row.record));
+                assert!(replaced.is_none(), "revision {} was written twice", row.revision);
+            }
+        }
+    }
+}
+
+fn seeds() -> Vec<Vec<u8>> {
+    backup::fuzzing::samples(sample::txn()).map(input::join).into()
+}
+
+#[derive(Default)]
+struct MemoryHistory(Mutex<BTreeMap<Revision, (RowKind, Record)>>);
+
+impl History for MemoryHistory {
+    fn load(&self, revision: Revision) -> Result<Record, HistoryError> {
+        let row = self.0.lock().get(&revision).cloned();
+        row.map(|(_, record)| record).ok_or(HistoryError::Missing(revision))
+    }
+
+    fn scan(
+        &self,
+        from: i64,
+        to: i64,
+        visit: &mut dyn FnMut(Revision, RowKind, Record) -> ControlFlow<()>,
+    ) -> Result<(), HistoryError> {
+        let rows = self.0.lock().clone().into_iter();
+        let _ = rows
+            .filter(|(revision, _)| (from..=to).contains(&revision.main))
+            .try_for_each(|(revision, (kind, record))| visit(revision, kind, record));
+        Ok(())
+    }
+}
