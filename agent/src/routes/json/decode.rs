@@ -27,13 +27,18 @@ pub struct DecodeError(String);
 /// With line and column, when it is not such a message.
 pub fn decode(message: &'static Message, json: &[u8]) -> Result<Vec<u8>, DecodeError> {
     let mut encoded = Vec::new();
-    if json.trim_ascii_start().is_empty() {
+    if json.iter().copied().all(is_blank) {
         return Ok(encoded);
     }
     let mut deserializer = serde_json::Deserializer::from_slice(json);
     let seed = MessageSeed { message, out: &mut encoded };
     seed.deserialize(&mut deserializer).map_err(|error| DecodeError(error.to_string()))?;
     Ok(encoded)
+}
+
+/// JSON's white space, which unlike ASCII's does not include the form feed.
+pub fn is_blank(byte: u8) -> bool {
+    matches!(byte, b' ' | b'\t' | b'\r' | b'\n')
 }
 
 /// Appends the fields of an object.

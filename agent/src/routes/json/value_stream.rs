@@ -8,7 +8,8 @@ use bytes::{Buf, Bytes, BytesMut};
 use http_body::Body;
 use tonic::Code;
 
-use super::{decode, errors};
+use super::decode::{self, is_blank};
+use super::errors;
 use transport::rpc::status::Failure;
 
 /// Timeout for the rest of a value after its first byte, and for the whole first value of a request. It
@@ -166,10 +167,6 @@ fn late() -> Failure {
 fn too_long(length: &str, bytes_max: usize) -> Failure {
     let text = format!("grpc: received message larger than max ({length} vs. {bytes_max})");
     Failure::new(Code::ResourceExhausted, text)
-}
-
-fn is_blank(byte: u8) -> bool {
-    matches!(byte, b' ' | b'\t' | b'\r' | b'\n')
 }
 
 /// Finds where a value ends, without reading any byte twice. It only counts brackets: whether what
