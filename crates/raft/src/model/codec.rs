@@ -228,11 +228,14 @@ impl Wire for StoredMembership {
     }
     fn parse(bytes: &mut Bytes) -> Result<Self> {
         let log_id = Option::parse(bytes)?;
-        Ok(if bool::parse(bytes)? {
-            Self::new(log_id, Membership::parse(bytes)?)
-        } else {
-            Self::default()
-        })
+        if !bool::parse(bytes)? {
+            return Ok(Self::default());
+        }
+        let membership = Membership::parse(bytes)?;
+        if membership.nodes().next().is_none() {
+            return Err(DecodeError::Undefined("a membership"));
+        }
+        Ok(Self::new(log_id, membership))
     }
 }
 

@@ -211,6 +211,18 @@ impl Summary {
         }
     }
 
+    /// Why no sequence of writes can have led to this state; `None` if one can.
+    pub fn defect(&self) -> Option<String> {
+        let mut positions = [self.committed, self.purged, self.last].into_iter().flatten();
+        if let Some(position) = positions.find(|position| !position.is_in_range()) {
+            return Some(format!("position {position} is out of range"));
+        }
+        // The next entry would count as purged.
+        let purged =
+            self.purged.filter(|purged| self.last.is_none_or(|last| last.index < purged.index));
+        purged.map(|purged| format!("the log ends before the purged entry {purged}"))
+    }
+
     /// Payload of the header of segment `sequence`.
     pub fn encode(&self, sequence: u64) -> Vec<u8> {
         let flag = |present: bool, bit: u32| if present { bit } else { 0 };

@@ -201,15 +201,9 @@ impl Scan {
             }
             Kind::Opened | Kind::Seal => {}
         }
-        let Summary { committed, purged, last, .. } = self.summary;
-        match [committed, purged, last].into_iter().flatten().find(|it| !it.is_in_range()) {
-            None => Ok(()),
-            Some(position) => Err(LogError::Corrupt {
-                path: path.to_owned(),
-                offset: found.offset,
-                reason: format!("position {position} is out of range"),
-            }),
-        }
+        let corrupt =
+            |reason| LogError::Corrupt { path: path.to_owned(), offset: found.offset, reason };
+        self.summary.defect().map(corrupt).map_or(Ok(()), Err)
     }
 
     fn take_header(&mut self, sequence: u64, path: &Path, found: &Found) -> Result<(), LogError> {
