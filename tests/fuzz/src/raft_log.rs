@@ -41,7 +41,13 @@ fn run(input: &[u8]) -> bool {
 
 /// A log that can be read must take another entry, and keep the earlier ones.
 fn check_append(directory: &Path, stored: &StoredLog, mut entries: Vec<LogRecord>) {
-    let (log, state) = Log::open(options(directory)).expect("the log opens for writing too");
+    let (log, state) = match Log::open(options(directory)) {
+        Ok(opened) => opened,
+        // A member preallocates its segments, but a piece can have any length.
+        Err(error) => {
+            return assert!(error.to_string().contains("segment is too short"), "{error}");
+        }
+    };
     assert_eq!(&state, stored.state());
     let (term, index) = state.last.map_or((1, 0), |last| (last.term, last.index + 1));
     entries.push(record(term, index));
