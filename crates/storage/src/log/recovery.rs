@@ -186,7 +186,7 @@ impl Scan {
     }
 
     fn take(&mut self, sequence: u64, path: &Path, found: &Found) -> Result<(), LogError> {
-        let position = found.header.position;
+        let (position, purged_before) = (found.header.position, self.purged_index());
         match found.header.kind {
             Kind::Header => self.take_header(sequence, path, found)?,
             Kind::Entry => self.take_entry(sequence, path, found)?,
@@ -203,6 +203,9 @@ impl Scan {
         }
         let corrupt =
             |reason| LogError::Corrupt { path: path.to_owned(), offset: found.offset, reason };
+        if self.purged_index() < purged_before {
+            return Err(corrupt(format!("the purge up to {position} undoes an earlier one")));
+        }
         self.summary.defect().map(corrupt).map_or(Ok(()), Err)
     }
 
