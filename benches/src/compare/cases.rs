@@ -216,8 +216,10 @@ pub fn bulk(endpoints: Vec<String>, keys: u64) -> Workload {
     }
 }
 
-/// Loads `gigabytes` of values of `value_bytes` each, in transactions.
-pub fn bulk_by_size(endpoints: Vec<String>, gigabytes: f64, value_bytes: usize) -> Workload {
+/// Loads `gigabytes` of values of `value_bytes` each, in transactions. Only the first endpoint is used: through all of
+/// them, the clients of the fastest member would leave the slowest ever further behind.
+pub fn bulk_by_size(mut endpoints: Vec<String>, gigabytes: f64, value_bytes: usize) -> Workload {
+    endpoints.truncate(1);
     let keys = (gigabytes * 1e9 / value_bytes as f64) as u64;
     Workload { value_bytes, ..bulk(endpoints, keys) }
 }

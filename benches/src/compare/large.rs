@@ -39,6 +39,7 @@ pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<()> {
         let cluster = Cluster::start_large(bench, server, members)?;
         let loaded = cases::bulk_by_size(cluster.endpoints()?, gigabytes, VALUE_BYTES);
         let rate = load_keys(&cluster, &loaded)?.ops_per_s * VALUE_BYTES as f64 / MB;
+        cluster.resume()?;
         let mut steps = Steps { bench, cluster, loaded, measures: &mut measures };
         steps.note("load, MB/s", rate);
         for _ in 0..bench.options.repeats() {

@@ -56,6 +56,7 @@ pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<()> {
         let loaded =
             cases::bulk_by_size(cluster.endpoints()?, bench.options.gigabytes, OBJECT_BYTES);
         load_keys(&cluster, &loaded)?;
+        cluster.resume()?;
         // Like Kubernetes, a period compacts up to the revision at which the previous one began.
         let mut previous = None;
         for ((name, event), measures) in PERIODS.into_iter().zip(&mut measures) {
