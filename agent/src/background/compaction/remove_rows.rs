@@ -7,9 +7,7 @@ use tokio::time::Instant;
 
 use crate::member::Member;
 
-/// A step waits while this many deletions are queued for the database. New rows queue behind them, and nothing is
-/// applied while that queue is full.
-const PENDING_REMOVALS_MAX: usize = 1_000;
+/// Time between two looks at the database's queue while a step waits.
 const CHECK_INTERVAL: Duration = Duration::from_millis(5);
 
 /// Pause between attempts while a reader pins or a snapshot holds rows of a compaction.
@@ -84,8 +82,7 @@ async fn remove(member: &Arc<Member>, revision: i64, steps: Steps) -> bool {
 
 /// Rows are found faster than the database deletes them. The wait ends with its next commit, or with the member.
 async fn wait_for_database(member: &Member) {
-    while member.node.backend().pending_removals() >= PENDING_REMOVALS_MAX && !*member.stop.borrow()
-    {
+    while !member.node.backend().has_room_for_removals() && !*member.stop.borrow() {
         tokio::time::sleep(CHECK_INTERVAL).await;
     }
 }

@@ -91,7 +91,8 @@ impl MachineState {
         position: LogPosition,
         rows_max: usize,
     ) {
-        let oldest = std::iter::from_fn(|| removals.rows.pop()).take(rows_max.max(1));
+        let count = rows_max.clamp(1, self.backend.removals_max());
+        let oldest = std::iter::from_fn(|| removals.rows.pop()).take(count);
         let rows: Vec<Revision> = oldest.map(|Reverse(row)| row).collect();
         self.hooks.rows_removed(rows.len());
         let changes = vec![Change::RowsRemoved(rows)];

@@ -14,6 +14,7 @@ mod load;
 mod migration;
 mod pending;
 pub(crate) mod readers;
+mod removal_pace;
 mod revisions;
 pub(crate) mod rows;
 pub(crate) mod schema;
@@ -44,6 +45,7 @@ pub use holds::{RemovalPermit, RowHold};
 pub use pending::{Batch, Batching};
 use pending::{Overlay, Queue};
 use readers::Generation;
+use removal_pace::RemovalPace;
 use revisions::Revisions;
 pub use stored::StoredState;
 use verify::Verification;
@@ -124,6 +126,7 @@ struct Shared {
     view: RwLock<View>,
     queue: Queue,
     holds: Mutex<Holds>,
+    removal_pace: Mutex<RemovalPace>,
     state: Mutex<WriterStatus>,
     directory: PathBuf,
     on_fatal: Option<FailureObserver>,
@@ -231,6 +234,7 @@ impl Backend {
             }),
             queue: Queue::new(options.batching),
             holds: Mutex::default(),
+            removal_pace: Mutex::default(),
             state: Mutex::new(WriterStatus {
                 durable: None,
                 membership: membership.map(Bytes::from),
@@ -397,9 +401,14 @@ impl Backend {
         self.0.shared.queue.waiting().rows
     }
 
-    /// The number of deletions that are enqueued and not committed.
-    pub fn pending_removals(&self) -> usize {
-        self.0.shared.queue.waiting().removals
+    /// How many deletions the writer can currently take at once without holding up new rows.
+    pub fn removals_max(&self) -> usize {
+        self.0.shared.removal_pace.lock().rows(host::Instant::now())
+    }
+
+    /// Whether fewer than [`Self::removals_max`] deletions are enqueued and not committed.
+    pub fn has_room_for_removals(&self) -> bool {
+        self.0.shared.queue.waiting().removals < self.removals_max()
     }
 
     /// The size of the database's pages as of the last commit, including free pages. The write-ahead file is not

@@ -1,6 +1,9 @@
 //! One transaction of the writer: changes become rows.
 
+use std::time::Duration;
+
 use api::etcdserverpb::Member;
+use host::Instant;
 use prost::Message;
 use rusqlite::types::ValueRef::Integer;
 use store::{Change, Revision, RowKind};
@@ -39,7 +42,7 @@ impl<'a> Transaction<'a> {
                 self.versions.push(BulkRow { revision, kind, record });
                 Ok(())
             }
-            Change::RowsRemoved(revisions) => self.remove_rows(revisions),
+            Change::RowsRemoved(revisions) => self.remove_rows(revisions).map(drop),
             Change::Compacted(revision) => {
                 schema::set_meta(self.connection, schema::META_COMPACTED, revision)
             }
@@ -79,10 +82,12 @@ impl<'a> Transaction<'a> {
     }
 
     /// Deletes compacted rows. If there are many, the transaction is committed in between with the position before
-    /// this batch. A replay then deletes the remaining rows and rewrites whatever the batch had written.
-    fn remove_rows(&mut self, revisions: &[Revision]) -> rusqlite::Result<()> {
+    /// this batch. A replay then deletes the remaining rows and rewrites whatever the batch had written. Returns the
+    /// time that the deletions took.
+    pub fn remove_rows(&mut self, revisions: &[Revision]) -> rusqlite::Result<Duration> {
         // Some buffered rows may be among those to delete.
         self.write_versions()?;
+        let begin = Instant::now();
         for revision in revisions {
             if self.rows >= COMMIT_ROWS {
                 self.finish_transaction()?;
@@ -92,7 +97,7 @@ impl<'a> Transaction<'a> {
             self.rows += 1;
             rows::remove(self.connection, *revision)?;
         }
-        Ok(())
+        Ok(begin.elapsed())
     }
 
     fn write_versions(&mut self) -> rusqlite::Result<()> {

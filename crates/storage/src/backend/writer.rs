@@ -289,7 +289,12 @@ impl Writer {
                     Change::V2(applied) => !applied.removed.is_empty(),
                     _ => false,
                 };
-                transaction.apply(change)?;
+                if let Change::RowsRemoved(rows) = change {
+                    let took = transaction.remove_rows(rows)?;
+                    self.shared.removal_pace.lock().measured(rows.len(), took, Instant::now());
+                } else {
+                    transaction.apply(change)?;
+                }
             }
             transaction.finish(batch)?;
         }
