@@ -43,7 +43,7 @@ impl Default for Batching {
 pub(super) const COMMIT_ROWS: usize = 10_000;
 /// A transaction is due, and takes no further batch, with this many bytes of records.
 const COMMIT_BYTES: usize = 8 << 20;
-/// A transaction is also due with this many rows to delete. Each may change a separate page, and raft log writes
+/// A transaction takes no further batch with this many rows to delete. Each may change a separate page, and raft log writes
 /// wait while the disk writes those.
 const COMMIT_REMOVALS: usize = 1_000;
 /// `enqueue` blocks when more rows than this would wait.
@@ -364,8 +364,9 @@ impl State {
             || (bytes > 0 && bytes + more.bytes > QUEUE_BYTES_MAX)
     }
 
+    /// Deletions are due at once, because compaction waits for them before its next step.
     fn is_due(&self, batching: Batching) -> bool {
-        self.waiting.fills_transaction(batching)
+        self.waiting.removals > 0 || self.waiting.fills_transaction(batching)
     }
 
     /// The next order, once everything queued before it was taken. What is queued after it does
