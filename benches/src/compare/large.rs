@@ -19,8 +19,11 @@ pub const VALUE_BYTES: usize = 4_096;
 
 const PUTS_PER_S: u64 = 1_000;
 
-/// The length of the quiet window. Its puts make the rows that the compaction deletes.
+/// The length of the quiet window.
 const QUIET: Duration = Duration::from_secs(22);
+
+/// Each compaction deletes the rows that this many puts have overwritten: as many as one quiet window makes.
+const COMPACTED_ROWS: i64 = 22_000;
 
 /// The puts go on this long after a step, because followers and the database finish it later.
 const AFTERMATH: Duration = Duration::from_secs(5);
@@ -42,8 +45,10 @@ pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<()> {
         cluster.resume()?;
         let mut steps = Steps { bench, cluster, loaded, measures: &mut measures };
         steps.note("load, MB/s", rate);
+        let mut revision = client::revision(&steps.loaded.endpoints[0])?;
         for _ in 0..bench.options.repeats() {
-            steps.compact()?;
+            revision += COMPACTED_ROWS;
+            steps.compact(revision)?;
             steps.replace_follower()?;
         }
     }
@@ -59,7 +64,7 @@ struct Steps<'a> {
 }
 
 impl Steps<'_> {
-    fn compact(&mut self) -> Result<()> {
+    fn compact(&mut self, revision: i64) -> Result<()> {
         let endpoints = self.cluster.endpoints()?;
         let leader = &endpoints[0];
         settle();
@@ -68,7 +73,7 @@ impl Steps<'_> {
             Ok(())
         })?;
         let took = self.beside(&endpoints, "longest put during the compaction, ms", |_| {
-            let (revision, started) = (client::revision(leader)?, Instant::now());
+            let (revision, started) = (revision.min(client::revision(leader)?), Instant::now());
             client::compact(leader, revision, true).map(|()| started.elapsed())
         })?;
         self.note("compaction, s", took.as_secs_f64());
