@@ -42,6 +42,8 @@ async fn follow(member: &Member, every: Duration) {
         if open.is_none() && compacted.wait_for(|revision| *revision > done).await.is_err() {
             return;
         }
+        // The scan would compete with the deletions for the disk.
+        member.applied.removed_up_to(member.store.compact_revision()).await;
         tokio::time::sleep(every).await;
         let begin = Instant::now();
         match look(member, &mut open).await {
