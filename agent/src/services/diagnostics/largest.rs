@@ -11,7 +11,7 @@ use crate::member::Member;
 use crate::member::largest_prefixes::PrefixSize;
 
 /// The status must not wait longer for the scan, or for the scans of clients before it.
-const SCAN_TIME_MAX: Duration = Duration::from_secs(3);
+const SCAN_TIME_MAX: Duration = Duration::from_secs(2);
 
 /// The three largest prefixes, without a permission check. Empty if the scan takes too long.
 pub async fn largest_prefixes(member: &Member) -> Vec<PrefixSize> {
