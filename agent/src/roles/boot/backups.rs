@@ -19,6 +19,9 @@ const OWNER_VARIABLE: &str = "QUORATE_BACKUP_OWNER";
 /// A waiting member asks again every round, and shows the error meanwhile.
 const LIST_RETRY: &str = "--retry-for=3s";
 
+/// A recovery or restore goes on without a reservation rather than wait for the store.
+const RESERVE_RETRY: &str = "--retry-for=20s";
+
 /// A backup store.
 pub struct BackupStore {
     /// A path or URL.
@@ -97,6 +100,7 @@ impl Backups for BackupStore {
     fn reserve(&self, revision: i64, skip: i64) -> Result<i64, String> {
         parsed(
             self.command("reserve")
+                .arg(RESERVE_RETRY)
                 .arg(format!("--revision={revision}"))
                 .arg(format!("--skip={skip}")),
         )
