@@ -13,7 +13,7 @@ const ROWS_MIN: usize = 32;
 /// A quarter of the writer's queue.
 const ROWS_MAX: usize = 10_000;
 /// An older measurement says nothing: a compaction begins with its oldest rows, which are the least likely to be cached.
-const VALID_FOR: Duration = Duration::from_secs(2);
+const VALID_FOR: Duration = Duration::from_secs(30);
 
 /// The limit, and when it was measured.
 #[derive(Default)]
