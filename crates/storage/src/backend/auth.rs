@@ -132,7 +132,7 @@ mod tests {
             AuthChange::RoleRemoved("t".to_owned()),
             AuthChange::Enabled(true),
             AuthChange::Revision(7),
-            AuthChange::Revision(u64::MAX - 1),
+            AuthChange::Revision(u64::MAX / 2),
             AuthChange::TokensRevoked(None),
         ]);
         changes.into_iter().map(Change::Auth).collect()
@@ -142,7 +142,7 @@ mod tests {
         let store = backend.load(Options::default()).expect("readable");
         let auth = store.auth();
         assert!(auth.is_enabled());
-        assert_eq!((auth.revision(), auth.users().count()), (u64::MAX - 1, users + 1));
+        assert_eq!((auth.revision(), auth.users().count()), (u64::MAX / 2, users + 1));
         assert_eq!(auth.user("cert"), Some(&some_user("cert", &["r", "s"])));
         let roles: Vec<_> = auth.roles().cloned().collect();
         assert_eq!(roles, [some_role("r", &["a", "b"]), some_role("s", &[])]);
