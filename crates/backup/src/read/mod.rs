@@ -245,6 +245,9 @@ impl BackupFile {
     pub fn auth(&self) -> Result<AuthSummary, ReadError> {
         let is_enabled = self.value("auth", b"authEnabled")?.is_some_and(|value| value == [1]);
         let revision = self.number("auth", "authRevision")?.unwrap_or(1);
+        if i64::try_from(revision).is_err() {
+            return Err(ReadError::content(&self.path, "authRevision is out of range"));
+        }
         Ok(AuthSummary { is_enabled, revision })
     }
 

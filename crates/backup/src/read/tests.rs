@@ -136,6 +136,16 @@ fn metadata_buckets_are_read() {
     assert!(file.users().expect("right").is_empty() && file.roles().expect("right").is_empty());
 }
 
+/// A member with such a revision could not send a snapshot.
+#[test]
+fn auth_revision_out_of_range_is_rejected() {
+    let place = tempfile::tempdir().expect("a directory");
+    let auth: Pairs<'_> = &[(b"authRevision", &u64::MAX.to_be_bytes())];
+    let file = BackupFile::open(&file(&place, &[("key", &[]), ("auth", auth)], false));
+    let error = file.expect("a database").auth().expect_err("out of range").to_string();
+    assert!(error.contains("authRevision is out of range"), "{error}");
+}
+
 #[test]
 fn unknown_storage_version_is_rejected() {
     let place = tempfile::tempdir().expect("a directory");
