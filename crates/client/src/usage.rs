@@ -20,7 +20,7 @@ pub const DEPTH_MAX: u32 = 16;
 pub const LIMIT_MAX: u32 = 500;
 
 /// How many prefixes the advice for a NOSPACE alarm names.
-pub const PREFIXES_NAMED: usize = 3;
+const PREFIXES_NAMED: usize = 3;
 
 /// Asks for the space that the v3 keys under a prefix take.
 #[derive(Clone, PartialEq, Message)]
@@ -119,7 +119,7 @@ impl Usage {
 
 impl UsageResponse {
     /// The prefixes with their bytes outside of any other listed prefix, largest first. No byte is counted twice.
-    pub fn disjoint_prefixes(&self) -> Vec<(&[u8], u64)> {
+    fn disjoint_prefixes(&self) -> Vec<(&[u8], u64)> {
         let mut shares: Vec<_> = self.prefixes.iter().map(|it| (&*it.name, it.bytes())).collect();
         for child in &self.prefixes {
             let contains_child = |name: &[u8]| child.name.starts_with(name) && child.name != name;
@@ -132,6 +132,20 @@ impl UsageResponse {
         shares.sort_by_key(|(_, bytes)| Reverse(*bytes));
         shares
     }
+}
+
+/// The three largest disjoint prefixes of both APIs: each with whether it is a v2 path, and its bytes.
+pub fn largest_prefixes<'a>(
+    v3: &'a UsageResponse,
+    v2: &'a UsageResponse,
+) -> Vec<(&'a [u8], bool, u64)> {
+    let mut all = Vec::new();
+    for (usage, is_v2) in [(v3, false), (v2, true)] {
+        all.extend(usage.disjoint_prefixes().into_iter().map(|(name, bytes)| (name, is_v2, bytes)));
+    }
+    all.sort_by_key(|(.., bytes)| Reverse(*bytes));
+    all.truncate(PREFIXES_NAMED);
+    all
 }
 
 #[cfg(test)]

@@ -2,8 +2,8 @@
 
 use std::process::{Command, Output};
 
-use http::StatusCode;
-use quorate_tests::{Cluster, ClusterConfig, Server, Suite, eventually};
+use http::{Method, StatusCode};
+use quorate_tests::{Cluster, ClusterConfig, Server, Suite, WebRequest, eventually, fetch};
 use serde_json::Value;
 
 use crate::fixture::QUORATECTL;
@@ -129,13 +129,17 @@ async fn three_clients(server: Server) {
 async fn nospace(server: Server) {
     let cluster =
         Cluster::start(&server, ClusterConfig::of(1).flag("--quota-backend-bytes=200000")).await;
-    for (prefix, bytes) in [("a/x", 10_000), ("b/x", 90_000), ("c/x", 50_000), ("d/x", 40_000)] {
+    for (prefix, bytes) in [("a/x", 10_000), ("b/x", 90_000), ("c/x", 50_000)] {
         run(&cluster, 0, &format!("put /{prefix}/key {}", "v".repeat(bytes)));
     }
+    let path = format!("/v2/keys/d/x/key?value={}", "v".repeat(40_000));
+    let put = WebRequest::get(&cluster.members[0].client_address(), &path).method(Method::PUT);
+    assert_eq!(fetch(put).await.unwrap().status, StatusCode::CREATED);
     assert!(!attempt(&cluster, 0, &format!("put full {}", "v".repeat(50_000))).status.success());
     let status = String::from_utf8(attempt(&cluster, 0, "status").stdout).unwrap();
     assert!(
-        status.contains("the largest prefixes are /b/x/ (90 kB), /c/x/ (50 kB), /d/x/ (40 kB);"),
+        status
+            .contains("the largest prefixes are /b/x/ (90 kB), /c/x/ (50 kB), /d/x/ (v2, 40 kB);"),
         "{status}"
     );
 }

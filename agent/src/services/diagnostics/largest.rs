@@ -1,10 +1,9 @@
 //! The largest prefixes of both APIs, for the advice when the quota is exceeded.
 
-use std::cmp::Reverse;
 use std::time::Duration;
 
 use client::printable::escape;
-use client::usage::{DEPTH_DEFAULT, LIMIT_DEFAULT, PREFIXES_NAMED, UsageRequest};
+use client::usage::{self, DEPTH_DEFAULT, LIMIT_DEFAULT, UsageRequest};
 
 use super::{usage_of_all, usage_v2_of_all};
 use crate::member::Member;
@@ -28,13 +27,7 @@ async fn scan(member: &Member) -> Option<Vec<PrefixSize>> {
     let request = UsageRequest { prefix: Vec::new(), depth: DEPTH_DEFAULT, limit: LIMIT_DEFAULT };
     let v3 = usage_of_all(member, &request).await.ok()?;
     let v2 = usage_v2_of_all(member, &request).await.ok()?;
-    let mut prefixes = Vec::new();
-    for (usage, is_v2) in [(v3, false), (v2, true)] {
-        let size =
-            |(prefix, bytes)| PrefixSize { prefix: escape(prefix).into_owned(), is_v2, bytes };
-        prefixes.extend(usage.disjoint_prefixes().into_iter().map(size));
-    }
-    prefixes.sort_by_key(|prefix| Reverse(prefix.bytes));
-    prefixes.truncate(PREFIXES_NAMED);
-    Some(prefixes)
+    let size =
+        |(prefix, is_v2, bytes)| PrefixSize { prefix: escape(prefix).into_owned(), is_v2, bytes };
+    Some(usage::largest_prefixes(&v3, &v2).into_iter().map(size).collect())
 }

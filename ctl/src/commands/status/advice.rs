@@ -3,9 +3,9 @@
 use api::etcdserverpb::AlarmType;
 use client::details::MIGRATION_ADVICE;
 use client::printable::escape;
-use client::usage::{PREFIXES_NAMED, UsageResponse};
+use client::usage;
 
-use super::poller::{ClusterStatus, MemberStatus};
+use super::poller::{ClusterStatus, KeyUsage, MemberStatus};
 use crate::output::size;
 
 /// How many raft entries a member may lag. etcd rejects writes when its applied index is this far behind its commit
@@ -67,11 +67,12 @@ pub fn advise(facts: &ClusterStatus, now_s: i64) -> Vec<String> {
 }
 
 /// The end of the advice for a NOSPACE alarm; `None` if no key has a prefix.
-fn largest_prefixes(usage: &UsageResponse) -> Option<String> {
-    let largest = usage.disjoint_prefixes().into_iter().take(PREFIXES_NAMED);
-    let named: Vec<_> =
-        largest.map(|(prefix, bytes)| format!("{} ({})", escape(prefix), size(bytes))).collect();
-    let which = if usage.is_partial { " that this user may read" } else { "" };
+fn largest_prefixes(KeyUsage { v3, v2 }: &KeyUsage) -> Option<String> {
+    let name = |(prefix, is_v2, bytes)| {
+        format!("{} ({}{})", escape(prefix), if is_v2 { "v2, " } else { "" }, size(bytes))
+    };
+    let named: Vec<_> = usage::largest_prefixes(v3, v2).into_iter().map(name).collect();
+    let which = if v3.is_partial || v2.is_partial { " that this user may read" } else { "" };
     (!named.is_empty()).then(|| {
         format!("; the largest prefixes{which} are {}; see quoratectl usage", named.join(", "))
     })

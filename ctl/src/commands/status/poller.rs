@@ -9,7 +9,7 @@ use api::etcdserverpb::{
 };
 use client::CallError;
 use client::details::{BackupReport, Details, DetailsRequest};
-use client::usage::{DEPTH_DEFAULT, LIMIT_DEFAULT, UsageRequest, UsageResponse};
+use client::usage::{DEPTH_DEFAULT, LIMIT_DEFAULT, UsageRequest, UsageResponse, UsageV2Request};
 use futures::future::join_all;
 use prost::Message;
 
@@ -37,7 +37,16 @@ pub struct ClusterStatus {
     /// The active alarms.
     pub alarms: Vec<AlarmMember>,
     /// During a NOSPACE alarm, the space taken by the keys that the user may read.
-    pub usage: Option<UsageResponse>,
+    pub usage: Option<KeyUsage>,
+}
+
+/// The space that keys take. Both APIs share the quota.
+#[derive(Clone, Debug)]
+pub struct KeyUsage {
+    /// The v3 keys.
+    pub v3: UsageResponse,
+    /// Empty if the member does not serve the v2 API, or the user may not read it.
+    pub v2: UsageResponse,
 }
 
 /// What is known of a member.
@@ -58,7 +67,14 @@ pub struct StatusPoller<'a> {
     target: &'a Target,
     any: Option<Session>,
     members: HashMap<String, Session>,
-    usage: Option<(Instant, Option<UsageResponse>)>,
+    usage: Option<(Instant, Option<KeyUsage>)>,
+}
+
+async fn ask_usage(session: &Session) -> Result<KeyUsage, CallError> {
+    let query = UsageRequest { prefix: Vec::new(), depth: DEPTH_DEFAULT, limit: LIMIT_DEFAULT };
+    let v3 = session.ask(&query).await?.message;
+    let v2 = session.ask(&UsageV2Request { query }).await.map(|answer| answer.message);
+    Ok(KeyUsage { v3, v2: v2.unwrap_or_default() })
 }
 
 impl<'a> StatusPoller<'a> {
@@ -91,20 +107,18 @@ impl<'a> StatusPoller<'a> {
     }
 
     /// `None` if no member supports the call, or the user may read no key.
-    async fn usage(&mut self, members: &[MemberStatus]) -> Option<UsageResponse> {
+    async fn usage(&mut self, members: &[MemberStatus]) -> Option<KeyUsage> {
         if self.usage.as_ref().is_none_or(|(at, _)| at.elapsed() > USAGE_AGE_MAX) {
-            let request =
-                UsageRequest { prefix: Vec::new(), depth: DEPTH_DEFAULT, limit: LIMIT_DEFAULT };
-            let mut answer = self.any.as_ref()?.ask(&request).await;
+            let mut answer = ask_usage(self.any.as_ref()?).await;
             let reachable = members.iter().filter(|seen| seen.answer().is_some());
             for session in
                 reachable.filter_map(|seen| self.members.get(seen.member.client_ur_ls.first()?))
             {
                 if answer.as_ref().is_err_and(is_unsupported) {
-                    answer = session.ask(&request).await;
+                    answer = ask_usage(session).await;
                 }
             }
-            self.usage = Some((Instant::now(), answer.ok().map(|answer| answer.message)));
+            self.usage = Some((Instant::now(), answer.ok()));
         }
         self.usage.as_ref()?.1.clone()
     }
