@@ -24,7 +24,7 @@ use crate::response::{Collector, Delivery};
 use crate::store::Store;
 use crate::txn::{Path, branch};
 
-/// While a snapshot is loaded, the old state keeps one part in this many of the value cache.
+/// While a snapshot is received, the old state keeps one part in this many of the value cache.
 const REPLACED_CACHE_SHARE: u64 = 8;
 
 /// A [`Store`] with one writing task and any number of readers.
@@ -305,11 +305,15 @@ impl SharedStore {
     pub fn begin_replacement(&self) -> impl Sized + use<'_> {
         let guard = self.replacement.lock();
         self.is_replacing.store(true, Ordering::Release);
-        // The new state brings its own cache, and both together could exceed the memory limit.
+        guard
+    }
+
+    /// Evicts most cached values. A snapshot that is being received fills a cache of its own, and both together could
+    /// exceed the memory limit.
+    pub fn shrink_cache(&self) {
         let mut store = self.store.write();
         let kept_bytes = store.options.value_bytes_max / REPLACED_CACHE_SHARE;
         store.index.evict(kept_bytes);
-        guard
     }
 
     /// Blocks while a snapshot is being installed. Afterwards [`Self::compact_revision`] accounts for every row

@@ -7,9 +7,9 @@ use std::cell::RefCell;
 use std::sync::{Arc, mpsc};
 
 use api::etcdserverpb::{RangeRequest, ResponseHeader};
-use storage::{Backend, BackendError, BackendOptions, Batch, LogPosition};
+use storage::{Backend, BackendOptions, Batch, LogPosition};
 use store::v2::{Path, UnixNanos, json};
-use store::{Options, SharedStore};
+use store::{Options, SharedStore, Store};
 use tempfile::TempDir;
 
 use crate::{Target, input, sample};
@@ -29,27 +29,29 @@ thread_local! {
 
 fn run(input: &[u8]) -> bool {
     let (backend, directory) = RECEIVER.take().unwrap_or_else(open);
-    let mut writer = backend.receive().expect("the directory is writable");
+    let mut writer = backend.receive(Options::default()).expect("the directory is writable");
     let received = chunks(input).iter().try_for_each(|chunk| writer.write(chunk));
     if received.and_then(|()| writer.finish()).is_err() {
         RECEIVER.set(Some((backend, directory)));
         return false;
     }
     // After a failure the database is marked as corrupt, so it is not reused.
-    let is_loaded = backend.install(writer).and_then(|()| load_and_use(&backend)).is_ok();
+    let is_loaded = backend.install(writer).map(|store| load_and_use(&backend, store)).is_ok();
     backend.drain();
     RECEIVER.set(is_loaded.then_some((backend, directory)));
     is_loaded
 }
 
-/// A state that loads must serve reads and take commands.
-fn load_and_use(backend: &Backend) -> Result<(), BackendError> {
-    let store = SharedStore::new(backend.load(Options::default())?, Arc::new(backend.clone()));
+/// An installed state must load again after a restart, serve reads and take commands.
+fn load_and_use(backend: &Backend, installed: Store) {
+    let shared = |store| SharedStore::new(store, Arc::new(backend.clone()));
+    let restarted = shared(backend.load(Options::default()).expect("an installed state loads"));
+    let store = shared(installed);
     let all = RangeRequest { key: "\0".into(), range_end: "\0".into(), ..RangeRequest::default() };
     for revision in [0, store.compact_revision()] {
         let _ = store.range(&RangeRequest { revision, ..all.clone() }, &ResponseHeader::default());
     }
-    let _ = store.hash_kv(0);
+    assert_eq!(store.hash_kv(0).ok(), restarted.hash_kv(0).ok());
     if let Ok(listing) = store.read(|store| store.v2().get(&Path::root(), true, UnixNanos(0))) {
         json::listing(&listing);
     }
@@ -57,7 +59,6 @@ fn load_and_use(backend: &Backend) -> Result<(), BackendError> {
     if store.current_revision() < i64::MAX / 2 {
         let _ = store.apply(&sample::commands(), &mut Vec::new(), &mut Vec::new());
     }
-    Ok(())
 }
 
 fn chunks(input: &[u8]) -> Vec<Vec<u8>> {

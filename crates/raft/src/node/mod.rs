@@ -3,6 +3,7 @@
 mod appends;
 mod call_back;
 mod discovery;
+mod incoming_snapshot;
 mod lifecycle;
 mod server;
 #[cfg(test)]

@@ -7,7 +7,6 @@ use std::time::Duration;
 use api::Error;
 use bytes::{Bytes, BytesMut};
 use openraft::raft::AppendEntriesRequest;
-use storage::SnapshotWriter;
 use tls::{HandshakeSlot, HandshakeSlots};
 use tokio::io::{AsyncReadExt, BufReader};
 use tokio::sync::{Semaphore, mpsc};
@@ -16,13 +15,13 @@ use transport::scheduling::in_turn;
 use transport::socket::Socket;
 
 use super::appends::{APPENDS_QUEUED_MAX, Append, answer_appends};
+use super::incoming_snapshot::IncomingSnapshot;
 use crate::consensus::Shared;
-use crate::log::to_position;
 use crate::membership::AddressAnnouncement;
 use crate::membership::Controller;
 use crate::model::codec::{DecodeError, Wire};
 use crate::model::join_request::{JoinRequest, JoinResponse};
-use crate::model::types::{LogId, SnapshotMeta, TypeConfig, Vote};
+use crate::model::types::TypeConfig;
 use crate::node::discovery;
 use crate::peer::PeerListener;
 use crate::peer::Stream;
@@ -35,10 +34,7 @@ use crate::peer::message::{HandshakeRejection, Hello, Method};
 use crate::peer::opening::OpenedConnection;
 use crate::peer::recall::ProposalCounter;
 use crate::peer::traffic::Traffic;
-use crate::peer::transfer::Transfer;
 use crate::peer::web;
-use crate::state_machine::Snapshot;
-use crate::state_machine::SnapshotData;
 
 /// Maximum connections that have not completed their handshake, including TLS.
 const OPENINGS_MAX: usize = 1024;
@@ -296,14 +292,6 @@ struct Session {
     tasks: JoinSet<()>,
 }
 
-/// A snapshot being received.
-struct IncomingSnapshot {
-    vote: Vote,
-    meta: SnapshotMeta,
-    writer: SnapshotWriter,
-    transfer: Transfer,
-}
-
 impl Session {
     fn new(
         controller: Arc<Controller>,
@@ -329,7 +317,7 @@ impl Session {
     async fn read_all(mut self, socket: ReadHalf, traffic: &Traffic) -> io::Result<()> {
         let mut socket = BufReader::with_capacity(64 << 10, socket);
         let failed = |_: &io::Error| traffic.receive_failed();
-        while let Some(frame) = frame::read(&mut socket).await.inspect_err(failed)? {
+        while let Some(frame) = self.next_frame(&mut socket).await.inspect_err(failed)? {
             traffic.received(frame.len());
             if frame.kind != Kind::Echo {
                 traffic.heard();
@@ -445,40 +433,31 @@ impl Session {
 
     async fn snapshot(&mut self, frame: Frame) -> io::Result<Bytes> {
         self.shared.local.hears();
-        let mut payload = frame.payload;
         match frame.kind {
             Kind::SnapshotBegin => {
-                let (vote, meta, bytes_expected) =
-                    wire::take_snapshot_begin(&mut payload).map_err(io::Error::other)?;
-                let backend = &self.shared.local.machine.backend;
-                let writer =
-                    host::task::blocking(|| backend.receive()).map_err(io::Error::other)?;
-                let index = meta.last_log_id.map_or(0, |id| id.index);
-                let received = &self.shared.local.traffic(self.from).snapshots_received;
-                let transfer = received.begin(store::MemberId(self.from), index, bytes_expected);
-                self.snapshot = Some(IncomingSnapshot { vote, meta, writer, transfer });
-                Ok(Bytes::new())
+                let begun = IncomingSnapshot::begin(self.shared.clone(), self.from, frame.payload);
+                self.snapshot = Some(begun?);
             }
             Kind::SnapshotChunk => {
-                let incoming = self.snapshot.as_mut().ok_or_else(no_snapshot)?;
-                host::task::blocking(|| incoming.writer.write(&payload))
-                    .map_err(io::Error::other)?;
-                incoming.transfer.advance(payload.len());
-                Ok(Bytes::new())
+                self.snapshot.as_mut().ok_or_else(no_snapshot)?.write(&frame.payload)?;
             }
-            _ => self.finish_snapshot().await,
+            _ => {
+                let incoming = self.snapshot.take().ok_or_else(no_snapshot)?;
+                return incoming.install().await.map(|vote| vote.to_bytes());
+            }
         }
+        Ok(Bytes::new())
     }
 
-    async fn finish_snapshot(&mut self) -> io::Result<Bytes> {
-        let mut incoming = self.snapshot.take().ok_or_else(no_snapshot)?;
-        incoming.transfer.installing();
-        host::task::blocking(|| incoming.writer.finish()).map_err(io::Error::other)?;
-        let data = SnapshotData::Incoming(Box::new(incoming.writer));
-        let snapshot = Snapshot { meta: incoming.meta, snapshot: data };
-        let vote = install(self.shared.clone(), incoming.vote, snapshot).await?;
-        incoming.transfer.done();
-        Ok(vote.to_bytes())
+    /// Reads the next frame. Fails if another transfer replaces this connection's: its sender may have vanished without
+    /// closing the connection, and the unfinished snapshot takes memory and disk space.
+    async fn next_frame(&mut self, socket: &mut BufReader<ReadHalf>) -> io::Result<Option<Frame>> {
+        let Some(incoming) = &mut self.snapshot else { return frame::read(socket).await };
+        tokio::select! {
+            biased;
+            () = incoming.later.supersede() => Err(io::Error::other("a newer snapshot transfer has begun")),
+            frame = frame::read(socket) => frame,
+        }
     }
 }
 
@@ -559,16 +538,4 @@ async fn answer(controller: &Controller, from: u64, frame: Frame) -> Result<Fram
 fn stopped(error: impl std::fmt::Display) -> Error {
     tracing::debug!(%error, "raft does not respond");
     Error::Stopped
-}
-
-/// As [`crate::peer::InstallLock::install`]; goes on when the connection that brought the snapshot ends meanwhile.
-async fn install(shared: Arc<Shared>, vote: Vote, snapshot: Snapshot) -> io::Result<Vote> {
-    let installing = tokio::spawn(async move {
-        let is_held = |last: LogId| {
-            let found = host::task::blocking(|| shared.log.position_of(last.index));
-            matches!(found, Ok(Some(position)) if position == to_position(last))
-        };
-        shared.gate.install(&shared.raft, vote, snapshot, is_held).await
-    });
-    installing.await.map_err(io::Error::other)?
 }

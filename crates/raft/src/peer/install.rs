@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use openraft::errors::Fatal;
 use openraft::raft::AppendEntriesRequest;
-use tokio::sync::{Mutex, OwnedRwLockReadGuard, RwLock};
+use tokio::sync::{Mutex, OwnedRwLockReadGuard, RwLock, watch};
 
 use crate::model::types::{LogId, TypeConfig, Vote};
 use crate::state_machine::{Raft, Snapshot};
@@ -24,9 +24,30 @@ pub(crate) struct InstallLock {
     appends: Arc<RwLock<()>>,
     /// One installation at a time.
     installing: Arc<Mutex<()>>,
+    /// The sender's term in the transfer that began last.
+    newest_term: watch::Sender<u64>,
+}
+
+/// The transfers that begin after a given one.
+pub(crate) struct LaterTransfers {
+    term: u64,
+    newest_term: watch::Receiver<u64>,
+}
+
+impl LaterTransfers {
+    /// Returns when a transfer begins whose sender is not a deposed leader.
+    pub(crate) async fn supersede(&mut self) {
+        while self.newest_term.changed().await.is_ok() && *self.newest_term.borrow() < self.term {}
+    }
 }
 
 impl InstallLock {
+    /// Announces a transfer from the leader of `term` to the transfers in progress.
+    pub(crate) fn begin_transfer(&self, term: u64) -> LaterTransfers {
+        self.newest_term.send_replace(term);
+        LaterTransfers { term, newest_term: self.newest_term.subscribe() }
+    }
+
     /// Held by an append until raft has answered it.
     pub(crate) async fn pass(&self) -> OwnedRwLockReadGuard<()> {
         self.appends.clone().read_owned().await

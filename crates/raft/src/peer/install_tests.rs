@@ -10,6 +10,7 @@ use std::path::Path;
 use std::sync::mpsc;
 
 use bytes::Bytes;
+use futures::FutureExt;
 use openraft::EntryPayload;
 use openraft::async_runtime::watch::WatchReceiver;
 use parking_lot::Mutex;
@@ -253,4 +254,17 @@ async fn snapshot_covered_by_the_log_is_not_installed() {
     assert!(follower.raft.append_entries(next).await.expect("raft runs").is_success());
     follower.machine.wait_applied(30).await;
     follower.raft.shutdown().await.expect("a clean shutdown");
+}
+
+#[test]
+fn a_transfer_is_superseded_by_the_same_or_a_newer_leader_only() {
+    let is_superseded = |later: &mut LaterTransfers| later.supersede().now_or_never().is_some();
+    let gate = InstallLock::default();
+    let mut first = gate.begin_transfer(5);
+    assert!(!is_superseded(&mut first));
+    let mut deposed = gate.begin_transfer(4);
+    assert!(!is_superseded(&mut first));
+    let mut retried = gate.begin_transfer(5);
+    assert!(is_superseded(&mut first) && is_superseded(&mut deposed));
+    assert!(!is_superseded(&mut retried));
 }

@@ -84,6 +84,11 @@ impl MachineState {
         Ok(Snapshot { meta, snapshot: SnapshotData::Outgoing(Box::new(reader)) })
     }
 
+    /// Starts to receive a snapshot. Blocks.
+    pub(crate) fn receive(&self) -> io::Result<SnapshotWriter> {
+        self.backend.receive(self.store_options.clone()).map_err(io::Error::other)
+    }
+
     /// Replaces the whole state by what the leader sent.
     pub(super) async fn install(
         &self,
@@ -99,8 +104,7 @@ impl MachineState {
                 SnapshotData::Incoming(writer) => *writer,
                 SnapshotData::Outgoing(reader) => self.copy(*reader)?,
             };
-            self.backend.install(writer).map_err(io::Error::other)?;
-            self.backend.load(self.store_options.clone()).map_err(io::Error::other)
+            self.backend.install(writer).map_err(io::Error::other)
         })?;
         *self.membership.write() = stored_membership(self.backend.membership())?;
         self.waiters.may_be_in_snapshot();
@@ -116,7 +120,7 @@ impl MachineState {
 
     /// Copies a snapshot locally, as the peer protocol does between two members.
     fn copy(&self, mut reader: SnapshotReader) -> io::Result<SnapshotWriter> {
-        let mut writer = self.backend.receive().map_err(io::Error::other)?;
+        let mut writer = self.receive()?;
         while let Some(chunk) = reader.next_chunk(COPY_CHUNK_BYTES).map_err(io::Error::other)? {
             writer.write(&chunk).map_err(io::Error::other)?;
         }

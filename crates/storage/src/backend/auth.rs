@@ -178,7 +178,7 @@ mod tests {
         let mut reader = source.snapshot().unwrap();
         let chunks = chunks(&mut reader, 4 << 10);
         assert!(chunks.len() > 20 && chunks.iter().all(|chunk| chunk.len() < 8 << 10));
-        let mut writer = target.receive().unwrap();
+        let mut writer = target.receive(store::Options::default()).unwrap();
         chunks.iter().for_each(|chunk| writer.write(chunk).unwrap());
         writer.finish().unwrap();
         target.install(writer).unwrap();
@@ -194,7 +194,7 @@ mod tests {
         let (source, target) = (open(&here), open(&there));
         source.enqueue(batch(1, vec![row(2, 10)]));
         flush(&source);
-        let mut writer = target.receive().unwrap();
+        let mut writer = target.receive(store::Options::default()).unwrap();
         let all = chunks(&mut source.snapshot().unwrap(), 4 << 10);
         all.iter().for_each(|chunk| writer.write(chunk).unwrap());
         writer.finish().unwrap();

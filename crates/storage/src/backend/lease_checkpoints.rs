@@ -130,7 +130,8 @@ mod tests {
     fn through_snapshot(source: &Backend) -> LeaseCheckpoints {
         let place = directory();
         let target = open(&place);
-        let (mut reader, mut writer) = (source.snapshot().unwrap(), target.receive().unwrap());
+        let (mut reader, mut writer) =
+            (source.snapshot().unwrap(), target.receive(store::Options::default()).unwrap());
         while let Some(chunk) = reader.next_chunk(4096).unwrap() {
             writer.write(&chunk).unwrap();
         }

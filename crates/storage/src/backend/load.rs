@@ -12,60 +12,78 @@ use store::{LeaseId, Loader, MemberAttributes, MemberId, Options, Store};
 
 use super::digest::{self, Digests};
 use super::history::damaged;
+use super::indexed::IndexedVersions;
 use super::readers::Generation;
-use super::revisions::Revisions;
 use super::tables::Table;
 use super::{Backend, BackendError, auth, schema, v2};
 
 /// The small tables with a rowid.
 const ROWID_TABLES: [Table; 4] = [Table::LEASE, Table::MEMBER, Table::USER, Table::ROLE];
 
-/// What a load has read.
-struct Loaded {
-    loader: Loader,
-    found: Digests,
-    revisions: Revisions,
-}
-
 impl Backend {
-    /// The store as of the last commit, in one scan in order of revision. Called at start-up and
-    /// after a snapshot was installed, while nothing is enqueued. Blocks.
+    /// The store as of the last commit, in one scan in order of revision. Called at start-up, while nothing is
+    /// enqueued. Blocks.
     ///
     /// # Errors
     /// When the database cannot be read, or a row is damaged or missing.
     pub fn load(&self, options: Options) -> Result<Store, BackendError> {
+        self.complete(IndexedVersions::new(options), read_verified)
+    }
+
+    /// Like [`Self::load`], for a database that was just written from `versions`: reads only the other tables.
+    pub(super) fn load_around(&self, versions: IndexedVersions) -> Result<Store, BackendError> {
+        self.complete(versions, |Generation { path, baseline, .. }, versions| {
+            let connection = schema::open_reader(path)?;
+            let mut read = || {
+                connection.execute_batch("BEGIN")?;
+                let mut found = read_other_tables(&connection, &mut versions.loader)?;
+                *found.of_mut(digest::VERSIONS) = versions.digest;
+                baseline.expected(&connection)?.check_all(&found)
+            };
+            read().map_err(|error| BackendError::sqlite_read("reading", path, &error))
+        })
+    }
+
+    /// Lets `read` add what `versions` lacks, and returns the store.
+    fn complete(
+        &self,
+        mut versions: IndexedVersions,
+        read: impl FnOnce(&Generation, &mut IndexedVersions) -> Result<(), BackendError>,
+    ) -> Result<Store, BackendError> {
         let generation = self.generation();
         let report = self.corruption_report(&generation);
-        let loaded = read_verified(&generation, options).map_err(|error| report.pass(error))?;
+        read(&generation, &mut versions).map_err(|error| report.pass(error))?;
         let mut view = self.0.shared.view.write();
         if view.generation.number == generation.number {
-            view.revisions.adopt(loaded.revisions);
+            view.revisions.adopt(versions.revisions);
             view.awaits_load = false;
         }
         drop(view);
-        Ok(loaded.loader.finish())
+        Ok(versions.loader.finish())
     }
 }
 
-fn read_verified(generation: &Generation, options: Options) -> Result<Loaded, BackendError> {
+fn read_verified(
+    generation: &Generation,
+    versions: &mut IndexedVersions,
+) -> Result<(), BackendError> {
     let Generation { path, baseline, .. } = generation;
     let at = |error| BackendError::sqlite_read("reading", path, &error);
     let connection = schema::open_reader(path)?;
     connection.execute_batch("BEGIN").map_err(at)?;
     if let Some(expected) = baseline.known(&connection).map_err(at)? {
         let rows = expected.of(digest::VERSIONS).rows();
-        let loaded = read_all(connection, options, Some(rows)).map_err(at)?;
-        expected.check_all(&loaded.found).map_err(at)?;
-        return Ok(loaded);
+        let found = read_all(connection, versions, Some(rows)).map_err(at)?;
+        return expected.check_all(&found).map_err(at);
     }
     // An earlier release wrote last. Its rows become the baseline, unless the pages show that some are hidden.
-    let loaded = thread::scope(|scope| {
+    let found = thread::scope(|scope| {
         let checking = scope.spawn(|| check_pages(path));
-        let loaded = read_all(connection, options, None).map_err(at)?;
-        checking.join().expect("the checking thread does not panic").map(|()| loaded)
+        let found = read_all(connection, versions, None).map_err(at)?;
+        checking.join().expect("the checking thread does not panic").map(|()| found)
     })?;
-    baseline.set(loaded.found.clone());
-    Ok(loaded)
+    baseline.set(found);
+    Ok(())
 }
 
 fn check_pages(path: &Path) -> Result<(), BackendError> {
@@ -73,12 +91,23 @@ fn check_pages(path: &Path) -> Result<(), BackendError> {
         .map_err(|error| BackendError::sqlite_read("checking", path, &error))
 }
 
-fn read_all(reader: Connection, options: Options, rows: Option<u64>) -> rusqlite::Result<Loaded> {
-    let connection = &reader;
-    let (mut loader, mut found) = (Store::loader(options), Digests::default());
+fn read_all(
+    reader: Connection,
+    versions: &mut IndexedVersions,
+    rows_expected: Option<u64>,
+) -> rusqlite::Result<Digests> {
+    let mut found = read_other_tables(&reader, &mut versions.loader)?;
+    versions::load(reader, versions, rows_expected)?;
+    *found.of_mut(digest::VERSIONS) = versions.digest;
+    Ok(found)
+}
+
+/// Loads everything but the versions of keys, and returns the digests of what it read.
+fn read_other_tables(connection: &Connection, loader: &mut Loader) -> rusqlite::Result<Digests> {
+    let mut found = Digests::default();
     ROWID_TABLES.into_iter().try_for_each(|table| digest::check_structure(connection, table))?;
     Table::META.each(connection, &mut found, |_| Ok(()))?;
-    load_meta(connection, &mut loader)?;
+    load_meta(connection, loader)?;
     Table::LEASE.each(connection, &mut found, |lease| {
         loader.lease(LeaseId(lease.get(0)?), lease.get(1)?);
         Ok(())
@@ -89,11 +118,10 @@ fn read_all(reader: Connection, options: Options, rows: Option<u64>) -> rusqlite
         loader.alarm(AlarmMember { member_id, alarm: alarm.get(1)? });
         Ok(())
     })?;
-    load_members(connection, &mut loader, &mut found)?;
-    auth::load(connection, &mut loader, &mut found)?;
-    v2::load(connection, &mut loader, &mut found)?;
-    let revisions = versions::load(reader, &mut loader, found.of_mut(digest::VERSIONS), rows)?;
-    Ok(Loaded { loader, found, revisions })
+    load_members(connection, loader, &mut found)?;
+    auth::load(connection, loader, &mut found)?;
+    v2::load(connection, loader, &mut found)?;
+    Ok(found)
 }
 
 pub(super) fn load_meta(connection: &Connection, loader: &mut Loader) -> rusqlite::Result<()> {

@@ -9,6 +9,7 @@ mod error;
 pub(crate) mod files;
 pub(crate) mod history;
 pub(crate) mod holds;
+pub(crate) mod indexed;
 pub(crate) mod lease_checkpoints;
 mod load;
 mod migration;
@@ -359,26 +360,27 @@ impl Backend {
         SnapshotReader::open(&generation, None, self.corruption_report(&generation))
     }
 
-    /// Starts receiving a snapshot into a new database next to the active one.
+    /// Starts receiving a snapshot into a new database next to the active one, and into a new store with `options`.
     ///
     /// # Errors
     /// When the file cannot be made.
-    pub fn receive(&self) -> Result<SnapshotWriter, BackendError> {
+    pub fn receive(&self, options: store::Options) -> Result<SnapshotWriter, BackendError> {
         let number = self.next_number();
-        SnapshotWriter::create(files::incoming_path(self.directory(), number))
+        SnapshotWriter::create(files::incoming_path(self.directory(), number), options)
     }
 
-    /// Makes a finished snapshot the active database. All later reads see its content, and batches enqueued earlier
-    /// are discarded. A crash leaves either the old database or the new one. Blocks.
+    /// Makes a finished snapshot the active database and returns its store. All later reads see its content, and
+    /// batches enqueued earlier are discarded. A crash leaves either the old database or the new one. Blocks.
     ///
     /// # Errors
     /// When the snapshot was not finished; any other error is fatal.
-    pub fn install(&self, snapshot: SnapshotWriter) -> Result<(), BackendError> {
-        let received = snapshot.into_received()?;
+    pub fn install(&self, snapshot: SnapshotWriter) -> Result<store::Store, BackendError> {
+        let (received, versions) = snapshot.into_received()?;
         let (sender, receiver) = thread::oneshot();
         let done = Box::new(move |outcome| sender.send(outcome));
         self.0.shared.queue.order(WriterRequest::Install(Box::new(received), done));
-        receiver.wait().unwrap_or(Err(BackendError::Closed))
+        receiver.wait().unwrap_or(Err(BackendError::Closed))?;
+        self.load_around(versions)
     }
 
     /// The state of the writer. The disk also counts as full if the queued batches would fill it.

@@ -353,7 +353,7 @@ fn open_snapshot_does_not_block_shrink_and_stays_intact() {
     assert!(std::fs::metadata(wal).unwrap().len() > 0, "the snapshot blocked all shrinking");
 
     let copy = open(&elsewhere);
-    let mut incoming = copy.receive().unwrap();
+    let mut incoming = copy.receive(store::Options::default()).unwrap();
     while let Some(chunk) = snapshot.next_chunk(1 << 20).unwrap() {
         incoming.write(&chunk).unwrap();
     }

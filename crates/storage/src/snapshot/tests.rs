@@ -1,10 +1,12 @@
 //! Tests of snapshots.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
-use store::{Change, LeaseId};
+use store::{Change, LeaseId, SharedStore};
 use tempfile::TempDir;
 
-use super::SnapshotReader;
+use super::{SnapshotReader, format};
 use crate::backend::tests::{batch, flush, row, scan};
 use crate::{Backend, BackendError, BackendOptions, LogPosition};
 
@@ -40,25 +42,26 @@ fn a_snapshot_carries_everything_to_another_member() {
     let source = filled(&here, 1_000);
     let target = open(&there);
     target.enqueue(batch(3, vec![row(1, 1), row(2_000, 1)]));
-    let mut writer = target.receive().unwrap();
+    let mut writer = target.receive(store::Options::default()).unwrap();
     let mut reader = source.snapshot().unwrap();
     for chunk in chunks(&mut reader) {
         writer.write(&chunk).unwrap();
     }
     writer.finish().unwrap();
     assert_eq!(writer.position(), Some(LogPosition::new(1, 50)));
-    target.install(writer).unwrap();
+    let installed = target.install(writer).unwrap();
 
-    let check = |backend: &Backend| {
-        assert_eq!(backend.durable(), Some(LogPosition::new(1, 50)));
-        assert_eq!(backend.membership(), Some(Bytes::from_static(b"members")));
-        assert_eq!(scan(backend, 1, i64::MAX), (1..=1_000).collect::<Vec<_>>());
-        let store = backend.load(store::Options::default()).unwrap();
+    assert_eq!(target.durable(), Some(LogPosition::new(1, 50)));
+    assert_eq!(target.membership(), Some(Bytes::from_static(b"members")));
+    assert_eq!(scan(&target, 1, i64::MAX), (1..=1_000).collect::<Vec<_>>());
+    let mut hashes = Vec::new();
+    for store in [installed, target.load(store::Options::default()).unwrap()] {
         assert_eq!(store.leases().len(), 899);
         assert_eq!((store.cluster_version(), store.current_revision()), (Some("3.7.0"), 1_000));
         assert_eq!(store.downgrade_target(), Some("3.6.0"));
-    };
-    check(&target);
+        hashes.push(SharedStore::new(store, Arc::new(target.clone())).hash_kv(0).unwrap());
+    }
+    assert_eq!(hashes[0], hashes[1]);
     target.enqueue(batch(51, vec![row(1_001, 5)]));
     assert_eq!(flush(&target), Some(LogPosition::new(1, 51)));
     target.close();
@@ -94,7 +97,7 @@ fn a_damaged_missing_or_repeated_chunk_is_refused_and_can_be_sent_again() {
     let (here, there) = (directory(), directory());
     let all = chunks(&mut filled(&here, 300).snapshot().unwrap());
     let target = open(&there);
-    let mut writer = target.receive().unwrap();
+    let mut writer = target.receive(store::Options::default()).unwrap();
     writer.write(&all[0]).unwrap();
     for byte in 0..all[1].len() {
         let mut bad = all[1].to_vec();
@@ -116,7 +119,7 @@ fn an_incomplete_snapshot_is_not_installed_and_leaves_nothing_behind() {
     let (here, there) = (directory(), directory());
     let all = chunks(&mut filled(&here, 300).snapshot().unwrap());
     let target = open(&there);
-    let mut writer = target.receive().unwrap();
+    let mut writer = target.receive(store::Options::default()).unwrap();
     for chunk in &all[..all.len() - 1] {
         writer.write(chunk).unwrap();
     }
@@ -129,6 +132,20 @@ fn an_incomplete_snapshot_is_not_installed_and_leaves_nothing_behind() {
     assert_eq!(incoming.count(), 0);
 }
 
+#[test]
+fn a_repeated_row_is_refused_before_the_installation() {
+    let (here, there) = (directory(), directory());
+    let mut all = chunks(&mut filled(&here, 300).snapshot().unwrap());
+    all.pop();
+    let target = open(&there);
+    let mut writer = target.receive(store::Options::default()).unwrap();
+    all.iter().for_each(|chunk| writer.write(chunk).unwrap());
+    let mut rows = all.pop().unwrap().to_vec();
+    format::finish_chunk(&mut rows, writer.next_number());
+    let error = writer.write(&rows).unwrap_err();
+    assert!(error.to_string().contains("out of order"), "{error}");
+}
+
 /// The files that a crash between the steps of an installation leaves.
 #[test]
 fn installation_interrupted_at_any_step_leaves_the_old_or_the_new_database() {
@@ -137,7 +154,7 @@ fn installation_interrupted_at_any_step_leaves_the_old_or_the_new_database() {
     let target = open(&there);
     target.enqueue(batch(3, vec![row(1, 1)]));
     flush(&target);
-    let mut writer = target.receive().unwrap();
+    let mut writer = target.receive(store::Options::default()).unwrap();
     let incoming = there.path().join("incoming-00000001.db");
     let old = |path: &TempDir| assert_eq!(scan(&open(path), 1, i64::MAX).len(), 1);
     for chunk in &all {

@@ -1,10 +1,11 @@
-//! Receiving a snapshot: chunks into a new database file.
+//! Receiving a snapshot: chunks into a new database file. Versions are indexed as they arrive, so that the
+//! installation need not read them back.
 
 use std::path::PathBuf;
 
 use bytes::{Buf, Bytes};
 use store::v2::Event;
-use store::{RecordView, Revision};
+use store::{Options, Revision};
 
 use super::format::{
     Header, RECORD_ALARM, RECORD_AUTH, RECORD_DOWNGRADE, RECORD_HEADER, RECORD_LEASE,
@@ -13,6 +14,7 @@ use super::format::{
 };
 use super::v2_node;
 use crate::backend::history::row_kind;
+use crate::backend::indexed::IndexedVersions;
 use crate::backend::tables::Tables;
 use crate::backend::transaction::{insert_alarm, insert_lease, insert_member};
 use crate::backend::write_behind::WriteBehind;
@@ -25,13 +27,13 @@ pub struct SnapshotWriter {
     /// `None` once the snapshot is finished.
     connection: Option<Tables>,
     writing_back: WriteBehind,
+    /// `None` once the file belongs to the installation.
+    indexed: Option<IndexedVersions>,
     header: Option<Header>,
     next_number: u64,
     records: u64,
     checksum: u32,
     trailer_seen: bool,
-    /// The file belongs to the installation now.
-    handed_over: bool,
 }
 
 /// A complete database, closed and synced, that is ready to be activated.
@@ -42,7 +44,7 @@ pub(crate) struct Received {
 }
 
 impl SnapshotWriter {
-    pub(crate) fn create(path: PathBuf) -> Result<Self, BackendError> {
+    pub(crate) fn create(path: PathBuf, options: Options) -> Result<Self, BackendError> {
         let connection = schema::create(&path)
             .and_then(|connection| connection.begin().map(|()| connection))
             .map_err(|error| BackendError::sqlite("making", &path, &error))?;
@@ -50,12 +52,12 @@ impl SnapshotWriter {
             path,
             connection: Some(connection),
             writing_back: WriteBehind::default(),
+            indexed: Some(IndexedVersions::new(options)),
             header: None,
             next_number: 0,
             records: 0,
             checksum: 0,
             trailer_seen: false,
-            handed_over: false,
         })
     }
 
@@ -109,6 +111,10 @@ impl SnapshotWriter {
         run(connection).map_err(|error| BackendError::sqlite("writing", &self.path, &error))
     }
 
+    fn indexed(&mut self) -> &mut IndexedVersions {
+        self.indexed.as_mut().expect("only `into_received` takes the versions")
+    }
+
     /// Stores a record. A version is only added to `versions`, because inserting many at once is faster.
     fn take<'a>(
         &mut self,
@@ -157,7 +163,8 @@ impl SnapshotWriter {
                 }
                 let kind = row_kind(payload.get_u8().into());
                 let kind = kind.map_err(|_| damaged("a row has an unknown kind"))?;
-                RecordView::parse(payload).map_err(|error| damaged(error.to_string()))?;
+                let added = self.indexed().add(revision, kind, &payload.into());
+                added.map_err(|_| damaged(format!("row {revision} is invalid or out of order")))?;
                 versions.push(BulkRow { revision, kind, record: payload });
                 Ok(())
             }
@@ -202,8 +209,9 @@ impl SnapshotWriter {
         Ok(())
     }
 
-    fn take_meta(&self, mut payload: &[u8]) -> Result<(), BackendError> {
+    fn take_meta(&mut self, mut payload: &[u8]) -> Result<(), BackendError> {
         let (compacted, current) = (payload.get_i64_le(), payload.get_i64_le());
+        self.indexed().compacted = compacted;
         let version = std::str::from_utf8(payload)
             .map_err(|_| damaged("the cluster version is not valid UTF-8"))?;
         self.run(|connection| {
@@ -273,23 +281,17 @@ impl SnapshotWriter {
             .map_err(|error| BackendError::io("syncing", &self.path, error))
     }
 
-    pub(crate) fn into_received(mut self) -> Result<Received, BackendError> {
-        if self.connection.is_some() {
-            return Err(damaged("the transfer is incomplete"));
-        }
-        self.handed_over = true;
-        let header = self.header.take().unwrap_or_default();
-        Ok(Received {
-            path: self.path.clone(),
-            position: header.position,
-            membership: header.membership,
-        })
+    pub(crate) fn into_received(mut self) -> Result<(Received, IndexedVersions), BackendError> {
+        let indexed = self.indexed.take_if(|_| self.connection.is_none());
+        let indexed = indexed.ok_or_else(|| damaged("the transfer is incomplete"))?;
+        let Header { position, membership } = self.header.take().unwrap_or_default();
+        Ok((Received { path: self.path.clone(), position, membership }, indexed))
     }
 }
 
 impl Drop for SnapshotWriter {
     fn drop(&mut self) {
-        if !self.handed_over {
+        if self.indexed.is_some() {
             self.connection = None;
             // If this removal fails, the file is removed the next time the database is opened.
             let _ = std::fs::remove_file(&self.path);

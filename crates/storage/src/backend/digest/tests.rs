@@ -179,10 +179,9 @@ fn rows_that_are_written_twice_or_out_of_order_count_once() {
 fn a_snapshot_carries_the_extreme_lease_ids() {
     let (here, there) = (written(), directory());
     let target = open(&there);
-    let mut writer = target.receive().unwrap();
+    let mut writer = target.receive(Options::default()).unwrap();
     sample::snapshot(&open(&here)).unwrap().iter().for_each(|chunk| writer.write(chunk).unwrap());
     writer.finish().unwrap();
-    target.install(writer).unwrap();
-    let store = target.load(Options::default()).unwrap();
+    let store = target.install(writer).unwrap();
     assert!([i64::MIN, i64::MAX].into_iter().all(|id| store.lease(LeaseId(id)).is_some()));
 }

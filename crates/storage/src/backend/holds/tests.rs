@@ -37,7 +37,7 @@ fn wal_bytes_after_writes(backend: &Backend) -> u64 {
 fn wal_does_not_grow_during_a_snapshot_that_holds_its_rows() {
     let ((_here, source), (_there, target)) = (filled(), open());
     let mut reader = source.snapshot_holding(source.hold_rows()).unwrap();
-    let mut writer = target.receive().unwrap();
+    let mut writer = target.receive(store::Options::default()).unwrap();
     writer.write(&reader.next_chunk(64 << 10).unwrap().unwrap()).unwrap();
     let wal_bytes = wal_bytes_after_writes(&source);
     assert!(wal_bytes < 6 << 20, "{wal_bytes} bytes");

@@ -14,12 +14,11 @@ use std::{mem, thread};
 
 use host::Instant;
 use rusqlite::Connection;
-use store::{Loader, Revision, RowKind};
+use store::{Revision, RowKind};
 
 use crate::backend::checksum::UncheckedVersion;
-use crate::backend::digest::Digest;
-use crate::backend::history::{in_order, no_record, row_kind};
-use crate::backend::revisions::Revisions;
+use crate::backend::history::row_kind;
+use crate::backend::indexed::IndexedVersions;
 use crate::backend::{rows, schema};
 
 /// Bytes of records that go from the reading thread to the indexing one together.
@@ -72,16 +71,13 @@ impl ReadRows {
     }
 }
 
-/// Passes all rows to `loader` and adds them to `found`. Returns the revisions at or after the compacted revision.
-/// `rows_expected` is for the progress in the log.
+/// Adds all rows to `versions`. `rows_expected` is for the progress in the log.
 pub(super) fn load(
     connection: Connection,
-    loader: &mut Loader,
-    found: &mut Digest,
+    versions: &mut IndexedVersions,
     rows_expected: Option<u64>,
-) -> rusqlite::Result<Revisions> {
-    let compacted = schema::meta(&connection, schema::META_COMPACTED)?.unwrap_or(0);
-    let (mut revisions, mut last) = (Revisions::default(), Revision::default());
+) -> rusqlite::Result<()> {
+    versions.compacted = schema::meta(&connection, schema::META_COMPACTED)?.unwrap_or(0);
     let (sender, batches) = mpsc::sync_channel(BATCHES_MAX);
     thread::scope(|scope| {
         let reading = scope.spawn(move || read(&connection, &sender));
@@ -89,20 +85,15 @@ pub(super) fn load(
         for batch in batches {
             if logged.elapsed() >= PROGRESS_PERIOD {
                 logged = Instant::now();
-                let rows = found.rows();
+                let rows = versions.digest.rows();
                 let percent = rows_expected.and_then(|all| (rows * 100).checked_div(all));
                 tracing::info!(rows, rows_expected, percent, "still loading the database");
             }
             for (revision, kind, record) in batch.checked()? {
-                last = in_order(last, revision)?;
-                found.add_version(revision);
-                if revision.main >= compacted {
-                    revisions.push(revision);
-                }
-                loader.row(revision, kind, &record).map_err(no_record)?;
+                versions.add(revision, kind, &record)?;
             }
         }
-        reading.join().expect("the reading thread does not panic").map(|()| revisions)
+        reading.join().expect("the reading thread does not panic")
     })
 }
 

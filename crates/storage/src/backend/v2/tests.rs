@@ -95,7 +95,7 @@ fn sent(from: &Backend, to: &Backend) {
     while let Some(chunk) = reader.next_chunk(4 << 10).unwrap() {
         chunks.push(chunk);
     }
-    let mut writer = to.receive().unwrap();
+    let mut writer = to.receive(store::Options::default()).unwrap();
     chunks.iter().for_each(|chunk| writer.write(chunk).unwrap());
     writer.finish().unwrap();
     to.install(writer).unwrap();

@@ -1,0 +1,48 @@
+//! A store under construction, fed with versions from the database or from a snapshot.
+
+use std::sync::Arc;
+
+use store::{Loader, Options, Revision, RowKind, Store};
+
+use super::digest::Digest;
+use super::history::{in_order, no_record};
+use super::revisions::Revisions;
+
+/// The versions that have been indexed so far.
+pub(crate) struct IndexedVersions {
+    pub(super) loader: Loader,
+    pub(super) digest: Digest,
+    /// The revisions at or after `compacted`.
+    pub(super) revisions: Revisions,
+    /// The compacted revision. Set it before the first version.
+    pub compacted: i64,
+    last: Revision,
+}
+
+impl IndexedVersions {
+    pub fn new(options: Options) -> Self {
+        Self {
+            loader: Store::loader(options),
+            digest: Digest::default(),
+            revisions: Revisions::default(),
+            compacted: 0,
+            last: Revision::default(),
+        }
+    }
+
+    /// Adds the next version. Fails if it is out of order or its record is invalid.
+    pub fn add(
+        &mut self,
+        revision: Revision,
+        kind: RowKind,
+        record: &Arc<[u8]>,
+    ) -> rusqlite::Result<()> {
+        self.last = in_order(self.last, revision)?;
+        self.loader.row(revision, kind, record).map_err(no_record)?;
+        self.digest.add_version(revision);
+        if revision.main >= self.compacted {
+            self.revisions.push(revision);
+        }
+        Ok(())
+    }
+}
