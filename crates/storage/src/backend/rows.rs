@@ -1,9 +1,9 @@
 //! Versions of keys as rows, and how long records share pages.
 //!
-//! SQLite keeps about 1000 bytes of a row in a table page and moves the rest to the row's own overflow pages. For
-//! records of 1 to 3 KB the last of those is mostly empty. The end of such a record is therefore stored in the
-//! table `tail`, where two or more share a page. A larger page size would only move the waste to longer records,
-//! and make every commit write more.
+//! `version` is keyed by revision, so SQLite stores its rows in the inner pages too, and a search reads every row that
+//! it compares, including the row's overflow pages. No row of `version` therefore holds more than fits its page. The
+//! rest of a record is in the table `tail`, whose inner pages hold only IDs. The split also decides how well records
+//! share pages. A larger page size would only move the waste to longer records, and make every commit write more.
 //!
 //! The view `rev` joins the two parts. It used to be a table with whole records, and a release that expects that
 //! table can read and write the view.
@@ -22,14 +22,14 @@ use super::tables::Tables;
 use super::transaction::kind_number;
 use super::{checksum, digest};
 
-/// Bytes of a record that stay in its row. Together with the integer columns they need no overflow page.
+/// The most bytes of a record that stay in its row. Together with the integer columns they need no overflow page.
 const HEAD_BYTES: usize = 976;
 /// Bytes of a row that one overflow page takes.
 const OVERFLOW_BYTES: usize = 4092;
-/// A longer remainder fills an overflow page well enough, so it is not moved to `tail`.
-const TAIL_BYTES_MAX: usize = 2000;
-/// Longer records are not split, because they waste little in their last page.
-const CUT_BYTES_MAX: usize = 2 * OVERFLOW_BYTES;
+/// Two rows of `tail` share a page if they leave at most this many bytes beside their overflow pages.
+const SHARING_BYTES_MAX: usize = 2000;
+/// Longer records waste little in their last page, however they are split.
+const SPLIT_BYTES_MAX: usize = 2 * OVERFLOW_BYTES;
 
 /// Rows per multi-row insert statement.
 const ROWS_PER_INSERT: usize = 32;
@@ -97,13 +97,13 @@ impl<'a> Tails<'a> {
     }
 }
 
-/// How much of the end of a record goes to `tail`.
+/// How much of the end of a record goes to `tail`: all of a long record, because short rows make `version` shallow,
+/// unless a split lets the tails share pages.
 fn tail_bytes(record_bytes: usize) -> usize {
-    if !(HEAD_BYTES..=CUT_BYTES_MAX).contains(&record_bytes) {
-        return 0;
-    }
-    let rest = (record_bytes - HEAD_BYTES) % OVERFLOW_BYTES;
-    if rest <= TAIL_BYTES_MAX { rest } else { 0 }
+    let beyond_head = record_bytes.saturating_sub(HEAD_BYTES);
+    let shares_pages =
+        record_bytes <= SPLIT_BYTES_MAX && beyond_head % OVERFLOW_BYTES <= SHARING_BYTES_MAX;
+    if shares_pages { beyond_head } else { record_bytes }
 }
 
 /// Writes a row. An existing row with the same revision is the same one, written before an interruption.

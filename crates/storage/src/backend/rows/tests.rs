@@ -43,6 +43,19 @@ fn records_of_every_size_share_pages() {
     }
 }
 
+/// Regression test: with 10 GB of 4 KiB values, finding one row read 27 pages from the disk.
+#[test]
+fn rows_of_version_have_no_overflow_pages() {
+    let connection = schema::create(Path::new(":memory:")).unwrap();
+    for (main, value_bytes) in (1..).zip((0..13_000).step_by(37).chain([1 << 20])) {
+        let revision = Revision::new(i64::MAX / 4 + main, 1 << 20);
+        insert(&connection, revision, schema::KIND_PUT, &record(main, value_bytes)).unwrap();
+    }
+    let number = |sql| connection.query_row(sql, [], |row| row.get::<_, i64>(0)).unwrap();
+    assert_eq!(number("SELECT max(length(record)) FROM version"), HEAD_BYTES as i64);
+    assert!(number("SELECT max(length(record)) FROM rev") > 1 << 20);
+}
+
 /// The statement with which the previous release wrote a row.
 const INSERT_BEFORE: &str =
     "INSERT OR REPLACE INTO rev(main, sub, kind, record) VALUES(?1, ?2, ?3, ?4)";
@@ -160,9 +173,14 @@ fn kill_during_repacking_loses_no_rows_and_repacking_resumes() {
 /// Rolling back an upgrade must not lose the member's data.
 #[test]
 fn previous_release_can_read_and_write_this_database() {
+    // Split, wholly in `tail`, and split with overflow pages.
+    [1_500, 4_096, 6_000].into_iter().for_each(roll_back_and_upgrade_again);
+}
+
+fn roll_back_and_upgrade_again(value_bytes: usize) {
     let temporary = directory();
     let backend = open(&temporary);
-    backend.enqueue(batch(1, (1..=50).map(|main| row(main, 1_500)).collect()));
+    backend.enqueue(batch(1, (1..=50).map(|main| row(main, value_bytes)).collect()));
     backend.close();
     let path = files::state_path(temporary.path(), 1);
     let connection = Connection::open_with_flags(&path, OpenFlags::default()).unwrap();
@@ -170,12 +188,12 @@ fn previous_release_can_read_and_write_this_database() {
         let sql = "SELECT main, sub, kind, record FROM rev WHERE main = ?1 AND sub = ?2";
         connection.query_row(sql, [main, 0], |row| Ok((row.get(2)?, row.get(3)?))).unwrap()
     };
-    assert_eq!(read(7), (schema::KIND_PUT, record(7, 1_500)));
+    assert_eq!(read(7), (schema::KIND_PUT, record(7, value_bytes)));
     for main in 41..=60 {
-        let values = params![main, 0, schema::KIND_PUT, record(main, 1_500)];
+        let values = params![main, 0, schema::KIND_PUT, record(main, value_bytes)];
         connection.execute(INSERT_BEFORE, values).unwrap();
     }
-    assert_eq!(read(41), (schema::KIND_PUT, record(41, 1_500)));
+    assert_eq!(read(41), (schema::KIND_PUT, record(41, value_bytes)));
     connection.execute("DELETE FROM rev WHERE main = ?1 AND sub = ?2", [1, 0]).unwrap();
     let position = "INSERT OR REPLACE INTO meta(name, value) VALUES('position', ?1)";
     connection.execute(position, [crate::LogPosition::new(1, 2).to_bytes()]).unwrap();
@@ -186,9 +204,9 @@ fn previous_release_can_read_and_write_this_database() {
 
     let backend = open(&temporary);
     backend.load(Default::default()).unwrap();
-    assert_whole(&backend, 2..=60, 1_500);
+    assert_whole(&backend, 2..=60, value_bytes);
     shrink(&backend);
-    assert_whole(&backend, 2..=60, 1_500);
+    assert_whole(&backend, 2..=60, value_bytes);
     backend.load(Default::default()).unwrap();
     let count = |connection: &Connection| {
         connection.query_row("SELECT count(*) FROM tail", [], |row| row.get::<_, i64>(0))
