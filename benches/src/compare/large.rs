@@ -10,8 +10,7 @@ use crate::compare::footprint::MB;
 use crate::compare::options::Bench;
 use crate::compare::outcome::{Measures, Outcome};
 use crate::compare::rounds::load_keys;
-use crate::compare::stalls::settle;
-use crate::compare::{cases, client, database_file};
+use crate::compare::{cases, client, database_file, disk_alone};
 use crate::load::{self, Case, Workload};
 
 /// The size of every value.
@@ -27,6 +26,17 @@ const COMPACTED_ROWS: i64 = 22_000;
 
 /// The puts go on this long after a step, because followers and the database finish it later.
 const AFTERMATH: Duration = Duration::from_secs(5);
+
+/// The names of a step's longest put, and of the longest sync that the benchmark itself saw in the same window.
+type StepMeasures = [&'static str; 2];
+
+const QUIET_MEASURES: StepMeasures = ["longest put, quiet, ms", "longest bare sync, quiet, ms"];
+const COMPACTION_MEASURES: StepMeasures =
+    ["longest put during the compaction, ms", "longest bare sync during the compaction, ms"];
+const COPY_MEASURES: StepMeasures =
+    ["longest put during a plain copy, ms", "longest bare sync during a plain copy, ms"];
+const REPLACEMENT_MEASURES: StepMeasures =
+    ["longest put during the replacement, ms", "longest bare sync during the replacement, ms"];
 
 /// Loads each server once, and runs the steps once per repeat.
 ///
@@ -67,12 +77,11 @@ impl Steps<'_> {
     fn compact(&mut self, revision: i64) -> Result<()> {
         let endpoints = self.cluster.endpoints()?;
         let leader = &endpoints[0];
-        settle();
-        self.beside(&endpoints, "longest put, quiet, ms", |_| {
+        self.beside(&endpoints, QUIET_MEASURES, |_| {
             thread::sleep(QUIET.saturating_sub(AFTERMATH));
             Ok(())
         })?;
-        let took = self.beside(&endpoints, "longest put during the compaction, ms", |_| {
+        let took = self.beside(&endpoints, COMPACTION_MEASURES, |_| {
             let (revision, started) = (revision.min(client::revision(leader)?), Instant::now());
             client::compact(leader, revision, true).map(|()| started.elapsed())
         })?;
@@ -85,20 +94,16 @@ impl Steps<'_> {
         let follower = endpoints.split_off(2).remove(0);
         let database = database_file::find(&self.cluster.directory(&endpoints[0])?)?;
         self.cluster.destroy(&follower)?;
-        settle();
         let copy = self.bench.directory.path().join("copy");
-        let copy_s = self.beside(&endpoints, "longest put during a plain copy, ms", |_| {
-            database_file::copy(&database, &copy)
-        })?;
+        let copy_s =
+            self.beside(&endpoints, COPY_MEASURES, |_| database_file::copy(&database, &copy))?;
         fs::remove_file(copy)?;
-        settle();
-        let (took, wal_bytes) =
-            self.beside(&endpoints, "longest put during the replacement, ms", |cluster| {
-                cluster.readmit(&follower, &endpoints[0])?;
-                let (took, wal_bytes) =
-                    database_file::largest_wal_during(&database, || cluster.start_members());
-                Ok((took?, wal_bytes))
-            })?;
+        let (took, wal_bytes) = self.beside(&endpoints, REPLACEMENT_MEASURES, |cluster| {
+            cluster.readmit(&follower, &endpoints[0])?;
+            let (took, wal_bytes) =
+                database_file::largest_wal_during(&database, || cluster.start_members());
+            Ok((took?, wal_bytes))
+        })?;
         self.note("plain copy of the database, s", copy_s);
         self.note("replacement, s", took.as_secs_f64());
         self.note("replacement by plain copy", took.as_secs_f64() / copy_s);
@@ -110,18 +115,23 @@ impl Steps<'_> {
         Ok(())
     }
 
-    /// Runs `work` under puts, and notes the longest put as `measure`.
+    /// Runs `work` under puts, and notes the longest put and the longest bare sync.
     fn beside<T>(
         &mut self,
         endpoints: &[String],
-        measure: &'static str,
+        [put_measure, sync_measure]: StepMeasures,
         work: impl FnOnce(&mut Cluster) -> Result<T>,
     ) -> Result<T> {
         let mut puts = cases::on_keys_of(&self.loaded, Case::Put, endpoints.to_vec());
         puts.rate = Some(PUTS_PER_S);
         let work = || work(&mut self.cluster).inspect(|_| thread::sleep(AFTERMATH));
-        let (report, outcome) = load::run_during(&puts, work)?;
-        self.note(measure, report.max_us / 1e3);
+        let directory = self.bench.directory.path();
+        disk_alone::wait_until_calm(directory)?;
+        let (run, longest_sync) =
+            disk_alone::longest_sync_during(directory, || load::run_during(&puts, work))?;
+        let (report, outcome) = run?;
+        self.note(put_measure, report.max_us / 1e3);
+        self.note(sync_measure, longest_sync.as_secs_f64() * 1e3);
         if report.errors_total() > 0 {
             self.note("failed puts in a step that had any", report.errors_total() as f64);
         }

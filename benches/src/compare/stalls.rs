@@ -74,7 +74,7 @@ pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<()> {
 }
 
 /// Waits until the disk has finished earlier work.
-pub fn settle() {
+fn settle() {
     rustix::fs::sync();
     thread::sleep(SETTLE);
 }
