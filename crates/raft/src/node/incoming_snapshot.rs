@@ -2,19 +2,23 @@
 
 use std::io;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use host::task::blocking;
 use storage::SnapshotWriter;
 use store::MemberId;
+use tokio::sync::watch;
 
 use crate::consensus::Shared;
 use crate::log::to_position;
 use crate::model::types::{LogId, SnapshotMeta, Vote};
-use crate::peer::LaterTransfers;
 use crate::peer::message as wire;
 use crate::peer::transfer::Transfer;
 use crate::state_machine::{Snapshot, SnapshotData};
+
+/// The longest wait for the next chunk. A sender that loses power does not close its connection.
+const SILENCE_MAX: Duration = Duration::from_secs(120);
 
 /// A snapshot being received. It holds a second database and a second store.
 pub(super) struct IncomingSnapshot {
@@ -23,7 +27,8 @@ pub(super) struct IncomingSnapshot {
     meta: SnapshotMeta,
     writer: SnapshotWriter,
     transfer: Transfer,
-    pub later: LaterTransfers,
+    /// Changes when a later transfer begins.
+    later: watch::Receiver<u64>,
 }
 
 impl IncomingSnapshot {
@@ -32,11 +37,21 @@ impl IncomingSnapshot {
         let (vote, meta, bytes_expected) =
             wire::take_snapshot_begin(&mut payload).map_err(io::Error::other)?;
         let later = shared.gate.begin_transfer(vote.leader_id().term);
+        let later =
+            later.ok_or_else(|| io::Error::other("a newer leader is sending a snapshot"))?;
         let writer = blocking(|| shared.local.machine.receive())?;
         let index = meta.last_log_id.map_or(0, |id| id.index);
         let received = &shared.local.traffic(from).snapshots_received;
         let transfer = received.begin(MemberId(from), index, bytes_expected);
         Ok(Self { shared, vote, meta, writer, transfer, later })
+    }
+
+    /// Returns when the next chunk is no longer worth the memory and disk space that waiting for it takes.
+    pub async fn abandoned(&mut self) -> io::Error {
+        match tokio::time::timeout(SILENCE_MAX, self.later.changed()).await {
+            Ok(_) => io::Error::other("a newer snapshot transfer has begun"),
+            Err(_) => io::Error::new(io::ErrorKind::TimedOut, "the snapshot's sender is silent"),
+        }
     }
 
     /// Stores and indexes the next chunk.

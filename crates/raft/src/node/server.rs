@@ -315,6 +315,15 @@ impl Session {
     }
 
     async fn read_all(mut self, socket: ReadHalf, traffic: &Traffic) -> io::Result<()> {
+        let outcome = self.read_frames(socket, traffic).await;
+        if let Some(unfinished) = self.snapshot.take() {
+            // Freeing its store and its file can take seconds.
+            host::task::blocking(|| drop(unfinished));
+        }
+        outcome
+    }
+
+    async fn read_frames(&mut self, socket: ReadHalf, traffic: &Traffic) -> io::Result<()> {
         let mut socket = BufReader::with_capacity(64 << 10, socket);
         let failed = |_: &io::Error| traffic.receive_failed();
         while let Some(frame) = self.next_frame(&mut socket).await.inspect_err(failed)? {
@@ -449,13 +458,12 @@ impl Session {
         Ok(Bytes::new())
     }
 
-    /// Reads the next frame. Fails if another transfer replaces this connection's: its sender may have vanished without
-    /// closing the connection, and the unfinished snapshot takes memory and disk space.
+    /// Reads the next frame, unless the snapshot transfer on this connection is abandoned first.
     async fn next_frame(&mut self, socket: &mut BufReader<ReadHalf>) -> io::Result<Option<Frame>> {
         let Some(incoming) = &mut self.snapshot else { return frame::read(socket).await };
         tokio::select! {
             biased;
-            () = incoming.later.supersede() => Err(io::Error::other("a newer snapshot transfer has begun")),
+            error = incoming.abandoned() => Err(error),
             frame = frame::read(socket) => frame,
         }
     }

@@ -24,28 +24,20 @@ pub(crate) struct InstallLock {
     appends: Arc<RwLock<()>>,
     /// One installation at a time.
     installing: Arc<Mutex<()>>,
-    /// The sender's term in the transfer that began last.
+    /// The sender's term in the newest transfer. Each transfer in progress holds a receiver.
     newest_term: watch::Sender<u64>,
 }
 
-/// The transfers that begin after a given one.
-pub(crate) struct LaterTransfers {
-    term: u64,
-    newest_term: watch::Receiver<u64>,
-}
-
-impl LaterTransfers {
-    /// Returns when a transfer begins whose sender is not a deposed leader.
-    pub(crate) async fn supersede(&mut self) {
-        while self.newest_term.changed().await.is_ok() && *self.newest_term.borrow() < self.term {}
-    }
-}
-
 impl InstallLock {
-    /// Announces a transfer from the leader of `term` to the transfers in progress.
-    pub(crate) fn begin_transfer(&self, term: u64) -> LaterTransfers {
-        self.newest_term.send_replace(term);
-        LaterTransfers { term, newest_term: self.newest_term.subscribe() }
+    /// Registers a transfer from the leader of `term`. The receiver sees a change when a later transfer replaces this
+    /// one. `None` if a newer leader's transfer is in progress.
+    pub(crate) fn begin_transfer(&self, term: u64) -> Option<watch::Receiver<u64>> {
+        let is_idle = self.newest_term.is_closed();
+        let is_accepted = self.newest_term.send_if_modified(|newest| {
+            *newest = if is_idle { term } else { term.max(*newest) };
+            *newest == term
+        });
+        is_accepted.then(|| self.newest_term.subscribe())
     }
 
     /// Held by an append until raft has answered it.

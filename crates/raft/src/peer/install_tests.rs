@@ -10,7 +10,6 @@ use std::path::Path;
 use std::sync::mpsc;
 
 use bytes::Bytes;
-use futures::FutureExt;
 use openraft::EntryPayload;
 use openraft::async_runtime::watch::WatchReceiver;
 use parking_lot::Mutex;
@@ -257,14 +256,13 @@ async fn snapshot_covered_by_the_log_is_not_installed() {
 }
 
 #[test]
-fn a_transfer_is_superseded_by_the_same_or_a_newer_leader_only() {
-    let is_superseded = |later: &mut LaterTransfers| later.supersede().now_or_never().is_some();
+fn a_transfer_is_replaced_by_the_same_or_a_newer_leader_only() {
     let gate = InstallLock::default();
-    let mut first = gate.begin_transfer(5);
-    assert!(!is_superseded(&mut first));
-    let mut deposed = gate.begin_transfer(4);
-    assert!(!is_superseded(&mut first));
-    let mut retried = gate.begin_transfer(5);
-    assert!(is_superseded(&mut first) && is_superseded(&mut deposed));
-    assert!(!is_superseded(&mut retried));
+    let first = gate.begin_transfer(5).unwrap();
+    assert!(gate.begin_transfer(4).is_none());
+    assert!(!first.has_changed().unwrap());
+    let retried = gate.begin_transfer(5).unwrap();
+    assert!(first.has_changed().unwrap() && !retried.has_changed().unwrap());
+    drop((first, retried));
+    assert!(gate.begin_transfer(4).is_some(), "raft judges the term once nothing is in progress");
 }

@@ -41,7 +41,7 @@ pub(crate) use discover::{
 pub(crate) use discovery_server::DiscoveryServer;
 pub use forks::ForkStatus;
 pub(crate) use frame::{Frame, Kind};
-pub(crate) use install::{InstallLock, LaterTransfers};
+pub(crate) use install::InstallLock;
 pub(crate) use link::{LeaderConnection, Link};
 pub use listener::{PeerListener, ReverseLookup};
 pub(crate) use message::{KNOWS_COMMAND, Method, REACHES, REPORT, TRUSTS_FOR};

@@ -41,7 +41,7 @@ pub struct TransferProgress {
     pub bytes: u64,
     /// The size of the sender's database, which approximates the total. Earlier releases do not send it.
     pub bytes_expected: Option<u64>,
-    /// All bytes have arrived and the receiver is loading them.
+    /// All bytes have arrived and the receiver is switching to them.
     pub is_installing: bool,
 }
 

@@ -1,7 +1,7 @@
 //! Versions of keys as rows, and how long records share pages.
 //!
 //! `version` is keyed by revision, so SQLite stores its rows in the inner pages too, and a search reads every row that
-//! it compares, including the row's overflow pages. No row of `version` therefore holds more than fits its page. The
+//! it compares, including the row's overflow pages. A new row therefore holds no more than fits its page. The
 //! rest of a record is in the table `tail`, whose inner pages hold only IDs. The split also decides how well records
 //! share pages. A larger page size would only move the waste to longer records, and make every commit write more.
 //!
@@ -45,7 +45,7 @@ pub(super) const VERSIONS: &str = "
     ) WITHOUT ROWID;
 ";
 
-/// The lowest two bits of `kind` hold the row's kind. The higher bits hold the ID of the `tail` row with the end of
+/// The lowest two bits of `kind` hold the row's kind. The higher bits hold the ID of the `tail` row with the rest of
 /// the record, if there is one.
 pub(super) const TAILS: &str = "
     CREATE TABLE tail(id INTEGER PRIMARY KEY, bytes BLOB NOT NULL);

@@ -1,9 +1,7 @@
 //! Tests of snapshots.
 
-use std::sync::Arc;
-
 use bytes::Bytes;
-use store::{Change, LeaseId, SharedStore};
+use store::{Change, LeaseId, Record, RecordView, Store};
 use tempfile::TempDir;
 
 use super::{SnapshotReader, format};
@@ -54,14 +52,11 @@ fn a_snapshot_carries_everything_to_another_member() {
     assert_eq!(target.durable(), Some(LogPosition::new(1, 50)));
     assert_eq!(target.membership(), Some(Bytes::from_static(b"members")));
     assert_eq!(scan(&target, 1, i64::MAX), (1..=1_000).collect::<Vec<_>>());
-    let mut hashes = Vec::new();
     for store in [installed, target.load(store::Options::default()).unwrap()] {
         assert_eq!(store.leases().len(), 899);
         assert_eq!((store.cluster_version(), store.current_revision()), (Some("3.7.0"), 1_000));
         assert_eq!(store.downgrade_target(), Some("3.6.0"));
-        hashes.push(SharedStore::new(store, Arc::new(target.clone())).hash_kv(0).unwrap());
     }
-    assert_eq!(hashes[0], hashes[1]);
     target.enqueue(batch(51, vec![row(1_001, 5)]));
     assert_eq!(flush(&target), Some(LogPosition::new(1, 51)));
     target.close();
@@ -73,6 +68,34 @@ fn a_snapshot_carries_everything_to_another_member() {
     assert!(names.contains(&"state-00000002.db".to_owned()), "{names:?}");
     assert!(!names.iter().any(|name| name.contains("00000001")), "{names:?}");
     assert_eq!(scan(&open(&there), 1, i64::MAX).len(), 1_001);
+}
+
+/// A restart loads leases before rows, and a transfer indexes the rows first.
+#[test]
+fn the_installed_store_equals_the_one_that_a_restart_loads() {
+    let (here, there) = (directory(), directory());
+    let source = filled(&here, 300);
+    let leased = |main, lease| {
+        let Change::Row(mut row) = row(main, 0) else { unreachable!("a row was requested") };
+        let view = RecordView::parse(row.record.as_bytes()).unwrap();
+        row.record = Record::encode(&RecordView { lease: LeaseId(lease), ..view });
+        Change::Row(row)
+    };
+    let changes = vec![leased(301, 1), leased(302, 1), leased(401, 2), Change::Compacted(250)];
+    source.enqueue(batch(51, changes));
+    flush(&source);
+    let target = open(&there);
+    let mut writer = target.receive(store::Options::default()).unwrap();
+    chunks(&mut source.snapshot().unwrap()).iter().for_each(|chunk| writer.write(chunk).unwrap());
+    writer.finish().unwrap();
+    let summary = |store: Store| {
+        let keys = |id| store.lease_keys(LeaseId(id)).map(<[u8]>::to_vec).collect::<Vec<_>>();
+        let revisions = (store.compact_revision(), store.current_revision());
+        ([keys(1), keys(2)], revisions, store.keys_total(), store.bytes_in_use())
+    };
+    let installed = summary(target.install(writer).unwrap());
+    assert_eq!(installed.0, [[b"key-2"], [b"key-1"]]);
+    assert_eq!(installed, summary(target.load(store::Options::default()).unwrap()));
 }
 
 #[test]

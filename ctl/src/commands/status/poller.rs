@@ -25,6 +25,9 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long the usage by prefix is reused, so that `--watch` does not scan all keys every second.
 const USAGE_AGE_MAX: Duration = Duration::from_secs(30);
 
+/// The gRPC code.
+const PERMISSION_DENIED: u32 = 7;
+
 const CERTIFICATES: &str = "quorate_certificate_expiry_seconds";
 
 /// What is known of a cluster.
@@ -73,8 +76,14 @@ pub struct StatusPoller<'a> {
 async fn ask_usage(session: &Session) -> Result<KeyUsage, CallError> {
     let query = UsageRequest { prefix: Vec::new(), depth: DEPTH_DEFAULT, limit: LIMIT_DEFAULT };
     let v3 = session.ask(&query).await?.message;
-    let v2 = session.ask(&UsageV2Request { query }).await.map(|answer| answer.message);
-    Ok(KeyUsage { v3, v2: v2.unwrap_or_default() })
+    let v2 = match session.ask(&UsageV2Request { query }).await {
+        Ok(answer) => answer.message,
+        Err(error) => {
+            let is_partial = matches!(error, CallError::Status { code: PERMISSION_DENIED, .. });
+            UsageResponse { is_partial, ..UsageResponse::default() }
+        }
+    };
+    Ok(KeyUsage { v3, v2 })
 }
 
 impl<'a> StatusPoller<'a> {
