@@ -1,6 +1,7 @@
 //! The command line of `compare`, and what is prepared from it.
 
 use std::collections::BTreeSet;
+use std::io::{self, Write as _};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -180,6 +181,12 @@ impl Bench {
         progress.set_style(style.expect("the template is a constant"));
         let (options, processes) = (options.clone(), Processes::default());
         Ok(Self { options, servers, processes, directory, progress })
+    }
+
+    /// Prints a line above the progress bar.
+    pub fn tell(&self, line: &str) {
+        // Fails only when stderr is closed.
+        let _ = self.progress.suspend(|| writeln!(io::stderr(), "{line}"));
     }
 
     /// Shows what is being done now.

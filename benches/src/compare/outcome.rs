@@ -1,7 +1,6 @@
 //! The results of a `compare` run.
 
 use std::collections::BTreeMap;
-use std::io::{self, Write as _};
 
 use anyhow::Result;
 use serde::Serialize;
@@ -113,10 +112,7 @@ pub struct Measures(Vec<(&'static str, BTreeMap<ServerKind, Vec<f64>>)>);
 impl Measures {
     /// Adds a value, and prints it: these cases take long, and their single runs matter.
     pub fn push(&mut self, bench: &Bench, kind: ServerKind, measure: &'static str, value: f64) {
-        // Fails only when stderr is closed.
-        let _ = bench
-            .progress
-            .suspend(|| writeln!(io::stderr(), "{}: {measure}: {value:.2}", kind.label()));
+        bench.tell(&format!("{}: {measure}: {value:.2}", kind.label()));
         let known = self.0.iter().position(|(name, _)| *name == measure);
         let at = known.unwrap_or_else(|| {
             self.0.push((measure, BTreeMap::new()));

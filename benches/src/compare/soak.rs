@@ -63,6 +63,9 @@ pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<()> {
             bench.say(format!("{members} x {}: soak, period {name}", server.kind.label()));
             let compact_to = previous.replace(client::revision(&cluster.endpoints()?[0])?);
             let (report, failed_lists) = period(&mut cluster, &loaded, event, compact_to, length)?;
+            for (class, text) in &report.error_texts {
+                bench.tell(&format!("{} updates failed: {text}", report.errors[class]));
+            }
             let mut note = |measure, value| measures.push(bench, server.kind, measure, value);
             note("updates/s", report.ops_per_s);
             note("p99, ms", report.p99_us / 1e3);
