@@ -73,6 +73,7 @@ impl GroupCommitTask {
     pub(crate) async fn run(mut self, shared: Arc<Shared>) {
         let mut group = Vec::new();
         while self.queue.recv_many(&mut group, TAKEN_MAX).await > 0 {
+            shared.yield_to_apply().await;
             self.gather(&mut group, shared.local.machine.is_alone()).await;
             // If this task yielded, raft would start a round with only part of the group.
             if unconstrained(self.submit(&shared, &mut group)).await.is_err() {

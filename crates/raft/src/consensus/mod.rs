@@ -1,5 +1,6 @@
 //! A running raft member: proposals, reads, leadership and log retention.
 
+mod backlog;
 mod calls;
 pub(crate) mod candidacy;
 mod command_support;

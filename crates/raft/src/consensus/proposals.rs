@@ -18,10 +18,6 @@ use crate::consensus::group_commit::Proposal;
 use crate::peer::{Frame, Kind, LeaderConnection};
 use crate::state_machine::waiters::WaiterSignal;
 
-/// Commands are rejected when more than this many committed entries are not yet applied here, as in etcd. Accepting
-/// more would only make clients wait.
-const ENTRIES_BEHIND_MAX: u64 = 5000;
-
 /// Pause before a rejected command is proposed again, to let a leader change complete.
 const RETRY_PAUSE: Duration = Duration::from_millis(10);
 
@@ -46,9 +42,9 @@ impl Shared {
     /// Proposes a command and waits until it is applied on this member. Returns [`Error::NotProposed`] only if the
     /// command certainly did not enter a leader's log before the deadline.
     pub(crate) async fn propose(&self, mut command: Command) -> Outcome {
-        self.check_backlog()?;
         self.check_command_support(&command).await?;
         let deadline = Instant::now() + self.request_timeout;
+        self.admit().await?;
         let term = self.leadership.borrow().term;
         loop {
             // `None` if the command certainly did not reach the leader.
@@ -86,15 +82,6 @@ impl Shared {
     fn renamed(&self, command: &Command) -> Command {
         let id = self.local.machine.waiters.next_id();
         Command::with_origin(id, command.origin().clone(), command.op().clone())
-    }
-
-    /// Rejects commands while the applied index lags too far behind the commit index.
-    fn check_backlog(&self) -> Result<(), Error> {
-        let applied = self.local.machine.applied_index().unwrap_or_default();
-        if self.write_progress.committed() > applied + ENTRIES_BEHIND_MAX {
-            return Err(Error::TooManyRequests);
-        }
-        Ok(())
     }
 
     /// Returns the route to the leader and the leader's term; `None` if no leader is reachable before the deadline.

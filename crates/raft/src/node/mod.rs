@@ -394,6 +394,11 @@ impl Node {
         self.shared.local.machine.compact_step(upto, rows_max)
     }
 
+    /// Waits briefly if this member is far behind in applying. For background work that competes with it.
+    pub async fn yield_to_apply(&self) {
+        self.shared.yield_to_apply().await;
+    }
+
     /// Whether compacted rows still have to be deleted, although they have left the index. Blocks briefly.
     pub fn has_rows_to_delete(&self) -> bool {
         self.shared.local.machine.has_rows_to_delete()
