@@ -3,6 +3,7 @@
 //! JSON: `{"level":"info","ts":"2026-01-02T03:04:05.678Z","caller":"file.rs:9","msg":"…",…}`, the
 //! event's fields behind. Console: the same four separated by tabs, then the fields as JSON.
 
+use std::cell::RefCell;
 use std::fmt;
 use std::panic::Location;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -98,7 +99,16 @@ fn now() -> SystemTime {
 
 /// The current time as log lines have it.
 pub fn timestamp_now() -> String {
-    timestamp(now())
+    thread_local! {
+        /// The last result and its millisecond: the audit log asks for each one dozens of times.
+        static LAST: RefCell<Option<(u128, String)>> = const { RefCell::new(None) };
+    }
+    let now = now();
+    let millis = now.duration_since(UNIX_EPOCH).unwrap_or(Duration::ZERO).as_millis();
+    LAST.with_borrow_mut(|last| {
+        last.take_if(|(of, _)| *of != millis);
+        last.get_or_insert_with(|| (millis, timestamp(now))).1.clone()
+    })
 }
 
 /// RFC 3339 in UTC with milliseconds.
