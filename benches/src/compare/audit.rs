@@ -1,6 +1,11 @@
 //! The cost of recording requests: server CPU per put and get with the audit log off and on.
 //!
 //! The counts for `quoratectl top` cannot be turned off. Their cost is the ratio to an `--earlier` build without them.
+//!
+//! The servers run at the same time, each under its own load. In turns, the machine's changing speed would hide a
+//! difference of a few percent.
+
+use std::thread;
 
 use anyhow::{Context as _, Result};
 
@@ -14,8 +19,7 @@ use crate::compare::server::{Server, ServerKind};
 
 const CASES: [&str; 3] = ["put-100", "get-100", "get-serializable-100"];
 
-/// Measures Quorate with and without an audit log, and the earlier build without one, in turns. Single-member clusters
-/// only.
+/// Measures Quorate with and without an audit log, and the earlier build without one. Single-member clusters only.
 ///
 /// # Errors
 /// When a cluster does not start or a turn cannot be made.
@@ -33,19 +37,19 @@ pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<()> {
     for name in CASES {
         let spec = cases::named(name).with_context(|| format!("there is no case {name}"))?;
         let (mut off, mut on) = (Values::default(), Values::default());
-        for round in 0..bench.options.rounds {
-            // Rotate the order each round, so that no cluster always runs first.
-            for (is_audited, cluster) in clusters.iter().cycle().skip(round).take(clusters.len()) {
-                bench.say(format!(
-                    "{}: {}, audit log: {is_audited}",
-                    cluster.server.kind.label(),
-                    spec.label
-                ));
+        for _ in 0..bench.options.rounds {
+            bench.say(format!("audit: {}", spec.label));
+            let turns: Vec<_> = thread::scope(|scope| {
+                let spec = &spec;
+                let running: Vec<_> = clusters
+                    .iter()
+                    .map(|(_, it)| scope.spawn(move || turn(bench, it, spec)))
+                    .collect();
+                running.into_iter().map(|it| it.join().expect("a turn does not panic")).collect()
+            });
+            for ((is_audited, cluster), turn) in clusters.iter().zip(turns) {
                 let values = if *is_audited { &mut on } else { &mut off };
-                values
-                    .entry(cluster.server.kind)
-                    .or_default()
-                    .push(turn(bench, cluster, &spec)?.cpu_us_per_op);
+                values.entry(cluster.server.kind).or_default().push(turn?.cpu_us_per_op);
             }
         }
         let ratios = on.iter().map(|(kind, on)| {
