@@ -19,6 +19,9 @@ const FORMAT_VERSION: i64 = 1;
 /// `user_version` once the database has held v2 keys. The newest format that this release reads.
 pub(crate) const FORMAT_WITH_V2: i64 = 2;
 
+/// A write-ahead file that a long reader has made grow is truncated to this size. A transaction needs about a third of it.
+pub(super) const WAL_BYTES_KEPT: i64 = 32 << 20;
+
 /// Page cache of the writing connection, KiB.
 const WRITER_CACHE_KIB: i64 = 4 << 10;
 /// Page cache of one reading connection, KiB.
@@ -126,6 +129,7 @@ pub(crate) fn open_writer(path: &Path) -> Result<Connection, BackendError> {
     // anything as durable, and a checkpoint does its own fsync.
     connection.pragma_update(None, "synchronous", "normal").map_err(at)?;
     connection.pragma_update(None, "wal_autocheckpoint", 0).map_err(at)?;
+    connection.pragma_update(None, "journal_size_limit", WAL_BYTES_KEPT).map_err(at)?;
     connection.pragma_update(None, "cache_size", -WRITER_CACHE_KIB).map_err(at)?;
     // A write to a damaged page could spread the damage.
     connection.pragma_update(None, "cell_size_check", true).map_err(at)?;

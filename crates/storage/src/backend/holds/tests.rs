@@ -1,9 +1,12 @@
 //! Tests of readers that hold rows.
 
+use std::ops::Range;
+
 use store::{Change, Revision};
 use tempfile::TempDir;
 
 use crate::backend::readers::wal_path;
+use crate::backend::schema::WAL_BYTES_KEPT;
 use crate::backend::tests::{batch, flush, row, scan};
 use crate::{Backend, BackendError, BackendOptions, ExportedRow};
 
@@ -22,9 +25,9 @@ fn filled() -> (TempDir, Backend) {
     (directory, backend)
 }
 
-/// Writes 16 MB in commits of 1 MB, and returns the size of the write-ahead file.
-fn wal_bytes_after_writes(backend: &Backend) -> u64 {
-    for index in 2..18 {
+/// Commits 1 MB at each log index, and returns the size of the write-ahead file.
+fn wal_bytes_after_writes(backend: &Backend, indexes: Range<i64>) -> u64 {
+    for index in indexes {
         let first = index * 1_000;
         let rows = (first..first + 250).map(|main| row(main, 4_000)).collect();
         backend.enqueue(batch(index.cast_unsigned(), rows));
@@ -39,7 +42,7 @@ fn wal_does_not_grow_during_a_snapshot_that_holds_its_rows() {
     let mut reader = source.snapshot_holding(source.hold_rows()).unwrap();
     let mut writer = target.receive(store::Options::default()).unwrap();
     writer.write(&reader.next_chunk(64 << 10).unwrap().unwrap()).unwrap();
-    let wal_bytes = wal_bytes_after_writes(&source);
+    let wal_bytes = wal_bytes_after_writes(&source, 2..18);
     assert!(wal_bytes < 6 << 20, "{wal_bytes} bytes");
     while let Some(chunk) = reader.next_chunk(64 << 10).unwrap() {
         writer.write(&chunk).unwrap();
@@ -54,7 +57,7 @@ fn wal_does_not_grow_during_an_export_that_holds_its_rows() {
     let (_directory, backend) = filled();
     let export = backend.export_holding(None, backend.hold_rows()).unwrap();
     export.release_tables().unwrap();
-    let wal_bytes = wal_bytes_after_writes(&backend);
+    let wal_bytes = wal_bytes_after_writes(&backend, 2..18);
     assert!(wal_bytes < 6 << 20, "{wal_bytes} bytes");
     let mut mains = Vec::new();
     let note = |row: ExportedRow<'_>| {
@@ -63,6 +66,15 @@ fn wal_does_not_grow_during_an_export_that_holds_its_rows() {
     };
     export.each_row(note).unwrap();
     assert_eq!(mains, Vec::from_iter(1..=ROWS));
+}
+
+#[test]
+fn wal_shrinks_after_a_snapshot_without_a_hold() {
+    let (_directory, backend) = filled();
+    let reader = backend.snapshot_holding(None).unwrap();
+    assert!(wal_bytes_after_writes(&backend, 2..40) > WAL_BYTES_KEPT as u64);
+    drop(reader);
+    assert!(wal_bytes_after_writes(&backend, 40..44) <= WAL_BYTES_KEPT as u64);
 }
 
 #[test]
