@@ -10,8 +10,9 @@ use store::{Change, Revision};
 use super::state::MachineState;
 use crate::log::to_position;
 
-/// Rows that are sorted together at most: 16 MB.
-const SORTED_ROWS_MAX: usize = 1_000_000;
+/// Rows that are sorted together at most: 64 MB, less than they took in the index. Each further batch writes most pages
+/// again, so this covers five minutes of 13,000 updates per second.
+const SORTED_ROWS_MAX: usize = 4_000_000;
 
 /// Index scans per step. Finding rows is cheaper than deleting them.
 const SCANS_PER_STEP: usize = 8;

@@ -405,7 +405,9 @@ impl Backend {
 
     /// How many deletions the writer can currently take at once without holding up new rows.
     pub fn removals_max(&self) -> usize {
-        self.0.shared.removal_pace.lock().rows(host::Instant::now())
+        let waiting = self.0.shared.queue.waiting();
+        let pace = self.0.shared.removal_pace.lock();
+        pace.rows_beside(waiting.rows - waiting.removals, host::Instant::now())
     }
 
     /// Whether fewer than [`Self::removals_max`] deletions are enqueued and not committed.

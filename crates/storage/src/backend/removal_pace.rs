@@ -2,6 +2,7 @@
 //!
 //! New rows queue behind deletions, and nothing is applied while the queue is full. Deleting a row takes microseconds
 //! if its pages are cached and a millisecond or more if they are not, so the limit follows the measured time.
+//! Under a heavy write load it also follows the new rows, or the database would grow faster than compaction frees it.
 
 use std::time::Duration;
 
@@ -12,6 +13,9 @@ const WORK: Duration = Duration::from_millis(50);
 const ROWS_MIN: usize = 32;
 /// A quarter of the writer's queue.
 const ROWS_MAX: usize = 10_000;
+/// With this many other rows waiting, twice as many deletions may wait, up to `HEAVY_LOAD_FACTOR` times [`WORK`].
+const HEAVY_LOAD_ROWS: usize = 500;
+const HEAVY_LOAD_FACTOR: usize = 8;
 /// An older measurement says nothing: a compaction begins with its oldest rows, which are the least likely to be cached.
 const VALID_FOR: Duration = Duration::from_secs(30);
 
@@ -20,7 +24,16 @@ const VALID_FOR: Duration = Duration::from_secs(30);
 pub(super) struct RemovalPace(Option<(usize, Instant)>);
 
 impl RemovalPace {
-    pub fn rows(&self, now: Instant) -> usize {
+    /// The limit while `other_rows` wait for the writer.
+    pub fn rows_beside(&self, other_rows: usize, now: Instant) -> usize {
+        let rows = self.rows(now);
+        if other_rows < HEAVY_LOAD_ROWS {
+            return rows;
+        }
+        (2 * other_rows).clamp(rows, HEAVY_LOAD_FACTOR * rows).min(ROWS_MAX)
+    }
+
+    fn rows(&self, now: Instant) -> usize {
         self.0.filter(|(_, at)| now < *at + VALID_FOR).map_or(ROWS_MIN, |(rows, _)| rows)
     }
 
@@ -47,5 +60,15 @@ mod tests {
         assert_eq!([10; 9].map(&mut after), [64, 128, 256, 512, 1024, 2048, 4096, 5000, 5000]);
         assert_eq!([500, 100_000, 0].map(&mut after), [100, ROWS_MIN, 64]);
         assert_eq!(pace.rows(now + VALID_FOR), ROWS_MIN);
+    }
+
+    #[test]
+    fn deletions_outnumber_new_rows_under_a_heavy_load() {
+        let now = Instant::now();
+        let limits = |rows| {
+            [499, 500, 15_000].map(|others| RemovalPace(Some((rows, now))).rows_beside(others, now))
+        };
+        assert_eq!(limits(300), [300, 1_000, 2_400]);
+        assert_eq!(limits(5_000), [5_000, 5_000, ROWS_MAX]);
     }
 }
