@@ -2,11 +2,16 @@
 //!
 //! A member's own clients wait for its applying, but the clients of other members do not, and so can keep the backlog
 //! growing. The member first slows what feeds the backlog, then delays its own clients, and only then rejects them.
+//! If the member is a follower, the leader slows down for it.
+
+#[cfg(test)]
+mod tests;
 
 use std::time::Duration;
 
 use api::Error;
-use tokio::time::timeout;
+use store::Command;
+use tokio::time::{Instant, timeout};
 
 use crate::consensus::Shared;
 
@@ -15,11 +20,14 @@ const ENTRIES_BEHIND_SLOW: u64 = ENTRIES_BEHIND_MAX / 2;
 /// The longest such delay, so that neither stops while the backlog lasts.
 const SLOWDOWN_MAX: Duration = Duration::from_millis(200);
 
-/// Above this many, no command is accepted, as in etcd.
+/// The timer's resolution. A shorter pause is skipped.
+const PAUSE_MIN: Duration = Duration::from_millis(1);
+
+/// Above this many, a client's command waits. etcd rejects it at once.
 const ENTRIES_BEHIND_MAX: u64 = 5000;
 /// How long a client's command waits for the excess to be applied. At 10,000 writes per second, one slow fsync builds
 /// such a backlog.
-const ADMISSION_WAIT_MAX: Duration = Duration::from_secs(1);
+const ADMISSION_WAIT_MAX: Duration = Duration::from_secs(3);
 
 impl Shared {
     /// Gives applying a head start if it has fallen behind.
@@ -27,8 +35,21 @@ impl Shared {
         self.shorten_backlog(ENTRIES_BEHIND_SLOW, SLOWDOWN_MAX).await;
     }
 
-    /// Admits a client's command, after a short wait if the backlog is too long.
-    pub(super) async fn admit(&self) -> Result<(), Error> {
+    /// Pauses after `count` proposals if another voter has fallen behind.
+    pub(super) async fn yield_to_followers(&self, count: usize) {
+        let pause = self.peer_progress.pause_per_proposal().mul_f64(count as f64);
+        if pause >= PAUSE_MIN {
+            tokio::time::sleep(pause.min(SLOWDOWN_MAX)).await;
+        }
+    }
+
+    /// Admits a client's command, after a short wait if the backlog is too long. A waiting command counts as in flight.
+    pub(super) async fn admit(&self, command: &Command, deadline: Instant) -> Result<(), Error> {
+        if self.check_backlog().is_ok() {
+            return Ok(());
+        }
+        let waiters = &self.local.machine.waiters;
+        let _counted = waiters.register(command.id(), command.memory_bytes(), deadline, None)?;
         let wait = ADMISSION_WAIT_MAX.min(self.request_timeout / 2);
         self.shorten_backlog(ENTRIES_BEHIND_MAX, wait)
             .await

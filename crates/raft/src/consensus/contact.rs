@@ -17,6 +17,8 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use crate::consensus::Shared;
+use crate::consensus::peer_progress::CommitHistory;
+use crate::model::codec::Wire;
 use crate::peer::high_water::HighWaterMark;
 
 /// Echo requests per election timeout, so that a dead connection is replaced before the followers that wait on it
@@ -53,10 +55,20 @@ pub(crate) async fn monitor_peers(shared: Arc<Shared>) {
 async fn monitor_peer(shared: Arc<Shared>, id: u64) -> u64 {
     let pause = shared.election_timeout / ECHOES_PER_TIMEOUT;
     let mut contact = Contact::new(Instant::now(), 2 * shared.election_timeout);
+    let mut commits = CommitHistory::default();
     while shared.is_member(id) {
         shared.note_high_water();
         shared.refresh_fork_detector();
-        let answers = shared.pool.requests(id).is_answered(pause).await;
+        commits.push(Instant::now(), shared.write_progress.committed());
+        let response = shared.pool.requests(id).echo(pause).await;
+        let answers = response.is_some();
+        match response.and_then(|mut payload| u64::parse(&mut payload).ok()) {
+            Some(applied) => {
+                let is_voter = shared.membership().voter_ids().any(|voter| voter == id);
+                shared.peer_progress.record(id, applied, commits.lag(applied).filter(|_| is_voter));
+            }
+            None => shared.peer_progress.forget(id),
+        }
         if answers {
             shared.local.traffic(id).answered();
             shared.pool.proposals(id).recover().await;
@@ -71,6 +83,7 @@ async fn monitor_peer(shared: Arc<Shared>, id: u64) -> u64 {
         }
         tokio::time::sleep(pause).await;
     }
+    shared.peer_progress.forget(id);
     id
 }
 

@@ -75,10 +75,12 @@ impl GroupCommitTask {
         while self.queue.recv_many(&mut group, TAKEN_MAX).await > 0 {
             shared.yield_to_apply().await;
             self.gather(&mut group, shared.local.machine.is_alone()).await;
+            let count = group.len();
             // If this task yielded, raft would start a round with only part of the group.
             if unconstrained(self.submit(&shared, &mut group)).await.is_err() {
                 break;
             }
+            shared.yield_to_followers(count).await;
         }
         self.queue.close();
         shared.local.machine.waiters.give_up();

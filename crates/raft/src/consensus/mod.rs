@@ -12,6 +12,7 @@ pub(crate) mod group_commit;
 pub(crate) mod leader_transfer;
 pub(crate) mod leadership;
 mod members;
+pub(crate) mod peer_progress;
 pub(crate) mod peer_urls;
 mod presence;
 mod proposals;

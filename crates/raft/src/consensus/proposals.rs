@@ -44,7 +44,7 @@ impl Shared {
     pub(crate) async fn propose(&self, mut command: Command) -> Outcome {
         self.check_command_support(&command).await?;
         let deadline = Instant::now() + self.request_timeout;
-        self.admit().await?;
+        self.admit(&command, deadline).await?;
         let term = self.leadership.borrow().term;
         loop {
             // `None` if the command certainly did not reach the leader.

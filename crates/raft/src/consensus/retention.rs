@@ -24,8 +24,12 @@ const SNAPSHOT_PAUSE: Duration = Duration::from_millis(20);
 /// How long to wait for a snapshot, even on a full disk.
 const SNAPSHOT_LIMIT: Duration = Duration::from_secs(4);
 
-/// Entries that a follower keeps while all members are up, in case it becomes the leader. Same as in etcd.
+/// Entries that a follower keeps before the slowest member's position, in case it becomes the leader. The margin is for
+/// members that do not report their position.
 const FOLLOWER_ENTRIES: u64 = 5_000;
+
+/// From this size of the database, a snapshot takes so long that the limits do not apply to a log below a quarter of it.
+const LARGE_DATABASE_BYTES: u64 = 1 << 30;
 
 /// A log that exceeds its limits must leave this much free disk space, plus its own size.
 const FREE_BYTES_MIN: u64 = 256 << 20;
@@ -95,6 +99,13 @@ fn beyond_limits(
     if !catch_ups.is_any_starved(shared.log.state().0.map(|purged| purged.index)) {
         shared.waits.clear(DISK_SPACE_WAIT);
     }
+    if is_cheaper_than_snapshot(
+        shared.log.bytes_on_disk(),
+        shared.log.free_bytes(),
+        shared.pool.database_bytes(),
+    ) {
+        return None;
+    }
     let by_entries = snapshot_index(shared).and_then(|index| index.checked_sub(limits.entries));
     let upto = by_entries.max(by_bytes(shared, limits.bytes))?;
     let Some(slowest) = slowest.filter(|slowest| slowest.has() < Some(upto)) else {
@@ -115,6 +126,13 @@ fn beyond_limits(
         ),
     );
     Some(upto)
+}
+
+/// Whether a log is worth keeping regardless of the limits, so that a restart under load needs no snapshot.
+fn is_cheaper_than_snapshot(log_bytes: u64, free_bytes: u64, database_bytes: u64) -> bool {
+    database_bytes >= LARGE_DATABASE_BYTES
+        && log_bytes < database_bytes / 4
+        && free_bytes >= log_bytes + FREE_BYTES_MIN
 }
 
 /// The older half of a log that takes more than `bytes_max`.
@@ -151,5 +169,7 @@ fn needed_by_nobody(shared: &Shared) -> Option<u64> {
         id == shared.local.member || unanswered.is_some_and(|time| time < shared.election_timeout)
     };
     let are_all_there = metrics.membership_config.nodes().all(|(id, _)| is_there(*id));
-    metrics.snapshot.filter(|_| are_all_there)?.index.checked_sub(FOLLOWER_ENTRIES)
+    let own = metrics.snapshot.filter(|_| are_all_there)?.index;
+    // A new leader that lacked the other survivor's entries would have no quorum until a snapshot is installed.
+    own.min(shared.peer_progress.lowest_applied().unwrap_or(own)).checked_sub(FOLLOWER_ENTRIES)
 }

@@ -14,6 +14,7 @@ use crate::consensus::departure::Departure;
 use crate::consensus::failover::Failover;
 use crate::consensus::group_commit::GroupCommit;
 use crate::consensus::leadership::{LeaderTenure, Leadership};
+use crate::consensus::peer_progress::PeerProgress;
 use crate::consensus::suspension::SuspensionDetector;
 use crate::log::WriteProgress;
 use crate::log::snapshot_trigger::SnapshotTrigger;
@@ -31,6 +32,7 @@ pub(crate) struct Shared {
     pub(crate) log: Log,
     /// Progress of the log's writes. Reading it never blocks on the disk.
     pub(crate) write_progress: Arc<WriteProgress>,
+    pub(crate) peer_progress: PeerProgress,
     /// Number of times that a stalled log disk triggered a leadership transfer.
     pub(crate) stalls: AtomicU64,
     pub(crate) leadership: watch::Sender<Leadership>,

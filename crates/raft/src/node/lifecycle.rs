@@ -113,6 +113,7 @@ impl Node {
             departure: Departure::default(),
             leading: SyncMutex::default(),
             suspension: SyncMutex::default(),
+            peer_progress: Default::default(),
             request_timeout: config.request_timeout(),
             election_timeout: config.election_timeout,
             waits: config.controller_config.waits.clone(),

@@ -382,8 +382,9 @@ impl Session {
                     .hear_log_summary(self.from, frame.payload)
                     .map_err(|it| io::Error::other(it.text))?;
                 self.shared.local.path(self.from).is_heard_over(&self.replies);
-                let reply = self.replies.send(Frame::new(Kind::Reply, frame.number, Bytes::new()));
-                reply.await.map_err(|_| io::ErrorKind::BrokenPipe.into())
+                let applied = self.shared.local.machine.applied_index().unwrap_or_default();
+                let reply = Frame::new(Kind::Reply, frame.number, applied.to_bytes());
+                self.replies.send(reply).await.map_err(|_| io::ErrorKind::BrokenPipe.into())
             }
             Kind::Recall => {
                 let lost = u64::parse(&mut frame.payload.clone()).map_err(io::Error::other)?;

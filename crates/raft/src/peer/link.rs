@@ -95,44 +95,46 @@ impl Link {
         self.connection().await.map(|_| ())
     }
 
-    /// Whether the peer responds to an echo, within `patience` or else on a new connection. If the new connection
-    /// works and the first response is still missing a little later, the first connection is dead. All connections
-    /// to the peer are then abandoned, because they share its route. On a CPU-starved machine both responses are
-    /// late, and nothing is abandoned.
-    pub(crate) async fn is_answered(&self, patience: Duration) -> bool {
-        let Ok(connection) = self.connection().await else { return false };
+    /// Returns `None` unless the peer responds to an echo, within `patience` or else on a new connection. The payload
+    /// is empty if the only evidence is an open connection.
+    ///
+    /// If the new connection works and the first response is still missing a little later, the first connection is
+    /// dead. All connections to the peer are then abandoned, because they share its route. On a CPU-starved machine
+    /// both responses are late, and nothing is abandoned.
+    pub(crate) async fn echo(&self, patience: Duration) -> Option<Bytes> {
+        let connection = self.connection().await.ok()?;
         if !connection.answers_echo {
             // The first release has no echo, so an open connection is the only evidence.
-            return true;
+            return Some(Bytes::new());
         }
         let began = Instant::now();
         let asking = async {
             let answer = connection.send(Kind::Echo, self.opener.marks()).await.ok()?;
-            answer.await.ok()
+            answer.await.ok().map(Result::unwrap_or_default)
         };
         tokio::pin!(asking);
         if let Ok(answer) = timeout(patience, &mut asking).await {
             if answer.is_some() {
                 self.check_other_way(connection.is_called_back).await;
             }
-            return answer.is_some();
+            return answer;
         }
         let opened = tokio::select! {
             biased;
-            answer = &mut asking => return answer.is_some(),
+            answer = &mut asking => return answer,
             opened = self.opener.clone().open() => opened,
         };
-        let Ok(opened) = opened else { return false };
+        let opened = opened.ok()?;
         let last_chance = (began + 2 * patience).max(Instant::now() + patience / 4);
-        if timeout_at(last_chance, &mut asking).await.is_err() {
-            self.opener.path().give_up();
-            let connection = self.start(opened);
-            // Send an echo immediately: the peer may be waiting for a connection over which to request call-backs.
-            let asked = connection.send(Kind::Echo, Bytes::new()).await;
-            *self.slot.lock().await = Slot { connection: Some(connection), ..Slot::default() };
-            return asked.is_ok();
+        if let Ok(answer) = timeout_at(last_chance, &mut asking).await {
+            return Some(answer.unwrap_or_default());
         }
-        true
+        self.opener.path().give_up();
+        let connection = self.start(opened);
+        // Send an echo immediately: the peer may be waiting for a connection over which to request call-backs.
+        let asked = connection.send(Kind::Echo, Bytes::new()).await;
+        *self.slot.lock().await = Slot { connection: Some(connection), ..Slot::default() };
+        asked.is_ok().then(Bytes::new)
     }
 
     /// A response on a connection that one end opened says nothing about connections that the other end opened. If

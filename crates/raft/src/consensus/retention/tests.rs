@@ -5,7 +5,7 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use store::{Change, MemberId};
 
-use super::snapshot_index;
+use super::{FOLLOWER_ENTRIES, is_cheaper_than_snapshot, needed_by_nobody, snapshot_index};
 use crate::harness::{
     Plan, answered, cluster, config, get, introduce, leader, listeners, put, until,
 };
@@ -98,4 +98,36 @@ async fn a_member_needs_one_snapshot_however_much_is_written_during_the_transfer
     assert_eq!(get(&learner, "k19").await.as_deref(), Some("2"));
     assert_eq!(sent().succeeded, 1);
     until("the purge after catching up", || purged() > index).await;
+}
+
+/// Regression test: a follower purged what the other follower lacked, and as the new leader had to send it a snapshot.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn follower_keeps_the_entries_that_the_slowest_member_has_not_applied() {
+    let (_, members) = cluster(2, 100_000, 100_000).await;
+    introduce(&members).await;
+    members.iter().for_each(|member| member.node.stand_for_election(false));
+    let leading = leader(&members).await;
+    let (node, follower) = (&members[leading].node, members[1 - leading].node.shared());
+    for _ in 0..FOLLOWER_ENTRIES / 500 + 1 {
+        futures::future::join_all((0..500).map(|_| put(node, "a", "1"))).await;
+    }
+    follower.peer_progress.record(u64::MAX, FOLLOWER_ENTRIES + 7, None);
+    until("a purge limited by the slowest member", || {
+        follower.snapshot_trigger.hurry();
+        needed_by_nobody(follower) == Some(7)
+    })
+    .await;
+    follower.peer_progress.forget(u64::MAX);
+    until("a further purge", || needed_by_nobody(follower) > Some(7)).await;
+}
+
+#[test]
+fn a_large_database_keeps_a_longer_log_while_disk_space_allows() {
+    let keeps = |[log, free, database]: [u64; 3]| {
+        is_cheaper_than_snapshot(log << 20, free << 20, database << 20)
+    };
+    assert!(keeps([1_900, 9_000, 8_000]));
+    assert!(!keeps([2_100, 9_000, 8_000]), "a snapshot is cheaper");
+    assert!(!keeps([1_900, 2_000, 8_000]), "the disk is too full");
+    assert!(!keeps([100, 9_000, 900]), "the database is small");
 }

@@ -1,0 +1,109 @@
+//! How far the other members have applied the log, as their echo responses report it.
+//!
+//! A follower acknowledges entries before it applies them, so raft alone lets it fall behind until its clients time
+//! out. The leader therefore slows writes for a voter that is a few seconds behind. A voter that is further behind is
+//! stuck or far slower than the others, and must not hold up the cluster.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use tokio::time::Instant;
+
+/// Writes are slowed for a voter whose lag is between these two.
+const LAG_MIN: Duration = Duration::from_millis(250);
+const LAG_MAX: Duration = Duration::from_secs(5);
+
+/// The pause per proposal at [`LAG_MAX`], which leaves 1,000 writes per second.
+const PAUSE_MAX: Duration = Duration::from_millis(1);
+
+/// The latest report of each peer.
+#[derive(Default)]
+pub(crate) struct PeerProgress(Mutex<BTreeMap<u64, Report>>);
+
+struct Report {
+    applied: u64,
+    /// Zero for a learner.
+    pause_per_proposal: Duration,
+}
+
+impl PeerProgress {
+    /// Records a peer's applied index. `voter_lag` is `None` for a learner, and if the lag is above [`LAG_MAX`].
+    pub(super) fn record(&self, peer: u64, applied: u64, voter_lag: Option<Duration>) {
+        let excess = voter_lag.unwrap_or_default().saturating_sub(LAG_MIN);
+        let pause_per_proposal = PAUSE_MAX.mul_f64(excess.div_duration_f64(LAG_MAX - LAG_MIN));
+        self.0.lock().insert(peer, Report { applied, pause_per_proposal });
+    }
+
+    /// Forgets a peer that is unreachable, was removed, or runs a release that reports nothing.
+    pub(super) fn forget(&self, peer: u64) {
+        self.0.lock().remove(&peer);
+    }
+
+    /// The lowest applied index that a peer has reported.
+    pub(super) fn lowest_applied(&self) -> Option<u64> {
+        self.0.lock().values().map(|report| report.applied).min()
+    }
+
+    /// How long a leader pauses for each proposal, so that the slowest voter catches up.
+    pub(super) fn pause_per_proposal(&self) -> Duration {
+        self.0.lock().values().map(|report| report.pause_per_proposal).max().unwrap_or_default()
+    }
+}
+
+/// This member's commit index at each echo request of the last [`LAG_MAX`], oldest first.
+#[derive(Default)]
+pub(super) struct CommitHistory(VecDeque<(Instant, u64)>);
+
+impl CommitHistory {
+    pub(super) fn push(&mut self, now: Instant, committed: u64) {
+        self.0.retain(|(at, _)| now - *at <= LAG_MAX);
+        self.0.push_back((now, committed));
+    }
+
+    /// How long the entry after `applied` had been committed at the latest request. `None` if it is older than the
+    /// history.
+    pub(super) fn lag(&self, applied: u64) -> Option<Duration> {
+        let Some(first) = self.0.iter().position(|(_, committed)| *committed > applied) else {
+            return Some(Duration::ZERO);
+        };
+        let (latest, _) = self.0.back()?;
+        (first > 0).then(|| *latest - self.0[first].0)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The pause for a voter that has applied `applied`, after ten seconds with 1,000 commits in each.
+    fn pause_micros(applied: u64) -> u128 {
+        let (mut history, start) = (CommitHistory::default(), Instant::now());
+        for second in 0..=10 {
+            history.push(start + Duration::from_secs(second), 1_000 * second);
+        }
+        let progress = PeerProgress::default();
+        progress.record(2, applied, history.lag(applied));
+        progress.pause_per_proposal().as_micros()
+    }
+
+    #[test]
+    fn pause_grows_with_the_lag_and_ends_for_a_voter_that_is_too_far_behind() {
+        let pauses = [10_000, 9_000, 8_500, 7_000, 5_000, 4_999, 0].map(pause_micros);
+        assert_eq!(pauses, [0, 0, 157, 368, 789, 0, 0]);
+    }
+
+    #[test]
+    fn the_slowest_peer_counts_until_it_is_forgotten() {
+        let progress = PeerProgress::default();
+        progress.record(2, 90, Some(Duration::ZERO));
+        progress.record(3, 50, Some(LAG_MAX));
+        assert_eq!(
+            (progress.lowest_applied(), progress.pause_per_proposal()),
+            (Some(50), PAUSE_MAX)
+        );
+        progress.forget(3);
+        assert_eq!(progress.lowest_applied(), Some(90));
+        assert_eq!(progress.pause_per_proposal(), Duration::ZERO);
+    }
+}
