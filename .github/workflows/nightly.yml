@@ -23,6 +23,8 @@ jobs:
           - name: Simulator
             # Each night begins where no earlier one has been.
             command: cargo xtask sim --seed "${GITHUB_RUN_NUMBER}000000" --minutes 60
+          - name: Optimised release
+            command: rustup component add llvm-tools && cargo xtask pgo && cargo xtask release
           - name: Extended tests
             command: QUORATE_EXTENDED=1 cargo xtask test
     runs-on: ubuntu-24.04

@@ -4,12 +4,14 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 
-use crate::reference;
 use crate::step::{self, cargo, must};
+use crate::{charm, pgo, reference};
 
 pub(crate) fn run(args: &[String]) -> Result<ExitCode> {
     reference::provide();
-    must(&mut cargo(["build", "--profile", "dist", "--locked", "--package", "quorate"]))?;
+    let mut build = charm::server_build();
+    pgo::use_profile(&mut build);
+    must(&mut build)?;
     let compare = ["run", "--profile", "dist", "--locked", "--package", "quorate-benches"];
     step::run(cargo(compare).args(["--bin", "compare", "--"]).args(args))
 }

@@ -11,6 +11,7 @@ mod layers;
 mod lint;
 mod model;
 mod notices;
+mod pgo;
 mod proto;
 mod reference;
 mod release;
@@ -82,6 +83,12 @@ enum Command {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true, value_name = "ARGS")]
         args: Vec<String>,
     },
+    /// Record a profile for profile-guided optimisation: target/pgo/quorate.profdata.
+    ///
+    /// Builds an instrumented server and runs short benchmarks against it. While the file exists, `charm`, `release`,
+    /// `image` and `bench` optimise with it. Needs llvm-profdata: rustup component add llvm-tools.
+    #[command(after_help = "Example:\n  cargo xtask pgo && cargo xtask release")]
+    Pgo,
     /// Build and pack the charm: target/charm/quorate_<arch>.charm.
     ///
     /// Builds the store, the hooks and the actions as they are shipped; takes a while. The archive has the
@@ -124,6 +131,7 @@ fn main() -> ExitCode {
         Command::Fuzz(options) => fuzz::run(&options),
         Command::Lint => lint::run(),
         Command::Bench { args } => bench::run(&args),
+        Command::Pgo => pgo::run(charm::server_build()),
         Command::Charm(options) => charm::run(&options),
         Command::Release(options) => release::run(&options),
         Command::Image(options) => image::run(&options),

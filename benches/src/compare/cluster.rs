@@ -268,6 +268,11 @@ impl Cluster {
 
 impl Drop for Cluster {
     fn drop(&mut self) {
+        // A server that is instrumented for PGO writes its profile only when it exits normally.
+        if std::env::var_os("LLVM_PROFILE_FILE").is_some() {
+            self.pids().for_each(|pid| self.processes.resume(pid));
+            let _ = self.stop_members(); // the rest is killed below
+        }
         self.pids().for_each(|pid| self.processes.kill(pid));
         for member in &self.members {
             let _ = fs::remove_dir_all(&member.directory); // else with the working directory

@@ -4,12 +4,14 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use anyhow::{Context, Result, bail};
 use clap::ValueEnum;
 
 use super::quiet::quiet;
 use super::retarget::retarget;
+use crate::pgo;
 use crate::step::{cargo, must, on_path, root, target_dir};
 
 /// How to build.
@@ -120,15 +122,29 @@ pub(crate) fn tool(profile: Profile) -> Result<PathBuf> {
     stripped(profile.directory(), "quoratectl")
 }
 
-/// Builds `programs`, always selecting every shipped package. Features then resolve identically, so the charm, the
-/// release archive and the image contain the same `quorate`.
+/// The command that builds only `quorate` as it is shipped, without a PGO profile.
+pub(crate) fn server_build() -> Command {
+    build_command(Profile::Dist, &SHIPPED[..1])
+}
+
 fn build_programs(profile: Profile, programs: &[(&str, &str)]) -> Result<()> {
+    let mut command = build_command(profile, programs);
+    if profile == Profile::Dist {
+        pgo::use_profile(&mut command);
+    }
+    must(&mut command)
+}
+
+/// Always selects every shipped package. Features then resolve identically, so the charm, the release archive and the
+/// image contain the same `quorate`.
+fn build_command(profile: Profile, programs: &[(&str, &str)]) -> Command {
     let mut command = cargo(["build", "--locked"]);
     if profile == Profile::Dist {
         command.args(["--profile", "dist"]);
     }
     command.args(SHIPPED.iter().flat_map(|(package, _)| ["--package", package]));
-    must(command.args(programs.iter().flat_map(|(_, program)| ["--bin", program])))
+    command.args(programs.iter().flat_map(|(_, program)| ["--bin", program]));
+    command
 }
 
 /// Names of a package's programs: one file each in its src/bin, named as Juju names the hook or
@@ -164,7 +180,7 @@ fn stripped(directory: &str, name: &str) -> Result<PathBuf> {
     };
     // Write to a temporary name and rename: another run may be reading the copy.
     let part = place.join(format!(".{name}.{}", std::process::id()));
-    quiet(std::process::Command::new(strip).arg("-o").arg(&part).arg(&built))?;
+    quiet(Command::new(strip).arg("-o").arg(&part).arg(&built))?;
     retarget(&part)?;
     fs::rename(&part, &copy).with_context(|| format!("cannot write {}", copy.display()))?;
     Ok(copy)

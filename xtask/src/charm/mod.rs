@@ -20,7 +20,9 @@ use anyhow::Result;
 use clap::Args;
 
 use self::archive::CompressionLevel;
-pub(crate) use self::build::{Profile, SHIPPED, architecture, build_workspace, member, tool};
+pub(crate) use self::build::{
+    Profile, SHIPPED, architecture, build_workspace, member, server_build, tool,
+};
 use crate::step::{root, target_dir};
 
 /// What `cargo xtask charm` takes.

@@ -1,0 +1,99 @@
+//! `cargo xtask pgo`: records the profile for profile-guided optimisation (PGO), which later `dist` builds use.
+
+use std::path::PathBuf;
+use std::process::{Command, ExitCode};
+use std::{env, fs};
+
+use anyhow::{Context, Result};
+
+use crate::step::{cargo, must, on_path, output, target_dir};
+
+/// Options of `compare` that exercise every request type, compaction, snapshots and a start.
+const TRAINING: &str = "--servers ours --rounds 1 --seconds 1 --keys 30000 --million-keys 300000 \
+    --gigabytes 0.05 --soak-minutes 0.2 --cases put-1,put-100,put-1000,txn-100,get-1,get-100,get-serializable-100,\
+    list-1000,mixed-100,keepalive-100,watch-latency,watch-fanout,put-offered,million,soak";
+
+const MERGER: &str = "llvm-profdata";
+
+/// `build_server` builds the server as it is shipped. The profile names functions by their
+/// symbols, so it fits only a build of the same packages.
+pub(crate) fn run(mut build_server: Command) -> Result<ExitCode> {
+    let merger = merger()?;
+    let (directory, raw) = (target_dir().join("pgo"), target_dir().join("pgo/raw"));
+    // Build scripts are instrumented too, and write their profiles to this directory.
+    let instrument = format!("-Cprofile-generate={}", directory.join("build").display());
+    must(add_rustflag(&mut build_server, &instrument))?;
+    // Moved, so that nobody takes the slow, instrumented program for the shipped one.
+    let server = directory.join("quorate");
+    fs::create_dir_all(&directory)
+        .and_then(|()| fs::rename(target_dir().join("dist/quorate"), &server))
+        .with_context(|| format!("cannot write {}", server.display()))?;
+    if raw.exists() {
+        fs::remove_dir_all(&raw).with_context(|| format!("cannot remove {}", raw.display()))?;
+    }
+
+    let mut train = cargo(["run", "--profile", "dist", "--locked", "--package", "quorate-benches"]);
+    train.args(["--bin", "compare", "--", "--ours"]).arg(server).args(TRAINING.split(' '));
+    must(train.env("LLVM_PROFILE_FILE", raw.join("%p.profraw")))?;
+    must(Command::new(merger).args(["merge", "-o"]).arg(profile()).arg(raw))?;
+    eprintln!("wrote {}; `charm`, `release`, `image` and `bench` now use it", profile().display());
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Makes a `dist` build use the recorded profile, if there is one.
+pub(crate) fn use_profile(build: &mut Command) {
+    let profile = profile();
+    if profile.is_file() {
+        eprintln!(
+            "optimising with {}; after changes, run `cargo xtask pgo` again",
+            profile.display()
+        );
+        add_rustflag(build, &format!("-Cprofile-use={}", profile.display()));
+    } else {
+        eprintln!("building without PGO; run `cargo xtask pgo` first for a faster server");
+    }
+}
+
+fn profile() -> PathBuf {
+    target_dir().join("pgo/quorate.profdata")
+}
+
+fn add_rustflag<'a>(build: &'a mut Command, flag: &str) -> &'a mut Command {
+    let others = env::var("RUSTFLAGS").unwrap_or_default();
+    // Unlike in RUSTFLAGS, a path in this variable may contain spaces.
+    let flags: Vec<_> = others.split_whitespace().chain([flag]).collect();
+    build.env("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f"))
+}
+
+/// Finds an llvm-profdata that reads the raw profiles of this rustc: rustup's, or else the one on the PATH.
+fn merger() -> Result<PathBuf> {
+    let rustc = |args: &[&str]| output(Command::new("rustc").args(args));
+    let version = rustc(&["-vV"])?;
+    let wanted = llvm_major(&version).context("`rustc -vV` reports no LLVM version")?;
+    let libraries = PathBuf::from(rustc(&["--print", "target-libdir"])?.trim());
+    let fits = |program: &PathBuf| {
+        let version = output(Command::new(program).arg("--version"));
+        version.is_ok_and(|version| llvm_major(&version) == Some(wanted))
+    };
+    let rustups = libraries.with_file_name("bin").join(MERGER);
+    [rustups].into_iter().chain(on_path(MERGER)).find(fits).with_context(|| {
+        format!("no {MERGER} of LLVM {wanted} found; run: rustup component add llvm-tools")
+    })
+}
+
+fn llvm_major(version: &str) -> Option<&str> {
+    let (_, number) = version.split_once("LLVM version")?;
+    number.trim_start_matches([':', ' ']).split('.').next()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn llvm_version_is_read_from_both_programs() {
+        assert_eq!(llvm_major("release: 1.95.0\nLLVM version: 22.1.2\n"), Some("22"));
+        assert_eq!(llvm_major("Debian LLVM version 14.0.6\n  Optimized build.\n"), Some("14"));
+        assert_eq!(llvm_major("llvm-profdata: Unknown command!"), None);
+    }
+}
