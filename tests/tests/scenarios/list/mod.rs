@@ -11,9 +11,9 @@ use serde_json::{Value, json};
 use crate::kubelet::{self, Kubelet, sandbox};
 
 /// The rows that run by default. The others need `QUORATE_EXTENDED=1`.
-const IN_CI: [u8; 29] = [
-    1, 2, 3, 5, 6, 7, 10, 11, 12, 13, 16, 17, 20, 27, 28, 32, 34, 35, 36, 41, 44, 45, 47, 49, 50,
-    54, 70, 71, 72,
+const IN_CI: [u8; 27] = [
+    1, 2, 3, 5, 7, 11, 12, 13, 16, 17, 20, 27, 28, 32, 34, 35, 36, 41, 44, 45, 47, 49, 50, 54, 70,
+    71, 72,
 ];
 /// A directory for the list and the figures of each case, from which `cargo xtask scenarios`
 /// makes its table.
