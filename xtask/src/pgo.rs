@@ -6,7 +6,7 @@ use std::{env, fs};
 
 use anyhow::{Context, Result};
 
-use crate::step::{cargo, must, on_path, output, target_dir};
+use crate::step::{cargo, must, on_path, output, root, target_dir};
 
 /// Options of `compare` that exercise every request type, compaction, snapshots and a start.
 const TRAINING: &str = "--servers ours --rounds 1 --seconds 1 --keys 30000 --million-keys 300000 \
@@ -19,7 +19,7 @@ const MERGER: &str = "llvm-profdata";
 /// symbols, so it fits only a build of the same packages.
 pub(crate) fn run(mut build_server: Command) -> Result<ExitCode> {
     let merger = merger()?;
-    let (directory, raw) = (target_dir().join("pgo"), target_dir().join("pgo/raw"));
+    let (directory, raw) = (directory(), directory().join("raw"));
     // Build scripts are instrumented too, and write their profiles to this directory.
     let instrument = format!("-Cprofile-generate={}", directory.join("build").display());
     must(add_rustflag(&mut build_server, &instrument))?;
@@ -54,8 +54,13 @@ pub(crate) fn use_profile(build: &mut Command) {
     }
 }
 
+/// Absolute, because rustc runs in each dependency's own directory.
+fn directory() -> PathBuf {
+    root().join(target_dir()).join("pgo")
+}
+
 fn profile() -> PathBuf {
-    target_dir().join("pgo/quorate.profdata")
+    directory().join("quorate.profdata")
 }
 
 fn add_rustflag<'a>(build: &'a mut Command, flag: &str) -> &'a mut Command {

@@ -27,7 +27,7 @@ const PAUSE_MIN: Duration = Duration::from_millis(1);
 const ENTRIES_BEHIND_MAX: u64 = 5000;
 /// How long a client's command waits for the excess to be applied. At 10,000 writes per second, one slow fsync builds
 /// such a backlog.
-const ADMISSION_WAIT_MAX: Duration = Duration::from_secs(3);
+const ADMISSION_WAIT_MAX: Duration = Duration::from_secs(2);
 
 impl Shared {
     /// Gives applying a head start if it has fallen behind.

@@ -17,7 +17,7 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use crate::consensus::Shared;
-use crate::consensus::peer_progress::CommitHistory;
+use crate::consensus::peer_progress::LagTracker;
 use crate::model::codec::Wire;
 use crate::peer::high_water::HighWaterMark;
 
@@ -55,19 +55,16 @@ pub(crate) async fn monitor_peers(shared: Arc<Shared>) {
 async fn monitor_peer(shared: Arc<Shared>, id: u64) -> u64 {
     let pause = shared.election_timeout / ECHOES_PER_TIMEOUT;
     let mut contact = Contact::new(Instant::now(), 2 * shared.election_timeout);
-    let mut commits = CommitHistory::default();
+    let mut lags = LagTracker::default();
     while shared.is_member(id) {
         shared.note_high_water();
         shared.refresh_fork_detector();
-        commits.push(Instant::now(), shared.write_progress.committed());
+        lags.requested(Instant::now(), shared.write_progress.committed());
         let response = shared.pool.requests(id).echo(pause).await;
         let answers = response.is_some();
         match response.and_then(|mut payload| u64::parse(&mut payload).ok()) {
-            Some(applied) => {
-                let is_voter = shared.membership().voter_ids().any(|voter| voter == id);
-                shared.peer_progress.record(id, applied, commits.lag(applied).filter(|_| is_voter));
-            }
-            None => shared.peer_progress.forget(id),
+            Some(applied) => note_applied(&shared, id, applied, &mut lags),
+            None => shared.peer_progress.record_silence(id),
         }
         if answers {
             shared.local.traffic(id).answered();
@@ -85,6 +82,15 @@ async fn monitor_peer(shared: Arc<Shared>, id: u64) -> u64 {
     }
     shared.peer_progress.forget(id);
     id
+}
+
+fn note_applied(shared: &Shared, id: u64, applied: u64, lags: &mut LagTracker) {
+    let is_voter = shared.membership().voter_ids().any(|voter| voter == id);
+    let lag = lags.lag(applied).filter(|_| is_voter);
+    shared.peer_progress.record(id, applied, lag);
+    if shared.leadership.borrow().is_self {
+        lags.log(id, lag.unwrap_or_default(), Instant::now());
+    }
 }
 
 fn report_unreachable(shared: &Shared, id: u64) {

@@ -8,14 +8,19 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use store::MemberId;
 use tokio::time::Instant;
 
 /// Writes are slowed for a voter whose lag is between these two.
 const LAG_MIN: Duration = Duration::from_millis(250);
 const LAG_MAX: Duration = Duration::from_secs(5);
 
-/// The pause per proposal at [`LAG_MAX`], which leaves 1,000 writes per second.
+/// The pause per proposal at [`LAG_MAX`], which leaves at least 1,000 writes per second.
 const PAUSE_MAX: Duration = Duration::from_millis(1);
+
+/// A voter with at least this lag is logged, at most once per `LOG_INTERVAL`.
+const LAG_LOGGED: Duration = Duration::from_secs(1);
+const LOG_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The latest report of each peer.
 #[derive(Default)]
@@ -35,7 +40,13 @@ impl PeerProgress {
         self.0.lock().insert(peer, Report { applied, pause_per_proposal });
     }
 
-    /// Forgets a peer that is unreachable, was removed, or runs a release that reports nothing.
+    /// Stops slowing writes for a peer that has not reported. Its last applied index still limits purges: it may be
+    /// restarting.
+    pub(super) fn record_silence(&self, peer: u64) {
+        self.0.lock().entry(peer).and_modify(|report| report.pause_per_proposal = Duration::ZERO);
+    }
+
+    /// Forgets a peer that was removed.
     pub(super) fn forget(&self, peer: u64) {
         self.0.lock().remove(&peer);
     }
@@ -51,24 +62,41 @@ impl PeerProgress {
     }
 }
 
-/// This member's commit index at each echo request of the last [`LAG_MAX`], oldest first.
+/// Measures one peer's lag from its echo responses.
 #[derive(Default)]
-pub(super) struct CommitHistory(VecDeque<(Instant, u64)>);
+pub(super) struct LagTracker {
+    /// This member's commit index at each echo request of the last [`LAG_MAX`], oldest first.
+    commits: VecDeque<(Instant, u64)>,
+    logged_at: Option<Instant>,
+}
 
-impl CommitHistory {
-    pub(super) fn push(&mut self, now: Instant, committed: u64) {
-        self.0.retain(|(at, _)| now - *at <= LAG_MAX);
-        self.0.push_back((now, committed));
+impl LagTracker {
+    pub(super) fn requested(&mut self, now: Instant, committed: u64) {
+        self.commits.retain(|(at, _)| now - *at <= LAG_MAX);
+        self.commits.push_back((now, committed));
     }
 
     /// How long the entry after `applied` had been committed at the latest request. `None` if it is older than the
     /// history.
     pub(super) fn lag(&self, applied: u64) -> Option<Duration> {
-        let Some(first) = self.0.iter().position(|(_, committed)| *committed > applied) else {
+        let Some(first) = self.commits.iter().position(|(_, committed)| *committed > applied)
+        else {
             return Some(Duration::ZERO);
         };
-        let (latest, _) = self.0.back()?;
-        (first > 0).then(|| *latest - self.0[first].0)
+        let (latest, _) = self.commits.back()?;
+        (first > 0).then(|| *latest - self.commits[first].0)
+    }
+
+    /// Tells the operator which voter slows the leader.
+    pub(super) fn log(&mut self, peer: u64, lag: Duration, now: Instant) {
+        if lag >= LAG_LOGGED && self.logged_at.is_none_or(|at| now - at >= LOG_INTERVAL) {
+            self.logged_at = Some(now);
+            tracing::info!(
+                peer = %MemberId(peer),
+                lag_ms = lag.as_millis() as u64,
+                "a voter is behind in applying, so heavy writes are slowed; check its disk, CPU and network"
+            );
+        }
     }
 }
 
@@ -78,9 +106,9 @@ mod tests {
 
     /// The pause for a voter that has applied `applied`, after ten seconds with 1,000 commits in each.
     fn pause_micros(applied: u64) -> u128 {
-        let (mut history, start) = (CommitHistory::default(), Instant::now());
+        let (mut history, start) = (LagTracker::default(), Instant::now());
         for second in 0..=10 {
-            history.push(start + Duration::from_secs(second), 1_000 * second);
+            history.requested(start + Duration::from_secs(second), 1_000 * second);
         }
         let progress = PeerProgress::default();
         progress.record(2, applied, history.lag(applied));
@@ -94,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn the_slowest_peer_counts_until_it_is_forgotten() {
+    fn a_silent_peer_limits_purges_but_does_not_slow_writes() {
         let progress = PeerProgress::default();
         progress.record(2, 90, Some(Duration::ZERO));
         progress.record(3, 50, Some(LAG_MAX));
@@ -102,8 +130,10 @@ mod tests {
             (progress.lowest_applied(), progress.pause_per_proposal()),
             (Some(50), PAUSE_MAX)
         );
+        progress.record_silence(3);
+        assert_eq!(progress.lowest_applied(), Some(50));
+        assert_eq!(progress.pause_per_proposal(), Duration::ZERO);
         progress.forget(3);
         assert_eq!(progress.lowest_applied(), Some(90));
-        assert_eq!(progress.pause_per_proposal(), Duration::ZERO);
     }
 }

@@ -1,8 +1,9 @@
 //! How much of the raft log is kept: when a snapshot is made, and what is purged after it.
 //!
-//! The log is purged up to what every member has. While a member is down, it is kept up to [`LogLimits`]. A member
-//! that is catching up overrides those limits as far as disk space allows: otherwise the entries that follow its
-//! snapshot would be gone by the time the snapshot is installed, and it would need another one, for ever.
+//! The log is purged up to what every member has. While a member is down, it is kept up to [`LogLimits`], or longer
+//! for a large database. A member that is catching up overrides those limits as far as disk space allows: otherwise the
+//! entries that follow its snapshot would be gone by the time the snapshot is installed, and it would need another one,
+//! for ever.
 
 mod catch_up;
 #[cfg(test)]
@@ -128,11 +129,12 @@ fn beyond_limits(
     Some(upto)
 }
 
-/// Whether a log is worth keeping regardless of the limits, so that a restart under load needs no snapshot.
+/// Whether a log is worth keeping regardless of the limits, so that a restart under load needs no snapshot. It leaves
+/// the disk space that a backup needs.
 fn is_cheaper_than_snapshot(log_bytes: u64, free_bytes: u64, database_bytes: u64) -> bool {
     database_bytes >= LARGE_DATABASE_BYTES
         && log_bytes < database_bytes / 4
-        && free_bytes >= log_bytes + FREE_BYTES_MIN
+        && free_bytes >= database_bytes / 3 * 4 + FREE_BYTES_MIN
 }
 
 /// The older half of a log that takes more than `bytes_max`.

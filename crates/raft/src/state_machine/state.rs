@@ -128,6 +128,21 @@ impl MachineState {
     }
 }
 
+#[cfg(test)]
+impl MachineState {
+    /// Applies nothing until the returned sender is dropped.
+    pub(crate) fn block_applying(self: &Arc<Self>) -> std::sync::mpsc::SyncSender<()> {
+        let (machine, (sender, receiver)) = (self.clone(), std::sync::mpsc::sync_channel(0));
+        host::task::spawn_blocking(move || {
+            let _held = machine.changing.lock();
+            while receiver.recv().is_ok() {}
+        });
+        // The channel has no capacity, so this returns once the lock is held.
+        host::task::blocking(|| sender.send(())).expect("the task is receiving");
+        sender
+    }
+}
+
 /// The handle openraft owns.
 #[derive(Clone)]
 pub(crate) struct Machine(pub(crate) Arc<MachineState>);

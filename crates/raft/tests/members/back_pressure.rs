@@ -14,7 +14,7 @@ use tokio::time::Instant;
 const GAP: usize = 5_000;
 const PROPOSED: usize = GAP + 2_000;
 
-const ADMISSION_WAIT: Duration = Duration::from_secs(3);
+const ADMISSION_WAIT: Duration = Duration::from_secs(2);
 const SLOWDOWN: Duration = Duration::from_millis(200);
 
 /// Hooks that can block a member's apply task.

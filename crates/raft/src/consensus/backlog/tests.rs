@@ -27,3 +27,24 @@ async fn leader_slows_writes_while_a_voter_is_behind() {
     put(node, "a", "2").await;
     assert!(begin.elapsed() >= Duration::from_millis(1) * WRITES, "{:?}", begin.elapsed());
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 3)]
+async fn leader_notices_a_voter_that_stops_applying_and_its_recovery() {
+    let (_, members) = cluster(2, 100_000, 100_000).await;
+    introduce(&members).await;
+    members.iter().for_each(|member| member.node.stand_for_election(false));
+    let leading = leader(&members).await;
+    let (node, follower) = (&members[leading].node, &members[1 - leading].node);
+    put(follower, "a", "1").await;
+    let peers = &node.shared().peer_progress;
+    let applied = follower.status().applied_index;
+    until("an echo response", || peers.lowest_applied() >= Some(applied)).await;
+
+    let release = follower.shared().local.machine.block_applying();
+    put(node, "a", "2").await;
+    until("the slowdown", || !peers.pause_per_proposal().is_zero()).await;
+    drop(release);
+    let applied = node.status().applied_index;
+    until("the recovery", || peers.lowest_applied() >= Some(applied)).await;
+    assert_eq!(peers.pause_per_proposal(), Duration::ZERO);
+}

@@ -118,7 +118,11 @@ async fn follower_keeps_the_entries_that_the_slowest_member_has_not_applied() {
     })
     .await;
     follower.peer_progress.forget(u64::MAX);
-    until("a further purge", || needed_by_nobody(follower) > Some(7)).await;
+    until("a further purge", || {
+        follower.snapshot_trigger.hurry();
+        needed_by_nobody(follower) > Some(7)
+    })
+    .await;
 }
 
 #[test]
@@ -126,8 +130,8 @@ fn a_large_database_keeps_a_longer_log_while_disk_space_allows() {
     let keeps = |[log, free, database]: [u64; 3]| {
         is_cheaper_than_snapshot(log << 20, free << 20, database << 20)
     };
-    assert!(keeps([1_900, 9_000, 8_000]));
-    assert!(!keeps([2_100, 9_000, 8_000]), "a snapshot is cheaper");
-    assert!(!keeps([1_900, 2_000, 8_000]), "the disk is too full");
+    assert!(keeps([1_900, 12_000, 8_000]));
+    assert!(!keeps([2_100, 12_000, 8_000]), "a snapshot is cheaper");
+    assert!(!keeps([1_900, 10_000, 8_000]), "a backup needs the disk space");
     assert!(!keeps([100, 9_000, 900]), "the database is small");
 }
