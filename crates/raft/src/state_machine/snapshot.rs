@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use host::task::{blocking, spawn_blocking};
 use openraft::storage::RaftSnapshotBuilder;
-use storage::{FlushDone, LogPosition, RowHold, SnapshotReader, SnapshotWriter};
+use storage::{FlushDone, HoldPurpose, LogPosition, RowHold, SnapshotReader, SnapshotWriter};
 use tokio::sync::oneshot;
 
 use super::compact::PendingRowDeletions;
@@ -64,7 +64,7 @@ impl MachineState {
         if self.applied().is_none() {
             return Ok(None);
         }
-        self.frozen_view(self.backend.hold_rows()).await.map(Some)
+        self.frozen_view(self.backend.hold_rows(HoldPurpose::Transfer)).await.map(Some)
     }
 
     /// The log may be purged up to the view's position, so the whole view must be durable. The second sync covers

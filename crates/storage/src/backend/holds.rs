@@ -15,42 +15,53 @@ use super::{Backend, Shared, checksum};
 /// Bytes of records that one transaction of [`FrozenVersions::each`] reads.
 const STEP_BYTES: usize = 1 << 20;
 
+/// Why a reader holds rows.
+#[derive(Clone, Copy, Debug)]
+pub enum HoldPurpose {
+    /// A snapshot file for a client.
+    Backup,
+    /// A snapshot for another member.
+    Transfer,
+}
+
 /// Readers and deletions, which exclude each other.
 #[derive(Default)]
 pub(super) struct Holds {
-    readers: usize,
+    /// By [`HoldPurpose`].
+    readers: [usize; 2],
     removers: usize,
-    /// A deletion was refused. No reader gets a hold until the postponed rows are queued, so that back-to-back readers
-    /// cannot starve compaction.
-    is_removal_waiting: bool,
+    /// By [`HoldPurpose`]: a deletion was refused for such a reader. No other gets a hold until the postponed rows are
+    /// queued, so that back-to-back readers cannot starve compaction.
+    has_postponed: [bool; 2],
 }
 
 /// Postpones the deletion of compacted rows until it is dropped.
-pub struct RowHold(Arc<Shared>);
+pub struct RowHold(Arc<Shared>, HoldPurpose);
 
 /// Allows one batch of deletions to be enqueued.
 pub struct RemovalPermit<'a>(&'a Shared);
 
 impl Backend {
     /// Postpones further deletions, for [`Self::snapshot_holding`] or [`Self::export_holding`]. Flush in between, so
-    /// that earlier deletions are committed. `None` if deletions have already been waiting for a reader.
-    pub fn hold_rows(&self) -> Option<RowHold> {
+    /// that earlier deletions are committed. `None` if deletions have already been waiting for a reader with the
+    /// same purpose.
+    pub fn hold_rows(&self, purpose: HoldPurpose) -> Option<RowHold> {
         let mut holds = self.0.shared.holds.lock();
-        if holds.is_removal_waiting {
+        if holds.has_postponed[purpose as usize] {
             tracing::info!(
                 "compacted rows are waiting to be deleted, so SQLite's WAL grows during this snapshot"
             );
             return None;
         }
-        holds.readers += 1;
-        Some(RowHold(self.0.shared.clone()))
+        holds.readers[purpose as usize] += 1;
+        Some(RowHold(self.0.shared.clone(), purpose))
     }
 
     /// Must be held while deletions are enqueued. `None` while a [`RowHold`] exists.
     pub fn permit_removal(&self) -> Option<RemovalPermit<'_>> {
         let mut holds = self.0.shared.holds.lock();
-        if holds.readers > 0 {
-            holds.is_removal_waiting = true;
+        if holds.readers != [0; 2] {
+            holds.has_postponed = [0, 1].map(|at| holds.has_postponed[at] || holds.readers[at] > 0);
             return None;
         }
         holds.removers += 1;
@@ -59,7 +70,7 @@ impl Backend {
 
     /// Records that the caller has no more deletions to enqueue, so readers get holds again.
     pub fn removals_are_queued(&self) {
-        self.0.shared.holds.lock().is_removal_waiting = false;
+        self.0.shared.holds.lock().has_postponed = [false; 2];
     }
 }
 
@@ -73,7 +84,7 @@ impl RowHold {
 
 impl Drop for RowHold {
     fn drop(&mut self) {
-        self.0.holds.lock().readers -= 1;
+        self.0.holds.lock().readers[self.1 as usize] -= 1;
     }
 }
 

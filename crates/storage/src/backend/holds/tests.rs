@@ -5,6 +5,7 @@ use std::ops::Range;
 use store::{Change, Revision};
 use tempfile::TempDir;
 
+use super::HoldPurpose::{Backup, Transfer};
 use crate::backend::readers::wal_path;
 use crate::backend::schema::WAL_BYTES_KEPT;
 use crate::backend::tests::{batch, flush, row, scan};
@@ -39,7 +40,7 @@ fn wal_bytes_after_writes(backend: &Backend, indexes: Range<i64>) -> u64 {
 #[test]
 fn wal_does_not_grow_during_a_snapshot_that_holds_its_rows() {
     let ((_here, source), (_there, target)) = (filled(), open());
-    let mut reader = source.snapshot_holding(source.hold_rows()).unwrap();
+    let mut reader = source.snapshot_holding(source.hold_rows(Backup)).unwrap();
     let mut writer = target.receive(store::Options::default()).unwrap();
     writer.write(&reader.next_chunk(64 << 10).unwrap().unwrap()).unwrap();
     let wal_bytes = wal_bytes_after_writes(&source, 2..18);
@@ -55,7 +56,7 @@ fn wal_does_not_grow_during_a_snapshot_that_holds_its_rows() {
 #[test]
 fn wal_does_not_grow_during_an_export_that_holds_its_rows() {
     let (_directory, backend) = filled();
-    let export = backend.export_holding(None, backend.hold_rows()).unwrap();
+    let export = backend.export_holding(None, backend.hold_rows(Backup)).unwrap();
     export.release_tables().unwrap();
     let wal_bytes = wal_bytes_after_writes(&backend, 2..18);
     assert!(wal_bytes < 6 << 20, "{wal_bytes} bytes");
@@ -81,7 +82,7 @@ fn wal_shrinks_after_a_snapshot_without_a_hold() {
 fn reader_keeps_its_transaction_when_a_deletion_is_still_under_way() {
     let (_directory, backend) = filled();
     let permit = backend.permit_removal().expect("there is no reader");
-    let mut reader = backend.snapshot_holding(backend.hold_rows()).unwrap();
+    let mut reader = backend.snapshot_holding(backend.hold_rows(Backup)).unwrap();
     reader.next_chunk(64 << 10).unwrap();
     backend.enqueue(batch(1, vec![Change::RowsRemoved(vec![Revision::new(ROWS - 1, 0)])]));
     drop(permit);
@@ -93,13 +94,25 @@ fn reader_keeps_its_transaction_when_a_deletion_is_still_under_way() {
 #[test]
 fn deletions_wait_for_a_reader_but_not_for_the_next_one() {
     let (_directory, backend) = open();
-    let first = backend.hold_rows().expect("nothing waits");
+    let first = backend.hold_rows(Backup).expect("nothing waits");
     assert!(backend.permit_removal().is_none());
-    assert!(backend.hold_rows().is_none(), "an overlapping reader");
+    assert!(backend.hold_rows(Backup).is_none(), "an overlapping reader");
     drop(first);
-    assert!(backend.hold_rows().is_none(), "a reader that follows at once");
+    assert!(backend.hold_rows(Backup).is_none(), "a reader that follows at once");
     assert!(backend.permit_removal().is_some());
-    assert!(backend.hold_rows().is_none(), "a reader between two steps of the deletion");
+    assert!(backend.hold_rows(Backup).is_none(), "a reader between two steps of the deletion");
     backend.removals_are_queued();
-    assert!(backend.hold_rows().is_some());
+    assert!(backend.hold_rows(Backup).is_some());
+}
+
+/// Regression test: a member that was replaced soon after a backup made the leader's WAL grow by gigabytes.
+#[test]
+fn a_backup_and_a_transfer_each_postpone_the_same_deletions_once() {
+    let (_directory, backend) = open();
+    for purpose in [Backup, Transfer] {
+        let _hold = backend.hold_rows(purpose).expect("the first reader of its kind");
+        assert!(backend.permit_removal().is_none());
+    }
+    assert!(backend.hold_rows(Backup).is_none() && backend.hold_rows(Transfer).is_none());
+    assert!(backend.permit_removal().is_some());
 }
