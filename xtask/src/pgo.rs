@@ -6,7 +6,7 @@ use std::{env, fs};
 
 use anyhow::{Context, Result};
 
-use crate::step::{cargo, must, on_path, output, root, target_dir};
+use crate::step::{cargo, must, output, root, target_dir};
 
 /// Options of `compare` that exercise every request type, compaction, snapshots and a start.
 const TRAINING: &str = "--servers ours --rounds 1 --seconds 1 --keys 30000 --million-keys 300000 \
@@ -70,7 +70,7 @@ fn add_rustflag<'a>(build: &'a mut Command, flag: &str) -> &'a mut Command {
     build.env("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f"))
 }
 
-/// Finds an llvm-profdata that reads the raw profiles of this rustc: rustup's, or else the one on the PATH.
+/// Finds an llvm-profdata that reads the raw profiles of this rustc: rustup's, or else one on the PATH.
 fn merger() -> Result<PathBuf> {
     let rustc = |args: &[&str]| output(Command::new("rustc").args(args));
     let version = rustc(&["-vV"])?;
@@ -80,8 +80,9 @@ fn merger() -> Result<PathBuf> {
         let version = output(Command::new(program).arg("--version"));
         version.is_ok_and(|version| llvm_major(&version) == Some(wanted))
     };
-    let rustups = libraries.with_file_name("bin").join(MERGER);
-    [rustups].into_iter().chain(on_path(MERGER)).find(fits).with_context(|| {
+    let path = env::var_os("PATH").unwrap_or_default();
+    let directories = [libraries.with_file_name("bin")].into_iter().chain(env::split_paths(&path));
+    directories.map(|directory| directory.join(MERGER)).find(fits).with_context(|| {
         format!("no {MERGER} of LLVM {wanted} found; run: rustup component add llvm-tools")
     })
 }
