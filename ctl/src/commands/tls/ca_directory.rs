@@ -7,7 +7,6 @@ use std::path::{Path, PathBuf};
 use tls::ExpiryStage;
 use tls::make::{Authority, Pair, Request, Usage, Validity, inspect};
 
-use crate::commands::status::now_s;
 use crate::failure::{Failure, without_errno};
 
 const CA_FILE_STEM: &str = "ca";
@@ -20,6 +19,8 @@ const DAY_S: i64 = 24 * 3600;
 pub struct CaDirectory {
     directory: PathBuf,
     authority: Authority,
+    /// The time, in seconds since 1970, from which certificates are issued and judged.
+    now_s: i64,
 }
 
 /// The paths of an issued certificate, its key and its CA.
@@ -43,31 +44,31 @@ impl CaDirectory {
     ///
     /// # Errors
     /// When the CA's files are missing or invalid.
-    pub fn open(directory: &Path) -> Result<Self, Failure> {
+    pub fn open(directory: &Path, now_s: i64) -> Result<Self, Failure> {
         let (cert, key) = paths(directory, CA_FILE_STEM);
         let authority = Authority::from_pem(&read(&cert)?, &read(&key)?);
-        Ok(Self { directory: directory.to_owned(), authority: authority.map_err(other)? })
+        Ok(Self { directory: directory.to_owned(), authority: authority.map_err(other)?, now_s })
     }
 
     /// Opens the CA, or creates it with this common name.
     ///
     /// # Errors
     /// When the CA cannot be written, or only one of its two files exists.
-    pub fn open_or_make(directory: &Path, common_name: &str) -> Result<Self, Failure> {
+    pub fn open_or_make(directory: &Path, common_name: &str, now_s: i64) -> Result<Self, Failure> {
         if Self::exists(directory) {
-            return Self::open(directory);
+            return Self::open(directory, now_s);
         }
         let (cert, key) = paths(directory, CA_FILE_STEM);
         let made = DirBuilder::new().recursive(true).mode(0o700).create(directory);
         made.map_err(|error| at(directory, &error))?;
-        let validity = Validity::years(now_s(), CA_VALIDITY_YEARS);
+        let validity = Validity::years(now_s, CA_VALIDITY_YEARS);
         let authority = Authority::new(common_name, validity).map_err(other)?;
         let pair = Pair {
             cert_pem: authority.cert_pem().to_owned(),
             key_pem: authority.key_pem().to_owned(),
         };
         pair.write(&cert, &key).map_err(other)?;
-        Ok(Self { directory: directory.to_owned(), authority })
+        Ok(Self { directory: directory.to_owned(), authority, now_s })
     }
 
     /// Issues a certificate, replacing any of the same name.
@@ -89,7 +90,7 @@ impl CaDirectory {
             common_name: name.to_owned(),
             sans: hosts.to_vec(),
             usage,
-            validity: Validity::days(now_s(), days),
+            validity: Validity::days(self.now_s, days),
         };
         let (cert, key) = paths(&self.directory, name);
         self.authority.issue(&request).and_then(|pair| pair.write(&cert, &key)).map_err(other)?;
@@ -110,7 +111,7 @@ impl CaDirectory {
         for name in self.names()? {
             let found = inspect(&read(&paths(&self.directory, &name).0)?).map_err(other)?;
             let validity = Validity { not_before: found.not_before, not_after: found.not_after };
-            if all || is_due(validity, now_s()) {
+            if all || is_due(validity, self.now_s) {
                 // Only member certificates have SANs.
                 let usage = if found.sans.is_empty() { Usage::Client } else { Usage::Both };
                 self.issue(&name, &found.sans, usage, days)?;
@@ -128,7 +129,7 @@ impl CaDirectory {
         let names = std::iter::once(CA_FILE_STEM.to_owned()).chain(self.names()?);
         let lines = names.map(|name| {
             let found = inspect(&read(&paths(&self.directory, &name).0)?).map_err(other)?;
-            let left = (found.not_after - now_s()).div_euclid(DAY_S);
+            let left = (found.not_after - self.now_s).div_euclid(DAY_S);
             let hosts = found.sans.join(", ");
             let hosts = if hosts.is_empty() { hosts } else { format!(", for {hosts}") };
             Ok(format!("{name}: {left} days left{hosts}"))
@@ -180,6 +181,8 @@ fn is_due(validity: Validity, now_s: i64) -> bool {
 mod tests {
     use super::*;
 
+    const NOW_S: i64 = 1_800_000_000;
+
     #[test]
     fn a_certificate_is_due_with_a_third_of_its_validity_or_30_days_left() {
         let first_due_day = |days| (0..).find(|day| is_due(Validity::days(0, days), day * DAY_S));
@@ -190,18 +193,20 @@ mod tests {
     fn renewal_keeps_the_common_name_and_sans() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("tls");
-        assert!(CaDirectory::open(&path).is_err());
-        let ca = CaDirectory::open_or_make(&path, "test").unwrap();
+        assert!(CaDirectory::open(&path, NOW_S).is_err());
+        let ca = CaDirectory::open_or_make(&path, "test", NOW_S).unwrap();
         let hosts = ["localhost".to_owned(), "10.0.0.1".to_owned()];
         let files = ca.issue("m1", &hosts, Usage::Both, 10).unwrap();
         ca.issue("root", &[], Usage::Client, 100).unwrap();
         assert!(ca.issue("ca", &[], Usage::Client, 100).is_err());
         let before = fs::read_to_string(&files.cert).unwrap();
-        let ca = CaDirectory::open_or_make(&path, "test").unwrap();
+        let ca = CaDirectory::open_or_make(&path, "test", NOW_S).unwrap();
         assert_eq!(ca.renew(365, false).unwrap(), ["m1"]);
         assert_ne!(fs::read_to_string(&files.cert).unwrap(), before);
         let list = ca.list().unwrap();
         assert_eq!(list[1], "m1: 365 days left, for localhost, 10.0.0.1");
         assert_eq!(list[2], "root: 100 days left");
+        let later = CaDirectory::open(&path, NOW_S + 1).unwrap();
+        assert_eq!(later.list().unwrap()[2], "root: 99 days left");
     }
 }

@@ -293,7 +293,8 @@ mod tests {
     #[test]
     fn a_directory_with_one_ca_is_refused() {
         let directory = tempfile::tempdir().unwrap();
-        CaDirectory::open_or_make(directory.path(), "single").unwrap();
+        CaDirectory::open_or_make(directory.path(), "single", crate::commands::status::now_s())
+            .unwrap();
         assert!(write(directory.path(), &words("a"), 10).is_err());
         assert!(!directory.path().join("root.pem").exists());
     }

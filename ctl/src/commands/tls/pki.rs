@@ -9,6 +9,7 @@ use std::path::Path;
 use tls::make::Usage;
 
 use super::ca_directory::{CaDirectory, Files};
+use crate::commands::status::now_s;
 use crate::failure::Failure;
 
 const PEER_DIRECTORY: &str = "peer";
@@ -36,9 +37,10 @@ impl Pki {
     /// # Errors
     /// When there is no client CA, or a CA cannot be read.
     pub fn open(directory: &Path) -> Result<Self, Failure> {
-        let clients = CaDirectory::open(directory)?;
+        let clients = CaDirectory::open(directory, now_s())?;
         let peers = directory.join(PEER_DIRECTORY);
-        let peers = CaDirectory::exists(&peers).then(|| CaDirectory::open(&peers)).transpose()?;
+        let peers =
+            CaDirectory::exists(&peers).then(|| CaDirectory::open(&peers, now_s())).transpose()?;
         Ok(Self { clients, peers })
     }
 
@@ -50,9 +52,9 @@ impl Pki {
     pub fn open_or_make(directory: &Path, adds_peer_ca: bool) -> Result<Self, Failure> {
         // The peer CA first: an interrupted run must not leave a directory with only the client CA.
         if adds_peer_ca || !CaDirectory::exists(directory) {
-            CaDirectory::open_or_make(&directory.join(PEER_DIRECTORY), PEER_CA_NAME)?;
+            CaDirectory::open_or_make(&directory.join(PEER_DIRECTORY), PEER_CA_NAME, now_s())?;
         }
-        CaDirectory::open_or_make(directory, CLIENT_CA_NAME)?;
+        CaDirectory::open_or_make(directory, CLIENT_CA_NAME, now_s())?;
         Self::open(directory)
     }
 
@@ -105,7 +107,6 @@ impl Pki {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::commands::status::now_s;
 
     fn accepts(port: &Files, client: &Files) -> bool {
         let read = |path| std::fs::read_to_string(path).unwrap();
@@ -133,7 +134,7 @@ mod tests {
     #[test]
     fn a_directory_with_one_ca_gets_a_peer_ca_only_on_request() {
         let directory = tempfile::tempdir().unwrap();
-        CaDirectory::open_or_make(directory.path(), CLIENT_CA_NAME).unwrap();
+        CaDirectory::open_or_make(directory.path(), CLIENT_CA_NAME, now_s()).unwrap();
         let has_peer_ca = |adds_peer_ca| {
             member(&Pki::open_or_make(directory.path(), adds_peer_ca).unwrap(), "m").peer.is_some()
         };
