@@ -59,9 +59,17 @@ impl Image {
         }
         for (path, bytes, modified) in &self.files {
             let mut file = fs::File::create(root.join(path))?;
-            file.write_all(bytes)?;
+            file.write_all(without_trailing_zeros(bytes))?;
+            file.set_len(bytes.len() as u64)?;
             file.set_modified(*modified)?;
         }
         Ok(())
     }
+}
+
+/// Most of a raft log segment is preallocated, and a hole is much cheaper to write than zeros.
+fn without_trailing_zeros(bytes: &[u8]) -> &[u8] {
+    const ZEROS: [u8; 4096] = [0; 4096];
+    let blocks = bytes.rchunks_exact(ZEROS.len()).take_while(|block| **block == ZEROS).count();
+    &bytes[..bytes.len() - blocks * ZEROS.len()]
 }
