@@ -12,6 +12,7 @@ use parking_lot::Mutex;
 
 use crate::faults::schedule::KINDS;
 use crate::report::Report;
+use crate::rules;
 
 /// A run that takes longer in real time spins without advancing the simulated time.
 const RUN_TIME_MAX: Duration = Duration::from_secs(300);
@@ -130,7 +131,8 @@ impl Summary {
         let faults = KINDS.iter().map(|(name, ..)| (*name, "fault"));
         let expected = faults
             .chain(STARTUP_ACTIONS.split_whitespace().map(|name| (name, "startup")))
-            .chain(MEMBERSHIP_STEPS.split_whitespace().map(|name| (name, "step")));
+            .chain(MEMBERSHIP_STEPS.split_whitespace().map(|name| (name, "step")))
+            .chain(rules::NAMES.map(|name| (name, "rule")));
         let is_reached = |name: &str, group: &str| {
             self.counts
                 .keys()

@@ -22,6 +22,8 @@ const PEER_PORT: u16 = 2380;
 pub const WITNESS_VOLUME: &str = "witness";
 const SEEDS_FILE: &str = "seeds";
 
+pub const QUORUM_LOSS_AFTER: Duration = Duration::from_secs(15);
+
 /// How often a pod polls the orchestrator.
 const POLL_EVERY_MS: u128 = 5000;
 
@@ -177,7 +179,7 @@ impl Cluster {
         }
     }
 
-    /// The command line of a server. Timers have their default length, except for the two that take many minutes.
+    /// The command line of a server. Timers have their default length, except for those that take many minutes.
     fn arguments(&self, id: MachineId) -> Vec<String> {
         let (setup, server, ip) = (&self.setup, &self.servers[id], self.ip(id));
         let is_initial = self.servers[..setup.size].iter().any(|it| it.name == server.name);
@@ -193,6 +195,7 @@ impl Cluster {
             format!("snapshot-count={}", setup.snapshot_count),
             format!("snapshot-catchup-entries={}", setup.snapshot_catchup_entries),
             format!("backend-batch-interval={}ms", setup.batch_interval_ms),
+            format!("lease-checkpoint-interval={}s", setup.lease_checkpoint_interval_s),
             "value-cache-bytes=1048576".to_owned(),
         ];
         let optional = [
@@ -202,7 +205,7 @@ impl Cluster {
             (setup.platform == Platform::FixedSize, format!("cluster-size={}", setup.size)),
             (setup.has_witness, format!("witness=file:{WITNESS_VOLUME}/cluster")),
             (setup.recovers_automatically, "quorum-loss-policy=auto".to_owned()),
-            (setup.recovers_automatically, "quorum-loss-after=15s".to_owned()),
+            (setup.recovers_automatically, format!("quorum-loss-after={QUORUM_LOSS_AFTER:?}")),
         ];
         flags.extend(optional.into_iter().filter_map(|(is_on, flag)| is_on.then_some(flag)));
         flags.into_iter().map(|flag| format!("--{flag}")).collect()

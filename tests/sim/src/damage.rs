@@ -81,6 +81,11 @@ impl Damage {
         self.was_healthy && self.recent.losses.is_empty()
     }
 
+    /// Whether the server has lost its member, and no new one serves there yet.
+    pub fn has_lost(&self, id: MachineId) -> bool {
+        self.recent.losses.contains_key(&id)
+    }
+
     pub fn lose(&mut self, id: MachineId, kind: LossKind) {
         let kind = self.recent.losses.get(&id).map_or(kind, |earlier| earlier.kind.max(kind));
         self.recent.losses.insert(id, Loss { kind, earlier_ids: self.known_ids.clone() });

@@ -5,7 +5,7 @@
 //! |---|---|
 //! | `entropy`, `machine`, `trace` | seeded randomness; time, network, disks, threads and processes; the timeline |
 //! | `setup`, `pod`, `server`, `cluster` | members, and what starts them |
-//! | `health`, `damage`, `operator`, `faults`, `clients` | what is done to a cluster, and what must hold |
+//! | `health`, `damage`, `operator`, `faults`, `clients`, `rules` | what is done to a cluster, and what must hold |
 //! | `simulation`, `random_run`, `scenarios` | one run |
 //! | `report`, `batch` | one process for each run |
 
@@ -21,6 +21,7 @@ mod operator;
 mod pod;
 mod random_run;
 mod report;
+mod rules;
 mod scenarios;
 mod server;
 mod setup;

@@ -1,5 +1,8 @@
 //! The operator's commands. Each makes the calls of the admin socket's handler.
 
+use std::cell::Cell;
+use std::rc::Rc;
+
 use agent::member::lifecycle::State;
 use raft::{MemberCondition, REVISIONS_SKIPPED, RecoveryVerdict, RemovalReason};
 use store::MemberId;
@@ -21,12 +24,14 @@ pub fn move_leader(leader: &Server, to: &Server) {
     });
 }
 
-/// Asks `at` to remove the member of `whom`.
+/// Asks `at` to remove the member of `whom`, as `quorate admin remove` or as `etcdctl member remove` does.
 pub fn remove(at: &Server, whom: &Server) {
     let Some(id) = whom.with_member(|member| member.node.member_id()) else { return };
     at.command(move |lifecycle| async move {
-        if let Some(member) = lifecycle.member() {
-            report("remove", member.node.remove_member(id, RemovalReason::Operator).await);
+        let Some(member) = lifecycle.member() else { return };
+        match rand::random() {
+            true => report("remove", member.node.remove_member(id, RemovalReason::Operator).await),
+            false => report("remove", member.node.member_remove(id).await),
         }
     });
 }
@@ -80,8 +85,9 @@ pub fn follow_advice(cluster: &Cluster) {
     let present = || cluster.servers.iter().filter(|server| server.role != Role::Retired);
     let running: Vec<MemberId> =
         present().filter_map(|it| it.with_member(|member| member.node.member_id())).collect();
+    let has_chosen_side = Rc::new(Cell::new(false));
     for server in present() {
-        let running = running.clone();
+        let (running, has_chosen_side) = (running.clone(), has_chosen_side.clone());
         server.command(|lifecycle| async move {
             let Some(member) = lifecycle.member() else { return };
             if lifecycle.waits().list().iter().any(|wait| wait.kind == "address_change")
@@ -96,6 +102,11 @@ pub fn follow_advice(cluster: &Cluster) {
             };
             if plan.verdict() == RecoveryVerdict::RecoverHere && !plan.members.iter().any(is_missed)
             {
+                // Every side of a fork offers a recovery, and the operator keeps one.
+                let is_forked = plan.members.iter().any(|(_, it)| *it == MemberCondition::Forked);
+                if is_forked && has_chosen_side.replace(true) {
+                    return;
+                }
                 drop(member);
                 report("recover", lifecycle.recover(REVISIONS_SKIPPED).await);
             }

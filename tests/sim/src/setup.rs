@@ -32,6 +32,7 @@ pub struct Setup {
     pub snapshot_count: u32,
     pub snapshot_catchup_entries: u32,
     pub batch_interval_ms: u32,
+    pub lease_checkpoint_interval_s: u32,
 }
 
 impl Setup {
@@ -48,6 +49,7 @@ impl Setup {
             snapshot_count: 100,
             snapshot_catchup_entries: 20,
             batch_interval_ms: 100,
+            lease_checkpoint_interval_s: 300,
         }
     }
 
@@ -66,6 +68,7 @@ impl Setup {
             snapshot_count: pick(&[30, 200, 100_000]),
             snapshot_catchup_entries: pick(&[5, 100]),
             batch_interval_ms: pick(&[100, 1000, 3000]),
+            lease_checkpoint_interval_s: pick(&[4, 12, 300]),
         }
     }
 }

@@ -10,6 +10,7 @@ use crate::damage::{Conditions, Damage};
 use crate::faults::{Fault, Repair};
 use crate::machine::clock::{self, TICK};
 use crate::machine::network::MachineId;
+use crate::rules::{Facts, Rules};
 use crate::server::{Role, Server};
 use crate::setup::Setup;
 use crate::{health, operator, trace};
@@ -41,15 +42,18 @@ const OPERATOR_PAUSE: Duration = Duration::from_secs(20);
 const WAITING_MAX: Duration = Duration::from_secs(160);
 
 /// How long the last leases take to expire and the members to apply the last entries.
-const SETTLING_MAX: Duration = Duration::from_secs(20);
+const SETTLING_MAX: Duration = Duration::from_secs(40);
 
 pub struct Simulation {
     pub cluster: Cluster,
     pub clients: Clients,
     pub damage: Damage,
+    rules: Rules,
     active: Vec<ActiveFault>,
     /// When a fault other than a lying disk last began or ended.
     disturbed_at: Duration,
+    /// When a fault other than the removal of a member was last in effect.
+    faulty_at: Duration,
     healthy_since: Option<Duration>,
     /// When failing writes last had an excuse.
     excused_at: Duration,
@@ -79,8 +83,10 @@ impl Simulation {
             cluster,
             clients,
             damage: Damage::default(),
+            rules: Rules::default(),
             active: Vec::new(),
             disturbed_at: Duration::ZERO,
+            faulty_at: Duration::ZERO,
             healthy_since: None,
             excused_at: Duration::ZERO,
         }))
@@ -121,7 +127,7 @@ impl Simulation {
                     | CopyDisk(_)
                     | SwapDisks(..)
                     | FlipBit(_)
-                    | RemoveMember(_)
+                    | RemoveMember { .. }
                     | ScaleIn(_)
             )
         };
@@ -245,6 +251,22 @@ impl Simulation {
         self.damage.observe(&self.cluster, conditions, is_healthy);
         self.check_availability();
         self.check_copies();
+        self.check_rules();
+    }
+
+    fn check_rules(&mut self) {
+        if self.active.iter().any(|it| !matches!(it.fault, Fault::RemoveMember { .. })) {
+            self.faulty_at = clock::now();
+        }
+        let mut record = self.clients.record();
+        let facts = Facts {
+            cluster: &self.cluster,
+            damage: &self.damage,
+            last_acknowledged_at: record.last_acknowledged_at,
+            is_undisturbed: clock::now() >= self.faulty_at + AFTERMATH
+                && !self.damage.may_need_operator,
+        };
+        self.rules.check(&facts).unwrap_or_else(|violation| record.violation(violation));
     }
 
     fn check_copies(&self) {
@@ -295,6 +317,9 @@ impl Simulation {
 
     fn note_change(&mut self, fault: &Fault) {
         self.healthy_since = None;
+        if !matches!(fault, Fault::RemoveMember { .. }) {
+            self.faulty_at = clock::now();
+        }
         if !is_silent(fault) {
             self.disturbed_at = clock::now();
         }

@@ -16,7 +16,7 @@ use crate::machine::clock::seconds_between;
 use crate::setup::pick;
 use crate::trace;
 
-const TTLS_S: [i64; 3] = [3, 5, 12];
+const TTLS_S: [i64; 5] = [3, 3, 5, 12, 30];
 const RENEWALS_MAX: usize = 20;
 
 /// The key that is attached to a lease.

@@ -57,8 +57,11 @@ pub enum Fault {
     ScaleOut(usize),
     ScaleIn(Machines),
     MoveLeader(MachineId),
-    /// An operator removes a member that is still wanted.
-    RemoveMember(MachineId),
+    /// An operator removes a member that is still wanted, with a request to the server `at`.
+    RemoveMember {
+        whom: MachineId,
+        at: MachineId,
+    },
 }
 
 /// Ends a fault.
@@ -67,7 +70,7 @@ pub type Repair = Box<dyn FnOnce(&mut Cluster, &mut Damage)>;
 impl Fault {
     /// The name of the variant.
     pub fn kind(&self) -> String {
-        format!("{self:?}").split('(').next().unwrap_or_default().to_owned()
+        format!("{self:?}").split(['(', ' ']).next().unwrap_or_default().to_owned()
     }
 
     pub fn inject(self, cluster: &mut Cluster, damage: &mut Damage) -> Repair {
@@ -161,12 +164,9 @@ impl Fault {
                 });
                 nothing()
             }
-            Self::RemoveMember(whom) => {
+            Self::RemoveMember { whom, at } => {
                 damage.lose(whom, LossKind::Removed);
-                cluster
-                    .leader()
-                    .into_iter()
-                    .for_each(|id| operator::remove(&cluster.servers[id], &cluster.servers[whom]));
+                operator::remove(&cluster.servers[at], &cluster.servers[whom]);
                 nothing()
             }
         }

@@ -74,7 +74,12 @@ pub const KINDS: &[Kind] = &[
         true => Some(Fault::WipeDisk(it.some())),
         false => it.spare().map(|id| Fault::WipeDisk(vec![id])),
     }),
-    ("RollBackDisk", heals, |it| it.spare().map(Fault::RollBackDisk)),
+    ("RollBackDisk", always, |it| {
+        // A plain member cannot come back from an empty disk.
+        it.spare()
+            .filter(|_| heals(&it.cluster.setup) || it.damage.was_healthy)
+            .map(Fault::RollBackDisk)
+    }),
     ("FlipBit", heals, |it| it.spare().map(Fault::FlipBit)),
     ("CopyDisk", heals, |it| {
         let ids = it.some();
@@ -104,7 +109,8 @@ pub const KINDS: &[Kind] = &[
     }),
     ("MoveLeader", always, |it| it.members.last().copied().map(Fault::MoveLeader)),
     ("RemoveMember", heals, |it| {
-        it.spare().filter(|id| *id < it.cluster.setup.size).map(Fault::RemoveMember)
+        let whom = it.spare().filter(|id| *id < it.cluster.setup.size)?;
+        Some(Fault::RemoveMember { whom, at: pick(&[whom, pick(&it.members)]) })
     }),
 ];
 

@@ -1,0 +1,135 @@
+//! Checks the members' decisions against what only the simulator knows: who has data, and who is switched off.
+//!
+//! A wrong decision loses a write only if it meets further bad luck, so these checks find it in far fewer runs than the
+//! clients' history does.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use store::MemberId;
+
+use crate::cluster::{Cluster, QUORUM_LOSS_AFTER};
+use crate::damage::Damage;
+use crate::machine::clock;
+use crate::machine::network::MachineId;
+use crate::server::Role;
+use crate::{health, trace};
+
+/// The names under which the summary counts how often each rule was applied.
+pub const NAMES: [&str; 4] = [RECOVERY, EMPTY_CLUSTER, WRONG_DISK, REMOVAL];
+const RECOVERY: &str = "recovery";
+const EMPTY_CLUSTER: &str = "empty-cluster";
+const WRONG_DISK: &str = "wrong-disk";
+const REMOVAL: &str = "removal";
+
+#[derive(Default)]
+pub struct Rules {
+    /// The lines of the timeline that have been checked.
+    lines_checked: usize,
+    /// The member that each server last served as.
+    served_as: BTreeMap<MachineId, MemberId>,
+    /// The voters according to the latest leader.
+    voters: BTreeSet<MemberId>,
+    /// Since when a server has had no process that runs.
+    absent_since: BTreeMap<MachineId, Duration>,
+    /// The exits because of another member's disk since a fault last began or ended.
+    refusals: BTreeSet<String>,
+}
+
+/// What the rules need to know about the run.
+pub struct Facts<'a> {
+    pub cluster: &'a Cluster,
+    pub damage: &'a Damage,
+    pub last_acknowledged_at: Duration,
+    /// No fault has lately disturbed a member or the network.
+    pub is_undisturbed: bool,
+}
+
+impl Rules {
+    /// Checks the decisions since the last call.
+    pub fn check(&mut self, facts: &Facts<'_>) -> Result<(), String> {
+        self.observe(facts.cluster);
+        let lines: Vec<String> = trace::with(|trace| {
+            trace.lines[self.lines_checked..].iter().map(|line| line.text.clone()).collect()
+        });
+        self.lines_checked += lines.len();
+        lines.iter().try_for_each(|line| self.check_line(line, facts))
+    }
+
+    fn observe(&mut self, cluster: &Cluster) {
+        for (id, server) in cluster.servers.iter().enumerate() {
+            if server.pauses == 0 && server.state().is_some() {
+                self.absent_since.remove(&id);
+            } else {
+                self.absent_since.entry(id).or_insert_with(clock::now);
+            }
+            if health::serves(server) {
+                self.served_as.extend(server.with_member(|it| (id, it.node.member_id())));
+            }
+        }
+        let leader = cluster.leader().map(|id| &cluster.servers[id]);
+        if let Some(members) = leader.and_then(|it| it.with_member(|member| member.node.members()))
+        {
+            self.voters = members.iter().filter(|it| it.votes).map(|it| it.id).collect();
+        }
+    }
+
+    fn check_line(&mut self, line: &str, facts: &Facts<'_>) -> Result<(), String> {
+        let (name, outcome) = if line.starts_with("fault ") {
+            self.refusals.clear();
+            return Ok(());
+        } else if facts.damage.may_fork {
+            return Ok(());
+        } else if line.starts_with("recovered from quorum loss") {
+            (RECOVERY, self.check_recovery(facts))
+        } else if line.ends_with("action=Recreate") {
+            (EMPTY_CLUSTER, self.check_empty_cluster(facts))
+        } else if line.contains(" exits: ") && line.contains("belongs to") {
+            let is_first = self.refusals.insert(line.to_owned());
+            (WRONG_DISK, require(is_first, || format!("restart loop: {line}")))
+        } else if line.starts_with("operator: remove ") && facts.is_undisturbed {
+            let is_known = !line.contains("timed out") && !line.contains("in time");
+            (REMOVAL, require(is_known, || format!("without any fault, {line}")))
+        } else {
+            return Ok(());
+        };
+        trace::count(format!("rule {name}"));
+        outcome
+    }
+
+    /// The servers that are wanted and have data that no fault has touched.
+    fn holders(&self, facts: &Facts<'_>) -> Vec<(MachineId, MemberId)> {
+        let is_intact = |id: MachineId| {
+            facts.cluster.servers[id].role == Role::Member && !facts.damage.has_lost(id)
+        };
+        self.served_as
+            .iter()
+            .map(|(id, member)| (*id, *member))
+            .filter(|(id, _)| is_intact(*id))
+            .collect()
+    }
+
+    /// A recovery compares the logs of all voters, so each has run at some time after the last write.
+    fn check_recovery(&self, facts: &Facts<'_>) -> Result<(), String> {
+        let compared_after = facts.last_acknowledged_at + QUORUM_LOSS_AFTER / 2;
+        let is_ignored = |(id, member): &(MachineId, MemberId)| {
+            self.voters.contains(member)
+                && self.absent_since.get(id).is_some_and(|since| *since < compared_after)
+        };
+        self.holders(facts).into_iter().find(is_ignored).map_or(Ok(()), |(id, _)| {
+            let label = &facts.cluster.servers[id].label;
+            Err(format!("the cluster was recovered while {label} was switched off with its data"))
+        })
+    }
+
+    fn check_empty_cluster(&self, facts: &Facts<'_>) -> Result<(), String> {
+        self.holders(facts).first().map_or(Ok(()), |(id, _)| {
+            let label = &facts.cluster.servers[*id].label;
+            Err(format!("the cluster is about to start empty, although no fault has touched the data of {label}"))
+        })
+    }
+}
+
+fn require(holds: bool, violation: impl FnOnce() -> String) -> Result<(), String> {
+    if holds { Ok(()) } else { Err(violation()) }
+}
