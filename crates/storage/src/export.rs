@@ -17,7 +17,7 @@ use store::{LeaseId, MemberAttributes, MemberId, RecordView, Revision, RowKind};
 
 use crate::backend::digest::{self, Digests};
 use crate::backend::history::row_kind;
-use crate::backend::holds::{FrozenVersions, RowHold, Version};
+use crate::backend::holds::{FrozenVersions, Pass, RowHold, Version};
 use crate::backend::readers::Generation;
 use crate::backend::tables::Table;
 use crate::backend::{Backend, BackendError, CorruptionReport, auth, files, schema};
@@ -180,7 +180,8 @@ impl Export {
             .map_err(|error| self.failed(&error))
     }
 
-    /// Every version of every key that compaction leaves, in order of revision.
+    /// Every version of every key that compaction leaves, in order of revision. With a hold this may be called only once,
+    /// because compaction deletes the rows behind it.
     ///
     /// # Errors
     /// Any error from `visit`; also if the database cannot be read or has a damaged row.
@@ -200,7 +201,7 @@ impl Export {
             };
             let (mut found, mut outcome) = (Digests::default(), Ok(()));
             let digest = found.of_mut(digest::VERSIONS);
-            let is_complete = self.versions.each(&self.connection, |version| {
+            let is_complete = self.versions.each(&self.connection, Pass::Last, |version| {
                 let row = exported(version)?;
                 digest.add_version(row.revision);
                 if survives(&row) {
@@ -218,7 +219,7 @@ impl Export {
 
     fn survivors(&self, compacted: i64) -> rusqlite::Result<Survivors> {
         let mut survivors = Survivors::new();
-        self.versions.each(&self.connection, |version| {
+        self.versions.each(&self.connection, Pass::First, |version| {
             let row = exported(version)?;
             let is_compacted = row.revision.main <= compacted;
             if is_compacted {

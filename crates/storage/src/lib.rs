@@ -31,8 +31,8 @@ mod snapshot;
 
 pub use backend::{
     Backend, BackendError, BackendOptions, Batch, Batching, BulkRow, CommitObserver,
-    DatabaseBuilder, DatabaseMetadata, FailureObserver, FlushDone, Health, HoldPurpose,
-    RemovalPermit, RowHold, StoredState,
+    DatabaseBuilder, DatabaseMetadata, FailureObserver, FlushDone, Health, RemovalPermit, RowHold,
+    StoredState,
 };
 pub use data_dir::{
     ARCHIVES_KEPT, BootRecord, DataDir, DataDirError, DiskSpace, Identity, Incarnation,

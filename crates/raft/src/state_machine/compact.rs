@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use parking_lot::MutexGuard;
-use storage::{Batch, LogPosition};
+use storage::{Batch, LogPosition, RemovalPermit};
 use store::{Change, Revision};
 
 use super::state::MachineState;
@@ -33,6 +33,10 @@ impl PendingRowDeletions {
     pub fn is_empty(&self) -> bool {
         self.rows.is_empty()
     }
+
+    fn oldest(&self) -> Option<Revision> {
+        self.rows.peek().map(|Reverse(row)| *row)
+    }
 }
 
 impl MachineState {
@@ -49,11 +53,13 @@ impl MachineState {
         for _ in 0..SCANS_PER_STEP {
             if removals.are_leaving {
                 let Some(applied) = self.applied() else { return false };
-                let Some(_permit) = self.backend.permit_removal() else {
+                let Some(permit) =
+                    removals.oldest().and_then(|row| self.backend.permit_removal(row))
+                else {
                     let has_room = removals.rows.len() < SORTED_ROWS_MAX;
                     return has_room && self.find_rows(&mut removals, upto, rows_max);
                 };
-                self.remove_rows(&mut removals, to_position(applied), rows_max);
+                self.remove_rows(&mut removals, &permit, to_position(applied), rows_max);
                 // These rows may belong to an earlier compaction. Only another scan of the index shows whether a
                 // later one was applied, or a reader finished, since they were found.
                 return true;
@@ -89,12 +95,16 @@ impl MachineState {
     fn remove_rows(
         &self,
         removals: &mut PendingRowDeletions,
+        permit: &RemovalPermit<'_>,
         position: LogPosition,
         rows_max: usize,
     ) {
         let count = rows_max.clamp(1, self.backend.removals_max());
-        let oldest = std::iter::from_fn(|| removals.rows.pop()).take(count);
-        let rows: Vec<Revision> = oldest.map(|Reverse(row)| row).collect();
+        let next = || {
+            removals.oldest().filter(|row| permit.covers(*row))?;
+            removals.rows.pop().map(|Reverse(row)| row)
+        };
+        let rows: Vec<Revision> = std::iter::from_fn(next).take(count).collect();
         self.hooks.rows_removed(rows.len());
         let changes = vec![Change::RowsRemoved(rows)];
         self.backend.enqueue(Batch { position, membership: None, changes });

@@ -3,7 +3,7 @@
 use std::io;
 use std::time::Duration;
 
-use storage::{Export, HoldPurpose};
+use storage::Export;
 use store::MemberId;
 
 use super::snapshot::stored_membership;
@@ -26,7 +26,7 @@ pub struct FrozenState {
 impl MachineState {
     /// Freezes the state, with everything that was acknowledged here before the call. Blocks.
     pub(crate) fn freeze(&self) -> io::Result<FrozenState> {
-        let hold = self.backend.hold_rows(HoldPurpose::Backup);
+        let hold = self.backend.hold_rows();
         let trimmed_at = self.trimmed_at();
         self.flush_here()?;
         let rows = self.backend.export_holding(trimmed_at, hold).map_err(io::Error::other)?;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use host::task::{blocking, spawn_blocking};
 use openraft::storage::RaftSnapshotBuilder;
-use storage::{FlushDone, HoldPurpose, LogPosition, RowHold, SnapshotReader, SnapshotWriter};
+use storage::{FlushDone, Health, LogPosition, RowHold, SnapshotReader, SnapshotWriter};
 use tokio::sync::oneshot;
 
 use super::compact::PendingRowDeletions;
@@ -64,16 +64,22 @@ impl MachineState {
         if self.applied().is_none() {
             return Ok(None);
         }
-        self.frozen_view(self.backend.hold_rows(HoldPurpose::Transfer)).await.map(Some)
+        self.frozen_view(self.backend.hold_rows()).await.map(Some)
     }
 
     /// The log may be purged up to the view's position, so the whole view must be durable. The second sync covers
     /// transactions committed between the first sync and opening the view.
     async fn frozen_view(&self, hold: Option<RowHold>) -> io::Result<Snapshot> {
-        let synced = match tokio::time::timeout(FLUSH_TIMEOUT, self.flush()).await {
-            Ok(outcome) => outcome?,
-            Err(_) => self.sync().await?,
-        };
+        let mut synced = self.flush_or_sync().await?;
+        // Without its hold a long transfer lets SQLite's WAL grow, and the checkpoint afterwards stalls all writes.
+        for _ in 0..HOLD_FLUSHES_MAX {
+            if hold.as_ref().is_none_or(RowHold::is_effective)
+                || self.backend.health() != Health::Good
+            {
+                break;
+            }
+            synced = self.flush_or_sync().await?;
+        }
         let backend = self.backend.clone();
         let reader = spawn_blocking(move || backend.snapshot_holding(hold)).await?;
         let reader = reader.map_err(io::Error::other)?;
@@ -82,6 +88,13 @@ impl MachineState {
         }
         let meta = meta_of(&reader)?;
         Ok(Snapshot { meta, snapshot: SnapshotData::Outgoing(Box::new(reader)) })
+    }
+
+    async fn flush_or_sync(&self) -> io::Result<Option<LogPosition>> {
+        match tokio::time::timeout(FLUSH_TIMEOUT, self.flush()).await {
+            Ok(outcome) => outcome,
+            Err(_) => self.sync().await,
+        }
     }
 
     /// Starts to receive a snapshot. Blocks.
@@ -132,6 +145,9 @@ impl MachineState {
 /// How long a snapshot waits for queued database writes. On a full disk those entries must stay in the log, and
 /// purging the rest of the log may be the only way to free disk space.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// How many more flushes a transfer waits for the deletions that were under way when it took its hold.
+const HOLD_FLUSHES_MAX: usize = 4;
 
 const COPY_CHUNK_BYTES: usize = 1 << 20;
 

@@ -42,7 +42,7 @@ pub use builder::{BulkRow, DatabaseBuilder, DatabaseMetadata};
 use digest::Digests;
 pub use error::BackendError;
 use holds::Holds;
-pub use holds::{HoldPurpose, RemovalPermit, RowHold};
+pub use holds::{RemovalPermit, RowHold};
 pub use pending::{Batch, Batching};
 use pending::{Overlay, Queue};
 use readers::Generation;

@@ -173,6 +173,7 @@ impl SnapshotReader {
                     records += 1;
                     Ok(chunk.len() < end)
                 })?;
+                self.versions.release(last.unwrap_or(FrozenVersions::END));
                 (last.map_or(Stage::Trailer, |after| Stage::Rows { after }), records)
             }
             Stage::Trailer => {

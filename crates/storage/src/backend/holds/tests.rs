@@ -5,7 +5,7 @@ use std::ops::Range;
 use store::{Change, Revision};
 use tempfile::TempDir;
 
-use super::HoldPurpose::{Backup, Transfer};
+use super::{FrozenVersions, Holds, POSTPONED_MAX};
 use crate::backend::readers::wal_path;
 use crate::backend::schema::WAL_BYTES_KEPT;
 use crate::backend::tests::{batch, flush, row, scan};
@@ -40,7 +40,7 @@ fn wal_bytes_after_writes(backend: &Backend, indexes: Range<i64>) -> u64 {
 #[test]
 fn wal_does_not_grow_during_a_snapshot_that_holds_its_rows() {
     let ((_here, source), (_there, target)) = (filled(), open());
-    let mut reader = source.snapshot_holding(source.hold_rows(Backup)).unwrap();
+    let mut reader = source.snapshot_holding(source.hold_rows()).unwrap();
     let mut writer = target.receive(store::Options::default()).unwrap();
     writer.write(&reader.next_chunk(64 << 10).unwrap().unwrap()).unwrap();
     let wal_bytes = wal_bytes_after_writes(&source, 2..18);
@@ -56,7 +56,7 @@ fn wal_does_not_grow_during_a_snapshot_that_holds_its_rows() {
 #[test]
 fn wal_does_not_grow_during_an_export_that_holds_its_rows() {
     let (_directory, backend) = filled();
-    let export = backend.export_holding(None, backend.hold_rows(Backup)).unwrap();
+    let export = backend.export_holding(None, backend.hold_rows()).unwrap();
     export.release_tables().unwrap();
     let wal_bytes = wal_bytes_after_writes(&backend, 2..18);
     assert!(wal_bytes < 6 << 20, "{wal_bytes} bytes");
@@ -81,8 +81,8 @@ fn wal_shrinks_after_a_snapshot_without_a_hold() {
 #[test]
 fn reader_keeps_its_transaction_when_a_deletion_is_still_under_way() {
     let (_directory, backend) = filled();
-    let permit = backend.permit_removal().expect("there is no reader");
-    let mut reader = backend.snapshot_holding(backend.hold_rows(Backup)).unwrap();
+    let permit = backend.permit_removal(Revision::new(ROWS - 1, 0)).expect("there is no reader");
+    let mut reader = backend.snapshot_holding(backend.hold_rows()).unwrap();
     reader.next_chunk(64 << 10).unwrap();
     backend.enqueue(batch(1, vec![Change::RowsRemoved(vec![Revision::new(ROWS - 1, 0)])]));
     drop(permit);
@@ -91,28 +91,59 @@ fn reader_keeps_its_transaction_when_a_deletion_is_still_under_way() {
     while reader.next_chunk(64 << 10).unwrap().is_some() {}
 }
 
-#[test]
-fn deletions_wait_for_a_reader_but_not_for_the_next_one() {
-    let (_directory, backend) = open();
-    let first = backend.hold_rows(Backup).expect("nothing waits");
-    assert!(backend.permit_removal().is_none());
-    assert!(backend.hold_rows(Backup).is_none(), "an overlapping reader");
-    drop(first);
-    assert!(backend.hold_rows(Backup).is_none(), "a reader that follows at once");
-    assert!(backend.permit_removal().is_some());
-    assert!(backend.hold_rows(Backup).is_none(), "a reader between two steps of the deletion");
-    backend.removals_are_queued();
-    assert!(backend.hold_rows(Backup).is_some());
+/// Deletes every row that the readers have passed, from `first` on. Returns the first row that is left.
+fn delete_passed(backend: &Backend, first: i64) -> i64 {
+    let Some(permit) = backend.permit_removal(Revision::new(first, 0)) else { return first };
+    let rows = (first..=ROWS).map(|main| Revision::new(main, 0));
+    let rows: Vec<_> = rows.take_while(|row| permit.covers(*row)).collect();
+    let left = first + rows.len() as i64;
+    backend.enqueue(batch(1, vec![Change::RowsRemoved(rows)]));
+    drop(permit);
+    flush(backend);
+    left
 }
 
-/// Regression test: a member that was replaced soon after a backup made the leader's WAL grow by gigabytes.
 #[test]
-fn a_backup_and_a_transfer_each_postpone_the_same_deletions_once() {
-    let (_directory, backend) = open();
-    for purpose in [Backup, Transfer] {
-        let _hold = backend.hold_rows(purpose).expect("the first reader of its kind");
-        assert!(backend.permit_removal().is_none());
+fn deletions_follow_the_slower_of_two_snapshots_and_both_are_complete() {
+    let (_directory, backend) = filled();
+    let [mut fast, mut slow] =
+        [(); 2].map(|()| backend.snapshot_holding(backend.hold_rows()).unwrap());
+    // The last chunk is produced only if every row was found.
+    while fast.next_chunk(64 << 10).unwrap().is_some() {}
+    let mut firsts = vec![delete_passed(&backend, 1)];
+    while slow.next_chunk(1 << 20).unwrap().is_some() {
+        firsts.push(delete_passed(&backend, firsts[firsts.len() - 1]));
     }
-    assert!(backend.hold_rows(Backup).is_none() && backend.hold_rows(Transfer).is_none());
-    assert!(backend.permit_removal().is_some());
+    assert!(matches!(firsts[..], [1, 200..300, 500..ROWS, last] if last > ROWS), "{firsts:?}");
+}
+
+#[test]
+fn deletions_follow_only_the_last_pass_of_an_export() {
+    let (_directory, backend) = filled();
+    backend.enqueue(batch(2, vec![Change::Compacted(ROWS)]));
+    flush(&backend);
+    let export = backend.export_holding(None, backend.hold_rows()).unwrap();
+    export.release_tables().unwrap();
+    let mut first = None;
+    let note = |_: ExportedRow<'_>| {
+        first = Some(delete_passed(&backend, first.unwrap_or(1)));
+        Ok::<_, BackendError>(())
+    };
+    export.each_row(note).unwrap();
+    assert!(matches!(first, Some(500..ROWS)), "{first:?}");
+}
+
+#[test]
+fn readers_get_no_hold_once_they_have_starved_compaction() {
+    let (mut holds, start, row) = (Holds::default(), host::Instant::now(), Revision::new(5, 0));
+    let at = |halves| start + POSTPONED_MAX / 2 * halves;
+    let first = holds.add_reader(at(0)).unwrap();
+    assert_eq!(holds.add_remover(row, at(0)), None);
+    holds.readers.remove(&first);
+    assert_eq!(holds.add_remover(row, at(1)), Some(FrozenVersions::END));
+    assert!(holds.add_reader(at(9)).is_some(), "only the time of waiting counts");
+    assert_eq!(holds.add_remover(row, at(9)), None);
+    assert_eq!(holds.add_reader(at(10)), None);
+    holds.forget_waiting();
+    assert!(holds.add_reader(at(10)).is_some());
 }
