@@ -9,7 +9,8 @@ use tokio::time::Instant;
 const DRIFT_MAX: Duration = Duration::from_millis(20);
 
 /// Compares the monotonic clock with the wall clock, which the kernel or the hypervisor advances on resume. A wall
-/// clock that is set forward looks the same, and costs one round of heartbeats.
+/// clock that is set forward looks the same, and one that is set back may hide a suspension. Either costs one round of
+/// heartbeats.
 #[derive(Debug, Default)]
 pub(crate) struct SuspensionDetector {
     last_reading: Option<(Instant, SystemTime)>,
@@ -21,8 +22,9 @@ impl SuspensionDetector {
     pub(crate) fn check(&mut self, now: Instant, wall_clock: SystemTime) -> Instant {
         let is_continuous =
             self.last_reading.replace((now, wall_clock)).is_some_and(|(then, wall_then)| {
-                wall_clock.duration_since(wall_then).unwrap_or_default()
-                    <= now.duration_since(then) + DRIFT_MAX
+                let expected = wall_then + now.duration_since(then);
+                wall_clock.duration_since(expected).unwrap_or_else(|behind| behind.duration())
+                    <= DRIFT_MAX
             });
         *self.noticed_at.insert(self.noticed_at.filter(|_| is_continuous).unwrap_or(now))
     }
@@ -33,7 +35,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_wall_clock_that_gains_on_the_monotonic_clock_is_a_suspension() {
+    fn a_jump_of_the_wall_clock_in_either_direction_counts_as_a_suspension() {
         let (start, mut detector) = (Instant::now(), SuspensionDetector::default());
         let mut check = |monotonic_ms, wall_ms| {
             let wall_clock = SystemTime::UNIX_EPOCH + Duration::from_millis(wall_ms);
@@ -44,6 +46,7 @@ mod tests {
         assert_eq!(check(1000, 6001), 0);
         assert_eq!(check(1100, 9000), 1100);
         assert_eq!(check(1200, 9100), 1100);
-        assert_eq!(check(1300, 0), 1100, "the wall clock is set back");
+        assert_eq!(check(1300, 0), 1300, "the wall clock is set back");
+        assert_eq!(check(1400, 99), 1300);
     }
 }
