@@ -147,6 +147,8 @@ impl Controller {
                 .probe_old_address(self.shared.local.member, Some(self.shared.local.process))
                 .await,
             confirmed: BTreeSet::new(),
+            listed_by_peers: BTreeSet::new(),
+            removed: BTreeSet::new(),
             is_known_copy: *is_copy,
             is_among_copies: false,
             is_decided: seeds.is_none(),
@@ -255,6 +257,8 @@ impl Controller {
                 Some(AnnounceReply::OriginalRuns) => facts.old_address = OldAddress::Occupied,
                 None => {}
             }
+            facts.listed_by_peers.extend(peer.found.members.iter().map(|it| it.id));
+            facts.removed.extend(&peer.found.removed);
             let mut listed = peer.found.members.iter().filter(|it| it.id == facts.member);
             facts.is_decided |= peer.found.removed.contains(&facts.member)
                 || listed.any(|it| it.peer_urls == advertised);

@@ -31,6 +31,9 @@ pub(super) struct MoveFacts {
     pub(super) old_address: OldAddress,
     /// The members that received the announcement and did not find the original.
     pub(super) confirmed: BTreeSet<u64>,
+    /// The members that those peers list, and that they know to be removed. This member may have missed changes.
+    pub(super) listed_by_peers: BTreeSet<u64>,
+    pub(super) removed: BTreeSet<u64>,
     /// An earlier round or process found the original running.
     pub(super) is_known_copy: bool,
     /// The seeds lead to a known copy, and to no member with a quorum.
@@ -68,16 +71,32 @@ pub(super) fn decide(facts: &MoveFacts) -> MoveDecision {
         OldAddress::Silent if facts.is_operator_confirmed => MoveDecision::Release,
         OldAddress::Silent | OldAddress::Starting => {
             let is_missing = |id: &u64| *id != facts.member && !facts.confirmed.contains(id);
-            let voters = facts.voters.iter().flatten().copied();
-            MoveDecision::Unconfirmed(voters.filter(is_missing).collect())
+            MoveDecision::Unconfirmed(
+                awaited_voters(facts).into_iter().flatten().filter(is_missing).collect(),
+            )
         }
     }
+}
+
+/// The voters without those that were removed while this member was away, which can never confirm. A new member may
+/// vote in their place, so they are left out only once every new member has confirmed.
+fn awaited_voters(facts: &MoveFacts) -> Vec<BTreeSet<u64>> {
+    let is_accounted_for = |id: &u64| {
+        facts.confirmed.contains(id)
+            || facts.removed.contains(id)
+            || facts.voters.iter().any(|voters| voters.contains(id))
+    };
+    let gone = match facts.listed_by_peers.iter().all(is_accounted_for) {
+        true => &facts.removed - &facts.confirmed,
+        false => BTreeSet::new(),
+    };
+    facts.voters.iter().map(|voters| voters - &gone).collect()
 }
 
 /// Whether the original, if it runs behind a partition, is left without a quorum there. The moving member's own
 /// vote proves nothing: the original has it too.
 fn is_confirmed(facts: &MoveFacts) -> bool {
-    facts.voters.iter().all(|voters| {
+    awaited_voters(facts).iter().all(|voters| {
         let others = || voters.iter().filter(|id| **id != facts.member);
         let confirmed = others().filter(|id| facts.confirmed.contains(id)).count();
         confirmed > voters.len() / 2 || confirmed == others().count()
@@ -95,6 +114,8 @@ mod tests {
             voters: vec![(1..=voters).collect()],
             old_address,
             confirmed: confirmed.iter().copied().collect(),
+            listed_by_peers: BTreeSet::new(),
+            removed: BTreeSet::new(),
             is_known_copy: false,
             is_among_copies: false,
             is_decided: false,
@@ -115,6 +136,22 @@ mod tests {
         joint.voters.push([1, 2, 4].into());
         assert_eq!(decide(&joint), Unconfirmed([4].into()));
         assert_eq!(decide(&MoveFacts { is_decided: true, ..joint }), Release);
+    }
+
+    #[test]
+    fn a_removed_voter_is_not_awaited_once_the_members_that_came_since_have_confirmed() {
+        let without_3 = |listed: &[u64], confirmed| {
+            let (listed_by_peers, removed) = (listed.iter().copied().collect(), [3].into());
+            decide(&MoveFacts {
+                listed_by_peers,
+                removed,
+                ..facts(3, OldAddress::Silent, confirmed)
+            })
+        };
+        assert_eq!(without_3(&[1, 2], &[2]), Release);
+        assert_eq!(without_3(&[1, 2, 4], &[2, 4]), Release);
+        assert_ne!(without_3(&[1, 2, 4], &[2]), Release, "the original and 4 may be a quorum");
+        assert_eq!(without_3(&[1, 2, 4], &[4]), Unconfirmed([2].into()));
     }
 
     #[test]

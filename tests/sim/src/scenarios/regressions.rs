@@ -8,6 +8,7 @@ use crate::setup::{Platform, Setup};
 
 pub const ALL: &[Scenario] = &[
     ("member_moves_after_missing_the_others_moves", member_moves_after_missing_the_others_moves),
+    ("member_moves_after_missing_a_removal", member_moves_after_missing_a_removal),
     ("cluster_has_pinned_an_earlier_disk", cluster_has_pinned_an_earlier_disk),
     ("suspended_leader_renews_no_lease", suspended_leader_renews_no_lease),
     ("evicted_joining_member_tries_again", evicted_joining_member_tries_again),
@@ -24,6 +25,20 @@ fn member_moves_after_missing_the_others_moves() -> Script {
         script.wait(15);
     }
     script.expect_same_members(30, &before)
+}
+
+/// The member's own membership still has a voter that can never confirm the move.
+fn member_moves_after_missing_a_removal() -> Script {
+    let mut script = Script::running(Setup {
+        uses_names: false,
+        platform: Platform::Hosts,
+        ..Setup::of_size(4)
+    });
+    script.begin(Fault::NewAddress(vec![0]));
+    script.suffer(Fault::ScaleIn(vec![3]), 20);
+    script.expect_voters(20, 3);
+    let remaining = script.member_ids();
+    script.expect_same_members(30, &remaining)
 }
 
 /// An initial member has bootstrapped with another disk than the one that the others know it by.
@@ -50,6 +65,8 @@ fn suspended_leader_renews_no_lease() -> Script {
     let mut script = Script::running(Setup::of_size(3));
     let leader = script.leader();
     script.begin(Fault::Suspend(leader));
+    // The wall clock does not gain the time of the suspension.
+    script.cluster.servers[leader].hardware.clock_error_s.set(-3600);
     script.expect_new_leader(3, leader);
     script.end_faults();
     assert_eq!(
