@@ -20,27 +20,31 @@ const RETRY: Duration = Duration::from_millis(500);
 /// Follows the leadership and takes the deadlines over with it, until the node stops. `None` writes and uses no
 /// checkpoints.
 pub async fn run_takeover(member: Arc<Member>, checkpoints: Option<CheckpointSettings>) {
-    let mut leadership = member.node.leadership();
+    let (mut leadership, mut last_term) = (member.node.leadership(), 0);
     loop {
         let current = *leadership.borrow_and_update();
-        if !current.is_self {
+        // Another leader may have renewed leases since an earlier term, so its deadlines must not be used.
+        if !current.is_self || current.term != last_term {
             member.lessor.demote();
-        } else if member.node.read_index().await.is_ok() {
-            // Whatever earlier leaders committed has been applied: their leases count.
-            take_over(&member, current.term, checkpoints);
-        } else {
-            tokio::time::sleep(RETRY).await;
-            continue;
         }
-        let writing = async {
+        last_term = current.term;
+        let leading = async {
+            if current.is_self {
+                while member.node.read_index().await.is_err() {
+                    tokio::time::sleep(RETRY).await;
+                }
+                // Whatever earlier leaders committed has been applied: their leases count.
+                take_over(&member, current.term, checkpoints);
+            }
             match checkpoints.filter(|_| current.is_self) {
                 Some(settings) => write_checkpoints(&member, current.term, settings).await,
                 None => std::future::pending().await,
             }
         };
         tokio::select! {
+            biased;
             changed = leadership.changed() => if changed.is_err() { return },
-            never = writing => match never {},
+            never = leading => match never {},
         }
     }
 }
