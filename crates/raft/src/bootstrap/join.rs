@@ -34,7 +34,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use host::task::blocking;
 use rand::RngExt;
-use storage::{DataDir, DataDirError, Incarnation, KnownCluster, MembershipStatus};
+use storage::{BootRecord, DataDir, DataDirError, Incarnation, KnownCluster, MembershipStatus};
 use store::MemberId;
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -330,6 +330,15 @@ impl JoinProcedure<'_> {
         tracing::debug!(directory = ?inputs.state, ?action, "startup decision");
         if !matches!(action, JoinAction::AwaitRecoveredCluster { .. } | JoinAction::Foreign(_)) {
             superseded::note_recovered_cluster(&directory, false)?;
+        }
+        if matches!(action, JoinAction::Archive | JoinAction::JoinRequest { .. })
+            && blocking(|| directory.boot_record(BootRecord::Copy))?.is_some()
+        {
+            return Ok(RoundOutcome::after(
+                "this data directory is a copy of another member's, so it does not join in that member's name; \
+                 stop this process, or empty the directory if it should join"
+                    .to_owned(),
+            ));
         }
         match action {
             JoinAction::Resume => Ok(RoundOutcome::Done),
