@@ -9,7 +9,7 @@ use storage::{BootRecord, KnownCluster};
 use super::debounce::Debounce;
 use super::long_wait::{LongWait, STUCK_AFTER};
 use super::loss::{LeaderlessMember, LossVerdict};
-use super::probe::{PROBE_TIMEOUT, probe};
+use super::probe::{PROBE_TIMEOUT, SeedResponse, probe};
 use super::{BootSettings, PAUSE_MIN};
 use crate::bootstrap::config::Config;
 use crate::bootstrap::new_cluster::BootstrapPolicy;
@@ -34,6 +34,9 @@ const MISSING_REPORTED_AFTER_MIN: Duration = Duration::from_secs(3);
 
 /// The kind of the operator wait for a missing marker.
 const WITNESS_WAIT: &str = "witness";
+
+/// The kind of the operator wait of a member that the cluster does not know.
+const UNLISTED_WAIT: &str = "unlisted";
 
 /// The marker's revision is rounded down to a multiple of this, so that the witness is rarely written. A recovery
 /// skips a thousand times as many revisions.
@@ -65,7 +68,12 @@ impl BootMonitor {
     }
 
     pub(crate) async fn run(self) {
-        tokio::join!(self.update_witness(), self.watch_for_loss(), self.reserve_revisions());
+        tokio::join!(
+            self.update_witness(),
+            self.watch_for_loss(),
+            self.watch_for_exclusion(),
+            self.reserve_revisions()
+        );
     }
 
     async fn pause(&self) {
@@ -208,6 +216,41 @@ impl BootMonitor {
                 _ => None,
             };
             self.controller_config.waits.set("quorum_loss", wait);
+        }
+    }
+
+    /// Reports that the cluster runs with a membership that has never had this member. That happens when this member
+    /// joined on the other side of a fork. Peers then reject it before any histories are compared.
+    async fn watch_for_exclusion(&self) {
+        let local = &self.shared.local;
+        let knows_this = |it: &SeedResponse| {
+            it.found.members.iter().any(|member| member.id == local.member)
+                || it.found.removed.contains(&local.member)
+        };
+        let limit = self.controller_config.timers.scaled(STUCK_AFTER);
+        let mut debounce = Debounce::default();
+        loop {
+            self.pause().await;
+            debounce.next_round();
+            let mut answers = Vec::new();
+            if !self.shared.sees_quorum() && debounce.has_lasted("no quorum", limit) {
+                let mut seeds = blocking(|| (self.seeds)());
+                seeds.extend(self.members().into_iter().flat_map(|member| member.peer_urls));
+                answers = probe(&local.dialer, &seeds, &[], None, PROBE_TIMEOUT).await;
+            }
+            answers.retain(|it| {
+                it.found.cluster == local.cluster && it.running().is_some_and(|it| it.has_quorum)
+            });
+            let is_unlisted = !answers.is_empty() && !answers.iter().any(knows_this);
+            let message = is_unlisted.then(|| {
+                format!(
+                    "cluster {:x} has a quorum and no record of this member, probably because a disk was rolled \
+                     back; only this member may have some acknowledged writes, so stop it, move its data \
+                     directory elsewhere, and start it again",
+                    local.cluster
+                )
+            });
+            self.controller_config.waits.set(UNLISTED_WAIT, message);
         }
     }
 
