@@ -139,6 +139,9 @@ impl Damage {
         if lost > wanted - quorum(wanted) {
             self.allow_operator("too few members are left for a quorum");
         }
+        if cluster.setup.has_witness && !self.was_healthy && lost > 0 {
+            self.allow_operator("a disk is lost while a bare majority may be all the members");
+        }
         if self.recent.has_moved && lost > 0 {
             self.allow_operator("a member has moved while another is missing");
         }

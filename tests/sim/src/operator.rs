@@ -74,9 +74,10 @@ pub fn continue_scale_in(cluster: &mut Cluster, damage: &mut Damage) {
     }
 }
 
-/// Does what the members' messages advise, once every server is back: confirms moves, and recovers from quorum loss
-/// on the member that the recovery plan names.
+/// Does what the members' messages advise, once every server is back: removes members that are gone, confirms
+/// moves, and recovers from quorum loss on the member that the recovery plan names.
 pub fn follow_advice(cluster: &Cluster) {
+    remove_retired(cluster);
     let waits = health::waits(cluster);
     let is_held = waits.iter().any(|(kind, _)| *kind == "address_change");
     if cluster.leader().is_some_and(|id| health::serves(&cluster.servers[id])) && !is_held {
@@ -112,6 +113,23 @@ pub fn follow_advice(cluster: &Cluster) {
             }
         });
     }
+}
+
+/// Removes the members whose servers were switched off for good, because they keep others from leaving.
+fn remove_retired(cluster: &Cluster) {
+    let Some(leader) = cluster.leader().filter(|_| !cluster.with_role(Role::Leaving).is_empty())
+    else {
+        return;
+    };
+    let present = cluster.servers.iter().filter(|server| server.role != Role::Retired);
+    let names: Vec<String> = present.map(|server| server.name.clone()).collect();
+    cluster.servers[leader].command(|lifecycle| async move {
+        let Some(member) = lifecycle.member() else { return };
+        let is_gone = |it: &raft::MemberInfo| !it.name.is_empty() && !names.contains(&it.name);
+        for gone in member.node.members().into_iter().filter(is_gone) {
+            report("remove", member.node.remove_member(gone.id, RemovalReason::Operator).await);
+        }
+    });
 }
 
 fn report<T, E: ToString>(command: &str, outcome: Result<T, E>) {

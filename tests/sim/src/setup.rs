@@ -86,7 +86,8 @@ impl fmt::Display for Setup {
             .iter()
             .filter(|(is_on, _)| *is_on)
             .try_for_each(|(_, name)| write!(f, ", {name}"))?;
-        write!(f, ", a snapshot every {} entries", self.snapshot_count)
+        write!(f, ", a snapshot every {} entries", self.snapshot_count)?;
+        write!(f, ", lease checkpoints every {} s", self.lease_checkpoint_interval_s)
     }
 }
 

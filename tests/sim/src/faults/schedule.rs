@@ -87,7 +87,13 @@ pub const KINDS: &[Kind] = &[
             .then_some(Fault::CopyDisk(ids))
     }),
     ("SwapDisks", heals, |it| {
-        it.two().filter(|_| it.is_settled()).map(|(one, other)| Fault::SwapDisks(one, other))
+        // On the empty disk of a new server the other member would join again, and so leave two disks in its name.
+        let has_joined =
+            |id: MachineId| it.cluster.servers[id].data_dir().join("member/identity").exists();
+        let (one, other) = it
+            .two()
+            .filter(|(one, other)| it.is_settled() && has_joined(*one) && has_joined(*other))?;
+        Some(Fault::SwapDisks(one, other))
     }),
     ("NewAddress", heals, |it| it.damage.was_healthy.then(|| Fault::NewAddress(it.some()))),
     ("SwapAddresses", heals, |it| {
@@ -109,7 +115,9 @@ pub const KINDS: &[Kind] = &[
     }),
     ("MoveLeader", always, |it| it.members.last().copied().map(Fault::MoveLeader)),
     ("RemoveMember", heals, |it| {
-        let whom = it.spare().filter(|id| *id < it.cluster.setup.size)?;
+        // Without a platform, only one of several initial members knows that it is still wanted.
+        let size = it.cluster.setup.size;
+        let whom = it.spare().filter(|id| *id < size && size > 1)?;
         Some(Fault::RemoveMember { whom, at: pick(&[whom, pick(&it.members)]) })
     }),
 ];

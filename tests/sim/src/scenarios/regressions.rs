@@ -11,6 +11,11 @@ pub const ALL: &[Scenario] = &[
     ("member_moves_after_missing_a_removal", member_moves_after_missing_a_removal),
     ("cluster_has_pinned_an_earlier_disk", cluster_has_pinned_an_earlier_disk),
     ("suspended_leader_renews_no_lease", suspended_leader_renews_no_lease),
+    ("copy_stays_out_after_its_original_is_removed", copy_stays_out_after_its_original_is_removed),
+    (
+        "member_from_the_other_side_of_a_fork_reports_it",
+        member_from_the_other_side_of_a_fork_reports_it,
+    ),
     ("evicted_joining_member_tries_again", evicted_joining_member_tries_again),
 ];
 
@@ -73,6 +78,32 @@ fn suspended_leader_renews_no_lease() -> Script {
         script.cluster.servers[leader].with_member(|it| it.node.leads_undisputed()),
         Some(false)
     );
+    script
+}
+
+/// Nothing limits the size, so the cluster would admit the copy as a new member.
+fn copy_stays_out_after_its_original_is_removed() -> Script {
+    let mut script = Script::running(Setup { platform: Platform::Hosts, ..Setup::of_size(3) });
+    let original = script.followers()[0];
+    script.begin(Fault::CopyDisk(vec![original]));
+    script.expect_wait(20, "copy");
+    let (leader, before) = (script.leader(), script.member_ids());
+    script.begin(Fault::RemoveMember { whom: original, at: leader });
+    script.begin(Fault::Kill(vec![original]));
+    script.suffer(Fault::Kill(vec![3]), 1);
+    script.expect_wait(60, "does not join in that member's name");
+    assert_eq!((script.member_ids().len(), script.replaced_since(&before)), (2, 1));
+    script
+}
+
+/// The first member is rolled back to when it was alone, and so has a quorum and has never heard of the second.
+fn member_from_the_other_side_of_a_fork_reports_it() -> Script {
+    let mut script = Script::running(Setup { platform: Platform::Hosts, ..Setup::of_size(1) });
+    script.begin(Fault::RollBackDisk(0));
+    script.begin(Fault::ScaleOut(1));
+    script.expect_voters(30, 2);
+    script.end_faults();
+    script.expect_wait(60, "no record of this member");
     script
 }
 
