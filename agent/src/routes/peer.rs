@@ -169,7 +169,6 @@ impl Hooks for AgentHooks {
             let unknown = || {
                 Error::Internal(format!("peer request {method} is not supported by this release"))
             };
-            let lessor = &self.parts.lessor;
             match PeerRequest::of(method).ok_or_else(unknown)? {
                 PeerRequest::HashKv => self.hashing.answer(store, payload).await,
                 PeerRequest::HashV2 => PeerHasher::answer_v2(store, payload).await,
@@ -193,7 +192,9 @@ impl Hooks for AgentHooks {
                     lease::peer::renew(&*member.ok_or(Error::NotPrimaryLessor)?, &payload).await
                 }
                 PeerRequest::LeaseTimeToLive => {
-                    lease::peer::time_to_live(lessor, store.as_ref(), payload)
+                    let member = self.member.get().and_then(Weak::upgrade);
+                    lease::peer::time_to_live(&*member.ok_or(Error::NotPrimaryLessor)?, payload)
+                        .await
                 }
             }
         })

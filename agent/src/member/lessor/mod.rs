@@ -53,6 +53,13 @@ pub struct Renewed {
     pub uncleared_in: Option<u64>,
 }
 
+impl Renewed {
+    /// Whether a lease was not found. It may have been granted by an entry that this member has not applied yet.
+    pub fn has_unknown(&self) -> bool {
+        self.ttls_s.contains(&0)
+    }
+}
+
 /// With more leases than this, expiry is polled instead of searching for the next deadline.
 const LOOKED_UP_MAX: usize = 1000;
 

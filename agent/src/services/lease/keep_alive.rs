@@ -134,7 +134,8 @@ impl KeepAlive {
 
     /// Renews locally if this member is the undisputed leader; otherwise starts a request to the leader. A
     /// leader that may have been deposed sends that request to itself, which confirms its leadership: two
-    /// clients must never hold one lock. So does a leader that must clear a checkpoint first.
+    /// clients must never hold one lock. So does a leader that must clear a checkpoint first, or does
+    /// not know a lease.
     fn renew(&mut self, ids: Vec<i64>) -> Option<Result<BytesMut, Error>> {
         let metrics = &self.member.metrics.grpc;
         metrics.received(Method::LeaseKeepAlive, ids.len() as u64, 0);
@@ -147,7 +148,10 @@ impl KeepAlive {
         let is_leader = self.member.node.leads_undisputed();
         let renewed =
             is_leader.then(|| self.member.lessor.renew(ids.iter().copied().map(LeaseId)).ok());
-        match renewed.flatten().filter(|renewed| renewed.uncleared_in.is_none()) {
+        match renewed
+            .flatten()
+            .filter(|renewed| renewed.uncleared_in.is_none() && !renewed.has_unknown())
+        {
             Some(renewed) => Some(Ok(answers(&self.member, &ids, renewed.ttls_s))),
             None => {
                 let (member, access) = (self.member.clone(), self.access.clone());

@@ -5,7 +5,7 @@
 //! | renew: lease ids, 8 bytes little endian each | time to live in seconds, 8 bytes each; 0 is unknown |
 //! | what is left: `LeaseTimeToLiveRequest` | `LeaseTimeToLiveResponse` without header |
 
-use std::sync::Arc;
+use std::time::Duration;
 
 use api::Error;
 use api::etcdserverpb::{LeaseTimeToLiveRequest, LeaseTimeToLiveResponse};
@@ -16,6 +16,10 @@ use store::{LeaseId, SharedStore};
 use crate::member::Member;
 use crate::member::lessor::Lessor;
 
+/// How long a renewal of an unknown lease waits for this member to apply. The client's other renewals wait behind it,
+/// so this is well below the shortest TTL.
+const CATCH_UP_MAX: Duration = Duration::from_millis(500);
+
 /// Renews leases for another member, or for this one, if it leads. A renewal counts only once the lease's
 /// checkpoint is cleared: the next leader would otherwise expire the lease early.
 ///
@@ -23,7 +27,13 @@ use crate::member::lessor::Lessor;
 /// `NotPrimaryLessor` when this member does not lead; `Internal` for a malformed request; those of a proposal.
 pub async fn renew(member: &Member, payload: &[u8]) -> Result<Bytes, Error> {
     let ids: Vec<LeaseId> = read_numbers(payload)?.map(LeaseId).collect();
-    let renewed = member.lessor.renew(ids.iter().copied())?;
+    let mut renewed = member.lessor.renew(ids.iter().copied())?;
+    if renewed.has_unknown() {
+        // A follower may have applied and acknowledged the grant before this member has.
+        let caught_up = tokio::time::timeout(CATCH_UP_MAX, member.node.read_index()).await;
+        caught_up.map_err(|_| Error::Timeout)??;
+        renewed = member.lessor.renew(ids.iter().copied())?;
+    }
     if let Some(term) = renewed.uncleared_in {
         member.lessor.clear_checkpoints(&member.node, term, &ids).await?;
     }
@@ -34,15 +44,12 @@ pub async fn renew(member: &Member, payload: &[u8]) -> Result<Bytes, Error> {
 ///
 /// # Errors
 /// Those of [`renew`].
-pub fn time_to_live(
-    lessor: &Lessor,
-    store: Option<&Arc<SharedStore>>,
-    payload: Bytes,
-) -> Result<Bytes, Error> {
-    let store = store.ok_or(Error::NotPrimaryLessor)?;
+pub async fn time_to_live(member: &Member, payload: Bytes) -> Result<Bytes, Error> {
     let request = LeaseTimeToLiveRequest::decode(payload)
         .map_err(|error| Error::Internal(format!("malformed peer request: {error}")))?;
-    let response = look_up(lessor, store, &request)?;
+    // The member that the client called may have applied more than this one.
+    member.node.read_index().await?;
+    let response = look_up(&member.lessor, &member.store, &request)?;
     Ok(response.encode_to_vec().into())
 }
 

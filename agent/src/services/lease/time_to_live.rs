@@ -19,7 +19,7 @@ use transport::rpc::status::Failure;
 pub async fn time_to_live(member: &Member, access: &Access, raw: Bytes) -> Result<Frame, Failure> {
     // Reject a malformed request here instead of forwarding it.
     let request: LeaseTimeToLiveRequest = decode(raw.clone())?;
-    // The leader must have applied what this client wrote before it asked.
+    // Permissions are checked against the keys that the lease has now.
     member.node.read_index().await?;
     let lease = LeaseId(request.id);
     let right = access.permit(member, |store, who| match request.keys {

@@ -6,6 +6,7 @@ use std::time::Duration;
 use anyhow::Result;
 use api::etcdserverpb::{
     LeaseGrantRequest, LeaseGrantResponse, LeaseKeepAliveRequest, LeaseKeepAliveResponse,
+    LeaseTimeToLiveRequest, LeaseTimeToLiveResponse,
 };
 use tokio::time::{Instant, sleep, timeout};
 
@@ -13,11 +14,13 @@ use super::Shared;
 use super::grpc::{Call, REQUEST_TIMEOUT};
 use super::keys::Session;
 use crate::machine::clock::seconds_between;
+use crate::machine::network::MachineId;
 use crate::setup::pick;
 use crate::trace;
 
 const TTLS_S: [i64; 5] = [3, 3, 5, 12, 30];
-const RENEWALS_MAX: usize = 20;
+/// Few renewals, so that there are many grants, or many.
+const RENEWALS_MAX: [usize; 2] = [2, 20];
 
 /// The key that is attached to a lease.
 pub fn key_of(lease: i64) -> String {
@@ -37,6 +40,21 @@ pub async fn run(shared: Rc<Shared>, client: usize) {
     }
 }
 
+/// Grants a lease at `server`, and at once renews it and asks for its TTL there. Returns both TTLs.
+pub async fn grant_and_use(shared: Rc<Shared>, server: MachineId) -> Result<[i64; 2]> {
+    let connection = shared.connect_to(server).await?;
+    let session = Session { shared: &shared, client: usize::MAX, connection };
+    let id = rand::random_range(1..i64::MAX);
+    let request = LeaseGrantRequest { ttl: 10, id };
+    let _: LeaseGrantResponse = session.connection.unary("Lease/LeaseGrant", &request).await?;
+    let (mut call, query) = (None, LeaseTimeToLiveRequest { id, keys: false });
+    let (renewed, left): (_, LeaseTimeToLiveResponse) = tokio::try_join!(
+        renew(&session, &mut call, id),
+        session.connection.unary("Lease/LeaseTimeToLive", &query)
+    )?;
+    Ok([renewed, left.ttl])
+}
+
 async fn grant(session: &Session<'_>, id: i64, ttl: i64) -> Result<()> {
     let sent = Instant::now();
     let granted: LeaseGrantResponse =
@@ -48,7 +66,7 @@ async fn grant(session: &Session<'_>, id: i64, ttl: i64) -> Result<()> {
 /// Renews late in the lease's life, so that renewals race with expiry.
 async fn keep_alive(mut session: Session<'_>, id: i64, ttl_s: i64) {
     let (shared, mut call) = (session.shared, None);
-    for _ in 0..rand::random_range(0..=RENEWALS_MAX) {
+    for _ in 0..rand::random_range(0..=pick(&RENEWALS_MAX)) {
         if call.is_some() {
             sleep(seconds_between(0.3 * ttl_s as f64, 1.05 * ttl_s as f64)).await;
         }

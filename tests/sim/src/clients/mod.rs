@@ -90,6 +90,14 @@ impl Clients {
         self.shared.record.borrow_mut()
     }
 
+    /// See [`leases::grant_and_use`].
+    pub fn grant_and_use(
+        &self,
+        server: MachineId,
+    ) -> tokio::task::JoinHandle<anyhow::Result<[i64; 2]>> {
+        self.process.spawn(leases::grant_and_use(self.shared.clone(), server))
+    }
+
     /// Reads every key from `server`, for the history. The task's result says whether all reads succeeded.
     pub fn read_all(&self, server: MachineId) -> tokio::task::JoinHandle<anyhow::Result<()>> {
         self.process.spawn(keys::read_all(self.shared.clone(), server))

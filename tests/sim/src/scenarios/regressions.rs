@@ -1,10 +1,16 @@
 //! Faults of the product that random seeds have found. A seed stops reproducing one as soon as the code changes.
 
+use std::time::Duration;
+
+use agent::member::Member;
+use futures::FutureExt;
+
 use super::script::listed;
 use super::{Scenario, Script};
 use crate::faults::Fault;
 use crate::machine::image::Image;
 use crate::setup::{Platform, Setup};
+use crate::simulation::Simulation;
 
 pub const ALL: &[Scenario] = &[
     ("member_moves_after_missing_the_others_moves", member_moves_after_missing_the_others_moves),
@@ -16,6 +22,11 @@ pub const ALL: &[Scenario] = &[
         "member_from_the_other_side_of_a_fork_reports_it",
         member_from_the_other_side_of_a_fork_reports_it,
     ),
+    (
+        "slow_leader_knows_a_lease_that_a_follower_has_granted",
+        slow_leader_knows_a_lease_that_a_follower_has_granted,
+    ),
+    ("deposed_leader_forgets_its_lease_deadlines", deposed_leader_forgets_its_lease_deadlines),
     ("evicted_joining_member_tries_again", evicted_joining_member_tries_again),
 ];
 
@@ -78,6 +89,35 @@ fn suspended_leader_renews_no_lease() -> Script {
         script.cluster.servers[leader].with_member(|it| it.node.leads_undisputed()),
         Some(false)
     );
+    script
+}
+
+/// It may lead again at once, and its successor has renewed leases meanwhile.
+fn deposed_leader_forgets_its_lease_deadlines() -> Script {
+    let mut script = Script::running(Setup::of_size(3));
+    let (leader, followers) = (script.leader(), script.followers());
+    script.suffer(Fault::Partition(vec![leader], followers), 4);
+    let ask = |it: &Simulation, question: fn(&Member) -> bool| {
+        it.cluster.servers[leader].with_member(question) == Some(true)
+    };
+    script.expect(20, "it steps down", |it| {
+        ask(it, |member| !member.node.leadership().borrow().is_self)
+    });
+    assert!(ask(&script, |member| !member.lessor.leads()));
+    script
+}
+
+/// The followers are a quorum without the leader's disk, and apply the grant first.
+fn slow_leader_knows_a_lease_that_a_follower_has_granted() -> Script {
+    let mut script = Script::running(Setup::of_size(3));
+    let (leader, follower) = (script.leader(), script.followers()[0]);
+    script.begin(Fault::SlowDisk(vec![leader], Duration::from_millis(500)));
+    for _ in 0..5 {
+        let mut using = script.clients.grant_and_use(follower);
+        script.expect(10, "the lease is used", |_| using.is_finished());
+        let ttls = (&mut using).now_or_never();
+        assert!(matches!(ttls, Some(Ok(Ok([10, 1..=10])))), "{ttls:?}");
+    }
     script
 }
 
