@@ -250,7 +250,7 @@ impl Network {
         vote: Vote,
         snapshot: Snapshot,
     ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
-        let SnapshotData::Outgoing(mut reader) = snapshot.snapshot else {
+        let SnapshotData::Deferred(machine) = snapshot.snapshot else {
             let error = io::Error::other("this snapshot has no bytes to send");
             return Err(Unreachable::new(&error).into());
         };
@@ -259,7 +259,11 @@ impl Network {
         let bytes_expected = self.pool.database_bytes();
         let sent = &link.traffic().snapshots_sent;
         let mut transfer = sent.begin(MemberId(self.target), index, Some(bytes_expected));
-        let begin = wire::put_snapshot_begin(&vote, &snapshot.meta, bytes_expected);
+        // Opening the view syncs the database, and an unreachable member is tried again and again.
+        link.connect().await.map_err(rpc_error)?;
+        let (meta, mut reader) =
+            machine.open_for_transfer().await.map_err(|error| NetworkError::new(&error))?;
+        let begin = wire::put_snapshot_begin(&vote, &meta, bytes_expected);
         let mut pending = VecDeque::from([snapshot_chunk(link, Kind::SnapshotBegin, begin).await?]);
         loop {
             let chunk = host::task::blocking(|| reader.next_chunk(SNAPSHOT_CHUNK_BYTES))

@@ -19,8 +19,9 @@ use crate::state_machine::Snapshot;
 
 /// A snapshot on the sending or the receiving side.
 pub(crate) enum SnapshotData {
-    /// A frozen view to stream to a follower. After a local snapshot only its position matters:
-    /// the log may be purged up to it.
+    /// A view that the sender opens itself, with [`MachineState::open_for_transfer`].
+    Deferred(Arc<MachineState>),
+    /// The frozen view of a local snapshot. Only its position matters: the log may be purged up to it.
     Outgoing(Box<SnapshotReader>),
     /// A complete, verified database received from the leader.
     Incoming(Box<SnapshotWriter>),
@@ -33,7 +34,8 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
     type SnapshotData = SnapshotData;
 
     async fn build_snapshot(&mut self) -> Result<Snapshot, io::Error> {
-        self.0.frozen_view(None).await
+        let (meta, reader) = self.0.frozen_view(None).await?;
+        Ok(Snapshot { meta, snapshot: SnapshotData::Outgoing(Box::new(reader)) })
     }
 }
 
@@ -59,17 +61,29 @@ impl MachineState {
         }
     }
 
-    /// A frozen view for a follower, `None` before anything was applied.
-    pub(super) async fn current_snapshot(&self) -> io::Result<Option<Snapshot>> {
-        if self.applied().is_none() {
-            return Ok(None);
-        }
-        self.frozen_view(self.backend.hold_rows()).await.map(Some)
+    /// A snapshot for a follower; `None` before anything is durable. openraft applies no entries during this call, so
+    /// the view is opened later, and may then be ahead of the returned position. The follower skips the entries in
+    /// between. The leader keeps them in its log for the follower, as far as its disk allows.
+    pub(super) fn current_snapshot(self: &Arc<Self>) -> io::Result<Option<Snapshot>> {
+        let Some(durable) = self.backend.durable() else { return Ok(None) };
+        let meta = SnapshotMeta {
+            last_log_id: Some(from_position(durable)),
+            last_membership: stored_membership(self.backend.membership())?.stored,
+        };
+        Ok(Some(Snapshot { meta, snapshot: SnapshotData::Deferred(self.clone()) }))
+    }
+
+    /// A frozen view for a follower, with its position.
+    pub(crate) async fn open_for_transfer(&self) -> io::Result<(SnapshotMeta, SnapshotReader)> {
+        self.frozen_view(self.backend.hold_rows()).await
     }
 
     /// The log may be purged up to the view's position, so the whole view must be durable. The second sync covers
     /// transactions committed between the first sync and opening the view.
-    async fn frozen_view(&self, hold: Option<RowHold>) -> io::Result<Snapshot> {
+    async fn frozen_view(
+        &self,
+        hold: Option<RowHold>,
+    ) -> io::Result<(SnapshotMeta, SnapshotReader)> {
         let mut synced = self.flush_or_sync().await?;
         // Without its hold a long transfer lets SQLite's WAL grow, and the checkpoint afterwards stalls all writes.
         for _ in 0..HOLD_FLUSHES_MAX {
@@ -86,8 +100,7 @@ impl MachineState {
         if reader.position() > synced {
             self.sync().await?;
         }
-        let meta = meta_of(&reader)?;
-        Ok(Snapshot { meta, snapshot: SnapshotData::Outgoing(Box::new(reader)) })
+        Ok((meta_of(&reader)?, reader))
     }
 
     async fn flush_or_sync(&self) -> io::Result<Option<LogPosition>> {
@@ -108,17 +121,19 @@ impl MachineState {
         meta: &SnapshotMeta,
         snapshot: SnapshotData,
     ) -> io::Result<()> {
+        let writer = match snapshot {
+            SnapshotData::Incoming(writer) => *writer,
+            SnapshotData::Outgoing(reader) => blocking(|| self.copy(*reader))?,
+            SnapshotData::Deferred(source) => {
+                let (_, reader) = source.open_for_transfer().await?;
+                blocking(|| self.copy(reader))?
+            }
+        };
         let mut removals = blocking(|| self.changing.lock());
         *removals = PendingRowDeletions::default();
         self.backend.removals_are_queued();
         let replacement = blocking(|| self.store.begin_replacement());
-        let loaded = blocking(|| {
-            let writer = match snapshot {
-                SnapshotData::Incoming(writer) => *writer,
-                SnapshotData::Outgoing(reader) => self.copy(*reader)?,
-            };
-            self.backend.install(writer).map_err(io::Error::other)
-        })?;
+        let loaded = blocking(|| self.backend.install(writer).map_err(io::Error::other))?;
         *self.membership.write() = stored_membership(self.backend.membership())?;
         self.waiters.may_be_in_snapshot();
         self.store.replace(loaded);
@@ -147,7 +162,7 @@ impl MachineState {
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// How many more flushes a transfer waits for the deletions that were under way when it took its hold.
-const HOLD_FLUSHES_MAX: usize = 4;
+const HOLD_FLUSHES_MAX: usize = 8;
 
 const COPY_CHUNK_BYTES: usize = 1 << 20;
 

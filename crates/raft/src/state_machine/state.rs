@@ -175,6 +175,6 @@ impl RaftStateMachine<TypeConfig> for Machine {
     }
 
     async fn get_current_snapshot(&mut self) -> Result<Option<super::Snapshot>, io::Error> {
-        self.0.current_snapshot().await
+        self.0.current_snapshot()
     }
 }

@@ -152,12 +152,25 @@ async fn the_log_may_be_purged_up_to_a_snapshot_because_all_of_it_is_synced() {
         }
     });
     for _ in 0..100 {
-        let snapshot = machine.current_snapshot().await.expect("readable").expect("applied");
+        let (meta, _) = machine.open_for_transfer().await.expect("readable");
         let durable = machine.backend.durable().map(crate::log::from_position);
-        assert!(durable >= snapshot.meta.last_log_id);
+        assert!(durable >= meta.last_log_id);
     }
     stop.store(true, Ordering::Relaxed);
     writer.await.expect("no panic");
+}
+
+/// openraft applies nothing while it asks for a snapshot, so that call must not wait for the disk.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn snapshot_for_a_follower_is_flushed_only_when_it_is_opened() {
+    let directory = tempfile::tempdir().expect("a temporary directory");
+    let machine = machine(directory.path());
+    apply(&machine, [put(1)]).await;
+    machine.flush().await.expect("on disk");
+    apply(&machine, [put(2)]).await;
+    let offered = machine.current_snapshot().expect("readable").expect("durable").meta;
+    let (opened, _) = machine.open_for_transfer().await.expect("readable");
+    assert_eq!([offered, opened].map(|it| it.last_log_id.map(|id| id.index)), [Some(1), Some(2)]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
