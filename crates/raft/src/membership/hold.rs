@@ -265,6 +265,18 @@ impl Controller {
         }
     }
 
+    /// Announces an unchanged address. Released versions are left out: they do not look for a copy that has taken this
+    /// member's place, and would talk to both.
+    pub(super) async fn remind_peers(
+        &self,
+        seeds: &SeedSource,
+        announcement: &AddressAnnouncement,
+    ) {
+        let peers = self.find_peers(&seed_addresses(seeds).await).await;
+        let peers = peers.iter().filter(|it| it.running.process.is_some() && !it.running.is_copy);
+        join_all(peers.map(|it| self.announce_at(&it.address, announcement))).await;
+    }
+
     /// Finds the other running members at the seeds, at known addresses, and at the new addresses that those relay.
     async fn find_peers(&self, seeds: &BTreeSet<PeerAddress>) -> Vec<ObservedMember> {
         let known = self.with_members(seeds);

@@ -10,6 +10,7 @@ use bytes::{Bytes, BytesMut};
 use futures::future::join_all;
 use openraft::async_runtime::watch::WatchReceiver;
 use storage::Incarnation;
+use tokio::time::{Instant, MissedTickBehavior, interval_at};
 
 use super::Controller;
 use super::drive::new_operation;
@@ -26,6 +27,9 @@ pub(super) const WAIT: &str = "address_change";
 
 /// Pause between two rounds of announcements.
 const ANNOUNCE_PAUSE: Duration = Duration::from_secs(1);
+
+/// Pause between the announcements of a member that has not moved and finds no quorum.
+const REMINDER_PAUSE: Duration = Duration::from_secs(15);
 
 /// Rounds without a quorum after which an operator wait is reported.
 const ROUNDS_UNREPORTED: u32 = 15;
@@ -104,7 +108,7 @@ impl Wire for AddressAnnouncement {
 }
 
 /// Waits until this member may take part from its advertised URLs. A member with seeds then announces them
-/// for as long as the membership lists others.
+/// for as long as the membership lists others, and now and then while it finds no quorum.
 pub(crate) async fn announce_addresses(controller: Arc<Controller>) {
     controller.wait_for_release().await;
     let Some(seeds) = &controller.hold.seeds else { return };
@@ -112,14 +116,20 @@ pub(crate) async fn announce_addresses(controller: Arc<Controller>) {
     let (mut metrics, announcement) =
         (controller.shared.raft.server_metrics(), controller.announcement(advertised));
     let mut rounds_alone = 0u32;
+    let mut reminders = interval_at(Instant::now() + REMINDER_PAUSE, REMINDER_PAUSE);
+    reminders.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         let known = metrics.borrow_watched().membership_config.clone();
         let own = known.get_node(&controller.shared.local.member).map(|peer| &peer.peer_urls);
         // Before the first membership arrives there is nothing to compare with.
         if own.is_none_or(|urls| urls == advertised) {
             controller.config.waits.clear(WAIT);
-            if metrics.changed().await.is_err() {
-                return;
+            tokio::select! {
+                changed = metrics.changed() => if changed.is_err() { return },
+                // The others may list an address that this member's log has lost or not reached.
+                _ = reminders.tick() => if own.is_some() && !controller.shared.sees_quorum() {
+                    controller.remind_peers(seeds, &announcement).await;
+                },
             }
             continue;
         }

@@ -6,7 +6,6 @@ use std::time::Duration;
 use anyhow::Result;
 use api::etcdserverpb::{
     LeaseGrantRequest, LeaseGrantResponse, LeaseKeepAliveRequest, LeaseKeepAliveResponse,
-    LeaseTimeToLiveRequest, LeaseTimeToLiveResponse,
 };
 use tokio::time::{Instant, sleep, timeout};
 
@@ -40,19 +39,10 @@ pub async fn run(shared: Rc<Shared>, client: usize) {
     }
 }
 
-/// Grants a lease at `server`, and at once renews it and asks for its TTL there. Returns both TTLs.
-pub async fn grant_and_use(shared: Rc<Shared>, server: MachineId) -> Result<[i64; 2]> {
+/// Renews the lease `id` once at `server`, and returns its TTL.
+pub async fn renew_at(shared: Rc<Shared>, server: MachineId, id: i64) -> Result<i64> {
     let connection = shared.connect_to(server).await?;
-    let session = Session { shared: &shared, client: usize::MAX, connection };
-    let id = rand::random_range(1..i64::MAX);
-    let request = LeaseGrantRequest { ttl: 10, id };
-    let _: LeaseGrantResponse = session.connection.unary("Lease/LeaseGrant", &request).await?;
-    let (mut call, query) = (None, LeaseTimeToLiveRequest { id, keys: false });
-    let (renewed, left): (_, LeaseTimeToLiveResponse) = tokio::try_join!(
-        renew(&session, &mut call, id),
-        session.connection.unary("Lease/LeaseTimeToLive", &query)
-    )?;
-    Ok([renewed, left.ttl])
+    renew(&Session { shared: &shared, client: usize::MAX, connection }, &mut None, id).await
 }
 
 async fn grant(session: &Session<'_>, id: i64, ttl: i64) -> Result<()> {

@@ -90,12 +90,13 @@ impl Clients {
         self.shared.record.borrow_mut()
     }
 
-    /// See [`leases::grant_and_use`].
-    pub fn grant_and_use(
+    /// See [`leases::renew_at`].
+    pub fn renew_at(
         &self,
         server: MachineId,
-    ) -> tokio::task::JoinHandle<anyhow::Result<[i64; 2]>> {
-        self.process.spawn(leases::grant_and_use(self.shared.clone(), server))
+        lease: i64,
+    ) -> tokio::task::JoinHandle<anyhow::Result<i64>> {
+        self.process.spawn(leases::renew_at(self.shared.clone(), server, lease))
     }
 
     /// Reads every key from `server`, for the history. The task's result says whether all reads succeeded.

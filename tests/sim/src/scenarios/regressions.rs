@@ -1,12 +1,11 @@
 //! Faults of the product that random seeds have found. A seed stops reproducing one as soon as the code changes.
 
-use std::time::Duration;
-
 use agent::member::Member;
 use futures::FutureExt;
 
 use super::script::listed;
 use super::{Scenario, Script};
+use crate::damage::LossKind;
 use crate::faults::Fault;
 use crate::machine::image::Image;
 use crate::setup::{Platform, Setup};
@@ -23,8 +22,12 @@ pub const ALL: &[Scenario] = &[
         member_from_the_other_side_of_a_fork_reports_it,
     ),
     (
-        "slow_leader_knows_a_lease_that_a_follower_has_granted",
-        slow_leader_knows_a_lease_that_a_follower_has_granted,
+        "leader_catches_up_before_it_calls_a_lease_unknown",
+        leader_catches_up_before_it_calls_a_lease_unknown,
+    ),
+    (
+        "members_that_list_each_other_elsewhere_meet_at_the_seeds",
+        members_that_list_each_other_elsewhere_meet_at_the_seeds,
     ),
     ("deposed_leader_forgets_its_lease_deadlines", deposed_leader_forgets_its_lease_deadlines),
     ("evicted_joining_member_tries_again", evicted_joining_member_tries_again),
@@ -107,17 +110,40 @@ fn deposed_leader_forgets_its_lease_deadlines() -> Script {
     script
 }
 
-/// The followers are a quorum without the leader's disk, and apply the grant first.
-fn slow_leader_knows_a_lease_that_a_follower_has_granted() -> Script {
+/// A follower may have applied and acknowledged the grant first. Cut off, the leader cannot rule that out.
+fn leader_catches_up_before_it_calls_a_lease_unknown() -> Script {
     let mut script = Script::running(Setup::of_size(3));
-    let (leader, follower) = (script.leader(), script.followers()[0]);
-    script.begin(Fault::SlowDisk(vec![leader], Duration::from_millis(500)));
-    for _ in 0..5 {
-        let mut using = script.clients.grant_and_use(follower);
-        script.expect(10, "the lease is used", |_| using.is_finished());
-        let ttls = (&mut using).now_or_never();
-        assert!(matches!(ttls, Some(Ok(Ok([10, 1..=10])))), "{ttls:?}");
-    }
+    let (leader, followers) = (script.leader(), script.followers());
+    let renew = |script: &mut Script| {
+        let renewing = script.clients.renew_at(leader, 1);
+        script.expect(10, "the renewal ends", |_| renewing.is_finished());
+        renewing.now_or_never().and_then(|it| it.ok()?.ok())
+    };
+    assert_eq!(renew(&mut script), Some(0));
+    script.begin(Fault::Partition(vec![leader], followers));
+    assert_eq!(renew(&mut script), None);
+    script
+}
+
+/// Each disk lists its own member at the right address, and the other at one that it has left.
+fn members_that_list_each_other_elsewhere_meet_at_the_seeds() -> Script {
+    let mut script = Script::running(Setup { uses_names: false, ..Setup::of_size(2) });
+    let first_address = script.cluster.ip(0);
+    let move_member = |script: &mut Script, id| {
+        script.suffer(Fault::NewAddress(vec![id]), 0);
+        script.expect_healthy(60);
+    };
+    move_member(&mut script, 1);
+    let earlier_disk = script.cluster.servers[0].image();
+    move_member(&mut script, 0);
+    move_member(&mut script, 1);
+    script.begin(Fault::PowerCut(vec![0, 1]));
+    script.damage.lose(0, LossKind::Silent);
+    script.cluster.servers[0].replace_disk(&earlier_disk);
+    script.cluster.network.lock().interface(0).ip = first_address;
+    script.cluster.publish_addresses();
+    script.end_faults();
+    script.expect_healthy(90);
     script
 }
 
