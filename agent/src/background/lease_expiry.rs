@@ -27,6 +27,7 @@ pub async fn run_takeover(member: Arc<Member>, checkpoints: Option<CheckpointSet
         if !current.is_self || current.term != last_term {
             member.lessor.demote();
         }
+        member.lessor.pause();
         last_term = current.term;
         let leading = async {
             if current.is_self {
@@ -115,7 +116,10 @@ pub async fn run(member: Arc<Member>) {
 async fn revoke(member: &Member, term: u64, expired: Vec<LeaseId>) -> Result<(), Error> {
     let audit = member.recorder.audit.as_ref();
     let planned = audit.map(|_| member.store.read(|store| planned_revocations(store, &expired)));
-    let mut revoked = member.node.propose_as_leader(Op::LeaseRevoke(expired), term).await;
+    let mut revoked = member.node.propose_as_leader(Op::LeaseRevoke(expired.clone()), term).await;
+    if matches!(revoked, Err(Error::NotLeader)) {
+        member.lessor.not_proposed(&expired);
+    }
     if let Some((audit, planned)) = audit.zip(planned) {
         audit.leases_expired(planned, &mut revoked);
     }

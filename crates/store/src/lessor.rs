@@ -61,6 +61,13 @@ impl Lessor {
         }
     }
 
+    /// Lets a lease expire now, whatever its deadline.
+    pub fn expire(&mut self, id: LeaseId, now_ms: u64) {
+        if let Some(&TrackedLease { ttl_s, renewed_ms, .. }) = self.leases.get(&id) {
+            self.insert(id, ttl_s, now_ms, renewed_ms);
+        }
+    }
+
     /// Drops all deadlines when this member loses leadership.
     pub fn demote(&mut self) {
         *self = Self::default();

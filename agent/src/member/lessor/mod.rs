@@ -1,6 +1,7 @@
 //! Tracks lease deadlines while this member is the leader.
 
 mod checkpoints;
+mod revocations;
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
@@ -13,6 +14,7 @@ use tokio::time::Instant;
 
 pub use self::checkpoints::CheckpointSettings;
 use self::checkpoints::ClockReading;
+use self::revocations::Revocations;
 
 /// [`store::Lessor`] with a clock, a lock and wake-ups.
 pub struct Lessor {
@@ -22,6 +24,8 @@ pub struct Lessor {
     changed: Notify,
     /// Held from deciding on a checkpoint entry until it is applied, so that the log has them in that order.
     writing: tokio::sync::Mutex<()>,
+    /// Taken while `state` is held. Outlives a demotion, because the same term may continue.
+    revocations: Mutex<Revocations>,
     /// The newest lease clock applied by this process, also as a follower.
     applied_clock: Mutex<Option<ClockReading>>,
     started: Instant,
@@ -36,6 +40,8 @@ struct State {
     lessor: store::Lessor,
     /// The term in which this member leads and keeps the deadlines.
     leads_in: Option<u64>,
+    /// No lease is revoked until the next promotion.
+    is_paused: bool,
     /// Leases with a deadline here.
     count: usize,
     /// No lease expires before this time.
@@ -105,6 +111,7 @@ impl Default for Lessor {
             state: Mutex::default(),
             changed: Notify::new(),
             writing: tokio::sync::Mutex::default(),
+            revocations: Mutex::default(),
             applied_clock: Mutex::default(),
             started: Instant::now(),
             granted_total: AtomicU64::new(0),
@@ -143,10 +150,18 @@ impl Lessor {
         for id in renewed {
             state.lessor.renew(id, now_ms);
         }
-        state.leads_in = Some(term);
+        for id in self.revocations.lock().in_term(term).proposed() {
+            state.lessor.expire(id, now_ms);
+        }
+        (state.leads_in, state.is_paused) = (Some(term), false);
         state.look_ahead(now_ms);
         drop(state);
         self.changed.notify_one();
+    }
+
+    /// Revokes nothing until the next promotion, which gives clients time to renew after an outage.
+    pub fn pause(&self) {
+        self.state.lock().is_paused = true;
     }
 
     /// This member leads no longer.
@@ -178,6 +193,7 @@ impl Lessor {
                 }
                 Change::LeaseRemoved(id) => {
                     self.revoked_total.fetch_add(1, Relaxed);
+                    self.revocations.lock().applied(*id);
                     if state.lessor.remaining_ms(*id, now_ms).is_some() {
                         state.lessor.removed(*id);
                         state.count -= 1;
@@ -215,11 +231,17 @@ impl Lessor {
     pub fn reset_ttl(&self, ids: &[LeaseId], store: &SharedStore) {
         let now_ms = self.now_ms();
         let mut state = self.state.lock();
+        self.revocations.lock().withdraw(ids);
         for &id in ids {
             if let Some(lease) = store.read(|store| store.lease(id)) {
                 state.lessor.granted(id, lease.ttl_s, now_ms);
             }
         }
+    }
+
+    /// Records that the revocation of leases from [`take_expired`](Self::take_expired) has certainly not entered the log.
+    pub fn not_proposed(&self, ids: &[LeaseId]) {
+        self.revocations.lock().withdraw(ids);
     }
 
     /// Whether this member leads and keeps the deadlines.
@@ -256,11 +278,12 @@ impl Lessor {
     pub fn take_expired(&self, max: usize) -> Option<(u64, Vec<LeaseId>)> {
         let now_ms = self.now_ms();
         let mut state = self.state.lock();
-        let term = state.leads_in?;
+        let term = state.leads_in.filter(|_| !state.is_paused)?;
         let expired = state.lessor.expired(now_ms, max);
         if expired.is_empty() {
             state.look_ahead(now_ms);
         }
+        self.revocations.lock().in_term(term).propose(&expired);
         self.expired_total.fetch_add(expired.len() as u64, Relaxed);
         (!expired.is_empty()).then_some((term, expired))
     }
@@ -271,7 +294,7 @@ impl Lessor {
             let changed = self.changed.notified();
             let deadline_ms = {
                 let state = self.state.lock();
-                state.leads_in.and(state.wake_ms)
+                state.leads_in.and(state.wake_ms).filter(|_| !state.is_paused)
             };
             let Some(deadline_ms) = deadline_ms else {
                 changed.await;
@@ -403,6 +426,27 @@ mod tests {
         lessor.promote(7, &store, 1000, Some(settings));
         assert!(lessor.remaining_ms(A).unwrap() > Some(3_000_000));
         assert!(lessor.state.lock().lessor.stale_checkpoints().contains(&A));
+    }
+
+    /// Regression test: a renewal was acknowledged, and then the earlier revocation was committed.
+    #[tokio::test(start_paused = true)]
+    async fn second_promotion_in_one_term_revives_no_lease_whose_revocation_may_be_in_the_log() {
+        let mut loader = store::Store::loader(Default::default());
+        [A, B].into_iter().for_each(|id| loader.lease(id, 5));
+        let (store, lessor) =
+            (SharedStore::new(loader.finish(), NoHistory::shared()), Lessor::default());
+        let ttls_after_promotion = |term| {
+            lessor.promote(term, &store, 1000, None);
+            lessor.renew([A, B].into_iter()).expect("leads").ttls_s
+        };
+        assert_eq!(ttls_after_promotion(7), [5, 5]);
+        lessor.next_deadline().await;
+        assert_eq!(lessor.take_expired(10), Some((7, vec![A, B])));
+        lessor.not_proposed(&[B]);
+        assert_eq!(ttls_after_promotion(7), [0, 5]);
+        lessor.pause();
+        assert_eq!(lessor.take_expired(10), None);
+        assert_eq!(ttls_after_promotion(8), [5, 5]);
     }
 
     #[test]
