@@ -154,6 +154,15 @@ impl Damage {
         }
     }
 
+    /// A disk that has not heard of a later member takes that member's name for a new name of its own.
+    pub fn judge_swap(&mut self, cluster: &Cluster, swapped: [MachineId; 2]) {
+        let is_renamed =
+            |id: MachineId| id >= cluster.setup.size && member_id(&cluster.servers[id]).is_some();
+        if swapped.into_iter().any(is_renamed) {
+            self.allow_operator("a later member has started on another member's disk");
+        }
+    }
+
     /// A copy is recognized because its original answers at the listed address.
     fn judge_copies(&mut self, cluster: &Cluster, conditions: Conditions) {
         let is_marked = |server: &Server| server.data_dir().join("member/copy").exists();

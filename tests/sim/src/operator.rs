@@ -9,6 +9,7 @@ use store::MemberId;
 
 use crate::cluster::Cluster;
 use crate::damage::{Damage, LossKind};
+use crate::machine::image::Image;
 use crate::machine::network::MachineId;
 use crate::server::{Role, Server};
 use crate::setup::Platform;
@@ -76,7 +77,10 @@ pub fn continue_scale_in(cluster: &mut Cluster, damage: &mut Damage) {
 
 /// Does what the members' messages advise, once every server is back: removes members that are gone, confirms
 /// moves, and recovers from quorum loss on the member that the recovery plan names.
-pub fn follow_advice(cluster: &Cluster) {
+pub fn follow_advice(cluster: &mut Cluster) {
+    // A wanted member that stays idle comes back with an empty directory.
+    let is_idle = |it: &&mut Server| it.role == Role::Member && it.state() == Some(State::Left);
+    cluster.servers.iter_mut().filter(is_idle).for_each(|it| it.replace_disk(&Image::default()));
     remove_retired(cluster);
     let waits = health::waits(cluster);
     let is_held = waits.iter().any(|(kind, _)| *kind == "address_change");

@@ -1,6 +1,7 @@
 //! Runs one seed or scenario in this process, and reports its outcome to the parent.
 
 use std::collections::BTreeMap;
+use std::io::Write;
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
@@ -59,7 +60,8 @@ fn exit_with(failure: Option<String>) -> ! {
         simulated_s: clock::now().as_secs(),
         counts: trace.counts.clone(),
     });
-    println!("{}", serde_json::to_string(&report).expect("plain data"));
+    // Fails only if the parent has been interrupted.
+    let _ = writeln!(std::io::stdout(), "{}", serde_json::to_string(&report).expect("plain data"));
     std::process::exit(0)
 }
 

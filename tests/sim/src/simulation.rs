@@ -206,7 +206,7 @@ impl Simulation {
                 ));
             }
             if self.damage.may_need_operator && elapsed >= OPERATOR_DELAY {
-                operator::follow_advice(&self.cluster);
+                operator::follow_advice(&mut self.cluster);
             }
         }
         Ok(Ending::Healed)
@@ -249,6 +249,11 @@ impl Simulation {
         };
         let is_healthy = self.is_healthy();
         self.damage.observe(&self.cluster, conditions, is_healthy);
+        for fault in &self.active {
+            if let Fault::SwapDisks(one, other) = fault.fault {
+                self.damage.judge_swap(&self.cluster, [one, other]);
+            }
+        }
         self.check_availability();
         self.check_copies();
         self.check_rules();

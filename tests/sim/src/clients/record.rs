@@ -112,11 +112,13 @@ impl Record {
     }
 
     pub fn lease_is_valid(&mut self, key: String, until: Instant) {
+        tracing::debug!(key, left = ?until.saturating_duration_since(Instant::now()), "a client is promised a lease");
         let (promised, _) = self.leases.entry(key).or_default();
         *promised = Some(until).max(*promised);
     }
 
     pub fn lease_is_gone(&mut self, key: &str) {
+        tracing::debug!(key, "a client finds a lease gone");
         self.leases.entry(key.to_owned()).or_default().1.get_or_insert_with(Instant::now);
     }
 
