@@ -1,13 +1,21 @@
 //! Flips one bit of the raft log or the database.
 
+use std::fs;
+use std::path::Path;
+
 use crate::damage::LossKind;
 use crate::server::Server;
 use crate::setup::pick;
 use crate::trace;
 
+const PAGE_BYTES: usize = 4096;
+
 /// Kills the process and damages one of its files, within the part that has been written.
 pub fn flip(server: &mut Server) -> LossKind {
     server.kill();
+    if rand::random_bool(0.7) {
+        checkpoint(&server.data_dir().join("member/snap"));
+    }
     let mut image = server.image();
     // A damaged last record of the log cannot be told from a torn write.
     let (directory, loss) =
@@ -23,13 +31,32 @@ pub fn flip(server: &mut Server) -> LossKind {
     let (path, bytes) = files.swap_remove(rand::random_range(0..files.len()));
     let last = written(bytes).unwrap_or_default();
     let mut offset = rand::random_range(0..=last);
-    // Most of a database page is unused, so prefer its header and the bytes that hold data.
-    match rand::random_range(0..3) {
-        0 => offset = (offset - offset % 4096 + rand::random_range(0..16)).min(last),
-        _ => offset += bytes[offset..].iter().position(|byte| *byte != 0).unwrap_or_default(),
+    // Most of a database is unused space or long values, so prefer the headers of b-tree pages, and bytes that hold data.
+    let pages: Vec<usize> =
+        (0..last).step_by(PAGE_BYTES).filter(|at| has_rows(&bytes[*at..])).collect();
+    if !pages.is_empty() && rand::random() {
+        offset = pick(&pages) + rand::random_range(0..pick(&[5, 16]));
+    } else {
+        offset += bytes[offset..].iter().position(|byte| *byte != 0).unwrap_or_default();
     }
     bytes[offset] ^= 1 << rand::random_range(0..8);
     trace::note(format!("a bit flips at offset {offset} of {}", path.display()));
     server.replace_disk(&image);
     loss
+}
+
+/// Copies SQLite's WAL into the database, as happens sooner or later. In a short run the WAL otherwise has a newer
+/// version of nearly every page, and hides the damage.
+fn checkpoint(directory: &Path) {
+    let paths = fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path());
+    for path in paths.filter(|path| path.extension().is_some_and(|it| it == "db")) {
+        // Fails if an earlier fault has damaged the database.
+        let _ = rusqlite::Connection::open(path)
+            .and_then(|it| it.execute_batch("PRAGMA wal_checkpoint(TRUNCATE)"));
+    }
+}
+
+/// Whether `page` begins with the header of an SQLite b-tree page: its type, two bytes, and a number of cells above 0.
+fn has_rows(page: &[u8]) -> bool {
+    page.len() >= PAGE_BYTES && [2, 5, 10, 13].contains(&page[0]) && page[3..5] != [0, 0]
 }
