@@ -30,6 +30,7 @@ pub const ALL: &[Scenario] = &[
         members_that_list_each_other_elsewhere_meet_at_the_seeds,
     ),
     ("deposed_leader_forgets_its_lease_deadlines", deposed_leader_forgets_its_lease_deadlines),
+    ("disk_is_rolled_back_to_a_removed_member", disk_is_rolled_back_to_a_removed_member),
     ("evicted_joining_member_tries_again", evicted_joining_member_tries_again),
 ];
 
@@ -170,6 +171,20 @@ fn member_from_the_other_side_of_a_fork_reports_it() -> Script {
     script.expect_voters(30, 2);
     script.end_faults();
     script.expect_wait(60, "no record of this member");
+    script
+}
+
+/// The cluster is full, but one of its members is the one that this disk has lost.
+fn disk_is_rolled_back_to_a_removed_member() -> Script {
+    let mut script = Script::running(Setup::of_size(3));
+    let (before, whom, at) = (script.member_ids(), script.followers()[0], script.leader());
+    script.begin(Fault::RollBackDisk(whom));
+    script.begin(Fault::RemoveMember { whom, at });
+    script.expect(10, "it is removed", |it| listed(it).len() == 2);
+    script.expect_healthy(30);
+    assert_eq!(script.replaced_since(&before), 1);
+    script.end_faults();
+    script.expect_healthy(60);
     script
 }
 

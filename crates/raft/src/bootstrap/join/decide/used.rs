@@ -57,7 +57,17 @@ pub(super) fn of_former_member(now: &JoinInputs<'_>) -> JoinAction {
         true
     } else if told().any(|it| it.dismissed.contains(&member.0)) {
         let is_listed = !now.is_lone && is_initial_member(boot, &boot.agent.name);
-        boot.platform.admitted_size().map_or(is_listed, |size| peer.found.members.len() < size)
+        // The member that has joined here since is lost if the disk was rolled back.
+        let has_place = peer
+            .found
+            .members
+            .iter()
+            .any(|it| it.id != member.0 && boot.agent.is_at(&it.peer_urls));
+        has_place
+            || boot
+                .platform
+                .admitted_size()
+                .map_or(is_listed, |size| peer.found.members.len() < size)
     } else {
         true
     };
