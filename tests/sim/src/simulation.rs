@@ -191,9 +191,16 @@ impl Simulation {
                 .servers
                 .iter()
                 .any(|it| it.role == Role::Member && it.exit_error.is_some());
+            // The alarm for a fork stays until an operator clears it.
+            let has_alarm = self.damage.may_fork
+                && self
+                    .cluster
+                    .servers
+                    .iter()
+                    .any(|it| it.with_member(|it| it.applied.is_corrupt()) == Some(true));
             if self.damage.may_need_operator
                 && elapsed >= WAITING_MAX
-                && (has_refusal || !waits.is_empty())
+                && (has_refusal || has_alarm || !waits.is_empty())
             {
                 waits.iter().for_each(|(kind, _)| trace::count(format!("wait {kind}")));
                 return Ok(Ending::WaitsForOperator);
