@@ -26,7 +26,7 @@ pub(super) const FEATURES: &[Flag] = &[
         "Interval at which the leader checks whether a downgrade is complete."),
     Flag::new("snapshot-catchup-entries", COUNT, "100000", Works,
         "Raft log entries to keep after they are in the database, so that a slow or unreachable member can \
-         catch up."),
+         catch up. A database above 1 GiB keeps more, up to a quarter of its size."),
 ];
 
 #[rustfmt::skip]
