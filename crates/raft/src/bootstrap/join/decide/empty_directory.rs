@@ -104,6 +104,10 @@ fn first_bootstrap(now: &JoinInputs<'_>, boot: &BootInputs) -> JoinAction {
         (ClusterRecord::Absent { is_durable }, None) if by_witness => {
             await_silent_pods(now, boot).unwrap_or_else(|| propose(now, boot, *is_durable))
         }
+        // The cluster may have grown beyond its initial members.
+        _ if boot.policy == BootstrapPolicy::Unanimous => {
+            await_silent_pods(now, boot).unwrap_or(JoinAction::Bootstrap)
+        }
         _ => JoinAction::Bootstrap,
     }
 }
