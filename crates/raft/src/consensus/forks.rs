@@ -1,6 +1,7 @@
 //! The parts of fork detection that need a running raft: this member's role, votes, and reporting.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use host::task::blocking;
 use openraft::raft::VoteRequest;
@@ -10,8 +11,9 @@ use crate::consensus::Shared;
 use crate::model::types::TypeConfig;
 use crate::peer::forks::{ForkStatus, QuorumRole, SavedState};
 
-/// The kind under which a fork is reported as an operator wait.
+/// The kinds under which a fork, and an election that would cause one, are reported as operator waits.
 const WAIT_KIND: &str = "fork";
+const MISSING_ENTRIES_WAIT: &str = "missing_entries";
 
 impl Shared {
     /// Gives the fork detector this member's current role, and schedules a checkpoint if the terms have changed.
@@ -23,6 +25,14 @@ impl Shared {
             (false, false) => QuorumRole::None,
         };
         *forks.role.lock() = role;
+        let has_declined = forks.has_declined.fetch_and(role == QuorumRole::None, Ordering::AcqRel);
+        if has_declined {
+            let message = "this member lacks committed entries and does not become the leader, probably because a \
+                voter's disk was rolled back; start the other members. If they are permanently lost, restart this \
+                member to continue without those writes";
+            self.waits
+                .set(MISSING_ENTRIES_WAIT, (role == QuorumRole::None).then(|| message.to_owned()));
+        }
         if role == QuorumRole::Leader {
             forks.update(|status| status.fenced_at = None);
         }

@@ -10,7 +10,7 @@ mod tests;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use bytes::{Bytes, BytesMut};
 use host::task::blocking;
@@ -139,6 +139,10 @@ pub(crate) struct ForkDetector {
     pub(crate) role: Mutex<QuorumRole>,
     /// The commit index that each peer with the same history has reported.
     pub(crate) peer_commits: Mutex<BTreeMap<u64, u64>>,
+    /// The highest commit index that a leader has sent to this process.
+    leader_commit: AtomicU64,
+    /// This member has declined an election since it last had a quorum.
+    pub(crate) has_declined: AtomicBool,
 }
 
 impl ForkDetector {
@@ -151,6 +155,20 @@ impl ForkDetector {
     pub(crate) fn is_forked_from(&self, peer: u64) -> bool {
         self.has_forked_peers.load(Ordering::Acquire)
             && self.status.borrow().peers.contains_key(&MemberId(peer))
+    }
+
+    /// Records the commit index of an append.
+    pub(crate) fn note_commit(&self, index: Option<u64>) {
+        self.leader_commit.fetch_max(index.unwrap_or_default(), Ordering::AcqRel);
+    }
+
+    /// Whether this member must not ask for votes, because its log ends at `last` before an entry that it knows to be
+    /// committed. Only a voter whose disk has lost entries would elect it. openraft would then pass on a commit index
+    /// that lies beyond the log.
+    pub(crate) fn declines_election(&self, last: Option<u64>) -> bool {
+        let declines = last.unwrap_or_default() < self.leader_commit.load(Ordering::Acquire);
+        self.has_declined.fetch_or(declines, Ordering::AcqRel);
+        declines
     }
 
     pub(crate) fn retain(&self, keep: impl Fn(u64) -> bool) {

@@ -148,6 +148,10 @@ impl RaftNetworkV2<TypeConfig> for Network {
         request: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> RpcResult<VoteResponse<TypeConfig>> {
+        if self.pool.declines_election(request.last_log_id.map(|last| last.index)) {
+            let error = io::Error::other("this member lacks committed entries");
+            return Err(Unreachable::new(&error).into());
+        }
         let payload = wire::put_vote_request(&request);
         let option = RPCOption::new(option.hard_ttl() * VOTE_TIMEOUT_FACTOR);
         let mut reply = with_own_deadline(self.small(Kind::Vote, payload, &option)).await?;

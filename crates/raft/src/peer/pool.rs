@@ -438,6 +438,11 @@ impl LinkPool {
         self.local.machine.backend.size_bytes()
     }
 
+    /// See [`ForkDetector::declines_election`].
+    pub(crate) fn declines_election(&self, last: Option<u64>) -> bool {
+        self.local.forks.declines_election(last)
+    }
+
     /// Creates a link that is not shared with other callers.
     pub(crate) fn own(&self, target: u64) -> Link {
         let notices = self.notices.clone();

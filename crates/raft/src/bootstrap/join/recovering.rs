@@ -230,7 +230,7 @@ impl JoinProcedure<'_> {
             cluster = format!("{:x}", recovered.cluster),
             last_revision = recovered.last_revision,
             revision = recovered.revision,
-            "recovered from the loss of quorum: writes after last_revision are lost"
+            "recovered from quorum loss: writes after last_revision are lost"
         );
         recovery::check_parent(self.config).await
     }
