@@ -149,7 +149,8 @@ impl Damage {
         if are_all_lost && self.may_lose_writes && !cluster.setup.has_witness {
             self.allow_fork("without a witness, the loss of all disks looks like a first start");
         }
-        if self.recent.has_lying_disk && (!conditions.is_calm || lost > 1 || wanted == 1) {
+        let is_alone = wanted == 1 || self.recent.voters_min == Some(1);
+        if self.recent.has_lying_disk && (!conditions.is_calm || lost > 1 || is_alone) {
             self.allow_fork("a disk has silently lost entries during another fault");
         }
     }

@@ -90,8 +90,12 @@ pub fn compare_data(cluster: &Cluster) -> Result<(), String> {
             server.with_member(|it| (it.node.cluster_id(), it.store.hash_kv(0)))?;
         Some((server.label.clone(), cluster, hash.map_err(|error| error.to_string())))
     };
-    let is_fenced =
-        |server: &Server| server.with_member(|it| it.applied.is_corrupt()) == Some(true);
+    // If both sides of a fork have a quorum, neither is fenced, and they only report it.
+    let is_fenced = |server: &Server| {
+        server
+            .with_member(|it| it.applied.is_corrupt() || !it.node.forks().borrow().peers.is_empty())
+            == Some(true)
+    };
     let serving = cluster.servers.iter().filter(|server| serves(server) && !is_fenced(server));
     let hashes: Vec<_> = serving.filter_map(hash).collect();
     for (at, (one, one_cluster, one_hash)) in hashes.iter().enumerate() {

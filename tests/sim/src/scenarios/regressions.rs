@@ -1,5 +1,7 @@
 //! Faults of the product that random seeds have found. A seed stops reproducing one as soon as the code changes.
 
+use std::time::Duration;
+
 use agent::member::Member;
 use futures::FutureExt;
 
@@ -31,6 +33,11 @@ pub const ALL: &[Scenario] = &[
     ),
     ("deposed_leader_forgets_its_lease_deadlines", deposed_leader_forgets_its_lease_deadlines),
     ("disk_is_rolled_back_to_a_removed_member", disk_is_rolled_back_to_a_removed_member),
+    (
+        "member_that_lacks_committed_entries_is_not_elected",
+        member_that_lacks_committed_entries_is_not_elected,
+    ),
+    ("sole_initial_pod_waits_for_the_later_pods", sole_initial_pod_waits_for_the_later_pods),
     ("evicted_joining_member_tries_again", evicted_joining_member_tries_again),
 ];
 
@@ -183,6 +190,52 @@ fn disk_is_rolled_back_to_a_removed_member() -> Script {
     script.expect(10, "it is removed", |it| listed(it).len() == 2);
     script.expect_healthy(30);
     assert_eq!(script.replaced_since(&before), 1);
+    script.end_faults();
+    script.expect_healthy(60);
+    script
+}
+
+/// The member has heard the commit index, and then only a rolled-back disk is left to vote for it.
+fn member_that_lacks_committed_entries_is_not_elected() -> Script {
+    let plain = Setup {
+        is_self_healing: false,
+        platform: Platform::Hosts,
+        snapshot_count: 100_000,
+        ..Setup::of_size(3)
+    };
+    let mut script = Script::running(plain);
+    let (first_leader, [lagging, rolled_back]) =
+        (script.leader(), script.followers().try_into().expect("two"));
+    let earlier_disk = script.cluster.servers[rolled_back].image();
+    script.wait(1);
+    script.inject(Fault::Kill(vec![lagging]), Duration::from_secs(8));
+    script.wait(4);
+    // A new leader first sends appends without entries, to find where the member's log ends.
+    script.suffer(Fault::MoveLeader(rolled_back), 0);
+    script.expect(10, "the member hears the leader", |it| {
+        let term =
+            |id: usize| it.cluster.servers[id].with_member(|member| member.node.status().term);
+        term(lagging) == term(rolled_back)
+    });
+    script.begin(Fault::PowerCut(vec![first_leader]));
+    script.damage.lose(rolled_back, LossKind::Silent);
+    script.cluster.servers[rolled_back].cut_power();
+    script.cluster.servers[rolled_back].replace_disk(&earlier_disk);
+    script.expect_wait(30, "lacks committed entries");
+    script.expect_no_writes(5);
+    script.end_faults();
+    script.expect_healthy(60);
+    script
+}
+
+/// It has lost its disk, and the pods that hold the data are down.
+fn sole_initial_pod_waits_for_the_later_pods() -> Script {
+    let mut script = Script::running(Setup { platform: Platform::Pods, ..Setup::of_size(1) });
+    script.suffer(Fault::ScaleOut(2), 0);
+    script.expect_voters(30, 3);
+    script.begin(Fault::PowerCut(vec![1, 2]));
+    script.suffer(Fault::WipeDisk(vec![0]), 0);
+    script.expect_no_writes(15);
     script.end_faults();
     script.expect_healthy(60);
     script
