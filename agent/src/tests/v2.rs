@@ -74,7 +74,7 @@ async fn keys_expire_after_their_ttl_and_not_before() {
     let (_, _, body) = put(&member, "/short", "value=1&ttl=1").await;
     assert!(body.contains(r#""ttl":1,"#), "{body}");
     put(&member, "/long", "value=1&ttl=100").await;
-    let (_, mut events) = watch(&member, "/short?wait=true").await;
+    let (_, mut events) = watch(&member, "/short?wait=true&waitIndex=2").await;
     let event = line(&mut events).await.expect("an event");
     assert!(event.starts_with(r#"{"action":"expire","node":{"key":"/short","#), "{event}");
     assert_eq!(line(&mut events).await, None);

@@ -35,8 +35,11 @@ pub async fn killed(server: Server) {
         .await;
         recovery.kill().unwrap();
         let output = recovery.wait_with_output().unwrap();
-        // On a busy machine the recovery may finish before the kill.
-        if output.status.success() {
+        // On a busy machine the recovery may finish, or replace the directory, before the kill.
+        let is_kept = |entry: fs::DirEntry| {
+            entry.file_name().to_string_lossy().starts_with("member.before-recovery-")
+        };
+        if output.status.success() || fs::read_dir(&data_dir).unwrap().flatten().any(is_kept) {
             eprintln!("the recovery finished before the kill: {}", said(&output));
             break;
         }
