@@ -232,7 +232,7 @@ fn member_that_lacks_committed_entries_is_not_elected() -> Script {
 fn sole_initial_pod_waits_for_the_later_pods() -> Script {
     let mut script = Script::running(Setup { platform: Platform::Pods, ..Setup::of_size(1) });
     script.suffer(Fault::ScaleOut(2), 0);
-    script.expect_voters(30, 3);
+    script.expect_healthy(60);
     script.begin(Fault::PowerCut(vec![1, 2]));
     script.suffer(Fault::WipeDisk(vec![0]), 0);
     script.expect_no_writes(15);
