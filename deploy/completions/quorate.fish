@@ -121,7 +121,7 @@ complete -c quorate -n "__fish_quorate_needs_command" -l watch-progress-notify-i
 complete -c quorate -n "__fish_quorate_needs_command" -l warning-apply-duration -d 'Log a warning if applying a batch of entries takes longer than this; 0 disables the warning.' -r -f
 complete -c quorate -n "__fish_quorate_needs_command" -l max-learners -d 'Maximum number of learners in the cluster.' -r -f
 complete -c quorate -n "__fish_quorate_needs_command" -l downgrade-check-time -d 'Interval at which the leader checks whether a downgrade is complete.' -r -f
-complete -c quorate -n "__fish_quorate_needs_command" -l snapshot-catchup-entries -d 'Raft log entries to keep after they are in the database, so that a slow or unreachable member can catch up.' -r -f
+complete -c quorate -n "__fish_quorate_needs_command" -l snapshot-catchup-entries -d 'Raft log entries to keep after they are in the database, so that a slow or unreachable member can catch up. A database above 1 GiB keeps more, up to a quarter of its size.' -r -f
 complete -c quorate -n "__fish_quorate_needs_command" -l cert-file -d 'TLS server certificate for client connections.' -r -F
 complete -c quorate -n "__fish_quorate_needs_command" -l key-file -d 'Private key for --cert-file.' -r -F
 complete -c quorate -n "__fish_quorate_needs_command" -l client-crl-file -d 'Certificate revocation list (CRL) for client certificates.' -r -F
@@ -274,7 +274,7 @@ complete -c quorate -n "__fish_quorate_using_subcommand boot" -l watch-progress-
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l warning-apply-duration -d 'Log a warning if applying a batch of entries takes longer than this; 0 disables the warning.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l max-learners -d 'Maximum number of learners in the cluster.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l downgrade-check-time -d 'Interval at which the leader checks whether a downgrade is complete.' -r -f
-complete -c quorate -n "__fish_quorate_using_subcommand boot" -l snapshot-catchup-entries -d 'Raft log entries to keep after they are in the database, so that a slow or unreachable member can catch up.' -r -f
+complete -c quorate -n "__fish_quorate_using_subcommand boot" -l snapshot-catchup-entries -d 'Raft log entries to keep after they are in the database, so that a slow or unreachable member can catch up. A database above 1 GiB keeps more, up to a quarter of its size.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l cert-file -d 'TLS server certificate for client connections.' -r -F
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l key-file -d 'Private key for --cert-file.' -r -F
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l client-crl-file -d 'Certificate revocation list (CRL) for client certificates.' -r -F
@@ -418,7 +418,7 @@ complete -c quorate -n "__fish_quorate_using_subcommand check" -l watch-progress
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l warning-apply-duration -d 'Log a warning if applying a batch of entries takes longer than this; 0 disables the warning.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l max-learners -d 'Maximum number of learners in the cluster.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l downgrade-check-time -d 'Interval at which the leader checks whether a downgrade is complete.' -r -f
-complete -c quorate -n "__fish_quorate_using_subcommand check" -l snapshot-catchup-entries -d 'Raft log entries to keep after they are in the database, so that a slow or unreachable member can catch up.' -r -f
+complete -c quorate -n "__fish_quorate_using_subcommand check" -l snapshot-catchup-entries -d 'Raft log entries to keep after they are in the database, so that a slow or unreachable member can catch up. A database above 1 GiB keeps more, up to a quarter of its size.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l cert-file -d 'TLS server certificate for client connections.' -r -F
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l key-file -d 'Private key for --cert-file.' -r -F
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l client-crl-file -d 'Certificate revocation list (CRL) for client certificates.' -r -F
@@ -632,7 +632,7 @@ complete -c quorate -n "__fish_quorate_using_subcommand recover" -l watch-progre
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l warning-apply-duration -d 'Log a warning if applying a batch of entries takes longer than this; 0 disables the warning.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l max-learners -d 'Maximum number of learners in the cluster.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l downgrade-check-time -d 'Interval at which the leader checks whether a downgrade is complete.' -r -f
-complete -c quorate -n "__fish_quorate_using_subcommand recover" -l snapshot-catchup-entries -d 'Raft log entries to keep after they are in the database, so that a slow or unreachable member can catch up.' -r -f
+complete -c quorate -n "__fish_quorate_using_subcommand recover" -l snapshot-catchup-entries -d 'Raft log entries to keep after they are in the database, so that a slow or unreachable member can catch up. A database above 1 GiB keeps more, up to a quarter of its size.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l cert-file -d 'TLS server certificate for client connections.' -r -F
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l key-file -d 'Private key for --cert-file.' -r -F
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l client-crl-file -d 'Certificate revocation list (CRL) for client certificates.' -r -F
@@ -778,7 +778,7 @@ complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l watch-prog
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l warning-apply-duration -d 'Log a warning if applying a batch of entries takes longer than this; 0 disables the warning.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l max-learners -d 'Maximum number of learners in the cluster.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l downgrade-check-time -d 'Interval at which the leader checks whether a downgrade is complete.' -r -f
-complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l snapshot-catchup-entries -d 'Raft log entries to keep after they are in the database, so that a slow or unreachable member can catch up.' -r -f
+complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l snapshot-catchup-entries -d 'Raft log entries to keep after they are in the database, so that a slow or unreachable member can catch up. A database above 1 GiB keeps more, up to a quarter of its size.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l cert-file -d 'TLS server certificate for client connections.' -r -F
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l key-file -d 'Private key for --cert-file.' -r -F
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l client-crl-file -d 'Certificate revocation list (CRL) for client certificates.' -r -F
