@@ -225,7 +225,7 @@ pub async fn lost_again(kubelet: Kubelet) {
     kubelet.expect_new_cluster(SurvivingWrites::UpTo(before.revision));
     wipe(&pods[..2]);
     await_new_cluster(&kubelet, &pods, &before).await;
-    pods[2].logs("recovered from the loss").await;
+    pods[2].logs("recovered from quorum loss").await;
 }
 
 pub async fn one_of_two(kubelet: Kubelet) {
