@@ -11,6 +11,7 @@
 #[cfg(test)]
 mod tests;
 
+use std::ops::RangeInclusive;
 use std::sync::LazyLock;
 
 use rusqlite::{Connection, OptionalExtension, Statement, params};
@@ -26,10 +27,13 @@ use super::{checksum, digest};
 const HEAD_BYTES: usize = 976;
 /// Bytes of a row that one overflow page takes.
 const OVERFLOW_BYTES: usize = 4092;
-/// Two rows of `tail` share a page if they leave at most this many bytes beside their overflow pages.
-const SHARING_BYTES_MAX: usize = 2000;
-/// Longer records waste little in their last page, however they are split.
-const SPLIT_BYTES_MAX: usize = 2 * OVERFLOW_BYTES;
+/// The longest rows of `tail` of which four and two fit a page.
+const TAIL_QUARTER_BYTES: usize = 1009;
+const TAIL_HALF_BYTES: usize = 2031;
+/// Records whose tail takes one overflow page and at most half of another page. Longer records waste little in their
+/// last page, however they are split.
+const SPLIT_WITH_OVERFLOW: RangeInclusive<usize> =
+    HEAD_BYTES + OVERFLOW_BYTES..=HEAD_BYTES + OVERFLOW_BYTES + 2000;
 
 /// Rows per multi-row insert statement.
 const ROWS_PER_INSERT: usize = 32;
@@ -97,13 +101,16 @@ impl<'a> Tails<'a> {
     }
 }
 
-/// How much of the end of a record goes to `tail`: all of a long record, because short rows make `version` shallow,
-/// unless a split lets the tails share pages.
+/// How much of the end of a record goes to `tail`: as much as lets the tails share pages, or else all of it. Short rows
+/// make `version` shallow, so that a scan or a compaction seeks less and rewrites fewer pages.
 fn tail_bytes(record_bytes: usize) -> usize {
-    let beyond_head = record_bytes.saturating_sub(HEAD_BYTES);
-    let shares_pages =
-        record_bytes <= SPLIT_BYTES_MAX && beyond_head % OVERFLOW_BYTES <= SHARING_BYTES_MAX;
-    if shares_pages { beyond_head } else { record_bytes }
+    match record_bytes.saturating_sub(HEAD_BYTES) {
+        0 => 0,
+        rest if rest <= TAIL_QUARTER_BYTES => record_bytes.min(TAIL_QUARTER_BYTES),
+        rest if rest <= TAIL_HALF_BYTES => record_bytes.min(TAIL_HALF_BYTES),
+        rest if SPLIT_WITH_OVERFLOW.contains(&record_bytes) => rest,
+        _ => record_bytes,
+    }
 }
 
 /// Writes a row. An existing row with the same revision is the same one, written before an interruption.

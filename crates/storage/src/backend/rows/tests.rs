@@ -56,6 +56,27 @@ fn rows_of_version_have_no_overflow_pages() {
     assert!(number("SELECT max(length(record)) FROM rev") > 1 << 20);
 }
 
+/// Regression test: `version` held four such rows per page, and was eleven levels deep for ten million.
+#[test]
+fn records_just_above_a_row_leave_version_small_and_fill_their_pages() {
+    const ROWS: usize = 1_200;
+    for record_bytes in [977, 1_050, 2_000, 2_100] {
+        let connection = schema::create(Path::new(":memory:")).unwrap();
+        let empty = count(&connection, "page_count");
+        // The IDs of a cluster that has written for years.
+        connection.execute_batch("BEGIN; INSERT INTO tail VALUES(1 << 34, x'')").unwrap();
+        for main in 1..=ROWS as i64 {
+            insert(&connection, Revision::new(main, 0), schema::KIND_PUT, &vec![7; record_bytes])
+                .unwrap();
+        }
+        let heads = "SELECT max(length(record)) FROM version";
+        let head_bytes: i64 = connection.query_row(heads, [], |row| row.get(0)).unwrap();
+        assert!(head_bytes < 100, "{head_bytes} of {record_bytes} bytes");
+        let bytes = (count(&connection, "page_count") - empty) as usize * 4096;
+        assert!(bytes < ROWS * record_bytes * 11 / 10, "{bytes} for records of {record_bytes}");
+    }
+}
+
 /// The statement with which the previous release wrote a row.
 const INSERT_BEFORE: &str =
     "INSERT OR REPLACE INTO rev(main, sub, kind, record) VALUES(?1, ?2, ?3, ?4)";
