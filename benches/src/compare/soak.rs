@@ -1,5 +1,5 @@
 //! A long run shaped like a large Kubernetes cluster: conditional updates at the highest rate, with watchers and paged
-//! lists, in six periods that each begin with a compaction.
+//! lists, in six periods, and one compaction per period's length.
 
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
@@ -41,10 +41,28 @@ const PERIODS: [(&str, Event); 6] = [
     ("6", Event::None),
 ];
 
+/// Compacts as Kubernetes does: at a fixed interval, up to the revision of the previous turn.
+struct Compactor {
+    interval: Duration,
+    due_at: Instant,
+    previous: Option<i64>,
+}
+
+impl Compactor {
+    fn compact_if_due(&mut self, endpoint: &str) -> Result<()> {
+        if Instant::now() < self.due_at {
+            return Ok(());
+        }
+        self.due_at += self.interval;
+        let previous = self.previous.replace(client::revision(endpoint)?);
+        previous.map_or(Ok(()), |revision| client::compact(endpoint, revision, false))
+    }
+}
+
 /// Runs the soak once for each server.
 ///
 /// # Errors
-/// When an event fails. Failed updates and lists are counted.
+/// When an event fails. Failed updates, lists and compactions are counted.
 pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<()> {
     if members != 3 || !bench.options.wants("soak") {
         return Ok(());
@@ -57,20 +75,21 @@ pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<()> {
             cases::bulk_by_size(cluster.endpoints()?, bench.options.gigabytes, OBJECT_BYTES);
         load_keys(&cluster, &loaded)?;
         cluster.resume()?;
-        // Like Kubernetes, a period compacts up to the revision at which the previous one began.
-        let mut previous = None;
+        let mut compactor = Compactor { interval: length, due_at: Instant::now(), previous: None };
         for ((name, event), measures) in PERIODS.into_iter().zip(&mut measures) {
             bench.say(format!("{members} x {}: soak, period {name}", server.kind.label()));
-            let compact_to = previous.replace(client::revision(&cluster.endpoints()?[0])?);
-            let (report, failed_lists) = period(&mut cluster, &loaded, event, compact_to, length)?;
+            let started = Instant::now();
+            let (report, failed_others) =
+                period(&mut cluster, &loaded, event, &mut compactor, length)?;
             for (class, text) in &report.error_texts {
                 bench.tell(&format!("{} updates failed: {text}", report.errors[class]));
             }
             let mut note = |measure, value| measures.push(bench, server.kind, measure, value);
+            note("minutes", started.elapsed().as_secs_f64() / 60.0);
             note("updates/s", report.ops_per_s);
             note("p99, ms", report.p99_us / 1e3);
             note("longest, ms", report.max_us / 1e3);
-            note("failed requests", (report.errors_total() + failed_lists) as f64);
+            note("failed requests", (report.errors_total() + failed_others) as f64);
             note("memory, MB", cluster.memory()?.resident_bytes as f64 / MB);
             note("disk, MB", cluster.disk_bytes()? as f64 / MB);
         }
@@ -81,13 +100,13 @@ pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<()> {
     Ok(())
 }
 
-/// Returns the report on the updates and the number of failed lists. The clients avoid the member that will be killed,
-/// because the generator does not switch endpoints.
+/// Lasts `length`, or until the event is over. Returns the report on the updates and the number of other failed
+/// requests. The clients avoid the member that will be killed, because the generator does not switch endpoints.
 fn period(
     cluster: &mut Cluster,
     loaded: &Workload,
     event: Event,
-    compact_to: Option<i64>,
+    compactor: &mut Compactor,
     length: Duration,
 ) -> Result<(Report, u64)> {
     let mut endpoints = cluster.endpoints()?;
@@ -101,7 +120,6 @@ fn period(
     let endpoint = &updates.endpoints[0];
     let steps = || {
         let end = Instant::now() + length;
-        compact_to.map(|revision| client::compact(endpoint, revision, false)).transpose()?;
         thread::sleep(length / 10);
         match event {
             Event::None => {}
@@ -119,13 +137,16 @@ fn period(
         thread::sleep(end.saturating_duration_since(Instant::now()));
         anyhow::Ok(())
     };
-    load::run_during(&updates, || failed_lists_during(endpoint, &loaded.keyspace, steps))
+    load::run_during(&updates, || {
+        list_and_compact_during(endpoint, &loaded.keyspace, compactor, steps)
+    })
 }
 
-/// Lists one part of the keyspace after the other while `work` runs, and counts the lists that fail.
-fn failed_lists_during(
+/// Lists one part of the keyspace after the other and compacts, while `work` runs. Counts the requests that fail.
+fn list_and_compact_during(
     endpoint: &str,
     keyspace: &Keyspace,
+    compactor: &mut Compactor,
     work: impl FnOnce() -> Result<()>,
 ) -> Result<u64> {
     let (running, ended) = mpsc::channel::<()>();
@@ -134,11 +155,15 @@ fn failed_lists_during(
         let lister = scope.spawn(move || {
             let goes_on =
                 |_: &usize| ended.recv_timeout(LIST_PAUSE) == Err(RecvTimeoutError::Timeout);
-            let list = |part| pages::list(endpoint, keyspace, keyspace.part(part, parts), false);
-            (0..parts).cycle().take_while(goes_on).filter(|part| list(*part).is_err()).count()
+            let failures = |part| {
+                let compacted = compactor.compact_if_due(endpoint);
+                let listed = pages::list(endpoint, keyspace, keyspace.part(part, parts), false);
+                u64::from(compacted.is_err()) + u64::from(listed.is_err())
+            };
+            (0..parts).cycle().take_while(goes_on).map(failures).sum()
         });
         let outcome = work();
         drop(running);
-        outcome.map(|()| lister.join().expect("the thread does not panic") as u64)
+        outcome.map(|()| lister.join().expect("the thread does not panic"))
     })
 }
