@@ -410,7 +410,7 @@ impl Session {
             return Err(io::Error::other("the append contradicts an applied entry"));
         }
         self.shared.local.hears();
-        self.shared.local.forks.note_commit(request.leader_commit.map(|committed| committed.index));
+        self.shared.local.forks.note_commit(request.leader_commit);
         let append = Append { number, payload, has_entries: !request.entries.is_empty() };
         let taken = self.appends().send((append, request)).await;
         taken.map_err(|_| {

@@ -10,7 +10,7 @@ mod tests;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::{Bytes, BytesMut};
 use host::task::blocking;
@@ -25,7 +25,7 @@ use super::message::HandshakeRejection;
 use super::pool::LocalMember;
 use crate::log::{LogHistory, scan_history, to_position};
 use crate::model::codec::{DecodeError, Wire};
-use crate::model::types::TypeConfig;
+use crate::model::types::{LogId, TypeConfig};
 
 /// Peers that are tracked: far more than a cluster has members.
 const PEERS_MAX: usize = 64;
@@ -139,8 +139,8 @@ pub(crate) struct ForkDetector {
     pub(crate) role: Mutex<QuorumRole>,
     /// The commit index that each peer with the same history has reported.
     pub(crate) peer_commits: Mutex<BTreeMap<u64, u64>>,
-    /// The highest commit index that a leader has sent to this process.
-    leader_commit: AtomicU64,
+    /// The last entry that a leader has reported to this process as committed.
+    leader_commit: Mutex<Option<LogPosition>>,
     /// This member has declined an election since it last had a quorum.
     pub(crate) has_declined: AtomicBool,
 }
@@ -157,16 +157,17 @@ impl ForkDetector {
             && self.status.borrow().peers.contains_key(&MemberId(peer))
     }
 
-    /// Records the commit index of an append.
-    pub(crate) fn note_commit(&self, index: Option<u64>) {
-        self.leader_commit.fetch_max(index.unwrap_or_default(), Ordering::AcqRel);
+    /// Records the committed entry that an append reports.
+    pub(crate) fn note_commit(&self, committed: Option<LogId>) {
+        let mut known = self.leader_commit.lock();
+        *known = known.max(committed.map(to_position));
     }
 
-    /// Whether this member must not ask for votes, because its log ends at `last` before an entry that it knows to be
-    /// committed. Only a voter whose disk has lost entries would elect it. openraft would then pass on a commit index
-    /// that lies beyond the log.
-    pub(crate) fn declines_election(&self, last: Option<u64>) -> bool {
-        let declines = last.unwrap_or_default() < self.leader_commit.load(Ordering::Acquire);
+    /// Whether this member must discard a vote that it was granted, because its log ends at `last` before an entry that
+    /// it knows to be committed. Only a voter whose disk has lost entries completes its quorum. openraft would then pass
+    /// on a commit index that is not in the log.
+    pub(crate) fn declines_election(&self, last: Option<LogId>) -> bool {
+        let declines = last.map(to_position) < *self.leader_commit.lock();
         self.has_declined.fetch_or(declines, Ordering::AcqRel);
         declines
     }

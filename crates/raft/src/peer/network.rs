@@ -148,14 +148,16 @@ impl RaftNetworkV2<TypeConfig> for Network {
         request: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> RpcResult<VoteResponse<TypeConfig>> {
-        if self.pool.declines_election(request.last_log_id.map(|last| last.index)) {
-            let error = io::Error::other("this member lacks committed entries");
-            return Err(Unreachable::new(&error).into());
-        }
         let payload = wire::put_vote_request(&request);
         let option = RPCOption::new(option.hard_ttl() * VOTE_TIMEOUT_FACTOR);
         let mut reply = with_own_deadline(self.small(Kind::Vote, payload, &option)).await?;
-        wire::take_vote_response(&mut reply).map_err(malformed)
+        let response = wire::take_vote_response(&mut reply).map_err(malformed)?;
+        // A rejection must reach openraft, which then leaves the next election to a longer log.
+        if response.vote_granted && self.pool.declines_election(request.last_log_id) {
+            let error = io::Error::other("this member lacks committed entries");
+            return Err(Unreachable::new(&error).into());
+        }
+        Ok(response)
     }
 
     async fn pre_vote(

@@ -24,7 +24,7 @@ use super::traffic::{PeerStats, Traffic};
 use crate::model::codec::Wire;
 use crate::model::hooks::Hooks;
 use crate::model::stop_reason::StopReason;
-use crate::model::types::{Peer, StoredMembership};
+use crate::model::types::{LogId, Peer, StoredMembership};
 use crate::model::url::PeerAddress;
 use crate::state_machine::MachineState;
 
@@ -439,7 +439,7 @@ impl LinkPool {
     }
 
     /// See [`ForkDetector::declines_election`].
-    pub(crate) fn declines_election(&self, last: Option<u64>) -> bool {
+    pub(crate) fn declines_election(&self, last: Option<LogId>) -> bool {
         self.local.forks.declines_election(last)
     }
 

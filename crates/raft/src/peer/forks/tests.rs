@@ -9,6 +9,7 @@ use super::*;
 use crate::harness::{
     Member, Plan, cluster, config, get, introduce, leader, listen_at, put, start_with, until,
 };
+use crate::model::codec::log_id;
 
 /// A committed log whose entries have these terms.
 fn history(terms: &[u64]) -> LogHistory {
@@ -23,6 +24,17 @@ fn history(terms: &[u64]) -> LogHistory {
 fn hear(status: &mut ForkStatus, role: QuorumRole, leads: bool, peer: LogHistory) -> Option<u64> {
     let report = HistoryReport { leads, history: peer };
     status.compare((&history(&[0, 1, 1]), role), MemberId(2), Some(&report))
+}
+
+#[test]
+fn election_is_declined_if_the_log_lacks_a_committed_entry() {
+    let forks = ForkDetector::default();
+    assert!(!forks.declines_election(None));
+    forks.note_commit(Some(log_id(2, 150)));
+    forks.note_commit(Some(log_id(1, 100)));
+    let declines = |(term, index)| forks.declines_election(Some(log_id(term, index)));
+    // The first log is a deposed leader's, with uncommitted entries.
+    assert_eq!([(1, 200), (2, 149), (2, 150), (3, 151)].map(declines), [true, true, false, false]);
 }
 
 #[test]
