@@ -213,6 +213,18 @@ fn rule_6_removed_member_rejoins_when_desired() {
 }
 
 #[test]
+fn rule_6_removed_member_replaces_only_its_own_successor() {
+    let beside = |voter| {
+        let told =
+            [running(&[2, 3], Running { dismissed: vec![1], voters: vec![voter], ..quorum() })];
+        decided(Removed, &told, |it| it.platform.desired_size = Some(2))
+    };
+    assert_eq!(beside(agent("a")), JoinAction::Archive);
+    assert_eq!(beside(ProcessIdentity { name: "c".into(), ..agent("a") }), JoinAction::StayOut);
+    assert_eq!(beside(ProcessIdentity { name: "a".into(), ..agent("c") }), JoinAction::StayOut);
+}
+
+#[test]
 fn rule_6_evicted_joining_member_tries_again() {
     let told = [running(&[2, 3], Running { dismissed: vec![1], ..quorum() })];
     let is_new = |it: &mut BootInputs| {

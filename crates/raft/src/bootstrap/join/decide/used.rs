@@ -8,6 +8,7 @@ use super::{BootInputs, ClusterRecord, JoinAction, JoinInputs, no_quorum};
 use crate::bootstrap::join::directory::DirectoryState;
 use crate::bootstrap::join::loss::absentee;
 use crate::bootstrap::join::probe::SeedResponse;
+use crate::model::marker::ProcessIdentity;
 use crate::model::owner::tokens_differ;
 
 pub(super) fn of_member(now: &JoinInputs<'_>) -> JoinAction {
@@ -57,13 +58,13 @@ pub(super) fn of_former_member(now: &JoinInputs<'_>) -> JoinAction {
         true
     } else if told().any(|it| it.dismissed.contains(&member.0)) {
         let is_listed = !now.is_lone && is_initial_member(boot, &boot.agent.name);
-        // The member that has joined here since is lost if the disk was rolled back.
-        let has_place = peer
-            .found
-            .members
-            .iter()
-            .any(|it| it.id != member.0 && boot.agent.is_at(&it.peer_urls));
-        has_place
+        // The member that has joined here since is lost if the disk was rolled back. An address alone may have been
+        // reassigned from a member that is down.
+        let is_own =
+            |it: &ProcessIdentity| it.name == boot.agent.name && boot.agent.is_at(&it.peer_urls);
+        let has_successor = peer.running().is_some_and(|it| it.voters.iter().any(is_own))
+            && peer.found.members.iter().all(|it| it.id != member.0);
+        has_successor
             || boot
                 .platform
                 .admitted_size()
