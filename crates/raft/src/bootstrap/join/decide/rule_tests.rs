@@ -220,6 +220,7 @@ fn rule_6_removed_member_replaces_only_its_own_successor() {
         decided(Removed, &told, |it| it.platform.desired_size = Some(2))
     };
     assert_eq!(beside(agent("a")), JoinAction::Archive);
+    assert_eq!(beside(ProcessIdentity { name: String::new(), ..agent("a") }), JoinAction::Archive);
     assert_eq!(beside(ProcessIdentity { name: "c".into(), ..agent("a") }), JoinAction::StayOut);
     assert_eq!(beside(ProcessIdentity { name: "a".into(), ..agent("c") }), JoinAction::StayOut);
 }

@@ -60,8 +60,9 @@ pub(super) fn of_former_member(now: &JoinInputs<'_>) -> JoinAction {
         let is_listed = !now.is_lone && is_initial_member(boot, &boot.agent.name);
         // The member that has joined here since is lost if the disk was rolled back. An address alone may have been
         // reassigned from a member that is down.
-        let is_own =
-            |it: &ProcessIdentity| it.name == boot.agent.name && boot.agent.is_at(&it.peer_urls);
+        let is_own = |it: &ProcessIdentity| {
+            (it.name.is_empty() || it.name == boot.agent.name) && boot.agent.is_at(&it.peer_urls)
+        };
         let has_successor = peer.running().is_some_and(|it| it.voters.iter().any(is_own))
             && peer.found.members.iter().all(|it| it.id != member.0);
         has_successor
