@@ -27,8 +27,8 @@ impl Shared {
         *forks.role.lock() = role;
         let has_declined = forks.has_declined.fetch_and(role == QuorumRole::None, Ordering::AcqRel);
         if has_declined {
-            let message = "this member lacks committed entries and does not become the leader, probably because a \
-                voter's disk was rolled back; start the other members. If they are permanently lost, restart this \
+            let message = "this member lacks committed entries and does not become the leader; if this persists, a \
+                voter's disk was probably rolled back, so start the other members. If they are permanently lost, restart this \
                 member to continue without those writes";
             self.waits
                 .set(MISSING_ENTRIES_WAIT, (role == QuorumRole::None).then(|| message.to_owned()));
