@@ -1,7 +1,7 @@
 //! The executable that Juju starts. It execs the charm's program and passes on the path by which it was started.
 //!
 //! The charm contains one copy for every hook and action. These copies add 6 MB to the archive with the standard
-//! library and 0.1 MB without it, so the launcher calls the C library directly. This is the project's only unsafe code.
+//! library and 0.1 MB without it, so the launcher calls the C library directly.
 #![cfg(not(test))]
 #![expect(unsafe_code, reason = "calls of the C library, without the standard library")]
 
