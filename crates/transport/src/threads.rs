@@ -17,13 +17,12 @@ use super::socket::Socket;
 
 /// The threads that serve client connections.
 pub struct ConnectionThreads {
-    /// The first one is the caller's own; the others are kept alive here.
+    /// The first one is the caller's own; the others run until the process exits.
     threads: Vec<Thread>,
 }
 
 struct Thread {
     handle: Handle,
-    runtime: Option<Runtime>,
     open: Arc<AtomicUsize>,
 }
 
@@ -33,11 +32,12 @@ impl ConnectionThreads {
     /// # Errors
     /// When a thread cannot be started.
     pub fn start(more: usize) -> io::Result<Self> {
-        let own = Thread { handle: Handle::current(), runtime: None, open: Arc::default() };
+        let own = Thread { handle: Handle::current(), open: Arc::default() };
         let others = (0..more).map(|_| {
             let runtime = runtime()?;
             let handle = runtime.handle().clone();
-            Ok(Thread { handle, runtime: Some(runtime), open: Arc::default() })
+            leave_running(runtime);
+            Ok(Thread { handle, open: Arc::default() })
         });
         let threads = std::iter::once(Ok(own)).chain(others).collect::<io::Result<_>>()?;
         Ok(Self { threads })
@@ -75,14 +75,10 @@ pub fn runtime() -> io::Result<Runtime> {
     Builder::new_multi_thread().worker_threads(1).thread_name("quorate").enable_all().build()
 }
 
-impl Drop for ConnectionThreads {
-    /// Does not wait for remaining tasks: they belong to connections that missed the drain timeout.
-    fn drop(&mut self) {
-        self.threads
-            .drain(..)
-            .filter_map(|thread| thread.runtime)
-            .for_each(Runtime::shutdown_background);
-    }
+/// Lets the runtime's remaining tasks end with the process. A shutdown cannot cancel a task that is blocking, and that
+/// task would panic at its next timer.
+pub fn leave_running(runtime: Runtime) {
+    std::mem::forget(runtime);
 }
 
 /// Keeps a thread's count of connections right, however the connection ends.
@@ -103,10 +99,24 @@ impl Drop for ConnectionGuard {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use tokio::net::{TcpListener, TcpStream};
     use tokio::sync::mpsc;
 
     use super::*;
+
+    /// Regression test: a stopping member aborted when a task that had been blocking used a timer.
+    #[tokio::test]
+    async fn timers_outlive_the_owner_of_the_threads() {
+        let threads = ConnectionThreads::start(1).expect("a thread");
+        let handle = threads.threads[1].handle.clone();
+        drop(threads);
+        let expiry = async {
+            tokio::time::timeout(Duration::from_millis(1), std::future::pending::<()>()).await
+        };
+        assert!(handle.spawn(expiry).await.expect("the runtime still runs").is_err());
+    }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
     async fn connections_are_spread_evenly_and_uncounted_on_close() {

@@ -106,8 +106,12 @@ pub(super) fn run_logged(
     }
     let runtime = threads::runtime().context("cannot start the member's threads")?;
     let outcome = runtime.block_on(live(config, supervisor).1);
-    // Any remaining tasks belong to connections that did not close in time.
-    runtime.shutdown_background();
+    if outcome.as_ref().is_err_and(|error| error.is::<CompleteCluster>()) {
+        // The member has not started, and a proxy may take over its ports.
+        runtime.shutdown_background();
+    } else {
+        threads::leave_running(runtime);
+    }
     outcome
 }
 

@@ -39,7 +39,7 @@ pub fn run_logged<P: Future<Output = ()>>(
     let runtime = runtime().context("cannot start the proxy's threads")?;
     let outcome = runtime.block_on(until_stopped(start));
     // Connections that are open end with the process: their clients go to another proxy.
-    runtime.shutdown_background();
+    transport::threads::leave_running(runtime);
     outcome
 }
 
