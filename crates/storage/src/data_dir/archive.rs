@@ -26,7 +26,7 @@ pub(super) fn is_one(name: &str) -> bool {
     age(name).is_some()
 }
 
-/// When the archive was made, from its name.
+/// The time in an archive's name, which orders the archives.
 fn age(name: &str) -> Option<u64> {
     let (seconds, member) = name.strip_prefix(PREFIX)?.split_once('-')?;
     u64::from_str_radix(member, 16).ok()?;
@@ -43,20 +43,24 @@ pub struct PriorMembership {
 
 impl DataDir {
     /// Archives the member's data and releases the directory, which is new when it is next opened. `now_s` is the
-    /// time in Unix seconds, used in the archive's name.
+    /// time in Unix seconds, used in the archive's name. Names order the archives, so if the clock has not passed
+    /// the newest one, the second after that is used.
     ///
     /// # Errors
     /// When it belongs to no member, or cannot be renamed; then nothing has changed.
     pub fn archive(self, now_s: u64) -> Result<PathBuf, DataDirError> {
+        let newest_s = self.archives()?.pop().and_then(|path| age(path.file_name()?.to_str()?));
+        self.archive_at(newest_s.map_or(now_s, |newest_s| now_s.max(newest_s.saturating_add(1))))
+    }
+
+    fn archive_at(self, time_s: u64) -> Result<PathBuf, DataDirError> {
         let Some(identity) = self.identity() else {
             return Err(DataDirError::NoIdentity { path: self.path.clone() });
         };
         // Without `member` next to it, an unfinished replacement would look complete and be swapped in.
         replacement::remove_unfinished(&self.path)?;
-        let archive = self.path.join(format!("{PREFIX}{now_s}-{:016x}", identity.member_id.0));
+        let archive = self.path.join(format!("{PREFIX}{time_s}-{:016x}", identity.member_id.0));
         let member = self.path.join(MEMBER);
-        // The name can collide only if the same member is archived twice in one second, which its random ID rules
-        // out. A rename onto a non-empty directory fails anyway.
         fs::rename(&member, &archive)
             .map_err(|error| DataDirError::io("archiving", &member, &error))?;
         sealed::sync_directory(&self.path)?;
@@ -89,7 +93,7 @@ impl DataDir {
     pub fn restore_archive(self, archive: &Path) -> Result<(), DataDirError> {
         let (path, member) = (self.path.clone(), self.path.join(MEMBER));
         if self.identity().is_some() {
-            self.archive(0)?;
+            self.archive_at(0)?;
         } else {
             fs::remove_dir_all(&member)
                 .map_err(|error| DataDirError::io("deleting", &member, &error))?;

@@ -21,8 +21,8 @@ use store::MemberId;
 use super::identity::{Identity, Incarnation, MembershipStatus};
 use super::related_clusters::{self, KnownCluster};
 use super::{
-    BootRecord, DATABASE, DataDir, DataDirError, IDENTITY, LOCK, LOG, MEMBER, PRIVATE, lock,
-    log_location, sealed,
+    BootRecord, DATABASE, DataDir, DataDirError, IDENTITY, LOCK, LOG, MEMBER, PRIVATE, foreign,
+    lock, log_location, sealed,
 };
 use crate::backend::{Backend, BackendError};
 use crate::log::LogOptions;
@@ -37,7 +37,11 @@ const COPY_HEADROOM_BYTES: u64 = 64 << 20;
 
 /// Whether a name in the data directory is that of a folder that was replaced.
 pub(super) fn is_kept(name: &str) -> bool {
-    name.strip_prefix(KEPT_PREFIX).is_some_and(|seconds| seconds.parse::<u64>().is_ok())
+    kept_at(name).is_some()
+}
+
+fn kept_at(name: &str) -> Option<u64> {
+    name.strip_prefix(KEPT_PREFIX)?.parse().ok()
 }
 
 /// A replacement `member` directory under construction.
@@ -126,7 +130,10 @@ impl DataDir {
         let owner =
             fs::metadata(&member).map_err(|error| DataDirError::io("reading", &member, &error))?;
         settle(&made.path, (owner.uid(), owner.gid()))?;
-        let kept = self.path.join(format!("{KEPT_PREFIX}{now_s}"));
+        // The newest name stays the highest, also within one second and after the clock was set back.
+        let taken = foreign::names(&self.path)?.into_iter().filter_map(|name| kept_at(&name));
+        let time_s = taken.map(|taken_s| taken_s.saturating_add(1)).fold(now_s, u64::max);
+        let kept = self.path.join(format!("{KEPT_PREFIX}{time_s}"));
         rename(&member, &kept)?;
         sealed::sync_directory(&self.path)?;
         rename(&made.path, &member)?;
@@ -233,6 +240,17 @@ mod tests {
         let mut names: Vec<_> = names.map(|name| name.into_string().unwrap()).collect();
         names.sort();
         names
+    }
+
+    #[test]
+    fn recoveries_keep_their_order_whatever_the_clock_says() {
+        let place = tempfile::tempdir().unwrap();
+        drop(member(place.path(), None));
+        for (now_s, named_s) in [(100, 100), (100, 101), (20, 102), (300, 300)] {
+            let data = DataDir::open(place.path()).unwrap();
+            let kept = data.replace(replacement(&data), now_s).unwrap();
+            assert_eq!(kept, place.path().join(format!("member.before-recovery-{named_s}")));
+        }
     }
 
     #[test]

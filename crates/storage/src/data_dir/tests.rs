@@ -358,17 +358,18 @@ fn retired_directory_keeps_its_first_membership_state() {
 fn archive_is_kept_beside_the_new_member_and_only_old_archives_are_pruned() {
     let temporary = directory();
     let mut made = Vec::new();
-    for now_s in [100, 20, 300] {
+    // The clock is set back, and then stands still.
+    for (member, now_s) in [(3, 100), (2, 20), (1, 20)] {
         let data = DataDir::open(temporary.path()).unwrap();
         assert_eq!(data.identity(), None, "a new directory after the archive");
-        data.create_identity(7, MemberId(now_s)).unwrap();
+        data.create_identity(7, MemberId(member)).unwrap();
         made.push(data.archive(now_s).unwrap());
     }
     let data = DataDir::open(temporary.path()).unwrap();
-    assert_eq!(data.archives().unwrap(), [&made[1], &made[0], &made[2]].map(Clone::clone));
+    assert_eq!(data.archives().unwrap(), made);
     assert!(made[2].join("identity").is_file());
     data.prune_archives().unwrap();
-    assert_eq!(data.archives().unwrap(), [&made[0], &made[2]].map(Clone::clone));
+    assert_eq!(data.archives().unwrap(), made[1..]);
 }
 
 #[test]
