@@ -138,6 +138,10 @@ impl Hooks for AgentHooks {
         }
     }
 
+    fn is_lease_expired(&self, lease: store::LeaseId) -> bool {
+        self.parts.lessor.is_expired(lease)
+    }
+
     fn apply_took(&self, commands: usize, took: Duration) {
         self.parts.metrics.apply.took(commands, took);
     }

@@ -244,6 +244,11 @@ impl Lessor {
         self.revocations.lock().withdraw(ids);
     }
 
+    /// Whether [`take_expired`](Self::take_expired) has returned this lease, and not an earlier one with the same ID.
+    pub fn is_expired(&self, id: LeaseId) -> bool {
+        self.revocations.lock().contains(id)
+    }
+
     /// Whether this member leads and keeps the deadlines.
     pub fn leads(&self) -> bool {
         self.state.lock().leads_in.is_some()

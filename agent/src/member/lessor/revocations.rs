@@ -41,6 +41,10 @@ impl Revocations {
         self.attempts.remove(&id);
     }
 
+    pub fn contains(&self, id: LeaseId) -> bool {
+        self.attempts.contains_key(&id)
+    }
+
     pub fn proposed(&self) -> impl Iterator<Item = LeaseId> {
         self.attempts.keys().copied()
     }

@@ -134,8 +134,8 @@ impl KeepAlive {
 
     /// Renews locally if this member is the undisputed leader; otherwise starts a request to the leader. A
     /// leader that may have been deposed sends that request to itself, which confirms its leadership: two
-    /// clients must never hold one lock. So does a leader that must clear a checkpoint first, or does
-    /// not know a lease.
+    /// clients must never hold one lock. So does a leader that must clear a checkpoint first, is
+    /// revoking a lease or does not know one.
     fn renew(&mut self, ids: Vec<i64>) -> Option<Result<BytesMut, Error>> {
         let metrics = &self.member.metrics.grpc;
         metrics.received(Method::LeaseKeepAlive, ids.len() as u64, 0);
@@ -145,9 +145,9 @@ impl KeepAlive {
             return None;
         };
         self.access = access;
-        let is_leader = self.member.node.leads_undisputed();
-        let renewed =
-            is_leader.then(|| self.member.lessor.renew(ids.iter().copied().map(LeaseId)).ok());
+        let (node, leases) = (&self.member.node, ids.iter().copied().map(LeaseId));
+        let is_current = node.leads_undisputed() && !node.is_revoking(leases.clone());
+        let renewed = is_current.then(|| self.member.lessor.renew(leases).ok());
         match renewed
             .flatten()
             .filter(|renewed| renewed.uncleared_in.is_none() && !renewed.has_unknown())

@@ -27,9 +27,10 @@ const CATCH_UP_MAX: Duration = Duration::from_millis(500);
 /// `NotPrimaryLessor` when this member does not lead; `Internal` for a malformed request; those of a proposal.
 pub async fn renew(member: &Member, payload: &[u8]) -> Result<Bytes, Error> {
     let ids: Vec<LeaseId> = read_numbers(payload)?.map(LeaseId).collect();
+    let is_revoking = member.node.is_revoking(ids.iter().copied());
     let mut renewed = member.lessor.renew(ids.iter().copied())?;
-    if renewed.has_unknown() {
-        // A follower may have applied and acknowledged the grant before this member has.
+    if is_revoking || renewed.has_unknown() {
+        // A follower may have applied and acknowledged the revocation or the grant before this member has.
         let caught_up = tokio::time::timeout(CATCH_UP_MAX, member.node.read_index()).await;
         caught_up.map_err(|_| Error::Timeout)??;
         renewed = member.lessor.renew(ids.iter().copied())?;

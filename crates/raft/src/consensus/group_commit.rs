@@ -17,6 +17,7 @@ use tokio::task::coop::unconstrained;
 use tokio::time::{Instant, sleep_until};
 
 use crate::consensus::Shared;
+use crate::consensus::revocations::PendingRevocations;
 use crate::model::proposal::ProposalResponder;
 use crate::model::types::TypeConfig;
 use crate::state_machine::waiters::BACK_TO_BACK;
@@ -31,19 +32,24 @@ pub(crate) struct Proposal {
     pub(crate) command: Command,
     /// If set, the command is accepted only while this member is the leader of that term.
     pub(crate) term: Option<u64>,
+    /// The leader has decided on the command itself, from its applied state.
+    pub(crate) is_leaders_decision: bool,
     /// Called if the command certainly did not enter the log.
     pub(crate) refuse: Box<dyn FnOnce() + Send>,
 }
 
 /// The sending side of the proposal queue.
-pub(crate) struct GroupCommit(mpsc::Sender<Proposal>);
+pub(crate) struct GroupCommit {
+    queue: mpsc::Sender<Proposal>,
+    pub(crate) revocations: Arc<PendingRevocations>,
+}
 
 impl GroupCommit {
     /// The queue and the task that serves it.
     pub(crate) fn new() -> (Self, GroupCommitTask) {
         let (sender, queue) = mpsc::channel(QUEUED_MAX);
         (
-            Self(sender),
+            Self { queue: sender, revocations: Arc::default() },
             GroupCommitTask {
                 queue,
                 in_raft: Arc::default(),
@@ -57,7 +63,7 @@ impl GroupCommit {
     /// # Errors
     /// [`Error::Stopped`] if raft has stopped.
     pub(crate) async fn propose(&self, proposal: Proposal) -> Result<(), Error> {
-        self.0.send(proposal).await.map_err(|_| Error::Stopped)
+        self.queue.send(proposal).await.map_err(|_| Error::Stopped)
     }
 }
 
@@ -106,10 +112,16 @@ impl GroupCommitTask {
 
     async fn submit(&self, shared: &Shared, group: &mut Vec<Proposal>) -> Result<(), Error> {
         let size = group.len();
-        for (number, Proposal { command, term, refuse }) in (1..).zip(group.drain(..)) {
+        let revocations = &shared.group_commit.revocations;
+        for (number, proposal) in (1..).zip(group.drain(..)) {
+            let Proposal { mut command, term, is_leaders_decision, refuse } = proposal;
+            if is_leaders_decision {
+                command = revocations.narrow(command, |id| shared.local.hooks.is_lease_expired(id));
+            }
+            let revoking = revocations.track(&command);
             let counted = (number == size).then(|| InFlightGuard::new(self.in_raft.clone(), size));
             let responder = ProposalResponder::new(move |result| {
-                drop(counted);
+                drop((counted, revoking));
                 if rejected(&result) {
                     refuse();
                 }

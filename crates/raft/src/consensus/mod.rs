@@ -18,6 +18,7 @@ mod presence;
 mod proposals;
 pub(crate) mod read_index;
 pub(crate) mod retention;
+mod revocations;
 mod shared;
 mod successor;
 pub(crate) mod suspension;

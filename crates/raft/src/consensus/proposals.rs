@@ -25,6 +25,8 @@ const RETRY_PAUSE: Duration = Duration::from_millis(10);
 enum ProposalRoute {
     /// This member leads.
     Here,
+    /// This member leads, and the command is its own decision.
+    AsLeader,
     To(LeaderConnection),
 }
 
@@ -32,7 +34,7 @@ impl ProposalRoute {
     /// Whether the leader can restrict a command to one term. Members of the first release cannot.
     fn keeps_to_term(&self) -> bool {
         match self {
-            Self::Here => true,
+            Self::Here | Self::AsLeader => true,
             Self::To(leader) => leader.keeps_to_term(),
         }
     }
@@ -70,7 +72,7 @@ impl Shared {
     pub(crate) async fn propose_as_leader(&self, command: Command, term: u64) -> Outcome {
         self.check_backlog()?;
         let deadline = Instant::now() + self.request_timeout;
-        match self.send_and_wait(&command, &ProposalRoute::Here, term, deadline).await? {
+        match self.send_and_wait(&command, &ProposalRoute::AsLeader, term, deadline).await? {
             Some(WaiterSignal::Applied(outcome)) => outcome,
             Some(WaiterSignal::TimedOut) => Err(self.timeout_since(term)),
             Some(WaiterSignal::NotProposed) | None => Err(Error::NotLeader),
@@ -117,7 +119,7 @@ impl Shared {
             (_, Ok(Err(error))) => return Err(error),
             // A timeout on the full queue to a peer means that the command was not queued.
             (_, Ok(Ok(false))) | (ProposalRoute::To(_), Err(_)) => return Ok(None),
-            (ProposalRoute::Here, Err(_)) => return Ok(Some(WaiterSignal::TimedOut)),
+            (_, Err(_)) => return Ok(Some(WaiterSignal::TimedOut)),
         }
         (&mut waiting.receiver).await.map(Some).map_err(|_| Error::Stopped)
     }
@@ -132,18 +134,16 @@ impl Shared {
 
     /// Sends a command to the leader; false when it certainly did not get there.
     async fn send(&self, command: &Command, way: &ProposalRoute, term: u64) -> Result<bool, Error> {
-        match way {
-            ProposalRoute::Here => self.propose_here(command.clone(), term).await.map(|()| true),
-            ProposalRoute::To(leader) => Ok(leader.propose(command, term).await),
+        if let ProposalRoute::To(leader) = way {
+            return Ok(leader.propose(command, term).await);
         }
-    }
-
-    /// Hands a command to the local raft, which leads in `term` or did a moment ago.
-    async fn propose_here(&self, command: Command, term: u64) -> Result<(), Error> {
         let machine = self.local.machine.clone();
         let sequence = command.id().sequence;
         let refuse = Box::new(move || machine.waiters.not_proposed(sequence));
-        self.group_commit.propose(Proposal { command, term: Some(term), refuse }).await
+        let is_leaders_decision = matches!(way, ProposalRoute::AsLeader);
+        let proposal =
+            Proposal { command: command.clone(), term: Some(term), is_leaders_decision, refuse };
+        self.group_commit.propose(proposal).await.map(|()| true)
     }
 
     /// Proposes a command that a peer forwarded. Only a rejection gets a response, because the peer applies the
@@ -162,7 +162,8 @@ impl Shared {
         let Ok(command) = Command::decode(Bytes::copy_from_slice(&encoded)) else {
             return refuse();
         };
-        let proposal = Proposal { command, term, refuse: Box::new(refuse) };
+        let proposal =
+            Proposal { command, term, is_leaders_decision: false, refuse: Box::new(refuse) };
         if let Err(error) = self.group_commit.propose(proposal).await {
             tracing::debug!(%error, "raft no longer accepts proposals");
         }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use api::Error;
 use bytes::Bytes;
-use store::{Change, MemberId, Op, Outcome};
+use store::{Change, LeaseId, MemberId, Op, Outcome};
 
 use crate::model::stop_reason::StopReason;
 
@@ -37,6 +37,13 @@ pub trait Hooks: Send + Sync + 'static {
     /// Reports the rows removed by one step of physical compaction. Called on the thread that ran the step.
     fn rows_removed(&self, rows: usize) {
         let _ = rows;
+    }
+
+    /// Whether a lease that the leader has found expired has not been removed since. Called just before the expiry
+    /// enters the log, so it must not block.
+    fn is_lease_expired(&self, lease: LeaseId) -> bool {
+        let _ = lease;
+        true
     }
 
     /// Handles a request from a member (possibly this one) that only the leader's agent can serve, such as the

@@ -106,6 +106,11 @@ impl Node {
         self.shared.propose_as_leader(Command::new(self.next_command_id(), op), term).await
     }
 
+    /// Whether this member, as the leader, has proposed to revoke one of these leases and has not applied that yet.
+    pub fn is_revoking(&self, leases: impl Iterator<Item = store::LeaseId>) -> bool {
+        self.shared.group_commit.revocations.contains_any(leases)
+    }
+
     /// Proposes an operation for a client. `user` is the client's identity, if authenticated.
     ///
     /// # Errors
