@@ -172,7 +172,7 @@ impl Cluster {
         sender.send_if_modified(|known| std::mem::replace(known, facts) != *known);
     }
 
-    fn peer_url(&self, id: MachineId) -> String {
+    pub fn peer_url(&self, id: MachineId) -> String {
         match self.setup.uses_names {
             true => format!("http://{}:{PEER_PORT}", self.servers[id].label),
             false => format!("http://{}:{PEER_PORT}", self.ip(id)),

@@ -1,5 +1,6 @@
 //! Runs the simulator's scenarios and a few seeds. `cargo xtask sim` runs many more seeds, in an optimised build.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 use std::process::{Command, ExitCode};
 
@@ -21,7 +22,20 @@ fn main() -> ExitCode {
     let mut trials: Vec<Trial> =
         scenarios.lines().map(str::to_owned).map(scenario).chain(SEEDS.map(seed)).collect();
     trials.push(Trial::test("the_seed_decides_the_trace", the_seed_decides_the_trace));
+    trials.push(Trial::test("rows_marked_as_simulated_have_a_script", move || {
+        rows_marked_as_simulated_have_a_script(&scenarios);
+        Ok(())
+    }));
     libtest_mimic::run(&Arguments::from_args(), trials).exit_code()
+}
+
+/// The suite with real processes skips these rows by default.
+fn rows_marked_as_simulated_have_a_script(scenarios: &str) {
+    let rows = include_str!("../../tests/scenarios/list/rows.txt").lines();
+    let marked = rows.filter_map(|line| line.split_once(" sim | ")?.0.parse().ok());
+    let scripted =
+        scenarios.lines().filter_map(|name| name.strip_prefix("row_")?[..2].parse().ok());
+    assert_eq!(marked.collect::<BTreeSet<u8>>(), scripted.collect());
 }
 
 fn the_seed_decides_the_trace() -> Result<(), Failed> {

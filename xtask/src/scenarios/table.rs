@@ -18,7 +18,7 @@ struct Row {
     section: String,
     /// Fault, end state and bound.
     cells: [String; 3],
-    is_in_ci: bool,
+    is_simulated: bool,
 }
 
 /// A test of a row, or the reason why there is none.
@@ -68,7 +68,7 @@ impl List {
     }
 
     fn line(&self, row: &Row, before: &str) -> String {
-        let number = format!("| {}{} |", row.row, if row.is_in_ci { " CI" } else { "" });
+        let number = format!("| {}{} |", row.row, if row.is_simulated { " sim" } else { "" });
         let entries: Vec<_> = self.entries.iter().filter(|entry| entry.row == row.row).collect();
         let mut parts = results(&entries);
         if entries.is_empty() {
@@ -135,7 +135,7 @@ mod tests {
     #[test]
     fn only_tests_that_ran_and_passed_are_reported_as_passed() {
         let rows = [1, 2, 3, 4].map(
-            |row| json!({"row": row, "section": "S", "cells": ["f", "e", "b"], "is_in_ci": row == 1}),
+            |row| json!({"row": row, "section": "S", "cells": ["f", "e", "b"], "is_simulated": row == 1}),
         );
         let entries = [(1, "a"), (1, "b"), (2, "other"), (2, "bad"), (3, "gone"), (4, "a")]
             .map(|(row, test)| json!({"row": row, "binary": "suite", "test": test}));
@@ -156,7 +156,7 @@ mod tests {
         assert_eq!(
             list.tables("| 3 | old |\n| 4 | old |").lines().skip(5).collect::<Vec<_>>(),
             [
-                "| 1 CI | f | e | b | 2 cases passed: back 2.0 s, gap 0.5 s. Note. |",
+                "| 1 sim | f | e | b | 2 cases passed: back 2.0 s, gap 0.5 s. Note. |",
                 "| 2 | f | e | b | **Failed:** `bad`. Passed in `other`. |",
                 "| 3 | f | e | b | Not run: `gone`. |",
                 "| 4 | old |",

@@ -5,6 +5,7 @@ use crate::faults::Fault;
 use crate::setup::Setup;
 
 pub const ALL: &[Scenario] = &[
+    ("row_10_leaders_disk_is_lost", leaders_disk_is_lost),
     ("row_14_volume_is_not_mounted", volume_is_not_mounted),
     ("row_15_disk_is_reverted", disk_is_reverted),
     ("row_19_database_lacks_entries", database_lacks_entries),
@@ -14,6 +15,15 @@ pub const ALL: &[Scenario] = &[
     ("row_30_all_disks_are_lost", all_disks_are_lost),
     ("row_31_two_of_five_disks_are_lost", two_of_five_disks_are_lost),
 ];
+
+fn leaders_disk_is_lost() -> Script {
+    let mut script = Script::running(Setup::of_size(3));
+    let (before, leader) = (script.member_ids(), script.leader());
+    script.suffer(Fault::WipeDisk(vec![leader]), 0);
+    script.expect_healthy(60);
+    assert_eq!(script.replaced_since(&before), 1);
+    script
+}
 
 fn volume_is_not_mounted() -> Script {
     let mut script = Script::running(Setup::of_size(3));

@@ -11,12 +11,26 @@ use crate::faults::Fault;
 use crate::setup::Setup;
 
 pub const ALL: &[Scenario] = &[
+    ("row_12_address_changes", address_changes),
     ("row_42_cut_off_members_are_replaced", cut_off_members_are_replaced),
     ("row_43_packets_are_lost_one_way", packets_are_lost_one_way),
+    ("row_44_link_flaps", link_flaps),
+    ("row_45_all_members_are_isolated", all_members_are_isolated),
     ("row_46_dns_is_down", dns_is_down),
     ("row_48_witness_goes_down", witness_goes_down),
     ("row_51_witness_loses_its_data", witness_loses_its_data),
 ];
+
+fn address_changes() -> Script {
+    let mut script = Script::running(Setup { uses_names: false, ..Setup::of_size(3) });
+    let (before, moved) = (script.member_ids(), script.followers()[0]);
+    script.suffer(Fault::NewAddress(vec![moved]), 0);
+    let urls = [script.cluster.peer_url(moved)];
+    script.expect(20, "the new peer URL is listed", |it| {
+        listed(it).iter().any(|member| member.peer_urls == urls)
+    });
+    script.expect_same_members(10, &before)
+}
 
 fn cut_off_members_are_replaced() -> Script {
     let mut script = Script::running(Setup::of_size(5));
@@ -47,6 +61,37 @@ fn packets_are_lost_one_way() -> Script {
         script = script.expect_same_members(15, &before);
     }
     script
+}
+
+fn link_flaps() -> Script {
+    let mut script = Script::running(Setup::of_size(3));
+    let (before, leader, followers) = (script.member_ids(), script.leader(), script.followers());
+    let terms = script.terms();
+    for _ in 0..10 {
+        script.suffer(Fault::Partition(vec![followers[0]], vec![leader, followers[1]]), 2);
+        script.wait(2);
+    }
+    assert_eq!(script.terms(), terms, "pre-vote keeps the term");
+    assert!(script.clients.record().gap_max.as_secs() < 10);
+    script.expect_same_members(10, &before)
+}
+
+fn all_members_are_isolated() -> Script {
+    let mut script = Script::running(Setup::of_size(5));
+    let (before, terms) = (script.member_ids(), script.terms());
+    for id in 1..5 {
+        script.begin(Fault::Partition(vec![id], (0..id).collect()));
+    }
+    script.expect(10, "no member has a leader", |it| {
+        it.cluster
+            .servers
+            .iter()
+            .all(|server| server.with_member(|it| it.has_leader()) == Some(false))
+    });
+    // Longer than it takes for a member to count as dead.
+    script.expect_no_writes(70);
+    assert_eq!(script.terms(), terms, "pre-vote keeps the term");
+    script.expect_same_members(10, &before)
 }
 
 fn dns_is_down() -> Script {

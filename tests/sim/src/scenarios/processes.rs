@@ -5,13 +5,24 @@ use crate::faults::Fault;
 use crate::setup::{Platform, Setup};
 
 pub const ALL: &[Scenario] = &[
+    ("row_01_follower_is_killed", follower_is_killed),
     ("row_04_killed_ten_times", killed_ten_times),
+    ("row_06_all_members_restart", all_members_restart),
     ("row_09_orchestrator_is_down", orchestrator_is_down),
     ("row_39_all_members_stop", all_members_stop),
     ("row_40_one_of_two_dies", one_of_two_dies),
     ("row_56_leaders_clock_jumps", leaders_clock_jumps),
     ("row_57_leader_is_suspended", leader_is_suspended),
 ];
+
+fn follower_is_killed() -> Script {
+    let mut script = Script::running(Setup::of_size(3));
+    let (before, leader, victim) = (script.member_ids(), script.leader(), script.followers()[0]);
+    script.begin(Fault::Kill(vec![victim]));
+    script.expect_writes();
+    assert_eq!(script.leader(), leader);
+    script.expect_same_members(10, &before)
+}
 
 fn killed_ten_times() -> Script {
     let mut script = Script::running(Setup::of_size(3));
@@ -20,6 +31,13 @@ fn killed_ten_times() -> Script {
         script.suffer(Fault::Kill(vec![victim]), 0);
         script.expect_writes();
     }
+    script.expect_same_members(15, &before)
+}
+
+fn all_members_restart() -> Script {
+    let mut script = Script::running(Setup::of_size(5));
+    let before = script.member_ids();
+    script.begin(Fault::Kill((0..5).collect()));
     script.expect_same_members(15, &before)
 }
 

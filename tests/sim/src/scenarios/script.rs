@@ -109,6 +109,11 @@ impl Script {
         self.cluster.members().into_iter().filter(|id| *id != leader).collect()
     }
 
+    /// The raft term of each server; `None` where no member runs.
+    pub fn terms(&self) -> Vec<Option<u64>> {
+        self.cluster.servers.iter().map(|it| it.with_member(|it| it.node.status().term)).collect()
+    }
+
     /// The IDs in the leader's membership.
     pub fn member_ids(&self) -> Vec<MemberId> {
         listed(self).into_iter().map(|member| member.id).collect()

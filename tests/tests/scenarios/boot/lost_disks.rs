@@ -1,17 +1,7 @@
 //! One member starts with an empty directory.
 
 use super::{files, is_replaced, waits};
-use crate::kubelet::{Kubelet, leader, without};
-
-pub async fn at_the_same_address(kubelet: Kubelet) {
-    let pods = kubelet.cluster(3).await;
-    let lost = leader(&pods).await;
-    let old = lost.header().await.member_id;
-    lost.kill();
-    lost.lose_volume();
-    lost.start();
-    is_replaced(&kubelet, &pods, &lost, old).await;
-}
+use crate::kubelet::{Kubelet, without};
 
 /// The member knows only the other members' client URLs.
 pub async fn at_a_new_address(kubelet: Kubelet) {

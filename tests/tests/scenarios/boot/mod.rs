@@ -14,7 +14,7 @@ use crate::kubelet::{Kubelet, Pod, SHARED, until};
 use crate::list::List;
 
 pub fn register(list: &mut List) {
-    list.run(10, "a_lost_disk_rejoins", lost_disks::at_the_same_address);
+    list.simulated(10, "leaders_disk_is_lost");
     list.run(11, "a_lost_disk_rejoins_from_a_new_address", lost_disks::at_a_new_address);
     list.run(13, "a_wrong_disk_is_refused_untouched", refusals::wrong_disks);
     list.run(14, "missing_mount_bootstraps_no_cluster", lost_disks::missing_mount);

@@ -16,15 +16,14 @@ const PAST_DEAD_AFTER_S: u64 = (300.0 * TIME_SCALE) as u64 + 1;
 
 pub fn register(list: &mut List) {
     let long = quorate_tests::extended;
-    list.run(1, "a_killed_follower_resumes", processes::follower_killed);
+    list.simulated(1, "follower_is_killed");
     list.run(2, "a_killed_leader_resumes", processes::leader_killed);
     list.run(3, "terminated_leader_transfers_leadership", processes::leader_terminated);
     list.run(4, "a_member_killed_ten_times_stays", processes::killed_in_a_loop);
     list.note(4, "The test sends the SIGKILL; it sets no memory limit.");
     list.run(5, "a_stopped_leader_answers_no_stale_read", processes::leader_stopped);
+    list.simulated(6, "all_members_restart");
     for (size, skip) in [(3, None), (5, long())] {
-        let restart = move |kubelet| processes::all_restarted(kubelet, size);
-        list.run_unless(6, &format!("all_{size}_restart"), skip.clone(), restart);
         let cut_off = move |kubelet| partitions::minority_with_leader(kubelet, size);
         list.run_unless(41, &format!("the_leader_of_{size}_is_cut_off"), skip, cut_off);
     }
@@ -35,8 +34,8 @@ pub fn register(list: &mut List) {
         clocks::weeks_later,
     );
     list.run(43, "member_reachable_by_another_peer_is_not_replaced", partitions::one_way_loss);
-    list.run(44, "a_flapping_link_disturbs_nobody", partitions::flapping);
-    list.run(45, "isolated_members_remove_nobody", partitions::all_isolated);
+    list.simulated(44, "link_flaps");
+    list.simulated(45, "all_members_are_isolated");
     list.run_unless(56, "leases_ignore_the_wall_clock", clocks::cannot_jump(), clocks::jumps);
     list.note(56, "No warning is logged. TTLs of v2 keys follow the wall clock.");
     list.run(57, "resumed_leader_expires_no_lease", clocks::suspended);

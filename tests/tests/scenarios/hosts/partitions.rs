@@ -3,10 +3,8 @@
 use std::slice::from_ref;
 use std::time::Instant;
 
-use super::{PAST_DEAD_AFTER_S, serve_for, serve_past_dead_after};
+use super::{PAST_DEAD_AFTER_S, serve_past_dead_after};
 use crate::kubelet::{Kubelet, Pod, followers, holds, leader, until, voters};
-
-const FLAPS: u64 = 3;
 
 pub async fn minority_with_leader(kubelet: Kubelet, size: usize) {
     let mut pods = kubelet.cluster(size).await;
@@ -25,15 +23,6 @@ pub async fn minority_with_leader(kubelet: Kubelet, size: usize) {
     heals(&kubelet, &pods, &ids).await;
 }
 
-pub async fn all_isolated(kubelet: Kubelet) {
-    let pods = kubelet.cluster(5).await;
-    let ids = voters(&pods).await;
-    kubelet.start_clock();
-    kubelet.partition(&pods, &pods);
-    stay_without_quorum(&kubelet, &pods).await;
-    heals(&kubelet, &pods, &ids).await;
-}
-
 /// Meanwhile a standby keeps requesting to replace a dead member.
 pub async fn one_way_loss(kubelet: Kubelet) {
     let pods = kubelet.initial_members(3);
@@ -48,25 +37,6 @@ pub async fn one_way_loss(kubelet: Kubelet) {
     serve_past_dead_after(&kubelet, &followers[1..]).await;
     assert!(standby.is_running() && !standby.is_ready().await);
     heals(&kubelet, &pods, &ids).await;
-}
-
-pub async fn flapping(kubelet: Kubelet) {
-    let mut pods = kubelet.cluster(3).await;
-    let leader = leader(&pods).await;
-    pods.sort_by_key(|pod| *pod == leader);
-    let (ids, term) = (voters(&pods).await, leader.header().await.raft_term);
-    let (flapping, steady) = pods.split_at(1);
-    kubelet.start_clock();
-    for _ in 0..FLAPS {
-        kubelet.partition(flapping, steady);
-        serve_for(&kubelet, steady, 2).await;
-        kubelet.heal();
-        serve_for(&kubelet, steady, 2).await;
-    }
-    assert_eq!(kubelet.healthy(&pods).await, ids);
-    // Without pre-vote each flap costs a term. A busy machine may cause an election too.
-    let terms = leader.header().await.raft_term - term;
-    assert!(terms < FLAPS, "{terms} terms in {FLAPS} flaps");
 }
 
 async fn stay_without_quorum(kubelet: &Kubelet, pods: &[Pod]) {

@@ -3,26 +3,17 @@
 use quorate_tests::pb;
 
 use super::serve_past_dead_after;
-use crate::kubelet::{Kubelet, Pod, followers, leader, voters, without};
-
-pub async fn follower_killed(kubelet: Kubelet) {
-    let pods = kubelet.cluster(3).await;
-    killed(&kubelet, &pods, &followers(&pods).await[0]).await;
-}
+use crate::kubelet::{Kubelet, followers, leader, voters, without};
 
 pub async fn leader_killed(kubelet: Kubelet) {
     let pods = kubelet.cluster(3).await;
-    killed(&kubelet, &pods, &leader(&pods).await).await;
-}
-
-async fn killed(kubelet: &Kubelet, pods: &[Pod], victim: &Pod) {
-    let ids = voters(pods).await;
+    let (ids, victim) = (voters(&pods).await, leader(&pods).await);
     kubelet.start_clock();
     victim.kill();
-    kubelet.writes(&without(pods, victim)).await;
+    kubelet.writes(&without(&pods, &victim)).await;
     kubelet.record("the others write");
     kubelet.start_clock();
-    assert_eq!(kubelet.start(pods).await, ids);
+    assert_eq!(kubelet.start(&pods).await, ids);
     kubelet.record("back");
 }
 
@@ -76,13 +67,4 @@ pub async fn leader_stopped(kubelet: Kubelet) {
         assert!(answer.header.unwrap().revision >= revision, "a stale read");
     }
     assert_eq!(kubelet.healthy(&pods).await, ids);
-}
-
-pub async fn all_restarted(kubelet: Kubelet, size: usize) {
-    let pods = kubelet.cluster(size).await;
-    let ids = voters(&pods).await;
-    pods.iter().for_each(Pod::kill);
-    kubelet.start_clock();
-    assert_eq!(kubelet.start(&pods).await, ids);
-    kubelet.record("all back");
 }

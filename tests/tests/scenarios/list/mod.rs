@@ -1,4 +1,6 @@
 //! Maps the rows of rows.txt to tests.
+//!
+//! A row marked `sim` has a script in the simulator, so its cases with real processes need `QUORATE_EXTENDED=1`.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -10,11 +12,6 @@ use serde_json::{Value, json};
 
 use crate::kubelet::{self, Kubelet, sandbox};
 
-/// The rows that run by default. The others need `QUORATE_EXTENDED=1`.
-const IN_CI: [u8; 27] = [
-    1, 2, 3, 5, 7, 11, 12, 13, 16, 17, 20, 27, 28, 32, 34, 35, 36, 41, 44, 45, 47, 49, 50, 54, 70,
-    71, 72,
-];
 /// A directory for the list and the figures of each case, from which `cargo xtask scenarios`
 /// makes its table.
 const RESULTS: &str = "QUORATE_SCENARIO_RESULTS";
@@ -42,7 +39,8 @@ impl List {
         case: impl AsyncFnOnce(Kubelet) + Send + 'static,
     ) {
         let name = format!("row_{row:02}::{name}");
-        let long = extended().filter(|_| !IN_CI.contains(&row));
+        let is_simulated = rows().iter().any(|it| it["row"] == row && it["is_simulated"] == true);
+        let long = extended().filter(|_| is_simulated);
         let skip = skip.or(long).or_else(sandbox::unavailable);
         let binary = "quorate-tests::scenarios";
         self.entries.push(json!({"row": row, "binary": binary, "test": name, "reason": skip}));
@@ -59,6 +57,11 @@ impl List {
     /// Marks the row as covered by a test of another suite. Both names are those that nextest prints.
     pub fn covered_by(&mut self, row: u8, binary: &str, test: &str) {
         self.entries.push(json!({"row": row, "binary": binary, "test": test}));
+    }
+
+    /// Marks the row as covered by the simulator's script `row_NN_name` alone.
+    pub fn simulated(&mut self, row: u8, name: &str) {
+        self.covered_by(row, "quorate-sim::simulated", &format!("row_{row:02}_{name}"));
     }
 
     /// Why the row, or a part of it, has no test.
@@ -94,9 +97,11 @@ fn rows() -> Vec<Value> {
             section = line.strip_prefix("# ").expect("a heading, or four cells");
             continue;
         };
-        let (row, cells) = (row.parse().unwrap(), [fault, end_state, bound]);
-        let is_in_ci = IN_CI.contains(&row);
-        rows.push(json!({"row": row, "section": section, "cells": cells, "is_in_ci": is_in_ci}));
+        let (is_simulated, cells) = (row.ends_with(" sim"), [fault, end_state, bound]);
+        let row: u8 = row.trim_end_matches(" sim").parse().unwrap();
+        rows.push(
+            json!({"row": row, "section": section, "cells": cells, "is_simulated": is_simulated}),
+        );
     }
     rows
 }

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::kubelet::{Kubelet, Pod, followers, until};
+use crate::kubelet::{Kubelet, Pod, until};
 
 /// Only a Service's DNS name resolves to the pods, and all peer URLs in the membership are stale.
 pub async fn all_move(kubelet: Kubelet) {
@@ -13,21 +13,10 @@ pub async fn all_move(kubelet: Kubelet) {
     }
     let ids = kubelet.start(&pods).await;
     pods.iter().for_each(Pod::delete);
-    resume(&kubelet, &pods, &ids).await;
-}
-
-pub async fn one_moves(kubelet: Kubelet) {
-    let pods = kubelet.initial_members_by_address(3);
-    let ids = kubelet.start(&pods).await;
-    followers(&pods).await[0].delete();
-    resume(&kubelet, &pods, &ids).await;
-}
-
-async fn resume(kubelet: &Kubelet, pods: &[Pod], ids: &[u64]) {
     kubelet.start_clock();
-    assert_eq!(kubelet.start(pods).await, ids);
+    assert_eq!(kubelet.start(&pods).await, ids);
     kubelet.record("resumed");
-    are_listed(pods).await;
+    are_listed(&pods).await;
     kubelet.record("peer URLs updated");
 }
 

@@ -13,7 +13,7 @@ use crate::list::List;
 
 pub fn register(list: &mut List) {
     list.run(7, "all_resume_on_new_addresses", addresses::all_move);
-    list.run(12, "one_resumes_on_a_new_address", addresses::one_moves);
+    list.simulated(12, "address_changes");
     list.run(46, "all_restart_while_dns_is_dead", addresses::dns_dies);
     register_disks(list);
     register_members(list);
