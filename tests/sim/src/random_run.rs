@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use crate::faults::Fault;
 use crate::faults::schedule::Schedule;
 use crate::machine::clock::{self, seconds_between};
 use crate::setup::{Setup, pick};
@@ -16,6 +17,8 @@ const BOOTSTRAP_MAX: Duration = Duration::from_secs(60);
 
 /// The most faults of a run that follow a member's decision at once.
 const AIMED_FAULTS_MAX: usize = 6;
+
+const LATE_RETURN_MAX_S: f64 = 50.0;
 
 pub fn run() -> Result<Ending, String> {
     let setup = Setup::random();
@@ -44,7 +47,13 @@ pub fn run() -> Result<Ending, String> {
             schedule.next(&simulation.cluster, &simulation.damage, first)
             && simulation.admits(&fault)
         {
+            let stopped = fault.stopped_machines();
             simulation.inject(fault, duration);
+            // Machines that fail together do not always return together.
+            if stopped.len() > 1 && rand::random_bool(0.3) {
+                let late = Fault::PowerCut(vec![pick(&stopped)]);
+                simulation.inject(late, duration + seconds_between(0.0, LATE_RETURN_MAX_S));
+            }
         }
     }
     let ending = simulation.finish();

@@ -13,11 +13,13 @@ use crate::damage::Damage;
 use crate::machine::clock;
 use crate::machine::network::MachineId;
 use crate::server::Role;
-use crate::{health, trace};
+use crate::{health, late_leases, trace};
 
 /// The names under which the summary counts how often each rule was applied.
-pub const NAMES: [&str; 4] = [RECOVERY, EMPTY_CLUSTER, WRONG_DISK, REMOVAL];
+pub const NAMES: [&str; 6] =
+    [late_leases::RULE, SURVIVOR, RECOVERY, EMPTY_CLUSTER, WRONG_DISK, REMOVAL];
 const RECOVERY: &str = "recovery";
+const SURVIVOR: &str = "survivor";
 const EMPTY_CLUSTER: &str = "empty-cluster";
 const WRONG_DISK: &str = "wrong-disk";
 const REMOVAL: &str = "removal";
@@ -32,6 +34,8 @@ pub struct Rules {
     voters: BTreeSet<MemberId>,
     /// Since when a server has had no process that runs.
     absent_since: BTreeMap<MachineId, Duration>,
+    /// The members whose intact data a recovery has superseded, until the recovered cluster admits their servers.
+    survivors: BTreeMap<MachineId, MemberId>,
     /// The exits because of another member's disk since a fault last began or ended.
     refusals: BTreeSet<String>,
 }
@@ -49,11 +53,16 @@ impl Rules {
     /// Checks the decisions since the last call.
     pub fn check(&mut self, facts: &Facts<'_>) -> Result<(), String> {
         self.observe(facts.cluster);
-        let lines: Vec<String> = trace::with(|trace| {
-            trace.lines[self.lines_checked..].iter().map(|line| line.text.clone()).collect()
+        let holders = self.holders(facts);
+        self.survivors.retain(|id, member| holders.contains(&(*id, *member)));
+        let lines: Vec<(String, String)> = trace::with(|trace| {
+            trace.lines[self.lines_checked..]
+                .iter()
+                .map(|line| (line.source.clone(), line.text.clone()))
+                .collect()
         });
         self.lines_checked += lines.len();
-        lines.iter().try_for_each(|line| self.check_line(line, facts))
+        lines.iter().try_for_each(|(source, line)| self.check_line(source, line, facts))
     }
 
     fn observe(&mut self, cluster: &Cluster) {
@@ -74,14 +83,28 @@ impl Rules {
         }
     }
 
-    fn check_line(&mut self, line: &str, facts: &Facts<'_>) -> Result<(), String> {
+    fn check_line(&mut self, source: &str, line: &str, facts: &Facts<'_>) -> Result<(), String> {
+        let is_source = |id: &MachineId| facts.cluster.servers[*id].label == source;
+        let is_survivor = self.survivors.keys().any(is_source);
         let (name, outcome) = if line.starts_with("fault ") {
             self.refusals.clear();
             return Ok(());
         } else if facts.damage.may_fork {
             return Ok(());
         } else if line.starts_with("recovered from quorum loss") {
+            self.survivors =
+                self.holders(facts).into_iter().filter(|(id, _)| !is_source(id)).collect();
             (RECOVERY, self.check_recovery(facts))
+        } else if is_survivor && line.starts_with("join request accepted") {
+            self.survivors.retain(|id, _| !is_source(id));
+            (SURVIVOR, Ok(()))
+        } else if is_survivor && line.starts_with("archived the data") {
+            (
+                SURVIVOR,
+                Err(format!(
+                    "{source} has archived its data before the recovered cluster admitted it"
+                )),
+            )
         } else if line.ends_with("action=Recreate") {
             (EMPTY_CLUSTER, self.check_empty_cluster(facts))
         } else if line.contains(" exits: ") && line.contains("belongs to") {

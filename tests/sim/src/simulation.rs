@@ -264,6 +264,22 @@ impl Simulation {
         self.check_availability();
         self.check_copies();
         self.check_rules();
+        self.check_late_leases();
+    }
+
+    fn check_late_leases(&self) {
+        let mut record = self.clients.record();
+        let is_slow =
+            self.active.iter().any(|it| matches!(it.fault, Fault::SlowDisk(..) | Fault::Delay(..)));
+        if is_slow || self.damage.may_fork {
+            record.late_leases.restart();
+        } else if !self.is_healthy() {
+            record.late_leases.interrupt();
+        } else {
+            let period = Duration::from_millis(OBSERVE_EVERY_MS as u64);
+            let outcome = record.late_leases.check(&self.cluster, period);
+            outcome.unwrap_or_else(|violation| record.violation(violation));
+        }
     }
 
     fn check_rules(&mut self) {

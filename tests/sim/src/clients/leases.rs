@@ -1,19 +1,21 @@
-//! A client that takes a lease, attaches a key, renews the lease for a while and then lets it expire.
+//! A client that takes a lease, attaches a key, renews the lease for a while and then lets it expire or
+//! revokes it. After a revocation it uses the same ID again.
 
 use std::rc::Rc;
 use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use api::etcdserverpb::{
     LeaseGrantRequest, LeaseGrantResponse, LeaseKeepAliveRequest, LeaseKeepAliveResponse,
+    LeaseRevokeRequest, LeaseRevokeResponse,
 };
+use store::LeaseId;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::Shared;
 use super::grpc::{Call, REQUEST_TIMEOUT};
 use super::keys::Session;
 use crate::machine::clock::seconds_between;
-use crate::machine::network::MachineId;
 use crate::setup::pick;
 use crate::trace;
 
@@ -21,41 +23,60 @@ const TTLS_S: [i64; 5] = [3, 3, 5, 12, 30];
 /// Few renewals, so that there are many grants, or many.
 const RENEWALS_MAX: [usize; 2] = [2, 20];
 
-/// The key that is attached to a lease.
-pub fn key_of(lease: i64) -> String {
-    format!("lease/{lease}")
+const REVOKE_PROBABILITY: f64 = 0.4;
+
+struct Lease {
+    id: i64,
+    ttl_s: i64,
+    /// The attached key. It differs for each grant of the ID.
+    key: String,
 }
 
 pub async fn run(shared: Rc<Shared>, client: usize) {
     loop {
-        let session = Session { shared: &shared, client, connection: shared.connect().await };
-        if shared.is_read_only.get() {
-            continue;
-        }
-        let (lease, ttl_s) = (rand::random_range(1..i64::MAX), pick(&TTLS_S));
-        if grant(&session, lease, ttl_s).await.is_ok() {
-            keep_alive(session, lease, ttl_s).await;
+        let mut session = Session { shared: &shared, client, connection: shared.connect().await };
+        let id = rand::random_range(1..i64::MAX);
+        for number in (0..).take_while(|_| !shared.is_read_only.get()) {
+            let lease = Lease { id, ttl_s: pick(&TTLS_S), key: format!("lease/{id}/{number}") };
+            if grant(&session, &lease).await.is_err() {
+                break;
+            }
+            keep_alive(&mut session, &lease).await;
+            if !rand::random_bool(REVOKE_PROBABILITY) || revoke(&session, &lease).await.is_err() {
+                break;
+            }
         }
     }
 }
 
-/// Renews the lease `id` once at `server`, and returns its TTL.
-pub async fn renew_at(shared: Rc<Shared>, server: MachineId, id: i64) -> Result<i64> {
-    let connection = shared.connect_to(server).await?;
-    renew(&Session { shared: &shared, client: usize::MAX, connection }, &mut None, id).await
+async fn grant(session: &Session<'_>, lease: &Lease) -> Result<()> {
+    session.shared.record.borrow_mut().late_leases.used(LeaseId(lease.id));
+    let (sent, request) = (Instant::now(), LeaseGrantRequest { ttl: lease.ttl_s, id: lease.id });
+    let granted: LeaseGrantResponse =
+        session.connection.unary("Lease/LeaseGrant", &request).await?;
+    note_valid(session.shared, lease, sent, granted.ttl);
+    session.put(&lease.key, lease.id).await
 }
 
-async fn grant(session: &Session<'_>, id: i64, ttl: i64) -> Result<()> {
-    let sent = Instant::now();
-    let granted: LeaseGrantResponse =
-        session.connection.unary("Lease/LeaseGrant", &LeaseGrantRequest { ttl, id }).await?;
-    note_valid(session.shared, id, sent, granted.ttl);
-    session.put(&key_of(id), id).await
+/// Revokes at once, or so late that the revocation races with expiry.
+async fn revoke(session: &Session<'_>, lease: &Lease) -> Result<()> {
+    if lease.ttl_s == TTLS_S[0] {
+        sleep(seconds_between(0.9 * lease.ttl_s as f64, lease.ttl_s as f64)).await;
+    }
+    ensure!(!session.shared.is_read_only.get(), "the clients have stopped writing");
+    session.shared.record.borrow_mut().give_up_lease(&lease.key);
+    let request = LeaseRevokeRequest { id: lease.id };
+    let _: LeaseRevokeResponse = session.connection.unary("Lease/LeaseRevoke", &request).await?;
+    trace::count("client lease revocation");
+    if rand::random() && renew(session, &mut None, lease.id).await? > 0 {
+        session.shared.record.borrow_mut().revoked_lease_was_renewed(&lease.key);
+    }
+    Ok(())
 }
 
 /// Renews late in the lease's life, so that renewals race with expiry.
-async fn keep_alive(mut session: Session<'_>, id: i64, ttl_s: i64) {
-    let (shared, mut call) = (session.shared, None);
+async fn keep_alive(session: &mut Session<'_>, lease: &Lease) {
+    let (shared, ttl_s, mut call) = (session.shared, lease.ttl_s, None);
     for _ in 0..rand::random_range(0..=pick(&RENEWALS_MAX)) {
         if call.is_some() {
             sleep(seconds_between(0.3 * ttl_s as f64, 1.05 * ttl_s as f64)).await;
@@ -64,15 +85,16 @@ async fn keep_alive(mut session: Session<'_>, id: i64, ttl_s: i64) {
             return;
         }
         let sent = Instant::now();
-        match renew(&session, &mut call, id).await {
-            Ok(ttl_s) if ttl_s > 0 => note_valid(shared, id, sent, ttl_s),
-            Ok(_) => return shared.record.borrow_mut().lease_is_gone(&key_of(id)),
+        match renew(session, &mut call, lease.id).await {
+            Ok(ttl_s) if ttl_s > 0 => note_valid(shared, lease, sent, ttl_s),
+            Ok(_) => return shared.record.borrow_mut().lease_is_gone(&lease.key),
             Err(_) => (session.connection, call) = (shared.connect().await, None),
         }
     }
 }
 
 async fn renew(session: &Session<'_>, call: &mut Option<Call>, id: i64) -> Result<i64> {
+    session.shared.record.borrow_mut().late_leases.used(LeaseId(id));
     let request = LeaseKeepAliveRequest { id };
     let call = match call {
         Some(call) => call.send(&request).map(|()| call)?,
@@ -83,9 +105,9 @@ async fn renew(session: &Session<'_>, call: &mut Option<Call>, id: i64) -> Resul
     Ok(response.ttl)
 }
 
-fn note_valid(shared: &Shared, lease: i64, sent: Instant, ttl_s: i64) {
+fn note_valid(shared: &Shared, lease: &Lease, sent: Instant, ttl_s: i64) {
     shared
         .record
         .borrow_mut()
-        .lease_is_valid(key_of(lease), sent + Duration::from_secs(ttl_s.unsigned_abs()));
+        .lease_is_valid(lease.key.clone(), sent + Duration::from_secs(ttl_s.unsigned_abs()));
 }

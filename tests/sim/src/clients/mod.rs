@@ -90,13 +90,16 @@ impl Clients {
         self.shared.record.borrow_mut()
     }
 
-    /// See [`leases::renew_at`].
-    pub fn renew_at(
+    /// Sends one request to `server`, outside the history.
+    pub fn call<R: prost::Message + Default + 'static>(
         &self,
         server: MachineId,
-        lease: i64,
-    ) -> tokio::task::JoinHandle<anyhow::Result<i64>> {
-        self.process.spawn(leases::renew_at(self.shared.clone(), server, lease))
+        method: &'static str,
+        request: impl prost::Message + 'static,
+    ) -> tokio::task::JoinHandle<anyhow::Result<R>> {
+        let shared = self.shared.clone();
+        self.process
+            .spawn(async move { shared.connect_to(server).await?.unary(method, &request).await })
     }
 
     /// Reads every key from `server`, for the history. The task's result says whether all reads succeeded.

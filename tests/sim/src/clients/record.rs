@@ -8,6 +8,7 @@ use quorate_tests::{History, Operation, Outcome};
 use tokio::time::Instant;
 
 use crate::damage::Damage;
+use crate::late_leases::LateLeases;
 use crate::machine::clock::{self, TICK};
 use crate::machine::network::MachineId;
 
@@ -23,9 +24,10 @@ pub struct Record {
     leases: BTreeMap<String, (Option<Instant>, Option<Instant>)>,
     /// By server: the highest acknowledged revision when it got its empty disk.
     floors: BTreeMap<MachineId, i64>,
-    /// The first read from a member that had not caught up.
-    early_read: Option<String>,
+    /// The first response from a member that had not caught up.
+    stale_response: Option<String>,
     violation: Option<String>,
+    pub late_leases: LateLeases,
     pub revision_max: i64,
     pub last_acknowledged_at: Duration,
     /// The longest time between two acknowledged writes since this field was reset.
@@ -87,7 +89,7 @@ impl Record {
     ) {
         if header.revision < floor {
             let revision = header.revision;
-            self.early_read.get_or_insert(format!("server {server} has joined after revision {floor} and served a read at revision {revision}"));
+            self.stale_response.get_or_insert(format!("server {server} has joined after revision {floor} and served a read at revision {revision}"));
         }
         let began = *self.start.get_or_insert_with(Instant::now);
         self.read(client, began, header, outcome);
@@ -122,6 +124,18 @@ impl Record {
         self.leases.entry(key.to_owned()).or_default().1.get_or_insert_with(Instant::now);
     }
 
+    /// The client is about to revoke the lease, so the promise ends now.
+    pub fn give_up_lease(&mut self, key: &str) {
+        let (promised, _) = self.leases.entry(key.to_owned()).or_default();
+        *promised = Some(Instant::now()).min(*promised);
+    }
+
+    pub fn revoked_lease_was_renewed(&mut self, key: &str) {
+        let now = clock::now();
+        self.stale_response
+            .get_or_insert(format!("at {now:.2?}, {key} was renewed after its revocation"));
+    }
+
     /// Records a broken promise that no fault excuses.
     pub fn violation(&mut self, text: String) {
         self.violation.get_or_insert(format!("at {:.2?}, {text}", clock::now()));
@@ -140,7 +154,7 @@ impl Record {
             return clusters.into_iter().try_for_each(|cluster| self.check_history(Some(cluster)));
         }
         self.check_history(None)?;
-        self.early_read.clone().map_or(Ok(()), Err)?;
+        self.stale_response.clone().map_or(Ok(()), Err)?;
         self.check_leases()
     }
 

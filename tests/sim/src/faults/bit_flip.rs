@@ -32,8 +32,9 @@ pub fn flip(server: &mut Server) -> LossKind {
     let last = written(bytes).unwrap_or_default();
     let mut offset = rand::random_range(0..=last);
     // Most of a database is unused space or long values, so prefer the headers of b-tree pages, and bytes that hold data.
+    let is_target = pick(&[has_rows, has_rows, is_tree_page]);
     let pages: Vec<usize> =
-        (0..last).step_by(PAGE_BYTES).filter(|at| has_rows(&bytes[*at..])).collect();
+        (0..last).step_by(PAGE_BYTES).filter(|at| is_target(&bytes[*at..])).collect();
     if !pages.is_empty() && rand::random() {
         offset = pick(&pages) + rand::random_range(0..pick(&[5, 16]));
     } else {
@@ -58,5 +59,9 @@ fn checkpoint(directory: &Path) {
 
 /// Whether `page` begins with the header of an SQLite b-tree page: its type, two bytes, and a number of cells above 0.
 fn has_rows(page: &[u8]) -> bool {
-    page.len() >= PAGE_BYTES && [2, 5, 10, 13].contains(&page[0]) && page[3..5] != [0, 0]
+    is_tree_page(page) && page[3..5] != [0, 0]
+}
+
+fn is_tree_page(page: &[u8]) -> bool {
+    page.len() >= PAGE_BYTES && [2, 5, 10, 13].contains(&page[0])
 }

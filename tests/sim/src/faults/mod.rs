@@ -73,6 +73,17 @@ impl Fault {
         format!("{self:?}").split(['(', ' ']).next().unwrap_or_default().to_owned()
     }
 
+    /// The machines whose processes are down while the fault lasts.
+    pub fn stopped_machines(&self) -> Machines {
+        match self {
+            Self::Kill(ids) | Self::PowerCut(ids) | Self::WipeDisk(ids) | Self::NewAddress(ids) => {
+                ids.clone()
+            }
+            Self::SwapAddresses(one, other) => vec![*one, *other],
+            _ => Vec::new(),
+        }
+    }
+
     pub fn inject(self, cluster: &mut Cluster, damage: &mut Damage) -> Repair {
         match self {
             Self::Partition(one, other) => {

@@ -1,6 +1,7 @@
 //! Scripted runs: rows of docs/scenarios.md, and regression tests. Each asserts its end state, and then the promises of every run.
 
 mod disks;
+mod leases;
 mod membership;
 mod network;
 mod processes;
@@ -12,8 +13,8 @@ use crate::simulation::Ending;
 
 type Scenario = (&'static str, fn() -> Script);
 
-const ALL: [&[Scenario]; 5] =
-    [processes::ALL, disks::ALL, membership::ALL, network::ALL, regressions::ALL];
+const ALL: [&[Scenario]; 6] =
+    [processes::ALL, disks::ALL, membership::ALL, network::ALL, leases::ALL, regressions::ALL];
 
 pub fn names() -> impl Iterator<Item = &'static str> {
     ALL.into_iter().flatten().map(|(name, _)| *name)

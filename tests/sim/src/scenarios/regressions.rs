@@ -2,36 +2,26 @@
 
 use std::time::Duration;
 
-use agent::member::Member;
-use futures::FutureExt;
-
 use super::script::listed;
 use super::{Scenario, Script};
 use crate::damage::LossKind;
 use crate::faults::Fault;
 use crate::machine::image::Image;
 use crate::setup::{Platform, Setup};
-use crate::simulation::Simulation;
 
 pub const ALL: &[Scenario] = &[
     ("member_moves_after_missing_the_others_moves", member_moves_after_missing_the_others_moves),
     ("member_moves_after_missing_a_removal", member_moves_after_missing_a_removal),
     ("cluster_has_pinned_an_earlier_disk", cluster_has_pinned_an_earlier_disk),
-    ("suspended_leader_renews_no_lease", suspended_leader_renews_no_lease),
     ("copy_stays_out_after_its_original_is_removed", copy_stays_out_after_its_original_is_removed),
     (
         "member_from_the_other_side_of_a_fork_reports_it",
         member_from_the_other_side_of_a_fork_reports_it,
     ),
     (
-        "leader_catches_up_before_it_calls_a_lease_unknown",
-        leader_catches_up_before_it_calls_a_lease_unknown,
-    ),
-    (
         "members_that_list_each_other_elsewhere_meet_at_the_seeds",
         members_that_list_each_other_elsewhere_meet_at_the_seeds,
     ),
-    ("deposed_leader_forgets_its_lease_deadlines", deposed_leader_forgets_its_lease_deadlines),
     ("disk_is_rolled_back_to_a_removed_member", disk_is_rolled_back_to_a_removed_member),
     (
         "member_that_lacks_committed_entries_is_not_elected",
@@ -84,52 +74,6 @@ fn cluster_has_pinned_an_earlier_disk() -> Script {
     script.cluster.servers[2].replace_disk(&unknown);
     script.end_faults();
     script.expect_healthy(60);
-    script
-}
-
-/// A leader renews leases without asking its voters only while it is certain to lead.
-fn suspended_leader_renews_no_lease() -> Script {
-    let mut script = Script::running(Setup::of_size(3));
-    let leader = script.leader();
-    script.begin(Fault::Suspend(leader));
-    // The wall clock does not gain the time of the suspension.
-    script.cluster.servers[leader].hardware.clock_error_s.set(-3600);
-    script.expect_new_leader(3, leader);
-    script.end_faults();
-    assert_eq!(
-        script.cluster.servers[leader].with_member(|it| it.node.leads_undisputed()),
-        Some(false)
-    );
-    script
-}
-
-/// It may lead again at once, and its successor has renewed leases meanwhile.
-fn deposed_leader_forgets_its_lease_deadlines() -> Script {
-    let mut script = Script::running(Setup::of_size(3));
-    let (leader, followers) = (script.leader(), script.followers());
-    script.suffer(Fault::Partition(vec![leader], followers), 4);
-    let ask = |it: &Simulation, question: fn(&Member) -> bool| {
-        it.cluster.servers[leader].with_member(question) == Some(true)
-    };
-    script.expect(20, "it steps down", |it| {
-        ask(it, |member| !member.node.leadership().borrow().is_self)
-    });
-    assert!(ask(&script, |member| !member.lessor.leads()));
-    script
-}
-
-/// A follower may have applied and acknowledged the grant first. Cut off, the leader cannot rule that out.
-fn leader_catches_up_before_it_calls_a_lease_unknown() -> Script {
-    let mut script = Script::running(Setup::of_size(3));
-    let (leader, followers) = (script.leader(), script.followers());
-    let renew = |script: &mut Script| {
-        let renewing = script.clients.renew_at(leader, 1);
-        script.expect(10, "the renewal ends", |_| renewing.is_finished());
-        renewing.now_or_never().and_then(|it| it.ok()?.ok())
-    };
-    assert_eq!(renew(&mut script), Some(0));
-    script.begin(Fault::Partition(vec![leader], followers));
-    assert_eq!(renew(&mut script), None);
     script
 }
 

@@ -1,0 +1,80 @@
+//! Checks that a lease expires at most one checkpoint interval late, also across elections and restarts.
+//!
+//! Only time in which the cluster is healthy counts. The count starts again wherever docs/leases.md allows a lease its
+//! whole TTL again.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use store::LeaseId;
+
+use crate::cluster::Cluster;
+use crate::trace;
+
+/// The name under which the summary counts the leases that were followed through an election.
+pub const RULE: &str = "late-lease";
+
+/// What a leader may add when it takes over: an election timeout, and a quarter of the intervals that a run can exceed.
+const GRACE: Duration = Duration::from_secs(4);
+
+#[derive(Default)]
+pub struct LateLeases {
+    /// For how long the cluster has been healthy since a client last tried to grant or renew each lease.
+    idle: BTreeMap<LeaseId, Duration>,
+    /// The cluster ID and term at the last healthy moment.
+    last_term: (u64, u64),
+    was_interrupted: bool,
+}
+
+impl LateLeases {
+    pub fn used(&mut self, lease: LeaseId) {
+        self.idle.remove(&lease);
+    }
+
+    /// The cluster is not healthy.
+    pub fn interrupt(&mut self) {
+        self.was_interrupted = true;
+    }
+
+    /// The leader may be unable to write checkpoints in time.
+    pub fn restart(&mut self) {
+        self.idle.clear();
+    }
+
+    /// Counts `period` as healthy time.
+    pub fn check(&mut self, cluster: &Cluster, period: Duration) -> Result<(), String> {
+        let Some((term, leases)) = cluster.leader().and_then(|id| {
+            cluster.servers[id].with_member(|it| {
+                (
+                    (it.node.cluster_id(), it.node.status().term),
+                    it.store.read(|store| store.leases()),
+                )
+            })
+        }) else {
+            return Ok(());
+        };
+        let last = std::mem::replace(&mut self.last_term, term);
+        if term == (last.0, last.1 + 1) {
+            self.idle.keys().for_each(|_| trace::count(format!("rule {RULE}")));
+        } else if term != last {
+            // After a recovery, or after a leader that may have failed before its first checkpoint.
+            self.restart();
+        }
+        let has_taken_over = std::mem::take(&mut self.was_interrupted) || term != last;
+        let grace = if has_taken_over { GRACE } else { Duration::ZERO };
+        let interval = Duration::from_secs(cluster.setup.lease_checkpoint_interval_s.into());
+        let before = std::mem::take(&mut self.idle);
+        for (id, ttl_s) in leases {
+            let idle =
+                before.get(&id).map_or(Duration::ZERO, |it| it.saturating_sub(grace) + period);
+            if idle > Duration::from_secs(ttl_s.unsigned_abs()) + interval {
+                return Err(format!(
+                    "lease {} with a TTL of {ttl_s} s still exists after {idle:?}",
+                    id.0
+                ));
+            }
+            self.idle.insert(id, idle);
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,131 @@
+//! Regression tests for leases under a leader that is deposed, cut off or behind its followers.
+
+use std::time::Duration;
+
+use agent::member::Member;
+use api::etcdserverpb::{
+    LeaseGrantRequest, LeaseKeepAliveRequest, LeaseKeepAliveResponse, LeaseRevokeRequest,
+};
+use futures::FutureExt;
+use prost::Message;
+
+use super::{Scenario, Script};
+use crate::faults::Fault;
+use crate::machine::network::MachineId;
+use crate::setup::Setup;
+use crate::simulation::Simulation;
+
+pub const ALL: &[Scenario] = &[
+    ("suspended_leader_renews_no_lease", suspended_leader_renews_no_lease),
+    ("deposed_leader_forgets_its_lease_deadlines", deposed_leader_forgets_its_lease_deadlines),
+    (
+        "leader_catches_up_before_it_calls_a_lease_unknown",
+        leader_catches_up_before_it_calls_a_lease_unknown,
+    ),
+    (
+        "leader_catches_up_before_it_renews_a_lease_being_revoked",
+        leader_catches_up_before_it_renews_a_lease_being_revoked,
+    ),
+    (
+        "lagging_leader_expires_no_new_lease_with_an_old_id",
+        lagging_leader_expires_no_new_lease_with_an_old_id,
+    ),
+];
+
+const LEASE: i64 = 1;
+
+/// A leader renews leases without asking its voters only while it is certain to lead.
+fn suspended_leader_renews_no_lease() -> Script {
+    let mut script = Script::running(Setup::of_size(3));
+    let leader = script.leader();
+    script.begin(Fault::Suspend(leader));
+    // The wall clock does not gain the time of the suspension.
+    script.cluster.servers[leader].hardware.clock_error_s.set(-3600);
+    script.expect_new_leader(3, leader);
+    script.end_faults();
+    assert_eq!(
+        script.cluster.servers[leader].with_member(|it| it.node.leads_undisputed()),
+        Some(false)
+    );
+    script
+}
+
+/// It may lead again at once, and its successor has renewed leases meanwhile.
+fn deposed_leader_forgets_its_lease_deadlines() -> Script {
+    let mut script = Script::running(Setup::of_size(3));
+    let (leader, followers) = (script.leader(), script.followers());
+    script.suffer(Fault::Partition(vec![leader], followers), 4);
+    let ask = |it: &Simulation, question: fn(&Member) -> bool| {
+        it.cluster.servers[leader].with_member(question) == Some(true)
+    };
+    script.expect(20, "it steps down", |it| {
+        ask(it, |member| !member.node.leadership().borrow().is_self)
+    });
+    assert!(ask(&script, |member| !member.lessor.leads()));
+    script
+}
+
+/// A follower may have applied and acknowledged the grant first. Cut off, the leader cannot rule that out.
+fn leader_catches_up_before_it_calls_a_lease_unknown() -> Script {
+    let mut script = Script::running(Setup::of_size(3));
+    let (leader, followers) = (script.leader(), script.followers());
+    assert_eq!(renew(&mut script, leader), Some(0));
+    script.begin(Fault::Partition(vec![leader], followers));
+    assert_eq!(renew(&mut script, leader), None);
+    script
+}
+
+/// A follower may have applied and acknowledged the revocation first. Cut off, the leader cannot rule that out.
+fn leader_catches_up_before_it_renews_a_lease_being_revoked() -> Script {
+    let mut script = Script::running(Setup::of_size(3));
+    let (leader, followers) = (script.leader(), script.followers());
+    grant(&mut script, leader, 60);
+    script.begin(Fault::OneWayPartition(followers, vec![leader]));
+    begin_revocation(&mut script, leader);
+    assert_eq!(renew(&mut script, leader), None);
+    script
+}
+
+/// The old deadline passes while the revocation and the new grant are in the leader's log, and not applied.
+fn lagging_leader_expires_no_new_lease_with_an_old_id() -> Script {
+    let mut script = Script::running(Setup::of_size(3));
+    let leader = script.leader();
+    grant(&mut script, leader, 3);
+    script.run_for(Duration::from_millis(2700));
+    script
+        .inject(Fault::SlowDisk(vec![0, 1, 2], Duration::from_millis(500)), Duration::from_secs(1));
+    begin_revocation(&mut script, leader);
+    grant(&mut script, leader, 60);
+    script.wait(5);
+    assert_eq!(renew(&mut script, leader), Some(60));
+    script
+}
+
+fn grant(script: &mut Script, server: MachineId, ttl: i64) {
+    let request = LeaseGrantRequest { id: LEASE, ttl };
+    call(script, server, "Lease/LeaseGrant", request).expect("the grant succeeds")
+}
+
+/// Returns once a later request can no longer overtake the revocation.
+fn begin_revocation(script: &mut Script, server: MachineId) {
+    script.clients.call::<()>(server, "Lease/LeaseRevoke", LeaseRevokeRequest { id: LEASE });
+    script.run_for(Duration::from_millis(50));
+}
+
+/// The lease's TTL, or `None` if the request fails.
+fn renew(script: &mut Script, server: MachineId) -> Option<i64> {
+    let response =
+        call(script, server, "Lease/LeaseKeepAlive", LeaseKeepAliveRequest { id: LEASE });
+    response.ok().map(|it: LeaseKeepAliveResponse| it.ttl)
+}
+
+fn call<R: Message + Default + 'static>(
+    script: &mut Script,
+    server: MachineId,
+    method: &'static str,
+    request: impl Message + 'static,
+) -> anyhow::Result<R> {
+    let calling = script.clients.call(server, method, request);
+    script.expect(10, "the request ends", |_| calling.is_finished());
+    calling.now_or_never().expect("it has ended")?
+}
