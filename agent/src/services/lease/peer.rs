@@ -16,8 +16,8 @@ use store::{LeaseId, SharedStore};
 use crate::member::Member;
 use crate::member::lessor::Lessor;
 
-/// How long a renewal of an unknown lease waits for this member to apply. The client's other renewals wait behind it,
-/// so this is well below the shortest TTL.
+/// How long a renewal waits for this member to apply, if its lease is unknown or being revoked. The client's other
+/// renewals wait behind it, so this is well below the shortest TTL.
 const CATCH_UP_MAX: Duration = Duration::from_millis(500);
 
 /// Renews leases for another member, or for this one, if it leads. A renewal counts only once the lease's
