@@ -123,8 +123,8 @@ pub async fn broken_pages(kubelet: Kubelet) {
     let pods = kubelet.cluster(3).await;
     let revision = put(&pods[0], &MARK.repeat(PAGE_BYTES)).await;
     let ids = marked(&kubelet, &pods).await;
+    let database = files::checkpointed(&pods[0]);
     kubelet.start(&pods).await;
-    let database = files::database(&pods[0]);
     files::overwrite(&database, 0, &vec![0xff; fs::read(&database).unwrap().len()]);
     let old = pb::RangeRequest { key: "mark".into(), revision, ..Default::default() };
     pods[0].client().range(old).await.expect_err("its pages are gone");
