@@ -117,7 +117,9 @@ impl Damage {
                 || member_id(server).is_none_or(|id| loss.earlier_ids.contains(&id))
         });
         if is_healthy {
-            (self.recent, self.was_healthy) = (Recent::default(), true);
+            // Recorded now, because a scale-out may begin before the next observation.
+            let wanted_min = Some(cluster.members().len());
+            (self.recent, self.was_healthy) = (Recent { wanted_min, ..Recent::default() }, true);
         }
     }
 

@@ -15,6 +15,7 @@ pub const ALL: &[Scenario] = &[
     ("row_52_initial_member_returns_renamed", initial_member_returns_renamed),
     ("row_53_initial_member_is_missing", initial_member_is_missing),
     ("row_53_initial_member_is_missing_with_a_witness", initial_member_is_missing_with_a_witness),
+    ("quorum_is_lost_as_a_scale_out_begins", quorum_is_lost_as_a_scale_out_begins),
 ];
 
 fn replacement_never_starts() -> Script {
@@ -78,5 +79,15 @@ fn initial_member_is_missing_with_a_witness() -> Script {
     script.begin(Fault::PowerCut(vec![2]));
     script.wait(15);
     script.expect_writes();
+    script
+}
+
+/// The new pods never became members, so they do not count towards a quorum.
+fn quorum_is_lost_as_a_scale_out_begins() -> Script {
+    let mut script = Script::running(Setup { platform: Platform::Pods, ..Setup::of_size(3) });
+    script.begin(Fault::ScaleOut(2));
+    script.suffer(Fault::WipeDisk(vec![0, 1]), 0);
+    script.expect_wait(60, "has no quorum");
+    assert!(script.damage.may_need_operator);
     script
 }
