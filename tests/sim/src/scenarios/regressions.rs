@@ -29,6 +29,7 @@ pub const ALL: &[Scenario] = &[
     ),
     ("sole_initial_pod_waits_for_the_later_pods", sole_initial_pod_waits_for_the_later_pods),
     ("evicted_joining_member_tries_again", evicted_joining_member_tries_again),
+    ("learner_without_data_blocks_no_recovery", learner_without_data_blocks_no_recovery),
 ];
 
 /// The last member needs three voters to confirm its move, and its only seed is one of them.
@@ -196,5 +197,22 @@ fn evicted_joining_member_tries_again() -> Script {
     script.end_faults();
     script.cluster.servers[3].hardware.disk.set_failing(false);
     script.expect_healthy(60);
+    script
+}
+
+/// The survivor knows only the learner's ID and address, and the learner knows only its ID and name.
+fn learner_without_data_blocks_no_recovery() -> Script {
+    let setup =
+        Setup { platform: Platform::Hosts, recovers_automatically: true, ..Setup::of_size(3) };
+    let mut script = Script::running(setup);
+    script.begin(Fault::ScaleOut(1));
+    script.begin(Fault::FailingDisk(3));
+    script.expect(30, "it is added", |it| listed(it).len() == 4);
+    script.wait(2);
+    script.suffer(Fault::WipeDisk(vec![0, 1]), 0);
+    script.begin(Fault::PowerCut(vec![3]));
+    script.expect_wait(60, "http://m3:2380 does not answer");
+    script.end_faults();
+    script.expect_healthy(120);
     script
 }

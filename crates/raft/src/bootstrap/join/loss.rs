@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use super::probe::SeedResponse;
 use crate::model::controller_config::Platform;
 use crate::model::marker::ProcessIdentity;
+use crate::model::member_info::MemberInfo;
 use crate::peer::DiskState;
 
 /// Returns a member that may still have data and is not among those `present`: a former member, unless the
@@ -36,7 +37,8 @@ pub(super) fn absentee(
         });
     }
     if let Some(member) = absent.first() {
-        return Some(format!("{} at {}", member.name, member.peer_urls.join(",")));
+        let name = if member.name.is_empty() { "the member" } else { &member.name };
+        return Some(format!("{name} at {}", member.peer_urls.join(",")));
     }
     let names: BTreeSet<&String> = present.iter().map(|it| &it.name).collect();
     let named = platform.desired_names.iter().flatten().find(|name| !names.contains(name));
@@ -53,6 +55,20 @@ fn distinct<'a>(agents: impl Iterator<Item = &'a ProcessIdentity>) -> Vec<&'a Pr
         }
     }
     distinct
+}
+
+/// A member that has not received the membership reports no peer URLs, and has published no name. Its ID identifies it,
+/// so this gives its response the URLs that `members` lists for that ID.
+pub(super) fn add_listed_urls(answers: &mut [SeedResponse], cluster: u64, members: &[MemberInfo]) {
+    for answer in answers.iter_mut().filter(|it| it.found.cluster == cluster) {
+        let id = answer.found.responder.map(|it| it.member);
+        if let Some(listed) = members.iter().find(|it| Some(it.id.0) == id)
+            && let Some(presence) = &mut answer.presence
+            && presence.agent.peer_urls.is_empty()
+        {
+            presence.agent.peer_urls.clone_from(&listed.peer_urls);
+        }
+    }
 }
 
 /// A running member that has no contact with a leader.
@@ -146,7 +162,7 @@ mod tests {
             ("a1 b2 c3", "a1 b3", Some("c at 3")),
             ("a1 b2 c3", "a1 b2 x3", Some("c at 3")),
             ("a1 b2 _3", "a1 b2 x3", None),
-            ("a1 b2 _3", "a1 b3 b3", Some(" at 3")),
+            ("a1 b2 _3", "a1 b3 b3", Some("the member at 3")),
             ("a1 b2 b3", "a1 b3 b3", Some("b at 2")),
             ("a1 b2 b2", "a1 b2", None),
         ] {

@@ -8,7 +8,7 @@ use storage::{BootRecord, KnownCluster};
 
 use super::debounce::Debounce;
 use super::long_wait::{LongWait, STUCK_AFTER};
-use super::loss::{LeaderlessMember, LossVerdict};
+use super::loss::{self, LeaderlessMember, LossVerdict};
 use super::probe::{PROBE_TIMEOUT, SeedResponse, probe};
 use super::{BootSettings, PAUSE_MIN};
 use crate::bootstrap::config::Config;
@@ -274,6 +274,7 @@ impl BootMonitor {
         answers.retain(|it| {
             it.presence.iter().all(|it| !tokens_differ(it.token.as_ref(), token.as_ref()))
         });
+        loss::add_listed_urls(&mut answers, cluster, &shared.members());
         let last = own.last?;
         let voters = shared.membership().get_joint_config().clone();
         let own = LeaderlessMember {
