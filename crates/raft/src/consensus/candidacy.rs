@@ -4,6 +4,9 @@
 //! starts the next election after about half an election timeout however long those take, so members with slow
 //! disks would keep interrupting each other. After writing its vote, a member therefore pauses its own elections
 //! for a random multiple of the time that the write took. It still votes meanwhile.
+//!
+//! A member with a fast disk pauses only briefly, and cannot know that the others are still writing. So a member also
+//! denies pre-votes until the election in which it has voted has had time to finish.
 
 #[cfg(test)]
 mod tests;
@@ -14,6 +17,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use rand::RngExt;
+use tokio::time::Instant;
 
 use crate::consensus::Shared;
 use crate::log::VoteWrite;
@@ -23,6 +27,11 @@ const PAUSE_IN_WRITES: Range<f64> = 2.0..4.0;
 
 /// Longest pause in election timeouts, so that one write that hung does not delay a failover for long.
 const PAUSE_IN_TIMEOUTS_MAX: u32 = 8;
+
+/// For how long after writing its vote a member denies pre-votes: a multiple of the duration of the write, within
+/// these shares of the election timeout. The lower bound covers the network and a busy CPU.
+const DENIAL_IN_WRITES: u32 = 2;
+const DENIAL_IN_TIMEOUTS: Range<f64> = 0.2..2.0;
 
 /// The reasons not to start an election. Locked while openraft is told, so that it is told in order.
 #[derive(Default)]
@@ -65,7 +74,22 @@ fn pause_after(
     Some(write.took?.max(shortest).mul_f64(factor).min(election_timeout * PAUSE_IN_TIMEOUTS_MAX))
 }
 
+fn is_election_pending(write: VoteWrite, now: Instant, election_timeout: Duration) -> bool {
+    let Some(began) = write.began else { return false };
+    let [shortest, longest] = [DENIAL_IN_TIMEOUTS.start, DENIAL_IN_TIMEOUTS.end]
+        .map(|share| election_timeout.mul_f64(share));
+    write
+        .took
+        .is_none_or(|took| now < began + took + (took * DENIAL_IN_WRITES).clamp(shortest, longest))
+}
+
 impl Shared {
+    /// Whether an election in which this member has voted may still succeed. A granted pre-vote would abort it.
+    pub(crate) fn is_election_pending(&self) -> bool {
+        let write = *self.write_progress.vote_write.borrow();
+        is_election_pending(write, Instant::now(), self.election_timeout)
+    }
+
     /// Sets whether this member starts elections. It votes either way.
     pub(crate) fn stand_for_election(&self, stands: bool) {
         self.change_candidacy(|reasons| reasons.abstains = !stands);

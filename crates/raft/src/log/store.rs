@@ -138,12 +138,13 @@ impl RaftLogStorage<TypeConfig> for LogStore {
 
     async fn save_vote(&mut self, vote: &Vote) -> Result<(), io::Error> {
         let (began, is_for_candidate) = (Instant::now(), !vote.is_committed());
-        self.write_progress.vote_write.send_replace(VoteWrite { took: None, is_for_candidate });
+        let write = VoteWrite { began: Some(began), took: None, is_for_candidate };
+        self.write_progress.vote_write.send_replace(write);
         let (done, wait) = self.done();
         self.reader.log.save_vote(vote.to_bytes(), done);
         wait.await?;
         let took = Some(began.elapsed());
-        self.write_progress.vote_write.send_replace(VoteWrite { took, is_for_candidate });
+        self.write_progress.vote_write.send_replace(VoteWrite { took, ..write });
         *self.reader.vote.lock() = Some(*vote);
         Ok(())
     }

@@ -22,6 +22,8 @@ pub(crate) struct WriteProgress {
 /// A write of this member's vote to the log.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct VoteWrite {
+    /// `None` until this process writes a vote.
+    pub(crate) began: Option<Instant>,
     /// How long the write and its fsync took; `None` while they are in progress.
     pub(crate) took: Option<Duration>,
     /// The vote is for a candidate, not for a leader that has already won.

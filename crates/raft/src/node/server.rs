@@ -508,13 +508,11 @@ async fn answer(controller: &Controller, from: u64, frame: Frame) -> Result<Fram
         }
         Kind::PreVote => {
             let request = wire::take_vote_request(&mut payload)?;
-            controller
-                .shared
-                .raft
-                .pre_vote(request)
-                .await
-                .map(|vote| wire::put_vote_response(&vote))
-                .map_err(stopped)
+            controller.shared.raft.pre_vote(request).await.map_err(stopped).map(|mut vote| {
+                // Checked last, because raft may have handled a vote request just before this one.
+                vote.vote_granted &= !controller.shared.is_election_pending();
+                wire::put_vote_response(&vote)
+            })
         }
         Kind::Transfer => {
             let request = wire::take_transfer(&mut payload)?;

@@ -1,6 +1,7 @@
 //! Scripted runs: rows of docs/scenarios.md, and regression tests. Each asserts its end state, and then the promises of every run.
 
 mod disks;
+mod elections;
 mod leases;
 mod membership;
 mod network;
@@ -13,8 +14,15 @@ use crate::simulation::Ending;
 
 type Scenario = (&'static str, fn() -> Script);
 
-const ALL: [&[Scenario]; 6] =
-    [processes::ALL, disks::ALL, membership::ALL, network::ALL, leases::ALL, regressions::ALL];
+const ALL: [&[Scenario]; 7] = [
+    processes::ALL,
+    disks::ALL,
+    membership::ALL,
+    network::ALL,
+    leases::ALL,
+    elections::ALL,
+    regressions::ALL,
+];
 
 pub fn names() -> impl Iterator<Item = &'static str> {
     ALL.into_iter().flatten().map(|(name, _)| *name)

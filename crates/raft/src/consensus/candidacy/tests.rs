@@ -2,10 +2,25 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use super::{Instant, VoteWrite, is_election_pending};
 use crate::harness::{Plan, config, get, introduce, leader, listeners, put, start_with};
 
 /// Half the election timeout of the harness, and longer than openraft waits for a vote.
 const SLOW_SYNC: Duration = Duration::from_millis(500);
+
+#[test]
+fn pre_votes_are_denied_for_a_bounded_time_after_a_vote() {
+    let (began, ms) = (Instant::now(), Duration::from_millis);
+    let is_pending = |took_ms: Option<u64>, at_ms| {
+        let write = VoteWrite { began: Some(began), took: took_ms.map(ms), is_for_candidate: true };
+        is_election_pending(write, began + ms(at_ms), ms(1000))
+    };
+    assert!(!is_election_pending(VoteWrite::default(), began, ms(1000)));
+    assert!(is_pending(None, 60_000));
+    for (took_ms, until_ms) in [(1, 201), (600, 1800), (30_000, 32_000)] {
+        assert!(is_pending(Some(took_ms), until_ms - 1) && !is_pending(Some(took_ms), until_ms));
+    }
+}
 
 /// Slows down every fsync of both followers, kills the leader, and writes through a survivor.
 async fn slow_followers_elect_a_leader(pre_vote: bool) {
