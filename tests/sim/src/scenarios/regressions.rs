@@ -67,8 +67,8 @@ fn cluster_has_pinned_an_earlier_disk() -> Script {
     });
     let unknown = script.cluster.servers[2].image();
     script.cluster.servers.iter_mut().for_each(|server| server.replace_disk(&Image::default()));
-    script.expect(30, "m2 has bootstrapped again", |it| {
-        it.cluster.servers[2].with_member(|_| ()).is_some()
+    script.expect(30, "all members have bootstrapped again", |it| {
+        it.cluster.servers.iter().all(|server| server.with_member(|_| ()).is_some())
     });
     script.begin(Fault::Kill(vec![2]));
     script.expect_writes();
