@@ -50,6 +50,7 @@ impl Cluster {
             initial_cluster,
             addresses_used: 0,
         };
+        cluster.network.lock().link_bytes_per_s = cluster.setup.link_bytes_per_s;
         let members: Vec<_> = (0..cluster.setup.size).map(|_| cluster.add_member()).collect();
         let entry =
             |id: &MachineId| format!("{}={}", cluster.servers[*id].name, cluster.peer_url(*id));

@@ -71,6 +71,13 @@ pub fn serves(server: &Server) -> bool {
     server.pauses == 0 && server.state() == Some(State::Member) && is_voter == Some(true)
 }
 
+/// Whether the leader serves clients, and a quorum has just acknowledged it.
+pub fn has_serving_leader(cluster: &Cluster) -> bool {
+    cluster.leader().map(|id| &cluster.servers[id]).is_some_and(|leader| {
+        serves(leader) && leader.with_member(|it| it.node.leads_undisputed()) == Some(true)
+    })
+}
+
 /// The kinds and messages of the conditions for which members ask for an operator.
 pub fn waits(cluster: &Cluster) -> Vec<(&'static str, String)> {
     let mut all = Vec::new();

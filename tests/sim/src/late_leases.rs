@@ -1,6 +1,6 @@
 //! Checks that a lease expires at most one checkpoint interval late, also across elections and restarts.
 //!
-//! Only time in which the cluster is healthy counts. The count starts again wherever docs/leases.md allows a lease its
+//! Only time in which a leader serves with a quorum counts. The count starts again wherever docs/leases.md allows a lease its
 //! whole TTL again.
 
 use std::collections::BTreeMap;
@@ -19,9 +19,9 @@ const GRACE: Duration = Duration::from_secs(4);
 
 #[derive(Default)]
 pub struct LateLeases {
-    /// For how long the cluster has been healthy since a client last tried to grant or renew each lease.
+    /// For how long a leader has served since a client last tried to grant or renew each lease.
     idle: BTreeMap<LeaseId, Duration>,
-    /// The cluster ID and term at the last healthy moment.
+    /// The cluster ID and term when a leader last served.
     last_term: (u64, u64),
     was_interrupted: bool,
 }
@@ -31,7 +31,7 @@ impl LateLeases {
         self.idle.remove(&lease);
     }
 
-    /// The cluster is not healthy.
+    /// No leader serves.
     pub fn interrupt(&mut self) {
         self.was_interrupted = true;
     }
@@ -41,7 +41,7 @@ impl LateLeases {
         self.idle.clear();
     }
 
-    /// Counts `period` as healthy time.
+    /// Counts `period` as time in which a leader has served.
     pub fn check(&mut self, cluster: &Cluster, period: Duration) -> Result<(), String> {
         let Some((term, leases)) = cluster.leader().and_then(|id| {
             cluster.servers[id].with_member(|it| {

@@ -5,7 +5,7 @@
 //! |---|---|
 //! | `entropy`, `machine`, `trace` | seeded randomness; time, network, disks, threads and processes; the timeline |
 //! | `setup`, `pod`, `server`, `cluster` | members, and what starts them |
-//! | `health`, `damage`, `operator`, `faults`, `late_leases`, `clients`, `rules` | what is done to a cluster, and what must hold |
+//! | `health`, `damage`, `operator`, `faults`, `late_leases`, `progress`, `clients`, `rules` | what is done to a cluster, and what must hold |
 //! | `simulation`, `random_run`, `scenarios` | one run |
 //! | `report`, `batch` | one process for each run |
 
@@ -20,6 +20,7 @@ mod late_leases;
 mod machine;
 mod operator;
 mod pod;
+mod progress;
 mod random_run;
 mod report;
 mod rules;

@@ -13,11 +13,11 @@ use crate::damage::Damage;
 use crate::machine::clock;
 use crate::machine::network::MachineId;
 use crate::server::Role;
-use crate::{health, late_leases, trace};
+use crate::{health, late_leases, progress, trace};
 
 /// The names under which the summary counts how often each rule was applied.
-pub const NAMES: [&str; 6] =
-    [late_leases::RULE, SURVIVOR, RECOVERY, EMPTY_CLUSTER, WRONG_DISK, REMOVAL];
+pub const NAMES: [&str; 7] =
+    [late_leases::RULE, progress::RULE, SURVIVOR, RECOVERY, EMPTY_CLUSTER, WRONG_DISK, REMOVAL];
 const RECOVERY: &str = "recovery";
 const SURVIVOR: &str = "survivor";
 const EMPTY_CLUSTER: &str = "empty-cluster";

@@ -29,6 +29,8 @@ pub struct Setup {
     pub uses_names: bool,
     /// How many of the members the file of seeds names.
     pub seeds_max: usize,
+    /// The throughput of each connection; `None` for no limit.
+    pub link_bytes_per_s: Option<u32>,
     pub snapshot_count: u32,
     pub snapshot_catchup_entries: u32,
     pub batch_interval_ms: u32,
@@ -46,6 +48,7 @@ impl Setup {
             recovers_automatically: false,
             uses_names: true,
             seeds_max: usize::MAX,
+            link_bytes_per_s: None,
             snapshot_count: 100,
             snapshot_catchup_entries: 20,
             batch_interval_ms: 100,
@@ -54,7 +57,7 @@ impl Setup {
     }
 
     pub fn random() -> Self {
-        let is_self_healing = rand::random_bool(0.85);
+        let is_self_healing = rand::random_bool(0.8);
         let platforms = [Platform::Hosts, Platform::FixedSize, Platform::Pods];
         let platform = if is_self_healing { pick(&platforms) } else { Platform::Hosts };
         Self {
@@ -65,6 +68,8 @@ impl Setup {
             recovers_automatically: is_self_healing && rand::random_bool(0.4),
             uses_names: platform == Platform::Pods || rand::random_bool(0.3),
             seeds_max: usize::MAX,
+            // The data is small, so only a slow link makes catching up last long enough for a fault to hit it.
+            link_bytes_per_s: pick(&[None, None, Some(100_000)]),
             snapshot_count: pick(&[30, 200, 100_000]),
             snapshot_catchup_entries: pick(&[5, 100]),
             batch_interval_ms: pick(&[100, 1000, 3000]),
@@ -81,6 +86,7 @@ impl fmt::Display for Setup {
             (self.has_witness, "a witness"),
             (self.recovers_automatically, "automatic recovery"),
             (self.uses_names, "host names"),
+            (self.link_bytes_per_s.is_some(), "slow links"),
         ];
         options
             .iter()

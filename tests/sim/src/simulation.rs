@@ -10,6 +10,7 @@ use crate::damage::{Conditions, Damage};
 use crate::faults::{Fault, Repair};
 use crate::machine::clock::{self, TICK};
 use crate::machine::network::MachineId;
+use crate::progress::Progress;
 use crate::rules::{Facts, Rules};
 use crate::server::{Role, Server};
 use crate::setup::Setup;
@@ -49,6 +50,7 @@ pub struct Simulation {
     pub clients: Clients,
     pub damage: Damage,
     rules: Rules,
+    progress: Progress,
     active: Vec<ActiveFault>,
     /// When a fault other than a lying disk last began or ended.
     disturbed_at: Duration,
@@ -84,6 +86,7 @@ impl Simulation {
             clients,
             damage: Damage::default(),
             rules: Rules::default(),
+            progress: Progress::default(),
             active: Vec::new(),
             disturbed_at: Duration::ZERO,
             faulty_at: Duration::ZERO,
@@ -265,15 +268,30 @@ impl Simulation {
         self.check_copies();
         self.check_rules();
         self.check_late_leases();
+        self.check_progress();
+    }
+
+    fn check_progress(&mut self) {
+        // A rollback acts only when it ends, and a removal only when it begins.
+        let is_idle = |it: &ActiveFault| {
+            is_harmless(&it.fault) && !matches!(it.fault, Fault::SlowDisk(..))
+                || matches!(it.fault, Fault::RollBackDisk(_) | Fault::RemoveMember { .. })
+        };
+        if self.damage.may_need_operator || !self.active.iter().all(is_idle) {
+            self.progress.interrupt();
+        } else if let Err(violation) = self.progress.check(&self.cluster) {
+            self.clients.record().violation(violation);
+        }
     }
 
     fn check_late_leases(&self) {
         let mut record = self.clients.record();
-        let is_slow =
-            self.active.iter().any(|it| matches!(it.fault, Fault::SlowDisk(..) | Fault::Delay(..)));
+        let is_slow = self.active.iter().any(|it| {
+            matches!(it.fault, Fault::SlowDisk(..) | Fault::FullDisk(_) | Fault::Delay(..))
+        });
         if is_slow || self.damage.may_fork {
             record.late_leases.restart();
-        } else if !self.is_healthy() {
+        } else if !health::has_serving_leader(&self.cluster) {
             record.late_leases.interrupt();
         } else {
             let period = Duration::from_millis(OBSERVE_EVERY_MS as u64);

@@ -61,7 +61,9 @@ impl Session<'_> {
         let key = pick(&KEYS);
         let first = if self.shared.is_read_only.get() { 52 } else { 0 };
         match rand::random_range(first..100) {
-            0..35 => self.put(key, 0).await,
+            // No compaction removes the row of a key that is written once, so its loss shows at the end.
+            0..10 => self.put(&format!("once/{:x}", rand::random::<u64>()), 0).await,
+            10..35 => self.put(key, 0).await,
             35..50 => self.compare_and_swap(key).await,
             50..52 => self.compact(key).await,
             52..80 => self.read(key, false).await.map(drop),

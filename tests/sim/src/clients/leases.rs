@@ -25,6 +25,9 @@ const RENEWALS_MAX: [usize; 2] = [2, 20];
 
 const REVOKE_PROBABILITY: f64 = 0.4;
 
+const ABANDONED_TTL_S: i64 = 60;
+const ABANDON_EVERY: Duration = Duration::from_secs(20);
+
 struct Lease {
     id: i64,
     ttl_s: i64,
@@ -45,6 +48,18 @@ pub async fn run(shared: Rc<Shared>, client: usize) {
             if !rand::random_bool(REVOKE_PROBABILITY) || revoke(&session, &lease).await.is_err() {
                 break;
             }
+        }
+    }
+}
+
+/// Grants leases that are never renewed and last through several faults, as those of Kubernetes events do.
+pub async fn abandon(shared: Rc<Shared>, client: usize) {
+    while !shared.is_read_only.get() {
+        let session = Session { shared: &shared, client, connection: shared.connect().await };
+        let id = rand::random_range(1..i64::MAX);
+        let lease = Lease { id, ttl_s: ABANDONED_TTL_S, key: format!("lease/{id}") };
+        if !shared.is_read_only.get() && grant(&session, &lease).await.is_ok() {
+            sleep(ABANDON_EVERY).await;
         }
     }
 }

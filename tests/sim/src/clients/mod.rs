@@ -63,6 +63,7 @@ impl Clients {
         (0..LEASE_CLIENTS).for_each(|number| {
             drop(clients.process.spawn(leases::run(shared(), KEY_CLIENTS + number)))
         });
+        drop(clients.process.spawn(leases::abandon(shared(), KEY_CLIENTS + LEASE_CLIENTS)));
         (0..WATCHERS).for_each(|_| drop(clients.process.spawn(watcher::run(shared()))));
         clients
     }

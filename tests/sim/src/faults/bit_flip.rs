@@ -37,10 +37,15 @@ pub fn flip(server: &mut Server) -> LossKind {
         (0..last).step_by(PAGE_BYTES).filter(|at| is_target(&bytes[*at..])).collect();
     if !pages.is_empty() && rand::random() {
         offset = pick(&pages) + rand::random_range(0..pick(&[5, 16]));
-    } else {
+    }
+    // Clearing a bit makes a count or a length smaller, which is harder to notice than one that is too large.
+    let clears = rand::random_bool(0.7);
+    if clears {
         offset += bytes[offset..].iter().position(|byte| *byte != 0).unwrap_or_default();
     }
-    bytes[offset] ^= 1 << rand::random_range(0..8);
+    let is_candidate = |bit: &u8| !clears || bytes[offset] == 0 || bytes[offset] & bit != 0;
+    let bits: Vec<u8> = (0..8).map(|at| 1 << at).filter(is_candidate).collect();
+    bytes[offset] ^= pick(&bits);
     trace::note(format!("a bit flips at offset {offset} of {}", path.display()));
     server.replace_disk(&image);
     loss

@@ -16,6 +16,10 @@ use crate::setup::{Platform, Setup, pick};
 const MEMBERS_MAX: usize = 7;
 const MACHINES_MAX: usize = 16;
 
+/// Some faults end before any timeout notices them. A disk that is rolled back so little loses only its last entries.
+const BRIEF_PROBABILITY: f64 = 0.15;
+const BRIEF_MAX_S: f64 = 0.5;
+
 /// The state of the cluster from which a fault takes its targets.
 pub struct Targets<'a> {
     cluster: &'a Cluster,
@@ -174,7 +178,11 @@ impl Schedule {
             members,
             may_destroy_quorum: self.may_destroy_quorum,
         })?;
-        Some((fault, seconds_between(0.0, self.duration_max_s)))
+        let is_brief = rand::random_bool(BRIEF_PROBABILITY);
+        Some((
+            fault,
+            seconds_between(0.0, if is_brief { BRIEF_MAX_S } else { self.duration_max_s }),
+        ))
     }
 }
 

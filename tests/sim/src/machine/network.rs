@@ -46,6 +46,8 @@ pub struct State {
     pub blocked: Vec<(MachineId, MachineId)>,
     pub names: BTreeMap<String, IpAddr>,
     pub is_dns_down: bool,
+    /// The throughput of each connection in each direction; `None` for no limit.
+    pub link_bytes_per_s: Option<u32>,
     pub(super) listeners: BTreeMap<(MachineId, u16), Backlog>,
     /// The connecting end and the accepting end.
     pub(super) connections: BTreeMap<u64, [End; 2]>,
@@ -84,6 +86,8 @@ pub(super) struct End {
     pub reader: Option<Waker>,
     pub writer: Option<Waker>,
     retransmit_after: Duration,
+    /// When a link with limited throughput has transmitted the data in flight.
+    busy_until: Duration,
 }
 
 pub(super) enum Segment {
@@ -185,8 +189,15 @@ impl State {
 
     pub(super) fn send(&mut self, id: u64, side: usize, segment: Segment) {
         let ends = &self.connections[&id];
-        let due = clock::now() + self.delay(ends[side].machine, ends[1 - side].address.ip());
-        let sent = &mut self.ends(id)[side].sent;
+        let mut due = clock::now() + self.delay(ends[side].machine, ends[1 - side].address.ip());
+        let bytes_per_s = self.link_bytes_per_s;
+        let End { sent, busy_until, .. } = &mut self.ends(id)[side];
+        if let (Some(bytes_per_s), Segment::Data(bytes)) = (bytes_per_s, &segment) {
+            *busy_until = clock::now().max(*busy_until)
+                + Duration::from_secs(bytes.len() as u64) / bytes_per_s;
+            // Delivery at the end of this tick takes one tick already.
+            due = due.max(busy_until.saturating_sub(TICK));
+        }
         match (sent.back_mut(), segment) {
             (Some((at, Segment::Data(last))), Segment::Data(more)) if *at >= due => {
                 last.unsplit(more)
@@ -293,6 +304,7 @@ impl End {
             reader: None,
             writer: None,
             retransmit_after: RETRANSMIT_MIN,
+            busy_until: Duration::ZERO,
         }
     }
 
