@@ -142,6 +142,10 @@ impl Hooks for AgentHooks {
         self.parts.lessor.is_expired(lease)
     }
 
+    fn maintains_lease_checkpoints(&self) -> bool {
+        self.parts.lessor.restores_all_checkpoints
+    }
+
     fn apply_took(&self, commands: usize, took: Duration) {
         self.parts.metrics.apply.took(commands, took);
     }

@@ -34,6 +34,9 @@ pub struct LeaseCheckpoint {
     /// Deadlines of prepared leases on the lease clock, by lease ID.
     #[prost(btree_map = "sfixed64, uint64", tag = "5")]
     pub deadlines_ms: BTreeMap<i64, u64>,
+    /// The entry only confirms its term, and the other fields are ignored.
+    #[prost(bool, tag = "6")]
+    pub only_confirms: bool,
 }
 
 /// The replicated state of the lease clock.
@@ -52,6 +55,8 @@ pub enum CheckpointChange {
     Discarded,
     /// The clock was advanced or a new term began.
     Clock(LeaseClock),
+    /// The leader has confirmed its term without a new reading of the clock.
+    Confirmed(LeaseClock),
     /// A lease got a deadline, or lost it.
     Deadline(LeaseId, Option<u64>),
 }
@@ -68,6 +73,13 @@ pub struct LeaseCheckpoints {
 impl LeaseCheckpoints {
     /// The deadline of a prepared lease: later than its TTL can reach, so it has no effect.
     pub const PREPARED: u64 = u64::MAX;
+
+    /// The entry that confirms a term before its leader has applied all earlier entries. `None` for a member that has
+    /// lost its checkpoints: it would renew leases without clearing those that the other members still have.
+    pub fn confirmation(&self) -> Option<LeaseCheckpoint> {
+        let clock_ms = self.clock?.now_ms;
+        Some(LeaseCheckpoint { only_confirms: true, clock_ms, ..Default::default() })
+    }
 
     /// Removes the checkpoint of a lease that was renewed or revoked.
     pub(crate) fn clear(&mut self, id: LeaseId, changes: &mut Vec<Change>) {
@@ -115,7 +127,13 @@ impl Store {
         changes: &mut Vec<Change>,
     ) {
         let checkpoints = &mut self.lease_checkpoints;
-        if entry.reset {
+        if entry.only_confirms {
+            if let Some(clock) = &mut checkpoints.clock {
+                clock.is_confirmed = true;
+                changes.push(Change::LeaseCheckpoint(CheckpointChange::Confirmed(*clock)));
+            }
+            return;
+        } else if entry.reset {
             checkpoints.discard(changes);
         } else if checkpoints.clock.is_none() {
             return;
@@ -172,6 +190,22 @@ mod tests {
         assert_eq!(store.lease_checkpoints.deadlines_ms, [(A, 9)].into());
         store.lease_checkpoints.begin_term(&mut Vec::new());
         assert_eq!(store.lease_checkpoints, LeaseCheckpoints::default());
+    }
+
+    #[test]
+    fn confirmation_keeps_the_checkpoints_and_never_sets_the_clock_back() {
+        let mut store = prepared();
+        let confirmation = store.lease_checkpoints.confirmation().expect("there is a clock");
+        apply(&mut store, LeaseCheckpoint { clock_ms: 5, ..deadline(9) });
+        let before = store.lease_checkpoints.clone();
+        for _ in 0..3 {
+            store.lease_checkpoints.begin_term(&mut Vec::new());
+            apply(&mut store, confirmation.clone());
+        }
+        assert_eq!(store.lease_checkpoints, before);
+        store.lease_checkpoints = LeaseCheckpoints::default();
+        apply(&mut store, confirmation);
+        assert_eq!(store.lease_checkpoints.confirmation(), None);
     }
 
     #[test]

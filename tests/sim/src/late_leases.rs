@@ -54,11 +54,11 @@ impl LateLeases {
             return Ok(());
         };
         let last = std::mem::replace(&mut self.last_term, term);
-        if term == (last.0, last.1 + 1) {
-            self.idle.keys().for_each(|_| trace::count(format!("rule {RULE}")));
-        } else if term != last {
-            // After a recovery, or after a leader that may have failed before its first checkpoint.
+        if term.0 != last.0 {
+            // A recovery discards the checkpoints.
             self.restart();
+        } else if term != last {
+            self.idle.keys().for_each(|_| trace::count(format!("rule {RULE}")));
         }
         let has_taken_over = std::mem::take(&mut self.was_interrupted) || term != last;
         let grace = if has_taken_over { GRACE } else { Duration::ZERO };

@@ -7,7 +7,6 @@ use quorate_tests::{Cluster, ClusterConfig, Server, eventually_within, pb};
 const WITHIN: Duration = Duration::from_secs(60);
 const LEASE: i64 = 7;
 const TTL_S: i64 = 3600;
-const ATTEMPTS_MAX: usize = 4;
 
 async fn remaining_s(cluster: &Cluster, member: usize) -> i64 {
     let client = cluster.members[member].client();
@@ -35,62 +34,25 @@ async fn kill_and_restart_all(cluster: &mut Cluster) {
     cluster.all_ready().await;
 }
 
-async fn term(cluster: &Cluster) -> u64 {
-    let client = cluster.client();
-    let ask = async || client.status(Default::default()).await.ok();
-    eventually_within(WITHIN, "the raft term", ask).await.raft_term
-}
-
-/// Expects the lease to keep its deadline across `fail`, which returns the remaining TTL under the next leader.
-///
-/// A leader that is deposed before its first checkpoint discards all checkpoints (docs/leases.md), and on a busy
-/// machine that can happen in any failover. So a failover that took several terms is repeated.
-async fn expect_deadline_kept(
-    cluster: &mut Cluster,
-    granted: Instant,
-    fail: impl AsyncFn(&mut Cluster) -> i64,
-) {
-    for attempt in 1.. {
-        let first_term = term(cluster).await;
-        let before_s = checkpointed(cluster).await;
-        let after_s = fail(cluster).await;
-        assert!(after_s >= earliest_s(granted), "{before_s}, then {after_s}");
-        if after_s <= before_s + 1 {
-            return;
-        }
-        let terms = term(cluster).await - first_term;
-        assert!(
-            terms > 1 && attempt < ATTEMPTS_MAX,
-            "{before_s}, then {after_s} after {terms} terms"
-        );
-    }
-}
-
-fn earliest_s(since: Instant) -> i64 {
-    TTL_S - since.elapsed().as_secs() as i64 - 1
-}
-
 pub async fn remaining_ttl_survives(server: Server) {
     let shape = ClusterConfig::of(3).flag("--lease-checkpoint-interval=1s");
     let mut cluster = Cluster::start(&server, shape).await;
     let granted = Instant::now();
     cluster.client().lease_grant(pb::LeaseGrantRequest { ttl: TTL_S, id: LEASE }).await.unwrap();
+    let earliest_s = |since: Instant| TTL_S - since.elapsed().as_secs() as i64 - 1;
 
-    expect_deadline_kept(&mut cluster, granted, async |cluster| {
-        let leader = cluster.leader().await;
-        cluster.members[leader].kill();
-        let after_s = remaining_s(cluster, (leader + 1) % 3).await;
-        cluster.members[leader].start();
-        cluster.all_ready().await;
-        after_s
-    })
-    .await;
+    let before_s = checkpointed(&cluster).await;
+    let leader = cluster.leader().await;
+    cluster.members[leader].kill();
+    let after_s = remaining_s(&cluster, (leader + 1) % 3).await;
+    assert!((earliest_s(granted)..=before_s + 1).contains(&after_s), "{before_s}, then {after_s}");
+    cluster.members[leader].start();
+    cluster.all_ready().await;
 
-    expect_deadline_kept(&mut cluster, granted, async |cluster| {
-        kill_and_restart_all(cluster).await;
-        remaining_s(cluster, 0).await
-    })
-    .await;
+    let before_s = checkpointed(&cluster).await;
+    kill_and_restart_all(&mut cluster).await;
+    let after_s = remaining_s(&cluster, 0).await;
+    assert!((earliest_s(granted)..=before_s + 1).contains(&after_s), "{before_s}, then {after_s}");
 
     // A renewal outlives the leader that acknowledged it.
     checkpointed(&cluster).await;

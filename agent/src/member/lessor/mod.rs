@@ -18,6 +18,8 @@ use self::revocations::Revocations;
 
 /// [`store::Lessor`] with a clock, a lock and wake-ups.
 pub struct Lessor {
+    /// Every promotion continues from the store's checkpoints, also from those that were read from disk.
+    pub restores_all_checkpoints: bool,
     /// Held for map operations only, never across a wait.
     state: Mutex<State>,
     /// Notified when the earliest deadline may have moved forward, or when the role changes.
@@ -107,7 +109,15 @@ pub struct LeaseCounts {
 
 impl Default for Lessor {
     fn default() -> Self {
+        Self::new(None)
+    }
+}
+
+impl Lessor {
+    /// `settings` must be those of every later promotion.
+    pub fn new(settings: Option<CheckpointSettings>) -> Self {
         Self {
+            restores_all_checkpoints: settings.is_some_and(|it| it.persists),
             state: Mutex::default(),
             changed: Notify::new(),
             writing: tokio::sync::Mutex::default(),
@@ -120,9 +130,7 @@ impl Default for Lessor {
             expired_total: AtomicU64::new(0),
         }
     }
-}
 
-impl Lessor {
     /// This member leads now. A lease continues from its checkpoint, or else gets its whole TTL. Either way it
     /// lasts at least `extend_ms`, because nobody took keep-alives during the election.
     pub fn promote(

@@ -91,7 +91,7 @@ pub async fn start(
     let authenticator = Arc::new(authenticator);
     let parts = SharedComponents {
         applied: Arc::new(AppliedState::default()),
-        lessor: Arc::new(Lessor::default()),
+        lessor: Arc::new(Lessor::new(checkpoint_settings(&config))),
         metrics: Arc::new(Metrics::new((&config).into())),
         watchers: Arc::new(Hub::new(settings::watching(&config))),
         v2: Arc::default(),
@@ -180,11 +180,7 @@ fn spawn_background_tasks(tasks: &mut JoinSet<()>, member: &Arc<Member>, config:
     tasks.spawn(compaction::run_physical(member.clone(), steps));
     tasks.spawn(compaction::run_auto(member.clone(), config.auto_compaction));
     tasks.spawn(lease_expiry::run(member.clone()));
-    let checkpoints = config.tuning.lease_checkpoint_interval.map(|interval| CheckpointSettings {
-        interval,
-        persists: config.tuning.lease_checkpoints_persist,
-    });
-    tasks.spawn(lease_expiry::run_takeover(member.clone(), checkpoints));
+    tasks.spawn(lease_expiry::run_takeover(member.clone(), checkpoint_settings(config)));
     tasks.spawn(leader_log::run(member.clone()));
     tasks.spawn(latency_samples::run(member.clone()));
     tasks.spawn(quota_alarm::run(member.clone()));
@@ -197,6 +193,11 @@ fn spawn_background_tasks(tasks: &mut JoinSet<()>, member: &Arc<Member>, config:
     tasks.spawn(disk_full::run(member.clone()));
     tasks.spawn(v2_expiry::run(member.clone()));
     tasks.spawn(cluster_version::run_monitor(member.clone(), config.downgrade_check));
+}
+
+fn checkpoint_settings(config: &Config) -> Option<CheckpointSettings> {
+    let interval = config.tuning.lease_checkpoint_interval?;
+    Some(CheckpointSettings { interval, persists: config.tuning.lease_checkpoints_persist })
 }
 
 /// Reloads the certificates on SIGHUP, without waiting for the periodic check.

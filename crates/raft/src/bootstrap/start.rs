@@ -244,13 +244,16 @@ impl OpenedStorage {
             membership,
             snapshot_trigger.clone(),
         ));
-        let alone = machine.clone();
+        let (alone, leading, own) = (machine.clone(), machine.clone(), identity.member_id.0);
         let raft_config = config
             .openraft(format!("{:x}", identity.cluster_id))
             .validate()
             .map_err(|error| StartError::Settings(error.to_string()))?;
         let log_store = LogStore::new(log.clone(), &log_state, snapshot_trigger.clone())?
-            .waiting_if(move || alone.is_alone_with_one_client());
+            .waiting_if(move || alone.is_alone_with_one_client())
+            .beginning_terms_with(move |leader| {
+                (leader == own).then(|| leading.first_command())?
+            });
         Ok(Self {
             cluster: identity.cluster_id,
             member: identity.member_id,

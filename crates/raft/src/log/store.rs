@@ -7,6 +7,7 @@ use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use openraft::{EntryPayload, OptionalSend};
 use parking_lot::Mutex;
 use storage::{Done, Log, LogPosition, LogRecord};
+use store::Command;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
@@ -26,6 +27,8 @@ pub(crate) struct LogStore {
     reader: LogReader,
     /// Whether the appending thread has no other work and may block on the disk.
     may_wait: Box<dyn Fn() -> bool + Send + Sync>,
+    /// The command that replaces the blank first entry of a term, given that term's leader.
+    first_command: Box<dyn Fn(u64) -> Option<Command> + Send + Sync>,
     committed: Option<LogId>,
     snapshot_trigger: Arc<SnapshotTrigger>,
     write_progress: Arc<WriteProgress>,
@@ -54,6 +57,7 @@ impl LogStore {
         Ok(Self {
             reader,
             may_wait: Box::new(|| false),
+            first_command: Box::new(|_| None),
             committed,
             snapshot_trigger,
             write_progress: Arc::default(),
@@ -70,6 +74,16 @@ impl LogStore {
         self
     }
 
+    /// Begins a term with a command instead of openraft's blank entry, so that no log can hold the term without it.
+    /// `first_command` gets the leader's ID, and must return `None` unless that is this member: the entry has not been
+    /// sent to any other member yet only then.
+    pub(crate) fn beginning_terms_with(
+        self,
+        first_command: impl Fn(u64) -> Option<Command> + Send + Sync + 'static,
+    ) -> Self {
+        Self { first_command: Box::new(first_command), ..self }
+    }
+
     /// Keeps `history`, which describes the log as it is now, up to date with every write.
     pub(crate) fn recording(self, history: Arc<Mutex<LogHistory>>) -> Self {
         if let Some(committed) = self.committed {
@@ -81,6 +95,19 @@ impl LogStore {
     /// The counters of this log's writes.
     pub(crate) fn write_progress(&self) -> Arc<WriteProgress> {
         self.write_progress.clone()
+    }
+
+    fn replace_blank(&self, mut entry: Entry) -> Entry {
+        if matches!(entry.payload, EntryPayload::Blank) {
+            let vote = self.reader.vote.lock().filter(Vote::is_committed);
+            let leader = vote.map(|vote| *vote.leader_id());
+            let leader = leader.filter(|leader| leader.term == entry.log_id.leader_id.term);
+            if let Some(command) = leader.and_then(|leader| (self.first_command)(leader.voted_for))
+            {
+                entry.payload = EntryPayload::Normal(command);
+            }
+        }
+        entry
     }
 
     /// A callback for the log thread and the receiver of what it reports.
@@ -178,7 +205,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         let mut bytes = 0;
         let mut recent = self.reader.recent.lock();
         let mut history = self.history.lock();
-        for entry in entries {
+        for entry in entries.into_iter().map(|entry| self.replace_blank(entry)) {
             let command = match &entry.payload {
                 EntryPayload::Normal(command) => Some(command.id()),
                 _ => None,

@@ -46,6 +46,11 @@ pub trait Hooks: Send + Sync + 'static {
         true
     }
 
+    /// Whether this member, as the leader, clears the store's checkpoint of a lease before it renews that lease.
+    fn maintains_lease_checkpoints(&self) -> bool {
+        false
+    }
+
     /// Handles a request from a member (possibly this one) that only the leader's agent can serve, such as the
     /// remaining TTL of a lease. `method` is defined by the agent and is below [`crate::RESERVED_METHODS`].
     fn call(&self, from: MemberId, method: u8, payload: Bytes) -> CallFuture<'_>;

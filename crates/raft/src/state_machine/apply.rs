@@ -55,6 +55,16 @@ impl ApplyBatch {
 }
 
 impl MachineState {
+    /// The command with which this member begins a term as the leader, if any. It keeps the lease checkpoints valid
+    /// even if the term ends at once.
+    pub(crate) fn first_command(&self) -> Option<Command> {
+        if !self.hooks.maintains_lease_checkpoints() {
+            return None;
+        }
+        let entry = self.store.read(|store| store.lease_checkpoints().confirmation())?;
+        Some(Command::new(self.waiters.next_id(), Op::LeaseCheckpoint(entry)))
+    }
+
     /// Applies entries in order until the stream ends.
     pub(super) async fn apply_all<S>(&self, mut entries: S) -> io::Result<()>
     where

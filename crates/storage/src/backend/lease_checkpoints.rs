@@ -27,7 +27,8 @@ pub(super) fn write(tables: &Tables, change: CheckpointChange) -> rusqlite::Resu
             tables.remove_where(Table::LEASE_DEADLINE, select, delete, &[])?;
             schema::remove_meta(tables, META_LEASE_CLOCK)
         }
-        CheckpointChange::Clock(LeaseClock { now_ms, is_confirmed }) => {
+        CheckpointChange::Clock(clock) | CheckpointChange::Confirmed(clock) => {
+            let LeaseClock { now_ms, is_confirmed } = clock;
             let mut stored = [u8::from(is_confirmed); 9];
             stored[..8].copy_from_slice(&now_ms.to_le_bytes());
             schema::set_meta(tables, META_LEASE_CLOCK, stored)

@@ -5,6 +5,7 @@ use std::time::Duration;
 use agent::member::Member;
 use api::etcdserverpb::{
     LeaseGrantRequest, LeaseKeepAliveRequest, LeaseKeepAliveResponse, LeaseRevokeRequest,
+    LeaseTimeToLiveRequest, LeaseTimeToLiveResponse,
 };
 use futures::FutureExt;
 use prost::Message;
@@ -30,6 +31,7 @@ pub const ALL: &[Scenario] = &[
         "lagging_leader_expires_no_new_lease_with_an_old_id",
         lagging_leader_expires_no_new_lease_with_an_old_id,
     ),
+    ("lease_keeps_its_deadline_across_brief_terms", lease_keeps_its_deadline_across_brief_terms),
 ];
 
 const LEASE: i64 = 1;
@@ -98,6 +100,25 @@ fn lagging_leader_expires_no_new_lease_with_an_old_id() -> Script {
     grant(&mut script, leader, 60);
     script.wait(5);
     assert_eq!(renew(&mut script, leader), Some(60));
+    script
+}
+
+/// Each leader dies as soon as its first entry has reached a follower.
+fn lease_keeps_its_deadline_across_brief_terms() -> Script {
+    let mut script = Script::running(Setup { lease_checkpoint_interval_s: 4, ..Setup::of_size(5) });
+    let leader = script.leader();
+    grant(&mut script, leader, 600);
+    script.wait(30);
+    script.begin(Fault::Kill(vec![leader]));
+    script.expect_new_leader(5, leader);
+    script.run_for(Duration::from_millis(40));
+    let successor = script.leader();
+    script.begin(Fault::Kill(vec![successor]));
+    script.expect_writes();
+    let (leader, request) = (script.leader(), LeaseTimeToLiveRequest { id: LEASE, keys: false });
+    let left: LeaseTimeToLiveResponse =
+        call(&mut script, leader, "Lease/LeaseTimeToLive", request).expect("there is a leader");
+    assert!((550..=574).contains(&left.ttl), "{left:?}");
     script
 }
 
