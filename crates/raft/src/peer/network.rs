@@ -35,6 +35,10 @@ use crate::state_machine::SnapshotData;
 /// repeatedly. Heartbeats separately detect a loss of leadership.
 const APPEND_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// An append gets this much more time for each byte, which allows for 33 kB/s, as a snapshot does. Otherwise a large
+/// append on a slow link would time out and be sent again forever. Echoes detect a dead connection sooner.
+const APPEND_TIMEOUT_PER_BYTE: Duration = Duration::from_micros(30);
+
 /// A voter may take this multiple of openraft's limit to sync its vote and answer: four election timeouts.
 const VOTE_TIMEOUT_FACTOR: u32 = 10;
 
@@ -243,9 +247,10 @@ fn append_results(
 }
 
 async fn append_result(pending: PendingAppend) -> RpcResult<StreamAppendResult<TypeConfig>> {
-    let (sent, _share) = pending;
+    let (sent, share) = pending;
+    let limit = APPEND_TIMEOUT + APPEND_TIMEOUT_PER_BYTE * share.num_permits() as u32;
     let receiver = sent.map_err(rpc_error)?;
-    let mut payload = reply(receiver, APPEND_TIMEOUT).await.map_err(rpc_error)?;
+    let mut payload = reply(receiver, limit).await.map_err(rpc_error)?;
     wire::take_append_result(&mut payload).map_err(malformed)
 }
 

@@ -30,7 +30,22 @@ pub const ALL: &[Scenario] = &[
     ("sole_initial_pod_waits_for_the_later_pods", sole_initial_pod_waits_for_the_later_pods),
     ("evicted_joining_member_tries_again", evicted_joining_member_tries_again),
     ("learner_without_data_blocks_no_recovery", learner_without_data_blocks_no_recovery),
+    ("follower_catches_up_over_a_slow_link", follower_catches_up_over_a_slow_link),
 ];
+
+/// The missed entries go into one append, which takes longer to transmit than a follower may take to sync it.
+fn follower_catches_up_over_a_slow_link() -> Script {
+    let mut script = Script::running(Setup {
+        link_bytes_per_s: Some(50_000),
+        snapshot_count: 100_000,
+        ..Setup::of_size(3)
+    });
+    let (before, victim) = (script.member_ids(), script.followers()[0]);
+    script.suffer(Fault::Kill(vec![victim]), 120);
+    script.wait(30);
+    assert_eq!(script.read_all(victim), Ok(()));
+    script.expect_same_members(5, &before)
+}
 
 /// The last member needs three voters to confirm its move, and its only seed is one of them.
 fn member_moves_after_missing_the_others_moves() -> Script {
