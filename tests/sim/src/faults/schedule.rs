@@ -10,7 +10,7 @@ use crate::damage::Damage;
 use crate::machine::clock::seconds_between;
 use crate::machine::network::MachineId;
 use crate::server::Role;
-use crate::setup::{Platform, Setup, pick};
+use crate::setup::{Platform, Setup, pick, quorum};
 
 /// The most members of a cluster, and the most machines of a run.
 const MEMBERS_MAX: usize = 7;
@@ -75,7 +75,7 @@ pub const KINDS: &[Kind] = &[
     ("FullDisk", always, |it| Some(Fault::FullDisk(it.some()))),
     ("FailingDisk", always, |it| Some(Fault::FailingDisk(it.one()))),
     ("WipeDisk", heals, |it| match it.may_destroy_quorum {
-        true => Some(Fault::WipeDisk(it.some())),
+        true => Some(Fault::WipeDisk(pick(&[it.some(), it.just_too_many()]))),
         false => it.spare().map(|id| Fault::WipeDisk(vec![id])),
     }),
     ("RollBackDisk", always, |it| {
@@ -206,6 +206,11 @@ impl Targets<'_> {
     fn some(&self) -> Vec<MachineId> {
         let all = self.members.len();
         self.members[..pick(&[1, 1, 1, rand::random_range(1..=all), all])].to_vec()
+    }
+
+    /// The fewest members without which there is no quorum. That leaves the most survivors for a recovery.
+    fn just_too_many(&self) -> Vec<MachineId> {
+        self.members[..=self.members.len() - quorum(self.members.len())].to_vec()
     }
 
     /// Two groups of members. Members that are in neither reach both.
