@@ -1,19 +1,17 @@
 //! One member process: started, killed, paused and restarted on its own data directory.
 
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, File};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, ExitStatus, Stdio};
+use std::process::{Command, ExitStatus};
 use std::time::Duration;
 
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Signal;
 
 use crate::client::Client;
 use crate::ports::Port;
+use crate::process::{Process, print_log_if_panicking, read_log};
 use crate::server::Server;
 use crate::wait::eventually_within;
-
-/// How many of the last log bytes a failure prints.
-const LOG_TAIL_BYTES: usize = 6_000;
 
 /// A member's flags, other than its addresses.
 #[derive(Clone, Debug)]
@@ -40,7 +38,7 @@ pub struct Member {
     environment: Vec<(String, String)>,
     working_directory: Option<PathBuf>,
     role: Option<&'static str>,
-    child: Option<Child>,
+    process: Option<Process>,
 }
 
 impl Member {
@@ -57,7 +55,7 @@ impl Member {
             environment: Vec::new(),
             working_directory: None,
             role: None,
-            child: None,
+            process: None,
         }
     }
 
@@ -123,22 +121,13 @@ impl Member {
 
     /// The process id while it runs.
     pub fn pid(&self) -> Option<u32> {
-        self.child.as_ref().map(Child::id)
+        self.process.as_ref().map(Process::pid)
     }
 
     /// Starts the process; does not wait until it serves. Panics if it already runs.
     pub fn start(&mut self) {
-        assert!(self.child.is_none(), "{} is already running", self.name);
-        let log =
-            OpenOptions::new().create(true).append(true).open(self.log_path()).expect("a log");
-        let child = self
-            .command()
-            .stdin(Stdio::null())
-            .stdout(log.try_clone().expect("a file handle"))
-            .stderr(log)
-            .spawn()
-            .unwrap_or_else(|error| panic!("{}: {error}", self.server.path.display()));
-        self.child = Some(child);
+        assert!(self.process.is_none(), "{} is already running", self.name);
+        self.process = Some(Process::start_appending(&mut self.command(), &self.log_path()));
     }
 
     /// Waits until a linearizable read succeeds. Panics with the log if the process exits first or `within` passes.
@@ -162,11 +151,7 @@ impl Member {
 
     /// Sends SIGKILL and reaps the process.
     pub fn kill(&mut self) {
-        if let Some(mut child) = self.child.take() {
-            // An error means that the process has already exited.
-            let _ = child.kill();
-            let _ = child.wait();
-        }
+        self.process = None;
     }
 
     /// SIGTERM; does not wait.
@@ -186,8 +171,8 @@ impl Member {
 
     /// The exit status, if the process has exited. The member can then be started again.
     pub fn exited(&mut self) -> Option<ExitStatus> {
-        let status = self.child.as_mut()?.try_wait().expect("a child of ours can be waited for")?;
-        self.child = None;
+        let status = self.process.as_mut()?.exited()?;
+        self.process = None;
         Some(status)
     }
 
@@ -199,8 +184,7 @@ impl Member {
 
     /// The member's output so far, over all its starts.
     pub fn log(&self) -> String {
-        let bytes = fs::read(self.log_path()).unwrap_or_default();
-        String::from_utf8_lossy(&bytes).into_owned()
+        read_log(&self.log_path())
     }
 
     /// Truncates the log, so that later checks see only new output.
@@ -213,19 +197,12 @@ impl Member {
     }
 
     fn signal(&self, signal: Signal) {
-        let pid = self.pid().unwrap_or_else(|| panic!("{} is not running", self.name));
-        let pid = i32::try_from(pid).ok().and_then(Pid::from_raw).expect("a process id");
-        kill_process(pid, signal).expect("a child of ours can be signalled");
+        let process = self.process.as_ref();
+        process.unwrap_or_else(|| panic!("{} is not running", self.name)).signal(signal);
     }
 
     fn command(&self) -> Command {
-        let mut command = killed_with_parent(&self.server.path);
-        for (name, _) in std::env::vars_os() {
-            // A developer's ETCD_* must not configure members under test.
-            if name.to_string_lossy().starts_with("ETCD_") {
-                command.env_remove(name);
-            }
-        }
+        let mut command = Process::command(&self.server.path);
         command
             .args(self.role)
             .arg(format!("--name={}", self.name))
@@ -248,24 +225,9 @@ impl Member {
 
 impl Drop for Member {
     fn drop(&mut self) {
-        if std::thread::panicking() {
-            let log = self.log();
-            let start = log.len().saturating_sub(LOG_TAIL_BYTES);
-            let start = (start..log.len()).find(|&at| log.is_char_boundary(at)).unwrap_or(0);
-            eprintln!("---- end of the log of {}\n{}----", self.name, &log[start..]);
+        // A process prints the log itself when it is dropped.
+        if self.process.is_none() {
+            print_log_if_panicking(&self.log_path());
         }
-        self.kill();
     }
-}
-
-/// A command whose process is killed when the starting thread exits, if `setpriv` is installed. Otherwise cleanup
-/// relies on dropping [`Member`] and on the test runner's process group.
-fn killed_with_parent(program: &Path) -> Command {
-    let setpriv = Path::new("/usr/bin/setpriv");
-    if !setpriv.is_file() {
-        return Command::new(program);
-    }
-    let mut command = Command::new(setpriv);
-    command.args(["--pdeathsig", "KILL", "--"]).arg(program);
-    command
 }
