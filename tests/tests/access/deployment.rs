@@ -1,17 +1,14 @@
 //! One member with users in both APIs, and the role under test in front of it.
 
 use std::collections::HashMap;
-use std::fs::{self, File};
-use std::process::Stdio;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use http::Method;
-use quorate_tests::{Certificates, Port, Server, WebRequest, eventually, fetch};
+use quorate_tests::{Certificates, Port, Process, Server, WebRequest, eventually, fetch};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::net::TcpStream;
-use tokio::process::{Child, Command};
 
 use crate::caller::Caller;
 use crate::request::{Sender, Verdict};
@@ -94,7 +91,7 @@ impl Ports {
 }
 
 pub struct Deployment {
-    processes: Vec<Child>,
+    processes: Vec<Process>,
     server: Server,
     role: Role,
     directory: TempDir,
@@ -284,28 +281,17 @@ impl Deployment {
         }
     }
 
-    fn spawn(&mut self, command: &str) {
-        let log = File::options().create(true).append(true).open(self.directory.path().join("log"));
-        let child = Command::new(&self.server.path)
-            .args(command.split_whitespace())
-            .env_clear()
-            .current_dir(self.directory.path())
-            .stdin(Stdio::null())
-            .stderr(log.unwrap())
-            .kill_on_drop(true)
-            .spawn();
-        self.processes.push(child.unwrap());
+    fn spawn(&mut self, line: &str) {
+        let mut command = Process::command(&self.server.path);
+        command.args(line.split_whitespace()).env_clear().current_dir(self.directory.path());
+        let log = self.directory.path().join(format!("{}.log", self.processes.len()));
+        self.processes.push(Process::start(&mut command, &log));
     }
 
     /// Waits for a v2 page that only a member with a leader can answer, also through a proxy.
     async fn wait_until_healthy(&mut self, address: String) {
         eventually("the process serves", async || {
-            let has_exited = self.processes.iter_mut().any(|it| it.try_wait().unwrap().is_some());
-            assert!(
-                !has_exited,
-                "{}",
-                fs::read_to_string(self.directory.path().join("log")).unwrap()
-            );
+            self.processes.iter_mut().for_each(Process::assert_running);
             let page = fetch(WebRequest::get(&address, "/v2/auth/enable")).await.ok()?;
             page.status.is_success().then_some(())
         })

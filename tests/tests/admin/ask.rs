@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Output;
 
-use quorate_tests::{Cluster, ClusterConfig, Member, Server, eventually};
+use quorate_tests::{Cluster, ClusterConfig, Member, Process, Server, eventually};
 use serde_json::Value;
 use tokio::process::Command;
 
@@ -41,12 +41,7 @@ pub struct CommandOutput {
 
 /// The server binary with these arguments and a clean environment.
 pub fn command(server: &Server, words: &[&str]) -> Command {
-    let mut command = Command::new(&server.path);
-    for (name, _) in std::env::vars_os() {
-        if name.to_string_lossy().starts_with("ETCD_") {
-            command.env_remove(name);
-        }
-    }
+    let mut command = Command::from(Process::command(&server.path));
     command.args(words).kill_on_drop(true);
     command
 }

@@ -2,7 +2,7 @@
 
 use std::net::TcpListener;
 
-use quorate_tests::{Client, Server, Suite, eventually, pb};
+use quorate_tests::{Server, Suite};
 
 use crate::place::{MemberSetup, said};
 
@@ -68,13 +68,7 @@ async fn reads_the_data(server: Server) {
     ] {
         let place = MemberSetup::new();
         let mut words = place.flags();
-        let mut member = place.start(&server, &words);
-        let client = Client::new(&place.client.url());
-        eventually("the member serves", async || {
-            client.range(pb::RangeRequest { key: "a".into(), ..Default::default() }).await.ok()
-        })
-        .await;
-        member.kill().await.unwrap();
+        place.serve(&server, &words).await.kill();
         let files = std::fs::read_dir(place.path("data").join(folder)).unwrap();
         for path in files.map(|entry| entry.unwrap().path()) {
             if path.to_string_lossy().ends_with(ending) {
@@ -96,12 +90,7 @@ async fn accepts_while_running(server: Server) {
     let place = MemberSetup::new();
     let mut words = place.flags();
     words.push("--admin-socket=admin.sock".to_owned());
-    let _member = place.start(&server, &words);
-    let client = Client::new(&place.client.url());
-    eventually("the member serves", async || {
-        client.range(pb::RangeRequest { key: "a".into(), ..Default::default() }).await.ok()
-    })
-    .await;
+    let _member = place.serve(&server, &words).await;
     words.insert(0, "check".to_owned());
     let (code, text) = said(place.command(&server, &words)).await;
     assert_eq!(code, Some(0), "{text}");

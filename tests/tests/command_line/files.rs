@@ -1,7 +1,6 @@
 //! A configuration file configures Quorate the same way as etcd.
 
-use quorate_tests::{Client, Server, Suite, WebRequest, eventually, fetch, pb};
-use tokio::process::Child;
+use quorate_tests::{Client, Process, Server, Suite, WebRequest, eventually, fetch, pb};
 
 use crate::place::MemberSetup;
 
@@ -55,14 +54,7 @@ async fn of_windows(server: Server) {
 }
 
 /// Starts a member with this file and waits until it serves.
-async fn started(server: &Server, place: &MemberSetup, file: &[u8]) -> Child {
+async fn started(server: &Server, place: &MemberSetup, file: &[u8]) -> Process {
     std::fs::write(place.path("config.yaml"), file).unwrap();
-    let mut member = place.start(server, &["--config-file", "config.yaml"]);
-    let client = Client::new(&place.client.url());
-    eventually("the member serves", async || {
-        assert!(member.try_wait().unwrap().is_none(), "the member exited: {}", place.log());
-        client.range(pb::RangeRequest { key: "a".into(), ..Default::default() }).await.ok()
-    })
-    .await;
-    member
+    place.serve(server, &["--config-file", "config.yaml"]).await
 }

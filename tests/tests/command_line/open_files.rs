@@ -1,11 +1,8 @@
 //! A member that is started with a low limit of open files.
 
-use std::process::Stdio;
-
-use quorate_tests::{Client, Server, Suite, eventually, pb};
+use quorate_tests::{Client, Process, Server, Suite, eventually, pb};
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
-use tokio::process::Command;
 
 use crate::place::MemberSetup;
 
@@ -18,10 +15,9 @@ pub fn add(suite: &mut Suite) {
 async fn survives_idle_clients(server: Server) {
     let place = MemberSetup::new();
     let limited = format!("ulimit -Sn 100 && ulimit -Hn {HARD_LIMIT} && exec \"$0\" \"$@\"");
-    let mut command = Command::new("sh");
-    command.args(["-c", &limited]).arg(&server.path).args(place.flags()).kill_on_drop(true);
-    let log = std::fs::File::create(place.path("log")).unwrap();
-    let member = command.stdin(Stdio::null()).stderr(log).spawn().unwrap();
+    let mut command = Process::command("sh");
+    command.args(["-c", &limited]).arg(&server.path).args(place.flags());
+    let member = Process::start_without_stdout(&mut command, &place.path("log"));
     let client = Client::new(&place.client.url());
     let put = |bytes| {
         client.put(pb::PutRequest {
@@ -31,7 +27,7 @@ async fn survives_idle_clients(server: Server) {
         })
     };
     eventually("the member serves", async || put(1).await.ok()).await;
-    let limits = std::fs::read_to_string(format!("/proc/{}/limits", member.id().unwrap())).unwrap();
+    let limits = std::fs::read_to_string(format!("/proc/{}/limits", member.pid())).unwrap();
     let line = limits.lines().find_map(|line| line.strip_prefix("Max open files")).unwrap();
     assert_eq!(line.split_whitespace().next(), Some(HARD_LIMIT.to_string().as_str()));
 
@@ -41,11 +37,11 @@ async fn survives_idle_clients(server: Server) {
         stream.write_all(b"GET /version HTTP/1.1\r\nHost: member\r\n\r\n").await.unwrap();
         idle.push(stream);
     }
-    let is_full = || place.log().contains("client connection limit reached");
+    let is_full = || member.log().contains("client connection limit reached");
     eventually("the limit is reached", async || is_full().then_some(())).await;
     // The first log segments have 1 MiB, so these need new files.
     for _ in 0..6 {
-        put(1_000_000).await.unwrap_or_else(|error| panic!("{error}: {}", place.log()));
+        put(1_000_000).await.unwrap();
     }
     drop(idle);
     let new_member = Client::new(&place.client.url());

@@ -31,7 +31,7 @@ async fn by_unix_sockets(server: Server) {
     let clients = places.each_ref().map(|place| Client::new(&place.client.url()));
     written(&clients[0], "one").await;
     // A killed member leaves its socket file behind and must still restart and rejoin.
-    members[0].kill().await.unwrap();
+    members[0].kill();
     written(&clients[1], "two").await;
     members[0] = start(0);
     for client in &clients {

@@ -1,11 +1,11 @@
 //! A directory and two ports for a member whose command line the test writes itself.
 
+use std::ffi::OsStr;
 use std::path::PathBuf;
-use std::process::Stdio;
+use std::process::Command;
 
-use quorate_tests::{Port, Server};
+use quorate_tests::{Client, Port, Process, Server, pb};
 use tempfile::TempDir;
-use tokio::process::{Child, Command};
 
 pub struct MemberSetup {
     pub directory: TempDir,
@@ -42,33 +42,32 @@ impl MemberSetup {
     }
 
     /// The server binary with these arguments and a clean environment.
-    pub fn command<W: AsRef<std::ffi::OsStr>>(&self, server: &Server, words: &[W]) -> Command {
-        let mut command = Command::new(&server.path);
-        for (name, _) in std::env::vars_os() {
-            if name.to_string_lossy().starts_with("ETCD_") {
-                command.env_remove(name);
-            }
-        }
-        command.args(words).current_dir(self.directory.path()).kill_on_drop(true);
-        command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    pub fn command<W: AsRef<OsStr>>(&self, server: &Server, words: &[W]) -> Command {
+        let mut command = Process::command(&server.path);
+        command.args(words).current_dir(self.directory.path());
         command
     }
 
     /// Starts a member with these arguments. Its output goes to the file `log`.
-    pub fn start<W: AsRef<std::ffi::OsStr>>(&self, server: &Server, words: &[W]) -> Child {
-        let log = std::fs::File::create(self.path("log")).unwrap();
-        let mut command = self.command(server, words);
-        command.stdout(log.try_clone().unwrap()).stderr(log).spawn().unwrap()
+    pub fn start<W: AsRef<OsStr>>(&self, server: &Server, words: &[W]) -> Process {
+        Process::start(&mut self.command(server, words), &self.path("log"))
     }
 
-    pub fn log(&self) -> String {
-        String::from_utf8_lossy(&std::fs::read(self.path("log")).unwrap()).into_owned()
+    /// Starts a member with these arguments and waits until it serves.
+    pub async fn serve<W: AsRef<OsStr>>(&self, server: &Server, words: &[W]) -> Process {
+        let mut member = self.start(server, words);
+        let client = Client::new(&self.client.url());
+        let read = pb::RangeRequest { key: "a".into(), ..Default::default() };
+        member
+            .wait_until("the member serves", async || client.range(read.clone()).await.ok())
+            .await;
+        member
     }
 }
 
 /// Runs a command and returns its exit code and output.
-pub async fn said(mut command: Command) -> (Option<i32>, String) {
-    let output = command.output().await.unwrap();
+pub async fn said(command: Command) -> (Option<i32>, String) {
+    let output = tokio::process::Command::from(command).kill_on_drop(true).output().await.unwrap();
     let text = [output.stdout, output.stderr].concat();
     (output.status.code(), String::from_utf8_lossy(&text).into_owned())
 }

@@ -1,11 +1,9 @@
 //! Starts that must fail, with one line that says why.
 
 use std::net::TcpListener;
-use std::process::Stdio;
 use std::time::Duration;
 
-use quorate_tests::{Cluster, ClusterConfig, Member, MemberFlags, Server};
-use tokio::process::Command;
+use quorate_tests::{Cluster, ClusterConfig, Member, MemberFlags, Process, Server};
 
 /// Deadline for a member to exit when it refuses to start.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(15);
@@ -13,23 +11,12 @@ const EXIT_TIMEOUT: Duration = Duration::from_secs(15);
 /// Runs the binary with these arguments, expects it to fail, and returns its error output.
 async fn fails(server: &Server, arguments: &[&str], environment: &[(&str, &str)]) -> String {
     let directory = tempfile::tempdir().unwrap();
-    let child = Command::new(&server.path)
-        .args(arguments)
-        .envs(environment.iter().copied())
-        .current_dir(directory.path())
-        .stdin(Stdio::null())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .kill_on_drop(true)
-        .spawn()
-        .unwrap();
-    let output = tokio::time::timeout(EXIT_TIMEOUT, child.wait_with_output())
-        .await
-        .unwrap_or_else(|_| panic!("{arguments:?} {environment:?} was not refused"))
-        .unwrap();
-    let said = String::from_utf8_lossy(&output.stderr).into_owned()
-        + &String::from_utf8_lossy(&output.stdout);
-    assert!(!output.status.success(), "{arguments:?} {environment:?}: {said}");
+    let mut command = Process::command(&server.path);
+    command.args(arguments).envs(environment.iter().copied()).current_dir(directory.path());
+    let mut process = Process::start(&mut command, &directory.path().join("log"));
+    let status = process.exits_within(EXIT_TIMEOUT).await;
+    let said = process.log();
+    assert!(!status.success(), "{arguments:?} {environment:?}: {said}");
     said
 }
 

@@ -3,10 +3,11 @@
 use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::os::unix::net::UnixDatagram;
-use std::process::{Child, ExitStatus};
+use std::process::ExitStatus;
+use std::time::Duration;
 
-use quorate_tests::{Client, Port, Suite, eventually, pb};
-use rustix::process::{Pid, Signal, kill_process};
+use quorate_tests::{Client, Port, Process, Suite, pb};
+use rustix::process::Signal;
 
 use crate::system::{System, missing};
 
@@ -81,9 +82,9 @@ async fn leaves_nothing() {
 
 /// The unit file's command, run as systemd would run it but without sandboxing.
 struct Service {
-    process: Child,
+    process: Process,
     /// Receives the member's `sd_notify` messages.
-    manager: UnixDatagram,
+    _manager: UnixDatagram,
 }
 
 impl Service {
@@ -99,30 +100,20 @@ impl Service {
         manager.set_nonblocking(true).unwrap();
         rustix::fs::chmod(&address, rustix::fs::Mode::from_raw_mode(0o666)).unwrap();
         let mut command = system.command(setting("User="), setting("ExecStart="));
-        let process = command.env("NOTIFY_SOCKET", "/run/notify.sock").spawn().unwrap();
-        let mut service = Self { process, manager };
-        eventually("the member is ready", async || {
-            let ended = service.process.try_wait().unwrap();
-            assert!(ended.is_none(), "ended instead of serving: {ended:?}");
+        command.env("NOTIFY_SOCKET", "/run/notify.sock");
+        let mut process = Process::start(&mut command, &system.path("run/service.log"));
+        let is_ready = async || {
             let mut text = [0; 4096];
-            let length = service.manager.recv(&mut text).ok()?;
+            let length = manager.recv(&mut text).ok()?;
             String::from_utf8_lossy(&text[..length]).contains("READY=1").then_some(())
-        })
-        .await;
-        service
+        };
+        process.wait_until("the member is ready", is_ready).await;
+        Self { process, _manager: manager }
     }
 
     /// Sends SIGTERM and returns the exit status.
     async fn stop(&mut self) -> ExitStatus {
-        kill_process(Pid::from_child(&self.process), Signal::TERM).unwrap();
-        eventually("the member exits", async || self.process.try_wait().unwrap()).await
-    }
-}
-
-impl Drop for Service {
-    fn drop(&mut self) {
-        // Fails if the process has already exited.
-        let _ = self.process.kill();
-        let _ = self.process.wait();
+        self.process.signal(Signal::TERM);
+        self.process.exits_within(Duration::from_secs(30)).await
     }
 }

@@ -1,20 +1,17 @@
 //! quoratectl as a process, and the targets that it fills.
 
-use std::fs;
 use std::path::Path;
-use std::process::Stdio;
 use std::time::Duration;
 
-use quorate_tests::{Cluster, ClusterConfig, Kind, Server, etcdctl, eventually_within};
+use quorate_tests::{Cluster, ClusterConfig, Kind, Process, Server, etcdctl};
 use tempfile::NamedTempFile;
-use tokio::process::{Child, Command};
 
 const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A run of a tool; killed with SIGKILL when dropped.
 pub struct Run {
-    child: Child,
-    output: NamedTempFile,
+    process: Process,
+    _output: NamedTempFile,
 }
 
 impl Run {
@@ -33,30 +30,22 @@ impl Run {
 
     fn of(program: &Path, cluster: &Cluster, line: &str) -> Self {
         let output = NamedTempFile::new().unwrap();
-        let file = || output.as_file().try_clone().unwrap();
-        let mut command = Command::new(program);
+        let mut command = Process::command(program);
         command.args(line.split_whitespace()).current_dir(cluster.directory());
         command.env_clear().env("ETCDCTL_ENDPOINTS", urls(cluster));
         command.env("ETCDCTL_COMMAND_TIMEOUT", "30s");
-        command.stdin(Stdio::null()).stdout(file()).stderr(file()).kill_on_drop(true);
-        Self { child: command.spawn().unwrap(), output }
+        Self { process: Process::start(&mut command, output.path()), _output: output }
     }
 
     /// Waits until the tool has printed this text.
     pub async fn says(&mut self, text: &str) {
-        eventually_within(WAIT_TIMEOUT, text, async || {
-            let has_ended = self.child.try_wait().unwrap().is_some();
-            let has_said = self.said().contains(text);
-            assert!(has_said || !has_ended, "the tool exited without printing {text:?}");
-            has_said.then_some(())
-        })
-        .await;
+        self.process.wait_for_log(WAIT_TIMEOUT, text).await;
     }
 
     /// Waits for the tool to succeed and returns its output.
     pub async fn succeeds(mut self) -> String {
         assert!(self.ends().await, "the tool failed");
-        self.said()
+        self.process.log()
     }
 
     /// Waits for the tool to fail with this text.
@@ -66,19 +55,7 @@ impl Run {
     }
 
     async fn ends(&mut self) -> bool {
-        tokio::time::timeout(WAIT_TIMEOUT, self.child.wait()).await.unwrap().unwrap().success()
-    }
-
-    fn said(&self) -> String {
-        fs::read_to_string(self.output.path()).unwrap()
-    }
-}
-
-impl Drop for Run {
-    fn drop(&mut self) {
-        if std::thread::panicking() {
-            eprintln!("---- the tool said\n{}----", self.said());
-        }
+        self.process.exits_within(WAIT_TIMEOUT).await.success()
     }
 }
 

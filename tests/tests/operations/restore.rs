@@ -1,13 +1,11 @@
 //! `quorate snapshot`: restoring data directories from backups, and snapshot status.
 
 use std::path::Path;
-use std::process::Stdio;
 use std::time::Duration;
 
 use quorate_tests::{
-    Cluster, ClusterConfig, Kind, Server, etcdctl, eventually, eventually_within, pb,
+    Cluster, ClusterConfig, Kind, Process, Server, etcdctl, eventually, eventually_within, pb,
 };
-use tokio::process::Command;
 
 use super::contents::{Contents, fill, names};
 use super::snapshot::{
@@ -234,15 +232,10 @@ async fn joins(cluster: &mut Cluster) {
 
 /// Stops the program as soon as it has begun to write.
 async fn kill_while_it_writes(ours: &Server, words: &[String], data_dir: &Path) {
-    let mut child = Command::new(&ours.path)
-        .args(words)
-        .stdout(Stdio::null())
-        .stderr(Stdio::null())
-        .kill_on_drop(true)
-        .spawn()
-        .unwrap();
+    let log = data_dir.with_file_name("restore.log");
+    let mut restore = Process::start(Process::command(&ours.path).args(words), &log);
     writes_in(data_dir).await;
-    child.kill().await.unwrap();
+    restore.kill();
 }
 
 /// Waits until the restore has written part of the new database.

@@ -1,18 +1,15 @@
 //! One proxy process with its port and its log; killed when dropped.
 
 use std::collections::BTreeSet;
-use std::fs::File;
-use std::process::Stdio;
 
-use quorate_tests::{Client, Cluster, Port, Server, eventually};
+use quorate_tests::{Client, Cluster, Port, Process, Server, eventually};
 use tempfile::TempDir;
 use tokio::net::TcpStream;
-use tokio::process::{Child, Command};
 
 pub struct Proxy {
+    process: Process,
     pub port: Port,
-    directory: TempDir,
-    child: Child,
+    _directory: TempDir,
 }
 
 impl Proxy {
@@ -20,40 +17,24 @@ impl Proxy {
     pub async fn start(server: &Server, words: &[&str]) -> Self {
         let port = Port::claim();
         let directory = tempfile::Builder::new().prefix("quorate-test-").tempdir().unwrap();
-        let log = File::create(directory.path().join("log")).unwrap();
-        let child = Command::new(&server.path)
-            .args(words)
-            .arg(format!("--listen-addr={}", port.address()))
-            .current_dir(directory.path())
-            .stdin(Stdio::null())
-            .stdout(log.try_clone().unwrap())
-            .stderr(log)
-            .kill_on_drop(true)
-            .spawn()
-            .unwrap();
-        let mut proxy = Self { port, directory, child };
-        eventually("the proxy listens", async || {
-            let ended = proxy.child.try_wait().unwrap();
-            assert!(ended.is_none(), "the proxy exited with {ended:?}:\n{}", proxy.log());
-            TcpStream::connect(proxy.port.address()).await.ok()
-        })
-        .await;
-        proxy
+        let mut command = Process::command(&server.path);
+        command.args(words).arg(format!("--listen-addr={}", port.address()));
+        command.current_dir(directory.path());
+        let mut process = Process::start(&mut command, &directory.path().join("log"));
+        let connect = async || TcpStream::connect(port.address()).await.ok();
+        process.wait_until("the proxy listens", connect).await;
+        Self { process, port, _directory: directory }
     }
 
     pub fn client(&self) -> Client {
         Client::new(&self.port.url())
     }
 
-    pub fn log(&self) -> String {
-        std::fs::read_to_string(self.directory.path().join("log")).unwrap()
-    }
-
     /// Waits until log lines with this text name exactly this many addresses; more fail the test. Concurrent
     /// connections may each log the same unreachable member.
     pub async fn has_logged(&self, text: &str, addresses: usize) {
         eventually(&format!("{text} of {addresses} addresses"), async || {
-            let log = self.log();
+            let log = self.process.log();
             let lines = log.lines().filter(|line| line.contains(text));
             let named: BTreeSet<String> = lines.filter_map(address).collect();
             assert!(named.len() <= addresses, "{text} of {named:?}:\n{log}");

@@ -4,21 +4,16 @@ use std::fs;
 use std::process::{Command, Output, Stdio};
 use std::time::Duration;
 
-use quorate_tests::{Client, Cluster, Member, Server, eventually_within, pb};
+use quorate_tests::{Client, Cluster, Member, Process, Server, eventually_within, pb};
 
 /// Long enough for an election and a snapshot on a busy machine.
 pub const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The command for a member's data directory, without a terminal to prompt on.
 pub fn command(server: &Server, member: &Member, flags: &[&str]) -> Command {
-    let mut command = Command::new(&server.path);
-    for (name, _) in std::env::vars_os() {
-        if name.to_string_lossy().starts_with("ETCD_") {
-            command.env_remove(name);
-        }
-    }
+    let mut command = Process::command(&server.path);
     command.arg("recover").arg(format!("--data-dir={}", member.data_dir().display())).args(flags);
-    command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    command.stdout(Stdio::piped()).stderr(Stdio::piped());
     command
 }
 
