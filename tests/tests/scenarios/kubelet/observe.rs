@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use quorate_tests::{Client, Page, WebRequest, fetch, pb};
+use quorate_tests::{Client, Page, WebRequest, eventually_every, fetch, pb};
 
 use super::Pod;
 
@@ -13,15 +13,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Polls until `condition` returns a value.
-pub async fn until<T>(what: &str, mut condition: impl AsyncFnMut() -> Option<T>) -> T {
-    let began = Instant::now();
-    loop {
-        if let Some(value) = condition().await {
-            return value;
-        }
-        assert!(began.elapsed() < DEADLINE, "timed out after {DEADLINE:?} waiting for: {what}");
-        tokio::time::sleep(POLL_INTERVAL).await;
-    }
+pub async fn until<T>(what: &str, condition: impl AsyncFnMut() -> Option<T>) -> T {
+    eventually_every(POLL_INTERVAL, DEADLINE, what, condition).await
 }
 
 /// Asserts that `condition` holds at every poll for this many seconds.
