@@ -2,12 +2,11 @@
 
 use std::fs;
 use std::path::PathBuf;
-use std::time::Instant;
 
 use quorate_tests::{Server, Tmpfs};
 use serde_json::Value;
 
-use crate::fixture::{Fixture, Process, WAIT_TIMEOUT};
+use crate::fixture::Fixture;
 
 fn object(fixture: &Fixture, backup: &Value, extension: &str) -> PathBuf {
     let end = format!("{}.{extension}", backup["id"].as_str().unwrap());
@@ -60,16 +59,6 @@ pub async fn retention(server: Server) {
     fixture.run("backup verify --from STORE");
 }
 
-/// Kills a command as soon as it starts to write. Polls without sleeping, because the write takes milliseconds.
-fn kill_when(fixture: &Fixture, line: &str, has_begun: impl Fn() -> bool) {
-    let mut process = Process::start(&mut fixture.command(0, line), fixture.path("killed.log"));
-    let start = Instant::now();
-    while !has_begun() && process.child.try_wait().unwrap().is_none() {
-        assert!(start.elapsed() < WAIT_TIMEOUT, "{line} hangs");
-        std::thread::yield_now();
-    }
-}
-
 pub async fn killed(server: Server) {
     let fixture = Fixture::start(&server).await;
     fixture.back_up("full");
@@ -77,16 +66,15 @@ pub async fn killed(server: Server) {
     fixture.put("a 1");
     for flag in ["--incremental", "--keep 1"] {
         let before = fixture.files();
-        kill_when(&fixture, &format!("backup create --to STORE {flag}"), || {
-            fixture.files() != before
-        });
+        fixture
+            .kill_when(&format!("backup create --to STORE {flag}"), || fixture.files() != before);
         fixture.run("backup verify --from STORE");
     }
     fixture.back_up("incremental");
     fixture.assert_restorable().await;
 
     let restore = "backup restore --from STORE --data-dir d";
-    kill_when(&fixture, restore, || fixture.path("d/unfinished").exists());
+    fixture.kill_when(restore, || fixture.path("d/unfinished").exists());
     if !fixture.path("d/member").exists() {
         assert_eq!(fixture.json(restore)["revision"], fixture.state().0);
     }

@@ -1,16 +1,16 @@
 //! Test fixture: a cluster, a backup store, and helpers to run `quoratectl` against them.
 
-use std::fs::{self, File};
+use std::fs;
 use std::io::Write;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Output, Stdio};
-use std::time::Duration;
+use std::process::{Command, Output, Stdio};
+use std::time::{Duration, Instant};
 
-use quorate_tests::{Cluster, ClusterConfig, Server, eventually_within};
+use quorate_tests::{Cluster, ClusterConfig, Process, Server, eventually_within};
 use serde_json::Value;
 
 /// The timeout of every wait, generous enough for a busy machine.
-pub const WAIT_TIMEOUT: Duration = Duration::from_secs(90);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(90);
 
 pub struct Fixture {
     pub cluster: Cluster,
@@ -20,11 +20,8 @@ pub struct Fixture {
     pub variables: Vec<(&'static str, String)>,
 }
 
-/// A process that gets SIGKILL when it is dropped.
-pub struct Process {
-    pub child: Child,
-    log: PathBuf,
-}
+/// A `backup run` process; killed with SIGKILL when dropped.
+pub struct Runner(Process);
 
 impl Fixture {
     pub async fn start(server: &Server) -> Self {
@@ -135,21 +132,27 @@ impl Fixture {
         assert_eq!(self.restore("").await.0.state(), self.state());
     }
 
-    pub fn runner(&self, member: usize, spool: &str, flags: &str) -> Process {
+    pub fn runner(&self, member: usize, spool: &str, flags: &str) -> Runner {
         let line =
             format!("backup run --to STORE --incremental-every 200ms --spool-dir {spool} {flags}");
-        Process::start(&mut self.command(member, &line), self.path(&format!("{spool}.log")))
+        let log = self.path(&format!("{spool}.log"));
+        Runner(Process::start_without_stdout(&mut self.command(member, &line), &log))
+    }
+
+    /// Kills a command as soon as it starts to write. Polls without sleeping, because the write takes milliseconds.
+    pub fn kill_when(&self, line: &str, mut has_begun: impl FnMut() -> bool) {
+        let mut process = Process::start(&mut self.command(0, line), &self.path("killed.log"));
+        let start = Instant::now();
+        while !has_begun() && process.exited().is_none() {
+            assert!(start.elapsed() < WAIT_TIMEOUT, "{line} hangs");
+            std::thread::yield_now();
+        }
     }
 }
 
-impl Process {
-    pub fn start(command: &mut Command, log: PathBuf) -> Self {
-        command.stdout(Stdio::null()).stderr(File::create(&log).unwrap());
-        Self { child: command.spawn().unwrap(), log }
-    }
-
+impl Runner {
     pub fn log(&self) -> String {
-        fs::read_to_string(&self.log).unwrap()
+        self.0.log()
     }
 
     /// Waits for a log line that contains all of `texts`.
@@ -164,23 +167,13 @@ impl Process {
     }
 }
 
-impl Drop for Process {
-    fn drop(&mut self) {
-        let _ = self.child.kill().and_then(|()| self.child.wait());
-        if std::thread::panicking() {
-            eprintln!("{}", fs::read_to_string(&self.log).unwrap_or_default());
-        }
-    }
-}
-
 pub async fn until(what: &str, mut holds: impl FnMut() -> bool) {
     eventually_within(WAIT_TIMEOUT, what, async || holds().then_some(())).await;
 }
 
 /// A command that is killed when the test exits, and inherits no credentials, endpoints or proxies.
 pub fn bound_to_test(program: &Path) -> Command {
-    let mut command = Command::new("setpriv");
-    command.env_clear().env("PATH", std::env::var_os("PATH").unwrap()).stdin(Stdio::null());
-    command.args(["--pdeathsig", "KILL", "--"]).arg(program);
+    let mut command = Process::command(program);
+    command.env_clear().env("PATH", std::env::var_os("PATH").unwrap());
     command
 }

@@ -1,7 +1,6 @@
 //! Random writes, compactions, backups, kills and retention. Restores of random points must equal a model.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Instant;
 
 use quorate_tests::{Cluster, ClusterConfig, Server, WebRequest, fetch, pb};
 use rand::rngs::StdRng;
@@ -9,7 +8,7 @@ use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 use serde_json::Value;
 
-use crate::fixture::{Fixture, Process, WAIT_TIMEOUT};
+use crate::fixture::Fixture;
 
 const STEPS: usize = 250;
 const KEYS: u32 = 12;
@@ -161,15 +160,12 @@ impl Run {
         let (fixture, line) = (&self.fixture, format!("backup create --to STORE {flags}"));
         if is_killed {
             let mut files = fixture.files();
-            let mut process =
-                Process::start(&mut fixture.command(0, &line), fixture.path("killed.log"));
-            let (start, mut changes_left) = (Instant::now(), self.random.random_range(1..5));
-            while changes_left > 0 && process.child.try_wait().unwrap().is_none() {
-                assert!(start.elapsed() < WAIT_TIMEOUT, "{line} hangs");
+            let mut changes_left = self.random.random_range(1..5);
+            fixture.kill_when(&line, || {
                 let before = std::mem::replace(&mut files, fixture.files());
                 changes_left -= u32::from(before != files);
-                std::thread::yield_now();
-            }
+                changes_left == 0
+            });
         } else {
             fixture.run(&line);
         }

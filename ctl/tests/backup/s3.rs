@@ -3,9 +3,9 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use quorate_tests::{Port, Server};
+use quorate_tests::{Port, Process, Server};
 
-use crate::fixture::{Fixture, Process, bound_to_test, until};
+use crate::fixture::{Fixture, bound_to_test, until};
 
 const KEY: &str = "test-key";
 const SECRET: &str = "test-secret";
@@ -26,7 +26,7 @@ async fn serve(fixture: &Fixture, port: &Port) -> Process {
     command.envs([("MINIO_ROOT_USER", KEY), ("MINIO_ROOT_PASSWORD", SECRET)]);
     command.envs([("MINIO_BROWSER", "off"), ("MINIO_UPDATE", "off"), ("MINIO_CI_CD", "on")]);
     command.args(["server", "--quiet", "--certs-dir=certs", "--address", &port.address()]);
-    let server = Process::start(command.arg(fixture.path("minio")), fixture.path("minio.log"));
+    let server = Process::start(command.arg(fixture.path("minio")), &fixture.path("minio.log"));
     let lists =
         || fixture.command(0, "backup list --from STORE").output().unwrap().status.success();
     until("the bucket is reachable", lists).await;

@@ -4,9 +4,9 @@ use std::fs;
 
 use quorate_tests::{Cluster, ClusterConfig, Server};
 
-use crate::fixture::{Fixture, Process, until};
+use crate::fixture::{Fixture, Runner, until};
 
-async fn stored_by_any(runners: &[Process], revision: i64) {
+async fn stored_by_any(runners: &[Runner], revision: i64) {
     let text = format!("(revision {revision},");
     let fits = |line: &str| line.starts_with("stored") && line.contains(&text);
     until(&text, || runners.iter().any(|runner| runner.log().lines().any(fits))).await;
