@@ -1,24 +1,17 @@
 //! Test fixture: an etcd server, and helpers to run quoratectl and etcdctl against it.
 
 use std::ffi::OsString;
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Output, Stdio};
-use std::time::{Duration, Instant};
+use std::process::{Command, Output, Stdio};
 
+use quorate_tests::{Port, Process, eventually_blocking};
 use tempfile::TempDir;
 
 use crate::running::Running;
 
 /// The path of the `quoratectl` binary.
 pub const QUORATECTL: &str = env!("CARGO_BIN_EXE_quoratectl");
-
-/// Start attempts: another process may take a port before the server binds it.
-const STARTS_MAX: usize = 5;
-
-const READY_MAX: Duration = Duration::from_secs(30);
-
-const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// A command line that takes longer is considered hung.
 const LINE_SECONDS_MAX: &str = "20";
@@ -37,7 +30,8 @@ masked() {
 
 /// A running server.
 pub struct Fixture {
-    server: Child,
+    _server: Process,
+    _ports: [Port; 2],
     directory: TempDir,
     /// The server's client address.
     pub endpoint: String,
@@ -54,19 +48,17 @@ impl Fixture {
     pub fn start_as(scheme: &str, flags: impl Fn(&Path) -> Vec<String>) -> Self {
         let (etcd, etcdctl) =
             etcd().zip(etcdctl()).expect("the test is skipped without etcd and etcdctl");
-        for _ in 0..STARTS_MAX {
-            let directory = tempfile::tempdir().unwrap();
-            let (client, peer) = free_addresses();
-            let url = format!("{scheme}://{client}");
-            let mut command = serve(&etcd, directory.path(), &url, &peer);
-            let mut server = command.args(flags(directory.path())).spawn().unwrap();
-            if is_ready(&mut server, &client) {
-                return Self { server, directory, endpoint: client, etcdctl };
-            }
-            let _ = server.kill();
-            let _ = server.wait();
-        }
-        panic!("{} does not start", etcd.display());
+        let directory = tempfile::tempdir().unwrap();
+        let ports = [Port::claim(), Port::claim()];
+        let [endpoint, peer] = ports.each_ref().map(Port::address);
+        let mut command = serve(&etcd, directory.path(), &format!("{scheme}://{endpoint}"), &peer);
+        command.args(flags(directory.path()));
+        let mut server = Process::start(&mut command, &directory.path().join("etcd.log"));
+        eventually_blocking("etcd accepts clients", || {
+            server.assert_running();
+            TcpStream::connect(&endpoint).is_ok()
+        });
+        Self { _server: server, _ports: ports, directory, endpoint, etcdctl }
     }
 
     /// The working directory of command lines.
@@ -117,13 +109,6 @@ impl Fixture {
     }
 }
 
-impl Drop for Fixture {
-    fn drop(&mut self) {
-        let _ = self.server.kill();
-        let _ = self.server.wait();
-    }
-}
-
 /// The reason to skip tests that need a server, if any.
 pub fn missing() -> Option<String> {
     etcd().zip(etcdctl()).is_none().then(|| "etcd and etcdctl are not installed".to_owned())
@@ -151,37 +136,15 @@ pub fn find(name: &str) -> Option<PathBuf> {
     std::env::split_paths(&path).map(|place| place.join(name)).find(|path| path.is_file())
 }
 
-fn free_addresses() -> (String, String) {
-    // Bind both at once so that the ports differ.
-    let listeners = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
-    let [client, peer] = listeners.map(|listener| listener.local_addr().unwrap().to_string());
-    (client, peer)
-}
-
 fn serve(etcd: &Path, directory: &Path, client: &str, peer: &str) -> Command {
-    // Kill the server if the test process is killed.
-    let mut command = Command::new("setpriv");
-    command.args(["--pdeathsig", "KILL", "--"]).arg(etcd).args(["--name", "m1", "--data-dir"]);
-    command.arg(directory.join("data"));
+    let mut command = Process::command(etcd);
+    command.args(["--name", "m1", "--data-dir"]).arg(directory.join("data"));
     command.arg(format!("--listen-client-urls={client}"));
     command.arg(format!("--advertise-client-urls={client}"));
     command.arg(format!("--listen-peer-urls=http://{peer}"));
     command.arg(format!("--initial-advertise-peer-urls=http://{peer}"));
     command.arg(format!("--initial-cluster=m1=http://{peer}")).arg("--unsafe-no-fsync");
-    command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
     command
-}
-
-/// Waits until the server accepts clients, which it does once it has a leader.
-fn is_ready(server: &mut Child, client: &str) -> bool {
-    let until = Instant::now() + READY_MAX;
-    while Instant::now() < until && server.try_wait().unwrap().is_none() {
-        if TcpStream::connect(client).is_ok() {
-            return true;
-        }
-        std::thread::sleep(POLL_INTERVAL);
-    }
-    false
 }
 
 /// The error line on stderr, without the logs and help that etcd's tools print around it.
