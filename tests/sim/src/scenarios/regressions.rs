@@ -31,7 +31,29 @@ pub const ALL: &[Scenario] = &[
     ("evicted_joining_member_tries_again", evicted_joining_member_tries_again),
     ("learner_without_data_blocks_no_recovery", learner_without_data_blocks_no_recovery),
     ("follower_catches_up_over_a_slow_link", follower_catches_up_over_a_slow_link),
+    ("member_that_the_witness_lacks_keeps_its_data", member_that_the_witness_lacks_keeps_its_data),
 ];
+
+/// The only copy is on a member that has joined while the witness was down, and is now switched off.
+fn member_that_the_witness_lacks_keeps_its_data() -> Script {
+    let mut script = Script::running(Setup {
+        platform: Platform::Hosts,
+        has_witness: true,
+        recovers_automatically: true,
+        ..Setup::of_size(2)
+    });
+    script.begin(Fault::WitnessDown);
+    script.begin(Fault::ScaleOut(1));
+    script.expect_voters(30, 3);
+    script.wait(5);
+    script.begin(Fault::WipeDisk(vec![0, 1]));
+    script.end_faults();
+    script.begin(Fault::PowerCut(vec![2]));
+    script.expect_no_writes(60);
+    script.end_faults();
+    script.expect_healthy(120);
+    script
+}
 
 /// The missed entries go into one append, which takes longer to transmit than a follower may take to sync it.
 fn follower_catches_up_over_a_slow_link() -> Script {

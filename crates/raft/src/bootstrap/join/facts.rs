@@ -9,7 +9,7 @@ use storage::{
 
 use super::decide::{BootInputs, ClusterRecord, JoinInputs};
 use super::directory::{DirectoryState, state_of};
-use super::probe::{PROBE_TIMEOUT, SeedResponse, probe};
+use super::probe::{PROBE_TIMEOUT, SeedResponse, probe_all};
 use super::{BootSettings, JoinProcedure, RestartCause};
 use crate::bootstrap::config::Config;
 use crate::bootstrap::new_cluster::BootstrapPolicy;
@@ -107,6 +107,7 @@ impl JoinProcedure<'_> {
             facts.boot = Some(boot);
         }
         let mut seeds = blocking(|| (self.settings.seeds)());
+        let configured: Vec<_> = seeds.iter().filter_map(|url| PeerAddress::parse(url)).collect();
         seeds.extend(
             successor_cluster.into_iter().flat_map(|successor_cluster| successor_cluster.peer_urls),
         );
@@ -121,7 +122,11 @@ impl JoinProcedure<'_> {
             let former = former_peers(directory, facts.state);
             facts.has_seeds |= !former.is_empty();
             let (all, urls) = ([&seeds[..], &former].concat(), &config.advertise_peer_urls);
-            facts.answers = probe(&self.dialer, &all, urls, own.as_ref(), limit).await;
+            let (answers, silent) = probe_all(&self.dialer, &all, urls, own.as_ref(), limit).await;
+            if let Some(boot) = &mut facts.boot {
+                boot.silent_seed = silent.into_iter().find(|it| configured.contains(it));
+            }
+            facts.answers = answers;
             facts.drop_reused_addresses(&seeds);
         }
         if let Some((settings, boot)) = self.settings.boot.as_ref().zip(facts.boot.as_mut()) {

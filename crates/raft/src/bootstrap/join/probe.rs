@@ -81,6 +81,17 @@ pub(super) async fn probe(
     initial_member: Option<&InitialMemberIdentity>,
     limit: Duration,
 ) -> Vec<SeedResponse> {
+    probe_all(dialer, seeds, own, initial_member, limit).await.0
+}
+
+/// As [`probe`], and also returns the addresses that did not respond.
+pub(super) async fn probe_all(
+    dialer: &Dialer,
+    seeds: &[String],
+    own: &[String],
+    initial_member: Option<&InitialMemberIdentity>,
+    limit: Duration,
+) -> (Vec<SeedResponse>, Vec<PeerAddress>) {
     let mut addresses: Vec<PeerAddress> = Vec::new();
     for address in
         seeds.iter().filter(|url| !own.contains(url)).filter_map(|url| PeerAddress::parse(url))
@@ -92,10 +103,10 @@ pub(super) async fn probe(
     let asked = addresses.into_iter().map(|address| async move {
         let asking = tokio::time::timeout(limit, survey(dialer, &address, initial_member)).await;
         match asking.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())) {
-            Ok((found, presence)) => Some(SeedResponse { address, found, presence }),
+            Ok((found, presence)) => Ok(SeedResponse { address, found, presence }),
             Err(error) => {
                 tracing::debug!(%address, %error, "seed does not respond");
-                None
+                Err(address)
             }
         }
     });
@@ -103,7 +114,9 @@ pub(super) async fn probe(
     let is_other = |it: &SeedResponse| {
         it.running().is_some() || it.agent().is_none_or(|it| it.peer_urls != own)
     };
-    join_all(asked).await.into_iter().flatten().filter(is_other).collect()
+    let outcomes = join_all(asked).await;
+    let silent = outcomes.iter().filter_map(|it| it.as_ref().err()).cloned().collect();
+    (outcomes.into_iter().flatten().filter(is_other).collect(), silent)
 }
 
 /// Sends the join request to one member, which forwards it to the leader.

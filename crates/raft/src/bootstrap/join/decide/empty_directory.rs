@@ -83,6 +83,12 @@ fn formed(now: &JoinInputs<'_>, boot: &BootInputs, marker: &Marker) -> JoinActio
             "{used}; {absent} does not answer and may have the data; start it, or restore a backup"
         ));
     }
+    if let Some(seed) = boot.unlisted_seed().filter(|_| !is_forced) {
+        return JoinAction::Wait(format!(
+            "{used}; the seed {seed} does not answer and may have the data; start it, remove it from the seeds, \
+             or set --cluster-size"
+        ));
+    }
     let empty = now.answers.iter().filter(|it| it.is_empty()).filter_map(SeedResponse::agent);
     match empty.map(|it| &it.name).min().filter(|first| **first <= boot.agent.name) {
         Some(first) => {

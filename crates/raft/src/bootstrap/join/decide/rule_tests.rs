@@ -365,6 +365,19 @@ fn rule_16_auto_and_force_recreate_on_the_first_member_when_all_are_empty() {
 }
 
 #[test]
+fn rule_16_auto_waits_for_a_silent_seed_unless_the_size_is_known() {
+    let auto = |size| {
+        decided(New, &[empty("b"), empty("c")], |it| {
+            (it.recovers, it.memory) = (true, ClusterRecord::Formed(marker()));
+            it.silent_seed = crate::model::url::PeerAddress::parse("http://d:1");
+            it.platform.desired_size = size;
+        })
+    };
+    waits(&auto(None), "the seed http://d:1 does not answer");
+    assert_eq!(auto(Some(3)), JoinAction::Recreate);
+}
+
+#[test]
 fn rule_16_force_waits_for_all_members_of_the_marker() {
     for (fault, superseded) in
         [(None, vec![]), (Some(String::new()), vec![]), (None, vec![HexId(CLUSTER)])]

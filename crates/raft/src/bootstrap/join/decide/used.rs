@@ -115,6 +115,7 @@ fn is_last_copy(now: &JoinInputs<'_>, successor_cluster: u64) -> bool {
         && marker.cluster.0 == successor_cluster
         && !now.answers.iter().any(SeedResponse::has_data)
         && absentee(&marker.members, &present, &boot.platform).is_none()
+        && boot.unlisted_seed().is_none()
 }
 
 /// Decides for a member whose cluster has been superseded.
