@@ -103,7 +103,7 @@ fn lagging_leader_expires_no_new_lease_with_an_old_id() -> Script {
     script
 }
 
-/// Each leader dies as soon as its first entry has reached a follower.
+/// The second leader dies as soon as its first entry has reached a follower.
 fn lease_keeps_its_deadline_across_brief_terms() -> Script {
     let mut script = Script::running(Setup { lease_checkpoint_interval_s: 4, ..Setup::of_size(5) });
     let leader = script.leader();
@@ -111,8 +111,12 @@ fn lease_keeps_its_deadline_across_brief_terms() -> Script {
     script.wait(30);
     script.begin(Fault::Kill(vec![leader]));
     script.expect_new_leader(5, leader);
-    script.run_for(Duration::from_millis(40));
-    let successor = script.leader();
+    let (successor, term) = (script.leader(), script.terms().into_iter().max().flatten());
+    script.expect(1, "a follower has an entry of the new term", |it| {
+        let has_entry = |member: &Member| member.node.log().state().1.map(|it| it.term) == term;
+        let mut followers = it.cluster.members().into_iter().filter(|id| *id != successor);
+        followers.any(|id| it.cluster.servers[id].with_member(has_entry) == Some(true))
+    });
     script.begin(Fault::Kill(vec![successor]));
     script.expect_writes();
     let (leader, request) = (script.leader(), LeaseTimeToLiveRequest { id: LEASE, keys: false });
