@@ -29,9 +29,6 @@ const AFTERMATH: Duration = Duration::from_secs(10);
 /// How long writes may fail while all members run and only harmless faults are in effect.
 const STALL_MAX: Duration = Duration::from_secs(25);
 
-/// The longest fsync that counts as harmless.
-const HARMLESS_SYNC_MAX: Duration = Duration::from_millis(700);
-
 /// How long the cluster may take to heal once no fault is in effect.
 const HEALING_MAX: Duration = Duration::from_secs(400);
 
@@ -274,7 +271,7 @@ impl Simulation {
     fn check_progress(&mut self) {
         // A rollback acts only when it ends, and a removal only when it begins.
         let is_idle = |it: &ActiveFault| {
-            is_harmless(&it.fault) && !matches!(it.fault, Fault::SlowDisk(..))
+            it.fault.is_harmless() && !matches!(it.fault, Fault::SlowDisk(..))
                 || matches!(it.fault, Fault::RollBackDisk(_) | Fault::RemoveMember { .. })
         };
         if self.damage.may_need_operator || !self.active.iter().all(is_idle) {
@@ -337,7 +334,7 @@ impl Simulation {
         let is_able = self.damage.is_whole()
             && !self.damage.may_need_operator
             && self.cluster.servers.iter().all(runs)
-            && self.active.iter().all(|it| is_harmless(&it.fault));
+            && self.active.iter().all(|it| it.fault.is_harmless());
         let mut record = self.clients.record();
         if !is_able || self.clients.is_read_only() {
             self.excused_at = clock::now();
@@ -375,18 +372,6 @@ impl Simulation {
 /// The faults that give a member a disk which looks valid and is not the current one.
 fn is_silent(fault: &Fault) -> bool {
     matches!(fault, Fault::RollBackDisk(_) | Fault::FlipBit(_) | Fault::CopyDisk(_))
-}
-
-/// The faults that must not keep a cluster from accepting writes. Some act only when they begin.
-fn is_harmless(fault: &Fault) -> bool {
-    use Fault::*;
-    match fault {
-        SlowDisk(_, by) => *by <= HARMLESS_SYNC_MAX,
-        ClockJump(..) | WitnessDown | OrchestratorDown | ResetConnections(_) | MoveLeader(_) => {
-            true
-        }
-        _ => false,
-    }
 }
 
 fn is_multiple(period_ms: u128) -> bool {

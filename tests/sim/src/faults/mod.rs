@@ -15,6 +15,9 @@ use crate::server::{Role, Server};
 
 const UNMOUNTED_VOLUME: &str = "unmounted";
 
+/// The longest fsync that counts as harmless.
+const HARMLESS_SYNC_MAX: Duration = Duration::from_millis(700);
+
 type Machines = Vec<MachineId>;
 
 #[derive(Clone, Debug)]
@@ -81,6 +84,17 @@ impl Fault {
             }
             Self::SwapAddresses(one, other) => vec![*one, *other],
             _ => Vec::new(),
+        }
+    }
+
+    /// Whether the cluster must accept writes while the fault lasts. Some of these act only when they begin.
+    pub fn is_harmless(&self) -> bool {
+        use Fault::*;
+        match self {
+            SlowDisk(_, by) => *by <= HARMLESS_SYNC_MAX,
+            ClockJump(..) | WitnessDown | OrchestratorDown | ResetConnections(_)
+            | MoveLeader(_) => true,
+            _ => false,
         }
     }
 

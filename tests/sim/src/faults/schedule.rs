@@ -20,6 +20,9 @@ const MACHINES_MAX: usize = 16;
 const BRIEF_PROBABILITY: f64 = 0.15;
 const BRIEF_MAX_S: f64 = 0.5;
 
+/// Some harmless faults last until all faults end, as a slow disk does, so that every later fault meets them.
+const LASTING_PROBABILITY: f64 = 0.3;
+
 /// The state of the cluster from which a fault takes its targets.
 pub struct Targets<'a> {
     cluster: &'a Cluster,
@@ -178,6 +181,9 @@ impl Schedule {
             members,
             may_destroy_quorum: self.may_destroy_quorum,
         })?;
+        if fault.is_harmless() && rand::random_bool(LASTING_PROBABILITY) {
+            return Some((fault, Duration::MAX));
+        }
         let is_brief = rand::random_bool(BRIEF_PROBABILITY);
         Some((
             fault,
