@@ -84,7 +84,8 @@ impl Boot {
     fn complete(&self, raft: &mut raft::Config) {
         let boot = &self.config.boot;
         let join = raft.join.as_mut().expect("boot mode always configures joining");
-        let (given, platform) = (join.seeds.clone(), self.platform.clone());
+        let given_seeds = join.seeds.clone();
+        let (given, platform) = (given_seeds.clone(), self.platform.clone());
         let (clients, initial_members) = (self.client_seeds.clone(), self.initial_members.clone());
         join.seeds = Arc::new(move || {
             let told = clients.iter().flat_map(ClientSeeds::peer_urls).collect();
@@ -96,6 +97,7 @@ impl Boot {
         });
         join.boot = Some(BootSettings {
             token: boot.token.clone(),
+            given_seeds,
             witness: self.platform.witness(),
             backups: boot
                 .restore_from

@@ -32,7 +32,29 @@ pub const ALL: &[Scenario] = &[
     ("learner_without_data_blocks_no_recovery", learner_without_data_blocks_no_recovery),
     ("follower_catches_up_over_a_slow_link", follower_catches_up_over_a_slow_link),
     ("member_that_the_witness_lacks_keeps_its_data", member_that_the_witness_lacks_keeps_its_data),
+    ("survivor_waits_for_a_member_that_it_missed", survivor_waits_for_a_member_that_it_missed),
 ];
+
+/// The survivor was down while the member joined that is now switched off with the newest copy.
+fn survivor_waits_for_a_member_that_it_missed() -> Script {
+    let mut script = Script::running(Setup {
+        platform: Platform::Hosts,
+        recovers_automatically: true,
+        ..Setup::of_size(3)
+    });
+    script.begin(Fault::Kill(vec![2]));
+    script.begin(Fault::ScaleOut(1));
+    script.expect(30, "m3 has joined", |it| {
+        it.cluster.servers[3].with_member(|it| it.node.status().applied_index > 0) == Some(true)
+    });
+    script.wait(5);
+    script.begin(Fault::WipeDisk(vec![0, 1]));
+    script.end_faults();
+    script.begin(Fault::PowerCut(vec![3]));
+    script.expect_no_writes(60);
+    script.expect_wait(1, "the seed");
+    script
+}
 
 /// The only copy is on a member that has joined while the witness was down, and is now switched off.
 fn member_that_the_witness_lacks_keeps_its_data() -> Script {

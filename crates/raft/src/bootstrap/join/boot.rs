@@ -5,13 +5,15 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use host::task::spawn_blocking;
+use host::task::{blocking, spawn_blocking};
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
 use crate::bootstrap::config::Config;
 use crate::bootstrap::start::initial_member_identity;
 use crate::model::marker::Marker;
+use crate::model::seeds::SeedSource;
+use crate::model::url::PeerAddress;
 use crate::model::witness::Witness;
 
 /// How long a recovery waits for the backup store to record a reservation.
@@ -22,6 +24,8 @@ const RESERVE_TIMEOUT: Duration = Duration::from_secs(30);
 pub struct BootSettings {
     /// The cluster's token, when one was given.
     pub token: Option<String>,
+    /// The seeds that the operator has given, without those that the member has learned or derived.
+    pub given_seeds: SeedSource,
     /// The witness, which records that the cluster exists.
     pub witness: Option<Arc<dyn Witness>>,
     /// The cluster's backup store.
@@ -31,6 +35,14 @@ pub struct BootSettings {
     /// Set when the initial members no longer match the configuration. Joining then stops between two rounds with
     /// [`crate::StartError::Outdated`].
     pub is_outdated: Arc<AtomicBool>,
+}
+
+impl BootSettings {
+    /// The first of the `silent` addresses that the operator has given as a seed.
+    pub(super) fn silent_seed(&self, silent: &[PeerAddress]) -> Option<PeerAddress> {
+        let given = blocking(|| (self.given_seeds)());
+        given.iter().filter_map(|url| PeerAddress::parse(url)).find(|seed| silent.contains(seed))
+    }
 }
 
 /// The backup store may be slow and peers must get responses meanwhile, so it is called on another thread.

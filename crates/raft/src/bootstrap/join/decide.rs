@@ -72,18 +72,8 @@ pub(super) struct BootInputs {
     pub(super) is_backup_only: bool,
     /// The clusters that are trying to reach a member at this address.
     pub(super) callers: Vec<u64>,
-    /// A configured seed that has not responded.
+    /// A seed that the operator has given and that has not responded.
     pub(super) silent_seed: Option<PeerAddress>,
-}
-
-impl BootInputs {
-    /// A seed that may be a member which the witness does not list: the leader records a join only afterwards, and
-    /// may fail first. `None` if the platform tells how many members there are, because seeds can be out of date.
-    fn unlisted_seed(&self) -> Option<&PeerAddress> {
-        let is_unsized =
-            self.platform.admitted_size().is_none() && self.platform.desired_names.is_none();
-        self.silent_seed.as_ref().filter(|_| is_unsized)
-    }
 }
 
 /// What the witness and the backups record about the cluster.

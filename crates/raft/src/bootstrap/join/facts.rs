@@ -107,7 +107,6 @@ impl JoinProcedure<'_> {
             facts.boot = Some(boot);
         }
         let mut seeds = blocking(|| (self.settings.seeds)());
-        let configured: Vec<_> = seeds.iter().filter_map(|url| PeerAddress::parse(url)).collect();
         seeds.extend(
             successor_cluster.into_iter().flat_map(|successor_cluster| successor_cluster.peer_urls),
         );
@@ -123,8 +122,8 @@ impl JoinProcedure<'_> {
             facts.has_seeds |= !former.is_empty();
             let (all, urls) = ([&seeds[..], &former].concat(), &config.advertise_peer_urls);
             let (answers, silent) = probe_all(&self.dialer, &all, urls, own.as_ref(), limit).await;
-            if let Some(boot) = &mut facts.boot {
-                boot.silent_seed = silent.into_iter().find(|it| configured.contains(it));
+            if let Some((settings, boot)) = self.settings.boot.as_ref().zip(facts.boot.as_mut()) {
+                boot.silent_seed = settings.silent_seed(&silent);
             }
             facts.answers = answers;
             facts.drop_reused_addresses(&seeds);

@@ -7,6 +7,7 @@ use super::probe::SeedResponse;
 use crate::model::controller_config::Platform;
 use crate::model::marker::ProcessIdentity;
 use crate::model::member_info::MemberInfo;
+use crate::model::url::PeerAddress;
 use crate::peer::DiskState;
 
 /// Returns a member that may still have data and is not among those `present`: a former member, unless the
@@ -44,6 +45,14 @@ pub(super) fn absentee(
     let named = platform.desired_names.iter().flatten().find(|name| !names.contains(name));
     let size = platform.admitted_size().filter(|size| names.len() < *size);
     named.cloned().or_else(|| size.map(|size| format!("one of {size} members")))
+}
+
+/// Describes a silent seed, which may be a member that nobody present knows of: a survivor may have missed its join,
+/// and the witness learns of a join only afterwards. Seeds can be out of date, so a known size takes precedence.
+pub(super) fn absent_seed(silent: Option<&PeerAddress>, platform: &Platform) -> Option<String> {
+    let is_unsized = platform.desired_size.is_none() && platform.desired_names.is_none();
+    let seed = silent.filter(|_| is_unsized)?;
+    Some(format!("the seed {seed} (remove it from the join seeds if it is no member)"))
 }
 
 /// Drops repetitions: a process may answer at several addresses, and a member may be listed by several sources.
@@ -84,6 +93,8 @@ pub(super) struct LeaderlessMember {
     pub(super) members: Vec<ProcessIdentity>,
     /// The members according to the witness, which may be ahead of this member or behind it.
     pub(super) witnessed: Vec<ProcessIdentity>,
+    /// A seed that the operator has given and that has not responded.
+    pub(super) silent_seed: Option<PeerAddress>,
 }
 
 /// What automatic recovery does on a member without a leader.
@@ -138,6 +149,7 @@ impl LeaderlessMember {
         let witnessed: Vec<ProcessIdentity> =
             self.witnessed.iter().filter(|it| !self.members.contains(it)).cloned().collect();
         let absent = [members, witnessed].iter().find_map(|all| absentee(all, &present, platform));
+        let absent = absent.or_else(|| absent_seed(self.silent_seed.as_ref(), platform));
         absent.map_or(LossVerdict::Recover, LossVerdict::Await)
     }
 }

@@ -9,7 +9,7 @@ use storage::{BootRecord, KnownCluster};
 use super::debounce::Debounce;
 use super::long_wait::{LongWait, STUCK_AFTER};
 use super::loss::{self, LeaderlessMember, LossVerdict};
-use super::probe::{PROBE_TIMEOUT, SeedResponse, probe};
+use super::probe::{PROBE_TIMEOUT, SeedResponse, probe, probe_all};
 use super::{BootSettings, PAUSE_MIN};
 use crate::bootstrap::config::Config;
 use crate::bootstrap::new_cluster::BootstrapPolicy;
@@ -267,7 +267,8 @@ impl BootMonitor {
         }
         let mut seeds = blocking(|| (self.seeds)());
         seeds.extend(members.iter().chain(&witnessed).flat_map(|member| member.peer_urls.clone()));
-        let mut answers = probe(&shared.local.dialer, &seeds, &[], None, PROBE_TIMEOUT).await;
+        let (mut answers, silent) =
+            probe_all(&shared.local.dialer, &seeds, &[], None, PROBE_TIMEOUT).await;
         let Presence { agent, token, holding: DiskState::Running(own) } = shared.presence() else {
             return None;
         };
@@ -285,6 +286,7 @@ impl BootMonitor {
             voters,
             members,
             witnessed,
+            silent_seed: self.boot.silent_seed(&silent),
         };
         Some(own.verdict(&answers, &self.controller_config.platform.borrow()))
     }

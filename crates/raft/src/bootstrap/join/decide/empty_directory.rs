@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use store::MemberId;
 
 use super::{BootInputs, ClusterRecord, JoinAction, JoinInputs};
-use crate::bootstrap::join::loss::absentee;
+use crate::bootstrap::join::loss::{absent_seed, absentee};
 use crate::bootstrap::join::probe::SeedResponse;
 use crate::bootstrap::new_cluster::BootstrapPolicy;
 use crate::model::marker::{Marker, ProcessIdentity};
@@ -78,15 +78,11 @@ fn formed(now: &JoinInputs<'_>, boot: &BootInputs, marker: &Marker) -> JoinActio
     let initial_members =
         if is_forced && boot.fault.is_none() { &boot.initial_members[..] } else { &[] };
     let absent = |awaited| absentee(awaited, &present, &boot.platform);
-    if let Some(absent) = absent(&marker.members).or_else(|| absent(initial_members)) {
+    let seed = || absent_seed(boot.silent_seed.as_ref().filter(|_| !is_forced), &boot.platform);
+    if let Some(absent) = absent(&marker.members).or_else(|| absent(initial_members)).or_else(seed)
+    {
         return JoinAction::Wait(format!(
             "{used}; {absent} does not answer and may have the data; start it, or restore a backup"
-        ));
-    }
-    if let Some(seed) = boot.unlisted_seed().filter(|_| !is_forced) {
-        return JoinAction::Wait(format!(
-            "{used}; the seed {seed} does not answer and may have the data; start it, remove it from the seeds, \
-             or set --cluster-size"
         ));
     }
     let empty = now.answers.iter().filter(|it| it.is_empty()).filter_map(SeedResponse::agent);

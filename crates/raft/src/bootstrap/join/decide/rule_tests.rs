@@ -370,10 +370,10 @@ fn rule_16_auto_waits_for_a_silent_seed_unless_the_size_is_known() {
         decided(New, &[empty("b"), empty("c")], |it| {
             (it.recovers, it.memory) = (true, ClusterRecord::Formed(marker()));
             it.silent_seed = crate::model::url::PeerAddress::parse("http://d:1");
-            it.platform.desired_size = size;
+            (it.platform.desired_size, it.platform.bootstrap_size) = (size, Some(3));
         })
     };
-    waits(&auto(None), "the seed http://d:1 does not answer");
+    waits(&auto(None), "the seed http://d:1");
     assert_eq!(auto(Some(3)), JoinAction::Recreate);
 }
 
@@ -473,6 +473,7 @@ fn quorum_loss_needs_every_response_and_the_longest_log_recovers() {
             voters,
             members: agents(),
             witnessed: Vec::new(),
+            silent_seed: None,
         };
         own.verdict(answers, platform) == LossVerdict::Recover
     };

@@ -6,7 +6,7 @@ use storage::KnownCluster;
 
 use super::{BootInputs, ClusterRecord, JoinAction, JoinInputs, no_quorum};
 use crate::bootstrap::join::directory::DirectoryState;
-use crate::bootstrap::join::loss::absentee;
+use crate::bootstrap::join::loss::{absent_seed, absentee};
 use crate::bootstrap::join::probe::SeedResponse;
 use crate::model::marker::ProcessIdentity;
 use crate::model::owner::tokens_differ;
@@ -115,7 +115,7 @@ fn is_last_copy(now: &JoinInputs<'_>, successor_cluster: u64) -> bool {
         && marker.cluster.0 == successor_cluster
         && !now.answers.iter().any(SeedResponse::has_data)
         && absentee(&marker.members, &present, &boot.platform).is_none()
-        && boot.unlisted_seed().is_none()
+        && absent_seed(boot.silent_seed.as_ref(), &boot.platform).is_none()
 }
 
 /// Decides for a member whose cluster has been superseded.
