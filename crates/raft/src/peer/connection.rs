@@ -11,6 +11,7 @@ use bytes::{Bytes, BytesMut};
 use parking_lot::Mutex;
 use tokio::io::{AsyncWriteExt, BufReader};
 use tokio::sync::{Notify, mpsc, oneshot};
+use tokio::task::AbortHandle;
 use tokio::time::Instant;
 use transport::scheduling::in_turn;
 
@@ -91,6 +92,7 @@ struct Waiting {
 pub(crate) struct Connection {
     queue: mpsc::Sender<Frame>,
     state: Arc<State>,
+    tasks: [AbortHandle; 2],
     /// See [`OpenedConnection::number`].
     number: u64,
     /// See [`super::message::Hello::answers_echo`], of the other end.
@@ -145,9 +147,15 @@ impl Connection {
         });
         let tasks = [reading.abort_handle(), writing.abort_handle()];
         let is_called_back = opened.is_called_back;
-        path.is_used(InUse { state: Arc::downgrade(&state), tasks, is_called_back });
+        path.is_used(InUse { state: Arc::downgrade(&state), tasks: tasks.clone(), is_called_back });
         let (number, answers_echo) = (opened.number, opened.answers_echo);
-        Self { queue, state, number, answers_echo, is_called_back }
+        Self { queue, state, tasks, number, answers_echo, is_called_back }
+    }
+
+    /// Closes the socket and discards the frames that are still queued.
+    pub(super) fn abort(&self) {
+        self.state.close();
+        self.tasks.iter().for_each(AbortHandle::abort);
     }
 
     /// Whether the connection can no longer send requests.

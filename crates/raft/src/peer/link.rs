@@ -190,6 +190,24 @@ impl Link {
         self.counted(connection.send(kind, payload).await)
     }
 
+    /// Waits for the reply to one of several large requests, on a link that carries no proposals. Without a reply the
+    /// connection is closed: on a slow network, the next attempt would time out behind the requests still queued.
+    pub(super) async fn bulk_reply(
+        &self,
+        receiver: oneshot::Receiver<Result<Bytes, LinkError>>,
+        limit: Duration,
+    ) -> Result<Bytes, LinkError> {
+        let outcome = reply(receiver, limit).await;
+        // The slot is locked only while a closed connection is being replaced.
+        if matches!(outcome, Err(LinkError::Unknown(_)))
+            && let Ok(slot) = self.slot.try_lock()
+            && let Some(connection) = &slot.connection
+        {
+            connection.abort();
+        }
+        outcome
+    }
+
     /// The open connection, for a proposal.
     pub(crate) async fn for_proposal(&self) -> Result<LeaderConnection, LinkError> {
         let (connection, traffic) = (self.connection().await?, self.traffic.clone());

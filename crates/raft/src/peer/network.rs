@@ -20,7 +20,7 @@ use store::MemberId;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use transport::scheduling::in_turn;
 
-use super::connection::{LinkError, reply};
+use super::connection::LinkError;
 use super::frame::Kind;
 use super::link::Link;
 use super::message as wire;
@@ -36,7 +36,7 @@ use crate::state_machine::SnapshotData;
 const APPEND_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// An append gets this much more time for each byte, which allows for 33 kB/s, as a snapshot does. Otherwise a large
-/// append on a slow link would time out and be sent again forever. Echoes detect a dead connection sooner.
+/// append on a slow link would time out and be sent again forever.
 const APPEND_TIMEOUT_PER_BYTE: Duration = Duration::from_micros(30);
 
 /// A voter may take this multiple of openraft's limit to sync its vote and answer: four election timeouts.
@@ -142,8 +142,9 @@ impl RaftNetworkV2<TypeConfig> for Network {
                 return Err(rpc_error(LinkError::NotSent(io::ErrorKind::NotConnected.into())));
             }
             let (sender, replies) = mpsc::channel(APPENDS_IN_FLIGHT_MAX);
-            let sending = AbortOnDrop(tokio::spawn(in_turn(send_appends(link, input, sender))));
-            Ok(append_results(replies, sending).boxed())
+            let sending =
+                AbortOnDrop(tokio::spawn(in_turn(send_appends(link.clone(), input, sender))));
+            Ok(append_results(link, replies, sending).boxed())
         })
     }
 
@@ -235,22 +236,26 @@ where
 
 /// The replies in the order of the requests, up to and including the first that is not a success.
 fn append_results(
+    link: Arc<Link>,
     replies: mpsc::Receiver<PendingAppend>,
     sending: AbortOnDrop,
 ) -> impl Stream<Item = RpcResult<StreamAppendResult<TypeConfig>>> + Send {
-    stream::unfold(Some((replies, sending)), |state| async move {
-        let (mut replies, sending) = state?;
-        let result = append_result(replies.recv().await?).await;
+    stream::unfold(Some((link, replies, sending)), |state| async move {
+        let (link, mut replies, sending) = state?;
+        let result = append_result(&link, replies.recv().await?).await;
         let goes_on = matches!(result, Ok(Ok(_)));
-        Some((result, goes_on.then_some((replies, sending))))
+        Some((result, goes_on.then_some((link, replies, sending))))
     })
 }
 
-async fn append_result(pending: PendingAppend) -> RpcResult<StreamAppendResult<TypeConfig>> {
+async fn append_result(
+    link: &Link,
+    pending: PendingAppend,
+) -> RpcResult<StreamAppendResult<TypeConfig>> {
     let (sent, share) = pending;
     let limit = APPEND_TIMEOUT + APPEND_TIMEOUT_PER_BYTE * share.num_permits() as u32;
     let receiver = sent.map_err(rpc_error)?;
-    let mut payload = reply(receiver, limit).await.map_err(rpc_error)?;
+    let mut payload = link.bulk_reply(receiver, limit).await.map_err(rpc_error)?;
     wire::take_append_result(&mut payload).map_err(malformed)
 }
 
@@ -283,13 +288,13 @@ impl Network {
             transfer.advance(chunk.len());
             pending.push_back(snapshot_chunk(link, Kind::SnapshotChunk, chunk).await?);
             if pending.len() >= SNAPSHOT_CHUNKS_IN_FLIGHT {
-                snapshot_stored(&mut pending).await?;
+                snapshot_stored(link, &mut pending).await?;
             }
         }
         // Compacted rows are not deleted while the view is open.
         drop(reader);
         while !pending.is_empty() {
-            snapshot_stored(&mut pending).await?;
+            snapshot_stored(link, &mut pending).await?;
         }
         transfer.installing();
         let mut answer = link
@@ -311,9 +316,11 @@ async fn snapshot_chunk(link: &Link, kind: Kind, piece: Bytes) -> RpcResult<Pend
     link.send(kind, piece).await.map_err(rpc_error)
 }
 
-async fn snapshot_stored(pending: &mut VecDeque<PendingChunk>) -> RpcResult<()> {
+async fn snapshot_stored(link: &Link, pending: &mut VecDeque<PendingChunk>) -> RpcResult<()> {
     match pending.pop_front() {
-        Some(piece) => reply(piece, SNAPSHOT_CHUNK_TIMEOUT).await.map(|_| ()).map_err(rpc_error),
+        Some(piece) => {
+            link.bulk_reply(piece, SNAPSHOT_CHUNK_TIMEOUT).await.map(|_| ()).map_err(rpc_error)
+        }
         None => Ok(()),
     }
 }

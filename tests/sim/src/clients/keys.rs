@@ -56,6 +56,15 @@ pub async fn read_all(shared: Rc<Shared>, server: MachineId) -> Result<()> {
     futures::future::try_join_all(KEYS.map(|key| session.read(key, false))).await.map(drop)
 }
 
+pub async fn write_megabytes(shared: Rc<Shared>, server: MachineId, count: usize) -> Result<()> {
+    let connection = shared.connect_to(server).await?;
+    let session = Session { shared: &shared, client: usize::MAX, connection };
+    for _ in 0..count {
+        session.put_padded("large", 0, 1 << 20).await?;
+    }
+    Ok(())
+}
+
 impl Session<'_> {
     async fn request(&self) -> Result<()> {
         let key = pick(&KEYS);
@@ -72,7 +81,11 @@ impl Session<'_> {
     }
 
     pub async fn put(&self, key: &str, lease: i64) -> Result<()> {
-        let (request, write) = self.begin_write(key, lease);
+        self.put_padded(key, lease, pick(&FILLER_BYTES)).await
+    }
+
+    async fn put_padded(&self, key: &str, lease: i64, filler_bytes: usize) -> Result<()> {
+        let (request, write) = self.begin_write(key, lease, filler_bytes);
         let response: PutResponse = self.connection.unary("KV/Put", &request).await?;
         self.shared.record.borrow_mut().acknowledge(write, &header(response.header)?);
         trace::count("client put");
@@ -101,7 +114,7 @@ impl Session<'_> {
     /// Writes the key if it is unchanged since a serializable read, and otherwise reads it.
     async fn compare_and_swap(&self, key: &str) -> Result<()> {
         let (expected, _) = self.read(key, true).await?;
-        let (began, (put, write)) = (Instant::now(), self.begin_write(key, 0));
+        let (began, (put, write)) = (Instant::now(), self.begin_write(key, 0, pick(&FILLER_BYTES)));
         let unchanged = Compare {
             target: CompareTarget::Mod.into(),
             key: put.key.clone(),
@@ -156,9 +169,9 @@ impl Session<'_> {
         Ok(())
     }
 
-    fn begin_write(&self, key: &str, lease: i64) -> (PutRequest, usize) {
+    fn begin_write(&self, key: &str, lease: i64, filler_bytes: usize) -> (PutRequest, usize) {
         let (write, value) = self.shared.record.borrow_mut().begin_write(self.client, key);
-        let value = value + &" ".repeat(pick(&FILLER_BYTES));
+        let value = value + &" ".repeat(filler_bytes);
         (
             PutRequest {
                 key: key.to_owned().into(),

@@ -107,6 +107,14 @@ impl Clients {
     pub fn read_all(&self, server: MachineId) -> tokio::task::JoinHandle<anyhow::Result<()>> {
         self.process.spawn(keys::read_all(self.shared.clone(), server))
     }
+
+    pub fn write_megabytes(
+        &self,
+        server: MachineId,
+        count: usize,
+    ) -> tokio::task::JoinHandle<anyhow::Result<()>> {
+        self.process.spawn(keys::write_megabytes(self.shared.clone(), server, count))
+    }
 }
 
 impl Shared {

@@ -2,12 +2,15 @@
 
 use std::time::Duration;
 
+use futures::FutureExt;
+
 use super::script::listed;
 use super::{Scenario, Script};
 use crate::damage::LossKind;
 use crate::faults::Fault;
 use crate::machine::image::Image;
 use crate::setup::{Platform, Setup};
+use crate::simulation::Simulation;
 
 pub const ALL: &[Scenario] = &[
     ("member_moves_after_missing_the_others_moves", member_moves_after_missing_the_others_moves),
@@ -33,6 +36,10 @@ pub const ALL: &[Scenario] = &[
     ("follower_catches_up_over_a_slow_link", follower_catches_up_over_a_slow_link),
     ("member_that_the_witness_lacks_keeps_its_data", member_that_the_witness_lacks_keeps_its_data),
     ("survivor_waits_for_a_member_that_it_missed", survivor_waits_for_a_member_that_it_missed),
+    (
+        "follower_catches_up_after_its_link_has_stalled",
+        follower_catches_up_after_its_link_has_stalled,
+    ),
 ];
 
 /// The survivor was down while the member joined that is now switched off with the newest copy.
@@ -53,6 +60,30 @@ fn survivor_waits_for_a_member_that_it_missed() -> Script {
     script.begin(Fault::PowerCut(vec![3]));
     script.expect_no_writes(60);
     script.expect_wait(1, "the seed");
+    script
+}
+
+/// An append times out while megabytes are queued behind it.
+fn follower_catches_up_after_its_link_has_stalled() -> Script {
+    let mut script = Script::running(Setup { snapshot_count: 100_000, ..Setup::of_size(3) });
+    let (leader, victim) = (script.leader(), script.followers()[0]);
+    script.begin(Fault::Kill(vec![victim]));
+    let writing = script.clients.write_megabytes(leader, 10);
+    script.expect(30, "the writes end", |_| writing.is_finished());
+    assert!(matches!(writing.now_or_never(), Some(Ok(Ok(())))));
+    script.clients.set_read_only(true);
+    let applied = |it: &Simulation, id: usize| {
+        it.cluster.servers[id].with_member(|it| it.node.status().applied_index)
+    };
+    let target = applied(&script, leader);
+    script.cluster.network.lock().link_bytes_per_s = Some(20_000);
+    script.end_faults();
+    script.begin(Fault::Delay(victim, Duration::from_millis(50)));
+    script.wait(50);
+    script.cluster.network.lock().link_bytes_per_s = Some(100_000);
+    script.expect(200, "the follower has caught up", |it| applied(it, victim) >= target);
+    script.cluster.network.lock().link_bytes_per_s = None;
+    script.clients.set_read_only(false);
     script
 }
 
