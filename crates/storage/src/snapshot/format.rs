@@ -33,6 +33,10 @@ pub(super) const RECORD_DOWNGRADE: u8 = 11;
 pub(super) const RECORD_V2_NODE: u8 = 12;
 pub(super) const RECORD_V2_EVENT: u8 = 13;
 
+/// Stands for a compaction at revision 0 in the meta record, where 0 means "never compacted". Earlier releases
+/// treat every negative value as 0.
+const COMPACTED_AT_ZERO: i64 = i64::MIN;
+
 const HAS_POSITION: u32 = 1;
 const HAS_MEMBERSHIP: u32 = 2;
 const HEADER_FIXED_BYTES: usize = 8 + 4 + 4 + POSITION_BYTES;
@@ -41,6 +45,23 @@ const _: () = assert!(HEADER_FIXED_BYTES == 32);
 
 pub(super) fn damaged(reason: impl Into<String>) -> BackendError {
     BackendError::Snapshot(reason.into())
+}
+
+/// The meta record's field for the compacted revision.
+pub(super) fn encode_compacted(revision: Option<i64>) -> i64 {
+    match revision {
+        None => 0,
+        Some(0) => COMPACTED_AT_ZERO,
+        Some(revision) => revision,
+    }
+}
+
+pub(super) fn decode_compacted(field: i64) -> Option<i64> {
+    match field {
+        COMPACTED_AT_ZERO => Some(0),
+        ..=0 => None,
+        revision => Some(revision),
+    }
 }
 
 /// The snapshot's applied position and membership.

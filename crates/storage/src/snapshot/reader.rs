@@ -11,7 +11,7 @@ use store::Revision;
 use super::format::{
     CHUNK_HEADER_BYTES, Header, RECORD_ALARM, RECORD_AUTH, RECORD_DOWNGRADE, RECORD_HEADER,
     RECORD_LEASE, RECORD_MEMBER, RECORD_META, RECORD_ROLE, RECORD_ROW, RECORD_TRAILER, RECORD_USER,
-    RECORD_V2_EVENT, finish_chunk, put_record, start_chunk,
+    RECORD_V2_EVENT, encode_compacted, finish_chunk, put_record, start_chunk,
 };
 use super::{lease_deadline, v2_node};
 use crate::backend::digest::{self, Digests};
@@ -194,13 +194,12 @@ impl SnapshotReader {
     /// Adds the small records that come first: header, meta, auth, alarms and members.
     fn put_small(&mut self, chunk: &mut Vec<u8>) -> rusqlite::Result<(Stage, u64)> {
         put_record(chunk, RECORD_HEADER, &[&self.header.encode()]);
-        let number = |name| Ok(schema::meta::<i64>(&self.connection, name)?.unwrap_or(0));
-        let compacted: rusqlite::Result<i64> = number(schema::META_COMPACTED);
-        let current: rusqlite::Result<i64> = number(schema::META_CURRENT);
+        let compacted = encode_compacted(schema::meta(&self.connection, schema::META_COMPACTED)?);
+        let current: i64 = schema::meta(&self.connection, schema::META_CURRENT)?.unwrap_or(0);
         let version: Option<String> = schema::meta(&self.connection, schema::META_CLUSTER_VERSION)?;
         let version = version.unwrap_or_default();
         let parts: [&[u8]; 3] =
-            [&compacted?.to_le_bytes(), &current?.to_le_bytes(), version.as_bytes()];
+            [&compacted.to_le_bytes(), &current.to_le_bytes(), version.as_bytes()];
         put_record(chunk, RECORD_META, &parts);
         let (enabled, revision) = auth::standing(&self.connection)?;
         let revision = revision.unwrap_or(0).to_le_bytes();

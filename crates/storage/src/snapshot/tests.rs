@@ -99,6 +99,23 @@ fn the_installed_store_equals_the_one_that_a_restart_loads() {
 }
 
 #[test]
+fn a_snapshot_tells_a_compaction_at_revision_zero_from_none() {
+    for (compaction, expected) in [(None, -1), (Some(0), 0), (Some(1), 1)] {
+        let (here, there) = (directory(), directory());
+        let (source, target) = (filled(&here, 3), open(&there));
+        source.enqueue(batch(51, compaction.map(Change::Compacted).into_iter().collect()));
+        flush(&source);
+        let mut writer = target.receive(store::Options::default()).unwrap();
+        for chunk in chunks(&mut source.snapshot().unwrap()) {
+            writer.write(&chunk).unwrap();
+        }
+        writer.finish().unwrap();
+        assert_eq!(target.install(writer).unwrap().compact_revision(), expected);
+        assert_eq!(target.load(store::Options::default()).unwrap().compact_revision(), expected);
+    }
+}
+
+#[test]
 fn snapshot_neither_sees_nor_blocks_later_writes() {
     let temporary = directory();
     let backend = filled(&temporary, 500);

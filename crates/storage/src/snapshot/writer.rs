@@ -10,7 +10,7 @@ use store::{Options, Revision};
 use super::format::{
     Header, RECORD_ALARM, RECORD_AUTH, RECORD_DOWNGRADE, RECORD_HEADER, RECORD_LEASE,
     RECORD_MEMBER, RECORD_META, RECORD_ROLE, RECORD_ROW, RECORD_TRAILER, RECORD_USER,
-    RECORD_V2_EVENT, RECORD_V2_NODE, damaged, open_chunk, take_record,
+    RECORD_V2_EVENT, RECORD_V2_NODE, damaged, decode_compacted, open_chunk, take_record,
 };
 use super::v2_node;
 use crate::backend::history::row_kind;
@@ -210,12 +210,12 @@ impl SnapshotWriter {
     }
 
     fn take_meta(&mut self, mut payload: &[u8]) -> Result<(), BackendError> {
-        let (compacted, current) = (payload.get_i64_le(), payload.get_i64_le());
-        self.indexed().compacted = compacted;
+        let (compacted, current) = (decode_compacted(payload.get_i64_le()), payload.get_i64_le());
+        self.indexed().compacted = compacted.unwrap_or(0);
         let version = std::str::from_utf8(payload)
             .map_err(|_| damaged("the cluster version is not valid UTF-8"))?;
         self.run(|connection| {
-            if compacted > 0 {
+            if let Some(compacted) = compacted {
                 schema::set_meta(connection, schema::META_COMPACTED, compacted)?;
             }
             if current > 0 {
