@@ -347,7 +347,10 @@ impl JoinProcedure<'_> {
                     "waiting to see whether an existing cluster contacts this address".to_owned();
                 Ok(RoundOutcome::After { reason, hint: Some(PAUSE_MIN) })
             }
-            JoinAction::Bootstrap => self.bootstrap(&directory, new_cluster).await,
+            JoinAction::Bootstrap => {
+                facts.empty_initial_members().for_each(|name| new_cluster.note_empty(name));
+                self.bootstrap(&directory, new_cluster).await
+            }
             JoinAction::Propose(ready) => Ok(self.propose(&facts, ready).await),
             JoinAction::Begin(member) => self.begin_as(&directory, &facts, member),
             JoinAction::Recreate => self.recreate_cluster(directory, &facts).await,

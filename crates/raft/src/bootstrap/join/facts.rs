@@ -70,6 +70,14 @@ impl JoinFacts {
         });
     }
 
+    /// The names of the responding initial members whose data directory has never belonged to a member.
+    pub(super) fn empty_initial_members(&self) -> impl Iterator<Item = &str> {
+        let presences = self.answers.iter().filter_map(|answer| answer.presence.as_ref());
+        presences
+            .filter(|it| matches!(it.holding, DiskState::Empty { offer: Some(_) }))
+            .map(|it| it.agent.name.as_str())
+    }
+
     pub(super) fn marker(&self) -> Option<&Marker> {
         self.boot.as_ref()?.memory.marker()
     }

@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use host::task::blocking;
-use storage::{DataDir, Incarnation};
+use storage::DataDir;
 use store::MemberId;
 use tokio::time::Instant;
 
@@ -81,8 +81,6 @@ struct InitialPeer {
     name: String,
     addresses: Vec<PeerAddress>,
     heard: ResponseHistory,
-    /// The incarnation in the peer's latest response.
-    incarnation: Option<Incarnation>,
     /// Where the last answer came from.
     at: Option<PeerAddress>,
 }
@@ -100,11 +98,19 @@ impl<'a> InitialClusterBootstrap<'a> {
                 now: BootstrapResponse::Silent(String::new()),
                 has_spoken: false,
             },
-            incarnation: None,
             at: None,
         });
         let (dialer, others) = (config.dialer(), others.collect());
         Self { config, dialer, others, told_next: Instant::now() + SILENT_FOR }
+    }
+
+    /// Records that the initial member `name` has reported an empty data directory in a survey. A member that has lost
+    /// its disk answers only surveys, because it must not help to bootstrap a second cluster. Its report therefore
+    /// counts only while another initial member runs the cluster and expects this one.
+    pub(crate) fn note_empty(&mut self, name: &str) {
+        for other in self.others.iter_mut().filter(|other| other.name == name) {
+            other.heard.has_spoken = true;
+        }
     }
 
     /// Queries the other initial members until all have responded, one reports an existing cluster, or `limit` has
@@ -197,14 +203,14 @@ impl<'a> InitialClusterBootstrap<'a> {
     }
 
     /// Pins the peers' incarnations before writing the identity, because the identity marks the cluster as started.
+    /// Only the latest responses count: a peer that was empty earlier may since have started with another disk.
     fn begin(&self, directory: &DataDir, cluster: u64, member: MemberId) -> Result<(), StartError> {
         for other in &self.others {
-            let Some(incarnation) = other.incarnation else { continue };
-            if directory.pinned(other.member).is_some_and(|pinned| pinned != incarnation) {
-                // Pinned by an attempt that stopped before it wrote the identity, so no peer depends on this pin.
-                directory.unpin(other.member)?;
+            // An attempt that stopped before it wrote the identity may have left a pin. No peer depends on it.
+            directory.unpin(other.member)?;
+            if let BootstrapResponse::Empty(incarnation) = other.heard.now {
+                directory.pin(other.member, incarnation).map_err(std::io::Error::other)?;
             }
-            directory.pin(other.member, incarnation).map_err(std::io::Error::other)?;
         }
         directory.create_identity(cluster, member)?;
         Ok(())
@@ -223,9 +229,6 @@ impl InitialPeer {
             if let BootstrapResponse::Silent(reason) = response {
                 silence = reason;
                 continue;
-            }
-            if let BootstrapResponse::Empty(incarnation) = response {
-                self.incarnation = Some(incarnation);
             }
             self.at = Some(at.clone());
             let knows_better = matches!(

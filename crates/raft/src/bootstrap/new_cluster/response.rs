@@ -37,7 +37,7 @@ pub(super) enum BootstrapResponse {
 #[derive(Clone, Debug)]
 pub(super) struct ResponseHistory {
     pub(super) now: BootstrapResponse,
-    /// The peer has confirmed the bootstrap at least once since this process started.
+    /// Since this process started, the peer has confirmed the bootstrap or reported an empty data directory.
     pub(super) has_spoken: bool,
 }
 

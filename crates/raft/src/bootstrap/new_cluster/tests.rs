@@ -1,13 +1,14 @@
 //! Bootstrap tests with all initial members in one process, some stopped at critical moments.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures::future::join_all;
 use storage::DataDir;
 use tempfile::TempDir;
 use tokio::sync::watch;
 
-use super::BootstrapPolicy;
+use super::{BootstrapAgreement, BootstrapPolicy, InitialClusterBootstrap};
 use crate::bootstrap::config::Config;
 use crate::bootstrap::join::{JoinProgress, join};
 use crate::bootstrap::start::{StartError, initial_member_identity};
@@ -99,6 +100,35 @@ async fn initial_member_resumes_bootstrap_after_a_crash_before_its_first_entry()
     drop(directory);
     let running = join_all(initial_members.into_iter().map(begun)).await;
     put(&running[2].0, "a", "1").await;
+    for (node, _) in &running {
+        node.shutdown().await;
+    }
+}
+
+/// Regression test: the late member pinned the peer's first disk, and then refused that peer as its leader.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn late_initial_member_accepts_a_peer_that_has_started_with_another_disk() {
+    let mut initial_members = initial_members(3).await;
+    let (late, _late_disk) = initial_members.pop().expect("three");
+    let directory = DataDir::open(&late.data_dir).expect("an empty directory");
+    let (server, mut bootstrap) = (DiscoveryServer::new(), InitialClusterBootstrap::new(&late));
+    let first_round = tokio::select! {
+        agreement = bootstrap.agree(&directory, &server, Duration::ZERO, drop) => agreement,
+        () = only_answers(&initial_members[0].0) => unreachable!("the responder never returns"),
+    };
+    assert!(matches!(first_round, Ok(BootstrapAgreement::Missing(_))), "{first_round:?}");
+
+    let (replaced, disk) = &mut initial_members[0];
+    *disk = tempfile::tempdir().expect("a temporary directory");
+    replaced.data_dir = disk.path().to_owned();
+    let (_, member) = initial_member_identity(replaced);
+    let running = tokio::select! {
+        running = join_all(initial_members.into_iter().map(begun)) => running,
+        never = server.serve(&late.peer_listeners) => match never {},
+    };
+    let agreement = bootstrap.agree(&directory, &server, PATIENCE, drop).await;
+    assert!(matches!(agreement, Ok(BootstrapAgreement::Reached)), "{agreement:?}");
+    assert_eq!(directory.pinned(member), None);
     for (node, _) in &running {
         node.shutdown().await;
     }
