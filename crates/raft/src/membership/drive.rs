@@ -119,6 +119,7 @@ impl Controller {
             has_tombstone: self.shared.local.machine.is_removed(operation.member),
             removal_safety,
             has_caught_up: self.has_caught_up(operation.member),
+            is_responsive: self.liveness_of(operation.member) == Liveness::Alive,
             join_failure: self.join_failure_of(operation.member),
             now_s: host::unix_time_s(),
         })

@@ -27,6 +27,8 @@ pub(crate) struct StepInputs<'a> {
     pub(crate) removal_safety: RemovalSafety,
     /// The joining member has nearly all of the log.
     pub(crate) has_caught_up: bool,
+    /// The leader has heard from the joining member lately.
+    pub(crate) is_responsive: bool,
     /// Any problem with the joining member that the current leader has observed.
     pub(crate) join_failure: Option<JoinFailure>,
     /// The leader's clock, seconds since 1970.
@@ -118,7 +120,9 @@ fn joining_member(facts: &StepInputs<'_>) -> Step {
             false if facts.has_caught_up => Step::Promote(member),
             _ if facts.join_failure == Some(JoinFailure::Silent) => Step::RollBack(member),
             // The member is alive but slow, and the quorum may need its vote.
-            true if is_late => Step::Close,
+            true if is_late && facts.is_responsive => Step::Close,
+            // A new leader has to wait until it knows: nothing else would remove a voter that never starts.
+            true => Step::CatchUp,
             false if is_late => Step::RollBack(member),
             false if !raises_majority(membership) => Step::Promote(member),
             _ => Step::CatchUp,
@@ -191,6 +195,7 @@ mod tests {
             has_tombstone: false,
             removal_safety: RemovalSafety::Clear,
             has_caught_up,
+            is_responsive: join_failure != Some(JoinFailure::Silent),
             join_failure,
             now_s,
         })
@@ -234,6 +239,22 @@ mod tests {
         assert_eq!(step(Join, &voting, LATE), Step::Close);
     }
 
+    /// The deadline may pass while the cluster is down, or the new leader's clock may be ahead.
+    #[test]
+    fn late_join_stays_open_until_the_leader_has_heard_from_the_voter() {
+        let step = next_step(&StepInputs {
+            operation: &operation(OperationKind::Join),
+            membership: &membership(&[&[1, 2, 9]], &[1, 2, 9]),
+            has_tombstone: false,
+            removal_safety: RemovalSafety::Clear,
+            has_caught_up: false,
+            is_responsive: false,
+            join_failure: None,
+            now_s: LATE,
+        });
+        assert_eq!(step, Step::CatchUp);
+    }
+
     #[test]
     fn late_or_unreachable_joining_member_is_removed_unless_caught_up() {
         use OperationKind::Join;
@@ -264,6 +285,7 @@ mod tests {
                 has_tombstone: true,
                 removal_safety: RemovalSafety::Clear,
                 has_caught_up: false,
+                is_responsive: true,
                 join_failure: None,
                 now_s: EARLY,
             })
@@ -306,6 +328,7 @@ mod tests {
                     has_tombstone: false,
                     removal_safety,
                     has_caught_up: false,
+                    is_responsive: true,
                     join_failure: None,
                     now_s: EARLY,
                 })
