@@ -227,6 +227,12 @@ fn different_leaders(a: &TermSpan, b: &TermSpan) -> Option<u64> {
         (TermStart::Command { index: one, .. }, TermStart::Command { index: other, .. }) => {
             (a.start != b.start).then_some(one.min(other))
         }
+        (TermStart::Command { index, .. }, TermStart::Known) => {
+            (index <= b.last_index).then_some(index)
+        }
+        (TermStart::Known, TermStart::Command { index, .. }) => {
+            (index <= a.last_index).then_some(index)
+        }
         _ => None,
     }
 }

@@ -13,8 +13,8 @@ use openraft::OptionalSend;
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{RPCOption, RaftNetworkFactory, RaftNetworkV2};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult,
-    TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendError,
+    StreamAppendResult, TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use store::MemberId;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
@@ -202,9 +202,13 @@ impl RaftNetworkV2<TypeConfig> for Network {
     }
 }
 
-/// The reply to come, and the append's share of [`APPEND_BYTES_IN_FLIGHT_MAX`].
-type PendingAppend =
-    (Result<oneshot::Receiver<Result<Bytes, LinkError>>, LinkError>, OwnedSemaphorePermit);
+/// An append that has been sent.
+struct PendingAppend {
+    reply: Result<oneshot::Receiver<Result<Bytes, LinkError>>, LinkError>,
+    /// The append's share of [`APPEND_BYTES_IN_FLIGHT_MAX`].
+    share: OwnedSemaphorePermit,
+    vote: Vote,
+}
 
 /// Ends the sending half when openraft drops the receiving one.
 struct AbortOnDrop(tokio::task::JoinHandle<()>);
@@ -222,13 +226,13 @@ where
 {
     let budget = Arc::new(Semaphore::new(APPEND_BYTES_IN_FLIGHT_MAX));
     while let Some(request) = input.next().await {
-        let payload = wire::put_append(&request);
+        let (payload, vote) = (wire::put_append(&request), request.vote);
         drop(request);
         let bytes = payload.len().min(APPEND_BYTES_IN_FLIGHT_MAX) as u32;
         let Ok(share) = budget.clone().acquire_many_owned(bytes).await else { return };
-        let sent = link.send(Kind::Append, payload).await;
-        let failed = sent.is_err();
-        if replies.send((sent, share)).await.is_err() || failed {
+        let reply = link.send(Kind::Append, payload).await;
+        let failed = reply.is_err();
+        if replies.send(PendingAppend { reply, share, vote }).await.is_err() || failed {
             return;
         }
     }
@@ -252,11 +256,24 @@ async fn append_result(
     link: &Link,
     pending: PendingAppend,
 ) -> RpcResult<StreamAppendResult<TypeConfig>> {
-    let (sent, share) = pending;
+    let PendingAppend { reply, share, vote } = pending;
     let limit = APPEND_TIMEOUT + APPEND_TIMEOUT_PER_BYTE * share.num_permits() as u32;
-    let receiver = sent.map_err(rpc_error)?;
+    let receiver = reply.map_err(rpc_error)?;
     let mut payload = link.bulk_reply(receiver, limit).await.map_err(rpc_error)?;
-    wire::take_append_result(&mut payload).map_err(malformed)
+    Ok(match wire::take_append_result(&mut payload).map_err(malformed)? {
+        // The follower has accepted another leader of this term, which a disk that was rolled back has made possible.
+        // Neither vote outranks the other, so the follower would reject every append until the term ends.
+        Err(StreamAppendError::HigherVote(other)) if other.partial_cmp(&vote).is_none() => {
+            let leader = other.leader_id();
+            tracing::warn!(
+                term = leader.term,
+                other = %MemberId(leader.voted_for),
+                "another member has led this term too, probably because a disk was rolled back; stepping down"
+            );
+            Err(StreamAppendError::HigherVote(Vote::new(leader.term + 1, leader.voted_for)))
+        }
+        result => result,
+    })
 }
 
 impl Network {

@@ -40,7 +40,62 @@ pub const ALL: &[Scenario] = &[
         "follower_catches_up_after_its_link_has_stalled",
         follower_catches_up_after_its_link_has_stalled,
     ),
+    (
+        "late_initial_member_starts_next_to_a_lost_disk",
+        late_initial_member_starts_next_to_a_lost_disk,
+    ),
+    ("two_members_lead_the_same_term", two_members_lead_the_same_term),
 ];
+
+/// A disk is rolled back to before its vote, and votes again in that term while the first winner and its other voter
+/// are switched off. That winner has written no command, so the histories have not forked.
+fn two_members_lead_the_same_term() -> Script {
+    let mut script = Script::running(Setup { snapshot_count: 100_000, ..Setup::of_size(5) });
+    script.clients.set_read_only(true);
+    // The clients' leases expire.
+    script.wait(30);
+    let (old_leader, mut voters) = (script.leader(), script.followers());
+    let absent = vec![old_leader, voters.remove(0)];
+    script.inject(Fault::Kill(absent), Duration::from_secs(10));
+    let images: Vec<Image> = script.cluster.servers.iter().map(|it| it.image()).collect();
+    script.expect_new_leader(5, old_leader);
+    script.wait(1);
+    let winner = script.leader();
+    let term = script.terms()[winner];
+    voters.retain(|id| *id != winner);
+    let [follower, rolled_back] = voters.try_into().expect("two");
+    script.begin(Fault::PowerCut(vec![winner, follower]));
+    script.damage.lose(rolled_back, LossKind::Silent);
+    script.cluster.servers[rolled_back].cut_power();
+    script.cluster.servers[rolled_back].replace_disk(&images[rolled_back]);
+    script.expect_new_leader(30, winner);
+    assert_eq!(
+        script.terms()[script.leader()],
+        term,
+        "an election has failed, and the terms differ"
+    );
+    script.clients.set_read_only(false);
+    script.expect_writes();
+    script.end_faults();
+    script.expect_healthy(60);
+    script
+}
+
+/// One member has bootstrapped. Of the two that it expects, one has a new disk and needs a quorum to join.
+fn late_initial_member_starts_next_to_a_lost_disk() -> Script {
+    let mut script = Script::starting(Setup::of_size(3));
+    let unstarted = |it: &Simulation| -> Vec<usize> {
+        (0..3).filter(|id| it.cluster.servers[*id].with_member(|_| ()).is_none()).collect()
+    };
+    script.expect(30, "a member starts", |it| unstarted(it).len() < 3);
+    let [late, wiped] = unstarted(&script).try_into().expect("only one member has started");
+    script.begin(Fault::PowerCut(vec![late]));
+    script.begin(Fault::WipeDisk(vec![wiped]));
+    script.wait(5);
+    script.end_faults();
+    script.expect_healthy(60);
+    script
+}
 
 /// The survivor was down while the member joined that is now switched off with the newest copy.
 fn survivor_waits_for_a_member_that_it_missed() -> Script {

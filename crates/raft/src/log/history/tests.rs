@@ -41,6 +41,9 @@ fn forks_are_found_under_different_terms_and_under_the_same() {
         ("0 1 1a 1b 2 |", "0 1 1a 2 2c 2d |", Some(3)),
         ("0 1 2 2a |", "0 1 2 2b 2c |", Some(3)),
         ("0 1 | 2 2a 2c", "0 1 2 2b 3 |", Some(3)),
+        ("0 1 2 |", "0 1 2a 2b |", Some(2)),
+        ("0 1 2 2 |", "0 1 2 2a", Some(3)),
+        ("0 1 2 |", "0 1 2 2a |", None),
         // Raft overwrites an uncommitted entry by itself, also one of a newer term.
         ("0 1 1a | 1b", "0 1 1a 2 2c |", None),
         ("0 1 1a 1b | 3", "0 1 1a | 2 2c", None),
