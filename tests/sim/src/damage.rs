@@ -15,6 +15,8 @@ use crate::{health, trace};
 #[derive(Default)]
 pub struct Damage {
     recent: Recent,
+    /// The losses with which the cluster has become healthy: a flipped bit may be harmless, or be noticed much later.
+    latent: BTreeMap<MachineId, Loss>,
     /// Every member that has run so far.
     known_ids: BTreeSet<MemberId>,
     /// The servers that have ever lost their copy.
@@ -108,6 +110,11 @@ impl Damage {
         self.recent.voters_min =
             cluster.servers.iter().filter_map(leads).chain(self.recent.voters_min).min();
         self.recent.wanted_min = Some(self.wanted(cluster));
+        let noticed =
+            self.latent.extract_if(.., |id, _| cluster.servers[*id].has_found_corruption());
+        for (id, loss) in noticed {
+            self.recent.losses.entry(id).or_insert(Loss { kind: LossKind::Destroyed, ..loss });
+        }
         self.judge_losses(cluster, conditions);
         self.judge_copies(cluster, conditions);
         self.known_ids.extend(cluster.servers.iter().filter_map(member_id));
@@ -117,6 +124,7 @@ impl Damage {
                 || member_id(server).is_none_or(|id| loss.earlier_ids.contains(&id))
         });
         if is_healthy {
+            self.latent.append(&mut self.recent.losses);
             // Recorded now, because a scale-out may begin before the next observation.
             let wanted_min = Some(cluster.members().len());
             (self.recent, self.was_healthy) = (Recent { wanted_min, ..Recent::default() }, true);

@@ -241,6 +241,11 @@ impl Server {
         self.inspect(|lifecycle| lifecycle.member().map(|member| read(&member)))?
     }
 
+    /// Whether the process has restarted itself because it has found corrupt data.
+    pub fn has_found_corruption(&self) -> bool {
+        matches!(self.inspect(|_| member::finding()), Some(Some(raft::RestartCause::Corrupt(_))))
+    }
+
     pub fn state(&self) -> Option<State> {
         self.inspect(|lifecycle| lifecycle.stage().state)
     }

@@ -31,7 +31,7 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
 use self::probes::Probes;
-pub use self::restart::Restart;
+pub use self::restart::{Restart, finding};
 use self::serving::ServeOutcome;
 use self::starting::Starting;
 pub use self::supervisor::Supervisor;
