@@ -59,8 +59,8 @@ pub(super) fn encode_compacted(revision: Option<i64>) -> i64 {
 pub(super) fn decode_compacted(field: i64) -> Option<i64> {
     match field {
         COMPACTED_AT_ZERO => Some(0),
-        ..=0 => None,
-        revision => Some(revision),
+        1.. => Some(field),
+        _ => None,
     }
 }
 
