@@ -15,7 +15,7 @@ use crate::{health, trace};
 #[derive(Default)]
 pub struct Damage {
     recent: Recent,
-    /// The losses with which the cluster has become healthy: a flipped bit may be harmless, or be noticed much later.
+    /// Damage that no member had noticed when the cluster became healthy. A flipped bit may be harmless, or be noticed much later.
     latent: BTreeMap<MachineId, Loss>,
     /// Every member that has run so far.
     known_ids: BTreeSet<MemberId>,
@@ -110,8 +110,10 @@ impl Damage {
         self.recent.voters_min =
             cluster.servers.iter().filter_map(leads).chain(self.recent.voters_min).min();
         self.recent.wanted_min = Some(self.wanted(cluster));
-        let noticed =
-            self.latent.extract_if(.., |id, _| cluster.servers[*id].has_found_corruption());
+        let (noticed, latent): (BTreeMap<_, _>, _) = std::mem::take(&mut self.latent)
+            .into_iter()
+            .partition(|(id, _)| cluster.servers[*id].has_found_corruption());
+        self.latent = latent;
         for (id, loss) in noticed {
             self.recent.losses.entry(id).or_insert(Loss { kind: LossKind::Destroyed, ..loss });
         }
