@@ -92,6 +92,13 @@ impl LogHistory {
         }
     }
 
+    /// Records that the newest term's first command could not be identified.
+    pub(super) fn forget_term_start(&mut self) {
+        if let Some(span) = self.spans.last_mut() {
+            span.start = TermStart::Unknown;
+        }
+    }
+
     /// Forgets the entries after `index`; all of them for `None`.
     pub(crate) fn truncate_after(&mut self, index: Option<u64>) {
         self.committed_index = self.committed_index.min(index);

@@ -33,6 +33,9 @@ pub(crate) fn scan_history(log: &Log, checkpoint: LogHistory) -> Result<LogHisto
             // A command that cannot be decoded is reported when it is applied.
             let command = Command::decode(record.payload).ok().map(|command| command.id());
             history.append(record.position, command);
+            if command.is_none() {
+                history.forget_term_start();
+            }
             break;
         }
         history.extend_to(last);

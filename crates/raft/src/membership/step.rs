@@ -27,7 +27,7 @@ pub(crate) struct StepInputs<'a> {
     pub(crate) removal_safety: RemovalSafety,
     /// The joining member has nearly all of the log.
     pub(crate) has_caught_up: bool,
-    /// The leader has heard from the joining member lately.
+    /// The leader has heard from the joining member in its own term, within two election timeouts.
     pub(crate) is_responsive: bool,
     /// Any problem with the joining member that the current leader has observed.
     pub(crate) join_failure: Option<JoinFailure>,
@@ -121,7 +121,7 @@ fn joining_member(facts: &StepInputs<'_>) -> Step {
             _ if facts.join_failure == Some(JoinFailure::Silent) => Step::RollBack(member),
             // The member is alive but slow, and the quorum may need its vote.
             true if is_late && facts.is_responsive => Step::Close,
-            // A new leader has to wait until it knows: nothing else would remove a voter that never starts.
+            // Wait until the voter responds or times out: nothing else removes a voter that never starts.
             true => Step::CatchUp,
             false if is_late => Step::RollBack(member),
             false if !raises_majority(membership) => Step::Promote(member),

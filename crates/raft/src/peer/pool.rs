@@ -443,6 +443,11 @@ impl LinkPool {
         self.local.forks.declines_election(last)
     }
 
+    /// Whether `peer` has reported a committed history that agrees with this member's. Earlier releases report none.
+    pub(crate) fn shares_history(&self, peer: u64) -> bool {
+        self.local.forks.peer_commits.lock().contains_key(&peer)
+    }
+
     /// Creates a link that is not shared with other callers.
     pub(crate) fn own(&self, target: u64) -> Link {
         let notices = self.notices.clone();

@@ -44,19 +44,22 @@ pub const ALL: &[Scenario] = &[
         "late_initial_member_starts_next_to_a_lost_disk",
         late_initial_member_starts_next_to_a_lost_disk,
     ),
-    ("two_members_lead_the_same_term", two_members_lead_the_same_term),
+    ("first_leader_of_a_term_restarts", || {
+        two_members_lead_one_term(|side, _| Fault::PowerCut(side))
+    }),
+    ("first_leader_of_a_term_reconnects", || two_members_lead_one_term(Fault::Partition)),
 ];
 
 /// A disk is rolled back to before its vote, and votes again in that term while the first winner and its other voter
-/// are switched off. That winner has written no command, so the histories have not forked.
-fn two_members_lead_the_same_term() -> Script {
+/// are away. That winner has written no command, so the histories have not forked.
+fn two_members_lead_one_term(separate: fn(Vec<usize>, Vec<usize>) -> Fault) -> Script {
     let mut script = Script::running(Setup { snapshot_count: 100_000, ..Setup::of_size(5) });
     script.clients.set_read_only(true);
     // The clients' leases expire.
     script.wait(30);
     let (old_leader, mut voters) = (script.leader(), script.followers());
     let absent = vec![old_leader, voters.remove(0)];
-    script.inject(Fault::Kill(absent), Duration::from_secs(10));
+    script.inject(Fault::Kill(absent.clone()), Duration::from_secs(10));
     let images: Vec<Image> = script.cluster.servers.iter().map(|it| it.image()).collect();
     script.expect_new_leader(5, old_leader);
     script.wait(1);
@@ -64,24 +67,26 @@ fn two_members_lead_the_same_term() -> Script {
     let term = script.terms()[winner];
     voters.retain(|id| *id != winner);
     let [follower, rolled_back] = voters.try_into().expect("two");
-    script.begin(Fault::PowerCut(vec![winner, follower]));
+    script.begin(separate(vec![winner, follower], [absent, vec![rolled_back]].concat()));
     script.damage.lose(rolled_back, LossKind::Silent);
     script.cluster.servers[rolled_back].cut_power();
     script.cluster.servers[rolled_back].replace_disk(&images[rolled_back]);
-    script.expect_new_leader(30, winner);
-    assert_eq!(
-        script.terms()[script.leader()],
-        term,
-        "an election has failed, and the terms differ"
-    );
-    script.clients.set_read_only(false);
-    script.expect_writes();
+    script.expect(30, "a second member leads that term", |it| {
+        let led_term = |id: usize| {
+            let status = it.cluster.servers[id].with_member(|member| member.node.status())?;
+            status.is_leader.then_some(status.term)
+        };
+        (0..5).any(|id| id != winner && led_term(id) == term)
+    });
+    script.wait(2);
     script.end_faults();
+    script.wait(10);
+    script.clients.set_read_only(false);
     script.expect_healthy(60);
     script
 }
 
-/// One member has bootstrapped. Of the two that it expects, one has a new disk and needs a quorum to join.
+/// One member has bootstrapped, the second has lost its disk and needs a quorum to join, and the third starts late.
 fn late_initial_member_starts_next_to_a_lost_disk() -> Script {
     let mut script = Script::starting(Setup::of_size(3));
     let unstarted = |it: &Simulation| -> Vec<usize> {

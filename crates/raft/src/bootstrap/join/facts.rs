@@ -70,9 +70,11 @@ impl JoinFacts {
         });
     }
 
-    /// The names of the responding initial members whose data directory has never belonged to a member.
-    pub(super) fn empty_initial_members(&self) -> impl Iterator<Item = &str> {
-        let presences = self.answers.iter().filter_map(|answer| answer.presence.as_ref());
+    /// The names of the peers that report an unused data directory. None if the witness records a cluster, because
+    /// those peers may then have lost acknowledged writes.
+    pub(super) fn empty_peers(&self) -> impl Iterator<Item = &str> {
+        let answers = if self.marker().is_some() { &[][..] } else { &self.answers };
+        let presences = answers.iter().filter_map(|answer| answer.presence.as_ref());
         presences
             .filter(|it| matches!(it.holding, DiskState::Empty { offer: Some(_) }))
             .map(|it| it.agent.name.as_str())

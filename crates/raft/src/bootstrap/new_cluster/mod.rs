@@ -104,9 +104,9 @@ impl<'a> InitialClusterBootstrap<'a> {
         Self { config, dialer, others, told_next: Instant::now() + SILENT_FOR }
     }
 
-    /// Records that the initial member `name` has reported an empty data directory in a survey. A member that has lost
-    /// its disk answers only surveys, because it must not help to bootstrap a second cluster. Its report therefore
-    /// counts only while another initial member runs the cluster and expects this one.
+    /// Records that the peer `name` has reported an empty data directory when it was queried as a seed. A peer that has
+    /// lost its disk does not respond to [`Self::agree`], so that it cannot help to bootstrap a second cluster. The
+    /// report counts only while another initial member runs the cluster and expects the local member.
     pub(crate) fn note_empty(&mut self, name: &str) {
         for other in self.others.iter_mut().filter(|other| other.name == name) {
             other.heard.has_spoken = true;
