@@ -99,21 +99,27 @@ impl Catalog {
         state(self) == state(other)
     }
 
-    /// Whether the start of the chain of `entry` is gone without a trace, as after retention.
-    pub fn is_orphan(&self, entry: &Entry) -> bool {
-        let mut older = self.listed.keys().rev().filter(|it| it.line == entry.line);
-        let mut parent = entry.parent;
-        while let Some(id) = parent {
-            let Some(found) = older.find(|it| it.id == id) else { return true };
-            parent = found.parent;
+    /// The full backup that `entry` builds on, even if the chain is incomplete. `None` if a backup of the chain has no
+    /// object left, as after retention.
+    fn chain_start<'a>(&'a self, mut entry: &'a Entry) -> Option<&'a Entry> {
+        let line = entry.line;
+        let mut older = self.listed.keys().rev().filter(|it| it.line == line);
+        while let Some(id) = entry.parent {
+            entry = older.find(|it| it.id == id)?;
         }
-        false
+        Some(entry)
+    }
+
+    /// Whether retention can explain a gap in the chain of `entry`: it has deleted that chain, or may be deleting it.
+    pub fn may_have_expired(&self, entry: &Entry) -> bool {
+        self.chain_start(entry).is_none_or(|start| Some(start) < self.newest_full(entry.line))
     }
 
     /// Whether `entry` was written while retention deleted its chain, and a kept chain has taken its place.
     pub fn is_leftover(&self, entry: &Entry) -> bool {
         let whole = || self.of(entry.line).filter(|it| self.roots.contains_key(&it.id));
-        let Some(oldest) = whole().next().filter(|_| self.is_orphan(entry)) else { return false };
+        let is_orphan = self.chain_start(entry).is_none();
+        let Some(oldest) = whole().next().filter(|_| is_orphan) else { return false };
         let covers = |it: &Entry| it > entry && self.roots[&it.id] == oldest.id;
         entry.sequence <= oldest.sequence || whole().any(covers)
     }
@@ -210,6 +216,26 @@ mod tests {
         assert!(!catalog(&[full, orphan]).is_leftover(&orphan));
         assert!(catalog(&[full, orphan, entry(7, Some(4))]).is_leftover(&orphan));
         assert!(!catalog(&[full, orphan, entry(8, None)]).is_leftover(&orphan));
+    }
+
+    /// Retention deletes children before parents, and a manifest before its data. It has not listed `late`.
+    #[test]
+    fn retention_explains_a_gap_at_each_step_but_only_in_an_older_chain() {
+        let (old, parent, full) = (entry(1, None), entry(2, Some(1)), entry(3, None));
+        let (late, next) = (entry(4, Some(2)), entry(5, Some(3)));
+        let data_only = Objects { has_manifest: false, data_bytes: Some(9) };
+        let mut listed = catalog(&[old, parent, full, late]).listed;
+        for expired in [parent, old] {
+            listed.insert(expired, data_only);
+            assert!(Catalog::new(listed.clone()).may_have_expired(&late));
+            listed.remove(&expired);
+            assert!(Catalog::new(listed.clone()).may_have_expired(&late));
+        }
+        let mut listed = catalog(&[old, full, next]).listed;
+        listed.insert(full, data_only);
+        assert!(!Catalog::new(listed).may_have_expired(&next), "an older full backup is intact");
+        let cut = Entry { bytes: 10, ..next };
+        assert!(!catalog(&[old, full, cut]).may_have_expired(&cut));
     }
 
     #[test]

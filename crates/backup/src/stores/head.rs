@@ -36,7 +36,7 @@ impl Head {
                 if !is_settled && relists_left > 0 {
                     catalog = fresh;
                     continue;
-                } else if !catalog.is_orphan(&newest) {
+                } else if !catalog.may_have_expired(&newest) {
                     note(format!(
                         "warning: the chain of {newest} is damaged; the next backup will be a full backup"
                     ));
