@@ -348,7 +348,7 @@ impl JoinProcedure<'_> {
                 Ok(RoundOutcome::After { reason, hint: Some(PAUSE_MIN) })
             }
             JoinAction::Bootstrap => {
-                facts.empty_peers().for_each(|name| new_cluster.note_empty(name));
+                inputs.empty_peers().for_each(|name| new_cluster.note_empty(name));
                 self.bootstrap(&directory, new_cluster).await
             }
             JoinAction::Propose(ready) => Ok(self.propose(&facts, ready).await),

@@ -60,3 +60,45 @@ fn terms(log: &Log, first: u64, last: LogPosition) -> Result<Vec<(u64, u64)>, Lo
     }
     Ok(terms)
 }
+
+#[cfg(test)]
+mod tests {
+    use bytes::Bytes;
+    use storage::{LogOptions, LogRecord};
+    use store::{CommandId, MemberId, Op};
+
+    use super::*;
+    use crate::model::codec::ENTRY_BLANK;
+
+    /// The history of a committed log of one term: a blank entry, then this entry.
+    fn scanned(kind: u8, payload: Bytes) -> LogHistory {
+        let directory = tempfile::tempdir().unwrap();
+        let (log, _) = Log::open(LogOptions::new(directory.path())).unwrap();
+        let [first, last] = [0, 1].map(|index| LogPosition { term: 1, index });
+        let records = vec![
+            LogRecord { position: first, kind: ENTRY_BLANK, payload: Bytes::new() },
+            LogRecord { position: last, kind, payload },
+        ];
+        let (done, written) = std::sync::mpsc::channel();
+        log.append(records, Box::new(move |result| done.send(result).unwrap()));
+        written.recv().unwrap().unwrap();
+        let mut history = scan_history(&log, LogHistory::default()).unwrap();
+        history.commit(last);
+        history
+    }
+
+    fn with_command(sequence: u64) -> LogHistory {
+        let id = CommandId { member: MemberId(1), sequence };
+        scanned(ENTRY_COMMAND, Command::new(id, Op::LeaseRevoke(Vec::new())).encoded().clone())
+    }
+
+    /// A member cannot decode a command that a later release has added.
+    #[test]
+    fn first_command_that_cannot_be_decoded_is_no_evidence_of_a_fork() {
+        let peer = with_command(1);
+        assert_eq!(with_command(1).fork_index(&peer), None);
+        assert_eq!(with_command(2).fork_index(&peer), Some(1));
+        assert_eq!(scanned(ENTRY_BLANK, Bytes::new()).fork_index(&peer), Some(1));
+        assert_eq!(scanned(ENTRY_COMMAND, Bytes::from_static(b"\xff")).fork_index(&peer), None);
+    }
+}

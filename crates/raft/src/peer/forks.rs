@@ -10,7 +10,7 @@ mod tests;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use bytes::{Bytes, BytesMut};
 use host::task::blocking;
@@ -25,10 +25,13 @@ use super::message::HandshakeRejection;
 use super::pool::LocalMember;
 use crate::log::{LogHistory, scan_history, to_position};
 use crate::model::codec::{DecodeError, Wire};
-use crate::model::types::{LogId, TypeConfig};
+use crate::model::types::{LogId, TypeConfig, Vote};
 
 /// Peers that are tracked: far more than a cluster has members.
 const PEERS_MAX: usize = 64;
+
+/// The candidate of a vote that only ends a term. A real member would take such a vote for its own candidacy.
+const NO_MEMBER: u64 = 0;
 
 /// The forks that a member has detected.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -143,6 +146,8 @@ pub(crate) struct ForkDetector {
     leader_commit: Mutex<Option<LogPosition>>,
     /// This member has declined an election since it last had a quorum.
     pub(crate) has_declined: AtomicBool,
+    /// The last term in which this member has warned of a second leader.
+    contested_term: AtomicU64,
 }
 
 impl ForkDetector {
@@ -170,6 +175,27 @@ impl ForkDetector {
         let declines = last.map(to_position) < *self.leader_commit.lock();
         self.has_declined.fetch_or(declines, Ordering::AcqRel);
         declines
+    }
+
+    /// The vote to pass to openraft when `follower` has rejected an append under `own` because it holds `other`.
+    ///
+    /// A disk that was rolled back can vote twice, and so elect two leaders in one term. Neither vote outranks the
+    /// other, so the follower would reject every append. A vote of the next term makes this member step down. That is
+    /// safe only if the follower has reported a history that agrees with this member's; earlier releases report none.
+    pub(crate) fn resolve_rejection(&self, follower: u64, own: Vote, other: Vote) -> Vote {
+        if other.partial_cmp(&own).is_some() || !self.peer_commits.lock().contains_key(&follower) {
+            return other;
+        }
+        let leader = other.leader_id();
+        if self.contested_term.fetch_max(leader.term, Ordering::Relaxed) < leader.term {
+            tracing::warn!(
+                term = leader.term,
+                other = %MemberId(leader.voted_for),
+                "another member has led this term too, probably because a disk was rolled back; stepping down for a \
+                 new election. To avoid this, replace a member instead of reverting its disk"
+            );
+        }
+        Vote::new(leader.term + 1, NO_MEMBER)
     }
 
     pub(crate) fn retain(&self, keep: impl Fn(u64) -> bool) {

@@ -54,9 +54,6 @@ const SNAPSHOT_CHUNK_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long a follower may take to switch to a snapshot of any size: it reads all of it once.
 const SNAPSHOT_INSTALL_TIMEOUT: Duration = Duration::from_secs(600);
 
-/// The candidate of a vote that only ends a term. A real member would take such a vote for its own candidacy.
-const NO_MEMBER: u64 = 0;
-
 type RpcResult<T> = Result<T, RPCError<TypeConfig>>;
 
 /// Makes the clients openraft asks for.
@@ -140,6 +137,7 @@ impl RaftNetworkV2<TypeConfig> for Network {
     {
         let link = self.bulk.clone();
         let (pool, target) = (self.pool.clone(), self.target);
+        let resolve = move |own, other| pool.resolve_rejection(target, own, other);
         let is_muted = self.is_for_heartbeats && self.pool.is_cut_off();
         Box::pin(async move {
             if is_muted {
@@ -148,7 +146,7 @@ impl RaftNetworkV2<TypeConfig> for Network {
             let (sender, replies) = mpsc::channel(APPENDS_IN_FLIGHT_MAX);
             let sending =
                 AbortOnDrop(tokio::spawn(in_turn(send_appends(link.clone(), input, sender))));
-            Ok(append_results(link, replies, sending, move || pool.shares_history(target)).boxed())
+            Ok(append_results(link, replies, sending, resolve).boxed())
         })
     }
 
@@ -247,39 +245,28 @@ fn append_results(
     link: Arc<Link>,
     replies: mpsc::Receiver<PendingAppend>,
     sending: AbortOnDrop,
-    shares_history: impl Fn() -> bool + Send + Sync,
+    resolve: impl Fn(Vote, Vote) -> Vote + Send + Sync,
 ) -> impl Stream<Item = RpcResult<StreamAppendResult<TypeConfig>>> + Send {
-    stream::unfold(Some((link, replies, sending, shares_history)), |state| async move {
-        let (link, mut replies, sending, shares_history) = state?;
-        let result = append_result(&link, replies.recv().await?, &shares_history).await;
+    stream::unfold(Some((link, replies, sending, resolve)), |state| async move {
+        let (link, mut replies, sending, resolve) = state?;
+        let result = append_result(&link, replies.recv().await?, &resolve).await;
         let goes_on = matches!(result, Ok(Ok(_)));
-        Some((result, goes_on.then_some((link, replies, sending, shares_history))))
+        Some((result, goes_on.then_some((link, replies, sending, resolve))))
     })
 }
 
 async fn append_result(
     link: &Link,
     pending: PendingAppend,
-    shares_history: &(impl Fn() -> bool + Sync),
+    resolve: &(impl Fn(Vote, Vote) -> Vote + Sync),
 ) -> RpcResult<StreamAppendResult<TypeConfig>> {
     let PendingAppend { reply, share, vote } = pending;
     let limit = APPEND_TIMEOUT + APPEND_TIMEOUT_PER_BYTE * share.num_permits() as u32;
     let receiver = reply.map_err(rpc_error)?;
     let mut payload = link.bulk_reply(receiver, limit).await.map_err(rpc_error)?;
     Ok(match wire::take_append_result(&mut payload).map_err(malformed)? {
-        // A disk that was rolled back has voted twice, and the follower has accepted the other leader of this term.
-        // Neither vote outranks the other, so the follower would reject every append. A vote of the next term makes
-        // this member step down. That is safe only if the two logs are known to agree.
-        Err(StreamAppendError::HigherVote(other))
-            if other.partial_cmp(&vote).is_none() && shares_history() =>
-        {
-            let leader = other.leader_id();
-            tracing::warn!(
-                term = leader.term,
-                other = %MemberId(leader.voted_for),
-                "another member has led this term too, probably because a disk was rolled back; stepping down"
-            );
-            Err(StreamAppendError::HigherVote(Vote::new(leader.term + 1, NO_MEMBER)))
+        Err(StreamAppendError::HigherVote(other)) => {
+            Err(StreamAppendError::HigherVote(resolve(vote, other)))
         }
         result => result,
     })

@@ -24,7 +24,7 @@ use super::traffic::{PeerStats, Traffic};
 use crate::model::codec::Wire;
 use crate::model::hooks::Hooks;
 use crate::model::stop_reason::StopReason;
-use crate::model::types::{LogId, Peer, StoredMembership};
+use crate::model::types::{LogId, Peer, StoredMembership, Vote};
 use crate::model::url::PeerAddress;
 use crate::state_machine::MachineState;
 
@@ -443,9 +443,9 @@ impl LinkPool {
         self.local.forks.declines_election(last)
     }
 
-    /// Whether `peer` has reported a committed history that agrees with this member's. Earlier releases report none.
-    pub(crate) fn shares_history(&self, peer: u64) -> bool {
-        self.local.forks.peer_commits.lock().contains_key(&peer)
+    /// See [`ForkDetector::resolve_rejection`].
+    pub(crate) fn resolve_rejection(&self, follower: u64, own: Vote, other: Vote) -> Vote {
+        self.local.forks.resolve_rejection(follower, own, other)
     }
 
     /// Creates a link that is not shared with other callers.

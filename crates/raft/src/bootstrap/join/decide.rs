@@ -26,6 +26,7 @@ use crate::model::controller_config::Platform;
 use crate::model::marker::{Marker, ProcessIdentity};
 use crate::model::owner::Owner;
 use crate::model::url::PeerAddress;
+use crate::peer::DiskState;
 
 /// The inputs of the decision.
 pub(super) struct JoinInputs<'a> {
@@ -100,6 +101,16 @@ impl ClusterRecord {
 }
 
 impl JoinInputs<'_> {
+    /// The names of the peers that report an unused data directory. None if the witness records a cluster, because
+    /// those peers may then have lost acknowledged writes.
+    pub(super) fn empty_peers(&self) -> impl Iterator<Item = &str> {
+        let answers = if self.marker().is_some() { &[] } else { self.answers };
+        let presences = answers.iter().filter_map(|answer| answer.presence.as_ref());
+        presences
+            .filter(|it| matches!(it.holding, DiskState::Empty { offer: Some(_) }))
+            .map(|it| it.agent.name.as_str())
+    }
+
     fn marker(&self) -> Option<&Marker> {
         self.boot?.memory.marker()
     }

@@ -70,16 +70,6 @@ impl JoinFacts {
         });
     }
 
-    /// The names of the peers that report an unused data directory. None if the witness records a cluster, because
-    /// those peers may then have lost acknowledged writes.
-    pub(super) fn empty_peers(&self) -> impl Iterator<Item = &str> {
-        let answers = if self.marker().is_some() { &[][..] } else { &self.answers };
-        let presences = answers.iter().filter_map(|answer| answer.presence.as_ref());
-        presences
-            .filter(|it| matches!(it.holding, DiskState::Empty { offer: Some(_) }))
-            .map(|it| it.agent.name.as_str())
-    }
-
     pub(super) fn marker(&self) -> Option<&Marker> {
         self.boot.as_ref()?.memory.marker()
     }

@@ -38,6 +38,18 @@ fn election_is_declined_if_the_log_lacks_a_committed_entry() {
 }
 
 #[test]
+fn leader_yields_to_another_of_its_term_only_next_to_a_log_that_agrees() {
+    let forks = ForkDetector::default();
+    let (own, rival) = (Vote::new_committed(3, 1), Vote::new_committed(3, 2));
+    let (compared, of_earlier_release) = (4, 5);
+    forks.peer_commits.lock().insert(compared, 10);
+    assert_eq!(forks.resolve_rejection(compared, own, rival), Vote::new(4, NO_MEMBER));
+    assert_eq!(forks.resolve_rejection(of_earlier_release, own, rival), rival);
+    let successor = Vote::new_committed(4, 2);
+    assert_eq!(forks.resolve_rejection(compared, own, successor), successor);
+}
+
+#[test]
 fn only_a_leader_fences_and_only_a_member_without_quorum() {
     for role in [QuorumRole::Leader, QuorumRole::Follower, QuorumRole::None] {
         for leads in [true, false] {

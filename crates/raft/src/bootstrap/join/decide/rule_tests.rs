@@ -66,6 +66,15 @@ fn decided(
     answers: &[SeedResponse],
     change: impl FnOnce(&mut BootInputs),
 ) -> JoinAction {
+    evaluated(state, answers, change, decide)
+}
+
+fn evaluated<T>(
+    state: DirectoryState,
+    answers: &[SeedResponse],
+    change: impl FnOnce(&mut BootInputs),
+    evaluate: impl FnOnce(&JoinInputs<'_>) -> T,
+) -> T {
     let mut boot = BootInputs {
         agent: agent("a"),
         offer: Some([1; 16]),
@@ -73,7 +82,7 @@ fn decided(
         ..BootInputs::default()
     };
     change(&mut boot);
-    decide(&JoinInputs {
+    evaluate(&JoinInputs {
         state,
         may_bootstrap: boot.policy != BootstrapPolicy::Never,
         initial_member: INITIAL_MEMBER,
@@ -97,6 +106,18 @@ fn witnessed(memory: ClusterRecord, answers: &[SeedResponse]) -> JoinAction {
 #[track_caller]
 fn waits(action: &JoinAction, reason: &str) {
     assert!(matches!(action, JoinAction::Wait(said) if said.contains(reason)), "{action:?}");
+}
+
+#[test]
+fn empty_peers_count_for_the_bootstrap_only_if_the_witness_records_no_cluster() {
+    let used = holder("d", DiskState::Empty { offer: None });
+    let answers = [leaderless(), empty("c"), used, holder("e", DiskState::Corrupt)];
+    let counted = |memory| {
+        evaluated(New, &answers, |it| it.memory = memory, |it| it.empty_peers().collect::<String>())
+    };
+    assert_eq!(counted(ClusterRecord::None), "c");
+    assert_eq!(counted(ABSENT), "c");
+    assert_eq!(counted(ClusterRecord::Formed(marker())), "");
 }
 
 #[test]
