@@ -141,7 +141,7 @@ pub struct Schedule {
 impl Schedule {
     pub fn random(setup: &Setup) -> Self {
         let possible: Vec<&Kind> = KINDS.iter().filter(|(_, applies, _)| applies(setup)).collect();
-        let count = pick(&[2, 3, 4, 6, 10]);
+        let count = pick(&[1, 2, 3, 4, 6, 10]);
         let mut kinds: Vec<&Kind> = possible.sample(&mut rand::rng(), count).copied().collect();
         // Most decisions of self-healing follow a lost disk.
         kinds.extend(
