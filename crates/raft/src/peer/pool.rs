@@ -278,6 +278,10 @@ impl LocalMember {
                 format!("cluster ID mismatch: cluster {theirs:x} is not our cluster {ours:x}"),
             );
         }
+        // Before the next check: every member that the peer knows may have been replaced since its removal.
+        if self.machine.is_removed(hello.from) {
+            return refuse(true, format!("member {:x} was removed from the cluster", hello.from));
+        }
         if hello.to != self.member {
             let (wanted, ours) = (hello.to, self.member);
             return refuse(
@@ -286,9 +290,6 @@ impl LocalMember {
                     "member ID mismatch: the request is for member {wanted:x}, but this is member {ours:x}"
                 ),
             );
-        }
-        if self.machine.is_removed(hello.from) {
-            return refuse(true, format!("member {:x} was removed from the cluster", hello.from));
         }
         let member = MemberId(hello.from);
         if let Some(pinned) = self.recorded_incarnation(hello.from) {
@@ -463,5 +464,28 @@ impl LinkPool {
 
     fn shared(&self, links: &Mutex<HashMap<u64, Arc<Link>>>, target: u64) -> Arc<Link> {
         links.lock().entry(target).or_insert_with(|| Arc::new(self.own(target))).clone()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::harness::{cluster, introduce, leader, until};
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn removed_member_learns_of_its_removal_from_the_replacement_of_a_peer() {
+        let (_, mut members) = cluster(3, 100_000, 100_000).await;
+        introduce(&members).await;
+        let leading = members.remove(leader(&members).await);
+        let local = &leading.node.shared().local;
+        let [removed, kept] = [0, 1].map(|at| &members[at].node.shared().local);
+        leading.node.controller().remove_from_membership(removed.member).await.expect("a quorum");
+        until("the removal is applied", || local.machine.is_removed(removed.member)).await;
+        let is_told_of_removal = |peer: &LocalMember| {
+            let hello = Hello::parse(&mut peer.hello(local.member ^ 1)).expect("a handshake");
+            local.check_peer(&hello).expect_err("it is meant for another member").removed
+        };
+        assert!(is_told_of_removal(removed));
+        assert!(!is_told_of_removal(kept));
     }
 }
