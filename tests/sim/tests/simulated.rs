@@ -6,8 +6,8 @@ use std::process::{Command, ExitCode};
 
 use libtest_mimic::{Arguments, Failed, Trial};
 
-/// An unoptimised build takes about ten seconds for each.
-const SEEDS: Range<u64> = 1..5;
+/// An unoptimised build takes about four seconds for each.
+const SEEDS: Range<u64> = 1..13;
 
 fn main() -> ExitCode {
     let scenarios = simulate(&["--list"]).expect("the simulator lists its scenarios");

@@ -5,7 +5,7 @@ use model::{End, Fault, FaultKind, Options, Version};
 use crate::common::{Etcd, is_extended};
 
 /// The tool call counts after which a hook is killed in a normal run.
-const KILL_POINTS: [u32; 3] = [1, 13, 25];
+const KILL_POINTS: [u32; 5] = [1, 6, 13, 19, 25];
 /// The highest kill point of an extended run. No hook makes more tool calls.
 const KILL_POINTS_MAX: u32 = 60;
 

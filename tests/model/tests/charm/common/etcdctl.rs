@@ -15,8 +15,8 @@ use super::{APP, Etcd};
 
 /// Timeout of one write, including retries: 1.5 times an election on a busy machine.
 const WRITE_MAX: Duration = Duration::from_secs(12);
-/// Delay between attempts and between writes. Each starts etcdctl, which costs up to 40 ms of CPU time with TLS.
-const PAUSE: Duration = Duration::from_millis(250);
+/// Delay between writes.
+const PAUSE: Duration = Duration::from_millis(40);
 
 /// A client with its endpoints and, for https, its TLS files.
 pub struct Etcdctl {
