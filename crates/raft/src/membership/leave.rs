@@ -275,6 +275,22 @@ impl Controller {
         }
     }
 
+    /// Awaits `request`, which removes `member`. If that is this member, the request succeeds as soon as the removal
+    /// is known here: the leader's response may be lost, and this member exits before a retry could succeed.
+    pub(crate) async fn await_removal<E>(
+        &self,
+        member: u64,
+        request: impl Future<Output = Result<(), E>>,
+    ) -> Result<(), E> {
+        let local = &self.shared.local;
+        let is_removed = || member == local.member && local.is_removed();
+        let mut learnt = local.removal_learnt.subscribe();
+        tokio::select! {
+            outcome = request => if is_removed() { Ok(()) } else { outcome },
+            Ok(_) = learnt.wait_for(|_| is_removed()) => Ok(()),
+        }
+    }
+
     async fn request_removal(
         &self,
         asked: RemovalRequest,

@@ -219,9 +219,14 @@ impl Node {
         self.shared.local.peer_stats()
     }
 
-    /// Whether a member with this ID was removed from the cluster.
+    /// Whether a member with this ID was removed from the cluster. For this member, a peer's notice counts too.
     pub fn was_removed(&self, member: MemberId) -> bool {
-        self.shared.local.machine.is_removed(member.0)
+        let local = &self.shared.local;
+        if member.0 == local.member {
+            local.is_removed()
+        } else {
+            local.machine.is_removed(member.0)
+        }
     }
 
     /// The members, by id.
@@ -264,17 +269,9 @@ impl Node {
     /// # Errors
     /// [`Error::MemberNotFound`], [`Error::MemberNotEnoughStarted`].
     pub async fn member_remove(&self, id: MemberId) -> Result<(), Error> {
-        let local = &self.shared.local;
-        match self.change_members(Method::Remove, &MemberRemoveRequest { id: id.0 }).await {
-            // The leader closes a removed member's connections, sometimes before its response arrives. By then it
-            // has sent the removal notice.
-            Err(Error::TimeoutDueToConnectionLost | Error::Timeout)
-                if id.0 == local.member && local.is_removed() =>
-            {
-                Ok(())
-            }
-            answer => answer.map(|_| ()),
-        }
+        let request = MemberRemoveRequest { id: id.0 };
+        let removing = async { self.change_members(Method::Remove, &request).await.map(|_| ()) };
+        self.controller.await_removal(id.0, removing).await
     }
 
     /// Changes where a member's peers reach it.
@@ -444,7 +441,7 @@ impl Node {
         reason: RemovalReason,
     ) -> Result<(), RemoveError> {
         let asked = RemovalRequest { member: id.0, reason, is_self_requested: false };
-        self.controller.remove_in_order(asked).await
+        self.controller.await_removal(id.0, self.controller.remove_in_order(asked)).await
     }
 
     /// The open membership operation, if any, according to this member's applied state.

@@ -1,9 +1,12 @@
 use std::time::Duration;
 
 use api::Error;
+use futures::FutureExt;
 
 use super::is_for_the_next;
+use crate::Node;
 use crate::harness::{cluster, introduce, leader, until};
+use crate::model::operation::RemovalReason;
 use crate::peer::LinkError;
 
 /// Regression test: a client lost its lease when the leader failed, because the member that forwarded the renewal
@@ -41,22 +44,37 @@ async fn leadership_is_disputed_once_a_transfer_starts() {
 /// Regression test: the client got a lost-connection error and could not retry, because the member had exited.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn self_removal_succeeds_even_if_the_response_is_lost() {
+    let answer =
+        without_response(async |node| node.member_remove(node.member_id()).boxed().await).await;
+    assert_eq!(answer, Ok(()));
+}
+
+/// Regression test: `quorate admin remove` repeated the request until the member exited.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn self_removal_by_the_admin_command_succeeds_even_if_the_response_is_lost() {
+    let remove = async |node: &Node| {
+        node.remove_member(node.member_id(), RemovalReason::Operator).boxed().await
+    };
+    assert_eq!(without_response(remove).await, Ok(()));
+}
+
+/// Calls `remove` on a follower, whose leader removes the follower and dies without a response.
+async fn without_response<T>(remove: impl AsyncFnOnce(&Node) -> T) -> T {
     let (_, mut members) = cluster(3, 100_000, 100_000).await;
     introduce(&members).await;
     let leading = members.remove(leader(&members).await).node;
     let (asked, controller) = (&members[0].node, leading.controller());
-    let round_trip = async || asked.call_leader(7, "abc".into()).await.expect("an answer");
-    round_trip().await;
+    let round_trip = || asked.call_leader(7, "abc".into()).boxed();
+    round_trip().await.expect("an answer");
     let _never_answered = controller.changing.lock().await;
     let removing = async {
         // This follows the removal request on the same connection.
-        round_trip().await;
+        round_trip().await.expect("an answer");
         controller.remove_from_membership(asked.member_id().0).await.expect("a quorum");
-        until("the removal notice", || asked.shared().local.is_removed()).await;
+        until("the removal notice", || asked.was_removed(asked.member_id())).await;
         leading.kill().await;
     };
-    let (answer, ()) = tokio::join!(biased; asked.member_remove(asked.member_id()), removing);
-    assert_eq!(answer, Ok(()));
+    tokio::join!(biased; remove(asked), removing).0
 }
 
 #[test]
