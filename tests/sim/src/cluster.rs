@@ -51,6 +51,7 @@ impl Cluster {
             addresses_used: 0,
         };
         cluster.network.lock().link_bytes_per_s = cluster.setup.link_bytes_per_s;
+        cluster.network.lock().is_overloaded = cluster.setup.is_overloaded;
         let members: Vec<_> = (0..cluster.setup.size).map(|_| cluster.add_member()).collect();
         let entry =
             |id: &MachineId| format!("{}={}", cluster.servers[*id].name, cluster.peer_url(*id));

@@ -5,10 +5,11 @@
 //! |---|---|
 //! | `entropy`, `machine`, `trace` | seeded randomness; time, network, disks, threads and processes; the timeline |
 //! | `setup`, `pod`, `server`, `cluster` | members, and what starts them |
-//! | `health`, `damage`, `operator`, `faults`, `late_leases`, `progress`, `clients`, `rules` | what is done to a cluster, and what must hold |
+//! | `health`, `damage`, `operator`, `faults`, `availability`, `late_leases`, `progress`, `clients`, `rules` | what is done to a cluster, and what must hold |
 //! | `simulation`, `random_run`, `scenarios` | one run |
 //! | `report`, `batch` | one process for each run |
 
+mod availability;
 mod batch;
 mod clients;
 mod cluster;

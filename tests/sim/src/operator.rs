@@ -2,18 +2,29 @@
 
 use std::cell::Cell;
 use std::rc::Rc;
+use std::time::Duration;
 
 use agent::member::lifecycle::State;
 use raft::{MemberCondition, REVISIONS_SKIPPED, RecoveryVerdict, RemovalReason};
 use store::MemberId;
+use tokio::time::sleep;
 
 use crate::cluster::Cluster;
 use crate::damage::{Damage, LossKind};
+use crate::machine::clock::TICK;
 use crate::machine::image::Image;
 use crate::machine::network::MachineId;
 use crate::server::{Role, Server};
 use crate::setup::Platform;
 use crate::{health, trace};
+
+/// The timeline's lines about a member that was asked to remove itself, and knows that it has been removed.
+pub const OWN_REMOVAL_CONFIRMED: &str = "a member confirms its own removal";
+pub const OWN_REMOVAL_UNCONFIRMED: &str =
+    "a member knows of its own removal and does not confirm the request";
+
+/// How long that member may take to respond. It exits soon afterwards, so the operator cannot ask again.
+const CONFIRMATION_MAX: Duration = Duration::from_millis(500);
 
 /// Asks the leader to hand over to `to`.
 pub fn move_leader(leader: &Server, to: &Server) {
@@ -30,10 +41,35 @@ pub fn remove(at: &Server, whom: &Server) {
     let Some(id) = whom.with_member(|member| member.node.member_id()) else { return };
     at.command(move |lifecycle| async move {
         let Some(member) = lifecycle.member() else { return };
-        match rand::random() {
-            true => report("remove", member.node.remove_member(id, RemovalReason::Operator).await),
-            false => report("remove", member.node.member_remove(id).await),
+        let node = &member.node;
+        let removing = async {
+            match rand::random() {
+                true => node
+                    .remove_member(id, RemovalReason::Operator)
+                    .await
+                    .map_err(|it| it.to_string()),
+                false => node.member_remove(id).await.map_err(|it| it.to_string()),
+            }
+        };
+        if id != node.member_id() {
+            return report("remove", removing.await);
         }
+        let overdue = async {
+            while !node.was_removed(id) {
+                sleep(TICK).await;
+            }
+            sleep(CONFIRMATION_MAX).await;
+            Err("no response".to_owned())
+        };
+        let outcome = tokio::select! { biased; it = removing => it, it = overdue => it };
+        if node.was_removed(id) {
+            trace::note(if outcome.is_ok() {
+                OWN_REMOVAL_CONFIRMED
+            } else {
+                OWN_REMOVAL_UNCONFIRMED
+            });
+        }
+        report("remove", outcome);
     });
 }
 

@@ -13,16 +13,26 @@ use crate::damage::Damage;
 use crate::machine::clock;
 use crate::machine::network::MachineId;
 use crate::server::Role;
-use crate::{health, late_leases, progress, trace};
+use crate::{availability, health, late_leases, operator, progress, trace};
 
 /// The names under which the summary counts how often each rule was applied.
-pub const NAMES: [&str; 7] =
-    [late_leases::RULE, progress::RULE, SURVIVOR, RECOVERY, EMPTY_CLUSTER, WRONG_DISK, REMOVAL];
+pub const NAMES: [&str; 9] = [
+    availability::RULE,
+    late_leases::RULE,
+    progress::RULE,
+    SURVIVOR,
+    RECOVERY,
+    EMPTY_CLUSTER,
+    WRONG_DISK,
+    REMOVAL,
+    OWN_REMOVAL,
+];
 const RECOVERY: &str = "recovery";
 const SURVIVOR: &str = "survivor";
 const EMPTY_CLUSTER: &str = "empty-cluster";
 const WRONG_DISK: &str = "wrong-disk";
 const REMOVAL: &str = "removal";
+const OWN_REMOVAL: &str = "own-removal";
 
 #[derive(Default)]
 pub struct Rules {
@@ -89,6 +99,10 @@ impl Rules {
         let (name, outcome) = if line.starts_with("fault ") {
             self.refusals.clear();
             return Ok(());
+        } else if line == operator::OWN_REMOVAL_CONFIRMED {
+            (OWN_REMOVAL, Ok(()))
+        } else if line == operator::OWN_REMOVAL_UNCONFIRMED {
+            (OWN_REMOVAL, Err(line.to_owned()))
         } else if facts.damage.may_fork {
             return Ok(());
         } else if line.starts_with("recovered from quorum loss") {

@@ -108,6 +108,11 @@ impl Server {
             && clock::now() >= self.start_at
     }
 
+    /// Whether no fault stops or pauses the process.
+    pub fn is_up(&self) -> bool {
+        self.outages == 0 && self.pauses == 0
+    }
+
     /// Starts `quorate` with these arguments.
     pub fn start(&mut self, args: &[String]) {
         trace::set_source(&self.label);

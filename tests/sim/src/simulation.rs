@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use futures::FutureExt;
 
+use crate::availability::Availability;
 use crate::clients::Clients;
 use crate::cluster::Cluster;
 use crate::damage::{Conditions, Damage};
@@ -26,9 +27,6 @@ const STEADY: Duration = Duration::from_secs(3);
 /// The effects of a fault, such as a member that lags, last this long after its end.
 const AFTERMATH: Duration = Duration::from_secs(10);
 
-/// How long writes may fail while all members run and only harmless faults are in effect.
-const STALL_MAX: Duration = Duration::from_secs(25);
-
 /// How long the cluster may take to heal once no fault is in effect.
 const HEALING_MAX: Duration = Duration::from_secs(400);
 
@@ -46,6 +44,7 @@ pub struct Simulation {
     pub cluster: Cluster,
     pub clients: Clients,
     pub damage: Damage,
+    availability: Availability,
     rules: Rules,
     progress: Progress,
     active: Vec<ActiveFault>,
@@ -54,8 +53,6 @@ pub struct Simulation {
     /// When a fault other than the removal of a member was last in effect.
     faulty_at: Duration,
     healthy_since: Option<Duration>,
-    /// When failing writes last had an excuse.
-    excused_at: Duration,
 }
 
 struct ActiveFault {
@@ -82,13 +79,13 @@ impl Simulation {
             cluster,
             clients,
             damage: Damage::default(),
+            availability: Availability::default(),
             rules: Rules::default(),
             progress: Progress::default(),
             active: Vec::new(),
             disturbed_at: Duration::ZERO,
             faulty_at: Duration::ZERO,
             healthy_since: None,
-            excused_at: Duration::ZERO,
         }))
     }
 
@@ -327,22 +324,15 @@ impl Simulation {
     }
 
     fn check_availability(&mut self) {
-        let runs = |server: &Server| {
-            server.role == Role::Retired
-                || server.role == Role::Member && server.with_member(|_| ()).is_some()
-        };
-        let is_able = self.damage.is_whole()
-            && !self.damage.may_need_operator
-            && self.cluster.servers.iter().all(runs)
-            && self.active.iter().all(|it| it.fault.is_harmless());
-        let mut record = self.clients.record();
-        if !is_able || self.clients.is_read_only() {
-            self.excused_at = clock::now();
-        } else if clock::now() > self.excused_at.max(record.last_acknowledged_at) + STALL_MAX {
-            record.violation(format!(
-                "no write has succeeded for {STALL_MAX:?} although all members run"
-            ));
+        if self.is_healthy() {
+            self.availability.note_healthy();
         }
+        if !self.damage.is_whole() || self.damage.may_need_operator || self.clients.is_read_only() {
+            self.availability.excuse();
+        }
+        let (faults, mut record) = (self.active.iter().map(|it| &it.fault), self.clients.record());
+        let outcome = self.availability.check(&self.cluster, faults, record.last_acknowledged_at);
+        outcome.unwrap_or_else(|violation| record.violation(violation));
     }
 
     fn end_faults_due(&mut self, now: Duration) {
@@ -360,6 +350,7 @@ impl Simulation {
 
     fn note_change(&mut self, fault: &Fault) {
         self.healthy_since = None;
+        self.availability.note_change(fault);
         if !matches!(fault, Fault::RemoveMember { .. }) {
             self.faulty_at = clock::now();
         }

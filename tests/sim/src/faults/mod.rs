@@ -98,6 +98,21 @@ impl Fault {
         }
     }
 
+    /// Whether the fault only keeps processes from running.
+    pub fn is_outage(&self) -> bool {
+        use Fault::*;
+        matches!(self, Kill(_) | Stop(_) | PowerCut(_) | Pause(_) | Suspend(_))
+    }
+
+    /// Whether the fault keeps exactly one process from running.
+    pub fn is_single_outage(&self) -> bool {
+        use Fault::*;
+        match self {
+            Kill(ids) | Stop(ids) | PowerCut(ids) => ids.len() == 1,
+            other => other.is_outage(),
+        }
+    }
+
     pub fn inject(self, cluster: &mut Cluster, damage: &mut Damage) -> Repair {
         match self {
             Self::Partition(one, other) => {

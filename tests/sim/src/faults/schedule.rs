@@ -20,7 +20,8 @@ const MACHINES_MAX: usize = 16;
 const BRIEF_PROBABILITY: f64 = 0.15;
 const BRIEF_MAX_S: f64 = 0.5;
 
-/// Some harmless faults last until all faults end, as a slow disk does, so that every later fault meets them.
+/// Some faults that the cluster must tolerate last until all faults end, so that every later fault meets them. These
+/// are the harmless ones, such as a slow disk, and the outage of one member.
 const LASTING_PROBABILITY: f64 = 0.3;
 
 /// The state of the cluster from which a fault takes its targets.
@@ -174,6 +175,8 @@ impl Schedule {
         members.shuffle(&mut rand::rng());
         let first = first.or_else(|| cluster.leader().filter(|_| rand::random_bool(0.4)));
         members.sort_by_key(|id| Some(*id) != first);
+        let can_spare_one = members.len() > quorum(members.len())
+            && members.iter().all(|id| cluster.servers[*id].is_up());
         let (_, _, choose) = pick(&self.kinds);
         let fault = choose(&Targets {
             cluster,
@@ -181,7 +184,8 @@ impl Schedule {
             members,
             may_destroy_quorum: self.may_destroy_quorum,
         })?;
-        if fault.is_harmless() && rand::random_bool(LASTING_PROBABILITY) {
+        let is_tolerable = fault.is_harmless() || can_spare_one && fault.is_single_outage();
+        if is_tolerable && rand::random_bool(LASTING_PROBABILITY) {
             return Some((fault, Duration::MAX));
         }
         let is_brief = rand::random_bool(BRIEF_PROBABILITY);

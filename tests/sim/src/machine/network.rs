@@ -48,6 +48,8 @@ pub struct State {
     pub is_dns_down: bool,
     /// The throughput of each connection in each direction; `None` for no limit.
     pub link_bytes_per_s: Option<u32>,
+    /// Some reads and writes happen late.
+    pub is_overloaded: bool,
     pub(super) listeners: BTreeMap<(MachineId, u16), Backlog>,
     /// The connecting end and the accepting end.
     pub(super) connections: BTreeMap<u64, [End; 2]>,

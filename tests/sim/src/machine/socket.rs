@@ -2,17 +2,23 @@
 
 use std::net::SocketAddr;
 use std::pin::Pin;
-use std::task::{Context, Poll, Waker};
+use std::task::{Context, Poll, Waker, ready};
 use std::{fmt, io};
 
 use bytes::Buf;
 use host::net::{SimulatedListener, SimulatedStream};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::time::{Sleep, sleep};
 
+use super::clock::seconds_between;
 use super::network::{MachineId, Network, Segment};
 
 /// A writer waits while this many bytes are in flight or unread.
 const WINDOW_BYTES: usize = 256 << 10;
+
+/// On an overloaded machine: the share of reads and writes that are late, and by how much at most.
+const LATE_PROBABILITY: f64 = 0.2;
+const LATE_MAX_S: f64 = 0.04;
 
 pub struct Listener {
     pub network: Network,
@@ -57,11 +63,31 @@ pub struct Stream {
     id: u64,
     /// 0 for the end that has connected.
     side: usize,
+    reading: Lateness,
+    writing: Lateness,
+}
+
+/// The wait of a task that is ready and does not get a CPU. Without it, tasks always run in the order of their wakeups.
+#[derive(Default)]
+struct Lateness(Option<Pin<Box<Sleep>>>);
+
+impl Lateness {
+    /// Ready when the next operation may proceed.
+    fn poll(&mut self, is_overloaded: bool, context: &mut Context<'_>) -> Poll<()> {
+        if self.0.is_none() && is_overloaded && rand::random_bool(LATE_PROBABILITY) {
+            self.0 = Some(Box::pin(sleep(seconds_between(0.001, LATE_MAX_S))));
+        }
+        if let Some(timer) = &mut self.0 {
+            ready!(timer.as_mut().poll(context));
+            self.0 = None;
+        }
+        Poll::Ready(())
+    }
 }
 
 impl Stream {
     pub fn new(network: Network, id: u64, side: usize) -> Self {
-        Self { network, id, side }
+        Self { network, id, side, reading: Lateness::default(), writing: Lateness::default() }
     }
 }
 
@@ -79,9 +105,11 @@ impl AsyncRead for Stream {
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        let mut state = self.network.lock();
-        let ends = state.ends(self.id);
-        let own = &mut ends[self.side];
+        let Self { network, id, side, reading, .. } = self.get_mut();
+        let mut state = network.lock();
+        let is_overloaded = state.is_overloaded;
+        let ends = state.ends(*id);
+        let own = &mut ends[*side];
         let count = own.received.len().min(buffer.remaining());
         if own.received.is_empty() && !own.has_received_fin {
             if own.is_reset {
@@ -90,19 +118,22 @@ impl AsyncRead for Stream {
             own.reader = Some(context.waker().clone());
             return Poll::Pending;
         }
+        ready!(reading.poll(is_overloaded, context));
         buffer.put_slice(&own.received[..count]);
         own.received.advance(count);
-        ends[1 - self.side].writer.take().into_iter().for_each(Waker::wake);
+        ends[1 - *side].writer.take().into_iter().for_each(Waker::wake);
         Poll::Ready(Ok(()))
     }
 }
 
 impl AsyncWrite for Stream {
     fn poll_write(
-        self: Pin<&mut Self>,
+        mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
+        let is_overloaded = self.network.lock().is_overloaded;
+        ready!(self.writing.poll(is_overloaded, context));
         let mut state = self.network.lock();
         let ends = state.ends(self.id);
         let unread = ends[1 - self.side].received.len();
