@@ -46,6 +46,8 @@ pub fn run_child(args: &[String]) -> Result<Report> {
     let directory = tempfile::Builder::new().prefix("quorate-sim-").tempdir_in(parent)?;
     let mut command = Command::new(std::env::current_exe()?);
     command.arg("--run-in").arg(directory.path()).args(args).env_clear();
+    // A run is short, and returning memory to the system only to fault it in again costs about 5% of it.
+    command.env("MIMALLOC_PURGE_DELAY", "-1");
     let mut child = command.stdout(Stdio::piped()).spawn().context("cannot start a run")?;
     let (mut stdout, (sender, output)) = (child.stdout.take().expect("piped"), mpsc::channel());
     std::thread::spawn(move || {
