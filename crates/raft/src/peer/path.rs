@@ -14,7 +14,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use rand::RngExt;
-use tokio::sync::{mpsc, oneshot, watch};
+use tokio::sync::{mpsc, watch};
 use tokio::task::AbortHandle;
 use tokio::time::Instant;
 
@@ -34,7 +34,7 @@ pub(crate) struct Path {
     /// The reply channel of the connection on which the peer last sent an echo. Call-back requests are sent on it.
     way_back: watch::Sender<Option<mpsc::Sender<Frame>>>,
     /// The waiters for requested call-backs, by connection number.
-    awaited: Mutex<HashMap<u64, oneshot::Sender<OpenedConnection>>>,
+    awaited: Mutex<HashMap<u64, mpsc::Sender<OpenedConnection>>>,
     /// The next connection number.
     numbered: AtomicU64,
     /// The counts of proposals accepted on the peer's connections.
@@ -128,25 +128,23 @@ impl Path {
     /// Requests a call-back and waits for the connection. The connection that carries the request may be dead too;
     /// the peer then opens a new one, and the request is repeated on it.
     pub(crate) async fn call(&self) -> io::Result<OpenedConnection> {
-        let number = self.next_number();
-        let (arrived, awaited) = oneshot::channel();
-        {
-            let mut waiting = self.awaited.lock();
-            waiting.retain(|_, caller| !caller.is_closed());
-            waiting.insert(number, arrived);
-        }
+        let (arrived, mut awaited) = mpsc::channel(1);
         let opened = tokio::select! {
-            opened = tokio::time::timeout(CONNECT_TIMEOUT, awaited) => opened,
-            () = self.ask_for(number) => return Err(io::ErrorKind::NotConnected.into()),
+            opened = tokio::time::timeout(CONNECT_TIMEOUT, awaited.recv()) => opened,
+            () = self.request_call_backs(arrived) => return Err(io::ErrorKind::NotConnected.into()),
         };
-        opened.ok().and_then(Result::ok).ok_or_else(|| io::ErrorKind::TimedOut.into())
+        opened.ok().flatten().ok_or_else(|| io::ErrorKind::TimedOut.into())
     }
 
-    /// Sends the call-back request on the current reply channel and on every later one.
-    async fn ask_for(&self, number: u64) {
+    /// Sends a call-back request on the current reply channel and on every later one. Each has its own number,
+    /// because the peer may open a connection for each and counts proposals by that number.
+    async fn request_call_backs(&self, arrived: mpsc::Sender<OpenedConnection>) {
         let mut ways = self.way_back.subscribe();
         loop {
             if let Some(way) = ways.borrow_and_update().as_ref() {
+                let (number, mut waiting) = (self.next_number(), self.awaited.lock());
+                waiting.retain(|_, caller| !caller.is_closed());
+                waiting.insert(number, arrived.clone());
                 // A full or closed channel is treated as a dead connection.
                 let _ = way.try_send(Frame::new(Kind::CallBack, number, Bytes::new()));
             }
@@ -156,11 +154,11 @@ impl Path {
         }
     }
 
-    /// Delivers a call-back connection to its waiter.
+    /// Delivers a call-back connection to its waiter, which takes only the first.
     pub(crate) fn is_called_back(&self, number: u64, opened: OpenedConnection) {
         if let Some(caller) = self.awaited.lock().remove(&number) {
             // The waiter may have dialled a connection itself in the meantime.
-            let _ = caller.send(opened);
+            let _ = caller.try_send(opened);
         }
     }
 }
@@ -178,9 +176,13 @@ mod tests {
         path.is_heard_over(&lost);
         assert!(path.can_call());
         let comes_back = async {
-            let first = lost_asked.recv().await.map(|call| (call.kind, call.number));
+            let first = lost_asked.recv().await.expect("a request");
             path.is_heard_over(&way);
-            assert_eq!(asked.recv().await.map(|call| (call.kind, call.number)), first);
+            let second = asked.recv().await.expect("a request");
+            assert_eq!([first.kind, second.kind], [Kind::CallBack; 2]);
+            // Both requests may arrive, and the peer counts the proposals of each connection by its number.
+            assert_ne!(first.number, second.number);
+            assert!([first, second].iter().all(|it| path.awaited.lock().contains_key(&it.number)));
             // The same channel does not trigger another request.
             path.is_heard_over(&way);
             assert!(asked.try_recv().is_err());

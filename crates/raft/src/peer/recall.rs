@@ -42,9 +42,13 @@ impl ProposalCounter {
 pub(crate) struct ProposalCounters(Mutex<VecDeque<(u64, Arc<ProposalCounter>)>>);
 
 impl ProposalCounters {
-    /// Begins to count for a connection.
+    /// Begins to count for a connection. Earlier releases may request several call-backs with one number and use
+    /// any one of them, so connections with the same number share their count.
     pub(crate) fn begin(&self, connection: u64) -> Arc<ProposalCounter> {
         let mut tallies = self.0.lock();
+        if let Some((_, tally)) = tallies.iter().find(|(number, _)| *number == connection) {
+            return tally.clone();
+        }
         if tallies.len() == COUNTERS_MAX {
             // Evict the count of a closed connection if there is one.
             let ended = tallies.iter().position(|(_, tally)| Arc::strong_count(tally) == 1);
@@ -59,7 +63,7 @@ impl ProposalCounters {
     /// served it, or its count was evicted.
     pub(crate) fn close(&self, connection: u64) -> Option<u64> {
         let tallies = self.0.lock();
-        let (_, tally) = tallies.iter().rev().find(|(number, _)| *number == connection)?;
+        let (_, tally) = tallies.iter().find(|(number, _)| *number == connection)?;
         Some(tally.close())
     }
 }
@@ -123,6 +127,19 @@ mod tests {
         assert_eq!(tallies.close(7), Some(2));
         assert_eq!(written.recall(2), [12, 13, 14]);
         assert!(!written.note(15) && written.recall(2).is_empty());
+    }
+
+    /// Regression test: the count of an unused second call-back hid that of the first, so its writes were applied twice.
+    #[test]
+    fn connections_with_the_same_number_share_one_count() {
+        for used in 0..2 {
+            let tallies = ProposalCounters::default();
+            let both = [tallies.begin(7), tallies.begin(7)];
+            assert!(both[used].take());
+            assert_eq!(tallies.close(7), Some(1));
+            assert!(!both[used].take() && !tallies.begin(7).take());
+            assert_eq!(tallies.close(7), Some(1));
+        }
     }
 
     #[test]
