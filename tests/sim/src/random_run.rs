@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use crate::faults::Fault;
 use crate::faults::schedule::Schedule;
+use crate::faults::{Fault, HARMLESS_SYNC_MAX};
 use crate::machine::clock::{self, seconds_between};
 use crate::setup::{Setup, pick};
 use crate::simulation::{Ending, Simulation};
@@ -18,6 +18,9 @@ const BOOTSTRAP_MAX: Duration = Duration::from_secs(60);
 /// The most faults of a run that follow a member's decision at once.
 const AIMED_FAULTS_MAX: usize = 6;
 
+/// Some clusters are built on slow disks, and have them from the start.
+const SLOW_DISKS_PROBABILITY: f64 = 0.08;
+
 const LATE_RETURN_MAX_S: f64 = 50.0;
 
 pub fn run() -> Result<Ending, String> {
@@ -25,6 +28,10 @@ pub fn run() -> Result<Ending, String> {
     let schedule = Schedule::random(&setup);
     let simulation = Simulation::start(setup);
     trace::note(format!("faults: {schedule}"));
+    if rand::random_bool(SLOW_DISKS_PROBABILITY) {
+        let slowness = seconds_between(0.0, HARMLESS_SYNC_MAX.as_secs_f64());
+        simulation.inject(Fault::SlowDisk(simulation.cluster.members(), slowness), Duration::MAX);
+    }
     if rand::random_bool(0.8) && !simulation.run_until(BOOTSTRAP_MAX, Simulation::is_healthy) {
         return Err(format!("the cluster has not formed within {BOOTSTRAP_MAX:?}"));
     }

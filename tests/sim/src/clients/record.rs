@@ -38,7 +38,7 @@ impl Record {
     /// Records a write with an unknown outcome. Returns its number and its unique value.
     pub fn begin_write(&mut self, client: usize, key: &str) -> (usize, String) {
         let number = self.operations.len();
-        let value = format!("v{number}");
+        let value = value_of(number);
         self.add(
             client,
             Instant::now(),
@@ -158,7 +158,8 @@ impl Record {
         self.check_leases()
     }
 
-    /// No revision has two meanings, for writers and watchers, in all clusters that a recovery has created.
+    /// No revision has two meanings and no write has two revisions, for writers and watchers, in all clusters that a
+    /// recovery has created. Every write has its own value.
     fn check_revisions(&self) -> Result<(), String> {
         let written =
             self.operations.iter().flatten().filter_map(|(_, operation)| {
@@ -170,8 +171,23 @@ impl Record {
         let watched = self.events.iter().flat_map(|((_, revision), puts)| {
             puts.iter().map(|(key, value)| (*revision, key, value))
         });
-        let mut seen = BTreeMap::new();
+        let (mut seen, mut revisions) = (BTreeMap::new(), BTreeMap::new());
+        let rejected: BTreeSet<String> = (0..self.operations.len())
+            .filter(|write| self.operations[*write].is_none())
+            .map(value_of)
+            .collect();
         for (revision, key, value) in written.chain(watched) {
+            let earlier = *revisions.entry(value).or_insert(revision);
+            if earlier != revision {
+                return Err(format!(
+                    "{key}={value} was applied twice, at revisions {earlier} and {revision}"
+                ));
+            }
+            if rejected.contains(value) {
+                return Err(format!(
+                    "{key}={value} was applied at revision {revision}, although its transaction failed"
+                ));
+            }
             let first = *seen.entry(revision).or_insert((key, value));
             if first != (key, value) {
                 return Err(format!(
@@ -228,6 +244,10 @@ impl Record {
         };
         self.operations.push(Some((cluster, operation)));
     }
+}
+
+fn value_of(write: usize) -> String {
+    format!("v{write}")
 }
 
 /// A key, or a value without its filler.

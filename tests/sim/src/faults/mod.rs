@@ -16,7 +16,7 @@ use crate::server::{Role, Server};
 const UNMOUNTED_VOLUME: &str = "unmounted";
 
 /// The longest fsync that counts as harmless.
-const HARMLESS_SYNC_MAX: Duration = Duration::from_millis(700);
+pub const HARMLESS_SYNC_MAX: Duration = Duration::from_millis(700);
 
 type Machines = Vec<MachineId>;
 
