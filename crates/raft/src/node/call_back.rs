@@ -8,7 +8,6 @@ use tokio::task::JoinSet;
 
 use super::server::serve_session;
 use crate::membership::Controller;
-use crate::peer::frame::Kind;
 use crate::peer::opening::Opener;
 
 /// Capacity of the call-back queue. If it is full, the peer repeats its request.
@@ -37,7 +36,7 @@ pub(crate) async fn answer_calls(controller: Arc<Controller>, mut calls: mpsc::R
 
 async fn answer_call(controller: Arc<Controller>, call: Call) {
     let opener = Opener::new(controller.shared.local.clone(), call.by);
-    let served = match opener.dial(Kind::CalledBack, call.number).await {
+    let served = match opener.call_back(call.number).await {
         Ok(opened) => serve_session(controller, call.by, call.number, opened.stream).await,
         Err(error) => Err(error),
     };

@@ -145,11 +145,7 @@ impl Link {
             return;
         }
         let began = Instant::now();
-        let opened = if called_back {
-            self.opener.dial(Kind::Hello, path.next_number()).await
-        } else {
-            path.call().await
-        };
+        let opened = if called_back { self.opener.dial().await } else { path.call().await };
         if opened.is_err() {
             path.give_up_way(!called_back, began);
         }

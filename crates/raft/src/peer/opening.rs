@@ -60,7 +60,7 @@ impl Opener {
 
     /// Opens a connection on which this member asks and the peer answers.
     pub(crate) async fn open(self) -> io::Result<OpenedConnection> {
-        let dialled = self.dial(Kind::Hello, self.path.next_number());
+        let dialled = self.dial();
         if !self.path.can_call() {
             return dialled.await;
         }
@@ -72,13 +72,27 @@ impl Opener {
         Ok(opened)
     }
 
-    /// Tries the peer's addresses in the order of its URLs. The first frame says what the connection is
-    /// for: [`Kind::Hello`], or [`Kind::CalledBack`] with the number that the peer gave it.
-    pub(crate) async fn dial(&self, first: Kind, number: u64) -> io::Result<OpenedConnection> {
+    /// Dials a connection for this member's requests. Each attempt has its own number, because the peer may still
+    /// accept one that has timed out here, and counts proposals by that number.
+    pub(crate) async fn dial(&self) -> io::Result<OpenedConnection> {
+        self.try_addresses(Kind::Hello, || self.path.next_number()).await
+    }
+
+    /// Dials the call-back that the peer has requested under `number`.
+    pub(crate) async fn call_back(&self, number: u64) -> io::Result<OpenedConnection> {
+        self.try_addresses(Kind::CalledBack, || number).await
+    }
+
+    /// Tries the peer's addresses in the order of its URLs.
+    async fn try_addresses(
+        &self,
+        first: Kind,
+        number: impl Fn() -> u64,
+    ) -> io::Result<OpenedConnection> {
         self.local.check_released()?;
         let mut last = io::Error::new(io::ErrorKind::NotFound, "the peer has no known address");
         for address in self.local.addresses(self.target) {
-            let attempt = self.open_at(&address, first, number);
+            let attempt = self.open_at(&address, first, number());
             let attempt = tokio::time::timeout(CONNECT_TIMEOUT, attempt).await;
             match attempt.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())) {
                 Ok(opened) => return Ok(opened),
@@ -127,5 +141,34 @@ impl Opener {
                 "unexpected frame instead of a handshake response",
             )),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::io::AsyncReadExt;
+    use tokio::net::TcpListener;
+
+    use super::*;
+    use crate::harness::cluster;
+
+    /// The peer may still accept an abandoned attempt, and it counts proposals by the connection's number.
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn each_address_is_dialled_with_a_new_number() {
+        let (_, members) = cluster(1, 100_000, 100_000).await;
+        let (local, peer) = (members[0].node.shared().local.clone(), 7);
+        let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
+        let url = format!("http://{}", listener.local_addr().expect("it is bound"));
+        local.hint(peer, &[url.clone(), url]);
+        let hang_up = async || {
+            let (mut stream, _) = listener.accept().await.expect("a connection");
+            stream.read_exact(&mut [0; PREFACE.len()]).await.expect("the preface");
+            frame::read(&mut stream).await.expect("a frame").expect("a handshake").number
+        };
+        let opener = Opener::new(local, peer);
+        let (opened, numbers) =
+            tokio::join!(opener.dial(), async { [hang_up().await, hang_up().await] });
+        assert!(opened.is_err());
+        assert_ne!(numbers[0], numbers[1]);
     }
 }

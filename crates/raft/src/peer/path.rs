@@ -65,7 +65,7 @@ impl Default for Path {
 
 impl Path {
     /// A number for the next connection to the peer.
-    pub(crate) fn next_number(&self) -> u64 {
+    pub(super) fn next_number(&self) -> u64 {
         self.numbered.fetch_add(1, Relaxed)
     }
 
