@@ -11,7 +11,8 @@ use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 use tonic::Code;
 
-use super::requests::deletion;
+use super::keys::Queue;
+use super::requests::{deletion, deletion_unless_first};
 use crate::member::Member;
 use crate::member::proposal::Submit;
 use crate::member::request::RequestRecorder;
@@ -23,6 +24,7 @@ pub(super) struct CancelGuard {
     recorder: Arc<RequestRecorder>,
     /// The runtime for the removal, captured early because the drop may happen outside of a runtime.
     runtime: Handle,
+    queue: Queue,
     key: Bytes,
     /// A lease granted just for this request. Revoking it also deletes the key.
     own_lease: Option<i64>,
@@ -42,10 +44,10 @@ enum KeyState {
 }
 
 impl CancelGuard {
-    pub fn new(member: &Member, key: Bytes, own_lease: Option<i64>) -> Self {
+    pub fn new(member: &Member, queue: Queue, key: Bytes, own_lease: Option<i64>) -> Self {
         let runtime = Handle::current();
         let (node, recorder) = (member.node.clone(), member.recorder.clone());
-        Self { node, recorder, runtime, key, own_lease, key_state: KeyState::Absent }
+        Self { node, recorder, runtime, queue, key, own_lease, key_state: KeyState::Absent }
     }
 
     /// The key was created at this revision, now or by an earlier call with the same lease.
@@ -85,7 +87,14 @@ impl Drop for CancelGuard {
             return;
         }
         let (node, key, own_lease) = (self.node.clone(), self.key.clone(), self.own_lease);
-        self.runtime.spawn(remove(node, self.recorder.clone(), key, own_lease, key_state));
+        self.runtime.spawn(remove(
+            node,
+            self.recorder.clone(),
+            self.queue.clone(),
+            key,
+            own_lease,
+            key_state,
+        ));
     }
 }
 
@@ -107,15 +116,22 @@ fn after(outcome: &Outcome) -> KeyState {
 async fn remove(
     node: Node,
     recorder: Arc<RequestRecorder>,
+    queue: Queue,
     key: Bytes,
     own_lease: Option<i64>,
     mut key_state: KeyState,
 ) {
+    let was_creating = matches!(key_state, KeyState::Creating(_));
     if let KeyState::Creating(task) = key_state {
         key_state = after(&task.await.unwrap_or(Err(Error::Stopped)));
     }
     let removal = match (own_lease, key_state) {
         (Some(lease), _) => Op::LeaseRevoke(vec![LeaseId(lease)]),
+        // A retry with the same lease, on any member, may have been committed right behind the creation. It has then
+        // found this key, and reported that the client holds the lock if the key is first.
+        (None, KeyState::Created(revision)) if was_creating => {
+            Op::Txn(deletion_unless_first(&queue, key.clone(), revision))
+        }
         (None, KeyState::Created(revision)) => Op::Txn(deletion(key.clone(), revision)),
         (None, _) => return,
     };

@@ -114,6 +114,20 @@ pub(super) fn deletion(key: Bytes, revision: i64) -> TxnRequest {
     }
 }
 
+/// As [`deletion`], except that nothing happens if the key is the first of its queue.
+pub(super) fn deletion_unless_first(queue: &Queue, key: Bytes, revision: i64) -> TxnRequest {
+    let none_is_older = Compare {
+        range_end: queue.end.clone(),
+        result: CompareResult::Greater.into(),
+        ..created_at(queue.prefix.clone(), revision - 1)
+    };
+    TxnRequest {
+        compare: vec![none_is_older],
+        success: vec![],
+        failure: vec![op(Request::RequestTxn(deletion(key, revision)))],
+    }
+}
+
 /// The key of a queue that was created first or last.
 pub(super) fn one_of(queue: &Queue, order: SortOrder) -> RangeRequest {
     RangeRequest {

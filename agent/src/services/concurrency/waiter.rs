@@ -53,7 +53,8 @@ impl Waiter {
     ) -> Result<Self, Failure> {
         let (lease, is_own) = session(member, access, lease).await?;
         let key = queue.key_of(lease);
-        let mut cancel_guard = CancelGuard::new(member, key.clone(), is_own.then_some(lease));
+        let mut cancel_guard =
+            CancelGuard::new(member, queue.clone(), key.clone(), is_own.then_some(lease));
         let request = creation(&queue, &key, lease, value);
         let response =
             create(member, access, request, &mut cancel_guard).await.map_err(unmapped)?;

@@ -51,7 +51,7 @@ impl Connection {
         Ok(Self { server, requests, _task: task })
     }
 
-    /// Sends one request to a method such as `KV/Put`, and returns the first response.
+    /// Sends one request to a method such as `KV/Put` or `v3lockpb.Lock/Lock`, and returns the first response.
     pub async fn unary<R: Message + Default>(
         &self,
         method: &str,
@@ -66,7 +66,8 @@ impl Connection {
     }
 
     async fn begin(&self, method: &str, request: &impl Message, is_last: bool) -> Result<Call> {
-        let head = http::Request::post(format!("http://member/etcdserverpb.{method}"));
+        let package = if method.contains('.') { "" } else { "etcdserverpb." };
+        let head = http::Request::post(format!("http://member/{package}{method}"));
         let head =
             head.header("content-type", "application/grpc").header("te", "trailers").body(())?;
         let (response, mut requests) =

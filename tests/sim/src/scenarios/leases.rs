@@ -7,8 +7,6 @@ use api::etcdserverpb::{
     LeaseGrantRequest, LeaseKeepAliveRequest, LeaseKeepAliveResponse, LeaseRevokeRequest,
     LeaseTimeToLiveRequest, LeaseTimeToLiveResponse,
 };
-use futures::FutureExt;
-use prost::Message;
 
 use super::{Scenario, Script};
 use crate::faults::Fault;
@@ -121,14 +119,14 @@ fn lease_keeps_its_deadline_across_brief_terms() -> Script {
     script.expect_writes();
     let (leader, request) = (script.leader(), LeaseTimeToLiveRequest { id: LEASE, keys: false });
     let left: LeaseTimeToLiveResponse =
-        call(&mut script, leader, "Lease/LeaseTimeToLive", request).expect("there is a leader");
+        script.call(leader, "Lease/LeaseTimeToLive", request).expect("there is a leader");
     assert!((550..=574).contains(&left.ttl), "{left:?}");
     script
 }
 
 fn grant(script: &mut Script, server: MachineId, ttl: i64) {
     let request = LeaseGrantRequest { id: LEASE, ttl };
-    call(script, server, "Lease/LeaseGrant", request).expect("the grant succeeds")
+    script.call(server, "Lease/LeaseGrant", request).expect("the grant succeeds")
 }
 
 /// Returns once a later request can no longer overtake the revocation.
@@ -139,18 +137,6 @@ fn begin_revocation(script: &mut Script, server: MachineId) {
 
 /// The lease's TTL, or `None` if the request fails.
 fn renew(script: &mut Script, server: MachineId) -> Option<i64> {
-    let response =
-        call(script, server, "Lease/LeaseKeepAlive", LeaseKeepAliveRequest { id: LEASE });
+    let response = script.call(server, "Lease/LeaseKeepAlive", LeaseKeepAliveRequest { id: LEASE });
     response.ok().map(|it: LeaseKeepAliveResponse| it.ttl)
-}
-
-fn call<R: Message + Default + 'static>(
-    script: &mut Script,
-    server: MachineId,
-    method: &'static str,
-    request: impl Message + 'static,
-) -> anyhow::Result<R> {
-    let calling = script.clients.call(server, method, request);
-    script.expect(10, "the request ends", |_| calling.is_finished());
-    calling.now_or_never().expect("it has ended")?
 }

@@ -3,6 +3,7 @@
 mod disks;
 mod elections;
 mod leases;
+mod locks;
 mod membership;
 mod network;
 mod processes;
@@ -14,12 +15,13 @@ use crate::simulation::Ending;
 
 type Scenario = (&'static str, fn() -> Script);
 
-const ALL: [&[Scenario]; 7] = [
+const ALL: [&[Scenario]; 8] = [
     processes::ALL,
     disks::ALL,
     membership::ALL,
     network::ALL,
     leases::ALL,
+    locks::ALL,
     elections::ALL,
     regressions::ALL,
 ];

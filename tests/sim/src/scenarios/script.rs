@@ -3,6 +3,8 @@
 use std::ops::{Deref, DerefMut};
 use std::time::Duration;
 
+use futures::FutureExt;
+use prost::Message;
 use store::MemberId;
 
 use crate::faults::Fault;
@@ -45,6 +47,18 @@ impl Script {
 
     pub fn wait(&mut self, seconds: u64) {
         self.run_for(Duration::from_secs(seconds));
+    }
+
+    /// Sends one request to `server`, and returns when it has ended.
+    pub fn call<R: Message + Default + 'static>(
+        &mut self,
+        server: MachineId,
+        method: &'static str,
+        request: impl Message + 'static,
+    ) -> anyhow::Result<R> {
+        let calling = self.clients.call(server, method, request);
+        self.expect(10, "the request ends", |_| calling.is_finished());
+        calling.now_or_never().expect("it has ended")?
     }
 
     #[track_caller]
