@@ -177,7 +177,7 @@ impl Record {
             .map(value_of)
             .collect();
         for (revision, key, value) in written.chain(watched) {
-            let earlier = *revisions.entry(value).or_insert(revision);
+            let earlier = *revisions.entry((key, value)).or_insert(revision);
             if earlier != revision {
                 return Err(format!(
                     "{key}={value} was applied twice, at revisions {earlier} and {revision}"
