@@ -21,6 +21,9 @@ const GRACE: Duration = Duration::from_secs(4);
 pub struct LateLeases {
     /// For how long a leader has served since a client last tried to grant or renew each lease.
     idle: BTreeMap<LeaseId, Duration>,
+    /// The renewals of each lease that have had no response. One may still arrive at any time, from a retransmitted
+    /// segment or a paused member, so these leases have no known deadline.
+    unanswered: BTreeMap<LeaseId, usize>,
     /// The cluster ID and term when a leader last served.
     last_term: (u64, u64),
     was_interrupted: bool,
@@ -29,6 +32,15 @@ pub struct LateLeases {
 impl LateLeases {
     pub fn used(&mut self, lease: LeaseId) {
         self.idle.remove(&lease);
+    }
+
+    pub fn renewal_sent(&mut self, lease: LeaseId) {
+        *self.unanswered.entry(lease).or_default() += 1;
+        self.used(lease);
+    }
+
+    pub fn renewal_answered(&mut self, lease: LeaseId) {
+        self.unanswered.entry(lease).and_modify(|count| *count -= 1);
     }
 
     /// No leader serves.
@@ -65,6 +77,9 @@ impl LateLeases {
         let interval = Duration::from_secs(cluster.setup.lease_checkpoint_interval_s.into());
         let before = std::mem::take(&mut self.idle);
         for (id, ttl_s) in leases {
+            if self.unanswered.get(&id).is_some_and(|count| *count > 0) {
+                continue;
+            }
             let idle =
                 before.get(&id).map_or(Duration::ZERO, |it| it.saturating_sub(grace) + period);
             if idle > Duration::from_secs(ttl_s.unsigned_abs()) + interval {

@@ -109,13 +109,14 @@ async fn keep_alive(session: &mut Session<'_>, lease: &Lease) {
 }
 
 async fn renew(session: &Session<'_>, call: &mut Option<Call>, id: i64) -> Result<i64> {
-    session.shared.record.borrow_mut().late_leases.used(LeaseId(id));
+    session.shared.record.borrow_mut().late_leases.renewal_sent(LeaseId(id));
     let request = LeaseKeepAliveRequest { id };
     let call = match call {
         Some(call) => call.send(&request).map(|()| call)?,
         None => call.insert(session.connection.stream("Lease/LeaseKeepAlive", &request).await?),
     };
     let response: LeaseKeepAliveResponse = timeout(REQUEST_TIMEOUT, call.next()).await??;
+    session.shared.record.borrow_mut().late_leases.renewal_answered(LeaseId(id));
     trace::count("client lease renewal");
     Ok(response.ttl)
 }
