@@ -37,7 +37,7 @@ impl ProposalCounter {
     }
 }
 
-/// The counts of a peer's connections, by the peer's number for each; the newest last.
+/// The counts of a peer's connections, by the peer's number for each; the next to be evicted first.
 #[derive(Default)]
 pub(crate) struct ProposalCounters(Mutex<VecDeque<(u64, Arc<ProposalCounter>)>>);
 
@@ -49,10 +49,10 @@ impl ProposalCounters {
         if let Some((_, tally)) = tallies.iter().find(|(number, _)| *number == connection) {
             return tally.clone();
         }
+        // Open connections move to the end, so the count that is evicted belongs to the one that closed first.
+        tallies.make_contiguous().sort_by_cached_key(|(_, tally)| Arc::strong_count(tally) > 1);
         if tallies.len() == COUNTERS_MAX {
-            // Evict the count of a closed connection if there is one.
-            let ended = tallies.iter().position(|(_, tally)| Arc::strong_count(tally) == 1);
-            tallies.remove(ended.unwrap_or_default());
+            tallies.pop_front();
         }
         let tally = Arc::<ProposalCounter>::default();
         tallies.push_back((connection, tally.clone()));
@@ -140,6 +140,18 @@ mod tests {
             assert!(!both[used].take() && !tallies.begin(7).take());
             assert_eq!(tallies.close(7), Some(1));
         }
+    }
+
+    /// Regression test: the connection that asked for the count evicted it, so clients waited until they timed out.
+    #[test]
+    fn count_of_a_long_lived_connection_outlasts_it() {
+        let tallies = ProposalCounters::default();
+        let oldest = tallies.begin(0);
+        assert!(oldest.take());
+        (1..2 * COUNTERS_MAX as u64).for_each(|number| drop(tallies.begin(number)));
+        drop(oldest);
+        let _next = tallies.begin(u64::MAX);
+        assert_eq!(tallies.close(0), Some(1));
     }
 
     #[test]
