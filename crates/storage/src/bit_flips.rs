@@ -1,4 +1,4 @@
-//! A seeded sweep of 1,000 flipped bits. Every read must return what was written or fail, and nothing may panic.
+//! A seeded sweep of 1,200 flipped bits. Every read must return what was written or fail, and nothing may panic.
 
 use std::fs;
 use std::ops::ControlFlow;
@@ -6,7 +6,8 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, mpsc};
 
-use store::{Change, History, LeaseId, MemberId, Options, Revision};
+use api::etcdserverpb::AlarmMember;
+use store::{AuthChange, Change, History, LeaseId, MemberId, Options, Revision};
 use tempfile::TempDir;
 
 use crate::backend::tests::{batch, directory, flush, image, open, row};
@@ -19,12 +20,14 @@ use crate::{
 
 /// Flips for each kind of file.
 const AT_REST_FLIPS: usize = 350;
+const SCHEMA_FLIPS: usize = 200;
 const RUNNING_FLIPS: usize = 200;
 const WRITE_AHEAD_FLIPS: usize = 50;
 const LOG_FLIPS: usize = 300;
 const IDENTITY_FLIPS: usize = 100;
 const _: () = assert!(
-    AT_REST_FLIPS + RUNNING_FLIPS + WRITE_AHEAD_FLIPS + LOG_FLIPS + IDENTITY_FLIPS == 1_000
+    AT_REST_FLIPS + SCHEMA_FLIPS + RUNNING_FLIPS + WRITE_AHEAD_FLIPS + LOG_FLIPS + IDENTITY_FLIPS
+        == 1_200
 );
 
 const PAGE_BYTES: usize = 4096;
@@ -68,6 +71,21 @@ fn page_headers(place: &TempDir) -> impl Iterator<Item = usize> {
     (0..FILE_HEADER_BYTES + PAGE_HEADER_BYTES).chain(later)
 }
 
+/// The offsets of the statements that define the tables, views and triggers. No checksum covers them.
+fn schema_text(place: &TempDir) -> impl Iterator<Item = usize> + use<> {
+    let bytes = fs::read(database(place)).unwrap();
+    let connection = rusqlite::Connection::open(database(place)).unwrap();
+    let mut select =
+        connection.prepare("SELECT sql FROM sqlite_schema WHERE sql NOT NULL").unwrap();
+    let locate = |row: &rusqlite::Row<'_>| {
+        let sql: String = row.get(0)?;
+        let start = bytes.windows(sql.len()).position(|it| it == sql.as_bytes()).unwrap();
+        Ok(start..start + sql.len())
+    };
+    let ranges: Vec<_> = select.query_map([], locate).unwrap().map(Result::unwrap).collect();
+    ranges.into_iter().flatten()
+}
+
 /// What a member serves from memory after a start.
 fn loaded(backend: &Backend) -> Result<String, BackendError> {
     let store = backend.load(Options::default())?;
@@ -88,6 +106,12 @@ fn restarted(place: &TempDir) -> Result<(String, Vec<bytes::Bytes>), BackendErro
 fn write_more(backend: &Backend) {
     let mut changes: Vec<_> = (LAST + 1..LAST + 20).map(|main| row(main, 300)).collect();
     changes.extend([Change::Lease { id: LeaseId(9), ttl_s: 5 }, Change::LeaseRemoved(LeaseId(2))]);
+    changes.extend([
+        Change::AlarmCleared(AlarmMember { member_id: 1, alarm: 1 }),
+        Change::MemberRemoved(MemberId(1)),
+        Change::Auth(AuthChange::UserRemoved("k1".to_owned())),
+        Change::Auth(AuthChange::RoleRemoved("k1".to_owned())),
+    ]);
     backend.enqueue(batch(2, changes));
     let removed = (FIRST_KEPT..COMPACTED).step_by(2).map(|main| Revision::new(main, 0));
     backend.enqueue(batch(2, vec![Change::RowsRemoved(removed.collect())]));
@@ -108,12 +132,25 @@ fn is_refused<T: PartialEq>(outcome: Result<T, BackendError>, sound: &[&T], flip
 
 #[test]
 fn page_header_flips_in_a_stopped_member_are_detected_or_harmless() {
-    let (original, continued) = (written(), written());
+    let original = written();
+    flip_at_rest(&original, &Flip::choose(page_headers(&original), AT_REST_FLIPS));
+}
+
+/// Regression test: SQLite resolves the names in a trigger only for a write, whose failure caused a restart loop.
+#[test]
+fn schema_flips_are_detected_or_harmless() {
+    let original = written();
+    flip_at_rest(&original, &Flip::choose(schema_text(&original), SCHEMA_FLIPS));
+}
+
+/// Applies each flip to a copy of a closed database, then reads it, writes to it and reads it again.
+fn flip_at_rest(original: &TempDir, flips: &[Flip]) {
+    let continued = written();
     write_more(&open(&continued));
-    let (before, after) = (restarted(&original).unwrap(), restarted(&continued).unwrap());
+    let (before, after) = (restarted(original).unwrap(), restarted(&continued).unwrap());
     let mut refusals = 0;
-    for flip in Flip::choose(page_headers(&original), AT_REST_FLIPS) {
-        let place = image(&original);
+    for &flip in flips {
+        let place = image(original);
         flip.apply(&database(&place));
         if is_refused(restarted(&place), &[&before], flip) {
             refusals += 1;
@@ -126,7 +163,7 @@ fn page_header_flips_in_a_stopped_member_are_detected_or_harmless() {
         let outcome = fatal.try_recv().map_or_else(|_| restarted(&place), Err);
         is_refused(outcome, &[&after], flip);
     }
-    assert!(refusals > AT_REST_FLIPS / 4, "only {refusals} flips did any harm");
+    assert!(refusals > flips.len() / 4, "only {refusals} flips did any harm");
 }
 
 fn history(backend: &Backend) -> Option<Vec<u8>> {

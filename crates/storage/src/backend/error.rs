@@ -73,6 +73,7 @@ impl BackendError {
                 rusqlite::Error::InvalidColumnType(..)
                 | rusqlite::Error::IntegralValueOutOfRange(..)
                 | rusqlite::Error::Utf8Error(..) => Self::corrupt(path, error),
+                _ if is_schema_mismatch(error) => Self::corrupt(path, error),
                 _ => Self::io(doing, path, error),
             },
         }
@@ -94,6 +95,25 @@ impl BackendError {
 
     pub(crate) fn corrupt(path: &Path, reason: impl ToString) -> Self {
         Self::Corrupt { path: path.to_owned(), reason: reason.to_string() }
+    }
+}
+
+/// Whether a statement or a trigger does not fit the stored schema, whose text has no checksum. SQLite gives most of
+/// these errors the same code as a misplaced `COMMIT`, which is no damage, so only the message tells them apart.
+fn is_schema_mismatch(error: &rusqlite::Error) -> bool {
+    const MESSAGES: [&str; 5] = [
+        "no such column",
+        "no such table",
+        "no such function",
+        "values were supplied",
+        "NOT NULL constraint failed",
+    ];
+    match error {
+        rusqlite::Error::SqliteFailure(_, Some(text))
+        | rusqlite::Error::SqlInputError { msg: text, .. } => {
+            MESSAGES.iter().any(|it| text.contains(it))
+        }
+        _ => false,
     }
 }
 
