@@ -52,7 +52,11 @@ pub fn remove(at: &Server, whom: &Server) {
             }
         };
         if id != node.member_id() {
-            return report("remove", removing.await);
+            let outcome = removing.await;
+            // The leader hangs up on a member that it has removed meanwhile, and the notice may arrive later.
+            sleep(CONFIRMATION_MAX).await;
+            let is_asked_removed = node.was_removed(node.member_id());
+            return report(if is_asked_removed { "remove-at-removed" } else { "remove" }, outcome);
         }
         let overdue = async {
             while !node.was_removed(id) {
