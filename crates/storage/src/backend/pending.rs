@@ -39,7 +39,7 @@ impl Default for Batching {
     }
 }
 
-/// Maximum rows in a transaction that can be split.
+/// The default and the maximum of [`Batching::rows`].
 pub(super) const COMMIT_ROWS: usize = 10_000;
 /// A transaction is due, and takes no further batch, with this many bytes of records.
 const COMMIT_BYTES: usize = 8 << 20;

@@ -241,7 +241,7 @@ fn pages(backend: &Backend, pragma: &str) -> i64 {
 }
 
 #[test]
-fn rows_are_removed_in_chunks_and_their_pages_are_released() {
+fn rows_are_removed_and_their_pages_are_released() {
     let temporary = directory();
     let backend = open(&temporary);
     const ROWS: i64 = 25_000;

@@ -8,12 +8,12 @@ use prost::Message;
 use rusqlite::types::ValueRef::Integer;
 use store::{Change, Revision, RowKind};
 
-use super::pending::{Batch, COMMIT_ROWS};
+use super::pending::Batch;
 use super::tables::{Table, Tables};
 use super::{BulkRow, auth, rows, schema, v2};
 use crate::position::LogPosition;
 
-/// An open transaction, which commits early when a long deletion makes it long.
+/// An open transaction. It commits all of its batches or none, so that the writer can retry any prefix of them.
 pub(super) struct Transaction<'a> {
     connection: &'a Tables,
     /// The position after the last complete batch in this transaction.
@@ -23,18 +23,16 @@ pub(super) struct Transaction<'a> {
     /// Rows that are buffered because a multi-row insert costs half as much.
     versions: Vec<BulkRow<&'a [u8]>>,
     v2: v2::Changes,
-    rows: usize,
 }
 
 impl<'a> Transaction<'a> {
     pub fn begin(connection: &'a Tables, position: Option<LogPosition>) -> rusqlite::Result<Self> {
         connection.begin()?;
         let v2 = v2::Changes::default();
-        Ok(Self { connection, position, current: None, versions: Vec::new(), v2, rows: 0 })
+        Ok(Self { connection, position, current: None, versions: Vec::new(), v2 })
     }
 
     pub fn apply(&mut self, change: &'a Change) -> rusqlite::Result<()> {
-        self.rows += 1;
         match change {
             Change::Row(row) => {
                 self.current = self.current.max(Some(row.revision.main));
@@ -74,27 +72,18 @@ impl<'a> Transaction<'a> {
             Change::Downgrade(None) => schema::remove_meta(self.connection, schema::META_DOWNGRADE),
             Change::Auth(change) => auth::write(self.connection, change),
             Change::V2(applied) => {
-                self.rows += applied.rows();
                 self.v2.add(applied);
                 Ok(())
             }
         }
     }
 
-    /// Deletes compacted rows. If there are many, the transaction is committed in between with the position before
-    /// this batch. A replay then deletes the remaining rows and rewrites whatever the batch had written. Returns the
-    /// time that the deletions took.
+    /// Deletes compacted rows. Returns the time that the deletions took.
     pub fn remove_rows(&mut self, revisions: &[Revision]) -> rusqlite::Result<Duration> {
         // Some buffered rows may be among those to delete.
         self.write_versions()?;
         let begin = Instant::now();
         for revision in revisions {
-            if self.rows >= COMMIT_ROWS {
-                self.finish_transaction()?;
-                self.connection.begin()?;
-                self.rows = 0;
-            }
-            self.rows += 1;
             rows::remove(self.connection, *revision)?;
         }
         Ok(begin.elapsed())
@@ -112,7 +101,7 @@ impl<'a> Transaction<'a> {
         Ok(())
     }
 
-    fn finish_transaction(&mut self) -> rusqlite::Result<()> {
+    pub fn commit(mut self) -> rusqlite::Result<Option<LogPosition>> {
         self.write_versions()?;
         self.v2.write(self.connection)?;
         if let Some(position) = self.position {
@@ -121,11 +110,7 @@ impl<'a> Transaction<'a> {
         if let Some(current) = self.current {
             schema::set_meta(self.connection, schema::META_CURRENT, current)?;
         }
-        self.connection.commit()
-    }
-
-    pub fn commit(mut self) -> rusqlite::Result<Option<LogPosition>> {
-        self.finish_transaction()?;
+        self.connection.commit()?;
         Ok(self.position)
     }
 }

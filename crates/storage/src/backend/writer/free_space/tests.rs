@@ -6,8 +6,9 @@ use std::time::Duration;
 
 use store::{Change, Revision};
 
+use crate::backend::pending::COMMIT_ROWS;
 use crate::backend::tests::{batch, directory, flush, open, row, until};
-use crate::backend::{Backend, BackendError, BackendOptions, Health};
+use crate::backend::{Backend, BackendError, BackendOptions, Batching, Health, files, schema};
 use crate::position::LogPosition;
 
 const DEADLINE: Duration = Duration::from_secs(20);
@@ -69,4 +70,45 @@ fn full_disk_blocks_neither_sync_nor_shutdown() {
     backend.drain();
     let outcome = flushed.recv_timeout(DEADLINE).expect("in time");
     assert!(matches!(outcome, Err(BackendError::Closed)), "{outcome:?}");
+}
+
+/// A restart replays the log from the stored position, so it would apply a newer row a second time.
+#[test]
+fn no_row_is_newer_than_the_stored_position_when_a_transaction_is_retried() {
+    const OLD: i64 = COMMIT_ROWS as i64;
+    let temporary = directory();
+    let (sender, commits) = mpsc::channel();
+    let path = temporary.path().to_owned();
+    let observe = move |_| {
+        let (_, database) = files::current_state(&path).unwrap().unwrap();
+        let reader = schema::open_reader(&database).unwrap();
+        let newest = reader.query_row("SELECT max(main) FROM version", [], |row| row.get(0));
+        let _ = sender.send((schema::position(&reader).unwrap().unwrap().index, newest.unwrap()));
+    };
+    let backend = Backend::open(BackendOptions {
+        commit_observer: Some(Arc::new(observe)),
+        batching: Batching { delay: Duration::from_secs(3600), ..Batching::default() },
+        ..BackendOptions::new(temporary.path())
+    })
+    .unwrap();
+    backend.enqueue(batch(1, (1..=OLD).map(|main| row(main, 1)).collect()));
+    flush(&backend);
+
+    // One transaction takes all three batches. The trigger makes it run out of space at the last deletion.
+    let trigger = format!(
+        "CREATE TABLE filler(bytes);
+         CREATE TRIGGER fill AFTER DELETE ON version WHEN old.main = {OLD}
+         BEGIN INSERT INTO filler VALUES (zeroblob(8 << 20)); END"
+    );
+    schema::open_writer(&backend.generation().path).unwrap().execute_batch(&trigger).unwrap();
+    backend.0.shared.pages_max.store(1_000, Ordering::Relaxed);
+    backend.enqueue(batch(2, vec![row(OLD + 1, 1)]));
+    backend.enqueue(batch(3, vec![row(OLD + 2, 1)]));
+    let removed = Change::RowsRemoved((1..=OLD).map(|main| Revision::new(main, 0)).collect());
+    backend.enqueue(batch(4, vec![removed]));
+
+    for expected in [(1, OLD), (2, OLD + 1), (3, OLD + 2)] {
+        assert_eq!(commits.recv_timeout(DEADLINE), Ok(expected));
+    }
+    assert_eq!(backend.health(), Health::DiskFull);
 }
