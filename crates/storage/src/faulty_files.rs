@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -35,6 +36,8 @@ struct State {
 struct Inode {
     live: Vec<u8>,
     durable: Vec<u8>,
+    /// The offsets of the bytes that a failed fsync has left only in the page cache.
+    failed: Vec<usize>,
 }
 
 /// How much unsynced data survives a power failure.
@@ -42,7 +45,7 @@ struct Inode {
 pub(crate) enum Unsynced {
     /// No unsynced data survives.
     Lost,
-    /// All unsynced data survives, as when only the process is killed.
+    /// Only the process is killed: unsynced data and names stay readable, and are still not durable.
     Kept,
     /// Some sectors, chosen by this seed; names as after a kill.
     Torn(u64),
@@ -79,12 +82,11 @@ impl Faulty {
         };
         let inodes = state.inodes.iter().enumerate();
         let inodes = inodes.map(|(number, inode)| inode.after_crash(unsynced, number)).collect();
-        Self(Arc::new(Mutex::new(State {
-            inodes,
-            durable_names: names.clone(),
-            names,
-            ..State::default()
-        })))
+        let durable_names = match unsynced {
+            Unsynced::Kept => state.durable_names.clone(),
+            _ => names.clone(),
+        };
+        Self(Arc::new(Mutex::new(State { inodes, names, durable_names, ..State::default() })))
     }
 
     /// The paths that end with `suffix`, sorted.
@@ -106,7 +108,7 @@ impl Faulty {
     pub fn set_contents(&self, path: &Path, bytes: Vec<u8>) {
         let mut state = self.0.lock();
         let number = state.names[path];
-        state.inodes[number] = Inode { live: bytes.clone(), durable: bytes };
+        state.inodes[number] = Inode::synced(bytes);
     }
 
     pub fn remove_now(&self, path: &Path) {
@@ -117,13 +119,17 @@ impl Faulty {
 }
 
 impl Inode {
+    fn synced(bytes: Vec<u8>) -> Self {
+        Self { live: bytes.clone(), durable: bytes, failed: Vec::new() }
+    }
+
     fn after_crash(&self, unsynced: Unsynced, number: usize) -> Self {
         let bytes = match unsynced {
             Unsynced::Lost => self.durable.clone(),
-            Unsynced::Kept => self.live.clone(),
+            Unsynced::Kept => return self.clone(),
             Unsynced::Torn(seed) => self.torn(seed ^ (number as u64) << 32),
         };
-        Self { live: bytes.clone(), durable: bytes }
+        Self::synced(bytes)
     }
 
     fn torn(&self, mut seed: u64) -> Vec<u8> {
@@ -214,6 +220,25 @@ struct FaultyFile {
     number: usize,
 }
 
+impl FaultyFile {
+    /// Makes `range` durable. As in Linux, bytes whose write has failed stay readable and are not written again.
+    fn write_back(&self, range: Range<usize>) -> io::Result<()> {
+        let mut state = self.state.lock();
+        state.step()?;
+        let fails = state.fail_syncs;
+        let inode = &mut state.inodes[self.number];
+        inode.durable.resize(inode.live.len(), 0);
+        if fails {
+            inode.failed.extend(range.filter(|at| inode.live[*at] != inode.durable[*at]));
+            return Err(io::Error::other("simulated disk failure"));
+        }
+        let skipped: Vec<_> = inode.failed.iter().map(|at| (*at, inode.durable[*at])).collect();
+        inode.durable[range.clone()].copy_from_slice(&inode.live[range]);
+        skipped.into_iter().for_each(|(at, byte)| inode.durable[at] = byte);
+        Ok(())
+    }
+}
+
 impl File for FaultyFile {
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
         let state = self.state.lock();
@@ -235,6 +260,7 @@ impl File for FaultyFile {
         let live = &mut state.inodes[self.number].live;
         live.resize(live.len().max(end), 0);
         live[offset as usize..end].copy_from_slice(bytes);
+        state.inodes[self.number].failed.retain(|at| !(offset as usize..end).contains(at));
         Ok(())
     }
 
@@ -247,19 +273,17 @@ impl File for FaultyFile {
             return Ok(false);
         }
         self.write_at(blocks, offset)?;
-        self.sync()?;
+        self.write_back(offset as usize..offset as usize + blocks.len())?;
         Ok(true)
     }
 
     fn sync(&self) -> io::Result<()> {
-        let mut state = self.state.lock();
-        state.step()?;
-        if state.fail_syncs {
-            return Err(io::Error::other("simulated disk failure"));
-        }
-        let inode = &mut state.inodes[self.number];
-        inode.durable = inode.live.clone();
-        Ok(())
+        self.write_back(0..self.len()? as usize)
+    }
+
+    fn drop_cache(&self) {
+        let inode = &mut self.state.lock().inodes[self.number];
+        inode.failed.drain(..).for_each(|at| inode.live[at] = inode.durable[at]);
     }
 
     fn len(&self) -> io::Result<u64> {

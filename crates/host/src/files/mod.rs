@@ -67,6 +67,11 @@ pub trait File: Send + Sync {
     fn sync(&self) -> io::Result<()>;
     /// Evicts the file's synced pages from the page cache, which direct writes would otherwise do page by page.
     fn drop_cache(&self) {}
+    /// Makes the file read as it would after a power failure. A killed process leaves unsynced writes in the page
+    /// cache, and a failed fsync leaves pages there that the kernel never writes again.
+    fn sync_and_drop_cache(&self) -> io::Result<()> {
+        self.sync().map(|()| self.drop_cache())
+    }
     /// Length, bytes.
     fn len(&self) -> io::Result<u64>;
 }

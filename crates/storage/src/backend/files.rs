@@ -65,6 +65,16 @@ pub(super) fn open_directory(directory: &Path) -> Result<(u64, PathBuf), Backend
     }
 }
 
+/// Makes SQLite recover the write-ahead file of the database at `path`, if it has one, from the disk instead of the
+/// page cache.
+pub(super) fn reread_wal(path: &Path) -> Result<(), BackendError> {
+    let wal = super::readers::wal_path(path);
+    match host::files::current().open(&wal).and_then(|file| file.sync_and_drop_cache()) {
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(()),
+        outcome => outcome.map_err(|error| BackendError::io("syncing", &wal, error)),
+    }
+}
+
 /// The number and path of the active database, if any. Changes nothing.
 ///
 /// # Errors

@@ -220,6 +220,7 @@ impl Backend {
     pub fn open(options: BackendOptions) -> Result<Self, BackendError> {
         files::check(&options.path)?;
         let (number, path) = files::open_directory(&options.path)?;
+        files::reread_wal(&path)?;
         let connection = schema::open_writer(&path)?;
         let at = |error| BackendError::sqlite_read("reading", &path, &error);
         // Verify `meta` before trusting the position and the membership in it.

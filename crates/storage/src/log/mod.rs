@@ -172,10 +172,13 @@ impl Log {
         let directory = options.directory.clone();
         let at = |error| LogError::io("opening the log in", &directory, error);
         let files = existing_segments(fs.as_ref(), &options)?;
-        let mut recovered = if files.is_empty() {
-            recovery::nothing(options.tail_cache_bytes_max)
-        } else {
+        let mut recovered = if let Some((_, last)) = files.last() {
+            // Recovery must read only what a power failure cannot take away. Earlier segments were synced with their seal.
+            fs.open(last).and_then(|file| file.sync_and_drop_cache()).map_err(at)?;
+            fs.sync_dir(&directory).map_err(at)?;
             recover(fs.as_ref(), &files, options.tail_cache_bytes_max)?
+        } else {
+            recovery::nothing(options.tail_cache_bytes_max)
         };
         if options.must_exist && recovered.end == End::Empty && files.len() == 1 {
             return Err(LogError::Missing { directory });

@@ -123,8 +123,7 @@ impl Writer {
         }
     }
 
-    /// Makes the log ready to write and syncs what was found, so that nothing is reported that a
-    /// power cut could still take away.
+    /// Makes the log ready to write.
     pub fn start(&mut self, end: End) -> io::Result<()> {
         match end {
             End::Open => self.blocks.load(&*self.active.file, self.active.written)?,

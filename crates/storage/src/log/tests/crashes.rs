@@ -214,6 +214,22 @@ fn failed_sync_stops_the_log_permanently() {
 }
 
 #[test]
+fn restart_after_a_failed_sync_reports_only_what_is_on_disk() {
+    let fs = file_system(false);
+    let (log, _) = open(&fs);
+    append(&log, records(1, 0..2, 10)).unwrap();
+    fs.fail_syncs(true);
+    assert!(append(&log, records(1, 2..3, 10)).is_err());
+    log.close();
+
+    let restarted = fs.after_crash(Unsynced::Kept);
+    restarted.refuse_durable_writes();
+    let (log, reported) = open(&restarted);
+    log.close();
+    assert_eq!(open(&restarted.after_crash(Unsynced::Lost)).1.last, reported.last);
+}
+
+#[test]
 fn full_disk_is_reported_before_the_log_blocks_and_clears_automatically() {
     let fs = Faulty::default();
     let (log, _) = open(&fs);
