@@ -245,7 +245,8 @@ pub(super) fn check_structure(connection: &Connection, table: Table) -> rusqlite
 }
 
 fn check_with(connection: &Connection, pragma: &str) -> rusqlite::Result<()> {
-    let verdict: String = connection.query_row(pragma, [], |row| row.get(0))?;
+    let check = || connection.query_row(pragma, [], |row| row.get(0));
+    let verdict: String = super::pread::unless_a_read_fails(check)?;
     match verdict.lines().next_back() {
         Some("ok") => Ok(()),
         fault => Err(damaged(0, &format!("integrity check failed: {}", fault.unwrap_or_default()))),

@@ -14,6 +14,7 @@ pub(crate) mod lease_checkpoints;
 mod load;
 mod migration;
 mod pending;
+mod pread;
 mod read_ahead;
 pub(crate) mod readers;
 mod removal_pace;

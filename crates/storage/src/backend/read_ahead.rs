@@ -4,19 +4,11 @@
 //! pages, and the kernel reads ahead only forwards. Without this module, a start, a snapshot or the next compaction
 //! waits for the disk once per page.
 
-#![expect(
-    unsafe_code,
-    reason = "SQLite shows which pages it reads only to a replacement for its `pread`, which rusqlite does not wrap"
-)]
-
 use std::cell::RefCell;
-use std::ffi::{CStr, c_int, c_void};
-use std::mem::transmute;
+use std::ffi::c_int;
 use std::num::NonZeroU64;
-use std::os::fd::BorrowedFd;
-use std::sync::{Once, OnceLock};
+use std::os::fd::{AsRawFd, BorrowedFd};
 
-use rusqlite::ffi::sqlite3_vfs_find;
 use rustix::fs::{Advice, fadvise};
 
 const PAGE_BYTES: u64 = 4096;
@@ -28,11 +20,6 @@ const SCAN_PAGES: u32 = 8;
 const BLOCKS_AHEAD: u64 = 2;
 /// A scan alternates between tables and the inner pages of their trees.
 const BLOCKS_TRACKED: usize = 32;
-
-type Pread = unsafe extern "C" fn(c_int, *mut c_void, usize, i64) -> isize;
-type SystemCall = unsafe extern "C" fn();
-
-static ORIGINAL: OnceLock<Pread> = OnceLock::new();
 
 thread_local! {
     static RECENT: RefCell<RecentBlocks> = RefCell::default();
@@ -70,43 +57,20 @@ impl RecentBlocks {
     }
 }
 
-/// Enables read-ahead for all connections of this process. Call it before opening one. It stays off if SQLite does not
-/// use `pread`.
-pub(super) fn install() {
-    const NAME: &CStr = c"pread";
-    static INSTALLED: Once = Once::new();
-    // SAFETY: a VFS lives as long as the process. All Unix VFSs share one table of system calls, whose entry `pread` has
-    // the type `Pread`, because SQLite is always built with 64-bit offsets. No connection is reading the table yet.
-    INSTALLED.call_once(|| unsafe {
-        let vfs = sqlite3_vfs_find(c"unix".as_ptr());
-        let accessors = vfs.as_ref().and_then(|vfs| vfs.xGetSystemCall.zip(vfs.xSetSystemCall));
-        let Some((get, set)) = accessors else { return };
-        let Some(original) = get(vfs, NAME.as_ptr()) else { return };
-        ORIGINAL.get_or_init(|| transmute::<SystemCall, Pread>(original));
-        set(vfs, NAME.as_ptr(), Some(transmute::<Pread, SystemCall>(pread)));
-    });
-}
-
-/// # Safety
-/// As for the C library's `pread`, and `file` must be open.
-unsafe extern "C" fn pread(file: c_int, buffer: *mut c_void, bytes: usize, offset: i64) -> isize {
-    let start = offset.cast_unsigned();
+/// Called before each of SQLite's reads.
+pub(super) fn note_read(file: BorrowedFd<'_>, offset: u64, bytes: usize) {
     // The pages in the write-ahead file are not aligned.
     if bytes as u64 == PAGE_BYTES
-        && start.is_multiple_of(PAGE_BYTES)
-        && let Some(scanned) = RECENT.with_borrow_mut(|recent| recent.note(file, start))
+        && offset.is_multiple_of(PAGE_BYTES)
+        && let Some(scanned) =
+            RECENT.with_borrow_mut(|recent| recent.note(file.as_raw_fd(), offset))
     {
-        // SAFETY: SQLite keeps the file open during its read.
-        let file = unsafe { BorrowedFd::borrow_raw(file) };
         // One call per block, because the kernel truncates a long range. A failure costs only speed.
         for block in (scanned.saturating_sub(BLOCKS_AHEAD)..=scanned).rev() {
             let _ =
                 fadvise(file, block * BLOCK_BYTES, NonZeroU64::new(BLOCK_BYTES), Advice::WillNeed);
         }
     }
-    let original = ORIGINAL.get().expect("it is set before this function is installed");
-    // SAFETY: the arguments are SQLite's, unchanged.
-    unsafe { original(file, buffer, bytes, offset) }
 }
 
 #[cfg(test)]
