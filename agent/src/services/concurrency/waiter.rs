@@ -19,7 +19,7 @@ use crate::member::auth::Access;
 use crate::member::fault;
 use transport::rpc::status::Failure;
 
-/// A key in a queue. Dropping it removes the key, unless [`Self::keep`] was called.
+/// A key in a queue. Dropping it removes the key, unless [`Self::keep`] was called or the key was already first.
 pub struct Waiter {
     /// The key.
     pub key: Bytes,
@@ -61,9 +61,12 @@ impl Waiter {
         let taken = response.header.unwrap_or_default();
         let found = found(&response)?;
         let revision = found.as_ref().map_or(taken.revision, |found| found.create_revision);
-        cancel_guard.created(revision);
         let first = range_at(&response, 1)?.kvs.first();
         let is_first = first.is_none_or(|first| first.create_revision == revision);
+        // Another call with the same lease may have reported that the client holds the lock with this key.
+        if found.is_none() || !is_first {
+            cancel_guard.created(revision);
+        }
         Ok(Self { key, lease, revision, taken, found, queue, is_first, cancel_guard })
     }
 

@@ -11,8 +11,8 @@ use crate::services::concurrency::{self, Queue, Waiter};
 use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;
 
-/// Handles a `CampaignRequest`. Cancelling it removes the candidate. A candidate that campaigns again with
-/// the same lease keeps its key, which gets the new value.
+/// Handles a `CampaignRequest`. Cancelling it removes the candidate, unless it already led. A candidate that
+/// campaigns again with the same lease keeps its key, which gets the new value.
 ///
 /// # Errors
 /// `Unknown` with the underlying error's text; "election: not leader" if the candidate's key was deleted

@@ -1,9 +1,10 @@
-//! Regression tests for a lock request that is canceled while its key is being committed.
+//! Regression tests for lock and campaign requests that are canceled during a commit.
 
 use std::time::Duration;
 
 use agent::member::Member;
 use api::etcdserverpb::{LeaseGrantRequest, RangeRequest, RangeResponse};
+use api::v3electionpb::{CampaignRequest, CampaignResponse};
 use api::v3lockpb::{LockRequest, LockResponse};
 use store::LeaseId;
 
@@ -16,9 +17,14 @@ use crate::simulation::Simulation;
 pub const ALL: &[Scenario] = &[
     ("canceled_lock_request_spares_its_retry", canceled_lock_request_spares_its_retry),
     ("canceled_lock_request_leaves_the_queue", canceled_lock_request_leaves_the_queue),
+    (
+        "canceled_campaign_of_the_leader_keeps_its_key",
+        canceled_campaign_of_the_leader_keeps_its_key,
+    ),
 ];
 
 const LOCK: &str = "v3lockpb.Lock/Lock";
+const CAMPAIGN: &str = "v3electionpb.Election/Campaign";
 
 /// The retry finds the key of the canceled request, and holds the lock with it.
 fn canceled_lock_request_spares_its_retry() -> Script {
@@ -43,6 +49,28 @@ fn canceled_lock_request_leaves_the_queue() -> Script {
     script.expect(5, "the canceled request creates its key", has_key);
     assert_eq!(queue(&mut script), ["l/1"]);
     script
+}
+
+/// A new value takes two commits. The request is canceled later each time, until it finishes first.
+fn canceled_campaign_of_the_leader_keeps_its_key() -> Script {
+    let mut script = with_leases();
+    let campaign =
+        |value: String| CampaignRequest { name: "l".into(), lease: 1, value: value.into() };
+    let _: CampaignResponse = script.call(0, CAMPAIGN, campaign("first".into())).expect("no rival");
+    for after_ms in (150..5_000).step_by(150) {
+        let members = script.cluster.members();
+        script.begin(Fault::SlowDisk(members, Duration::from_millis(400)));
+        let calling =
+            script.clients.call::<CampaignResponse>(0, CAMPAIGN, campaign(after_ms.to_string()));
+        script.run_for(Duration::from_millis(after_ms));
+        let has_finished = calling.is_finished();
+        calling.abort();
+        assert_eq!(queue(&mut script), ["l/1"], "canceled after {after_ms} ms");
+        if has_finished {
+            return script;
+        }
+    }
+    panic!("the campaign never finishes");
 }
 
 /// A cluster with the leases 1 and 2.
