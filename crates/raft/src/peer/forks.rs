@@ -252,7 +252,11 @@ impl LocalMember {
             );
             return Err(HandshakeRejection { removed: false, text, successor_cluster: None });
         }
-        let Some(HistoryReport { leads, history }) = report else { return Ok(()) };
+        let Some(HistoryReport { leads, history }) = report else {
+            // The peer may have been downgraded since its last report.
+            commits.remove(&peer);
+            return Ok(());
+        };
         if let Some(committed) = history.committed().filter(|_| commits.len() < PEERS_MAX) {
             commits.insert(peer, committed.index);
         }

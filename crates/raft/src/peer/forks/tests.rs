@@ -184,4 +184,8 @@ async fn a_candidate_that_lacks_what_a_reachable_voter_has_committed_gets_no_vot
     history.purge(LogPosition { index: last.index + 2, ..last });
     shared.local.check_history(peer, Some(&HistoryReport { leads: false, history })).unwrap();
     assert!(refuses(last.index + 1) && !refuses(last.index + 2));
+
+    // The voter is downgraded to a release that reports no history.
+    shared.local.check_history(peer, None).unwrap();
+    assert!(!shared.local.forks.peer_commits.lock().contains_key(&peer));
 }
