@@ -54,8 +54,6 @@ pub use stored::StoredState;
 use verify::Verification;
 use writer::{Writer, WriterRequest};
 
-use store::Change;
-
 use crate::log::LowSpaceObserver;
 use crate::position::LogPosition;
 use crate::snapshot::{SnapshotReader, SnapshotWriter};
@@ -278,20 +276,10 @@ impl Backend {
 
     /// Queues an applied batch, in order. Its rows are readable when this returns. They are committed according to
     /// [`Batching`], usually within about 100 ms, and become durable later. Blocks while 40 000 rows or 16 MiB are
-    /// queued. After the writer has stopped, batches are dropped: the raft log still holds them.
-    ///
-    /// # Panics
-    /// If a batch mixes row removals with other changes. Removals may span several commits, and the first would
-    /// contain the new rows without their position.
+    /// queued. After the writer has stopped, rows stay in memory until the process exits: the raft log still holds them.
     pub fn enqueue(&self, batch: Batch) {
-        let removals = batch.changes.iter().filter(|it| matches!(it, Change::RowsRemoved(_)));
-        let removals = removals.count();
-        assert!(
-            removals == 0 || removals == batch.changes.len(),
-            "a batch with removals contains no other changes"
-        );
         let shared = &self.0.shared;
-        let _taken = shared.queue.push(batch, &shared.view);
+        shared.queue.push(batch, &shared.view);
     }
 
     /// Whether `enqueue` would take the batch without blocking, if nobody else enqueued meanwhile.

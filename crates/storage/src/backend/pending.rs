@@ -211,17 +211,17 @@ impl Queue {
     }
 
     /// Adds a batch and makes its rows readable in `view`; blocks while the queue is full.
-    /// Returns false when the writer has ended.
-    pub fn push(&self, batch: Batch, view: &parking_lot::RwLock<View>) -> bool {
+    /// Once the writer has ended, the rows are only made readable.
+    pub fn push(&self, batch: Batch, view: &parking_lot::RwLock<View>) {
         let weight = BatchSize::of(&batch);
         let mut state = self.state.lock();
         while !state.closed && state.is_full(weight) {
             self.drained.wait(&mut state);
         }
-        if state.closed {
-            return false;
-        }
         view.write().extend(&batch);
+        if state.closed {
+            return;
+        }
         state.waiting.add(weight);
         state.pushed += 1;
         state.batches.push_back((Instant::now(), batch));
@@ -230,7 +230,6 @@ impl Queue {
         if wake {
             self.filled.notify_one();
         }
-        true
     }
 
     /// Whether `push` would not block now.

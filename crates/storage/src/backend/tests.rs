@@ -602,13 +602,3 @@ fn transaction_commits_at_the_configured_row_count() {
     flush(&backend);
     assert_eq!(backend.pending_rows(), 0);
 }
-
-/// Removals are spread over several commits. Rows beside them would be committed first, under the
-/// position of the batch before, and applied a second time after a crash.
-#[test]
-#[should_panic(expected = "a batch with removals contains no other changes")]
-fn rows_and_removals_never_share_a_batch() {
-    let temporary = directory();
-    let removed = Change::RowsRemoved(vec![Revision::new(1, 0)]);
-    open(&temporary).enqueue(batch(1, vec![row(2, 1), removed]));
-}

@@ -7,7 +7,7 @@ use std::time::Duration;
 use store::{Change, Revision};
 
 use crate::backend::pending::COMMIT_ROWS;
-use crate::backend::tests::{batch, directory, flush, open, row, until};
+use crate::backend::tests::{batch, directory, flush, open, row, scan, until};
 use crate::backend::{Backend, BackendError, BackendOptions, Batching, Health, files, schema};
 use crate::position::LogPosition;
 
@@ -70,6 +70,10 @@ fn full_disk_blocks_neither_sync_nor_shutdown() {
     backend.drain();
     let outcome = flushed.recv_timeout(DEADLINE).expect("in time");
     assert!(matches!(outcome, Err(BackendError::Closed)), "{outcome:?}");
+
+    // Entries are applied until raft has stopped, and a watcher must not skip their rows.
+    backend.enqueue(batch(3, vec![row(2_000, 10)]));
+    assert_eq!(scan(&backend, 1_999, 2_000), [1_999, 2_000]);
 }
 
 /// A restart replays the log from the stored position, so it would apply a newer row a second time.
