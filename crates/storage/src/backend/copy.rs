@@ -5,7 +5,7 @@ use std::io::{self, Read};
 use std::path::Path;
 
 use super::readers::wal_path;
-use super::{Backend, BackendError, BackendOptions, files, schema};
+use super::{Backend, BackendError, BackendOptions, files, pread, schema};
 
 impl Backend {
     /// Whether `path` is a regular file that begins like a member's database.
@@ -32,8 +32,9 @@ impl Backend {
             _ => {}
         }
         // A file that was copied while its member wrote to it can mix pages of two states.
-        let verdict: String = schema::open_reader(&copy)?
-            .query_row("PRAGMA integrity_check(1)", [], |row| row.get(0))
+        let reader = schema::open_reader(&copy)?;
+        let check = move || reader.query_row("PRAGMA integrity_check(1)", [], |row| row.get(0));
+        let verdict: String = pread::unless_a_read_fails(check)
             .map_err(|error| BackendError::sqlite("verifying", file, &error))?;
         if verdict != "ok" {
             let reason = verdict.replace('\n', " ");

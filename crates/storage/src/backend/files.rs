@@ -80,7 +80,9 @@ pub(super) fn reread_wal(path: &Path) -> Result<(), BackendError> {
 /// # Errors
 /// When the directory cannot be listed.
 pub(super) fn current_state(directory: &Path) -> Result<Option<(u64, PathBuf)>, BackendError> {
-    let names = if directory.is_dir() { list(directory)? } else { Vec::new() };
+    let exists =
+        directory.try_exists().map_err(|error| BackendError::io("listing", directory, error))?;
+    let names = if exists { list(directory)? } else { Vec::new() };
     let number = names.iter().filter_map(|name| state_number(name)).max();
     Ok(number.map(|number| (number, state_path(directory, number))))
 }

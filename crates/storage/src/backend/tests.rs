@@ -602,3 +602,12 @@ fn transaction_commits_at_the_configured_row_count() {
     flush(&backend);
     assert_eq!(backend.pending_rows(), 0);
 }
+
+#[test]
+fn directory_that_cannot_be_listed_is_not_taken_for_an_empty_one() {
+    let (temporary, target) = (directory(), directory());
+    let source = temporary.path().join("db");
+    Backend::copy(&source, target.path()).expect("a missing directory has nothing to copy");
+    std::os::unix::fs::symlink(&source, &source).unwrap();
+    assert!(matches!(Backend::copy(&source, target.path()), Err(BackendError::Io { .. })));
+}

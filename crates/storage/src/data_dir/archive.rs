@@ -78,11 +78,16 @@ impl DataDir {
         else {
             return Ok(None);
         };
-        let has_data = |member: &Path| member.join(Note::Peers.file()).exists();
-        let is_replaced = self.identity().is_some_and(|identity| {
-            identity.cluster_id != successor_cluster.cluster || has_data(&self.path.join(MEMBER))
-        });
-        Ok(Some(newest).filter(|newest| !is_replaced && has_data(newest)))
+        let has_data = |member: &Path| {
+            let peers = member.join(Note::Peers.file());
+            peers.try_exists().map_err(|error| DataDirError::io("reading", &peers, &error))
+        };
+        let is_replaced = match self.identity() {
+            Some(identity) if identity.cluster_id != successor_cluster.cluster => true,
+            Some(_) => has_data(&self.path.join(MEMBER))?,
+            None => false,
+        };
+        Ok((!is_replaced && has_data(&newest)?).then_some(newest))
     }
 
     /// Makes `archive` the member again and gives the directory up. A member that is there becomes the oldest

@@ -391,6 +391,12 @@ fn data_from_before_a_recovery_is_restored_until_the_successor_has_its_own() {
     open().create_identity(8, MemberId(3)).unwrap();
     open().write_note(Note::Peers, "http://b:1\n").unwrap();
     assert_eq!(open().unreplaced_archive().unwrap(), None);
+
+    // A file that cannot be examined does not count as absent.
+    let (data, peers) = (open(), temporary.path().join("member").join(Note::Peers.file()));
+    fs::remove_file(&peers).unwrap();
+    std::os::unix::fs::symlink(&peers, &peers).unwrap();
+    assert!(matches!(data.unreplaced_archive(), Err(DataDirError::Io { .. })));
 }
 
 #[test]

@@ -2,13 +2,14 @@
 //! member. The other members count as removed by an operator, and are told so when they come back.
 
 use host::task::blocking;
-use storage::{Identity, Log, LogRecord, LogState};
+use storage::{DataDirError, Identity, Log, LogRecord, LogState};
 
 use super::rebuild::{only_member, wait};
 use super::survivor::{READ_BYTES_MAX, newest_membership};
 use super::{PeerStatus, QuorumAssessment, RecoverError, SurveyedMember, Survivor};
 use crate::bootstrap::config::Config;
 use crate::bootstrap::start::StartError;
+use crate::bootstrap::start_fault::StartFault;
 use crate::log::to_position;
 use crate::model::codec::{Wire, encode_payload};
 use crate::model::types::{Peer, Vote};
@@ -18,10 +19,14 @@ use crate::state_machine::ClusterMembership;
 /// etcd would create a second cluster at every start.
 ///
 /// # Errors
-/// If the responding members form a quorum, have removed this member or have already recovered the cluster.
+/// If the responding members form a quorum, have removed this member or have already recovered the cluster, or the
+/// directory cannot be read.
 pub(crate) async fn check_lost(config: &Config) -> Result<(), StartError> {
-    // Any other problem with the directory is reported when the node starts.
-    let Ok(survivor) = blocking(|| Survivor::open(config)) else { return Ok(()) };
+    let survivor = match blocking(|| Survivor::open(config)) {
+        Ok(survivor) => survivor,
+        // The start reports a lasting problem. An I/O error may be gone by then, and the flag would act unchecked.
+        Err(error) => return io_failure(error).map_or(Ok(()), Err),
+    };
     let others = survivor.ask_others(config).await;
     let reason = match survivor.situation(&others) {
         QuorumAssessment::Alone | QuorumAssessment::Lost => return Ok(()),
@@ -41,6 +46,17 @@ pub(crate) async fn check_lost(config: &Config) -> Result<(), StartError> {
         }
     };
     Err(StartError::QuorumNotLost(format!("{reason}; remove the flag and restart this member")))
+}
+
+fn io_failure(error: RecoverError) -> Option<StartError> {
+    let error: StartError = match error {
+        RecoverError::DataDir(error) => error.into(),
+        RecoverError::Backend(error) => error.into(),
+        RecoverError::Log(error) => DataDirError::Log(error).into(),
+        RecoverError::Stored(error) => error.into(),
+        _ => return None,
+    };
+    (error.fault() == Some(StartFault::Io)).then_some(error)
 }
 
 fn runs(other: &SurveyedMember) -> bool {
@@ -101,5 +117,24 @@ impl From<RecoverError> for StartError {
             RecoverError::Backend(error) => error.into(),
             other => StartError::Stored(std::io::Error::other(other)),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::harness::{Plan, config, listeners};
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+    async fn unreadable_directory_does_not_skip_the_quorum_check() {
+        let directory = tempfile::tempdir().unwrap();
+        let plan = Plan { initial_members: Vec::new(), join: false, snapshot_count: 1, catchup: 1 };
+        let (listener, url) = listeners(1).await.remove(0);
+        let path = directory.path().join("data");
+        let config = config(&plan, &path, listener, &url);
+        check_lost(&config).await.expect("a new member has no quorum to ask");
+
+        std::os::unix::fs::symlink("data", &path).unwrap();
+        assert_eq!(check_lost(&config).await.unwrap_err().fault(), Some(StartFault::Io));
     }
 }
