@@ -39,6 +39,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use host::thread::{self, JoinHandle};
 use parking_lot::{Mutex, RwLock};
+use store::Change;
 
 pub use builder::{BulkRow, DatabaseBuilder, DatabaseMetadata};
 use digest::Digests;
@@ -277,7 +278,16 @@ impl Backend {
     /// Queues an applied batch, in order. Its rows are readable when this returns. They are committed according to
     /// [`Batching`], usually within about 100 ms, and become durable later. Blocks while 40 000 rows or 16 MiB are
     /// queued. After the writer has stopped, rows stay in memory until the process exits: the raft log still holds them.
+    ///
+    /// # Panics
+    /// If a batch mixes row removals with other changes. Only compaction removes rows, in batches of its own.
     pub fn enqueue(&self, batch: Batch) {
+        let removals = batch.changes.iter().filter(|it| matches!(it, Change::RowsRemoved(_)));
+        let removals = removals.count();
+        assert!(
+            removals == 0 || removals == batch.changes.len(),
+            "a batch with removals contains no other changes"
+        );
         let shared = &self.0.shared;
         shared.queue.push(batch, &shared.view);
     }

@@ -604,6 +604,14 @@ fn transaction_commits_at_the_configured_row_count() {
 }
 
 #[test]
+#[should_panic(expected = "a batch with removals contains no other changes")]
+fn rows_and_removals_never_share_a_batch() {
+    let temporary = directory();
+    let removed = Change::RowsRemoved(vec![Revision::new(1, 0)]);
+    open(&temporary).enqueue(batch(1, vec![row(2, 1), removed]));
+}
+
+#[test]
 fn directory_that_cannot_be_listed_is_not_taken_for_an_empty_one() {
     let (temporary, target) = (directory(), directory());
     let source = temporary.path().join("db");
