@@ -30,6 +30,16 @@ const STARTUP_ACTIONS: &str = "Resume Bootstrap Propose Begin Recreate Retire Su
     UsedToken Unrecoverable JoinRequest Archive StayOut Wait Refuse";
 const MEMBERSHIP_STEPS: &str =
     "settling removing adding promoting moving rolling-back giving-up closing";
+const CLIENT_OPERATIONS: [&str; 8] = [
+    "put",
+    "transaction",
+    "linearizable read",
+    "serializable read",
+    "compaction",
+    "watch event",
+    "lease renewal",
+    "lease revocation",
+];
 
 #[derive(Default)]
 pub struct Summary {
@@ -105,10 +115,8 @@ pub fn run_seeds(
 pub fn print_failure(name: &str, replay: &str, report: &Report) {
     let Some(failure) = &report.failure else { return };
     println!("{name} failed: {failure}");
-    if !report.timeline.is_empty() {
-        report.timeline.iter().for_each(|line| println!("{line}"));
-        println!("replay it with: cargo xtask sim {replay} --verbose\n");
-    }
+    report.timeline.iter().for_each(|line| println!("{line}"));
+    println!("replay it with: cargo xtask sim {replay} --verbose\n");
 }
 
 impl Summary {
@@ -134,6 +142,7 @@ impl Summary {
         let expected = faults
             .chain(STARTUP_ACTIONS.split_whitespace().map(|name| (name, "startup")))
             .chain(MEMBERSHIP_STEPS.split_whitespace().map(|name| (name, "step")))
+            .chain(CLIENT_OPERATIONS.map(|name| (name, "client")))
             .chain(rules::NAMES.map(|name| (name, "rule")));
         let is_reached = |name: &str, group: &str| {
             self.counts

@@ -106,6 +106,9 @@ pub fn compare_data(cluster: &Cluster) -> Result<(), String> {
     let serving = cluster.servers.iter().filter(|server| serves(server) && !is_fenced(server));
     let hashes: Vec<_> = serving.filter_map(hash).collect();
     for (at, (one, one_cluster, one_hash)) in hashes.iter().enumerate() {
+        one_hash
+            .as_ref()
+            .map_err(|error| format!("{one} serves data that it cannot hash: {error}"))?;
         let differs =
             |(_, cluster, hash): &&(_, u64, _)| cluster == one_cluster && hash != one_hash;
         if let Some((other, _, other_hash)) = hashes[..at].iter().find(differs) {

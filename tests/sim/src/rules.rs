@@ -13,11 +13,13 @@ use crate::damage::Damage;
 use crate::machine::clock;
 use crate::machine::network::MachineId;
 use crate::server::Role;
-use crate::{availability, health, late_leases, operator, progress, trace};
+use crate::{availability, clients, health, late_leases, operator, progress, trace};
 
 /// The names under which the summary counts how often each rule was applied.
-pub const NAMES: [&str; 9] = [
+pub const NAMES: [&str; 11] = [
     availability::RULE,
+    clients::KEY_RULE,
+    clients::WATCH_RULE,
     late_leases::RULE,
     progress::RULE,
     SURVIVOR,

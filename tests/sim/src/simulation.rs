@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
+use anyhow::Context;
 use futures::FutureExt;
+use tokio::task::JoinHandle;
 
 use crate::availability::Availability;
 use crate::clients::Clients;
@@ -172,7 +174,19 @@ impl Simulation {
         });
         self.clients.record().check(&self.damage)?;
         health::compare_data(&self.cluster)?;
+        if self.is_healthy() && !self.damage.may_fork {
+            self.check_final_state()?;
+        }
         ending
+    }
+
+    fn check_final_state(&mut self) -> Result<(), String> {
+        for server in self.cluster.members() {
+            let checking = self.clients.check_final_state(server, self.damage.may_lose_writes);
+            self.complete(checking)
+                .map_err(|error| format!("at the end, on server {server}: {error:#}"))?;
+        }
+        self.clients.record().check(&self.damage)
     }
 
     fn heal(&mut self) -> Result<Ending, String> {
@@ -218,14 +232,15 @@ impl Simulation {
 
     /// Reads every key from one server.
     pub fn read_all(&mut self, server: MachineId) -> Result<(), String> {
-        let mut reading = self.clients.read_all(server);
-        self.run_until(SETTLING_MAX, |_| reading.is_finished());
-        match (&mut reading).now_or_never() {
-            Some(Ok(Ok(()))) => Ok(()),
-            outcome => {
-                Err(format!("the healed member on server {server} cannot be read: {outcome:?}"))
-            }
-        }
+        self.complete(self.clients.read_all(server)).map_err(|error| {
+            format!("the healed member on server {server} cannot be read: {error:#}")
+        })
+    }
+
+    /// Runs the simulation until a task of the clients has ended, and returns its result.
+    fn complete(&mut self, task: JoinHandle<anyhow::Result<()>>) -> anyhow::Result<()> {
+        self.run_until(SETTLING_MAX, |_| task.is_finished());
+        task.now_or_never().context("timed out")??
     }
 
     fn tick(&mut self) {

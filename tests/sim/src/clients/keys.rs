@@ -23,6 +23,9 @@ use crate::trace;
 
 const KEYS: [&str; 5] = ["a", "b", "c", "d", "e"];
 
+/// The prefix of the keys that are written once. No compaction removes their rows, so a loss shows at the end.
+pub const WRITTEN_ONCE: &str = "once/";
+
 /// The longest pause between two requests, in seconds.
 const PAUSE_MAX_S: f64 = 0.8;
 
@@ -70,8 +73,7 @@ impl Session<'_> {
         let key = pick(&KEYS);
         let first = if self.shared.is_read_only.get() { 52 } else { 0 };
         match rand::random_range(first..100) {
-            // No compaction removes the row of a key that is written once, so its loss shows at the end.
-            0..10 => self.put(&format!("once/{:x}", rand::random::<u64>()), 0).await,
+            0..10 => self.put(&format!("{WRITTEN_ONCE}{:x}", rand::random::<u64>()), 0).await,
             10..35 => self.put(key, 0).await,
             35..50 => self.compare_and_swap(key).await,
             50..52 => self.compact(key).await,

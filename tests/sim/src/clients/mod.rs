@@ -2,6 +2,7 @@
 //!
 //! They run on a machine of their own, which reaches every server, also across a partition.
 
+mod final_state;
 mod grpc;
 mod keys;
 mod leases;
@@ -15,6 +16,7 @@ use std::time::Duration;
 
 use tokio::time::sleep;
 
+pub use self::final_state::{KEY_RULE, WATCH_RULE};
 use self::grpc::Connection;
 use self::record::Record;
 use crate::cluster::{CLIENT_PORT, Cluster};
@@ -42,6 +44,7 @@ struct Shared {
     /// The servers to connect to.
     servers: RefCell<Vec<MachineId>>,
     record: RefCell<Record>,
+    watchers: [watcher::Position; WATCHERS],
     /// While true, no client sends a write.
     is_read_only: Cell<bool>,
 }
@@ -53,9 +56,11 @@ impl Clients {
             Interface { ip: Ipv4Addr::new(10, 1, 0, 1).into(), is_up: true, delay: Duration::ZERO };
         network.lock().interfaces.insert(MACHINE, interface);
         let process = Process::new(Hardware::new(MACHINE, network.clone()), Default::default());
-        let (servers, record, is_read_only) = Default::default();
-        let clients =
-            Self { process, shared: Rc::new(Shared { network, servers, record, is_read_only }) };
+        let (servers, record, watchers, is_read_only) = Default::default();
+        let clients = Self {
+            process,
+            shared: Rc::new(Shared { network, servers, record, watchers, is_read_only }),
+        };
         clients.follow(cluster);
         let shared = || clients.shared.clone();
         (0..KEY_CLIENTS)
@@ -64,7 +69,8 @@ impl Clients {
             drop(clients.process.spawn(leases::run(shared(), KEY_CLIENTS + number)))
         });
         drop(clients.process.spawn(leases::abandon(shared(), KEY_CLIENTS + LEASE_CLIENTS)));
-        (0..WATCHERS).for_each(|_| drop(clients.process.spawn(watcher::run(shared()))));
+        (0..WATCHERS)
+            .for_each(|number| drop(clients.process.spawn(watcher::run(shared(), number))));
         clients
     }
 
@@ -106,6 +112,15 @@ impl Clients {
     /// Reads every key from `server`, for the history. The task's result says whether all reads succeeded.
     pub fn read_all(&self, server: MachineId) -> tokio::task::JoinHandle<anyhow::Result<()>> {
         self.process.spawn(keys::read_all(self.shared.clone(), server))
+    }
+
+    /// See [`final_state::check`].
+    pub fn check_final_state(
+        &self,
+        server: MachineId,
+        may_lose_writes: bool,
+    ) -> tokio::task::JoinHandle<anyhow::Result<()>> {
+        self.process.spawn(final_state::check(self.shared.clone(), server, may_lose_writes))
     }
 
     pub fn write_megabytes(

@@ -63,6 +63,17 @@ impl Record {
         self.last_acknowledged_at = clock::now();
     }
 
+    /// The cluster ID, key and revision of each acknowledged write under `prefix`.
+    pub fn acknowledged(&self, prefix: &str) -> Vec<(u64, String, i64)> {
+        let write = |(cluster, operation): &(Option<u64>, Operation)| match &operation.outcome {
+            Outcome::Written { key, revision, .. } if key.starts_with(prefix) => {
+                Some(((*cluster)?, key.clone(), *revision))
+            }
+            _ => None,
+        };
+        self.operations.iter().flatten().filter_map(write).collect()
+    }
+
     /// The write has certainly not happened.
     pub fn reject(&mut self, write: usize) {
         self.operations[write] = None;
