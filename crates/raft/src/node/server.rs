@@ -377,10 +377,11 @@ impl Session {
                 Ok(())
             }
             Kind::Echo => {
-                self.shared
-                    .local
-                    .hear_log_summary(self.from, frame.payload)
-                    .map_err(|it| io::Error::other(it.text))?;
+                // The first echo on a replaced connection is empty, and the handshake's summary still holds.
+                if !frame.payload.is_empty() {
+                    let heard = self.shared.local.hear_log_summary(self.from, frame.payload);
+                    heard.map_err(|it| io::Error::other(it.text))?;
+                }
                 self.shared.local.path(self.from).is_heard_over(&self.replies);
                 let applied = self.shared.local.machine.applied_index().unwrap_or_default();
                 let reply = Frame::new(Kind::Reply, frame.number, applied.to_bytes());

@@ -1,5 +1,6 @@
 use std::path::Path;
 use std::process::Command;
+use std::time::Duration;
 
 use tempfile::TempDir;
 
@@ -10,6 +11,7 @@ use crate::harness::{
     Member, Plan, cluster, config, get, introduce, leader, listen_at, put, start_with, until,
 };
 use crate::model::codec::log_id;
+use crate::peer::frame::Kind;
 
 /// A committed log whose entries have these terms.
 fn history(terms: &[u64]) -> LogHistory {
@@ -188,4 +190,17 @@ async fn a_candidate_that_lacks_what_a_reachable_voter_has_committed_gets_no_vot
     // The voter is downgraded to a release that reports no history.
     shared.local.check_history(peer, None).unwrap();
     assert!(!shared.local.forks.peer_commits.lock().contains_key(&peer));
+}
+
+/// A member sends an empty echo when it has replaced a stalled connection.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_empty_echo_keeps_the_peers_history_report() {
+    let (_plan, members) = cluster(2, 100_000, 100_000).await;
+    put(&members[0].node, "k", "committed").await;
+    let (sender, receiver) = (members[0].node.shared(), members[1].node.shared());
+    let link = sender.pool.requests(receiver.local.member);
+    for payload in [sender.local.log_summary(), Bytes::new()] {
+        link.request(Kind::Echo, payload, Duration::from_secs(60)).await.unwrap();
+        assert!(receiver.local.forks.peer_commits.lock().contains_key(&sender.local.member));
+    }
 }
