@@ -17,7 +17,7 @@ impl DataDir {
     /// Those of [`DataDir::open`] and [`DataDir::open_log`], as far as they show without the log.
     pub fn inspect(path: &Path, dedicated: Option<&Path>) -> Result<Option<Self>, DataDirError> {
         foreign::check(path)?;
-        if !path.join(MEMBER).is_dir() {
+        if !foreign::is_there(&path.join(MEMBER))? {
             check_is_writable(path)?;
             dedicated.map_or(Ok(()), check_is_writable)?;
             return Ok(None);
@@ -89,6 +89,13 @@ mod tests {
         fs::write(place.path().join("some"), "text").expect("written");
         let error = DataDir::inspect(&path, None).err().expect("the path cannot be a directory");
         assert!(error.to_string().contains("Not a directory"), "{error}");
+    }
+
+    #[test]
+    fn member_directory_that_cannot_be_examined_does_not_count_as_absent() {
+        let place = tempfile::tempdir().expect("a directory");
+        std::os::unix::fs::symlink("unmounted", place.path().join(MEMBER)).expect("linked");
+        assert!(matches!(DataDir::inspect(place.path(), None), Err(DataDirError::Io { .. })));
     }
 
     #[test]

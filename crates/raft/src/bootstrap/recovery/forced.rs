@@ -20,12 +20,12 @@ use crate::state_machine::ClusterMembership;
 ///
 /// # Errors
 /// If the responding members form a quorum, have removed this member or have already recovered the cluster, or the
-/// directory cannot be read.
+/// directory is locked or cannot be read.
 pub(crate) async fn check_lost(config: &Config) -> Result<(), StartError> {
     let survivor = match blocking(|| Survivor::open(config)) {
         Ok(survivor) => survivor,
-        // The start reports a lasting problem. An I/O error may be gone by then, and the flag would act unchecked.
-        Err(error) => return io_failure(error).map_or(Ok(()), Err),
+        // The start reports a lasting problem. A temporary one may be gone by then, and the flag would act unchecked.
+        Err(error) => return temporary_failure(error).map_or(Ok(()), Err),
     };
     let others = survivor.ask_others(config).await;
     let reason = match survivor.situation(&others) {
@@ -48,7 +48,7 @@ pub(crate) async fn check_lost(config: &Config) -> Result<(), StartError> {
     Err(StartError::QuorumNotLost(format!("{reason}; remove the flag and restart this member")))
 }
 
-fn io_failure(error: RecoverError) -> Option<StartError> {
+fn temporary_failure(error: RecoverError) -> Option<StartError> {
     let error: StartError = match error {
         RecoverError::DataDir(error) => error.into(),
         RecoverError::Backend(error) => error.into(),
@@ -56,7 +56,7 @@ fn io_failure(error: RecoverError) -> Option<StartError> {
         RecoverError::Stored(error) => error.into(),
         _ => return None,
     };
-    (error.fault() == Some(StartFault::Io)).then_some(error)
+    matches!(error.fault(), Some(StartFault::Io | StartFault::Locked)).then_some(error)
 }
 
 fn runs(other: &SurveyedMember) -> bool {
@@ -126,7 +126,7 @@ mod tests {
     use crate::harness::{Plan, config, listeners};
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-    async fn unreadable_directory_does_not_skip_the_quorum_check() {
+    async fn unreadable_or_locked_directory_does_not_skip_the_quorum_check() {
         let directory = tempfile::tempdir().unwrap();
         let plan = Plan { initial_members: Vec::new(), join: false, snapshot_count: 1, catchup: 1 };
         let (listener, url) = listeners(1).await.remove(0);
@@ -136,5 +136,9 @@ mod tests {
 
         std::os::unix::fs::symlink("data", &path).unwrap();
         assert_eq!(check_lost(&config).await.unwrap_err().fault(), Some(StartFault::Io));
+
+        std::fs::remove_file(&path).unwrap();
+        let _exiting_process = storage::DataDir::open(&path).unwrap();
+        assert_eq!(check_lost(&config).await.unwrap_err().fault(), Some(StartFault::Locked));
     }
 }
