@@ -30,7 +30,7 @@ enum Source {
     PyPi(&'static str),
 }
 
-const TOOLS: [Tool; 14] = [
+const TOOLS: [Tool; 15] = [
     Tool {
         executable: "etcdctl",
         variable: Some("QUORATE_TEST_ETCDCTL"),
@@ -87,6 +87,13 @@ const TOOLS: [Tool; 14] = [
         source: Source::Debian,
         package: "faketime",
         skipped: "quorate-tests::scenarios (the clock that jumps)",
+    },
+    Tool {
+        executable: "strace",
+        variable: None,
+        source: Source::Debian,
+        package: "strace",
+        skipped: "quorate-ctl::backup (the failed stat), quorate-tests::scenarios (the slow disk)",
     },
     Tool {
         executable: "bin/minio",

@@ -1,12 +1,12 @@
 //! Damaged backups, killed processes and invalid flags.
 
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use quorate_tests::{Server, Tmpfs};
 use serde_json::Value;
 
-use crate::fixture::Fixture;
+use crate::fixture::{Fixture, bound_to_test};
 
 fn object(fixture: &Fixture, backup: &Value, extension: &str) -> PathBuf {
     let end = format!("{}.{extension}", backup["id"].as_str().unwrap());
@@ -108,4 +108,42 @@ pub async fn full_disk(server: Server) {
     fixture.refuses("backup create --to small", "free some");
     fixture.refuses("backup restore --from STORE --data-dir small/d", "free some");
     assert_eq!(fs::read_dir(fixture.path("small")).unwrap().count(), 0);
+}
+
+/// With a file missing from the listing, a restore would take an older backup, and the spool would delete a complete one.
+pub async fn failed_stat(server: Server) {
+    let fixture = Fixture::start(&server).await;
+    fixture.back_up("full");
+    fixture.put("a 1");
+    let newest = fixture.back_up("incremental");
+    let whole = fixture.run("backup list --from STORE");
+    let manifest = object(&fixture, &newest, "json");
+    for path in [&manifest, &object(&fixture, &newest, "inc.zst"), manifest.parent().unwrap()] {
+        let mut refusals = 0;
+        for call in 1..=4 {
+            let mut list = bound_to_test(Path::new("strace"));
+            list.args(["-fqq", "-o/dev/null", "-P"]).arg(path);
+            list.arg(format!("--inject=%%stat:error=EIO:when={call}"));
+            list.args([
+                env!("CARGO_BIN_EXE_quoratectl"),
+                "backup",
+                "list",
+                "--from",
+                &fixture.store,
+            ]);
+            let output = list.output().unwrap();
+            if output.status.success() {
+                assert_eq!(
+                    String::from_utf8_lossy(&output.stdout),
+                    whole,
+                    "stat {call} of {path:?}"
+                );
+            } else {
+                let error = String::from_utf8_lossy(&output.stderr);
+                assert!(error.contains("Input/output error"), "{error}");
+                refusals += 1;
+            }
+        }
+        assert!(refusals > 0, "no stat of {path:?} has failed");
+    }
 }

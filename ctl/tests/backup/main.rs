@@ -36,6 +36,11 @@ fn main() -> ExitCode {
     suite.on_ours("damage_falls_back_and_reports_the_loss", None, damage::fallback);
     suite.on_ours("a_damaged_backup_is_retaken_before_old_ones_go", None, damage::retention);
     suite.on_ours("what_is_killed_is_finished_by_the_next_run", None, damage::killed);
+    suite.on_ours(
+        "a_failed_stat_hides_no_backup",
+        quorate_tests::lacks_strace(),
+        damage::failed_stat,
+    );
     suite.on_ours("mistakes_get_one_line", None, damage::mistakes);
     suite.on_ours("a_full_disk_is_told_before", quorate_tests::cannot_mount(), damage::full_disk);
     suite.on_ours("a_doubtful_timeline_stops_the_restore", None, history::doubtful_timeline);

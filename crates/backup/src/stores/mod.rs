@@ -9,6 +9,7 @@ mod bucket;
 mod capture;
 mod catalog;
 pub mod cluster;
+mod directory;
 mod download;
 mod encoding;
 mod entry;

@@ -7,7 +7,8 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use futures::{StreamExt, TryStreamExt};
+use futures::stream::BoxStream;
+use futures::{StreamExt, TryStreamExt, future};
 use object_store::local::LocalFileSystem;
 use object_store::path::Path as Key;
 use object_store::prefix::PrefixStore;
@@ -16,6 +17,7 @@ use tokio::time::timeout;
 
 use super::bucket::{Access, Bucket, OpenError, Provider};
 use super::catalog::{Catalog, Objects};
+use super::directory::{is_numbered, numbered_entries};
 use super::entry::Entry;
 use super::error::{Error, Problem};
 use super::keys::Identities;
@@ -32,7 +34,7 @@ const PARTS_MAX: u64 = 10_000;
 const ABORT_MAX: Duration = Duration::from_secs(3);
 /// The objects of about two years of backups, one a minute, without retention.
 const OBJECTS_MAX: usize = 2_000_000;
-/// Limits the listing of a folder that gains one object per restore.
+/// Limits the listing of a folder that gains one entry per restore.
 const NAMES_MAX: usize = 100_000;
 /// Ends a listing whose pages never end.
 const LIST_MAX: Duration = Duration::from_secs(30 * 60);
@@ -155,28 +157,50 @@ impl Store {
     }
 
     async fn list(&self) -> Result<(BTreeMap<Entry, Objects>, usize), Error> {
-        let folders = match &self.bucket {
-            Some(bucket) => bucket.folders().await,
-            None => {
-                self.objects.list_with_delimiter(None).await.map(|top| Some(top.common_prefixes))
-            }
-        };
-        let folders = folders.map_err(|error| self.failed(&error))?;
-        let folders = folders.ok_or_else(|| self.too_large("its top level has too many names"))?;
-        let is_line = |key: &&Key| key.as_ref().starts_with(|it: char| it.is_ascii_digit());
+        let folders = self.timeline_folders().await?;
         let (mut listing, mut count) = (Listing::default(), 0);
-        for line in folders.iter().filter(is_line) {
-            let mut objects = self.objects.list(Some(line));
-            while let Some(object) = objects.next().await {
-                let object = object.map_err(|error| self.failed(&error))?;
-                listing.add(object.location.as_ref(), object.size);
+        for folder in &folders {
+            let mut objects = self.objects_in(folder);
+            while let Some((name, bytes)) = objects.try_next().await? {
+                listing.add(&name, bytes);
                 count += 1;
                 if count > OBJECTS_MAX {
                     return Err(self.too_large(&format!("it has more than {OBJECTS_MAX} objects")));
                 }
             }
         }
-        Ok((listing.finish(), folders.iter().filter(is_line).count()))
+        Ok((listing.finish(), folders.len()))
+    }
+
+    async fn timeline_folders(&self) -> Result<Vec<Key>, Error> {
+        let folders = match &self.bucket {
+            Some(bucket) => bucket.folders().await.map_err(|error| self.failed(&error))?,
+            None => {
+                let root = self.directory.clone().expect("a store is a bucket or a directory");
+                let folders = numbered_entries(root).try_filter_map(|(name, metadata)| {
+                    future::ok(Key::parse(name).ok().filter(|_| metadata.is_dir()))
+                });
+                let folders = folders.take(NAMES_MAX + 1).try_collect::<Vec<_>>().await;
+                Some(folders.map_err(|error| self.failed(&error))?)
+                    .filter(|it| it.len() <= NAMES_MAX)
+            }
+        };
+        let folders = folders.ok_or_else(|| self.too_large("its top level has too many names"))?;
+        Ok(folders.into_iter().filter(|folder| is_numbered(folder.as_ref())).collect())
+    }
+
+    /// The name, with its folder, and the size in bytes of each object in `folder`.
+    fn objects_in<'a>(&'a self, folder: &'a Key) -> BoxStream<'a, Result<(String, u64), Error>> {
+        let Some(root) = &self.directory else {
+            let objects =
+                self.objects.list(Some(folder)).map_ok(|it| (it.location.to_string(), it.size));
+            return objects.map_err(|error| self.failed(&error)).boxed();
+        };
+        let files =
+            numbered_entries(root.join(folder.as_ref())).try_filter_map(move |(name, metadata)| {
+                future::ok(metadata.is_file().then(|| (format!("{folder}/{name}"), metadata.len())))
+            });
+        files.map_err(|error| self.failed(&error)).boxed()
     }
 
     /// Stores a backup durably. Idempotent.
@@ -230,13 +254,14 @@ impl Store {
         Ok(())
     }
 
-    /// The names of the objects in a folder that holds no backups.
+    /// The names of the objects in a folder that holds no backups. Names that do not begin with a digit may be omitted.
     pub(super) async fn names_in(&self, folder: &str) -> Result<Vec<String>, Error> {
-        let listed = self.objects.list(Some(&folder.into())).take(NAMES_MAX + 1);
-        let names = listed.map_ok(|it| it.location.filename().unwrap_or_default().to_owned());
+        let key = Key::from(folder);
+        let listed = self.objects_in(&key).take(NAMES_MAX + 1);
+        let names =
+            listed.map_ok(|(name, _)| name.rsplit('/').next().unwrap_or_default().to_owned());
         let names = timeout(LIST_MAX, names.try_collect::<Vec<_>>()).await;
-        let names = names.map_err(|_| self.too_large("the listing takes more than 30 min"))?;
-        let names = names.map_err(|error| self.failed(&error))?;
+        let names = names.map_err(|_| self.too_large("the listing takes more than 30 min"))??;
         match names.len() > NAMES_MAX {
             true => Err(self.too_large(&format!("{folder}/ has more than {NAMES_MAX} objects"))),
             false => Ok(names),

@@ -173,11 +173,6 @@ async fn read(pod: &Pod, revision: i64) -> Result<pb::RangeResponse, Code> {
     pod.client().range(request).await.map_err(|status| status.code())
 }
 
-pub fn lacks_strace() -> Option<String> {
-    let found = std::process::Command::new("strace").arg("--version").output();
-    found.is_err().then(|| "strace is not installed".to_owned())
-}
-
 pub async fn slow_leader(kubelet: Kubelet) {
     let pods = kubelet.cluster(3).await;
     let slow = leader(&pods).await;

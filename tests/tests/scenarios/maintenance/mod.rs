@@ -40,7 +40,7 @@ fn register_disks(list: &mut List) {
     list.run_unless(
         24,
         "slow_leader_transfers_leadership",
-        disks::lacks_strace(),
+        quorate_tests::lacks_strace(),
         disks::slow_leader,
     );
 }
