@@ -48,7 +48,7 @@ impl EtcdData {
         let snapshots = member.join("snap");
         let log = EtcdLog::read(segments, database.applied_index()?, &snapshots)?;
         let received = snapshots.join(format!("{:016x}.snap.db", log.snapshot.index));
-        if database.applied_index()? < Some(log.snapshot.index) && received.exists() {
+        if database.applied_index()? < Some(log.snapshot.index) && exists(&received)? {
             return Err(ImportError::log(
                 &received,
                 "etcd stopped while it installed this snapshot",
@@ -104,6 +104,10 @@ impl EtcdData {
     }
 }
 
+fn exists(path: &Path) -> Result<bool, ImportError> {
+    path.try_exists().map_err(|error| ImportError::io("examining", path, error))
+}
+
 /// The member IDs and the v2 store as of the WAL's newest snapshot record.
 fn read_raft_snapshot(
     snapshots: &Path,
@@ -114,7 +118,7 @@ fn read_raft_snapshot(
     let path = snapshots.join(format!("{:016x}-{:016x}.snap", mark.term, mark.index));
     // etcd 3.6, the first with a storage version, has no v2 keys and does not need the file.
     let is_unneeded = mark.members.is_some() && database.storage_version()?.is_some();
-    if mark.index == 0 || is_unneeded && !path.exists() {
+    if mark.index == 0 || is_unneeded && !exists(&path)? {
         return Ok((mark.members.clone().unwrap_or_default(), V2Store::default()));
     }
     let bytes = v2::read_snapshot(&path).map_err(|it| ImportError::io("reading", &path, it))?;

@@ -215,6 +215,16 @@ impl WalScan {
             );
             return Err(ImportError::log(newest, what));
         }
+        // A follower logs a snapshot from the leader before it replaces its database.
+        if let Some(last) = self.applied.map(|applied| applied.max(self.end.1))
+            && last < self.snapshot.index
+        {
+            let what = format!(
+                "etcd received a snapshot at entry {} and did not install it, so its data ends at entry {last}",
+                self.snapshot.index
+            );
+            return Err(ImportError::log(newest, what));
+        }
         let open = |path: PathBuf| match File::open(&path) {
             Ok(file) => Ok((path, file)),
             Err(error) => Err(ImportError::io("opening", &path, error)),

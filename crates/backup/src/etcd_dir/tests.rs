@@ -175,6 +175,20 @@ fn wal_with_a_gap_to_the_database_is_rejected() {
 }
 
 #[test]
+fn snapshot_beyond_the_database_and_the_wal_is_rejected() {
+    let with_snapshot = |index| {
+        let mut written = WalBuilder::new();
+        written.entry(2, b"x");
+        written.add(SNAPSHOT, SnapshotMark { index, ..SnapshotMark::default() }.encode_to_vec());
+        written
+    };
+    let error = with_snapshot(9).read(Some(1)).err().expect("entries 3 to 9 are missing");
+    assert!(error.contains("at entry 9") && error.contains("ends at entry 2"), "{error}");
+    assert_eq!(with_snapshot(9).read(Some(9)).expect("installed").pending(), 0);
+    assert_eq!(with_snapshot(2).read(Some(1)).expect("covered by the WAL").pending(), 1);
+}
+
+#[test]
 fn commands_keep_their_user_and_v2_requests_are_skipped() {
     let id = CommandId { member: MemberId(7), sequence: 1 };
     let header = Some(RequestHeader { user: "ann".to_owned(), auth_revision: 4 });
