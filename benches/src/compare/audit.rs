@@ -5,8 +5,6 @@
 //! The servers run at the same time, each under its own load. In turns, the machine's changing speed would hide a
 //! difference of a few percent.
 
-use std::thread;
-
 use anyhow::{Context as _, Result};
 
 use crate::compare::cases;
@@ -14,7 +12,7 @@ use crate::compare::cluster::Cluster;
 use crate::compare::footprint::Values;
 use crate::compare::options::Bench;
 use crate::compare::outcome::Outcome;
-use crate::compare::rounds::{load_keys, turn};
+use crate::compare::rounds::{load_keys, turns_together};
 use crate::compare::server::{Server, ServerKind};
 
 const CASES: [&str; 3] = ["put-100", "get-100", "get-serializable-100"];
@@ -34,22 +32,16 @@ pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<()> {
             clusters.push((true, start(bench, server, true)?));
         }
     }
+    let all: Vec<_> = clusters.iter().map(|(_, cluster)| cluster).collect();
     for name in CASES {
         let spec = cases::named(name).with_context(|| format!("there is no case {name}"))?;
         let (mut off, mut on) = (Values::default(), Values::default());
         for _ in 0..bench.options.rounds {
             bench.say(format!("audit: {}", spec.label));
-            let turns: Vec<_> = thread::scope(|scope| {
-                let spec = &spec;
-                let running: Vec<_> = clusters
-                    .iter()
-                    .map(|(_, it)| scope.spawn(move || turn(bench, it, spec)))
-                    .collect();
-                running.into_iter().map(|it| it.join().expect("a turn does not panic")).collect()
-            });
+            let turns = turns_together(bench, &all, &spec)?;
             for ((is_audited, cluster), turn) in clusters.iter().zip(turns) {
                 let values = if *is_audited { &mut on } else { &mut off };
-                values.entry(cluster.server.kind).or_default().push(turn?.cpu_us_per_op);
+                values.entry(cluster.server.kind).or_default().push(turn.cpu_us_per_op);
             }
         }
         let ratios = on.iter().map(|(kind, on)| {

@@ -1,6 +1,6 @@
 //! Runs several servers in turns on this machine and prints how they compare.
 //!
-//! Only the server under test runs: the others are stopped (SIGSTOP) or not started, because an
+//! By default only the server under test runs: the others are stopped (SIGSTOP) or not started, because an
 //! idle cluster of three still takes a percent or two of two cores. `benches/README.md` is the
 //! handbook.
 

@@ -40,6 +40,10 @@ pub struct Options {
     /// An earlier Quorate binary, shown in its own column with the ratio of --ours to it.
     #[arg(long)]
     pub earlier: Option<PathBuf>,
+    /// Load all servers at the same time, in the cases put-1 to put-offered. Under `taskset -c 0`, this shows small
+    /// differences in server CPU time between two builds.
+    #[arg(long)]
+    pub together: bool,
     /// Cluster sizes, each measured by itself.
     #[arg(long, value_delimiter = ',', default_value = "1,3")]
     pub members: Vec<usize>,

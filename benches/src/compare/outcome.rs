@@ -54,6 +54,8 @@ pub struct Outcome {
     pub rounds: usize,
     /// Length of a turn.
     pub seconds: f64,
+    /// Whether the servers had their turns at the same time.
+    pub together: bool,
     /// The results of the load cases.
     pub cases: Vec<CaseOutcome>,
     /// All figures that are compared, those of the cases included.
@@ -73,6 +75,7 @@ impl Outcome {
             servers: servers.map(|server| (server.kind, server.version.clone())).collect(),
             rounds: bench.options.rounds,
             seconds: bench.options.seconds,
+            together: bench.options.together,
             cases: Vec::new(),
             figures: Vec::new(),
         })

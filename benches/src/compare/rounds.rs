@@ -22,16 +22,19 @@ pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<()> {
     }
     let clusters = start(bench, members)?;
     let mut measured: Vec<_> = specs.iter().map(|spec| empty(spec, members)).collect();
+    let group_size = if bench.options.together { clusters.len() } else { 1 };
     for round in 0..bench.options.rounds {
         for (spec, measured) in specs.iter().zip(&mut measured) {
             // Rotate the order each round, so that no server always runs first.
-            for index in 0..clusters.len() {
-                let cluster = &clusters[(round + index) % clusters.len()];
-                let kind = cluster.server.kind;
-                bench.say(format!("{members} x {}: {}", kind.label(), spec.label));
-                let turn = turn(bench, cluster, spec)?;
-                measured.turns.entry(kind).or_default().push(turn);
-                bench.progress.inc(1);
+            let mut order: Vec<_> = clusters.iter().collect();
+            order.rotate_left(round % clusters.len());
+            for group in order.chunks(group_size) {
+                let labels: Vec<_> = group.iter().map(|it| it.server.kind.label()).collect();
+                bench.say(format!("{members} x {}: {}", labels.join(", "), spec.label));
+                for (cluster, turn) in group.iter().zip(turns_together(bench, group, spec)?) {
+                    measured.turns.entry(cluster.server.kind).or_default().push(turn);
+                    bench.progress.inc(1);
+                }
             }
         }
     }
@@ -71,17 +74,36 @@ pub fn load_keys(cluster: &Cluster, workload: &Workload) -> Result<load::Report>
     Ok(report)
 }
 
-/// Resumes the cluster for one measurement window of a case.
+/// Resumes the clusters for one common measurement window of a case, each under its own load.
 ///
 /// # Errors
-/// When the load cannot run, or no operation succeeds.
-pub fn turn(bench: &Bench, cluster: &Cluster, spec: &Spec) -> Result<RoundResult> {
-    cluster.resume()?;
-    let workload = spec.workload(&bench.options, cluster.endpoints()?);
+/// When a load cannot run, or none of its operations succeeds.
+pub fn turns_together(
+    bench: &Bench,
+    clusters: &[&Cluster],
+    spec: &Spec,
+) -> Result<Vec<RoundResult>> {
+    // All clusters are ready before any load starts, because one of them may need an election.
+    let mut ready = Vec::new();
+    for &cluster in clusters {
+        cluster.resume()?;
+        ready.push((cluster, spec.workload(&bench.options, cluster.endpoints()?)));
+    }
+    std::thread::scope(|scope| {
+        let mut running = Vec::new();
+        for (cluster, workload) in &ready {
+            running.push(scope.spawn(move || turn(cluster, spec, workload)));
+        }
+        running.into_iter().map(|it| it.join().expect("a turn does not panic")).collect()
+    })
+}
+
+/// Measures a running cluster, then suspends it.
+fn turn(cluster: &Cluster, spec: &Spec, workload: &Workload) -> Result<RoundResult> {
     let (report, used) = std::thread::scope(|scope| {
-        let beside = spec.beside(&workload);
+        let beside = spec.beside(workload);
         let beside = beside.map(|beside| scope.spawn(move || load::run(&beside, &mut |_| {})));
-        let measured = measure(cluster, &workload);
+        let measured = measure(cluster, workload);
         beside
             .map(|beside| beside.join().expect("the thread returns errors and does not panic"))
             .transpose()?;

@@ -21,14 +21,14 @@ fn write_head(text: &mut String, outcome: &Outcome) -> std::fmt::Result {
     let machine = &outcome.machine;
     writeln!(
         text,
-        "{} cores ({}), Linux {}, fdatasync of a 4 KiB append p50 {:.0} us; {} rounds of {} s in \
-         turns; medians.\n",
+        "{} cores ({}), Linux {}, fdatasync of a 4 KiB append p50 {:.0} us; {} rounds of {} s {}; medians.\n",
         machine.cores,
         machine.processor,
         machine.kernel,
         machine.sync_us,
         outcome.rounds,
-        outcome.seconds
+        outcome.seconds,
+        if outcome.together { "together" } else { "in turns" }
     )?;
     for (kind, version) in &outcome.servers {
         writeln!(text, "- {}: {version}", kind.label())?;
