@@ -215,13 +215,14 @@ impl WalScan {
             );
             return Err(ImportError::log(newest, what));
         }
-        // A follower logs a snapshot from the leader before it replaces its database.
-        if let Some(last) = self.applied.map(|applied| applied.max(self.end.1))
-            && last < self.snapshot.index
-        {
+        // A follower logs a snapshot from the leader before it replaces its database. Entries of an earlier term cannot
+        // stand in for the snapshot: the cluster may have discarded them.
+        let SnapshotMark { term, index, .. } = self.snapshot;
+        let (last_term, last_index) = self.end;
+        if self.applied.unwrap_or(0) < index && (last_index < index || last_term < term) {
             let what = format!(
-                "etcd received a snapshot at entry {} and did not install it, so its data ends at entry {last}",
-                self.snapshot.index
+                "etcd did not finish installing the snapshot {index:016x}.snap.db (if that file is gone, use another \
+                 member's data)"
             );
             return Err(ImportError::log(newest, what));
         }

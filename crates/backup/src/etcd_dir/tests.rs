@@ -176,16 +176,20 @@ fn wal_with_a_gap_to_the_database_is_rejected() {
 
 #[test]
 fn snapshot_beyond_the_database_and_the_wal_is_rejected() {
-    let with_snapshot = |index| {
+    // The WAL ends at term 2, index 2.
+    let read = |term, index, applied| {
         let mut written = WalBuilder::new();
         written.entry(2, b"x");
-        written.add(SNAPSHOT, SnapshotMark { index, ..SnapshotMark::default() }.encode_to_vec());
-        written
+        let mark = SnapshotMark { term, index, ..SnapshotMark::default() };
+        written.add(SNAPSHOT, mark.encode_to_vec());
+        written.read(applied)
     };
-    let error = with_snapshot(9).read(Some(1)).err().expect("entries 3 to 9 are missing");
-    assert!(error.contains("at entry 9") && error.contains("ends at entry 2"), "{error}");
-    assert_eq!(with_snapshot(9).read(Some(9)).expect("installed").pending(), 0);
-    assert_eq!(with_snapshot(2).read(Some(1)).expect("covered by the WAL").pending(), 1);
+    for (term, index, applied) in [(2, 9, Some(1)), (2, 9, None), (3, 2, Some(1))] {
+        let error = read(term, index, applied).err().expect("committed entries are missing");
+        assert!(error.contains(&format!("{index:016x}.snap.db")), "{error}");
+    }
+    assert_eq!(read(3, 9, Some(9)).expect("installed").pending(), 0);
+    assert_eq!(read(2, 2, Some(1)).expect("covered by the WAL").pending(), 1);
 }
 
 #[test]
