@@ -47,7 +47,13 @@ fn examine(entry: &DirEntry) -> io::Result<Option<DirectoryEntry>> {
     let Some(name) = entry.file_name().into_string().ok().filter(|name| is_numbered(name)) else {
         return Ok(None);
     };
-    Ok(unless_missing(fs::metadata(entry.path()))?.map(|metadata| (name, metadata)))
+    let path = entry.path();
+    match fs::metadata(&path) {
+        Ok(metadata) => Ok(Some((name, metadata))),
+        // A dangling link may lead to a disk that is not mounted.
+        Err(error) if error.kind() == io::ErrorKind::NotFound && !path.is_symlink() => Ok(None),
+        Err(error) => Err(io::Error::new(error.kind(), format!("{}: {error}", path.display()))),
+    }
 }
 
 pub fn is_numbered(name: &str) -> bool {
@@ -77,5 +83,14 @@ mod tests {
         assert_eq!(list(place.path().to_owned()).await.unwrap(), names);
         assert!(list(place.path().join("missing")).await.unwrap().is_empty());
         assert!(list(place.path().join("loop")).await.is_err());
+    }
+
+    #[tokio::test]
+    async fn dangling_link_is_an_error_that_names_it() {
+        let place = tempfile::tempdir().unwrap();
+        std::os::unix::fs::symlink("unmounted", place.path().join("1-moved")).unwrap();
+        let listed = numbered_entries(place.path().to_owned()).try_collect::<Vec<_>>().await;
+        let error = listed.unwrap_err().to_string();
+        assert!(error.contains("1-moved"), "{error}");
     }
 }
