@@ -2,6 +2,9 @@
 
 use std::collections::VecDeque;
 
+/// The ledger frees memory when less than this fraction of its capacity is in use.
+const SHRINK_DIVISOR: usize = 8;
+
 /// The total record length of all rows that survive logical compaction. Physical removal is ignored, because its
 /// progress differs between members and quota usage must not.
 ///
@@ -45,6 +48,10 @@ impl UsageLedger {
             self.in_use -= bytes;
             self.doomed.pop_front();
         }
+        // Shrinking copies the entries, so regular compactions, which remove about half of them, must not trigger it.
+        if self.doomed.len() < self.doomed.capacity() / SHRINK_DIVISOR {
+            self.doomed.shrink_to(2 * self.doomed.len());
+        }
     }
 }
 
@@ -67,5 +74,20 @@ mod tests {
         assert_eq!(ledger.in_use(), 7);
         ledger.compacted(9);
         assert_eq!(ledger.in_use(), 0);
+    }
+
+    #[test]
+    fn compacting_a_long_history_frees_its_memory() {
+        let mut ledger = UsageLedger::default();
+        for main in 1..=10_000 {
+            ledger.written(1);
+            ledger.free_at_compaction(main, 1);
+        }
+        let capacity = ledger.doomed.capacity();
+        ledger.compacted(5_000);
+        assert_eq!(ledger.doomed.capacity(), capacity);
+        ledger.compacted(9_900);
+        assert!(ledger.doomed.capacity() < 1_000, "{}", ledger.doomed.capacity());
+        assert_eq!(ledger.in_use(), 100);
     }
 }
