@@ -61,7 +61,7 @@ async fn hash(member: &Arc<Member>, steps: Steps) {
 async fn remove(member: &Arc<Member>, revision: i64, steps: Steps) -> bool {
     loop {
         wait_for_database(member).await;
-        member.node.yield_to_apply().await;
+        member.node.pace_compaction(revision).await;
         let node = member.node.clone();
         // Handing rows to a busy database may block.
         let step = host::task::spawn_blocking(move || {

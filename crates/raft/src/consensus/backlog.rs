@@ -31,8 +31,16 @@ const ADMISSION_WAIT_MAX: Duration = Duration::from_secs(2);
 
 impl Shared {
     /// Gives applying a head start if it has fallen behind.
-    pub(crate) async fn yield_to_apply(&self) {
+    pub(super) async fn yield_to_apply(&self) {
         self.shorten_backlog(ENTRIES_BEHIND_SLOW, SLOWDOWN_MAX).await;
+    }
+
+    /// Delays a step of the compaction up to `upto`, unless the next compaction is already waiting. Under a sustained
+    /// overload the slowest voter is always behind, and the delay would let it delete fewer rows than it writes.
+    pub(crate) async fn pace_compaction(&self, upto: i64) {
+        if self.local.machine.store.compact_revision() <= upto {
+            self.yield_to_apply().await;
+        }
     }
 
     /// Pauses after `count` proposals if another voter has fallen behind.

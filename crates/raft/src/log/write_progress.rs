@@ -42,7 +42,7 @@ impl WriteProgress {
     }
 
     /// Records that entries up to `index` are committed and queued for the state machine.
-    pub(super) fn committed_up_to(&self, index: u64) {
+    pub(crate) fn committed_up_to(&self, index: u64) {
         self.committed.fetch_max(index, Relaxed);
     }
 

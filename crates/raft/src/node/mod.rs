@@ -396,9 +396,9 @@ impl Node {
         self.shared.local.machine.compact_step(upto, rows_max)
     }
 
-    /// Waits briefly if this member is far behind in applying. For background work that competes with it.
-    pub async fn yield_to_apply(&self) {
-        self.shared.yield_to_apply().await;
+    /// Waits briefly before a step of the compaction up to revision `upto`, if applying is more urgent.
+    pub async fn pace_compaction(&self, upto: i64) {
+        self.shared.pace_compaction(upto).await;
     }
 
     /// Whether compacted rows still have to be deleted, although they have left the index. Blocks briefly.
