@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use quorate_tests::{
-    Client, Cluster, ClusterConfig, Member, MemberFlags, Server, Tmpfs, eventually_within, pb,
+    Client, Cluster, ClusterConfig, Member, MemberFlags, Server, Tmpfs, WebRequest,
+    eventually_within, fetch, pb,
 };
 
 /// Deadline for a member to exit when it refuses to start.
@@ -260,4 +261,67 @@ pub async fn full_leader(server: Server) {
         member.kill();
     }
     drop(mounts);
+}
+
+/// A snapshot that does not fit fills the follower's disk only once, and is installed when there is free space.
+pub async fn snapshot_without_space(server: Server) {
+    const KEYS: usize = 160;
+    let config = ClusterConfig::of(3).flag("--snapshot-count=10");
+    let mut cluster = Cluster::prepare(&server, config.flag("--snapshot-catchup-entries=5"));
+    let data_dir = cluster.members[0].data_dir();
+    let mount = Tmpfs::mount(&data_dir, "size=64m").unwrap();
+    let log = data_dir.with_file_name("log-files");
+    cluster.members[0].flags_mut().extra.push(format!("--wal-dir={}", log.display()));
+    cluster.members.iter_mut().for_each(Member::start);
+    cluster.all_ready().await;
+    cluster.members[0].kill();
+    let ballast = data_dir.join("ballast");
+    fs::write(&ballast, vec![1; 54 << 20]).unwrap();
+    let (client, limit) = (cluster.members[1].client(), Duration::from_secs(60));
+    let value = Bytes::from(vec![b'x'; 100_000]);
+    for number in 0..KEYS {
+        let request = pb::PutRequest { value: value.clone(), ..put(number) };
+        eventually_within(limit, "a put", async || client.put(request.clone()).await.ok()).await;
+    }
+    let sent = async |members: &[Member]| {
+        Some(
+            snapshot_failures(&members[1], "send").await?
+                + snapshot_failures(&members[2], "send").await?,
+        )
+    };
+    eventually_within(limit, "the follower needs a snapshot", async || {
+        client.put(put(0)).await.ok()?;
+        sent(&cluster.members).await.filter(|failures| *failures > 0)
+    })
+    .await;
+
+    cluster.members[0].start();
+    let follower = &cluster.members[0];
+    let before = eventually_within(limit, "a transfer fails", async || {
+        snapshot_failures(follower, "receive").await.filter(|failures| *failures > 0)?;
+        sent(&cluster.members).await
+    })
+    .await;
+    eventually_within(limit, "the leader retries", async || {
+        sent(&cluster.members).await.filter(|failures| *failures >= before + 6)
+    })
+    .await;
+    // An election may have interrupted another transfer.
+    let received = snapshot_failures(follower, "receive").await.unwrap();
+    assert!(received <= 3, "the disk was filled {received} times");
+    assert!(follower.log().contains("not enough disk space"), "{}", follower.log());
+
+    fs::remove_file(&ballast).unwrap();
+    cluster.members[0].ready().await;
+    assert_eq!(count(&cluster.members[0].client()).await, KEYS as i64);
+    cluster.members[0].kill();
+    drop(mount);
+}
+
+/// A member's failed transfers in one direction, `send` or `receive`; `None` if it does not respond.
+async fn snapshot_failures(member: &Member, direction: &str) -> Option<u64> {
+    let metrics = fetch(WebRequest::get(&member.client_address(), "/metrics")).await.ok()?.body;
+    let name = format!("etcd_network_snapshot_{direction}_failures");
+    let series = metrics.lines().filter(|line| line.starts_with(&name));
+    Some(series.map(|line| line.rsplit(' ').next().unwrap().parse::<u64>().unwrap()).sum())
 }

@@ -87,6 +87,11 @@ fn main() -> ExitCode {
         disks::full_leader,
     );
     suite.on_ours(
+        "snapshot_that_does_not_fit_waits_for_disk_space",
+        cannot_mount(),
+        disks::snapshot_without_space,
+    );
+    suite.on_ours(
         "backup_without_disk_space_fails_safely",
         cannot_mount(),
         disks::backup_without_space,

@@ -20,6 +20,7 @@ use crate::log::WriteProgress;
 use crate::log::snapshot_trigger::SnapshotTrigger;
 use crate::model::stop_reason::StopReason;
 use crate::model::waits::OperatorWaits;
+use crate::peer::snapshot_space::SnapshotSpace;
 use crate::peer::{InstallLock, LinkPool, LocalMember};
 use crate::state_machine::Raft;
 
@@ -45,6 +46,7 @@ pub(crate) struct Shared {
     pub(crate) snapshot_trigger: Arc<SnapshotTrigger>,
     /// Prevents appends from running concurrently with a snapshot installation.
     pub(crate) gate: InstallLock,
+    pub(crate) snapshot_space: SnapshotSpace,
     pub(crate) departure: Departure,
     /// Since when this member leads.
     pub(crate) leading: SyncMutex<LeaderTenure>,

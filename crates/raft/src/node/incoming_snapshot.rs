@@ -6,15 +6,17 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use host::task::blocking;
-use storage::SnapshotWriter;
+use storage::{BackendError, SnapshotWriter};
 use store::MemberId;
 use tokio::sync::watch;
+use tokio::time::Instant;
 
 use crate::consensus::Shared;
 use crate::log::to_position;
 use crate::model::types::{LogId, SnapshotMeta, Vote};
 use crate::peer::message as wire;
-use crate::peer::transfer::Transfer;
+use crate::peer::snapshot_space::RETRY_AFTER;
+use crate::peer::transfer::{Transfer, TransferProgress};
 use crate::state_machine::{Snapshot, SnapshotData};
 
 /// The longest wait for the next chunk. A sender that loses power does not close its connection.
@@ -36,6 +38,11 @@ impl IncomingSnapshot {
     pub fn begin(shared: Arc<Shared>, from: u64, mut payload: Bytes) -> io::Result<Self> {
         let (vote, meta, bytes_expected) =
             wire::take_snapshot_begin(&mut payload).map_err(io::Error::other)?;
+        let directory = shared.local.machine.backend.directory();
+        let free_bytes = blocking(|| host::files::free_bytes(directory));
+        if !shared.snapshot_space.admits(bytes_expected, free_bytes, Instant::now()) {
+            return Err(io::Error::other("not enough disk space for the snapshot"));
+        }
         let later = shared.gate.begin_transfer(vote.leader_id().term);
         let later =
             later.ok_or_else(|| io::Error::other("a newer leader is sending a snapshot"))?;
@@ -56,20 +63,33 @@ impl IncomingSnapshot {
 
     /// Stores and indexes the next chunk.
     pub fn write(&mut self, chunk: &[u8]) -> io::Result<()> {
-        blocking(|| {
+        self.transfer.advance(chunk.len());
+        let written = blocking(|| {
             // Before every chunk, because reads refill the cache.
             self.shared.local.machine.store.shrink_cache();
-            self.writer.write(chunk).map_err(io::Error::other)
-        })?;
-        self.transfer.advance(chunk.len());
-        Ok(())
+            self.writer.write(chunk)
+        });
+        written.map_err(|error| self.failed(error))
+    }
+
+    fn failed(&self, error: BackendError) -> io::Error {
+        let TransferProgress { bytes, bytes_expected, .. } = self.transfer.progress();
+        if let BackendError::DiskFull { path } = &error
+            && self.shared.snapshot_space.ran_out(bytes, Instant::now())
+        {
+            tracing::error!(
+                path = %path.display(), bytes, bytes_expected, retry_after_s = RETRY_AFTER.as_secs(),
+                "not enough disk space for the leader's snapshot; free disk space or enlarge the volume"
+            );
+        }
+        io::Error::other(error)
     }
 
     /// Installs the snapshot and returns this member's vote. The installation goes on if the connection ends meanwhile.
-    pub async fn install(self) -> io::Result<Vote> {
-        let Self { shared, vote, meta, mut writer, mut transfer, .. } = self;
-        transfer.installing();
-        blocking(|| writer.finish()).map_err(io::Error::other)?;
+    pub async fn install(mut self) -> io::Result<Vote> {
+        self.transfer.installing();
+        blocking(|| self.writer.finish()).map_err(|error| self.failed(error))?;
+        let Self { shared, vote, meta, writer, transfer, .. } = self;
         let snapshot = Snapshot { meta, snapshot: SnapshotData::Incoming(Box::new(writer)) };
         let installing = tokio::spawn(async move {
             let is_held = |last: LogId| {

@@ -39,6 +39,7 @@ use crate::membership::{
 use crate::model::hooks::Hooks;
 use crate::model::types::Peer;
 use crate::peer::PeerListener;
+use crate::peer::snapshot_space::SnapshotSpace;
 use crate::peer::{InstallLock, LinkPool, LocalMember, Notice, keep_notes};
 use crate::state_machine::Machine;
 use crate::state_machine::Raft;
@@ -110,6 +111,7 @@ impl Node {
             caught_up_alone: AtomicU64::new(0),
             snapshot_trigger,
             gate: InstallLock::default(),
+            snapshot_space: SnapshotSpace::default(),
             departure: Departure::default(),
             leading: SyncMutex::default(),
             suspension: SyncMutex::default(),

@@ -25,6 +25,7 @@ mod pool;
 pub(crate) mod presence;
 pub(crate) mod recall;
 mod resolver;
+pub(crate) mod snapshot_space;
 mod socket;
 pub(crate) mod traffic;
 pub(crate) mod transfer;

@@ -130,6 +130,10 @@ impl Transfer {
         }
     }
 
+    pub(crate) fn progress(&self) -> TransferProgress {
+        self.progress
+    }
+
     /// Records that the last chunk has been transferred.
     pub(crate) fn installing(&mut self) {
         self.progress.is_installing = true;

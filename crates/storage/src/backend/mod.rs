@@ -436,7 +436,7 @@ impl Backend {
     }
 
     /// The directory of the database files.
-    pub(crate) fn directory(&self) -> &Path {
+    pub fn directory(&self) -> &Path {
         &self.0.shared.directory
     }
 
