@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use quorate_tests::{
-    Client, Cluster, ClusterConfig, Member, MemberFlags, Server, Tmpfs, WebRequest,
+    Client, Cluster, ClusterConfig, Member, MemberFlags, Port, Server, Tmpfs, WebRequest,
     eventually_within, fetch, pb,
 };
 
@@ -284,10 +284,8 @@ pub async fn snapshot_without_space(server: Server) {
         eventually_within(limit, "a put", async || client.put(request.clone()).await.ok()).await;
     }
     let sent = async |members: &[Member]| {
-        Some(
-            snapshot_failures(&members[1], "send").await?
-                + snapshot_failures(&members[2], "send").await?,
-        )
+        let of = async |member: &Member| snapshot_failures(&member.client_address(), "send").await;
+        Some(of(&members[1]).await? + of(&members[2]).await?)
     };
     eventually_within(limit, "the follower needs a snapshot", async || {
         client.put(put(0)).await.ok()?;
@@ -295,10 +293,13 @@ pub async fn snapshot_without_space(server: Server) {
     })
     .await;
 
+    // The client port opens only when the member has caught up.
+    let metrics = Port::claim();
+    cluster.members[0].flags_mut().extra.push(format!("--listen-metrics-urls={}", metrics.url()));
     cluster.members[0].start();
     let follower = &cluster.members[0];
     let before = eventually_within(limit, "a transfer fails", async || {
-        snapshot_failures(follower, "receive").await.filter(|failures| *failures > 0)?;
+        snapshot_failures(&metrics.address(), "receive").await.filter(|failures| *failures > 0)?;
         sent(&cluster.members).await
     })
     .await;
@@ -307,7 +308,7 @@ pub async fn snapshot_without_space(server: Server) {
     })
     .await;
     // An election may have interrupted another transfer.
-    let received = snapshot_failures(follower, "receive").await.unwrap();
+    let received = snapshot_failures(&metrics.address(), "receive").await.unwrap();
     assert!(received <= 3, "the disk was filled {received} times");
     assert!(follower.log().contains("not enough disk space"), "{}", follower.log());
 
@@ -319,8 +320,8 @@ pub async fn snapshot_without_space(server: Server) {
 }
 
 /// A member's failed transfers in one direction, `send` or `receive`; `None` if it does not respond.
-async fn snapshot_failures(member: &Member, direction: &str) -> Option<u64> {
-    let metrics = fetch(WebRequest::get(&member.client_address(), "/metrics")).await.ok()?.body;
+async fn snapshot_failures(address: &str, direction: &str) -> Option<u64> {
+    let metrics = fetch(WebRequest::get(address, "/metrics")).await.ok()?.body;
     let name = format!("etcd_network_snapshot_{direction}_failures");
     let series = metrics.lines().filter(|line| line.starts_with(&name));
     Some(series.map(|line| line.rsplit(' ').next().unwrap().parse::<u64>().unwrap()).sum())
