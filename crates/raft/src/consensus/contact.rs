@@ -62,6 +62,7 @@ async fn monitor_peer(shared: Arc<Shared>, id: u64) -> u64 {
         lags.requested(Instant::now(), shared.write_progress.committed());
         let response = shared.pool.requests(id).echo(pause).await;
         let answers = response.is_some();
+        lags.completed(answers);
         match response.and_then(|mut payload| u64::parse(&mut payload).ok()) {
             Some(applied) => note_applied(&shared, id, applied, &mut lags),
             None => shared.peer_progress.record_silence(id),

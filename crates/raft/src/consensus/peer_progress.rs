@@ -22,6 +22,9 @@ const PAUSE_MAX: Duration = Duration::from_millis(1);
 const LAG_LOGGED: Duration = Duration::from_secs(1);
 const LOG_INTERVAL: Duration = Duration::from_secs(60);
 
+/// After this many unanswered echo requests in a row, a peer was down and not merely busy.
+const MISSES_WHEN_DOWN: u32 = 2;
+
 /// The latest report of each peer.
 #[derive(Default)]
 pub(crate) struct PeerProgress(Mutex<BTreeMap<u64, Report>>);
@@ -67,6 +70,8 @@ impl PeerProgress {
 pub(super) struct LagTracker {
     /// This member's commit index at each echo request of the last [`LAG_MAX`], oldest first.
     commits: VecDeque<(Instant, u64)>,
+    /// Unanswered echo requests since the last response.
+    misses: u32,
     logged_at: Option<Instant>,
 }
 
@@ -74,6 +79,14 @@ impl LagTracker {
     pub(super) fn requested(&mut self, now: Instant, committed: u64) {
         self.commits.retain(|(at, _)| now - *at <= LAG_MAX);
         self.commits.push_back((now, committed));
+    }
+
+    /// Records the outcome of the latest request. Downtime is not lag: a restarted peer usually catches up at once.
+    pub(super) fn completed(&mut self, is_answered: bool) {
+        self.misses = if is_answered { 0 } else { self.misses.saturating_add(1) };
+        if self.misses >= MISSES_WHEN_DOWN {
+            self.commits.clear();
+        }
     }
 
     /// How long the entry after `applied` had been committed at the latest request. `None` if it is older than the
@@ -119,6 +132,21 @@ mod tests {
     fn pause_grows_with_the_lag_and_ends_for_a_voter_that_is_too_far_behind() {
         let pauses = [10_000, 9_000, 8_500, 7_000, 5_000, 4_999, 0].map(pause_micros);
         assert_eq!(pauses, [0, 0, 157, 368, 789, 0, 0]);
+    }
+
+    #[test]
+    fn downtime_is_not_lag_but_slowness_afterwards_is() {
+        let lag_s = |answers: [bool; 6], applied| {
+            let (mut history, start) = (LagTracker::default(), Instant::now());
+            for (second, is_answered) in (0..).zip(answers) {
+                history.requested(start + Duration::from_secs(second), 1_000 * second);
+                history.completed(is_answered);
+            }
+            history.lag(applied).map(|lag| lag.as_secs())
+        };
+        assert_eq!(lag_s([true, true, false, false, false, true], 1_000), None);
+        assert_eq!(lag_s([true, true, false, true, false, true], 1_000), Some(3));
+        assert_eq!(lag_s([false, false, true, true, true, true], 2_000), Some(2));
     }
 
     #[test]
