@@ -20,15 +20,6 @@ async fn write(client: &Client, round: usize) -> i64 {
     client.txn(request).await.unwrap().header.unwrap().revision
 }
 
-/// The size and the size in use, once all writes have reached the database.
-async fn sizes(client: &Client, in_use: i64) -> i64 {
-    eventually("the writes have reached the database", async || {
-        let status = client.status(pb::Empty {}).await.ok()?;
-        (status.db_size_in_use == in_use && status.db_size > in_use).then_some(status.db_size)
-    })
-    .await
-}
-
 /// Regression: the size included SQLite's write-ahead file, whose length depends on recent load.
 pub async fn reported(server: Server) {
     let cluster = Cluster::start_steady(&server, ClusterConfig::of(3)).await;
@@ -39,13 +30,18 @@ pub async fn reported(server: Server) {
     }
     let in_use = client.status(pb::Empty {}).await.unwrap().db_size_in_use;
     assert!(in_use > (ROUNDS * 100 * VALUE_BYTES) as i64);
-    let mut all = Vec::new();
-    for client in cluster.clients() {
-        all.push(sizes(&client, in_use).await);
-    }
-    let (least, most) = (*all.iter().min().unwrap(), *all.iter().max().unwrap());
-    assert!(most - least <= most / 20, "{all:?} for {in_use} in use");
-    assert!(most * 10 <= in_use * 13, "{all:?} for {in_use} in use");
+    // A member's size lags until its last writes have reached the database. It must never be too large.
+    eventually("the members report about the same size", async || {
+        let mut all = Vec::new();
+        for client in cluster.clients() {
+            let status = client.status(pb::Empty {}).await.ok()?;
+            assert!(status.db_size * 10 <= in_use * 13, "{} for {in_use} in use", status.db_size);
+            all.push((status.db_size_in_use == in_use).then_some(status.db_size)?);
+        }
+        let (least, most) = (*all.iter().min()?, *all.iter().max()?);
+        (least > in_use && most - least <= most / 20).then_some(())
+    })
+    .await;
 
     client.compact(pb::CompactionRequest { revision, physical: true }).await.unwrap();
     for client in cluster.clients() {
