@@ -6,6 +6,8 @@ pub(crate) mod candidacy;
 mod command_support;
 pub(crate) mod contact;
 pub(crate) mod departure;
+#[cfg(test)]
+mod exclusion_tests;
 pub(crate) mod failover;
 pub(crate) mod forks;
 pub(crate) mod group_commit;

@@ -108,6 +108,10 @@ impl Shared {
         term: u64,
         deadline: Instant,
     ) -> Result<Option<WaiterSignal>, Error> {
+        // An only voter would commit without asking a peer.
+        if self.local.is_excluded() {
+            return Err(Error::HasLeft);
+        }
         let only_in = way.keeps_to_term().then_some(term);
         let waiters = &self.local.machine.waiters;
         let mut waiting =

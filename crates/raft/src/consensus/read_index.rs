@@ -148,6 +148,10 @@ impl Shared {
 
     /// The index a read has to wait for, after making sure that this member still leads.
     pub(crate) async fn leader_read_index(&self) -> Result<u64, Error> {
+        // An only voter confirms its leadership without asking a peer.
+        if self.local.is_excluded() {
+            return Err(Error::NotLeader);
+        }
         match self.raft.get_read_log_id(ReadPolicy::ReadIndex).await {
             Ok((read, _)) => Ok(read.index()),
             Err(openraft::errors::RaftError::Fatal(_)) => Err(Error::Stopped),

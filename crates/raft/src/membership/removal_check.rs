@@ -53,6 +53,7 @@ pub(crate) async fn ask_seeds_when_forgotten(shared: Arc<Shared>, seeds: SeedSou
             );
         }
         if is_rejected || answers.iter().any(|(_, found)| has_tombstone(&shared, found)) {
+            shared.local.exclude();
             if shared.local.learn_of_removal() {
                 shared.stopped(StopReason::Removed);
             }

@@ -64,8 +64,6 @@ pub(crate) async fn follow_removals(shared: Arc<Shared>) {
             if !local.learn_of_removal() {
                 continue;
             }
-            // Together with other removed members, this member might form a quorum of an outdated membership.
-            shared.stand_for_election(false);
             // Allow time to respond to the client, and for the peers to learn that the removal is committed.
             tokio::time::sleep(shared.election_timeout).await;
             return shared.stopped(StopReason::Removed);

@@ -355,6 +355,9 @@ impl Session {
     }
 
     async fn handle(&mut self, frame: Frame) -> io::Result<()> {
+        if frame.kind.is_for_quorum() && self.shared.local.is_excluded() {
+            return Err(io::Error::other("this member was removed"));
+        }
         match frame.kind {
             Kind::Append => self.append(frame).await,
             Kind::SnapshotBegin | Kind::SnapshotChunk | Kind::SnapshotEnd => {

@@ -65,6 +65,11 @@ impl Kind {
         matches!(self, Self::Propose | Self::ProposeInTerm)
     }
 
+    /// Whether a frame of this kind asks a member for its part in a quorum, or for a quorum's confirmation.
+    pub(crate) fn is_for_quorum(self) -> bool {
+        matches!(self, Self::Append | Self::Vote | Self::PreVote | Self::ReadIndex)
+    }
+
     fn from_byte(byte: u8) -> io::Result<Self> {
         const KINDS: &[Kind] = &[
             Kind::Hello,

@@ -183,6 +183,10 @@ impl Link {
         payload: Bytes,
     ) -> Result<oneshot::Receiver<Result<Bytes, LinkError>>, LinkError> {
         let connection = self.connection().await?;
+        // After connecting, because the handshake may be what excludes this member.
+        if kind.is_for_quorum() && self.opener.local().is_excluded() {
+            return Err(LinkError::NotSent(io::Error::other("this member was removed")));
+        }
         self.counted(connection.send(kind, payload).await)
     }
 

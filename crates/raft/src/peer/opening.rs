@@ -54,6 +54,10 @@ impl Opener {
         self.local.log_summary()
     }
 
+    pub(crate) fn local(&self) -> &LocalMember {
+        &self.local
+    }
+
     pub(crate) fn path(&self) -> &Path {
         &self.path
     }

@@ -66,6 +66,8 @@ pub(crate) struct LocalMember {
     pub(crate) is_cut_off: AtomicBool,
     /// A peer has reported that this member was removed.
     is_dismissed: AtomicBool,
+    /// See [`Self::is_excluded`].
+    is_excluded: AtomicBool,
     /// A peer, or the log, says that this member has been removed.
     pub(crate) removal_learnt: watch::Sender<bool>,
     /// When a leader sent something last.
@@ -112,6 +114,7 @@ impl LocalMember {
             is_held: AtomicBool::new(false),
             is_cut_off: AtomicBool::new(false),
             is_dismissed,
+            is_excluded: AtomicBool::new(false),
             removal_learnt,
             heard,
             traffic,
@@ -313,8 +316,23 @@ impl LocalMember {
         Ok(())
     }
 
+    /// Whether a peer has reported that the cluster continues without this member. Such a member neither sends nor
+    /// answers [quorum requests](super::frame::Kind::is_for_quorum) until it exits: together with other former
+    /// members it could form a quorum of an outdated membership, and acknowledge writes that the cluster never gets.
+    ///
+    /// Applying its own removal does not exclude a leader, which has yet to tell its followers of that commit.
+    pub(crate) fn is_excluded(&self) -> bool {
+        self.is_excluded.load(Ordering::Acquire)
+    }
+
+    /// Call this before recording the reason on disk, because an fsync can take longer than an election.
+    pub(crate) fn exclude(&self) {
+        self.is_excluded.store(true, Ordering::Release);
+    }
+
     /// Handles a removal notice from a peer, with the same effect as applying the removal from the log.
     pub(crate) fn handle_removal_notice(&self) {
+        self.exclude();
         self.is_dismissed.store(true, Ordering::Release);
         self.machine.membership_applied.notify_one();
     }
@@ -337,12 +355,12 @@ impl LocalMember {
         is_surprise
     }
 
-    /// Records that the cluster was recovered without this member, and stops the member at once: together with
-    /// other old members it could form a quorum and accept writes that would be lost.
+    /// Records that the cluster was recovered without this member, and stops the member at once.
     ///
     /// Every connection to the recovered cluster reports this at the same moment. Only the first caller writes, and
     /// the others wait for it, so that the process cannot exit in the middle of the write.
     pub(crate) fn record_successor(&self, successor_cluster: KnownCluster) {
+        self.exclude();
         let record = || {
             let cluster = format!("{:x}", successor_cluster.cluster);
             tracing::warn!(cluster, "the cluster was recovered without this member");
