@@ -44,6 +44,10 @@ impl Shared {
             let Ok(leader) = timeout_at(deadline, self.wait_for_leader()).await else {
                 return Err(if is_change { Error::NotProposed } else { Error::Timeout });
             };
+            // That leader may belong to an outdated membership, and not know it yet.
+            if self.local.is_excluded() {
+                return Err(Error::Stopped);
+            }
             match send(leader).await {
                 // Without the deadline, a known but unreachable leader would be retried forever.
                 Err(error) if is_for_the_next(is_change, &error) && Instant::now() < deadline => {}

@@ -64,11 +64,23 @@ async fn removed_only_voter_serves_no_client() {
     assert_serves_no_client(&members[0]).await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn removed_single_member_serves_no_client() {
+    let (_, members) = cluster(1, 100_000, 100_000).await;
+    get(&members[0].node, "k").await;
+    assert_serves_no_client(&members[0]).await;
+}
+
 async fn assert_serves_no_client(removed: &Member) {
+    let node = &removed.node;
     tell_of_removal(removed);
-    assert_eq!(write(&removed.node).await.err(), Some(Error::HasLeft));
+    assert_eq!(write(node).await.err(), Some(Error::HasLeft));
+    assert!(!node.leads_undisputed(), "it would renew leases");
+    let (_socket, new_url) = listeners(1).await.remove(0);
     tokio::select! {
-        Ok(()) = removed.node.read_index() => panic!("a linearizable read was served"),
+        Ok(()) = node.read_index() => panic!("a linearizable read was served"),
+        Ok(_) = node.call_leader(7, "abc".into()) => panic!("a lease could be renewed"),
+        Ok(()) = node.member_update(node.member_id(), vec![new_url]) => panic!("the membership was changed"),
         () = stopped(removed) => {}
     }
 }

@@ -72,14 +72,17 @@ impl Shared {
     }
 
     /// Whether this member is the leader and no other leader can exist now, because the quorum that last
-    /// acknowledged it is still bound by its lease. A leadership transfer ends that guarantee, and so does
-    /// a suspension of this machine.
+    /// acknowledged it is still bound by its lease. A leadership transfer ends that guarantee, and so do
+    /// a suspension of this machine and this member's removal.
     pub(crate) fn leads_undisputed(&self) -> bool {
         let metrics = self.raft.metrics();
         let now = metrics.borrow_watched();
         let own = self.local.member;
         let gave_away = self.stall_until_transfer.load(Ordering::Acquire);
-        if now.current_leader != Some(own) || now.current_term <= gave_away {
+        if now.current_leader != Some(own)
+            || now.current_term <= gave_away
+            || self.local.is_excluded()
+        {
             return false;
         }
         let lease = trusted_for(self.election_timeout);

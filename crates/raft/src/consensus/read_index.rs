@@ -75,7 +75,7 @@ impl Shared {
     /// after applying them, and it has caught up with all writes from before it became the only member.
     pub(crate) fn has_everything_acknowledged(&self) -> bool {
         let caught_up = self.caught_up_alone.load(Ordering::Acquire);
-        caught_up > 0 && self.alone_since() == Some(caught_up)
+        caught_up > 0 && self.alone_since() == Some(caught_up) && !self.local.is_excluded()
     }
 
     /// The index after the entry that made this member the only member. `None` unless it is alone and the leader.

@@ -385,8 +385,9 @@ impl Controller {
     ) -> Option<Result<RemovalReply, Error>> {
         let mut learnt = self.shared.local.removal_learnt.subscribe();
         tokio::select! {
-            reply = self.request_removal(asked, limit) => Some(reply),
+            biased;
             Ok(_) = learnt.wait_for(|removed| *removed) => None,
+            reply = self.request_removal(asked, limit) => Some(reply),
         }
     }
 

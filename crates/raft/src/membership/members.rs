@@ -74,7 +74,7 @@ impl Controller {
     }
 
     async fn answer_change(&self, method: Method, payload: Bytes) -> Result<Bytes, Error> {
-        if !self.shared.leadership.borrow().is_self {
+        if !self.shared.leadership.borrow().is_self || self.shared.local.is_excluded() {
             // Nothing has started yet, so the forwarding member can retry on the next leader.
             return Err(Error::NotLeader);
         }

@@ -174,6 +174,7 @@ impl LocalMember {
         if marks.is_rolled_back.swap(true, Ordering::AcqRel) {
             return;
         }
+        self.exclude();
         tracing::error!(held, acknowledged, "this member's disk was rolled back");
         let last = format!("{} {held}", last.term);
         let noted = blocking(|| {

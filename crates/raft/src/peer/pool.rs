@@ -332,8 +332,8 @@ impl LocalMember {
 
     /// Handles a removal notice from a peer, with the same effect as applying the removal from the log.
     pub(crate) fn handle_removal_notice(&self) {
-        self.exclude();
         self.is_dismissed.store(true, Ordering::Release);
+        self.exclude();
         self.machine.membership_applied.notify_one();
     }
 
