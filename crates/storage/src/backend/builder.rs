@@ -9,6 +9,7 @@ use prost::Message;
 use store::{LeaseId, MemberAttributes, Revision, Role, RowKind, User};
 
 use super::error::BackendError;
+use super::pwrite::commit_merged;
 use super::tables::Tables;
 use super::transaction::{insert_alarm, insert_lease, insert_member, member_message};
 use super::write_behind::WriteBehind;
@@ -18,8 +19,8 @@ use crate::position::LogPosition;
 /// Number of the only database in its directory.
 const NUMBER: u64 = 1;
 
-/// A transaction ends after this many bytes of records: the pages it keeps in memory stay few.
-const COMMIT_BYTES: usize = 8 << 20;
+/// A transaction ends after this many bytes of records, so that its pages fit SQLite's cache and are written together.
+const COMMIT_BYTES: usize = 1 << 20;
 
 /// A version of a key.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -86,13 +87,13 @@ impl DatabaseBuilder {
     /// Adds versions of keys, fastest in order of revision.
     ///
     /// # Errors
-    /// On an I/O error.
+    /// On an I/O error. The database cannot be finished then.
     pub fn rows(&mut self, versions: &[BulkRow]) -> Result<(), BackendError> {
         self.run(|connection| rows::insert_all(connection, versions))?;
         self.uncommitted_bytes += versions.iter().map(|row| row.record.len()).sum::<usize>();
         if self.uncommitted_bytes >= COMMIT_BYTES {
             let bytes = std::mem::take(&mut self.uncommitted_bytes);
-            self.run(|connection| connection.commit().and_then(|()| connection.begin()))?;
+            self.run(|connection| commit_merged(connection).and_then(|()| connection.begin()))?;
             let path = &self.unfinished.0;
             let went_on = self.writing_back.wrote(path, bytes);
             went_on.map_err(|error| BackendError::io("syncing", path, error))?;

@@ -15,6 +15,7 @@ mod load;
 mod migration;
 mod pending;
 mod pread;
+pub(crate) mod pwrite;
 mod read_ahead;
 pub(crate) mod readers;
 mod removal_pace;
@@ -22,6 +23,7 @@ mod revisions;
 pub(crate) mod rows;
 pub(crate) mod schema;
 mod stored;
+mod system_calls;
 pub(crate) mod tables;
 #[cfg(test)]
 pub(crate) mod tests;

@@ -6,19 +6,19 @@
 )]
 
 use std::cell::Cell;
-use std::ffi::{CStr, c_int, c_void};
+use std::ffi::{c_int, c_void};
 use std::io;
 use std::mem::transmute;
 use std::os::fd::BorrowedFd;
-use std::sync::{Once, OnceLock};
+use std::sync::OnceLock;
 
-use rusqlite::ffi::{self, sqlite3_vfs_find};
+use rusqlite::ffi;
 use rustix::io::Errno;
 
-use super::read_ahead;
+use super::system_calls::{SystemCall, replace};
+use super::{pwrite, read_ahead};
 
 type Pread = unsafe extern "C" fn(c_int, *mut c_void, usize, i64) -> isize;
-type SystemCall = unsafe extern "C" fn();
 
 static ORIGINAL: OnceLock<Pread> = OnceLock::new();
 
@@ -27,21 +27,16 @@ thread_local! {
     static FAILURE: Cell<Option<Errno>> = const { Cell::new(None) };
 }
 
-/// Replaces `pread` for all connections of this process. Call it before opening one. Does nothing if SQLite does not
-/// use `pread`.
-pub(super) fn install() {
-    const NAME: &CStr = c"pread";
-    static INSTALLED: Once = Once::new();
-    // SAFETY: a VFS lives as long as the process. All Unix VFSs share one table of system calls, whose entry `pread` has
-    // the type `Pread`, because SQLite is always built with 64-bit offsets. No connection is reading the table yet.
-    INSTALLED.call_once(|| unsafe {
-        let vfs = sqlite3_vfs_find(c"unix".as_ptr());
-        let accessors = vfs.as_ref().and_then(|vfs| vfs.xGetSystemCall.zip(vfs.xSetSystemCall));
-        let Some((get, set)) = accessors else { return };
-        let Some(original) = get(vfs, NAME.as_ptr()) else { return };
-        ORIGINAL.get_or_init(|| transmute::<SystemCall, Pread>(original));
-        set(vfs, NAME.as_ptr(), Some(transmute::<Pread, SystemCall>(pread)));
-    });
+/// # Safety
+/// As for [`replace`].
+pub(super) unsafe fn install() {
+    // SAFETY: the entry `pread` has the type `Pread`, because SQLite is always built with 64-bit offsets.
+    unsafe {
+        replace(c"pread", |original| {
+            ORIGINAL.get_or_init(|| transmute::<SystemCall, Pread>(original));
+            transmute::<Pread, SystemCall>(pread)
+        });
+    }
 }
 
 /// Runs a statement that reports a failed read as part of its result, such as an integrity check.
@@ -61,6 +56,7 @@ pub(super) fn unless_a_read_fails<T>(
 /// # Safety
 /// As for the C library's `pread`, and `file` must be open.
 unsafe extern "C" fn pread(file: c_int, buffer: *mut c_void, bytes: usize, offset: i64) -> isize {
+    pwrite::flush();
     // SAFETY: SQLite keeps the file open during its read.
     read_ahead::note_read(unsafe { BorrowedFd::borrow_raw(file) }, offset.cast_unsigned(), bytes);
     let original = ORIGINAL.get().expect("it is set before this function is installed");

@@ -9,7 +9,7 @@ use rusqlite::{Connection, OpenFlags};
 use super::digest::Baseline;
 use super::error::BackendError;
 use super::tables::{Table, Tables};
-use super::{checksum, pread, rows};
+use super::{checksum, rows, system_calls};
 use crate::position::{LogPosition, POSITION_BYTES};
 
 /// `application_id` of our database files: "QRTE".
@@ -74,7 +74,7 @@ pub(super) const META_DIGESTS: &str = "digests";
 pub(super) const META_PACKED: &str = "packed_revision";
 
 fn connect(path: &Path, flags: OpenFlags) -> rusqlite::Result<Connection> {
-    pread::install();
+    system_calls::install();
     let flags = flags | OpenFlags::SQLITE_OPEN_NO_MUTEX;
     let connection = Connection::open_with_flags_and_vfs(path, flags, FILE_SYSTEM)?;
     connection.busy_timeout(BUSY_TIMEOUT)?;

@@ -15,6 +15,7 @@ use super::format::{
 use super::v2_node;
 use crate::backend::history::row_kind;
 use crate::backend::indexed::IndexedVersions;
+use crate::backend::pwrite::commit_merged;
 use crate::backend::tables::Tables;
 use crate::backend::transaction::{insert_alarm, insert_lease, insert_member};
 use crate::backend::write_behind::WriteBehind;
@@ -100,7 +101,7 @@ impl SnapshotWriter {
         // One transaction for each chunk bounds the memory that it takes.
         self.run(|tables| {
             rows::insert_all(tables, &versions)?;
-            tables.commit().and_then(|()| tables.begin())
+            commit_merged(tables).and_then(|()| tables.begin())
         })?;
         let wrote = self.writing_back.wrote(&self.path, chunk.len());
         wrote.map_err(|error| BackendError::io("syncing", &self.path, error))
