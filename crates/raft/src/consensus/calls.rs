@@ -44,7 +44,7 @@ impl Shared {
             let Ok(leader) = timeout_at(deadline, self.wait_for_leader()).await else {
                 return Err(if is_change { Error::NotProposed } else { Error::Timeout });
             };
-            // That leader may belong to an outdated membership, and not know it yet.
+            // An excluded member forwards nothing, because its leader may have been removed too.
             if self.local.is_excluded() {
                 return Err(Error::Stopped);
             }

@@ -73,7 +73,7 @@ impl Shared {
 
     /// Whether this member is the leader and no other leader can exist now, because the quorum that last
     /// acknowledged it is still bound by its lease. A leadership transfer ends that guarantee, and so do
-    /// a suspension of this machine and this member's removal.
+    /// a suspension of this machine and a peer's report that this member was removed.
     pub(crate) fn leads_undisputed(&self) -> bool {
         let metrics = self.raft.metrics();
         let now = metrics.borrow_watched();

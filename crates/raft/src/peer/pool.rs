@@ -316,9 +316,9 @@ impl LocalMember {
         Ok(())
     }
 
-    /// Whether a peer has reported that the cluster continues without this member. Such a member neither sends nor
-    /// answers [quorum requests](super::frame::Kind::is_for_quorum) until it exits: together with other former
-    /// members it could form a quorum of an outdated membership, and acknowledge writes that the cluster never gets.
+    /// Whether a peer has reported this member's removal, the rollback of its disk, or a recovery without it. Such a
+    /// member neither sends nor answers [quorum requests](super::frame::Kind::is_for_quorum) until it exits. Otherwise
+    /// it could form a quorum with other outdated members, and acknowledge writes that the cluster never gets.
     ///
     /// Applying its own removal does not exclude a leader, which has yet to tell its followers of that commit.
     pub(crate) fn is_excluded(&self) -> bool {

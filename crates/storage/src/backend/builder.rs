@@ -87,7 +87,7 @@ impl DatabaseBuilder {
     /// Adds versions of keys, fastest in order of revision.
     ///
     /// # Errors
-    /// On an I/O error. The database cannot be finished then.
+    /// On an I/O error. The builder must then be dropped.
     pub fn rows(&mut self, versions: &[BulkRow]) -> Result<(), BackendError> {
         self.run(|connection| rows::insert_all(connection, versions))?;
         self.uncommitted_bytes += versions.iter().map(|row| row.record.len()).sum::<usize>();

@@ -18,8 +18,8 @@ use rustix::io::Errno;
 use super::system_calls::{SystemCall, replace};
 use super::tables::Tables;
 
-/// A merged write ends at a multiple of this. The page cache keeps each write as one unit, and a larger unit makes
-/// every later write of a single page in it more expensive.
+/// A merged write crosses no file offset that is a multiple of this size. The page cache keeps each write in one folio,
+/// and a larger folio makes every later write of one of its pages more expensive.
 const MERGED_BYTES_MAX: u64 = 64 << 10;
 
 type Pwrite = unsafe extern "C" fn(c_int, *const c_void, usize, i64) -> isize;
@@ -51,7 +51,8 @@ pub(crate) fn commit_merged(tables: &Tables) -> rusqlite::Result<()> {
     flush();
     let Some(cause) = PENDING.take().and_then(|pending| pending.failure) else { return outcome };
     let is_full = matches!(cause, Errno::NOSPC | Errno::DQUOT);
-    let code = if is_full { ffi::SQLITE_FULL } else { ffi::SQLITE_IOERR_WRITE };
+    // Not `SQLITE_IOERR_WRITE`, for which the caller looks at `errno`: rustix does not set it.
+    let code = if is_full { ffi::SQLITE_FULL } else { ffi::SQLITE_IOERR };
     let text = io::Error::from(cause).to_string();
     Err(rusqlite::Error::SqliteFailure(ffi::Error::new(code), Some(text)))
 }
@@ -186,8 +187,10 @@ mod tests {
         for number in 0..WRITES.get() {
             let with = |cause| {
                 FAULT.set(Some((number, cause)));
-                filled(commit_merged)
-                    .map_err(|error| BackendError::sqlite("", Path::new(""), &error))
+                let outcome = filled(commit_merged);
+                // Left by an earlier call.
+                errno::set_errno(errno::Errno(Errno::NOSPC.raw_os_error()));
+                outcome.map_err(|error| BackendError::sqlite("", Path::new(""), &error))
             };
             for harmless in [None, Some(Errno::INTR)] {
                 assert!(with(harmless).unwrap() == expected, "write {number}, {harmless:?}");

@@ -22,7 +22,7 @@ pub(super) fn install() {
     });
 }
 
-/// Replaces the call `name` with what `wrap` makes of it. Does nothing if SQLite does not use that call.
+/// Replaces the call `name` with the wrapper that `wrap` returns. Does nothing if SQLite does not use that call.
 ///
 /// # Safety
 /// No connection may be open, and `wrap` must return a function of the same real type as its argument.
