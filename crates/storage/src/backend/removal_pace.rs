@@ -2,11 +2,14 @@
 //!
 //! New rows queue behind deletions, and nothing is applied while the queue is full. Deleting a row takes microseconds
 //! if its pages are cached and a millisecond or more if they are not, so the limit follows the measured time.
-//! Under a heavy write load it also follows the new rows, or the database would grow faster than compaction frees it.
+//! Beside a light write load it also follows the pages that the deletions change, which compete with the raft log for
+//! the disk. Under a heavy write load it follows the new rows, or the database would grow faster than compaction frees it.
 
 use std::time::Duration;
 
 use host::Instant;
+
+use super::pending::BatchSize;
 
 /// The time that the writer should need for the waiting deletions.
 const WORK: Duration = Duration::from_millis(50);
@@ -16,32 +19,49 @@ const ROWS_MAX: usize = 10_000;
 /// With this many other rows waiting, twice as many deletions may wait, up to `HEAVY_LOAD_FACTOR` times [`WORK`].
 const HEAVY_LOAD_ROWS: usize = 500;
 const HEAVY_LOAD_FACTOR: usize = 8;
+/// The pages that a transaction should write beside a light write load. Scattered rows change about three pages each.
+const PAGES: usize = 1024;
 /// An older measurement says nothing: a compaction begins with its oldest rows, which are the least likely to be cached.
 const VALID_FOR: Duration = Duration::from_secs(30);
 
-/// The limit, and when it was measured.
+/// The limits that the last deletions suggest.
 #[derive(Default)]
-pub(super) struct RemovalPace(Option<(usize, Instant)>);
+pub(super) struct RemovalPace {
+    /// The rows that fit [`WORK`], and when that was measured.
+    by_time: Option<(usize, Instant)>,
+    /// The rows that fit [`PAGES`]. `None` if nothing else was being written.
+    by_pages: Option<usize>,
+}
 
 impl RemovalPace {
     /// The limit while `other_rows` wait for the writer.
     pub fn rows_beside(&self, other_rows: usize, now: Instant) -> usize {
         let rows = self.rows(now);
         if other_rows < HEAVY_LOAD_ROWS {
-            return rows;
+            return self
+                .by_pages
+                .map_or(rows, |fitting| fitting.max(2 * other_rows).clamp(ROWS_MIN, rows));
         }
         (2 * other_rows).clamp(rows, HEAVY_LOAD_FACTOR * rows).min(ROWS_MAX)
     }
 
     fn rows(&self, now: Instant) -> usize {
-        self.0.filter(|(_, at)| now < *at + VALID_FOR).map_or(ROWS_MIN, |(rows, _)| rows)
+        self.by_time.filter(|(_, at)| now < *at + VALID_FOR).map_or(ROWS_MIN, |(rows, _)| rows)
     }
 
     /// Records that the writer has deleted `rows` in `took`. The limit at most doubles.
     pub fn measured(&mut self, rows: usize, took: Duration, now: Instant) {
         let fitting = (rows as u128 * WORK.as_nanos()).checked_div(took.as_nanos());
         let fitting = fitting.and_then(|rows| usize::try_from(rows).ok()).unwrap_or(ROWS_MAX);
-        self.0 = Some((fitting.min(2 * self.rows(now)).clamp(ROWS_MIN, ROWS_MAX), now));
+        self.by_time = Some((fitting.min(2 * self.rows(now)).clamp(ROWS_MIN, ROWS_MAX), now));
+    }
+
+    /// Records that a transaction has left `pages` to sync and checkpoint.
+    pub fn committed(&mut self, transaction: BatchSize, pages: usize) {
+        let BatchSize { rows, removals, .. } = transaction;
+        if removals > 0 {
+            self.by_pages = (rows > removals).then(|| removals * PAGES / pages.max(1));
+        }
     }
 }
 
@@ -66,9 +86,25 @@ mod tests {
     fn deletions_outnumber_new_rows_under_a_heavy_load() {
         let now = Instant::now();
         let limits = |rows| {
-            [499, 500, 15_000].map(|others| RemovalPace(Some((rows, now))).rows_beside(others, now))
+            let pace = RemovalPace { by_time: Some((rows, now)), by_pages: None };
+            [499, 500, 15_000].map(|others| pace.rows_beside(others, now))
         };
         assert_eq!(limits(300), [300, 1_000, 2_400]);
         assert_eq!(limits(5_000), [5_000, 5_000, ROWS_MAX]);
+    }
+
+    #[test]
+    fn scattered_deletions_are_spread_out_only_beside_a_light_load() {
+        let now = Instant::now();
+        let mut pace = RemovalPace { by_time: Some((5_000, now)), by_pages: None };
+        let mut limits = |others, removals, pages| {
+            pace.committed(BatchSize { rows: others + removals, bytes: 0, removals }, pages);
+            [100, 499, 500].map(|others| pace.rows_beside(others, now))
+        };
+        assert_eq!(limits(100, 1_000, 3_072), [333, 998, 5_000]);
+        assert_eq!(limits(100, 0, 130), [333, 998, 5_000], "no deletions, so nothing is learned");
+        assert_eq!(limits(100, 1_000, 100), [5_000; 3], "adjacent rows share pages");
+        assert_eq!(limits(0, 1_000, 3_072), [5_000; 3], "no client is writing");
+        assert_eq!(limits(100, 32, 100_000), [200, 998, 5_000], "deletions outnumber new rows");
     }
 }

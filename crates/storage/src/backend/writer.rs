@@ -241,7 +241,10 @@ impl Writer {
         if let Some(last) = last_row(batches) {
             self.shared.view.write().overlay.drop_through(last);
         }
-        self.shared.queue.committed(weight_of(batches));
+        let size = weight_of(batches);
+        let pages = self.pages_to_checkpoint() as usize;
+        self.shared.removal_pace.lock().committed(size, pages);
+        self.shared.queue.committed(size);
         self.sync_and_checkpoint()?;
         self.note_size()?;
         self.check_free_space();
@@ -305,13 +308,18 @@ impl Writer {
         Ok(())
     }
 
-    fn sync_and_checkpoint(&mut self) -> Result<(), BackendError> {
+    /// The pages that were added to the write-ahead file since the last checkpoint.
+    fn pages_to_checkpoint(&mut self) -> u64 {
         let pages = self.wal_pages.load(Ordering::Relaxed);
         if pages < self.checkpointed_pages {
             // SQLite has restarted the write-ahead file.
             self.checkpointed_pages = 0;
         }
-        if (pages - self.checkpointed_pages) * PAGE_BYTES >= CHECKPOINT_BYTES {
+        pages - self.checkpointed_pages
+    }
+
+    fn sync_and_checkpoint(&mut self) -> Result<(), BackendError> {
+        if self.pages_to_checkpoint() * PAGE_BYTES >= CHECKPOINT_BYTES {
             self.sync()?;
             self.checkpoint()?;
         }
