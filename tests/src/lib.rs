@@ -2,7 +2,7 @@
 //! comparison and a linearizability check.
 //!
 //! The harness does not link Quorate. A member is a binary started with etcd's flags, so the same suite runs against
-//! Quorate ("ours") and against etcd (the "reference"). The suites are the test binaries in `tests/tests`;
+//! Quorate ("ours") and against etcd (the "reference"). The suites are the modules in `tests/tests`;
 //! `tests/README.md` lists them.
 //!
 //! Environment: `QUORATE_TEST_BINARY` (the member under test), `QUORATE_TEST_REFERENCE` (colon-separated paths of real
@@ -45,7 +45,7 @@ pub use script::{Script, ScriptError, Step};
 pub use server::{Kind, Server, Version, etcdctl, provided};
 pub use session::{Transport, run as run_script};
 pub use strace::lacks_strace;
-pub use suite::{Suite, extended};
+pub use suite::{AddCases, Suite, extended, run_suites};
 pub use tmpfs::{Tmpfs, cannot_mount};
 pub use wait::{eventually, eventually_blocking, eventually_every, eventually_within};
 pub use web::{Page, WebRequest, fetch};

@@ -11,9 +11,12 @@ use libtest_mimic::{Arguments, Trial};
 
 use crate::server::Server;
 
-type Body = Box<dyn FnOnce() -> Pin<Box<dyn Future<Output = ()>>> + Send>;
+type Body = Box<dyn FnOnce() + Send>;
 
-/// Collects cases, then runs or lists them as the command line says.
+/// The function that adds a suite's cases.
+pub type AddCases = fn(&mut Suite);
+
+/// The cases of one suite.
 #[derive(Default)]
 pub struct Suite {
     cases: Vec<Case>,
@@ -26,19 +29,23 @@ struct Case {
 }
 
 impl Suite {
-    /// A suite without cases.
-    pub fn new() -> Self {
-        Self::default()
-    }
-
     /// One case. `skip` is the reason why it cannot run here, if there is one.
     pub fn case<F, R>(&mut self, name: impl Into<String>, skip: Option<String>, body: F)
     where
         F: FnOnce() -> R + Send + 'static,
         R: Future<Output = ()> + 'static,
     {
-        let body: Body = Box::new(move || Box::pin(body()));
-        self.cases.push(Case { name: name.into(), skip, body });
+        self.blocking_case(name, skip, move || block_on(Box::pin(body())));
+    }
+
+    /// One case that runs without an async runtime.
+    pub fn blocking_case(
+        &mut self,
+        name: impl Into<String>,
+        skip: Option<String>,
+        body: impl FnOnce() + Send + 'static,
+    ) {
+        self.cases.push(Case { name: name.into(), skip, body: Box::new(body) });
     }
 
     /// Adds the case `name` for Quorate and for every etcd found. Without any etcd, the etcd case is listed as skipped.
@@ -82,30 +89,48 @@ impl Suite {
         });
     }
 
-    /// Runs what the command line asks for.
-    pub fn main(self) -> ExitCode {
-        let arguments = Arguments::from_args();
-        // The message says what differs; a backtrace through the runtime would bury it.
-        std::panic::set_hook(Box::new(|panic| eprintln!("{panic}")));
-        // Runners list twice, the second time only ignored cases, and then run each case by its exact name. Print the
-        // skip reasons only once.
-        let speak = if arguments.list { !arguments.ignored } else { !arguments.exact };
-        let trials = self.cases.into_iter().map(|case| {
-            if let Some(reason) = case.skip.as_ref().filter(|_| speak) {
-                eprintln!("skipped: {}: {reason}", case.name);
+    /// Takes over the cases of `other`.
+    pub fn extend(&mut self, other: Self) {
+        self.cases.extend(other.cases);
+    }
+}
+
+/// Runs or lists the cases of these suites, as the command line says. A case is named `suite::case`.
+pub fn run_suites(suites: &[(&str, AddCases)]) -> ExitCode {
+    let arguments = Arguments::from_args();
+    // The message says what differs; a backtrace through the runtime would bury it.
+    std::panic::set_hook(Box::new(|panic| eprintln!("{panic}")));
+    // Runners list twice, the second time only ignored cases, and then run each case by its exact name. Print the
+    // skip reasons only once.
+    let speak = if arguments.list { !arguments.ignored } else { !arguments.exact };
+    // Adding a suite's cases starts programs to look for its prerequisites, so one case loads only its own suite.
+    let only = arguments.filter.as_deref().filter(|_| arguments.exact);
+    let only = only.and_then(|name| name.split("::").next());
+    let mut trials = Vec::new();
+    for (name, add) in suites.iter().filter(|(name, _)| only.is_none_or(|only| only == *name)) {
+        let mut suite = Suite::default();
+        add(&mut suite);
+        trials.extend(suite.cases.into_iter().map(|case| case.into_trial(name, speak)));
+    }
+    libtest_mimic::run(&arguments, trials).exit_code()
+}
+
+impl Case {
+    fn into_trial(self, suite: &str, speak: bool) -> Trial {
+        let Self { name, skip, body } = self;
+        let name = format!("{suite}::{name}");
+        if let Some(reason) = skip.as_ref().filter(|_| speak) {
+            eprintln!("skipped: {name}: {reason}");
+        }
+        let is_skipped = skip.is_some();
+        let run = move || match skip {
+            Some(reason) => Err(format!("cannot run here: {reason}").into()),
+            None => {
+                body();
+                Ok(())
             }
-            let ignored = case.skip.is_some();
-            let reason = case.skip;
-            Trial::test(case.name, move || match reason {
-                Some(reason) => Err(format!("cannot run here: {reason}").into()),
-                None => {
-                    block_on((case.body)());
-                    Ok(())
-                }
-            })
-            .with_ignored_flag(ignored)
-        });
-        libtest_mimic::run(&arguments, trials.collect()).exit_code()
+        };
+        Trial::test(name, run).with_ignored_flag(is_skipped)
     }
 }
 

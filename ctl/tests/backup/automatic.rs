@@ -4,8 +4,8 @@ use std::fs;
 
 use quorate_tests::{Cluster, ClusterConfig, Server};
 
-use crate::encoding::new_key;
-use crate::fixture::{Fixture, until};
+use crate::backup::encoding::new_key;
+use crate::backup::fixture::{Fixture, until};
 
 /// A single self-healing member that restores from its fixture's store.
 async fn self_healing(server: &Server, has_witness: bool) -> Fixture {

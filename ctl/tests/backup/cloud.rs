@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 
 use quorate_tests::Server;
 
-use crate::fixture::Fixture;
-use crate::mock::{ACCOUNT, CREDENTIAL, Dialect, Mock, POD_TOKEN};
+use crate::backup::fixture::Fixture;
+use crate::backup::mock::{ACCOUNT, CREDENTIAL, Dialect, Mock, POD_TOKEN};
 
 /// The last variable holds the credential.
 async fn start(server: &Server, dialect: Dialect) -> (Fixture, Mock) {

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use quorate_tests::{Server, Tmpfs};
 use serde_json::Value;
 
-use crate::fixture::{Fixture, bound_to_test};
+use crate::backup::fixture::{Fixture, bound_to_test};
 
 fn object(fixture: &Fixture, backup: &Value, extension: &str) -> PathBuf {
     let end = format!("{}.{extension}", backup["id"].as_str().unwrap());

@@ -9,7 +9,7 @@ use quorate_tests::{Cluster, ClusterConfig, Server, Tmpfs};
 use serde_json::Value;
 use sha2::{Digest, Sha256};
 
-use crate::fixture::Fixture;
+use crate::backup::fixture::Fixture;
 
 const SECRET_KEY: &str = "/secret/key";
 const SECRET_VALUE: &str = "secret-value";

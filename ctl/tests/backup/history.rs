@@ -2,7 +2,7 @@
 
 use quorate_tests::Server;
 
-use crate::fixture::Fixture;
+use crate::backup::fixture::Fixture;
 
 fn grant(fixture: &Fixture, ttl_s: u32) -> String {
     fixture.run(&format!("lease grant {ttl_s}")).split(' ').nth(1).unwrap().to_owned()

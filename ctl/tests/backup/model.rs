@@ -8,7 +8,7 @@ use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 use serde_json::Value;
 
-use crate::fixture::Fixture;
+use crate::backup::fixture::Fixture;
 
 const STEPS: usize = 250;
 const KEYS: u32 = 12;

@@ -5,7 +5,7 @@ use std::thread;
 
 use quorate_tests::Server;
 
-use crate::fixture::Fixture;
+use crate::backup::fixture::Fixture;
 
 /// Runs a command that must succeed without a warning.
 fn quietly(fixture: &Fixture, line: &str) {

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use quorate_tests::{Port, Process, Server};
 
-use crate::fixture::{Fixture, bound_to_test, until};
+use crate::backup::fixture::{Fixture, bound_to_test, until};
 
 const KEY: &str = "test-key";
 const SECRET: &str = "test-secret";

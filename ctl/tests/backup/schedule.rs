@@ -4,7 +4,7 @@ use std::fs;
 
 use quorate_tests::{Cluster, ClusterConfig, Server};
 
-use crate::fixture::{Fixture, Runner, until};
+use crate::backup::fixture::{Fixture, Runner, until};
 
 async fn stored_by_any(runners: &[Runner], revision: i64) {
     let text = format!("(revision {revision},");

@@ -2,7 +2,7 @@
 
 use quorate_tests::{Cluster, ClusterConfig, Server, WebRequest, eventually, fetch};
 
-use crate::fixture::Fixture;
+use crate::backup::fixture::Fixture;
 
 async fn shows(fixture: &Fixture, member: usize, path: &str, text: &str) {
     let address = fixture.cluster.members[member].client_address();
@@ -30,7 +30,7 @@ pub async fn last_backup(server: Server) {
     let file = fixture.cluster.members[0].data_dir().join("member/backup");
     let is_saved =
         || std::fs::read_to_string(&file).is_ok_and(|text| text.contains("\"revision\":3"));
-    crate::fixture::until("the record is on disk", is_saved).await;
+    crate::backup::fixture::until("the record is on disk", is_saved).await;
     fixture.cluster.members.iter_mut().for_each(|member| member.kill());
     fixture.cluster.members.iter_mut().for_each(|member| member.start());
     fixture.cluster.all_ready().await;

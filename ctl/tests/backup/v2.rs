@@ -5,7 +5,7 @@ use std::fs;
 use quorate_tests::Server;
 use quorate_tests::v2::{ALL_FIELDS, is_protected, keys, protect, send, write};
 
-use crate::fixture::Fixture;
+use crate::backup::fixture::Fixture;
 
 async fn state(fixture: &Fixture) -> [Vec<String>; 2] {
     let member = &fixture.cluster.members[0];
@@ -54,7 +54,7 @@ pub async fn wiped(server: Server) {
     let mut fixture = Fixture::start(&server).await;
     write(&fixture.cluster.members[0], "PUT keys/a?value=old").await;
     fixture.back_up("full");
-    crate::history::wipe(&mut fixture).await;
+    crate::backup::history::wipe(&mut fixture).await;
     write(&fixture.cluster.members[0], "PUT keys/a?value=new; PUT keys/b").await;
     assert_eq!(fixture.back_up("full")["line"], 2);
 }

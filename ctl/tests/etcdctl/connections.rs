@@ -6,10 +6,10 @@ use std::process::Command;
 
 use quorate_tests::Suite;
 
-use crate::fixture::{Fixture, QUORATECTL, error_line, missing};
+use crate::etcdctl::fixture::{Fixture, QUORATECTL, error_line, missing};
 
 pub fn add(suite: &mut Suite) {
-    crate::add_cases!(
+    crate::etcdctl::add_cases!(
         suite,
         missing(),
         [

@@ -6,8 +6,8 @@ use http::{Method, StatusCode};
 use quorate_tests::{Cluster, ClusterConfig, Server, Suite, WebRequest, eventually, fetch};
 use serde_json::Value;
 
-use crate::fixture::QUORATECTL;
-use crate::older_member;
+use crate::etcdctl::fixture::QUORATECTL;
+use crate::etcdctl::older_member;
 
 pub fn add(suite: &mut Suite) {
     suite.on_ours(

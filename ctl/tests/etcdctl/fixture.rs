@@ -8,7 +8,7 @@ use std::process::{Command, Output, Stdio};
 use quorate_tests::{Port, Process, eventually_blocking};
 use tempfile::TempDir;
 
-use crate::running::Running;
+use crate::etcdctl::running::Running;
 
 /// The path of the `quoratectl` binary.
 pub const QUORATECTL: &str = env!("CARGO_BIN_EXE_quoratectl");

@@ -6,10 +6,10 @@ use std::process::Command;
 
 use quorate_tests::Suite;
 
-use crate::fixture::QUORATECTL;
+use crate::etcdctl::fixture::QUORATECTL;
 
 pub fn add(suite: &mut Suite) {
-    crate::add_cases!(
+    crate::etcdctl::add_cases!(
         suite,
         None,
         [

@@ -2,10 +2,10 @@
 
 use quorate_tests::Suite;
 
-use crate::fixture::{Fixture, error_line, find, missing};
+use crate::etcdctl::fixture::{Fixture, error_line, find, missing};
 
 pub fn add(suite: &mut Suite) {
-    crate::add_cases!(
+    crate::etcdctl::add_cases!(
         suite,
         missing(),
         [
@@ -20,7 +20,7 @@ pub fn add(suite: &mut Suite) {
         ]
     );
     let no_script = || find("script").is_none().then(|| "script is not installed".to_owned());
-    crate::add_cases!(
+    crate::etcdctl::add_cases!(
         suite,
         missing().or_else(no_script),
         [progress_is_shown_on_a_terminal_and_not_in_a_pipe]

@@ -5,11 +5,11 @@ use std::process::Command;
 
 use quorate_tests::Suite;
 
-use crate::fixture::{QUORATECTL, etcdctl};
+use crate::etcdctl::fixture::{QUORATECTL, etcdctl};
 
 pub fn add(suite: &mut Suite) {
     let skip = etcdctl().is_none().then(|| "etcdctl is not installed".to_owned());
-    crate::add_cases!(suite, skip, [every_command_and_flag_of_etcdctl_is_there]);
+    crate::etcdctl::add_cases!(suite, skip, [every_command_and_flag_of_etcdctl_is_there]);
 }
 
 /// etcdctl 3.4's `migrate` converts v2 keys to v3 and was removed in 3.5; `help` has no help text.

@@ -5,8 +5,8 @@ use std::process::{Command, Output};
 
 use quorate_tests::{Suite, readable_diff};
 
-use crate::connections::tls_flags;
-use crate::fixture::{Fixture, QUORATECTL, etcd, etcdctl, missing};
+use crate::etcdctl::connections::tls_flags;
+use crate::etcdctl::fixture::{Fixture, QUORATECTL, etcd, etcdctl, missing};
 
 const KEYS: &[&str] = &[
     "set /a/k v",
@@ -163,7 +163,7 @@ const MASK: &str = r#"sed -E 's/127.0.0.1:[0-9]{4,}/HOST/g; s/\b[0-9a-f]{13,16}\
     s/(TTL: |"ttl":)[89][0-9]{3}/\1N/g; s/(b=[^,]*),(m1=[^"]*)/\2,\1/'"#;
 
 pub fn add(suite: &mut Suite) {
-    crate::add_cases!(
+    crate::etcdctl::add_cases!(
         suite,
         missing().or_else(without_v2),
         [

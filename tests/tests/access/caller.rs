@@ -1,6 +1,6 @@
 //! The kinds of callers, and the rules that each satisfies.
 
-use crate::table::{Protocol, Rule};
+use crate::access::table::{Protocol, Rule};
 
 /// In both APIs, `root` has the root role, `app` may use the test's keys and `idle` has no role.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

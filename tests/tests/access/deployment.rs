@@ -10,9 +10,9 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::net::TcpStream;
 
-use crate::caller::Caller;
-use crate::request::{Sender, Verdict};
-use crate::table::{Protocol, Route, Rule, Scope};
+use crate::access::caller::Caller;
+use crate::access::request::{Sender, Verdict};
+use crate::access::table::{Protocol, Route, Rule, Scope};
 
 const USERS: [&str; 3] = ["root", "app", "idle"];
 

@@ -7,8 +7,8 @@ use std::path::Path;
 
 use regex::Regex;
 
-use crate::deployment::Role;
-use crate::table::{CALLS, PAGES};
+use crate::access::deployment::Role;
+use crate::access::table::{CALLS, PAGES};
 
 const REPOSITORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 

@@ -14,7 +14,7 @@ use hyper::client::conn::{http1, http2};
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use tokio::net::TcpStream;
 
-use crate::table::{Protocol, Route};
+use crate::access::table::{Protocol, Route};
 
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 

@@ -4,8 +4,8 @@ use std::fmt;
 
 use self::Message::{Empty, Field, Leader, Lease, Lock, Range, Txn, Watch};
 use self::Rule::{AdminSocket, AnyUser, Owner, Public, Root, V2Owner, V2Root};
-use crate::inventory;
-use crate::request::Message;
+use crate::access::inventory;
+use crate::access::request::Message;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Rule {

@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 
 use quorate_tests::{Cluster, Member, Server, Suite, eventually};
 
-use crate::ask::{cluster_of, give_socket, status, status_when};
-use crate::manager::MockServiceManager;
+use crate::admin::ask::{cluster_of, give_socket, status, status_when};
+use crate::admin::manager::MockServiceManager;
 
 /// Shutdown must be this quick even while no cluster is reachable.
 const STOP_MAX: Duration = Duration::from_secs(5);

@@ -11,7 +11,7 @@ use quorate_tests::{Client, Member, Server, Suite, pb};
 use serde_json::{Value, json};
 use tonic::Status;
 
-use crate::ask::{admin, cluster_of, status, status_when};
+use crate::admin::ask::{admin, cluster_of, status, status_when};
 
 pub fn add(suite: &mut Suite) {
     suite.on_ours("the_last_member_does_not_leave", None, the_last_member_does_not_leave);

@@ -3,7 +3,7 @@
 use quorate_tests::{Server, Suite, eventually};
 use serde_json::json;
 
-use crate::ask::{admin, cluster_of};
+use crate::admin::ask::{admin, cluster_of};
 
 pub fn add(suite: &mut Suite) {
     suite.on_ours(

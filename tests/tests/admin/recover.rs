@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use quorate_tests::{Server, eventually_within, pb};
 
-use crate::ask::{admin, cluster_of};
+use crate::admin::ask::{admin, cluster_of};
 
 const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 

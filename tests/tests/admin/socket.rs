@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use quorate_tests::{Cluster, ClusterConfig, Server, Suite};
 
-use crate::ask::{admin, admin_at, answer, cluster_of, command, give_socket, socket_of};
+use crate::admin::ask::{admin, admin_at, answer, cluster_of, command, give_socket, socket_of};
 
 /// The UID of `nobody`.
 const OTHER_UID: u32 = 65_534;
@@ -104,7 +104,7 @@ async fn another_user_is_refused(server: Server) {
     assert!(log.contains("rejected an admin socket connection from another user"), "{log}");
 }
 
-async fn as_other(server: &Server, socket: &Path) -> crate::ask::CommandOutput {
+async fn as_other(server: &Server, socket: &Path) -> crate::admin::ask::CommandOutput {
     let mut command = command(server, &["admin", "status"]);
     command.env("ETCD_ADMIN_SOCKET", socket).uid(OTHER_UID).gid(OTHER_UID).current_dir("/");
     answer(command.output().await.unwrap())
@@ -125,7 +125,7 @@ async fn absent_or_unresponsive_member_is_an_error(server: Server) {
     cluster.members[0].pause();
     let mut command = command(&server, &["admin", "--timeout-s=1", "status"]);
     let late = command.env("ETCD_ADMIN_SOCKET", socket_of(&cluster.members[0])).output();
-    let late = crate::ask::answer(late.await.unwrap());
+    let late = crate::admin::ask::answer(late.await.unwrap());
     cluster.members[0].resume();
     assert_eq!(late.code, Some(1), "{late:?}");
     assert!(late.stderr.contains("within 1 s"), "{late:?}");

@@ -3,7 +3,7 @@
 use quorate_tests::{Server, Suite, eventually, pb};
 use serde_json::{Value, json};
 
-use crate::ask::{admin, cluster_of, give_socket, status, status_when};
+use crate::admin::ask::{admin, cluster_of, give_socket, status, status_when};
 
 pub fn add(suite: &mut Suite) {
     suite.on_ours("a_lone_member_is_ready_and_leads", None, a_lone_member_is_ready_and_leads);

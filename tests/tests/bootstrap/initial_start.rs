@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use quorate_tests::{Cluster, ClusterConfig, Server, Suite, eventually};
 
-use crate::disks::put;
+use crate::bootstrap::disks::put;
 
 pub fn add(suite: &mut Suite) {
     suite.on_ours("bootstrap_waits_for_the_last_initial_member", None, in_any_order);

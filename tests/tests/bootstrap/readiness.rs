@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use quorate_tests::{Cluster, ClusterConfig, Server, Suite, eventually, pb};
 
-use crate::disks::put;
-use crate::manager::MockServiceManager;
+use crate::admin::manager::MockServiceManager;
+use crate::bootstrap::disks::put;
 
 /// Transactions that a member misses, and keys in each.
 const TXNS_MISSED: usize = 60;

@@ -4,7 +4,7 @@ use std::net::TcpListener;
 
 use quorate_tests::{Server, Suite};
 
-use crate::place::{MemberSetup, said};
+use crate::command_line::place::{MemberSetup, said};
 
 pub fn add(suite: &mut Suite) {
     suite.on_ours("check_reads_the_settings_and_starts_nothing", None, reads_and_starts_nothing);

@@ -2,7 +2,7 @@
 
 use quorate_tests::{Client, Process, Server, Suite, WebRequest, eventually, fetch, pb};
 
-use crate::place::MemberSetup;
+use crate::command_line::place::MemberSetup;
 
 /// One example of each unusual YAML spelling that etcd accepts.
 const SETTINGS: &str = "\

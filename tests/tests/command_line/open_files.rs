@@ -4,7 +4,7 @@ use quorate_tests::{Client, Process, Server, Suite, eventually, pb};
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 
-use crate::place::MemberSetup;
+use crate::command_line::place::MemberSetup;
 
 const HARD_LIMIT: usize = 256;
 

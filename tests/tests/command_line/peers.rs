@@ -2,7 +2,7 @@
 
 use quorate_tests::{Client, Server, Suite, eventually, pb};
 
-use crate::place::MemberSetup;
+use crate::command_line::place::MemberSetup;
 
 const MEMBERS: [&str; 3] = ["a", "b", "c"];
 

@@ -2,7 +2,7 @@
 
 use quorate_tests::{Server, Suite};
 
-use crate::place::{MemberSetup, said};
+use crate::command_line::place::{MemberSetup, said};
 
 pub fn add(suite: &mut Suite) {
     suite.on_ours("positional_arguments_work_or_fail_with_a_hint", None, obeyed_or_answered);

@@ -6,8 +6,8 @@ use quorate_tests::pb;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
-use crate::leases::FIRST_ALIAS;
-use crate::step::Step;
+use crate::differential::leases::FIRST_ALIAS;
+use crate::differential::step::Step;
 
 /// Watch streams of a run.
 const STREAMS: usize = 3;

@@ -5,7 +5,7 @@ use std::fmt::Debug;
 
 use quorate_tests::{RpcResult, pb};
 
-use crate::leases::Leases;
+use crate::differential::leases::Leases;
 
 /// A lease that has aged fewer seconds than this counts as having its full TTL. Runs are shorter.
 const TTL_PASSED_S_MAX: i64 = 90;

@@ -6,9 +6,9 @@ use std::time::{Duration, Instant};
 
 use quorate_tests::{Server, readable_diff};
 
-use crate::generate::{Generator, ReferenceState};
-use crate::side::ServerUnderTest;
-use crate::step::{Step, terse};
+use crate::differential::generate::{Generator, ReferenceState};
+use crate::differential::side::ServerUnderTest;
+use crate::differential::step::{Step, terse};
 
 /// Steps between two checks of the watchers.
 const SETTLE_EVERY: usize = 40;

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use quorate_tests::{Client, Cluster, ClusterConfig, Server, pb};
 
-use crate::generate::TXN_OPS_MAX;
-use crate::leases::Leases;
-use crate::plain::said;
-use crate::step::Step;
-use crate::watches::Stream;
+use crate::differential::generate::TXN_OPS_MAX;
+use crate::differential::leases::Leases;
+use crate::differential::plain::said;
+use crate::differential::step::Step;
+use crate::differential::watches::Stream;
 
 /// A marker key, written to tell when watchers have caught up. It is not among the random keys.
 const MARK: &[u8] = b"m";

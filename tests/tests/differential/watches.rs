@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use quorate_tests::{Client, Duplex, pb};
 
-use crate::leases::Leases;
-use crate::plain::Normalise;
+use crate::differential::leases::Leases;
+use crate::differential::plain::Normalise;
 
 /// Timeout for an expected message; only a failing run reaches it.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(8);

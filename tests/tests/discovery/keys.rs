@@ -2,7 +2,7 @@
 
 use quorate_tests::{Cluster, ClusterConfig, Server, Suite, pb};
 
-use crate::service::{start, strangers};
+use crate::discovery::service::{start, strangers};
 
 pub fn add(suite: &mut Suite) {
     suite.on_each("members_bootstrap_through_v3_discovery", by_keys);

@@ -6,7 +6,7 @@ use std::time::Duration;
 use http::{Method, StatusCode};
 use quorate_tests::{Cluster, ClusterConfig, Server, Suite, WebRequest, eventually, fetch, pb};
 
-use crate::service::{ask, ours, start, strangers, token};
+use crate::discovery::service::{ask, ours, start, strangers, token};
 
 const EXIT_TIMEOUT: Duration = Duration::from_secs(30);
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use quorate_tests::{Client, eventually_within, pb};
 
-use crate::host::{self, Host, WAIT_TIMEOUT};
+use crate::docker::host::{self, Host, WAIT_TIMEOUT};
 
 const WRITE_EVERY: Duration = Duration::from_millis(100);
 

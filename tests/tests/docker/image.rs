@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::host::{DEPLOY, Host};
+use crate::docker::host::{DEPLOY, Host};
 
 pub async fn users() {
     let host = Host::new().await;

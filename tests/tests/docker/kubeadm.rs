@@ -4,7 +4,7 @@ use std::fs;
 
 use quorate_tests::Certificates;
 
-use crate::host::Host;
+use crate::docker::host::Host;
 
 /// A container that acts as the node: the pod shares its network, and probes are sent from it.
 const NODE: &str = "docker run -d --name $ID-node --no-healthcheck $IMAGE sleep 300 >/dev/null

@@ -1,6 +1,6 @@
 //! One member on a root-owned directory that Docker creates.
 
-use crate::host::Host;
+use crate::docker::host::Host;
 
 const RUN: &str = "docker run -d -p $HostIP:$CLIENT:2379 -p $HostIP:$PEER:2380 \
     --volume=$(pwd)/data:/etcd-data --volume=$(pwd)/backup-data:/backup-data --name $ID-etcd $IMAGE \

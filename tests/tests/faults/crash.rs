@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use quorate_tests::{Cluster, ClusterConfig, Server};
 use rand::RngExt;
 
-use crate::load::{Load, check_consistency};
+use crate::faults::load::{Load, check_consistency};
 
 /// Length of a crash loop, unless the environment asks for more.
 const LOOP_SECONDS: u64 = 20;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use quorate_tests::{Client, Cluster, ClusterConfig, Server, eventually, eventually_within, pb};
 
-use crate::membership::{id_of, join, put};
+use crate::faults::membership::{id_of, join, put};
 
 /// Deadline for writes to resume, which may take an election.
 const RESUME_TIMEOUT: Duration = Duration::from_secs(60);

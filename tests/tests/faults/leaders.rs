@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use quorate_tests::{Cluster, ClusterConfig, Server, eventually_within, pb};
 
-use crate::load::{Load, check_consistency};
+use crate::faults::load::{Load, check_consistency};
 
 const RESUME_TIMEOUT: Duration = Duration::from_secs(60);
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use quorate_tests::{Client, Cluster, ClusterConfig, Server, eventually, eventually_within, pb};
 
-use crate::load::{Load, check_consistency, hashes_agree};
+use crate::faults::load::{Load, check_consistency, hashes_agree};
 
 const RESUME_TIMEOUT: Duration = Duration::from_secs(60);
 

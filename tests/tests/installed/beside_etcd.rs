@@ -6,7 +6,7 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt};
 
 use quorate_tests::Suite;
 
-use crate::system::{System, missing};
+use crate::installed::system::{System, missing};
 
 const STARTED: &str = "--quiet was-enabled, enable, start";
 const RESTARTED: &str = "--quiet was-enabled, enable, restart";

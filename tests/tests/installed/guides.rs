@@ -5,7 +5,7 @@ use std::time::Duration;
 use quorate_tests::{PrintedCommands, Suite, etcdctl, eventually, eventually_within};
 use serde_json::Value;
 
-use crate::lab::{Lab, missing_hosts, missing_workstation};
+use crate::installed::lab::{Lab, missing_hosts, missing_workstation};
 
 /// The guide's three hosts, and the one that it adds later.
 const HOSTS: [&str; 4] = ["10.0.0.1", "10.0.0.2", "10.0.0.3", "10.0.0.4"];

@@ -11,7 +11,7 @@ use quorate_tests::{Server, etcdctl, eventually};
 use rustix::fs::{Access, access};
 use tempfile::TempDir;
 
-use crate::system::{self, program};
+use crate::installed::system::{self, program};
 
 const SCRIPTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/installed/lab");
 const CHECKOUT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");

@@ -9,7 +9,7 @@ use std::time::Duration;
 use quorate_tests::{Client, Port, Process, Suite, pb};
 use rustix::process::Signal;
 
-use crate::system::{System, missing};
+use crate::installed::system::{System, missing};
 
 const SETTINGS: &str = "etc/quorate/quorate.yaml";
 const DATA: &str = "var/lib/quorate";

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use crate::helm::{self, CHART, refusal, render, render_embedded, values};
-use crate::rendered::{Rendered, items};
-use crate::{rules, schemas};
+use crate::manifests::helm::{self, CHART, refusal, render, render_embedded, values};
+use crate::manifests::rendered::{Rendered, items};
+use crate::manifests::{rules, schemas};
 
 /// The cases that need only Helm.
 pub const CASES: [(&str, fn()); 11] = [

@@ -6,7 +6,7 @@ use std::process::Command;
 use quorate_tests::Server;
 use serde_json::{Value, json};
 
-use crate::rendered::{Rendered, items};
+use crate::manifests::rendered::{Rendered, items};
 
 pub fn of_cluster(it: &Rendered) {
     of_any(it);

@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use quorate_tests::{Client, Cluster, eventually_within, pb};
 
-use crate::tool::ctl;
+use crate::migrate::tool::ctl;
 
 pub fn put(key: &str, lease: i64) -> pb::Request {
     let value = format!("{:0256x}", rand::random::<u64>()).into();

@@ -3,8 +3,8 @@
 use futures::future::join_all;
 use quorate_tests::{Cluster, ClusterConfig, Server, eventually, pb};
 
-use crate::contents::{assert_same, churn, grant, put, reaches, revision, write};
-use crate::tool::{Run, seeded, single, start};
+use crate::migrate::contents::{assert_same, churn, grant, put, reaches, revision, write};
+use crate::migrate::tool::{Run, seeded, single, start};
 
 /// The target is three members that are already running and empty.
 pub async fn killed(ours: Server) {

@@ -4,8 +4,8 @@ use std::fs;
 
 use quorate_tests::{Cluster, Server};
 
-use crate::contents::revision;
-use crate::tool::{Run, ctl, single};
+use crate::migrate::contents::revision;
+use crate::migrate::tool::{Run, ctl, single};
 
 pub async fn targets(ours: Server) {
     let start = || Cluster::start(&ours, single());

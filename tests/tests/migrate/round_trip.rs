@@ -3,8 +3,8 @@
 use futures::future::join_all;
 use quorate_tests::{Client, Cluster, Server, pb};
 
-use crate::contents::{assert_same, churn, delete, grant, put, revision, txn, write};
-use crate::tool::{Run, ctl, seeded, single, start};
+use crate::migrate::contents::{assert_same, churn, delete, grant, put, revision, txn, write};
+use crate::migrate::tool::{Run, ctl, seeded, single, start};
 
 pub async fn there_and_back(server: Server) {
     let first = Cluster::start(&server, single()).await;

@@ -2,8 +2,8 @@
 
 use quorate_tests::{Certificates, Cluster, Port, Server};
 
-use crate::contents::users_and_roles;
-use crate::tool::{Run, ctl, single, start, urls};
+use crate::migrate::contents::users_and_roles;
+use crate::migrate::tool::{Run, ctl, single, start, urls};
 
 pub async fn users(server: Server) {
     let source = Cluster::start(&Server::ours().unwrap(), single()).await;

@@ -5,8 +5,8 @@ use std::time::Instant;
 use futures::{StreamExt, stream};
 use quorate_tests::{Cluster, Server};
 
-use crate::contents::{put, reaches, revision, write};
-use crate::tool::{Run, seeded, single, start};
+use crate::migrate::contents::{put, reaches, revision, write};
+use crate::migrate::tool::{Run, seeded, single, start};
 
 /// The number of puts to the source between the snapshot and the replay, and the number of clients that send them.
 const BACKLOG: usize = 20_000;

@@ -2,7 +2,7 @@
 
 use quorate_tests::{Cluster, Kind, Server, eventually};
 
-use crate::tool::{Run, ctl, single, start};
+use crate::migrate::tool::{Run, ctl, single, start};
 
 pub async fn up_and_down(server: Server) {
     let mut cluster = Cluster::start(&server, single()).await;

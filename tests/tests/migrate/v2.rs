@@ -3,7 +3,7 @@
 use quorate_tests::v2::{as_root, is_protected, keys, protect, write};
 use quorate_tests::{Cluster, Server};
 
-use crate::tool::{Run, seeded, single, start};
+use crate::migrate::tool::{Run, seeded, single, start};
 
 pub async fn to_ours(server: Server) {
     let first = Cluster::start(&server, single().flag("--enable-v2")).await;

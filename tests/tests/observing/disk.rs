@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use quorate_tests::{Cluster, ClusterConfig, Server, Suite, pb};
 
-use crate::put;
+use crate::observing::put;
 
 pub fn add(suite: &mut Suite) {
     suite.on_ours(

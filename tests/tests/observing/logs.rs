@@ -6,7 +6,7 @@ use std::path::Path;
 use quorate_tests::{Cluster, ClusterConfig, Server, Suite, eventually};
 use serde_json::Value;
 
-use crate::put;
+use crate::observing::put;
 
 pub fn add(suite: &mut Suite) {
     suite.on_each("every_log_line_is_json_with_zaps_keys", every_line_is_an_object);

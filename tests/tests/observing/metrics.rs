@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_tests::{Cluster, ClusterConfig, Server, Suite, WebRequest, eventually, fetch};
 
-use crate::put;
+use crate::observing::put;
 
 /// Prefixes of the Go runtime's and the Go Prometheus client's metrics.
 const GO_PREFIXES: [&str; 2] = ["go_", "promhttp_"];

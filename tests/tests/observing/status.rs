@@ -11,7 +11,7 @@ use tls::{Alpn, Client, ClientFiles, Policy};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use crate::put;
+use crate::observing::put;
 
 /// Browser binaries to look for. Without one, the browser test is skipped.
 const BROWSERS: [&str; 3] = ["chromium", "chromium-browser", "google-chrome"];

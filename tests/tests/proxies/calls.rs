@@ -2,7 +2,7 @@
 
 use quorate_tests::{Cluster, ClusterConfig, Server, Suite, WebRequest, eventually, fetch, pb};
 
-use crate::proxy::{Proxy, endpoints};
+use crate::proxies::proxy::{Proxy, endpoints};
 
 pub fn add(suite: &mut Suite) {
     suite.on_each("grpc_proxy_forwards_calls", pass);

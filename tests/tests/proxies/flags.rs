@@ -5,7 +5,7 @@ use quorate_tests::{
 };
 use tonic::Code;
 
-use crate::proxy::{Proxy, endpoints};
+use crate::proxies::proxy::{Proxy, endpoints};
 
 pub fn add(suite: &mut Suite) {
     suite.on_ours("a_grpc_proxy_reports_its_health_and_metrics", None, health_and_metrics);

@@ -4,7 +4,7 @@ use quorate_tests::{Cluster, ClusterConfig, Server, Suite, eventually, pb};
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpStream;
 
-use crate::proxy::{Proxy, endpoints};
+use crate::proxies::proxy::{Proxy, endpoints};
 
 pub fn add(suite: &mut Suite) {
     suite.on_each("gateway_avoids_an_unreachable_member", goes_around);

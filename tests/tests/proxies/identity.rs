@@ -10,7 +10,7 @@ use quorate_tests::{
 use tokio::process::Command;
 use tonic::Code;
 
-use crate::proxy::Proxy;
+use crate::proxies::proxy::Proxy;
 
 pub fn add(suite: &mut Suite) {
     suite.on_each("a_proxy_certificate_authenticates_no_v3_client", v3);

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use bytes::Bytes;
 use quorate_tests::{Client, Cluster, ClusterConfig, Server, Suite, eventually, pb};
 
-use crate::proxy::{Proxy, endpoints};
+use crate::proxies::proxy::{Proxy, endpoints};
 
 pub fn add(suite: &mut Suite) {
     suite.on_each("clients_of_a_namespace_see_nothing_else", see_nothing_else);

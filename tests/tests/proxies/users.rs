@@ -6,8 +6,8 @@ use tonic::transport::Endpoint;
 use tonic::{Code, Request, Status, Streaming};
 use tonic_prost::ProstCodec;
 
-use crate::identity::{enable_auth, log_in, request, succeeds};
-use crate::proxy::{Proxy, endpoints};
+use crate::proxies::identity::{enable_auth, log_in, request, succeeds};
+use crate::proxies::proxy::{Proxy, endpoints};
 
 pub fn add(suite: &mut Suite) {
     suite.on_each("users_behind_a_grpc_proxy_share_nothing", share_nothing);

@@ -5,7 +5,7 @@ use quorate_tests::{
 };
 use tonic::transport::Endpoint;
 
-use crate::proxy::{Proxy, endpoints};
+use crate::proxies::proxy::{Proxy, endpoints};
 
 /// Clients that watch the same key.
 const CLIENTS: usize = 50;

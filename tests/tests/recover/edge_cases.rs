@@ -4,7 +4,7 @@ use std::fs;
 
 use quorate_tests::{Cluster, ClusterConfig, Server, eventually_within, pb};
 
-use crate::program::{WAIT_TIMEOUT, lose, put, recover, values, writes};
+use crate::recover::program::{WAIT_TIMEOUT, lose, put, recover, values, writes};
 
 pub async fn not_lost(server: Server) {
     let mut cluster = Cluster::start(&server, ClusterConfig::of(1)).await;

@@ -2,7 +2,7 @@
 
 use quorate_tests::{Cluster, ClusterConfig, Kind, Server, eventually, pb};
 
-use crate::program::{WAIT_TIMEOUT, lose, put, values, writes};
+use crate::recover::program::{WAIT_TIMEOUT, lose, put, values, writes};
 
 const FLAG: &str = "--force-new-cluster";
 

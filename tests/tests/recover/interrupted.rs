@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use quorate_tests::{Cluster, ClusterConfig, Server, eventually_within};
 
-use crate::program::{command, lose, put, recover, said, values};
+use crate::recover::program::{command, lose, put, recover, said, values};
 
 /// Makes the database copy slow enough to be interrupted.
 const VALUES: usize = 40;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use quorate_tests::{Client, Cluster, ClusterConfig, Server, eventually, pb};
 
-use crate::program::{WAIT_TIMEOUT, lose, put, recover, values, vote, writes};
+use crate::recover::program::{WAIT_TIMEOUT, lose, put, recover, values, vote, writes};
 
 /// Writes that have to be acknowledged before the members are lost.
 const WRITES_MIN: usize = 200;

@@ -4,7 +4,7 @@ use std::fs;
 
 use quorate_tests::{Cluster, ClusterConfig, Server, pb};
 
-use crate::program::{WAIT_TIMEOUT, lose, put, recover, values, vote, writes};
+use crate::recover::program::{WAIT_TIMEOUT, lose, put, recover, values, vote, writes};
 
 const SUPERSEDED: &str = "after a restart this member joins the recovered cluster";
 

@@ -2,7 +2,7 @@
 
 use quorate_tests::{Certificates, Cluster, ClusterConfig, Member, Server};
 
-use crate::program::{WAIT_TIMEOUT, lose, put, recover, values};
+use crate::recover::program::{WAIT_TIMEOUT, lose, put, recover, values};
 
 /// A member's peer TLS flags.
 fn peer_flags(certificates: &Certificates) -> Vec<String> {

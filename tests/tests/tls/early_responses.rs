@@ -2,7 +2,7 @@
 
 use quorate_tests::{Cluster, ClusterConfig, Server, Suite};
 
-use crate::frames::{
+use crate::tls::frames::{
     ACK, DATA, END_HEADERS, END_STREAM, HEADERS, RST_STREAM, RawHttp2, SETTINGS, post,
 };
 

@@ -7,8 +7,8 @@ use std::time::Duration;
 use quorate_tests::{Cluster, ClusterConfig, Server, Suite, etcdctl, eventually};
 use tokio::process::Command;
 
-use crate::secure::{cluster, is_accepted, issue_all};
-use crate::site::{CertificateDir, authority};
+use crate::tls::secure::{cluster, is_accepted, issue_all};
+use crate::tls::site::{CertificateDir, authority};
 
 pub fn add(suite: &mut Suite) {
     let skip = etcdctl().is_none().then(|| "there is no etcdctl".to_owned());
@@ -143,7 +143,7 @@ async fn revoked_everywhere(server: Server) {
     .await;
     assert!(is_accepted(&http, &client).await, "other certificates are still accepted");
     let handshake = async |address: &str, tls: &tls::Client| {
-        let page = crate::secure::page(address, tls, "/health").await;
+        let page = crate::tls::secure::page(address, tls, "/health").await;
         page.map_err(|error| error.to_string())
     };
     for address in [&http, &metrics, &member.peer_address(), &member.client_address()] {
@@ -193,7 +193,7 @@ async fn auto_tls_encrypts_both_ports(server: Server) {
     let mut cluster = Cluster::prepare(&server, ClusterConfig::of(3));
     let told = cluster.members[0].flags_mut().initial_cluster.replace("http://", "https://");
     for member in &mut cluster.members {
-        let flags = crate::secure::ways(member, crate::secure::ListenMode::Tls);
+        let flags = crate::tls::secure::ways(member, crate::tls::secure::ListenMode::Tls);
         member.flags_mut().initial_cluster.clone_from(&told);
         member.flags_mut().extra.extend(flags);
         member.flags_mut().extra.extend(["--auto-tls".to_owned(), "--peer-auto-tls".to_owned()]);

@@ -6,8 +6,8 @@ use quorate_tests::{Server, Suite, eventually, eventually_within};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use crate::secure::{client, cluster, is_accepted, issue_all, page, serves};
-use crate::site::{CertificateDir, authority};
+use crate::tls::secure::{client, cluster, is_accepted, issue_all, page, serves};
+use crate::tls::site::{CertificateDir, authority};
 
 /// More than a member's limit of pending handshakes.
 const SILENT_CONNECTIONS: usize = 1_500;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use quorate_tests::{Cluster, ClusterConfig, Server, Suite, pb};
 
-use crate::frames::{
+use crate::tls::frames::{
     ACK, DATA, END_HEADERS, END_STREAM, Frame, GOAWAY, HEADERS, PING, RawHttp2, WINDOW_BYTES,
     WINDOW_UPDATE, post,
 };

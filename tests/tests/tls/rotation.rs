@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use quorate_tests::{Cluster, Server, Suite, eventually};
 
-use crate::secure::{client, cluster, is_accepted, issue_all, page, serves};
-use crate::site::{CertificateDir, authority};
-use crate::writers::Writers;
+use crate::tls::secure::{client, cluster, is_accepted, issue_all, page, serves};
+use crate::tls::site::{CertificateDir, authority};
+use crate::tls::writers::Writers;
 
 pub fn add(suite: &mut Suite) {
     suite.on_ours(

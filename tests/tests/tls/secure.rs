@@ -13,7 +13,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tonic::transport::Endpoint;
 
-use crate::site::CertificateDir;
+use crate::tls::site::CertificateDir;
 
 /// Timeout for an HTTP request: shorter than the member's timeout for silent clients.
 const PAGE_MAX: Duration = Duration::from_secs(9);

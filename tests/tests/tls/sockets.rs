@@ -8,9 +8,9 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::UnixStream;
 use tonic::transport::Endpoint;
 
-use crate::etcdctl::{identity, run_in};
-use crate::secure::{certificates, issue_all};
-use crate::site::{CertificateDir, authority};
+use crate::tls::etcdctl::{identity, run_in};
+use crate::tls::secure::{certificates, issue_all};
+use crate::tls::site::{CertificateDir, authority};
 
 pub fn add(suite: &mut Suite) {
     let skip = etcdctl().is_none().then(|| "there is no etcdctl".to_owned());

@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use quorate_tests::{Client, Cluster, ClusterConfig, Server, Suite, eventually, pb};
 
-use crate::secure::{ListenMode, certificates, client, issue_all, serves, ways};
-use crate::site::{CertificateDir, authority};
-use crate::writers::Writers;
+use crate::tls::secure::{ListenMode, certificates, client, issue_all, serves, ways};
+use crate::tls::site::{CertificateDir, authority};
+use crate::tls::writers::Writers;
 
 pub fn add(suite: &mut Suite) {
     suite.on_ours(

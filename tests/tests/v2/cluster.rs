@@ -3,7 +3,7 @@
 use http::StatusCode;
 use quorate_tests::{Cluster, ClusterConfig, Server, Suite, eventually};
 
-use crate::ask::{answer, ask, index};
+use crate::v2::ask::{answer, ask, index};
 
 /// Writes sent around the time that a member is killed.
 const WRITES: usize = 60;

@@ -4,8 +4,8 @@ use quorate_tests::{
     Cluster, ClusterConfig, Server, Suite, WebRequest, eventually, fetch, readable_diff,
 };
 
-use crate::ask::{answer, index, shown};
-use crate::rows::ROWS;
+use crate::v2::ask::{answer, index, shown};
+use crate::v2::rows::ROWS;
 
 /// The newest real etcd with a v2 API of its own.
 pub fn reference() -> Option<Server> {

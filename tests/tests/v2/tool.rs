@@ -6,7 +6,7 @@ use std::time::Duration;
 use quorate_tests::{Server, Suite, etcdctl, readable_diff};
 use tokio::process::Command;
 
-use crate::compare::{one, reference};
+use crate::v2::compare::{one, reference};
 
 /// The etcdctl commands to compare. The index in an error is the v2 store's, so it is equal on both servers.
 const COMMANDS: &[&str] = &[

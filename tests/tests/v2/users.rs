@@ -5,8 +5,8 @@ use base64::prelude::BASE64_STANDARD;
 use http::Method;
 use quorate_tests::{Server, Suite, WebRequest, fetch, readable_diff};
 
-use crate::ask::shown;
-use crate::compare::{one, reference};
+use crate::v2::ask::shown;
+use crate::v2::compare::{one, reference};
 
 /// Each row has the user (`-` for none), the method, the path below `/v2`, and the body.
 const ROWS: &str = r#"

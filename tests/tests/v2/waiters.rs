@@ -6,7 +6,7 @@ use quorate_tests::{Cluster, ClusterConfig, Server, Suite, eventually};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use crate::ask::answer;
+use crate::v2::ask::answer;
 
 const WAITERS: usize = 1000;
 

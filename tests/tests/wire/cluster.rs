@@ -5,7 +5,7 @@ use std::time::Duration;
 use quorate_tests::{Cluster, ClusterConfig, Port, RpcResult, Server, eventually, pb};
 use tonic::Code;
 
-use crate::ask::{get, one, put_at, refused};
+use crate::wire::ask::{get, one, put_at, refused};
 
 fn urls(urls: &[&str]) -> Vec<String> {
     urls.iter().map(|url| (*url).to_owned()).collect()

@@ -3,8 +3,8 @@
 use quorate_tests::{Server, eventually, pb};
 use tonic::Code;
 
-use crate::ask::{one, put, refused};
-use crate::lines::{
+use crate::wire::ask::{one, put, refused};
+use crate::wire::lines::{
     LeaderKey, campaign, grant, leader, line, observe, proclaim, resign, waiting_campaign,
 };
 

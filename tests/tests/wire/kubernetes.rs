@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use quorate_tests::{Client, Server, pb};
 
-use crate::ask::{
+use crate::wire::ask::{
     between, compact, compare, create, delete, events, get, keys, one, op, put, put_at, shorts,
     watch_progress, watching,
 };

@@ -3,7 +3,7 @@
 use quorate_tests::{Server, pb};
 use tonic::Code;
 
-use crate::ask::{
+use crate::wire::ask::{
     between, compact, delete, delete_between, everything, get, keys, one, put, put_at, refused,
 };
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use quorate_tests::{Client, Server, eventually, pb};
 use tonic::Code;
 
-use crate::ask::{
+use crate::wire::ask::{
     create, delete, events, everything, get, keys, one, put, put_at, refused, shorts, watching,
 };
 

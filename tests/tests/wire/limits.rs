@@ -4,7 +4,7 @@ use bytes::Bytes;
 use quorate_tests::{Server, pb};
 use tonic::Code;
 
-use crate::ask::{always, everything, get, one, op, put, refused};
+use crate::wire::ask::{always, everything, get, one, op, put, refused};
 
 fn sized(key: &str, bytes: usize) -> pb::PutRequest {
     pb::PutRequest { value: Bytes::from(vec![b'v'; bytes]), ..put(key, "") }

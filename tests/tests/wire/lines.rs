@@ -7,7 +7,7 @@ use prost::Message;
 use quorate_tests::{Client, RpcResult, eventually, pb};
 use tokio::task::JoinHandle;
 
-use crate::ask::{between, keys};
+use crate::wire::ask::{between, keys};
 
 /// Timeout for a call that waits for a lock or for leadership.
 const QUEUE_TIMEOUT: Duration = Duration::from_secs(60);

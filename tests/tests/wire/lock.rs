@@ -7,8 +7,8 @@ use bytes::Bytes;
 use quorate_tests::{Server, eventually, pb};
 use tonic::Code;
 
-use crate::ask::{get, one, put, refused};
-use crate::lines::{grant, line, lock, unlock, waiting_lock};
+use crate::wire::ask::{get, one, put, refused};
+use crate::wire::lines::{grant, line, lock, unlock, waiting_lock};
 
 pub async fn a_lock_is_a_key_named_after_its_lease(server: Server) {
     let (_cluster, client) = one(&server).await;
@@ -137,7 +137,7 @@ pub async fn a_lock_taken_with_plain_requests_excludes_one_taken_here(server: Se
     client.put(put("l/somebody", "")).await.unwrap();
     let waiting = waiting_lock(&client, "l", 7).await;
     assert!(!waiting.is_finished());
-    client.delete_range(crate::ask::delete("l/somebody")).await.unwrap();
+    client.delete_range(crate::wire::ask::delete("l/somebody")).await.unwrap();
     assert_eq!(waiting.await.unwrap().unwrap().key, "l/7");
 }
 

@@ -4,7 +4,9 @@ use bytes::Bytes;
 use quorate_tests::{Cluster, ClusterConfig, Server, eventually, pb};
 use tonic::Code;
 
-use crate::ask::{compact, delete, everything, get, keys, one, one_with, put, put_at, refused};
+use crate::wire::ask::{
+    compact, delete, everything, get, keys, one, one_with, put, put_at, refused,
+};
 
 pub async fn status_describes_the_member(server: Server) {
     let (_cluster, client) = one(&server).await;
@@ -106,7 +108,7 @@ pub async fn alarms_are_listed_raised_and_cleared(server: Server) {
     refused(client.put(put("a", "1")).await, Code::ResourceExhausted, text);
     let grant = pb::LeaseGrantRequest { ttl: 100, id: 0 };
     refused(client.lease_grant(grant).await, Code::ResourceExhausted, text);
-    let txn = crate::ask::always(vec![crate::ask::op(put("a", "1"))]);
+    let txn = crate::wire::ask::always(vec![crate::wire::ask::op(put("a", "1"))]);
     refused(client.txn(txn).await, Code::ResourceExhausted, text);
     client.delete_range(delete("a")).await.unwrap();
     client.range(everything()).await.unwrap();
@@ -204,7 +206,7 @@ pub async fn a_full_quota_refuses_writes_and_says_so(server: Server) {
     })
     .await;
     // Requests that free space are always accepted.
-    client.delete_range(crate::ask::delete_between("k", "l")).await.unwrap();
+    client.delete_range(crate::wire::ask::delete_between("k", "l")).await.unwrap();
     client
         .compact(compact(client.range(get("k")).await.unwrap().header.unwrap().revision))
         .await

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use quorate_tests::{Client, Server, pb};
 use tonic::Code;
 
-use crate::ask::{
+use crate::wire::ask::{
     always, between, compare, delete, delete_between, everything, get, one, op, put, put_at,
     refused,
 };
@@ -105,7 +105,7 @@ pub async fn later_operations_see_earlier_ones(server: Server) {
         .responses
         .iter()
         .filter_map(|response| match &response.response {
-            Some(pb::Response::Range(range)) => Some(crate::ask::keys(range)),
+            Some(pb::Response::Range(range)) => Some(crate::wire::ask::keys(range)),
             _ => None,
         })
         .collect();
@@ -242,7 +242,7 @@ pub async fn the_operations_budget_is_shared_with_nested_transactions(server: Se
 pub async fn nothing_happens_when_one_operation_is_invalid(server: Server) {
     let (_cluster, client) = one(&server).await;
     put_at(&client, "a", "1").await;
-    client.compact(crate::ask::compact(2)).await.unwrap();
+    client.compact(crate::wire::ask::compact(2)).await.unwrap();
     let bad = Code::InvalidArgument;
     let cases = [
         (op(put("", "x")), bad, "etcdserver: key is not provided"),

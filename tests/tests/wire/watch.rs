@@ -5,7 +5,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use quorate_tests::{Server, pb};
 
-use crate::ask::{
+use crate::wire::ask::{
     WatchStream, always, compact, create, delete, events, one, one_with, op, put, put_at, short,
     shorts, watch_cancel, watch_create, watch_progress, watching,
 };

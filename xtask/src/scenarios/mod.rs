@@ -19,7 +19,7 @@ use table::{List, Outcome};
 const PAGE: &str = "docs/scenarios.md";
 /// Everything after this line of the page is generated.
 const MARKER: &str = "<!-- Written by `cargo xtask scenarios` from here on. -->\n";
-const LISTING: &str = "binary(=scenarios) & test(=every_row_has_a_test_or_a_reason)";
+const LISTING: &str = "test(=scenarios::every_row_has_a_test_or_a_reason)";
 
 #[derive(Args)]
 pub(crate) struct Options {
@@ -41,9 +41,8 @@ pub(crate) fn run(options: &Options) -> Result<ExitCode> {
     must(&mut nextest(LISTING))?;
     let mut list: List = read(results.path(), "list")?;
     list.select(&options.rows)?;
-    let tests =
-        list.entries.iter().filter_map(|entry| entry.binary.as_ref().zip(entry.test.as_ref()));
-    let filters = tests.map(|(binary, test)| format!(" | binary_id(={binary}) & test(={test})"));
+    let tests = list.entries.iter().filter_map(|entry| entry.test.as_ref());
+    let filters = tests.map(|test| format!(" | test(={test})"));
     let report = root().join("target/nextest/scenarios/junit.xml");
     fs::remove_file(&report).context("cannot access the test runner's report")?;
     let code = step::run(&mut nextest(&format!("{LISTING}{}", filters.collect::<String>())))?;
@@ -62,10 +61,7 @@ fn add_outcomes(list: &mut List, report: &str, results: &Path) -> Result<()> {
         roxmltree::Document::parse(report).context("cannot access the test runner's report")?;
     for entry in &mut list.entries {
         let Some(test) = entry.test.as_deref() else { continue };
-        let names = (entry.binary.as_deref(), Some(test));
-        let mut cases = report.descendants();
-        let case =
-            cases.find(|case| (case.attribute("classname"), case.attribute("name")) == names);
+        let case = report.descendants().find(|case| case.attribute("name") == Some(test));
         let has = |tag| case.is_some_and(|case| case.children().any(|node| node.has_tag_name(tag)));
         if has("failure") || has("error") {
             entry.outcome = Outcome::Failed;

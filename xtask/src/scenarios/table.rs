@@ -25,7 +25,6 @@ struct Row {
 #[derive(Deserialize)]
 pub(super) struct Entry {
     pub row: u8,
-    pub binary: Option<String>,
     pub test: Option<String>,
     reason: Option<String>,
     #[serde(skip)]
@@ -138,7 +137,7 @@ mod tests {
             |row| json!({"row": row, "section": "S", "cells": ["f", "e", "b"], "is_simulated": row == 1}),
         );
         let entries = [(1, "a"), (1, "b"), (2, "other"), (2, "bad"), (3, "gone"), (4, "a")]
-            .map(|(row, test)| json!({"row": row, "binary": "suite", "test": test}));
+            .map(|(row, test)| json!({"row": row, "test": test}));
         let list = json!({"rows": rows, "entries": entries, "notes": [[1, "Note"]]});
         let mut list: List = serde_json::from_value(list).unwrap();
         assert!(list.select(&[5]).is_err());

@@ -1,20 +1,11 @@
 //! Option `auth` and interface `etcd_client`. Runs real hooks, members, etcdctl and the requirer's library in the Juju
 //! simulator.
 
-#![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
-
-mod auth;
-#[allow(dead_code, unused_imports, reason = "each suite takes from it what it needs")]
-mod common;
-
-use std::process::ExitCode;
-
-use auth::{etcd_client, option, requirer};
-use common::{Suite, extended_only};
+use crate::auth::{etcd_client, option, requirer};
+use crate::common::{Suite, extended_only};
 use model::Version;
 
-fn main() -> ExitCode {
-    let mut suite = Suite::new();
+pub fn add(suite: &mut Suite<'_>) {
     suite.on_both_jujus("related_applications_keep_working", option::on_and_off);
     let library = || requirer::library().map(drop);
     suite.case_with("requirers_get_their_prefixes_juju_3", library().and(extended_only()), || {
@@ -26,5 +17,4 @@ fn main() -> ExitCode {
     suite.case("without_tls_backups_and_actions_work", option::without_tls);
     suite.case("authentication_enabled_by_hand_stays", option::by_hand);
     suite.case("snapshot_restore_and_rebuild_keep_authentication", option::recovery);
-    suite.main()
 }

@@ -1,19 +1,11 @@
 //! TLS in the charm, with the application's own CA and with providers of both interface versions. TLS is enabled,
 //! disabled and rotated while a client writes. Runs real hooks, members and etcdctl in the Juju simulator.
 
-#![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
+use crate::common::{Suite, is_extended};
+use crate::tls;
+use crate::tls::{credentials, own, provided, proxied, running_cluster, seeds};
 
-#[allow(dead_code, unused_imports, reason = "each suite takes from it what it needs")]
-mod common;
-mod tls;
-
-use std::process::ExitCode;
-
-use common::{Suite, is_extended};
-use tls::{credentials, own, provided, proxied, running_cluster, seeds};
-
-fn main() -> ExitCode {
-    let mut suite = Suite::new();
+pub fn add(suite: &mut Suite<'_>) {
     suite.case("own_ca_from_deployment", own::from_the_first_day);
     suite.case("own_ca_on_juju_2_9_without_secrets", own::without_secrets);
     suite.case("own_ca_scale_1_3_2", own::scale);
@@ -40,10 +32,13 @@ fn main() -> ExitCode {
         tls::extra_sans::for_a_load_balancer(juju, None);
     });
     suite.on_both_jujus("extra_sans_with_a_provider_that_signs", |juju| {
-        tls::extra_sans::for_a_load_balancer(juju, Some(common::Generation::One));
+        tls::extra_sans::for_a_load_balancer(juju, Some(crate::common::Generation::One));
     });
     suite.extended("extra_sans_with_a_provider_that_generates_keys", || {
-        tls::extra_sans::for_a_load_balancer(model::Version::V3_6, Some(common::Generation::Zero));
+        tls::extra_sans::for_a_load_balancer(
+            model::Version::V3_6,
+            Some(crate::common::Generation::Zero),
+        );
     });
     suite.case("credentials_of_each_relation_and_of_the_operator_work", credentials::work);
     suite.case("credentials_are_required_with_client_cert_auth", credentials::demanded);
@@ -53,5 +48,4 @@ fn main() -> ExitCode {
     for seed in 0..seeds {
         suite.case(format!("seed_{seed:02}"), move || seeds::life(seed));
     }
-    suite.main()
 }

@@ -1,22 +1,10 @@
 //! The cluster lifecycle in the charm: deployment, scaling, and the loss of leaders, hooks and machines. Runs real
 //! hooks and members in the Juju simulator.
 
-#![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
+use crate::common::{Suite, is_extended};
+use crate::{deploy, faults, leaders, scale, seeds};
 
-#[allow(dead_code, unused_imports, reason = "each suite takes from it what it needs")]
-mod common;
-mod deploy;
-mod faults;
-mod leaders;
-mod scale;
-mod seeds;
-
-use std::process::ExitCode;
-
-use common::{Suite, is_extended};
-
-fn main() -> ExitCode {
-    let mut suite = Suite::new();
+pub fn add(suite: &mut Suite<'_>) {
     suite.case("one_unit_becomes_a_cluster", deploy::one);
     suite.case("three_units_at_deploy_become_one_cluster", deploy::three);
     suite.case("two_units_added_at_once_join", deploy::two_added);
@@ -47,5 +35,4 @@ fn main() -> ExitCode {
     if let Some(seed) = seeds::asked() {
         suite.case(format!("seed_asked_{seed}"), move || seeds::life(seed));
     }
-    suite.main()
 }

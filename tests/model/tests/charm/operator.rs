@@ -1,35 +1,14 @@
 //! Operator tasks in the charm: options, releases, storage, relations and actions. Runs real hooks and members in the
 //! Juju simulator.
 
-#![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
-
-mod actions;
-mod backups;
-mod collector;
-#[allow(dead_code, unused_imports, reason = "each suite takes from it what it needs")]
-mod common;
-mod config;
-mod config_watch;
-mod defaults;
-mod machines;
-mod packed;
-mod readme;
-mod rebuild;
-mod relations;
-mod statuses;
-mod storage;
-mod upgrade;
-mod upgrade_archive;
-mod upgrade_pause;
-mod upgrade_server;
-
-use std::process::ExitCode;
-
-use common::Suite;
+use crate::common::Suite;
+use crate::{
+    actions, backups, collector, config, defaults, machines, packed, readme, rebuild, relations,
+    statuses, storage, upgrade, upgrade_pause,
+};
 use model::Version;
 
-fn main() -> ExitCode {
-    let mut suite = Suite::new();
+pub fn add(suite: &mut Suite<'_>) {
     suite.case("config_change_rolls_one_by_one_and_never_stops_writing", config::change_rolls);
     suite.case("config_each_invalid_value_is_reported_with_its_fix", config::bad_values);
     suite.case("config_audit_log_is_written_and_action_usage_answers", actions::audit_and_usage);
@@ -105,5 +84,4 @@ fn main() -> ExitCode {
     }
     suite.on_both_jujus("rebuild_wins_when_lost_units_return", rebuild::lost_units_return);
     suite.on_both_jujus("upgrade_pauses_and_resumes", upgrade_pause::paused_and_resumed);
-    suite.main()
 }

@@ -35,10 +35,7 @@ fn services_really_run_and_die_with_their_machine() {
         [Service]\nType=notify\nEnvironmentFile=-$R/none\nEnvironmentFile=$R/etc/env\nRestart=always\nRestartSec=1\nRuntimeDirectory=s\n\
         ExecStart=$READY \\$WORD \\${WORD} //0.0.0.0:1\n[Install]\nWantedBy=multi-user.target\nX\n\
         systemctl daemon-reload; systemctl enable --now s.service; systemctl is-active s; systemctl show -p MainPID s";
-    // Cargo builds the examples with the tests, into a folder beside theirs.
-    let own = std::env::current_exe().unwrap();
-    let program = own.ancestors().nth(2).unwrap().join("examples/ready");
-    let program = format!("READY={}; [ -x $READY ]\n", program.display());
+    let program = format!("READY={}; [ -x $READY ]\n", env!("CARGO_BIN_EXE_ready-service"));
     let model = deployed(&[("install", &format!("R=$QUORATE_CHARM_ROOT\n{program}{service}"))], 1);
     let entry = &model.journal()[0];
     assert_eq!(entry.end, End::Done, "{}", entry.output);

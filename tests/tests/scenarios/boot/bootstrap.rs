@@ -1,7 +1,7 @@
 //! Bootstrap when an initial member is missing.
 
 use super::{files, set_env, waits, with_witness};
-use crate::kubelet::{Kubelet, Pod, until};
+use crate::scenarios::kubelet::{Kubelet, Pod, until};
 
 /// The member dies after it has been included in the initial membership.
 pub async fn renamed_initial_member(kubelet: Kubelet) {

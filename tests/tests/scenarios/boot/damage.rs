@@ -7,7 +7,7 @@ use quorate_tests::pb;
 
 use super::refusals::refuses;
 use super::{files, is_replaced, waits, with_auto, with_backup};
-use crate::kubelet::{Kubelet, Pod, SurvivingWrites, until};
+use crate::scenarios::kubelet::{Kubelet, Pod, SurvivingWrites, until};
 
 const MARK: &str = "a value to find on the disk";
 

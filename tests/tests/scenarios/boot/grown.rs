@@ -3,7 +3,7 @@
 use quorate_tests::pb;
 
 use super::{files, is_replaced, waits};
-use crate::kubelet::{Kubelet, Pod, holds};
+use crate::scenarios::kubelet::{Kubelet, Pod, holds};
 
 /// Also returns the initial member's ID.
 async fn grown(kubelet: &Kubelet) -> (Vec<Pod>, u64) {

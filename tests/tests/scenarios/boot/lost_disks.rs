@@ -1,7 +1,7 @@
 //! One member starts with an empty directory.
 
 use super::{files, is_replaced, waits};
-use crate::kubelet::{Kubelet, without};
+use crate::scenarios::kubelet::{Kubelet, without};
 
 /// The member knows only the other members' client URLs.
 pub async fn at_a_new_address(kubelet: Kubelet) {

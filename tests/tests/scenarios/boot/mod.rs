@@ -10,8 +10,8 @@ mod refusals;
 
 use quorate_tests::extended;
 
-use crate::kubelet::{Kubelet, Pod, SHARED, until};
-use crate::list::List;
+use crate::scenarios::kubelet::{Kubelet, Pod, SHARED, until};
+use crate::scenarios::list::List;
 
 pub fn register(list: &mut List) {
     list.simulated(10, "leaders_disk_is_lost");

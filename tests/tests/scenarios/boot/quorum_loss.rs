@@ -3,7 +3,7 @@
 use quorate_tests::pb;
 
 use super::{files, set_env, waits, with_auto, with_backup, with_witness};
-use crate::kubelet::{Kubelet, Pod, SHARED, SurvivingWrites, Volume, holds};
+use crate::scenarios::kubelet::{Kubelet, Pod, SHARED, SurvivingWrites, Volume, holds};
 
 const REVISIONS_SKIPPED: i64 = 1_000_000_000;
 

@@ -6,7 +6,7 @@ use std::os::unix::fs::PermissionsExt;
 use rustix::mount::{MountFlags, mount_remount};
 
 use super::{files, is_replaced, set_env, waits};
-use crate::kubelet::{Kubelet, Pod, Spec, holds};
+use crate::scenarios::kubelet::{Kubelet, Pod, Spec, holds};
 
 pub async fn refuses(pod: &Pod, code: i32, reason: &str) {
     let before = files::contents(pod.volume().path());

@@ -1,7 +1,7 @@
 //! A peer certificate that expires.
 
 use super::{serve_for, serve_past_dead_after};
-use crate::kubelet::{Issuer, Kubelet, until};
+use crate::scenarios::kubelet::{Issuer, Kubelet, until};
 
 const LIFETIME_S: i64 = 60 * 86_400;
 const EXPIRY: &str = r#"quorate_certificate_expiry_seconds{used_by="peers",used_as="certificate"}"#;

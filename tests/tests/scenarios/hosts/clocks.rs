@@ -6,7 +6,7 @@ use std::path::Path;
 use quorate_tests::{WebRequest, fetch, pb};
 
 use super::{PAST_DEAD_AFTER_S, serve_for};
-use crate::kubelet::{Kubelet, Pod, SHARED, holds, leader, until, voters, without};
+use crate::scenarios::kubelet::{Kubelet, Pod, SHARED, holds, leader, until, voters, without};
 
 fn libfaketime() -> String {
     format!("/usr/lib/{}-linux-gnu/faketime/libfaketimeMT.so.1", std::env::consts::ARCH)

@@ -8,8 +8,8 @@ mod restores;
 
 use std::time::Instant;
 
-use crate::kubelet::{Kubelet, Pod, TIME_SCALE};
-use crate::list::List;
+use crate::scenarios::kubelet::{Kubelet, Pod, TIME_SCALE};
+use crate::scenarios::list::List;
 
 /// Longer than the dead-member timeout.
 const PAST_DEAD_AFTER_S: u64 = (300.0 * TIME_SCALE) as u64 + 1;
@@ -49,13 +49,9 @@ pub fn register(list: &mut List) {
 }
 
 fn register_other_suites(list: &mut List) {
-    let (charm, backup) = ("quorate-model::charm_operator", "quorate-ctl::backup");
+    let (charm, backup) = ("charm_operator", "backup");
     for row in [58, 59] {
-        list.covered_by(
-            row,
-            "quorate-tests::tls",
-            "ours::leaf_and_ca_certificates_rotate_under_load",
-        );
+        list.covered_by(row, "tls", "ours::leaf_and_ca_certificates_rotate_under_load");
     }
     list.covered_by(61, charm, "upgrade_good_release_rolls_and_data_are_intact");
     list.note(61, "Both releases are this build.");
@@ -63,7 +59,7 @@ fn register_other_suites(list: &mut List) {
     list.note(62, "With the charm only: members cannot hold up the rollout of a StatefulSet.");
     list.covered_by(63, charm, "upgrade_release_that_crashes_is_tried_by_one_unit");
     let downgrade = "ours::a_downgrade_lowers_the_cluster_version_and_back";
-    list.covered_by(64, "quorate-tests::operations", downgrade);
+    list.covered_by(64, "operations", downgrade);
     list.covered_by(67, backup, "ours::a_bucket_that_is_away_loses_nothing");
     list.covered_by(67, backup, "ours::a_full_spool_loses_nothing");
     list.covered_by(68, backup, "ours::damage_falls_back_and_reports_the_loss");

@@ -4,7 +4,7 @@ use std::slice::from_ref;
 use std::time::Instant;
 
 use super::{PAST_DEAD_AFTER_S, serve_past_dead_after};
-use crate::kubelet::{Kubelet, Pod, followers, holds, leader, until, voters};
+use crate::scenarios::kubelet::{Kubelet, Pod, followers, holds, leader, until, voters};
 
 pub async fn minority_with_leader(kubelet: Kubelet, size: usize) {
     let mut pods = kubelet.cluster(size).await;

@@ -3,7 +3,7 @@
 use quorate_tests::pb;
 
 use super::serve_past_dead_after;
-use crate::kubelet::{Kubelet, followers, leader, voters, without};
+use crate::scenarios::kubelet::{Kubelet, followers, leader, voters, without};
 
 pub async fn leader_killed(kubelet: Kubelet) {
     let pods = kubelet.cluster(3).await;

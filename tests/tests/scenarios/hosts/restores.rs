@@ -5,7 +5,7 @@ use std::slice::from_ref;
 use quorate_tests::pb;
 
 use super::serve_past_dead_after;
-use crate::kubelet::{Kubelet, Pod, SHARED, SurvivingWrites};
+use crate::scenarios::kubelet::{Kubelet, Pod, SHARED, SurvivingWrites};
 
 pub async fn to_one_then_five(kubelet: Kubelet) {
     let old = kubelet.cluster(3).await;

@@ -4,13 +4,12 @@
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
-use std::process::ExitCode;
 use std::{env, fs};
 
 use quorate_tests::{Suite, extended};
 use serde_json::{Value, json};
 
-use crate::kubelet::{self, Kubelet, sandbox};
+use crate::scenarios::kubelet::{self, Kubelet, sandbox};
 
 /// A directory for the list and the figures of each case, from which `cargo xtask scenarios`
 /// makes its table.
@@ -42,26 +41,26 @@ impl List {
         let is_simulated = rows().iter().any(|it| it["row"] == row && it["is_simulated"] == true);
         let long = extended().filter(|_| is_simulated);
         let skip = skip.or(long).or_else(sandbox::unavailable);
-        let binary = "quorate-tests::scenarios";
-        self.entries.push(json!({"row": row, "binary": binary, "test": name, "reason": skip}));
+        let test = format!("scenarios::{name}");
+        self.entries.push(json!({"row": row, "test": test, "reason": skip}));
         self.suite.case(name.clone(), skip, async move || {
             if !sandbox::is_inside() {
-                return sandbox::run(&name);
+                return sandbox::run(&test);
             }
             let figures = kubelet::play(case).await;
             eprintln!("{name}: {figures}");
-            save(&name, &figures);
+            save(&test, &figures);
         });
     }
 
-    /// Marks the row as covered by a test of another suite. Both names are those that nextest prints.
-    pub fn covered_by(&mut self, row: u8, binary: &str, test: &str) {
-        self.entries.push(json!({"row": row, "binary": binary, "test": test}));
+    /// Marks the row as covered by a test of another suite. The test runner prints it as `suite::test`.
+    pub fn covered_by(&mut self, row: u8, suite: &str, test: &str) {
+        self.entries.push(json!({"row": row, "test": format!("{suite}::{test}")}));
     }
 
     /// Marks the row as covered by the simulator's script `row_NN_name` alone.
     pub fn simulated(&mut self, row: u8, name: &str) {
-        self.covered_by(row, "quorate-sim::simulated", &format!("row_{row:02}_{name}"));
+        self.entries.push(json!({"row": row, "test": format!("row_{row:02}_{name}")}));
     }
 
     /// Why the row, or a part of it, has no test.
@@ -75,8 +74,9 @@ impl List {
         self.notes.push((row, text.to_owned()));
     }
 
-    pub fn main(self) -> ExitCode {
-        let Self { mut suite, entries, notes } = self;
+    pub fn add_to(self, suite: &mut Suite) {
+        let Self { suite: rows_with_tests, entries, notes } = self;
+        suite.extend(rows_with_tests);
         suite.case("every_row_has_a_test_or_a_reason", None, async move || {
             let rows = rows();
             save("list", &json!({"rows": rows, "entries": entries, "notes": notes}));
@@ -86,7 +86,6 @@ impl List {
             assert_eq!(&numbers(&rows) ^ &numbers(&entries), BTreeSet::new());
         });
         suite.case("history_check_detects_violations", None, async || kubelet::test_history());
-        suite.main()
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::kubelet::{Kubelet, Pod, until};
+use crate::scenarios::kubelet::{Kubelet, Pod, until};
 
 /// Only a Service's DNS name resolves to the pods, and all peer URLs in the membership are stale.
 pub async fn all_move(kubelet: Kubelet) {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::addresses::are_listed;
 use super::replacements::dies_when_admitted;
 use super::status::{admin, set_all, settled};
-use crate::kubelet::{Kubelet, Pod, until, voters};
+use crate::scenarios::kubelet::{Kubelet, Pod, until, voters};
 
 const FAILPOINT: &str = "QUORATE_FAILPOINT";
 

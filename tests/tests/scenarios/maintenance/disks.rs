@@ -8,7 +8,9 @@ use tokio::process::Command;
 use tonic::Code;
 
 use super::status::{archives, reasons, set_all};
-use crate::kubelet::{Kubelet, Pod, SurvivingWrites, followers, holds, leader, until, without};
+use crate::scenarios::kubelet::{
+    Kubelet, Pod, SurvivingWrites, followers, holds, leader, until, without,
+};
 
 /// The worst case: with the leader down, the rolled-back member could form a quorum with a member that lacks the last
 /// writes and knows of the rollback only from its own disk.

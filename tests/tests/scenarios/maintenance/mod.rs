@@ -9,7 +9,7 @@ mod status;
 
 use quorate_tests::extended;
 
-use crate::list::List;
+use crate::scenarios::list::List;
 
 pub fn register(list: &mut List) {
     list.run(7, "all_resume_on_new_addresses", addresses::all_move);

@@ -1,7 +1,7 @@
 //! Join requests that replace another member, and requests that must be rejected.
 
 use super::status::{admin, archives, reasons, set_all};
-use crate::kubelet::{Kubelet, Pod, followers, holds, leader, until, voters, without};
+use crate::scenarios::kubelet::{Kubelet, Pod, followers, holds, leader, until, voters, without};
 
 pub async fn two_of_five(kubelet: Kubelet) {
     let pods = kubelet.cluster(5).await;

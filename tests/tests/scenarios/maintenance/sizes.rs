@@ -3,8 +3,8 @@
 use serde_json::json;
 
 use super::status::{reasons, set_all};
-use crate::kubelet::{Kubelet, Pod, Spec, holds, introduce, until, voters};
-use crate::platform::api_server::ApiServer;
+use crate::scenarios::kubelet::{Kubelet, Pod, Spec, holds, introduce, until, voters};
+use crate::scenarios::platform::api_server::ApiServer;
 
 pub async fn shrinks_once_all_agree(kubelet: Kubelet) {
     let pods = kubelet.initial_members(5);

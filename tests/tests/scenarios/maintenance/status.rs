@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::kubelet::{Pod, until};
+use crate::scenarios::kubelet::{Pod, until};
 
 /// The answer of `quorate admin`, if it succeeds.
 pub async fn admin(pod: &Pod, words: &[&str]) -> Option<Value> {

@@ -11,8 +11,8 @@ use serde_json::{Value, json};
 use super::helm;
 use super::template::claim_directory;
 use super::workload::Workload;
-use crate::kubelet::{Kubelet, Pod, Spec, SurvivingWrites, holds, until};
-use crate::platform::api_server::NAMESPACE;
+use crate::scenarios::kubelet::{Kubelet, Pod, Spec, SurvivingWrites, holds, until};
+use crate::scenarios::platform::api_server::NAMESPACE;
 
 const PASSWORD: &str = "s3cret";
 

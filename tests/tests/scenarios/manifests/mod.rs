@@ -1,12 +1,6 @@
 //! The manifests of deploy/kubernetes, rendered by kustomize and run by our kubelet; and the Helm chart.
 
 mod chart;
-#[allow(dead_code, reason = "the suite `manifests` uses the rest")]
-#[path = "../../manifests/helm.rs"]
-mod helm;
-#[allow(dead_code, reason = "the suite `manifests` uses the rest")]
-#[path = "../../manifests/rendered.rs"]
-mod rendered;
 mod template;
 mod workload;
 
@@ -14,9 +8,10 @@ use std::time::Duration;
 
 use quorate_tests::extended;
 
-use crate::kubelet::{Issuer, Kubelet, Spec, SurvivingWrites, holds, leader, until};
-use crate::list::List;
-use crate::platform::api_server::NAMESPACE;
+use crate::manifests::{helm, rendered};
+use crate::scenarios::kubelet::{Issuer, Kubelet, Spec, SurvivingWrites, holds, leader, until};
+use crate::scenarios::list::List;
+use crate::scenarios::platform::api_server::NAMESPACE;
 use workload::Workload;
 
 pub fn register(list: &mut List) {

@@ -5,9 +5,9 @@ use std::time::Duration;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use super::rendered::{Rendered, items};
-use crate::kubelet::{Probe, Probes, SHARED, Spec, TIME_SCALE, secret_directory};
-use crate::platform::api_server::NAMESPACE;
+use crate::manifests::rendered::{Rendered, items};
+use crate::scenarios::kubelet::{Probe, Probes, SHARED, Spec, TIME_SCALE, secret_directory};
+use crate::scenarios::platform::api_server::NAMESPACE;
 
 /// Probes run this many times as often as the template says. Timeouts and thresholds are unchanged.
 const PROBE_SPEED: u32 = 20;

@@ -11,10 +11,12 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use futures::future::join_all;
 use serde_json::Value;
 
-use super::rendered::{Rendered, items};
 use super::template::{self, read};
-use crate::kubelet::{Kubelet, Pod, Probes, Supervisor, secret_directory, until, without};
-use crate::platform::api_server::ApiServer;
+use crate::manifests::rendered::{Rendered, items};
+use crate::scenarios::kubelet::{
+    Kubelet, Pod, Probes, Supervisor, secret_directory, until, without,
+};
+use crate::scenarios::platform::api_server::ApiServer;
 
 pub struct Workload {
     pub pods: Vec<Pod>,

@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::api_server::ApiServer;
 use super::tokens::Service;
-use crate::kubelet::{Kubelet, Pod, SHARED, Spec, introduce, until};
+use crate::scenarios::kubelet::{Kubelet, Pod, SHARED, Spec, introduce, until};
 
 pub async fn by_file(kubelet: Kubelet) {
     race(&kubelet, 2, |pod| pod.set_env("ETCD_WITNESS", format!("file:{SHARED}/formed"))).await;

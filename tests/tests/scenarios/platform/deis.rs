@@ -7,7 +7,7 @@ use serde_json::json;
 use super::api_server::{ApiServer, NAMESPACE};
 use super::marker_names;
 use super::tokens::page;
-use crate::kubelet::{Kubelet, Pod, SHARED, Spec, SurvivingWrites, TIME_SCALE};
+use crate::scenarios::kubelet::{Kubelet, Pod, SHARED, Spec, SurvivingWrites, TIME_SCALE};
 
 const TOKEN: &str = "5B1F0C3A-7E42-4D19-9A66-0C8D2E4F7B13";
 

@@ -9,10 +9,10 @@ mod tokens;
 use futures::future::join_all;
 use quorate_tests::extended;
 
-use crate::kubelet::{Kubelet, Pod, holds};
-use crate::list::List;
+use crate::scenarios::kubelet::{Kubelet, Pod, holds};
+use crate::scenarios::list::List;
 
-const CHARM: &str = "quorate-model::charm_cluster";
+const CHARM: &str = "charm_cluster";
 
 pub fn register(list: &mut List) {
     list.run(9, "members_restart_and_rejoin_without_the_api", stateful_set::api_is_down);
@@ -40,11 +40,7 @@ pub fn register(list: &mut List) {
     list.run(54, "one_set_wins_the_config_map", bootstrap_race::by_config_map);
     list.covered_by(55, CHARM, "juju_leader_moves_inside_leader_elected");
     list.covered_by(55, CHARM, "juju_leader_moves_between_hooks");
-    list.covered_by(
-        30,
-        "quorate-model::charm_operator",
-        "storage_that_was_not_reattached_is_requested",
-    );
+    list.covered_by(30, "charm_operator", "storage_that_was_not_reattached_is_requested");
     list.note(36, "Failed writes are not counted; the longest gap is measured.");
     list.note(48, "The replacement is given seeds.");
     list.run(71, "pods_find_each_other_before_dns_does", stateful_set::names_do_not_resolve);

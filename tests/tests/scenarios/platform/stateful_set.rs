@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::api_server::ApiServer;
 use super::{marker_names, stay_out};
-use crate::kubelet::{Kubelet, Pod, Spec, TIME_SCALE, holds, leader, until};
+use crate::scenarios::kubelet::{Kubelet, Pod, Spec, TIME_SCALE, holds, leader, until};
 
 const SET: &str = "quorate";
 const WITNESS: &str = "quorate-witness";

@@ -3,7 +3,7 @@
 use quorate_tests::{WebRequest, fetch};
 
 use super::{marker_names, restart_and_replace, stay_out};
-use crate::kubelet::{Kubelet, Pod, Spec, until};
+use crate::scenarios::kubelet::{Kubelet, Pod, Spec, until};
 
 /// A discovery service with one token.
 pub struct Service {

@@ -1,9 +1,7 @@
 //! The cases of a suite. Without a charm they are listed as skipped, by name and with the reason.
 
 use std::cell::Cell;
-use std::process::ExitCode;
 
-use libtest_mimic::{Arguments, Trial};
 use model::Version;
 
 use super::tree;
@@ -16,24 +14,13 @@ thread_local! {
     pub(super) static ORDER_OF_CASE: Cell<u64> = const { Cell::new(0) };
 }
 
-/// A test's name, its skip reason if any, and its body.
-type Case = (String, Option<String>, Box<dyn FnOnce() + Send>);
+/// Adds cases that need the charm to a suite of the harness.
+pub struct Suite<'a>(pub &'a mut quorate_tests::Suite);
 
-/// Collects cases, then runs or lists them as the command line says.
-#[derive(Default)]
-pub struct Suite {
-    trials: Vec<Case>,
-}
-
-impl Suite {
-    /// Creates an empty suite.
-    pub fn new() -> Self {
-        Self::default()
-    }
-
+impl Suite<'_> {
     /// Adds a test, which fails by panicking.
     pub fn case(&mut self, name: impl Into<String>, body: impl FnOnce() + Send + 'static) {
-        self.trials.push((name.into(), tree().err(), Box::new(body)));
+        self.0.blocking_case(name, tree().err(), body);
     }
 
     /// Adds a test with a prerequisite besides the charm. An `Err` skips the test and says how to provide it.
@@ -43,7 +30,7 @@ impl Suite {
         need: Result<T, String>,
         body: impl FnOnce() + Send + 'static,
     ) {
-        self.trials.push((name.into(), tree().err().or_else(|| need.err()), Box::new(body)));
+        self.0.blocking_case(name, tree().err().or_else(|| need.err()), body);
     }
 
     /// Adds the scenario of a fault that the charm once had, for Juju 3.6 and 4.0. Each runs in one hook order, or in
@@ -79,39 +66,16 @@ impl Suite {
 
     /// Lists a test as skipped, with the reason.
     pub fn skipped(&mut self, name: &str, reason: &str) {
-        self.trials.push((name.to_owned(), Some(reason.to_owned()), Box::new(|| ())));
-    }
-
-    /// Runs what the command line asks for.
-    pub fn main(self) -> ExitCode {
-        let arguments = Arguments::from_args();
-        std::panic::set_hook(Box::new(|panic| eprintln!("{panic}")));
-        // nextest lists the tests twice and then runs each by its exact name. Print the skip reasons only once.
-        let speak = if arguments.list { !arguments.ignored } else { !arguments.exact };
-        let trials = self.trials.into_iter().map(|(name, skip, body)| {
-            if let Some(reason) = skip.as_ref().filter(|_| speak) {
-                eprintln!("skipped: {name}: {reason}");
-            }
-            let is_skipped = skip.is_some();
-            let run = move || match skip {
-                Some(reason) => Err(format!("cannot run here: {reason}").into()),
-                None => {
-                    body();
-                    Ok(())
-                }
-            };
-            Trial::test(name, run).with_ignored_flag(is_skipped)
-        });
-        libtest_mimic::run(&arguments, trials.collect()).exit_code()
+        self.0.blocking_case(name, Some(reason.to_owned()), || ());
     }
 }
 
 /// The prerequisite of a slow test.
 pub fn extended_only() -> Result<(), String> {
-    is_extended().then_some(()).ok_or_else(|| "long: set QUORATE_EXTENDED=1".to_owned())
+    quorate_tests::extended().map_or(Ok(()), Err)
 }
 
 /// Whether long tests were asked for.
 pub fn is_extended() -> bool {
-    std::env::var("QUORATE_EXTENDED").is_ok_and(|value| value == "1")
+    quorate_tests::extended().is_none()
 }

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use model::Version;
 
 use crate::common::{APP, Etcd, Generation, Provider};
-use crate::invariants::{History, check_hooks};
+use crate::safety::invariants::{History, check_hooks};
 
 const OLD: &str = "etcd/0";
 const NEW: &str = "etcd/1";

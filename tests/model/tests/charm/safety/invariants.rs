@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use model::End;
 
 use crate::common::{APP, Etcd};
-use crate::gateway::Gateway;
+use crate::safety::gateway::Gateway;
 
 /// The prefix of the keys that are written.
 const FOLDER: &str = "acknowledged";

@@ -7,10 +7,10 @@ use std::time::{Duration, Instant};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::catalog::{BACKUP_DIRECTORY, Catalog};
 use crate::common::{APP, Etcd, Generation, Provider};
-use crate::invariants::{History, Protection, check_hooks};
-use crate::plan::{Plan, Step};
+use crate::safety::catalog::{BACKUP_DIRECTORY, Catalog};
+use crate::safety::invariants::{History, Protection, check_hooks};
+use crate::safety::plan::{Plan, Step};
 
 /// The variable that selects one seed, or a range such as `0..200`.
 const VARIABLE: &str = "QUORATE_RANDOM_SEEDS";

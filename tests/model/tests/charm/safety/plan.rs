@@ -7,7 +7,7 @@ use model::Version;
 use serde_json::{Map, Value, json};
 use sha2::{Digest, Sha256};
 
-use crate::catalog::Catalog;
+use crate::safety::catalog::Catalog;
 
 /// Steps of one seed.
 const STEPS: usize = 6;

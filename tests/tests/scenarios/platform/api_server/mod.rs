@@ -23,7 +23,7 @@ use tokio::sync::Barrier;
 
 pub use self::objects::NAMESPACE;
 use self::objects::Objects;
-use crate::kubelet::{HOST, Pod, SHARED};
+use crate::scenarios::kubelet::{HOST, Pod, SHARED};
 
 const PORT: u16 = 6443;
 const SERVICE_ACCOUNT: &str = "/var/run/secrets/kubernetes.io/serviceaccount";

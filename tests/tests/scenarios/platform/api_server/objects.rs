@@ -6,7 +6,7 @@ use http::request::Parts;
 use serde_json::{Value, json};
 use tokio::sync::Barrier;
 
-use crate::kubelet::Pod;
+use crate::scenarios::kubelet::Pod;
 
 /// The only namespace.
 pub const NAMESPACE: &str = "default";

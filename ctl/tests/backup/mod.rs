@@ -1,8 +1,6 @@
 //! `quoratectl backup` with real members, real etcd, and a real S3-compatible server. Every restore is started
 //! and compared with the cluster it came from.
 
-#![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
-
 mod automatic;
 mod cloud;
 mod damage;
@@ -17,12 +15,9 @@ mod schedule;
 mod status;
 mod v2;
 
-use std::process::ExitCode;
-
 use quorate_tests::Suite;
 
-fn main() -> ExitCode {
-    let mut suite = Suite::new();
+pub fn add(suite: &mut Suite) {
     suite.on_each("a_revision_or_time_is_restored_with_its_leases", history::points_in_time);
     suite.on_each("users_and_passwords_are_in_incremental_backups", history::users);
     suite.on_each("only_a_compaction_past_the_backup_makes_it_full", history::compaction);
@@ -74,5 +69,4 @@ fn main() -> ExitCode {
     suite.on_ours("backups_follow_the_leader", None, schedule::only_leader);
     suite.on_ours("a_full_spool_loses_nothing", None, schedule::full_spool);
     suite.on_ours("a_bucket_that_is_away_loses_nothing", s3::missing(), s3::outage);
-    suite.main()
 }

@@ -1,7 +1,5 @@
 //! The JSON gateway: responses compared with real etcd, and handling of malformed requests.
 
-#![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
-
 mod access;
 mod ask;
 mod certificates;
@@ -12,14 +10,11 @@ mod slow_clients;
 mod sockets;
 mod streams;
 
-use std::process::ExitCode;
-
 use quorate_tests::{Server, Suite};
 
-fn main() -> ExitCode {
-    let mut suite = Suite::new();
+pub fn add(suite: &mut Suite) {
     for (name, play) in requests::ALL {
-        against_etcd(&mut suite, name, play);
+        against_etcd(suite, name, play);
     }
     let (reference, skip) = newest_etcd();
     suite.on_ours("as_etcd::web_sockets", skip, move |ours| async move {
@@ -55,7 +50,6 @@ fn main() -> ExitCode {
         slow_clients::silent_and_slow,
     );
     suite.on_ours("port_scan_does_not_disturb_the_member", None, slow_clients::a_port_scan);
-    suite.main()
 }
 
 /// Adds a case that compares one list of requests on the newest etcd and on Quorate.

@@ -6,10 +6,7 @@
 //! Scripts about users and maintenance also run with mTLS, as do scripts about certificates. Those cases' names begin
 //! with `over_tls::`.
 
-#![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
-
 use std::path::{Path, PathBuf};
-use std::process::ExitCode;
 
 use quorate_tests::{
     Script, Server, Suite, Transport, etcdctl, extended, readable_diff, run_script,
@@ -28,7 +25,7 @@ const ALSO_OVER_TLS: &[&str] = &[
     "users",
 ];
 
-fn main() -> ExitCode {
+pub fn add(suite: &mut Suite) {
     let references = Server::references();
     let etcdctl = etcdctl();
     let missing = match (references.first(), &etcdctl) {
@@ -36,7 +33,6 @@ fn main() -> ExitCode {
         (None, _) => Some("no real etcd to compare with".to_owned()),
         (_, None) => Some("no etcdctl".to_owned()),
     };
-    let mut suite = Suite::new();
     for case in cases() {
         let skip = missing.clone();
         let reference = references.first().cloned();
@@ -65,7 +61,6 @@ fn main() -> ExitCode {
             check_perf(&ours, &tool, way).await;
         });
     }
-    suite.main()
 }
 
 /// `check perf` runs for a minute and prints rates, so only its verdict is checked.

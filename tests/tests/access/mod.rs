@@ -6,32 +6,26 @@
 //! - [`caller`], [`request`]: who sends what, and how a response is judged
 //! - [`deployment`]: a member with users, and the role under test in front of it
 
-#![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
-
 mod caller;
 mod deployment;
 mod inventory;
 mod request;
 mod table;
 
-use std::process::ExitCode;
-
 use quorate_tests::{Server, Suite};
 
-use crate::caller::Caller;
-use crate::deployment::{Deployment, Role};
-use crate::request::Verdict;
-use crate::table::{Protocol, Route, Rule};
+use crate::access::caller::Caller;
+use crate::access::deployment::{Deployment, Role};
+use crate::access::request::Verdict;
+use crate::access::table::{Protocol, Route, Rule};
 
-fn main() -> ExitCode {
-    let mut suite = Suite::new();
+pub fn add(suite: &mut Suite) {
     suite.case("every_route_in_the_source_has_a_row", None, async || inventory::check_routes());
     suite.case("every_role_of_the_binary_is_tested", None, async || inventory::check_roles());
     for role in Role::ALL {
         let name = format!("{role:?}_admits_only_permitted_callers").to_lowercase();
         suite.on_ours(&name, None, move |server| check(server, role));
     }
-    suite.main()
 }
 
 async fn check(server: Server, role: Role) {

@@ -2,19 +2,16 @@
 //! own rules.
 
 mod chart;
-mod helm;
-mod rendered;
+pub mod helm;
+pub mod rendered;
 mod rules;
 mod schemas;
 
-use std::process::ExitCode;
-
 use quorate_tests::Suite;
 
-use crate::rendered::{CLUSTERS, DISCOVERY, Rendered, kubectl};
+use crate::manifests::rendered::{CLUSTERS, DISCOVERY, Rendered, kubectl};
 
-fn main() -> ExitCode {
-    let mut suite = Suite::new();
+pub fn add(suite: &mut Suite) {
     let missing = |name| format!("no {name}; run `cargo xtask test`");
     let skip = kubectl().is_none().then(|| missing("kubectl"));
     for directory in CLUSTERS {
@@ -43,5 +40,4 @@ fn main() -> ExitCode {
     suite.case("chart::fits_kubernetes_1_28_and_1_37", no_helm.or(no_validator), async || {
         chart::fits_the_schemas();
     });
-    suite.main()
 }

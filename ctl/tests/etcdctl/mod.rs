@@ -4,8 +4,6 @@
 //! `etcdctl`, on the PATH or in `QUORATE_TEST_REFERENCE` and `QUORATE_TEST_ETCDCTL`. Without them the tests are
 //! reported as skipped.
 
-#![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
-
 mod connections;
 mod diagnostics;
 mod fixture;
@@ -17,8 +15,6 @@ mod streams;
 mod surface;
 mod v2;
 
-use std::process::ExitCode;
-
 use fixture::{Fixture, missing};
 use quorate_tests::Suite;
 
@@ -26,15 +22,14 @@ use quorate_tests::Suite;
 macro_rules! add_cases {
     ($suite:expr, $skip:expr, [$($case:ident),+ $(,)?]) => {{
         let skip: Option<String> = $skip;
-        let module = module_path!().split_once("::").map(|(_, name)| format!("{name}::"));
+        let module = module_path!().splitn(3, "::").nth(2).map(|name| format!("{name}::"));
         let module = module.unwrap_or_default();
         $($suite.case(format!("{module}{}", stringify!($case)), skip.clone(), || async { $case() });)+
     }};
 }
 use add_cases;
 
-fn main() -> ExitCode {
-    let mut suite = Suite::new();
+pub fn add(suite: &mut Suite) {
     add_cases!(
         suite,
         missing(),
@@ -49,9 +44,8 @@ fn main() -> ExitCode {
     );
     for add in [connections::add, diagnostics::add, input::add, streams::add, surface::add, v2::add]
     {
-        add(&mut suite);
+        add(suite);
     }
-    suite.main()
 }
 
 /// Runs every line with both programs.

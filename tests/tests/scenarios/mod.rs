@@ -4,8 +4,6 @@
 //! Each case runs in namespaces of its own and gets a [`kubelet::Kubelet`]. A client writes through
 //! every member while the case runs, and its history is checked when the case returns.
 
-#![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
-
 mod boot;
 mod hosts;
 mod kubelet;
@@ -14,15 +12,16 @@ mod maintenance;
 mod manifests;
 mod platform;
 
-use std::process::ExitCode;
+use quorate_tests::Suite;
 
-fn main() -> ExitCode {
-    kubelet::become_container_if_asked();
+pub use kubelet::become_container_if_asked;
+
+pub fn add(suite: &mut Suite) {
     let mut list = list::List::default();
     hosts::register(&mut list);
     boot::register(&mut list);
     maintenance::register(&mut list);
     platform::register(&mut list);
     manifests::register(&mut list);
-    list.main()
+    list.add_to(suite);
 }

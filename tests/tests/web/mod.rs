@@ -1,17 +1,12 @@
 //! The plain HTTP side of a member, with a client that knows nothing of gRPC.
 
-#![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
-
-use std::process::ExitCode;
-
 use http::{Method, StatusCode};
 use quorate_tests::{
     Cluster, ClusterConfig, Page, Server, Suite, WebRequest, eventually, fetch, pb,
 };
 use serde_json::Value;
 
-fn main() -> ExitCode {
-    let mut suite = Suite::new();
+pub fn add(suite: &mut Suite) {
     suite.on_each("health_is_true_and_get_only", health_is_true_and_get_only);
     suite.on_each("health_reports_an_alarm", health_reports_an_alarm);
     suite.on_each("health_without_quorum_is_false", health_without_quorum_is_false);
@@ -28,7 +23,6 @@ fn main() -> ExitCode {
     suite.on_each("unknown_paths_are_not_found", unknown_paths_are_not_found);
     suite.on_each("cors_headers_are_always_there", cors_headers_are_always_there);
     suite.on_each("metrics_listener_serves_the_same", metrics_listener_serves_the_same);
-    suite.main()
 }
 
 async fn one(server: &Server) -> (Cluster, String) {

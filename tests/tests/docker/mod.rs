@@ -7,12 +7,9 @@ mod image;
 mod kubeadm;
 mod single;
 
-use std::process::ExitCode;
-
 use quorate_tests::Suite;
 
-fn main() -> ExitCode {
-    let mut suite = Suite::new();
+pub fn add(suite: &mut Suite) {
     let skip = host::cannot_run();
     let no_compose = || host::compose().is_none().then(|| "no Docker Compose".to_owned());
     suite.case("one_member_is_saved_destroyed_and_restored", skip.clone(), single::restored);
@@ -26,5 +23,4 @@ fn main() -> ExitCode {
     );
     suite.case("three_members_rejoin_with_the_same_command", skip.clone(), clusters::rejoinable);
     suite.case("three_members_of_compose_replace_one", skip.or_else(no_compose), clusters::compose);
-    suite.main()
 }

@@ -3,8 +3,6 @@
 //!
 //! Where releases of etcd differ, the case says so with `server.at_least(major, minor)`.
 
-#![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
-
 mod ask;
 mod cluster;
 mod election;
@@ -18,8 +16,6 @@ mod maintenance;
 mod txn;
 mod watch;
 
-use std::process::ExitCode;
-
 use quorate_tests::Suite;
 
 macro_rules! cases {
@@ -31,8 +27,7 @@ macro_rules! cases {
     };
 }
 
-fn main() -> ExitCode {
-    let mut suite = Suite::new();
+pub fn add(suite: &mut Suite) {
     cases! { suite,
         kv: headers_follow_the_revision_rules
             range_ends_select_what_etcd_selects
@@ -118,5 +113,4 @@ fn main() -> ExitCode {
             the_compactor_races_itself_safely
             a_lease_is_shared_and_never_kept_alive;
     }
-    suite.main()
 }

@@ -1,13 +1,8 @@
 //! The charm's safety: a seeded random operator, a refresh from an earlier release, and the scenarios of faults that
 //! the charm once had. Runs real hooks and members in the Juju simulator.
 
-#![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
-
 mod backups;
 mod catalog;
-#[allow(dead_code, unused_imports, reason = "each suite takes from it what it needs")]
-#[path = "../common/mod.rs"]
-mod common;
 mod gateway;
 mod handover;
 mod invariants;
@@ -16,17 +11,14 @@ mod plan;
 mod refresh;
 mod scenarios;
 
-use std::process::ExitCode;
-
-use common::Suite;
+use crate::common::Suite;
 use model::Version;
 
-fn main() -> ExitCode {
-    let mut suite = Suite::new();
+pub fn add(suite: &mut Suite<'_>) {
     for seed in operator::seeds() {
         suite.case(operator::case_name(seed), move || operator::run(seed));
     }
-    let long = common::extended_only();
+    let long = crate::common::extended_only();
     suite.fault_with("member_that_the_quorum_needs_keeps_serving", &long, scenarios::needed_member);
     suite.fault("data_is_handed_over_while_tls_is_turned_on", handover::tls_turned_on);
     suite.fault("data_is_handed_over_while_tls_is_turned_off", handover::tls_turned_off);
@@ -41,5 +33,4 @@ fn main() -> ExitCode {
         let name = format!("refresh_from_an_earlier_release_juju_{}", juju.major);
         suite.case_with(name, refresh::earlier_charm(), move || refresh::under_writes(juju));
     }
-    suite.main()
 }

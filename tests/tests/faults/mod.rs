@@ -3,8 +3,6 @@
 //! Every crash test ends with the same checks: each acknowledged write is present with its value, the history is
 //! linearizable ([`quorate_tests::History`]), and all members have the same hash.
 
-#![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
-
 mod crash;
 mod disks;
 mod foreign_connections;
@@ -15,12 +13,9 @@ mod load;
 mod membership;
 mod refusals;
 
-use std::process::ExitCode;
-
 use quorate_tests::{Suite, cannot_mount};
 
-fn main() -> ExitCode {
-    let mut suite = Suite::new();
+pub fn add(suite: &mut Suite) {
     suite.on_ours("members_killed_in_a_loop_lose_nothing", None, crash::members_killed_in_a_loop);
     suite.on_ours("a_single_member_killed_under_load_loses_nothing", None, crash::single_member);
     suite.on_ours("all_members_killed_at_once_come_back", None, crash::all_at_once);
@@ -96,5 +91,4 @@ fn main() -> ExitCode {
         cannot_mount(),
         disks::backup_without_space,
     );
-    suite.main()
 }

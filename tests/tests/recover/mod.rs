@@ -1,7 +1,5 @@
 //! Permanent quorum loss: `quorate recover`, and `--force-new-cluster` on both Quorate and etcd.
 
-#![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
-
 mod edge_cases;
 mod forced;
 mod interrupted;
@@ -10,12 +8,9 @@ mod old_data;
 mod program;
 mod secured;
 
-use std::process::ExitCode;
-
 use quorate_tests::Suite;
 
-fn main() -> ExitCode {
-    let mut suite = Suite::new();
+pub fn add(suite: &mut Suite) {
     suite.on_ours("two_of_three_are_destroyed_under_writes_and_come_back", None, lost::destroyed);
     suite.on_ours(
         "members_with_old_data_join_and_form_no_second_cluster",
@@ -28,5 +23,4 @@ fn main() -> ExitCode {
     suite.on_ours("healthy_cluster_is_not_recovered", None, edge_cases::not_lost);
     suite.on_ours("a_learner_may_be_the_survivor", None, edge_cases::learner);
     suite.on_ours("peers_are_queried_over_tls", None, secured::over_tls);
-    suite.main()
 }

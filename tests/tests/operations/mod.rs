@@ -1,8 +1,6 @@
 //! Operations with real processes: corruption detection and fencing, downgrade, quota and full disks, maintenance under
 //! load, backup and restore.
 
-#![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
-
 mod contents;
 mod corruption;
 mod database;
@@ -19,12 +17,9 @@ mod small_disk;
 mod snapshot;
 mod stored;
 
-use std::process::ExitCode;
-
 use quorate_tests::{Server, Suite, cannot_mount, etcdctl};
 
-fn main() -> ExitCode {
-    let mut suite = Suite::new();
+pub fn add(suite: &mut Suite) {
     suite.on_ours("corrupt_follower_is_fenced_while_the_others_serve", None, corruption::follower);
     suite.on_ours("corrupt_leader_transfers_leadership", None, corruption::leader);
     suite.on_ours("corrupt_member_campaigns_when_no_other_can_win", None, corruption::needed);
@@ -47,7 +42,7 @@ fn main() -> ExitCode {
     );
     suite.on_ours("identical_members_raise_no_alarm", None, corruption::no_false_alarm);
     suite.on_ours("a_member_with_other_v2_keys_is_fenced", None, corruption::v2_keys);
-    stored::cases(&mut suite);
+    stored::cases(suite);
     suite.on_ours("downgrade_responses_match_etcd", None, downgrade::answers);
     suite.on_references(
         "downgrade_responses_match_etcd",
@@ -77,11 +72,10 @@ fn main() -> ExitCode {
         None,
         sizes::reported,
     );
-    database::cases(&mut suite);
-    backups(&mut suite);
-    restores(&mut suite);
-    stopped_members(&mut suite);
-    suite.main()
+    database::cases(suite);
+    backups(suite);
+    restores(suite);
+    stopped_members(suite);
 }
 
 fn backups(suite: &mut Suite) {

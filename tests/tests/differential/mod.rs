@@ -15,8 +15,6 @@
 //! `QUORATE_DIFFERENTIAL_SEEDS` is `first..last` or one number, and `QUORATE_DIFFERENTIAL_STEPS` is the length of each
 //! sequence. A failing seed prints the shortest failing sequence found. Pass the seed's number to replay it.
 
-#![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
-
 mod generate;
 mod leases;
 mod plain;
@@ -26,7 +24,7 @@ mod step;
 mod watches;
 
 use std::ops::RangeInclusive;
-use std::process::{Command, ExitCode};
+use std::process::Command;
 
 use quorate_tests::{Server, Suite};
 
@@ -38,11 +36,10 @@ const SEEDS: RangeInclusive<u64> = 1..=10;
 /// Steps of each sequence.
 const STEPS: usize = 300;
 
-fn main() -> ExitCode {
+pub fn add(suite: &mut Suite) {
     let steps = number("QUORATE_DIFFERENTIAL_STEPS").map_or(STEPS, |steps| steps as usize);
     let reference = Server::references().into_iter().max_by_key(|server| server.version);
     let missing = reference.is_none().then(|| "no real etcd to compare with".to_owned());
-    let mut suite = Suite::new();
     for seed in seeds() {
         let reference = reference.clone();
         suite.on_ours(&format!("seed_{seed:03}"), missing.clone(), move |ours| async move {
@@ -50,7 +47,6 @@ fn main() -> ExitCode {
             compare(&reference, &ours, seed, steps).await;
         });
     }
-    suite.main()
 }
 
 async fn compare(reference: &Server, ours: &Server, seed: u64, steps: usize) {

@@ -1,7 +1,5 @@
 //! `quoratectl migrate` between real etcd and ours, in both directions.
 
-#![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
-
 mod contents;
 mod interruptions;
 mod refusals;
@@ -12,12 +10,9 @@ mod storage_version;
 mod tool;
 mod v2;
 
-use std::process::ExitCode;
-
 use quorate_tests::{Server, Suite, extended};
 
-fn main() -> ExitCode {
-    let mut suite = Suite::new();
+pub fn add(suite: &mut Suite) {
     let name = "a_busy_cluster_moves_to_ours_and_back";
     let references = Server::references();
     suite.on_ours(name, extended().filter(|_| !references.is_empty()), round_trip::there_and_back);
@@ -45,5 +40,4 @@ fn main() -> ExitCode {
         });
     }
     suite.on_references("speed", |_| extended(), speed::measure);
-    suite.main()
 }

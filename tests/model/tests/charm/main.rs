@@ -1,0 +1,48 @@
+//! The charm's suites, which run real hooks and members in the Juju simulator. They share one binary.
+
+#![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
+
+mod actions;
+mod auth;
+mod authentication;
+mod backups;
+mod certificates;
+mod cluster;
+mod collector;
+mod common;
+mod config;
+mod config_watch;
+mod defaults;
+mod deploy;
+mod faults;
+mod leaders;
+mod machines;
+mod operator;
+mod packed;
+mod readme;
+mod rebuild;
+mod relations;
+mod safety;
+mod scale;
+mod seeds;
+mod statuses;
+mod storage;
+mod tls;
+mod upgrade;
+mod upgrade_archive;
+mod upgrade_pause;
+mod upgrade_server;
+
+use std::process::ExitCode;
+
+use common::Suite;
+
+fn main() -> ExitCode {
+    quorate_tests::run_suites(&[
+        ("charm_auth", |suite| authentication::add(&mut Suite(suite))),
+        ("charm_certificates", |suite| certificates::add(&mut Suite(suite))),
+        ("charm_cluster", |suite| cluster::add(&mut Suite(suite))),
+        ("charm_operator", |suite| operator::add(&mut Suite(suite))),
+        ("charm_safety", |suite| safety::add(&mut Suite(suite))),
+    ])
+}

@@ -1,0 +1,15 @@
+//! Bootstrap, readiness and exit of members, with real processes. Quorate only.
+
+mod disks;
+mod exits;
+mod initial_start;
+mod readiness;
+
+use quorate_tests::Suite;
+
+pub fn add(suite: &mut Suite) {
+    disks::add(suite);
+    initial_start::add(suite);
+    readiness::add(suite);
+    exits::add(suite);
+}

@@ -1,0 +1,16 @@
+//! The Debian package in an empty root: installed, started, stopped, removed, and what stays. Also the
+//! documentation's guides, run as printed.
+
+mod beside_etcd;
+mod guides;
+mod lab;
+mod life;
+mod system;
+
+use quorate_tests::Suite;
+
+pub fn add(suite: &mut Suite) {
+    beside_etcd::add(suite);
+    guides::add(suite);
+    life::add(suite);
+}

@@ -1,0 +1,24 @@
+//! The proxies in front of real members, including members that stop and restart.
+
+mod calls;
+mod flags;
+mod gateway;
+mod http;
+mod identity;
+mod namespace;
+mod proxy;
+mod users;
+mod watches;
+
+use quorate_tests::Suite;
+
+pub fn add(suite: &mut Suite) {
+    gateway::add(suite);
+    calls::add(suite);
+    watches::add(suite);
+    namespace::add(suite);
+    http::add(suite);
+    identity::add(suite);
+    flags::add(suite);
+    users::add(suite);
+}
