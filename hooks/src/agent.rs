@@ -102,7 +102,7 @@ impl AgentStatus {
         if self.etcd_version.is_empty() { &self.version } else { &self.etcd_version }
     }
 
-    /// The release and its etcd compatibility level: `0.1.0 etcd 3.7`. Juju shows 15 characters.
+    /// The release and its etcd compatibility level: `0.4.0 etcd 3.7`. Juju shows 15 characters.
     pub fn shown_version(&self) -> String {
         let mut level = self.etcd_version.split('.');
         match (level.next().filter(|major| !major.is_empty()), level.next()) {

@@ -14,7 +14,7 @@ const NOW_S: i64 = 1_798_000_000;
 
 fn report() -> Report {
     Report {
-        version: "0.1.0".to_owned(),
+        version: "0.4.0".to_owned(),
         etcd_version: "3.7.1".to_owned(),
         applied_index: 90,
         size_bytes: 3 << 20,
