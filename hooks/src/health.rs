@@ -125,7 +125,7 @@ pub fn judge(agent: &AgentStatus, goal: Option<&Goal>) -> (Health, Vec<Reason>) 
         (agent.is_ready && !removed.is_empty()).then(|| Reason::Removed(units(&removed))),
     ];
     let mut reasons: Vec<Reason> = reasons.into_iter().flatten().collect();
-    // The first release reports no verdict, and neither does a member that is starting or leaving.
+    // Release 0.1 reports no verdict, and neither does a member that is starting or leaving.
     let health = agent.health.unwrap_or(match (agent.is_ready, reasons.is_empty()) {
         (false, _) => Health::Down,
         (true, false) => Health::Degraded,

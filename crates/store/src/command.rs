@@ -116,7 +116,7 @@ pub enum CommandKind {
     Auth = 11,
     /// Body: the target version as UTF-8; empty for none.
     Downgrade = 12,
-    /// Body: an encoded v2 request (docs/formats/command.md). Members running the first release do not know this kind.
+    /// Body: an encoded v2 request (docs/formats/command.md). Members running release 0.1 do not know this kind.
     V2 = 13,
 }
 

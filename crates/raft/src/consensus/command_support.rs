@@ -1,4 +1,4 @@
-//! Keeps commands that the first release cannot apply out of the log while any member runs that release.
+//! Keeps commands that release 0.1 cannot apply out of the log while any member runs that release.
 //!
 //! The cluster version does not distinguish the releases, because both report the same etcd version. Every member
 //! is therefore queried before the first such command. After that command, every member's state contains data that
@@ -18,7 +18,7 @@ use crate::peer::{KNOWS_COMMAND, LinkError};
 /// How long a member may take to answer.
 const ANSWER_LIMIT: Duration = Duration::from_secs(2);
 
-/// Returned while a member is down, because that member may run the first release.
+/// Returned while a member is down, because that member may run release 0.1.
 const SUPPORT_UNCONFIRMED: &str = "etcdserver: cannot create the first v2 key until every member confirms that it supports v2 keys";
 
 /// The response to [`KNOWS_COMMAND`]: whether this release supports a command kind.
@@ -59,7 +59,7 @@ impl Shared {
     }
 }
 
-/// Interprets one member's response. The first release does not know the request and returns an error.
+/// Interprets one member's response. Release 0.1 does not know the request and returns an error.
 fn verdict(answer: Result<Bytes, LinkError>) -> Result<(), Error> {
     match answer {
         Ok(answer) if *answer == [1] => Ok(()),

@@ -82,8 +82,8 @@ impl Shared {
         trusted_for(self.election_timeout).as_millis() as u64
     }
 
-    /// Asks the leader whether its lease may be released early. That is not allowed if the leader runs the first
-    /// release, which does not know this request, or has a longer election timeout. Returns false if there was no
+    /// Asks the leader whether its lease may be released early. That is not allowed if the leader runs release
+    /// 0.1, which does not know this request, or has a longer election timeout. Returns false if there was no
     /// response.
     async fn ask_leader_of(&self, term: u64, leader: u64) -> bool {
         let limit = self.election_timeout;

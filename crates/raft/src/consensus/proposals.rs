@@ -31,7 +31,7 @@ enum ProposalRoute {
 }
 
 impl ProposalRoute {
-    /// Whether the leader can restrict a command to one term. Members of the first release cannot.
+    /// Whether the leader can restrict a command to one term. Members of release 0.1 cannot.
     fn keeps_to_term(&self) -> bool {
         match self {
             Self::Here | Self::AsLeader => true,

@@ -299,7 +299,7 @@ impl Controller {
             Some(_) => return None,
             None => Running::default(),
         };
-        // The first release does not identify the responding member.
+        // Release 0.1 does not identify the responding member.
         let is_there = |url: &String| PeerAddress::parse(url).as_ref() == Some(&address);
         let listed = found.members.iter().find(|it| it.peer_urls.iter().any(is_there));
         let member = found.responder.map(|it| it.member).or(listed.map(|it| it.id))?;
@@ -342,7 +342,7 @@ fn classify(
             OldAddress::Own
         }
         (Some(DiskState::Running(_)), Some(true)) => OldAddress::Occupied,
-        // The first release does not say which member answers; it is most likely the one that it lists there.
+        // Release 0.1 does not say which member answers; it is most likely the one that it lists there.
         (None, None) if !found.members.is_empty() && !is_taken_over => OldAddress::Occupied,
         _ => OldAddress::Vacated,
     }

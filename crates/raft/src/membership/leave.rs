@@ -96,7 +96,7 @@ impl Wire for RemovalReply {
         self.verdict.put(buffer);
         self.is_under_way.put(buffer);
     }
-    /// The first release sends and reads only the verdict.
+    /// Release 0.1 sends and reads only the verdict.
     fn parse(bytes: &mut Bytes) -> Result<Self, DecodeError> {
         let verdict = RemovalVerdict::parse(bytes)?;
         let is_under_way = if bytes.is_empty() { false } else { bool::parse(bytes)? };

@@ -55,7 +55,7 @@ impl Controller {
         Reachability::of(&join_all(findings).await)
     }
 
-    /// Whether `target` responds to this member. An error response counts, because the first release sends one.
+    /// Whether `target` responds to this member. An error response counts, because release 0.1 sends one.
     pub(crate) async fn ping(&self, target: u64) -> bool {
         if target == self.shared.local.member {
             return true;

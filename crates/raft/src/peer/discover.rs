@@ -32,7 +32,7 @@ pub struct Discovered {
     pub members: Vec<DiscoveredMember>,
     /// The IDs of removed members.
     pub removed: Vec<u64>,
-    /// The responding member. The first release omits this.
+    /// The responding member. Release 0.1 omits this.
     pub responder: Option<Responder>,
     /// The clusters that this one was recovered from.
     pub lineage: Lineage,
@@ -163,7 +163,7 @@ impl Wire for Responder {
     }
 }
 
-/// The speaker and the lineage come last and without flags: the first release stops reading before them.
+/// The speaker and the lineage come last and without flags: release 0.1 stops reading before them.
 impl Wire for Discovered {
     fn put(&self, buffer: &mut BytesMut) {
         self.cluster.put(buffer);
@@ -186,7 +186,7 @@ impl Wire for Discovered {
 }
 
 impl Discovered {
-    /// Whether the responding cluster awaits the first start of this initial member. The first release reports only
+    /// Whether the responding cluster awaits the first start of this initial member. Release 0.1 reports only
     /// which members have a known incarnation.
     pub(crate) fn expects(&self, initial_member: MemberId) -> bool {
         match self.responder.map(|responder| responder.bootstrap_status) {

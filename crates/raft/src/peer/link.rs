@@ -104,7 +104,7 @@ impl Link {
     pub(crate) async fn echo(&self, patience: Duration) -> Option<Bytes> {
         let connection = self.connection().await.ok()?;
         if !connection.answers_echo {
-            // The first release has no echo, so an open connection is the only evidence.
+            // Release 0.1 has no echo, so an open connection is the only evidence.
             return Some(Bytes::new());
         }
         let began = Instant::now();

@@ -38,9 +38,8 @@ impl Method {
     }
 }
 
-/// Asks whether a member supports a command kind. The request is the kind in 1 byte; the response is 1 or 0. The
-/// first release responds with an error.
-/// 0. The first release answers with a failure.
+/// Asks whether a member supports a command kind. The request is the kind in 1 byte; the response is 1 or 0.
+/// Release 0.1 responds with an error.
 pub(crate) const KNOWS_COMMAND: u8 = 206;
 
 /// Asks whether a member can reach another. The request is the target's ID in 8 bytes; the response is 1 or 0.
@@ -60,7 +59,7 @@ pub(crate) struct Hello {
     /// Identifies the sender's data directory. A directory that was wiped gets a new incarnation.
     pub(crate) incarnation: Incarnation,
     pub(crate) to: u64,
-    /// The sender knows the frames Echo, CallBack and Recall; members of the first release do not, and
+    /// The sender knows the frames Echo, CallBack and Recall; members of release 0.1 do not, and
     /// must not get them.
     pub(crate) answers_echo: bool,
 }
@@ -114,7 +113,7 @@ impl Wire for HandshakeRejection {
 
 impl Wire for Error {
     fn put(&self, buffer: &mut BytesMut) {
-        // `NotProposed` applies to a single step, and other steps of the request may have run. The first release
+        // `NotProposed` applies to a single step, and other steps of the request may have run. Release 0.1
         // does not know this error either.
         let told = if *self == Self::NotProposed { &Self::Timeout } else { self };
         match told.table_index() {
@@ -302,7 +301,7 @@ mod tests {
         let hello = Hello { cluster: 1, from: 2, incarnation, to: 3, answers_echo: true };
         let sent = hello.to_bytes();
         assert_eq!(Hello::parse(&mut sent.clone()), Ok(hello.clone()));
-        // The first release reads and writes only these 40 bytes.
+        // Release 0.1 reads and writes only these 40 bytes.
         let first = Hello { answers_echo: false, ..hello };
         assert_eq!(Hello::parse(&mut sent.slice(..40)), Ok(first));
     }

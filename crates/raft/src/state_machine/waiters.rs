@@ -28,7 +28,7 @@ const INLINE_REPLY_BYTES: usize = 64 << 20;
 const EXPIRY_PAUSE: Duration = Duration::from_millis(250);
 
 /// A flag in the sequence number that tells the leader that the client writes back to back. It affects only the
-/// group commit delay, so it is harmless if a member of the first release sets it by chance.
+/// group commit delay, so it is harmless if a member of release 0.1 sets it by chance.
 pub(crate) const BACK_TO_BACK: u64 = 1 << 63;
 
 const SHARDS: usize = 16;

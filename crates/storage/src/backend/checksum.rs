@@ -1,6 +1,6 @@
 //! Row checksums. Every row ends with a checksum of its other columns, which is verified whenever the row is read.
 //!
-//! Rows of the first release have no checksum, and its tables lack the column, until [`super::migration`] has
+//! Rows of release 0.1 have no checksum, and its tables lack the column, until [`super::migration`] has
 //! processed them. Readers therefore select `*` and verify the checksum only if there is one.
 
 #[cfg(test)]

@@ -58,7 +58,7 @@ pub(super) const TAILS: &str = "
     END;
 ";
 
-/// The triggers let the first release write to the view. It may rewrite existing rows, and the migration later
+/// The triggers let release 0.1 write to the view. It may rewrite existing rows, and the migration later
 /// upgrades the rows that it writes.
 pub(super) const VIEW: &str = "
     CREATE VIEW rev AS SELECT main, sub, kind & 3 AS kind,

@@ -12,7 +12,7 @@ use crate::model::member_info::MemberInfo;
 /// What was found at a member's peer URLs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum MemberCondition {
-    /// The member runs with its data and has no leader. The first release does not report its last entry.
+    /// The member runs with its data and has no leader. Release 0.1 does not report its last entry.
     Running(Option<LogPosition>),
     /// The member leads a quorum, or follows such a leader.
     HasQuorum,

@@ -32,7 +32,7 @@ fn member_that_rejects_the_query_does_not_support_the_command() {
     assert!(matches!(verdict(Err(lost)), Err(Error::Unavailable(_))));
 }
 
-/// A member that is down might run the first release, which is ruled out once a v2 key exists.
+/// A member that is down might run release 0.1, which is ruled out once a v2 key exists.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn only_the_first_v2_key_needs_every_member() {
     let (_, mut members) = cluster(3, 100_000, 100_000).await;

@@ -100,7 +100,7 @@ pub(super) fn load(
 /// Reads all rows. Stops early if the indexing thread has failed.
 fn read(connection: &Connection, sender: &SyncSender<Batch>) -> rusqlite::Result<()> {
     connection.pragma_update(None, "cache_size", CACHE_PAGES)?;
-    // In the first release `rev` is the table, with whole records.
+    // In release 0.1 `rev` is the table, with whole records.
     let has_tails = connection.table_exists(None, "version")?;
     let table = if has_tails { "version" } else { "rev" };
     let mut tails = has_tails.then(|| rows::Tails::new(connection)).transpose()?;
