@@ -23,6 +23,10 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
+          # .ci/run finds the changed paths in the history, and the upgrade tests build an earlier release from it.
+          fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/setup
       - run: .ci/run
+        env:
+          QUORATE_CI_BASE: ${{ github.event.pull_request.base.sha || github.event.before }}

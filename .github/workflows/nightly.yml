@@ -25,8 +25,8 @@ jobs:
             command: cargo xtask sim --seed "${GITHUB_RUN_NUMBER}000000" --minutes 60
           - name: Optimised release
             command: rustup component add llvm-tools && cargo xtask pgo && cargo xtask release
-          - name: Extended tests
-            command: QUORATE_EXTENDED=1 cargo xtask test
+          - name: All tests, extended
+            command: QUORATE_EXTENDED=1 cargo xtask test --all
     runs-on: ubuntu-24.04
     timeout-minutes: 240
     # The suites install Debian packages, and create namespaces and mounts.
@@ -36,6 +36,8 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
+          # The upgrade tests build an earlier release from the history.
+          fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/setup
       - run: ${{ matrix.command }}
