@@ -1,0 +1,85 @@
+name: Release
+
+on:
+  push:
+    tags: ["v*"]
+
+permissions:
+  contents: read
+
+concurrency:
+  group: release-${{ github.ref }}
+
+jobs:
+  version:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - run: .ci/release check "$GITHUB_REF_NAME"
+
+  build:
+    name: build (${{ matrix.architecture }})
+    needs: version
+    strategy:
+      # Let the other architecture finish, so that only the failed job has to run again.
+      fail-fast: false
+      matrix:
+        include:
+          - architecture: amd64
+            runner: ubuntu-24.04
+          - architecture: arm64
+            runner: ubuntu-24.04-arm
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 240
+    # The suites install Debian packages, and create namespaces and mounts.
+    container:
+      image: rust:1.95-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # The upgrade tests build an earlier release from the history.
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+        with:
+          # Published files must not depend on the output of other runs.
+          cache: "false"
+      - run: rustup component add llvm-tools
+      - run: .ci/release build
+      - uses: actions/upload-artifact@v4
+        with:
+          name: ${{ matrix.architecture }}
+          path: target/publish/${{ matrix.architecture }}
+          if-no-files-found: error
+
+  publish:
+    needs: build
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: actions/download-artifact@v4
+        with:
+          path: target/publish
+      - run: .ci/release merge
+      # gh keeps the release a draft until every file is uploaded.
+      - name: Create the release
+        env:
+          GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}
+          PRERELEASE: ${{ contains(github.ref_name, '-') }}
+        run: |
+          source=$GITHUB_SERVER_URL/$GH_REPO/blob/$GITHUB_REF_NAME
+          notes="[Changelog]($source/CHANGELOG.md), [install]($source/docs/install.md), [upgrade]($source/docs/upgrade.md)"
+          gh release create "$GITHUB_REF_NAME" target/publish/all/* --verify-tag --prerelease="$PRERELEASE" \
+            --title "Quorate ${GITHUB_REF_NAME#v}" --notes "$notes"
