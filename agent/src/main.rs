@@ -5,6 +5,13 @@ use std::process::ExitCode;
 
 use agent::cli::Request;
 
+/// The commit of this build, or `unknown` outside a git checkout. The macro makes cargo recompile its caller after every
+/// commit, so it must stay out of the libraries.
+const COMMIT: &str = git_version::git_version!(
+    args = ["--always", "--abbrev=8", "--exclude=*"],
+    fallback = "unknown"
+);
+
 /// Fast, and independent of the C library. Huge pages are off: they cost 25 MB in an idle member and 50%
 /// more in a loaded one, with no measurable speedup.
 #[global_allocator]
@@ -28,11 +35,8 @@ fn main() -> ExitCode {
         agent::process::user::drop_root(config);
     }
     match request {
-        Ok(Request::Print(text)) => {
-            // Ignore a closed pipe, as when the output goes to `head`.
-            let _ = io::stdout().write_all(text.as_bytes());
-            ExitCode::SUCCESS
-        }
+        Ok(Request::Print(text)) => print(&text),
+        Ok(Request::Version) => print(&agent::config::version(COMMIT)),
         Ok(Request::Admin(command)) => agent::admin::run(&command),
         Ok(Request::Check(config)) => {
             let checked = agent::roles::member::check(&config);
@@ -49,11 +53,7 @@ fn main() -> ExitCode {
         Ok(Request::Gateway(options)) => agent::roles::proxy::gateway::run(options),
         Ok(Request::GrpcProxy(options)) => agent::roles::proxy::grpc::run(*options),
         Ok(Request::Snapshot(command)) => match command.run() {
-            Ok(text) => {
-                // Ignore a closed pipe, as when the output goes to `head`.
-                let _ = io::stdout().write_all(text.as_bytes());
-                ExitCode::SUCCESS
-            }
+            Ok(text) => print(&text),
             Err(error) => {
                 eprintln!("quorate: {error}");
                 ExitCode::FAILURE
@@ -82,4 +82,10 @@ fn main() -> ExitCode {
             ExitCode::from(code)
         }
     }
+}
+
+/// Writes to stdout. Ignores a closed pipe, as when the output goes to `head`.
+fn print(text: &str) -> ExitCode {
+    let _ = io::stdout().write_all(text.as_bytes());
+    ExitCode::SUCCESS
 }

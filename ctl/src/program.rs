@@ -1,11 +1,15 @@
-//! The name under which this program was invoked.
+//! The name under which this program was invoked, and its version.
 
 use std::path::Path;
+use std::sync::OnceLock;
 
 const QUORATECTL: &str = "quoratectl";
 
 /// The etcd tools that this program can replace.
 const ETCD_TOOLS: [&str; 2] = ["etcdctl", "etcdutl"];
+
+/// Set once at the start. Only the binary knows the commit, so that a new commit does not recompile this library.
+static COMMIT: OnceLock<&str> = OnceLock::new();
 
 /// `etcdctl` or `etcdutl` if invoked under that name, otherwise `quoratectl`.
 pub fn name() -> &'static str {
@@ -17,6 +21,17 @@ pub fn name() -> &'static str {
 /// The version to report: under the name of an etcd tool, that of the etcd release it stands in for.
 pub fn version() -> &'static str {
     if name() == QUORATECTL { env!("CARGO_PKG_VERSION") } else { api::ETCD_VERSION }
+}
+
+/// Records the commit for [`commit_line`].
+pub fn set_commit(commit: &'static str) {
+    COMMIT.get_or_init(|| commit);
+}
+
+/// The last line of the version output, with its newline. Empty under the name of an etcd tool, whose output scripts parse.
+pub fn commit_line() -> String {
+    let commit = COMMIT.get().filter(|_| name() == QUORATECTL);
+    commit.map(|commit| format!("Git SHA: {commit}\n")).unwrap_or_default()
 }
 
 /// Prefixes a command's usage text with the program name.

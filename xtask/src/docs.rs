@@ -18,7 +18,7 @@ const PAGES: [(&str, &str, &[&str]); 2] = [
             "metrics_doc_matches_the_exported_metrics",
         ],
     ),
-    ("quorate-ctl", "--bins", &["checked_in_man_page_is_up_to_date"]),
+    ("quorate-ctl", "--lib", &["checked_in_man_page_is_up_to_date"]),
 ];
 
 pub(crate) fn run() -> Result<ExitCode> {

@@ -26,8 +26,10 @@ const FILE_BYTES_MAX: u64 = 1 << 20;
 /// What the command line asks for.
 #[derive(Debug)]
 pub enum Request {
-    /// Print this help or version text and exit.
+    /// Print this help text and exit.
     Print(String),
+    /// Print [`config::version`] and exit.
+    Version,
     /// Run a member.
     Start(Box<Config>),
     /// Validate this configuration and exit: `quorate check`.
@@ -117,12 +119,12 @@ pub fn parse(
             return parse(&[word, "--help"].map(str::to_owned), environment, read_file);
         }
         Invocation::Help => return Ok(Request::Print(config::help())),
-        Invocation::Version => return Ok(Request::Print(config::version())),
+        Invocation::Version => return Ok(Request::Version),
     };
     Ok(match config::load(flags, environment, read_file)? {
         Parsed::Help if is_check => Request::Print(subcommand_help::check()),
         Parsed::Help => Request::Print(config::help()),
-        Parsed::Version => Request::Print(config::version()),
+        Parsed::Version => Request::Version,
         Parsed::Config(mut config) => {
             config.select_mode()?;
             if is_check { Request::Check(config) } else { Request::Start(config) }
@@ -141,7 +143,7 @@ fn recover_request(
     };
     Ok(match config::load(&flags, environment, read_file)? {
         Parsed::Help => Request::Print(config::help()),
-        Parsed::Version => Request::Print(config::version()),
+        Parsed::Version => Request::Version,
         Parsed::Config(config) => Request::Recover(config, options),
     })
 }
@@ -161,7 +163,7 @@ fn container_entry_request(
                 Entry::Discovery => subcommand_help::discovery(),
             }));
         }
-        Parsed::Version => return Ok(Request::Print(config::version())),
+        Parsed::Version => return Ok(Request::Version),
         Parsed::Config(config) => config,
     };
     match entry {

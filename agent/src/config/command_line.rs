@@ -93,9 +93,10 @@ pub fn help() -> String {
     command().render_long_help().to_string()
 }
 
-/// The first line is etcd's, because tools parse it.
-pub fn version() -> String {
-    format!("etcd Version: {ETCD_VERSION}\nquorate Version: {}\n", env!("CARGO_PKG_VERSION"))
+/// The output of `--version` for a build of `commit`. The first line is etcd's, because tools parse it.
+pub fn version(commit: &str) -> String {
+    let own = env!("CARGO_PKG_VERSION");
+    format!("etcd Version: {ETCD_VERSION}\nquorate Version: {own}\nGit SHA: {commit}\n")
 }
 
 /// Gives single-dash flags their second dash and joins values to their flags, as Go reads them:

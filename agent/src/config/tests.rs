@@ -51,6 +51,7 @@ fn of_file(text: &str) -> Config {
 fn printed(args: &[&str]) -> String {
     match run(args, &[], &[]) {
         Ok(Request::Print(text)) => text,
+        Ok(Request::Version) => crate::config::version("0123abcd"),
         other => panic!("expected text, not {other:?}"),
     }
 }

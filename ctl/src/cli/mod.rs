@@ -58,7 +58,9 @@ pub fn read() -> Result<Request, Failure> {
         Ok(tool) => Ok(Request::Run(Box::new(tool.global), tool.command)),
         Err(error) => match error.kind() {
             ErrorKind::DisplayHelp => Ok(Request::Print(help(&words, &error))),
-            ErrorKind::DisplayVersion => Ok(Request::Print(error.render().to_string())),
+            ErrorKind::DisplayVersion => {
+                Ok(Request::Print(format!("{}{}", error.render(), program::commit_line())))
+            }
             ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand | ErrorKind::MissingSubcommand => {
                 words.push("--help".into());
                 Ok(Request::Print(help(&words, &error)))

@@ -21,6 +21,7 @@ impl Version {
         let (name, version) = (program::name(), program::version());
         context.printer.line(&format!("{name} version: {version}"))?;
         let api = ETCD_VERSION.rsplit_once('.').map_or(ETCD_VERSION, |(minor, _)| minor);
-        Ok(context.printer.line(&format!("API version: {api}"))?)
+        let rest = format!("API version: {api}\n{}", program::commit_line());
+        Ok(context.printer.line(rest.trim_end())?)
     }
 }

@@ -141,7 +141,8 @@ pub fn read(words: Vec<OsString>) -> Result<Request, Error> {
     match parsed.and_then(|matches| Tool::from_arg_matches(&matches)) {
         Ok(Tool { version: true, .. }) => {
             let (name, version) = (program::name(), program::version());
-            Ok(Request::Print(format!("{name} version: {version}\nAPI version: 2\n")))
+            let commit = program::commit_line();
+            Ok(Request::Print(format!("{name} version: {version}\nAPI version: 2\n{commit}")))
         }
         Ok(Tool { global, command: Some(command), .. }) => {
             Ok(Request::Run(Box::new(global), command))

@@ -101,6 +101,9 @@ fn uses_the_name_etcdctl_when_invoked_as_etcdctl() {
     let output = fixture.run("ln -s \"$CTL\" etcdctl; ./etcdctl version; ./etcdctl bogus");
     assert!(output.stdout.starts_with(b"etcdctl version: 3."));
     assert!(error_line(&output).starts_with("Error: unknown command \"bogus\" for \"etcdctl\""));
+    assert!(!String::from_utf8_lossy(&output.stdout).contains("Git SHA"));
+    let own = fixture.run("\"$CTL\" version; \"$CTL\" --version");
+    assert_eq!(String::from_utf8_lossy(&own.stdout).matches("\nGit SHA: ").count(), 2);
 }
 
 /// Creates certificates with `quoratectl tls`, and returns the settings it prints as server flags.

@@ -8,7 +8,8 @@ fn version_output_starts_with_the_etcd_version() {
         let text = printed(&args);
         let mut lines = text.lines();
         assert_eq!(lines.next(), Some("etcd Version: 3.7.1"));
-        assert!(lines.next().is_some_and(|line| line.starts_with("quorate Version: ")));
+        assert_eq!(lines.next(), Some(concat!("quorate Version: ", env!("CARGO_PKG_VERSION"))));
+        assert_eq!(lines.next(), Some("Git SHA: 0123abcd"));
     }
 }
 
