@@ -1,10 +1,12 @@
 //! `GET /v1/status`: everything this member knows, in every state of the process.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use api::ETCD_VERSION;
 use api::etcdserverpb::AlarmMember;
+use client::member_version;
 use raft::{MemberInfo, Operation, Tombstone};
 use serde::Serialize;
 use store::MemberId;
@@ -14,6 +16,7 @@ use crate::member::certificates::{Certificates, FileExpiry, now};
 use crate::member::health::{self, Health, HealthInputs};
 use crate::member::largest_prefixes::PrefixSize;
 use crate::member::lifecycle::{Lifecycle, State};
+use crate::member::report;
 use crate::member::transfers::SnapshotTransfer;
 use crate::services::diagnostics;
 
@@ -54,6 +57,7 @@ pub struct Status {
     certificate_problems: Vec<String>,
     last_backup: Option<BackupStatus>,
     is_migrating: bool,
+    version_notice: Option<String>,
 }
 
 #[derive(Debug, Serialize)]
@@ -65,6 +69,7 @@ struct MemberStatus {
     is_learner: bool,
     is_leader: bool,
     is_alive: Option<bool>,
+    version: Option<String>,
 }
 
 #[derive(Debug, Serialize)]
@@ -146,8 +151,9 @@ pub async fn status(lifecycle: &Arc<Lifecycle>) -> Status {
         Some(member) => {
             let serves = matches!(stage.state, State::Starting | State::Member)
                 && !member.is_awaiting_authentication();
-            let is_ready = serves && health::is_ready(&member).await;
-            let status = of_member(&member, process, is_ready);
+            let is_ready = async { serves && health::is_ready(&member).await };
+            let (is_ready, versions) = tokio::join!(is_ready, member_versions(&member));
+            let status = of_member(&member, process, is_ready, &versions);
             if stage.state != State::Member {
                 return status;
             }
@@ -167,7 +173,23 @@ pub async fn status(lifecycle: &Arc<Lifecycle>) -> Status {
     }
 }
 
-fn of_member(member: &Member, process: Status, is_ready: bool) -> Status {
+/// Asks the members for their Quorate versions. Skips those that are known to be down, so that they do not delay the status.
+async fn member_versions(member: &Member) -> BTreeMap<MemberId, String> {
+    let mut ids: Vec<MemberId> = member.node.members().iter().map(|info| info.id).collect();
+    ids.retain(|id| health::is_alive(member, *id) != Some(false));
+    let outcomes = report::ask(member, ids.clone()).await;
+    ids.into_iter()
+        .zip(outcomes)
+        .filter_map(|(id, outcome)| Some((id, outcome.version()?)))
+        .collect()
+}
+
+fn of_member(
+    member: &Member,
+    process: Status,
+    is_ready: bool,
+    versions: &BTreeMap<MemberId, String>,
+) -> Status {
     let node = &member.node;
     let raft = node.status();
     let mut members = node.members();
@@ -185,7 +207,10 @@ fn of_member(member: &Member, process: Status, is_ready: bool) -> Status {
         revision: member.store.current_revision(),
         applied_index: raft.applied_index,
         committed_index: raft.committed_index,
-        members: members.into_iter().map(|info| of_peer(member, raft.leader, info)).collect(),
+        members: members
+            .into_iter()
+            .map(|info| of_peer(member, raft.leader, info, versions))
+            .collect(),
         operation: node.operation().map(operation),
         tombstones: node.tombstones().into_iter().map(tombstone).collect(),
         alarms: alarms.iter().map(Alarm::from).collect(),
@@ -199,15 +224,22 @@ fn of_member(member: &Member, process: Status, is_ready: bool) -> Status {
             interval_s: last.interval_s,
         }),
         is_migrating: member.is_migrating(),
+        version_notice: member_version::notice(versions.values().cloned()),
         ..process
     }
 }
 
-fn of_peer(member: &Member, leader: Option<MemberId>, info: MemberInfo) -> MemberStatus {
+fn of_peer(
+    member: &Member,
+    leader: Option<MemberId>,
+    info: MemberInfo,
+    versions: &BTreeMap<MemberId, String>,
+) -> MemberStatus {
     MemberStatus {
         id: hex(info.id),
         is_leader: leader == Some(info.id),
         is_alive: health::is_alive(member, info.id),
+        version: versions.get(&info.id).cloned(),
         name: info.name,
         peer_urls: info.peer_urls,
         client_urls: info.client_urls,

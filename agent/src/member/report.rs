@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use api::{ETCD_VERSION, Error};
 use bytes::Bytes;
+use client::member_version;
 use futures::future::join_all;
 use serde::{Deserialize, Serialize};
 use store::MemberId;
@@ -84,6 +85,15 @@ impl Report {
 }
 
 impl ReportOutcome {
+    /// The member's Quorate version as status shows it; `None` if the member did not respond.
+    pub fn version(&self) -> Option<String> {
+        match self {
+            Self::Received(report) => Some(member_version::shown(&report.version)),
+            Self::Unsupported => Some(member_version::BEFORE_0_4.to_owned()),
+            Self::Unreachable => None,
+        }
+    }
+
     fn read(outcome: Result<Bytes, Error>) -> Self {
         match outcome {
             Ok(answer) if answer.len() <= ANSWER_BYTES_MAX => {
@@ -120,6 +130,15 @@ mod tests {
         let later = Bytes::from_static(br#"{"applied_index":3,"mood":"good"}"#);
         let expected = Report { applied_index: 3, ..Report::default() };
         assert_eq!(ReportOutcome::read(Ok(later)), ReportOutcome::Received(expected));
+    }
+
+    #[test]
+    fn version_is_known_for_every_member_that_responds() {
+        let version = |json: &'static str| ReportOutcome::read(Ok(json.into())).version();
+        assert_eq!(version(r#"{"version":"0.4.0"}"#).as_deref(), Some("0.4.0"));
+        assert_eq!(version(r#"{"version":"0.1.0"}"#).as_deref(), Some("0.3 or older"));
+        assert_eq!(ReportOutcome::Unsupported.version().as_deref(), Some("0.3 or older"));
+        assert_eq!(ReportOutcome::Unreachable.version(), None);
     }
 
     #[test]

@@ -185,6 +185,7 @@ async fn single_member_reports_its_full_status() {
         ("waits", json!([])),
         ("archives", json!([])),
         ("snapshots", json!([])),
+        ("version_notice", Value::Null),
     ] {
         assert_eq!(status[key], expected, "{key} in {status}");
     }
@@ -199,6 +200,7 @@ async fn single_member_reports_its_full_status() {
         "is_learner": false,
         "is_leader": true,
         "is_alive": true,
+        "version": env!("CARGO_PKG_VERSION"),
     });
     assert_eq!(status["members"], json!([expected]));
     member.running.stop().await;

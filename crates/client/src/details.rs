@@ -41,6 +41,9 @@ pub struct Details {
     /// The SHA-256 of `--initial-cluster-token`; empty if the flag is not set or the caller lacks the root role.
     #[prost(bytes = "vec", tag = "4")]
     pub token_sha256: Vec<u8>,
+    /// The member's Quorate version; empty from release 0.3.
+    #[prost(string, tag = "5")]
+    pub version: String,
 }
 
 /// A successful backup. It carries an age and no timestamp, so that the clocks of two machines need not agree.

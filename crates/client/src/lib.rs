@@ -8,7 +8,7 @@
 //! - [`Channel`]: one connection to one endpoint, with raw frames; used by the load generator.
 //! - [`Credentials`]: certificates and a token. [`dns`]: endpoint discovery through SRV records.
 //! - [`http1`]: plain HTTP requests to the same endpoints.
-//! - [`details`]: Quorate's extension of the Status RPC.
+//! - [`details`]: Quorate's extension of the Status RPC. [`member_version`]: how status shows a member's version.
 //! - [`usage`], [`top`]: the messages of Quorate's Diagnostics service. [`audit`]: a line of the audit log.
 //! - [`printable`]: keys and names as text that is safe in logs and terminals.
 
@@ -24,6 +24,7 @@ mod fields;
 mod frame;
 pub mod http1;
 mod keepalive;
+pub mod member_version;
 mod method;
 pub mod printable;
 mod reply;

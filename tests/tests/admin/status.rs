@@ -74,6 +74,10 @@ async fn three_members_report_live_and_unreachable_peers(server: Server) {
         ["m1", "m2", "m3"].iter().all(|name| seen(status, name) == Some(json!(true)))
     })
     .await;
+    status_when(&server, &cluster.members[gone], "a follower knows all versions", |status| {
+        (0..3).all(|index: usize| status["members"][index]["version"] == env!("CARGO_PKG_VERSION"))
+    })
+    .await;
     cluster.members[gone].kill();
     let status_of_leader =
         status_when(&server, &cluster.members[leader], "one is gone", |status| {

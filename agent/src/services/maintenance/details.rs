@@ -41,5 +41,6 @@ fn details(member: &Member, access: &Access) -> Details {
         is_migrating: member.is_migrating(),
         parents: member.node.parents(),
         token_sha256: token_sha256.unwrap_or_default(),
+        version: env!("CARGO_PKG_VERSION").to_owned(),
     }
 }

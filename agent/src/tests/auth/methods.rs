@@ -172,6 +172,7 @@ async fn only_root_reports_a_backup_or_learns_about_the_token() {
     assert_eq!(status(&idle, Some(report)).await.unwrap_err().1, DENIED);
     assert!(status(&root, Some(BackupReport { cluster: 1, ..report })).await.is_err());
     assert_eq!(status(&idle, None).await.unwrap().last_backup, None);
+    assert_eq!(status(&idle, None).await.unwrap().version, env!("CARGO_PKG_VERSION"));
 
     assert_eq!(status(&root, Some(report)).await.unwrap().token_sha256.len(), 32);
     let seen = status(&idle, None).await.unwrap();

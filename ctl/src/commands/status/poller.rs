@@ -9,6 +9,7 @@ use api::etcdserverpb::{
 };
 use client::CallError;
 use client::details::{BackupReport, Details, DetailsRequest};
+use client::member_version;
 use client::usage::{DEPTH_DEFAULT, LIMIT_DEFAULT, UsageRequest, UsageResponse, UsageV2Request};
 use futures::future::join_all;
 use prost::Message;
@@ -213,6 +214,14 @@ impl ClusterStatus {
     /// The details of the members that send any.
     pub fn details(&self) -> impl Iterator<Item = &Details> {
         self.members.iter().filter_map(|seen| seen.details.as_ref())
+    }
+
+    /// The Quorate version of a member that responded. `None` if no member sends details: etcd and releases 0.1 and 0.2
+    /// send none, so such a member is known to be Quorate only by its peers.
+    pub fn quorate_version(&self, seen: &MemberStatus) -> Option<String> {
+        let is_known = seen.answer().is_some() && self.details().next().is_some();
+        let reported = seen.details.as_ref().map_or("", |details| details.version.as_str());
+        is_known.then(|| member_version::shown(reported))
     }
 
     /// The most recent backup that any member knows of.

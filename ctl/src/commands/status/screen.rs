@@ -1,11 +1,13 @@
 //! Renders the output of `status`: a summary, one row per member, and the recommended actions.
 
+use client::member_version;
+
 use super::poller::{ClusterStatus, MemberStatus};
 use crate::commands::alarm;
 use crate::output::{Align, columns, size};
 
-const TITLES: [&str; 8] =
-    ["MEMBER", "ROLE", "VERSION", "SIZE", "IN USE", "BEHIND", "CERTIFICATE", "ENDPOINT"];
+const TITLES: [&str; 9] =
+    ["MEMBER", "ROLE", "VERSION", "QUORATE", "SIZE", "IN USE", "BEHIND", "CERTIFICATE", "ENDPOINT"];
 
 const DAY_S: i64 = 24 * 3600;
 
@@ -15,12 +17,15 @@ pub fn show(facts: &ClusterStatus, advice: &[String], now_s: i64) -> String {
     let members = columns(&TITLES.map(|title| (title, Align::Left)), &rows);
     let alarms: Vec<&str> = facts.alarms.iter().map(alarm::name).collect();
     let alarms = if alarms.is_empty() { "none".to_owned() } else { alarms.join(", ") };
+    let versions = facts.members.iter().filter_map(|seen| facts.quorate_version(seen));
+    let note =
+        member_version::notice(versions).map(|line| format!("Note: {line}\n")).unwrap_or_default();
     let advice: String = match advice {
-        [] => "Nothing to do.\n".to_owned(),
+        [] if note.is_empty() => "Nothing to do.\n".to_owned(),
         lines => lines.iter().map(|line| format!("To do: {line}\n")).collect(),
     };
     let backup = last_backup(facts);
-    format!("{}\n\n{members}\nAlarms: {alarms}\n{backup}{advice}", sentence(facts))
+    format!("{}\n\n{members}\nAlarms: {alarms}\n{backup}{advice}{note}", sentence(facts))
 }
 
 /// One line; empty if no member records backups, as with etcd.
@@ -50,13 +55,23 @@ fn sentence(facts: &ClusterStatus) -> String {
     )
 }
 
-fn row(seen: &MemberStatus, facts: &ClusterStatus, now_s: i64) -> [String; 8] {
+fn row(seen: &MemberStatus, facts: &ClusterStatus, now_s: i64) -> [String; 9] {
     let (name, id) = (seen.name(), seen.member.id);
     let endpoint = seen.member.client_ur_ls.join(",");
     let Some(status) = seen.answer() else {
         let role = if seen.status.is_some() { "unreachable" } else { "not started" };
-        let [version, size, used, behind, certificate] = [const { String::new() }; 5];
-        return [name, role.to_owned(), version, size, used, behind, certificate, endpoint];
+        let [version, quorate, size, used, behind, certificate] = [const { String::new() }; 6];
+        return [
+            name,
+            role.to_owned(),
+            version,
+            quorate,
+            size,
+            used,
+            behind,
+            certificate,
+            endpoint,
+        ];
     };
     let role = match (status.leader == id, status.is_learner) {
         (true, _) => "leader",
@@ -68,6 +83,7 @@ fn row(seen: &MemberStatus, facts: &ClusterStatus, now_s: i64) -> [String; 8] {
         name,
         role.to_owned(),
         status.version.clone(),
+        facts.quorate_version(seen).unwrap_or_default(),
         size(status.db_size.unsigned_abs()),
         size(status.db_size_in_use.unsigned_abs()),
         facts.applied().saturating_sub(status.raft_applied_index).to_string(),
@@ -79,8 +95,37 @@ fn row(seen: &MemberStatus, facts: &ClusterStatus, now_s: i64) -> [String; 8] {
 #[cfg(test)]
 mod tests {
     use api::etcdserverpb::{Member, StatusResponse};
+    use client::details::Details;
 
+    use super::super::advice::advise;
     use super::*;
+
+    #[test]
+    fn half_upgraded_cluster_gets_a_note_and_no_advice() {
+        let seen = |(id, version): (u64, Option<&str>)| MemberStatus {
+            member: Member { id, name: format!("m{id}"), ..Member::default() },
+            status: Some(Ok(StatusResponse { leader: 1, ..StatusResponse::default() })),
+            details: version
+                .map(|version| Details { version: version.to_owned(), ..Details::default() }),
+            ..MemberStatus::default()
+        };
+        let members = [(1, Some("0.4.0")), (2, Some("")), (3, None)].map(seen).into();
+        let facts = ClusterStatus { members, ..ClusterStatus::default() };
+        assert_eq!(advise(&facts, 0), Vec::<String>::new(), "advice would change the exit code");
+        let expected = "\
+Cluster 0: 3 of 3 members reachable, leader: m1, revision 0
+
+MEMBER  ROLE      QUORATE       SIZE  IN USE  BEHIND
+m1      leader    0.4.0         0 B   0 B     0
+m2      follower  0.3 or older  0 B   0 B     0
+m3      follower  0.3 or older  0 B   0 B     0
+
+Alarms: none
+Last backup: none reported
+Note: members run different Quorate versions (0.3 or older, 0.4.0): finish the upgrade
+";
+        assert_eq!(show(&facts, &[], 0), expected);
+    }
 
     #[test]
     fn screen_has_one_row_per_member() {

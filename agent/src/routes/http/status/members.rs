@@ -1,5 +1,7 @@
 //! A card for each member.
 
+use client::member_version;
+
 use super::facts::{Facts, MemberFacts};
 use super::html::Html;
 use super::{page, words};
@@ -15,6 +17,9 @@ pub fn section(page: &mut Html, facts: &Facts) {
         page.markup("<dl>");
         if let ReportOutcome::Received(report) = &member.answer {
             report_details(page, member, report, facts.now_s);
+        }
+        if member.answer == ReportOutcome::Unsupported {
+            page.markup("<dt>Version</dt><dd>").text(member_version::BEFORE_0_4).markup("</dd>");
         }
         if member.answer == ReportOutcome::Unreachable {
             last_seen(page, member, facts.now_s);
@@ -71,7 +76,7 @@ fn report_details(page: &mut Html, member: &MemberFacts, report: &Report, now_s:
     if let Some(end) = report.certificate_ends_s {
         page.markup("<dt>Certificate</dt><dd>").text(page::until(end, now_s)).markup("</dd>");
     }
-    page.markup("<dt>Version</dt><dd>").text(&report.version);
+    page.markup("<dt>Version</dt><dd>").text(member_version::shown(&report.version));
     page.markup(", compatible with etcd ").text(&report.etcd_version).markup("</dd>");
 }
 

@@ -159,6 +159,18 @@ fn warnings_are_shown_while_the_cluster_is_healthy() {
 }
 
 #[test]
+fn half_upgraded_cluster_is_healthy_with_a_warning() {
+    let mut facts = facts();
+    facts.members[1].answer =
+        ReportOutcome::Received(Report { version: "0.1.0".to_owned(), ..report() });
+    facts.members[2].answer = ReportOutcome::Unsupported;
+    let text = text_of(&facts);
+    assert!(text.contains("|Healthy, with warnings|"), "{text}");
+    assert!(text.contains("different Quorate versions (0.3 or older, 0.4.0)"), "{text}");
+    assert_eq!(text.matches("|Version|0.3 or older").count(), 2, "{text}");
+}
+
+#[test]
 fn user_supplied_text_is_escaped() {
     let hostile = "</bdi><script>alert('x')</script>\" onload=\"y\0\u{202e}&amp;";
     let mut facts = facts();
@@ -167,8 +179,11 @@ fn user_supplied_text_is_escaped() {
         member.client_url = Some(format!("http://{hostile}"));
     }
     facts.members[1].client_url = Some("javascript:alert(1)".to_owned());
-    facts.members[2].answer =
-        ReportOutcome::Received(Report { version: hostile.to_owned(), ..report() });
+    facts.members[2].answer = ReportOutcome::Received(Report {
+        version: hostile.to_owned(),
+        etcd_version: hostile.to_owned(),
+        ..report()
+    });
     facts.view.silent = vec![hostile.to_owned()];
     facts.alarms = vec![(hostile.to_owned(), "NOSPACE")];
     facts.cluster_version = Some(hostile.to_owned());

@@ -1,6 +1,7 @@
 //! The status page's verdict and advice.
 
 use client::details::MIGRATION_ADVICE;
+use client::member_version;
 use tls::ExpiryStage;
 
 use super::facts::Facts;
@@ -71,6 +72,8 @@ fn notices(facts: &Facts) -> Vec<String> {
     }
     notices.extend(facts.is_migrating.then(|| MIGRATION_ADVICE.to_owned()));
     notices.extend(facts.last_backup.and_then(|last| last.advice()).map(str::to_owned));
+    let versions = facts.members.iter().filter_map(|member| member.answer.version());
+    notices.extend(member_version::notice(versions));
     if facts.has_certificate_problem {
         notices.push(
             "cannot reload a certificate, so the previous one stays in use: see this member's log for the \
