@@ -11,7 +11,7 @@ cluster-string:
 member-list:
   description: |
     List the members with their ID, name, peer URLs, client URLs and role, such as leader or
-    learner.
+    learner, and their Quorate versions.
   additionalProperties: false
 compact:
   description: |

@@ -63,6 +63,7 @@ fn describe(status: &AgentStatus, health: Health, reasons: &[Reason]) -> Results
     let mut lines: Vec<String> = status.members.iter().map(|member| line(status, member)).collect();
     let advice: Vec<String> = reasons.iter().map(|reason| advice(status, reason)).collect();
     lines.extend(advice.iter().cloned());
+    lines.extend(status.version_notice.clone());
     lines.push(format!("cluster is {health}"));
     let text = lines.join("\n");
     let reachable =
@@ -80,6 +81,7 @@ fn describe(status: &AgentStatus, health: Health, reasons: &[Reason]) -> Results
         ("alarms", alarms.collect::<Vec<_>>().join(",")),
         ("revision", status.revision.to_string()),
         ("version", status.workload_version().to_owned()),
+        ("quorate-versions", status.member_versions()),
     ])
 }
 
@@ -153,6 +155,21 @@ mod tests {
             (results["leader"].as_str(), results["members-reachable"].as_str()),
             ("etcd-2", "2")
         );
+    }
+
+    #[test]
+    fn half_upgraded_cluster_is_healthy_and_lists_the_versions() {
+        let mut status = cluster();
+        status.members[0].version = Some("0.4.0".to_owned());
+        status.members[1].version = Some("0.3 or older".to_owned());
+        status.version_notice = Some("versions differ".to_owned());
+        let results = outcome_of(&status, None).unwrap();
+        assert_eq!(
+            results["quorate-versions"],
+            "etcd-1=0.4.0, etcd-2=0.3 or older, etcd-3=unknown"
+        );
+        assert!(results["output"].ends_with("\nversions differ\ncluster is healthy"));
+        assert_eq!(results["advice"], "");
     }
 
     #[test]

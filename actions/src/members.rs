@@ -1,7 +1,7 @@
 //! `member-list` and `cluster-string`.
 
 use hooks::Unit;
-use hooks::agent::Member;
+use hooks::agent::{AgentStatus, Member};
 use hooks::databag::{client_string, cluster_string as peer_string, proxy_string};
 use juju::Parameters;
 
@@ -13,7 +13,7 @@ use crate::outcome::{Failure, Outcome, results, status};
 ///
 /// When the member does not respond or has no member list.
 pub fn cluster_string(unit: &Unit, _parameters: &Parameters) -> Outcome {
-    let members = members(unit)?;
+    let members = status_with_members(unit)?.members;
     Ok(results([
         ("output", peer_string(&members)),
         ("proxy", proxy_string(&members)),
@@ -22,21 +22,25 @@ pub fn cluster_string(unit: &Unit, _parameters: &Parameters) -> Outcome {
     ]))
 }
 
-/// Lists each member's ID, name and URLs.
+/// Lists each member's ID, name, URLs and Quorate version.
 ///
 /// # Errors
 ///
 /// When the member does not respond or has no member list.
 pub fn member_list(unit: &Unit, _parameters: &Parameters) -> Outcome {
-    let members = members(unit)?;
-    let lines: Vec<String> = members.iter().map(line).collect();
-    Ok(results([("output", lines.join("\n")), ("members", members.len().to_string())]))
+    let status = status_with_members(unit)?;
+    let lines: Vec<String> = status.members.iter().map(line).collect();
+    Ok(results([
+        ("output", lines.join("\n")),
+        ("members", status.members.len().to_string()),
+        ("quorate-versions", status.member_versions()),
+    ]))
 }
 
-fn members(unit: &Unit) -> Result<Vec<Member>, Failure> {
+fn status_with_members(unit: &Unit) -> Result<AgentStatus, Failure> {
     let status = status(unit)?;
     match status.members.is_empty() {
-        false => Ok(status.members),
+        false => Ok(status),
         true => Err(Failure::new(format!(
             "this unit is {} and has no member list yet: run the action on another unit",
             status.state.as_str()

@@ -16,6 +16,9 @@ use crate::recovery_plan::{Recovered, RecoveryPlan};
 /// Exit code of `quorate admin` when nothing listens on the socket.
 const EXIT_NOT_LISTENING: i32 = 3;
 
+/// The version that releases 0.1 to 0.3 all report.
+const UNNUMBERED: &str = "0.1.0";
+
 /// Timeout of an ordinary request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
 
@@ -89,6 +92,8 @@ pub struct AgentStatus {
     pub certificates_read_ms: Option<u64>,
     /// Errors in replaced TLS files. The agent keeps using the previous contents.
     pub certificate_problems: Vec<String>,
+    /// One line while the members run different Quorate versions; `None` from releases before 0.4.
+    pub version_notice: Option<String>,
 }
 
 impl AgentStatus {
@@ -104,11 +109,25 @@ impl AgentStatus {
 
     /// The release and its etcd compatibility level: `0.4.0 etcd 3.7`. Juju shows 15 characters.
     pub fn shown_version(&self) -> String {
+        let version = if self.version == UNNUMBERED { "<=0.3" } else { self.version.as_str() };
         let mut level = self.etcd_version.split('.');
         match (level.next().filter(|major| !major.is_empty()), level.next()) {
-            (Some(major), Some(minor)) => format!("{} etcd {major}.{minor}", self.version),
-            _ => self.version.clone(),
+            (Some(major), Some(minor)) => format!("{version} etcd {major}.{minor}"),
+            _ => version.to_owned(),
         }
+    }
+
+    /// Each member's Quorate version: `etcd-0=0.4.0, etcd-1=0.3 or older, etcd-2=unknown`.
+    pub fn member_versions(&self) -> String {
+        let entry = |member: &Member| {
+            // An agent before 0.4 knows only its own version.
+            let is_own = Some(&member.id) == self.member_id.as_ref();
+            let fallback =
+                if is_own && self.version == UNNUMBERED { "0.3 or older" } else { "unknown" };
+            let name = if member.name.is_empty() { &member.id } else { &member.name };
+            format!("{name}={}", member.version.as_deref().unwrap_or(fallback))
+        };
+        self.members.iter().map(entry).collect::<Vec<_>>().join(", ")
     }
 }
 
@@ -167,6 +186,8 @@ pub struct Member {
     pub is_leader: bool,
     /// `None` when the reporting member does not know.
     pub is_alive: Option<bool>,
+    /// The Quorate version, escaped by the agent; `None` when the reporting member does not know.
+    pub version: Option<String>,
 }
 
 /// An active alarm.
@@ -457,6 +478,18 @@ mod tests {
         let status: AgentStatus = serde_json::from_str(json).unwrap();
         assert_eq!(status.state, State::Unknown);
         assert_eq!(status.members[0].is_alive, None);
+    }
+
+    #[test]
+    fn agent_before_0_4_knows_only_its_own_version() {
+        let json = r#"{"version":"0.1.0","etcd_version":"3.7.1","member_id":"1","members":[{"id":"1","name":"a"},{"id":"2"}]}"#;
+        let mut status: AgentStatus = serde_json::from_str(json).unwrap();
+        assert_eq!(status.shown_version(), "<=0.3 etcd 3.7");
+        assert_eq!(status.member_versions(), "a=0.3 or older, 2=unknown");
+        status.version = "0.4.0".to_owned();
+        status.members[0].version = Some("0.4.0".to_owned());
+        assert_eq!(status.shown_version(), "0.4.0 etcd 3.7");
+        assert_eq!(status.member_versions(), "a=0.4.0, 2=unknown");
     }
 
     #[test]

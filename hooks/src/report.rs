@@ -120,6 +120,7 @@ fn most_urgent(facts: &Facts, member_plan: &MemberPlan, outcome: &Outcome) -> St
         (shown, _) => shown,
     };
     let hint = outcome.hint.clone().or_else(|| unused_storage(facts, member_plan));
+    let hint = hint.or_else(|| outcome.agent.as_ref()?.version_notice.clone());
     let notes = outcome.backups.iter().chain(&outcome.auth);
     match (shown, notes.max_by_key(|(status, _)| rank(*status)), hint) {
         ((Status::Active, line), Some((status, note)), _) => (*status, format!("{line}; {note}")),

@@ -22,6 +22,14 @@ fn an_active_unit_counts_the_members_it_knows() {
 }
 
 #[test]
+fn half_upgraded_cluster_is_active_and_says_so() {
+    let mut facts = member(0, &[1]);
+    facts.agent.as_mut().unwrap().version_notice = Some("versions differ".to_owned());
+    let expected = "Healthy with 2 known peers; versions differ";
+    assert_eq!(shown(&facts), (Status::Active, expected.to_owned()));
+}
+
+#[test]
 fn each_state_of_the_agent_has_its_status() {
     for (state, is_ready, expected, text) in [
         (State::Joining, false, Status::Waiting, "joining: no seed answers"),

@@ -44,6 +44,8 @@ pub fn healthy_cluster() {
         list.results["output"].lines().map(|line| line.split(", ").collect()).collect();
     assert!(rows.iter().all(|row| row.len() == 6 && row[1] == "started"), "{rows:?}");
     assert_eq!(rows.iter().filter(|row| row[5] == "leader").count(), 1, "{rows:?}");
+    let versions = &list.results["quorate-versions"];
+    assert!(versions.contains(concat!("etcd-1=", env!("CARGO_PKG_VERSION"))), "{versions}");
 
     let text = done(&etcd, "etcd/2", "cluster-string", json!({}));
     let joined = |port: u16| {
