@@ -1,0 +1,9 @@
+//! Stops a build for any system but Linux with one clear message.
+//!
+//! Every crate that uses the operating system's interfaces depends on this crate, directly or not, so cargo compiles none
+//! of them after this error. This crate must have no dependencies, so that cargo can compile it at once.
+
+#[cfg(not(target_os = "linux"))]
+compile_error!(
+    "Quorate requires Linux. Build and run it on a Linux machine, or in a Linux VM or container (docs/docker.md)."
+);
