@@ -1,7 +1,7 @@
 //! Operations with real processes: corruption detection and fencing, downgrade, quota and full disks, maintenance under
 //! load, backup and restore.
 
-mod contents;
+pub mod contents;
 mod corruption;
 mod database;
 mod downgrade;
@@ -15,7 +15,6 @@ mod restore;
 mod sizes;
 mod small_disk;
 mod snapshot;
-mod stored;
 
 use quorate_tests::{Server, Suite, cannot_mount, etcdctl};
 
@@ -42,7 +41,6 @@ pub fn add(suite: &mut Suite) {
     );
     suite.on_ours("identical_members_raise_no_alarm", None, corruption::no_false_alarm);
     suite.on_ours("a_member_with_other_v2_keys_is_fenced", None, corruption::v2_keys);
-    stored::cases(suite);
     suite.on_ours("downgrade_responses_match_etcd", None, downgrade::answers);
     suite.on_references(
         "downgrade_responses_match_etcd",
