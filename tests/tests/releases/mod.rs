@@ -1,6 +1,7 @@
 //! Compatibility with our own releases: the data that they stored, the names that they offered, and clusters that
 //! they share with this build.
 
+mod interfaces;
 mod stored;
 
 use std::path::{Path, PathBuf};
@@ -13,6 +14,7 @@ const RELEASES: [&str; 3] = ["0.1", "0.2", "0.3"];
 
 pub fn add(suite: &mut Suite) {
     stored::add(suite);
+    interfaces::add(suite);
 }
 
 fn stored_file(release: &str, name: &str) -> PathBuf {
