@@ -97,7 +97,8 @@ impl Server {
         format!("--{prefix}watch-progress-notify-interval={interval}")
     }
 
-    fn at(path: PathBuf, kind: Kind) -> Result<Self, String> {
+    /// The server binary at `path`. `Err` if it cannot be run or prints no etcd version.
+    pub fn at(path: PathBuf, kind: Kind) -> Result<Self, String> {
         let output = Command::new(&path)
             .arg("--version")
             .output()

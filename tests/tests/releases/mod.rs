@@ -2,6 +2,7 @@
 //! they share with this build.
 
 mod interfaces;
+mod mixed;
 mod stored;
 
 use std::path::{Path, PathBuf};
@@ -15,6 +16,7 @@ const RELEASES: [&str; 3] = ["0.1", "0.2", "0.3"];
 pub fn add(suite: &mut Suite) {
     stored::add(suite);
     interfaces::add(suite);
+    mixed::add(suite);
 }
 
 fn stored_file(release: &str, name: &str) -> PathBuf {

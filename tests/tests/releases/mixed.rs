@@ -1,0 +1,233 @@
+//! Clusters and snapshot files shared by this build and the build of the newest release.
+
+use std::process::Command;
+use std::time::Duration;
+
+use quorate_tests::{
+    Client, Cluster, ClusterConfig, Duplex, Kind, Member, Server, Suite, WebRequest, etcdctl,
+    eventually, fetch, pb, v2,
+};
+
+use super::{output, quoratectl, restore_into};
+use crate::faults::load::{Load, check_consistency, hashes_agree};
+use crate::faults::membership::{id_of, put};
+use crate::operations::contents::{Contents, fill};
+
+/// Names the `quorate` of the newest release. Its `quoratectl` is in the same directory.
+const VARIABLE: &str = "QUORATE_TEST_EARLIER_BINARY";
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
+/// Writes that must be acknowledged in each state of a rolling replacement.
+const WRITES_PER_STEP: usize = 30;
+/// Longer than any test, so that only a fault can make the lease expire.
+const LEASE_TTL_S: i64 = 600;
+const LEASED_KEY: &str = "leased";
+
+pub fn add(suite: &mut Suite) {
+    let no_release = std::env::var_os(VARIABLE).is_none().then(|| {
+        format!("needs the build of the newest release in {VARIABLE}: run `cargo xtask test --all`")
+    });
+    let names = ["rolling_upgrade_under_load_loses_nothing", "rollback_under_load_loses_nothing"];
+    in_both_directions(suite, names, no_release.clone(), rolling_replacement);
+
+    let skip =
+        no_release.or_else(|| etcdctl().is_none().then(|| "no etcdctl installed".to_owned()));
+    let names = [
+        "follower_installs_a_raft_snapshot_of_the_newest_release",
+        "follower_of_the_newest_release_installs_our_raft_snapshot",
+    ];
+    in_both_directions(suite, names, skip.clone(), raft_snapshot);
+    let names = [
+        "snapshot_file_of_the_newest_release_is_restored",
+        "newest_release_restores_our_snapshot_file",
+    ];
+    in_both_directions(suite, names, skip, snapshot_file);
+}
+
+/// Adds `body(release, ours)` under the first name and `body(ours, release)` under the second.
+fn in_both_directions<F, R>(suite: &mut Suite, names: [&str; 2], skip: Option<String>, body: F)
+where
+    F: FnOnce(Server, Server) -> R + Send + Copy + 'static,
+    R: Future<Output = ()> + 'static,
+{
+    suite.on_ours(names[0], skip.clone(), move |ours| body(newest_release(&ours), ours));
+    suite.on_ours(names[1], skip, move |ours| {
+        let release = newest_release(&ours);
+        body(ours, release)
+    });
+}
+
+/// Panics if the variable names a build of the version under test, with which every case would pass.
+fn newest_release(ours: &Server) -> Server {
+    let path = std::env::var_os(VARIABLE).expect("skipped without it");
+    let release =
+        Server::at(path.into(), Kind::Ours).unwrap_or_else(|why| panic!("{VARIABLE}: {why}"));
+    assert_ne!(version_of(&release), version_of(ours), "{VARIABLE} names a build of this version");
+    release
+}
+
+/// Quorate's `X.Y.Z`, without the commit that may follow.
+fn version_of(server: &Server) -> String {
+    let text = output(Command::new(&server.path).arg("--version"));
+    let version = text.lines().find_map(|line| line.strip_prefix("quorate Version: ")).unwrap();
+    version.chars().take_while(|it| it.is_ascii_digit() || *it == '.').collect()
+}
+
+/// Replaces three members one at a time while clients write, watch and hold a lease. After each replacement, the
+/// first and the last member lead in turn: while the cluster is mixed, that is one leader of each version.
+async fn rolling_replacement(from: Server, to: Server) {
+    let shape = ClusterConfig::of(3).flag("--snapshot-count=100");
+    let mut cluster = Cluster::start(&from, shape).await;
+    let grant = pb::LeaseGrantRequest { ttl: LEASE_TTL_S, id: 0 };
+    let lease = cluster.client().lease_grant(grant).await.unwrap().id;
+    let leased = cluster.client().put(pb::PutRequest { lease, ..put(LEASED_KEY, "1") }).await;
+    let mut watched_revision = leased.unwrap().header.unwrap().revision;
+    let load = Load::start(&cluster, 1);
+    for index in 0..3 {
+        // As etcd's clients do, the watcher resumes on a member that stays up.
+        let watched = cluster.members[(index + 1) % 3].client();
+        let mut watch = watch_load(&watched, watched_revision + 1).await;
+        load.more_acknowledged(WRITES_PER_STEP, WAIT_TIMEOUT).await;
+        restart_as(&mut cluster.members[index], &to).await;
+        for leader in [0, 2] {
+            make_leader(&cluster, leader).await;
+            load.more_acknowledged(WRITES_PER_STEP, WAIT_TIMEOUT).await;
+            for client in cluster.clients() {
+                renew(&client, lease).await;
+            }
+        }
+        let revision = read_leased_key(&watched).await.header.unwrap().revision;
+        while watched_revision < revision {
+            let response = watch.expect().await;
+            assert!(!response.canceled, "{response:?}");
+            for event in response.events {
+                // Every revision is one put of the load.
+                watched_revision += 1;
+                assert_eq!(event.kv.unwrap().mod_revision, watched_revision);
+            }
+        }
+    }
+    check_consistency(&cluster, &load.stop().await).await;
+
+    assert_eq!(read_leased_key(&cluster.client()).await.kvs[0].lease, lease);
+    cluster.client().lease_revoke(pb::LeaseIdRequest { id: lease }).await.unwrap();
+    for client in cluster.clients() {
+        assert!(read_leased_key(&client).await.kvs.is_empty(), "the key outlives its lease");
+    }
+}
+
+/// A follower is down while the others purge their logs, so that only a snapshot can bring it up to date.
+async fn raft_snapshot(sender: Server, receiver: Server) {
+    let shape =
+        ClusterConfig::of(3).flag("--snapshot-count=50").flag("--snapshot-catchup-entries=10");
+    let mut cluster = Cluster::prepare(&sender, shape);
+    cluster.members[2].run_as(&receiver);
+    cluster.members.iter_mut().for_each(Member::start);
+    cluster.all_ready().await;
+    make_leader(&cluster, 0).await;
+    // The first v2 write needs a confirmation from every member.
+    v2::write(&cluster.members[0], "PUT keys/dir/early?value=1").await;
+    cluster.members[2].kill();
+    v2::write(&cluster.members[0], "PUT keys/dir/late?value=2").await;
+    let oldest = fill(&cluster.client(), &cluster.members[0].client_url()).await;
+
+    cluster.members[2].start();
+    eventually("the follower has installed a snapshot", async || {
+        has_installed_a_snapshot(&cluster.members[2]).await.then_some(())
+    })
+    .await;
+    // The installed database must also open at the next start. Only a leader answers from its own leases.
+    restart_as(&mut cluster.members[2], &receiver).await;
+    let (original, copy) = (&cluster.members[0], &cluster.members[2]);
+    let expected = contents(original, oldest).await;
+    make_leader(&cluster, 2).await;
+    expected.assert_same(&contents(copy, oldest).await);
+    assert_eq!(v2_keys(original).await, v2_keys(copy).await);
+    hashes_agree(&cluster.clients()).await;
+}
+
+/// Each version uses its own `quoratectl`.
+async fn snapshot_file(saver: Server, restorer: Server) {
+    let source = Cluster::start(&saver, ClusterConfig::of(1)).await;
+    let original = &source.members[0];
+    let oldest = fill(&original.client(), &original.client_url()).await;
+    let file = source.directory().join("snapshot.db");
+    let mut save = quoratectl(&saver);
+    output(save.args(["--endpoints", &original.client_url(), "snapshot", "save"]).arg(&file));
+
+    let mut target = Cluster::prepare(&restorer, ClusterConfig::of(1));
+    let copy = &mut target.members[0];
+    restore_into(copy, quoratectl(&restorer).args(["snapshot", "restore"]).arg(&file)).await;
+    contents(original, oldest).await.assert_same(&contents(copy, oldest).await);
+    copy.client().put(put("next", "1")).await.unwrap();
+}
+
+async fn restart_as(member: &mut Member, server: &Server) {
+    member.terminate();
+    let status = member.exits_within(WAIT_TIMEOUT).await;
+    assert!(status.success(), "{} exited with {status}", member.name());
+    member.run_as(server);
+    member.start();
+    member.ready().await;
+}
+
+async fn make_leader(cluster: &Cluster, index: usize) {
+    let target_id = id_of(&cluster.members[index].client()).await;
+    eventually("the leadership is transferred", async || {
+        let leader = cluster.leader().await;
+        if leader != index {
+            // The next poll repeats a transfer that has failed.
+            let request = pb::MoveLeaderRequest { target_id };
+            let _ = cluster.members[leader].client().move_leader(request).await;
+        }
+        (leader == index).then_some(())
+    })
+    .await;
+}
+
+async fn watch_load(
+    client: &Client,
+    start_revision: i64,
+) -> Duplex<pb::WatchRequest, pb::WatchResponse> {
+    let create = pb::WatchCreateRequest {
+        key: "load/".into(),
+        range_end: "load0".into(),
+        start_revision,
+        ..Default::default()
+    };
+    let mut watch = client.watch().await.unwrap();
+    watch.send(pb::WatchRequest { ask: Some(pb::WatchAsk::Create(create)) }).await;
+    assert!(watch.expect().await.created);
+    watch
+}
+
+async fn renew(client: &Client, lease: i64) {
+    let response = eventually("a keep-alive is answered", async || {
+        let mut stream = client.keep_alive().await.ok()?;
+        stream.send(pb::LeaseIdRequest { id: lease }).await;
+        stream.next().await.ok()?
+    })
+    .await;
+    assert_eq!(response.ttl, LEASE_TTL_S, "the lease is lost");
+}
+
+async fn read_leased_key(client: &Client) -> pb::RangeResponse {
+    let request = pb::RangeRequest { key: LEASED_KEY.into(), ..Default::default() };
+    eventually("a read is answered", async || client.range(request.clone()).await.ok()).await
+}
+
+async fn has_installed_a_snapshot(member: &Member) -> bool {
+    let is_count = |line: &str| {
+        line.starts_with("etcd_network_snapshot_receive_success{")
+            && line.rsplit(' ').next().unwrap().parse::<f64>().unwrap() > 0.0
+    };
+    let page = fetch(WebRequest::get(&member.client_address(), "/metrics")).await;
+    page.is_ok_and(|page| page.body.lines().any(is_count))
+}
+
+async fn contents(member: &Member, oldest: i64) -> Contents {
+    Contents::of(&member.client(), &member.client_url(), oldest).await
+}
+
+async fn v2_keys(member: &Member) -> Vec<String> {
+    v2::keys(member, "/dir", v2::ALL_FIELDS).await
+}
