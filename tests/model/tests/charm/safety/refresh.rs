@@ -1,7 +1,9 @@
 //! `juju refresh` from the charm of an earlier release.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use model::{Model, Options, Version};
 use serde_json::json;
@@ -13,30 +15,34 @@ const VARIABLE: &str = "QUORATE_TEST_EARLIER_CHARM";
 
 /// The unpacked charm to refresh from.
 pub fn earlier_charm() -> Result<PathBuf, String> {
-    let how = "`cargo xtask charm --profile dev --unpacked DIR` in a checkout of that release";
-    std::env::var_os(VARIABLE)
-        .map(PathBuf::from)
-        .ok_or_else(|| format!("set {VARIABLE} to the result of {how}"))
+    std::env::var_os(VARIABLE).map(PathBuf::from).ok_or_else(|| {
+        format!("needs the charm of the newest release in {VARIABLE}: run `cargo xtask test --all`")
+    })
 }
 
 /// Three units with mTLS are refreshed while a client writes. No write fails or is lost, and the members keep their
 /// identities and settings, and the clients their endpoints and credentials. A unit added afterwards is like the others.
 pub fn under_writes(juju: Version) {
+    let (earlier, current) = (earlier_charm().unwrap(), tree().unwrap());
     let options = Options { seed: 87, juju, is_parallel: true, ..Options::default() };
     let etcd = Etcd::of(Model::new(options).unwrap());
     let config = [("tls", "true"), ("client-cert-auth", "true")];
-    etcd.model.deploy(&earlier_charm().unwrap(), APP, 3, &config, &[]).unwrap();
+    etcd.model.deploy(&earlier, APP, 3, &config, &[]).unwrap();
     for endpoint in ["db", "client", "proxy"] {
         etcd.model.deploy_consumer(endpoint, 1).unwrap();
         etcd.model.relate(&format!("{endpoint}:etcd"), &format!("{APP}:{endpoint}")).unwrap();
     }
     etcd.becomes_healthy();
-    let (before, earlier) = (behaviour(&etcd), release(&etcd, "etcd/0"));
+    let (earlier_version, current_version) = (version_in(&earlier), version_in(&current));
+    assert_ne!(earlier_version, current_version, "{VARIABLE} names a charm of this version");
+    assert_eq!(running_versions(&etcd), vec![Some(earlier_version); 3]);
+    let before = behaviour(&etcd);
     let client = Etcdctl::of_relation(&etcd, "etcd:db", "etcd/0");
+    client.put("before", "the refresh");
     let writes = SteadyWrites::start(&etcd);
-    etcd.model.refresh(APP, &tree().unwrap()).unwrap();
-    etcd.settle("all units run the new release", |etcd| {
-        etcd.units().iter().all(|unit| release(etcd, unit) != earlier)
+    etcd.model.refresh(APP, &current).unwrap();
+    etcd.settle("all members run the new release", |etcd| {
+        running_versions(etcd).iter().all(|version| version.as_ref() == Some(&current_version))
     });
     etcd.model.update_status();
     etcd.becomes_healthy();
@@ -46,6 +52,7 @@ pub fn under_writes(juju: Version) {
     for key in before.keys().chain(after.keys()) {
         assert_eq!(before.get(key), after.get(key), "{key} has changed");
     }
+    assert_eq!(client.get("before"), "the refresh");
     let keys = client.run(&["get", "--prefix", "--keys-only", "load/"]).unwrap();
     assert_eq!(keys.split_whitespace().count(), written.acknowledged);
     assert!(client.without_certificate().run(&["get", "load/0"]).is_err());
@@ -54,6 +61,7 @@ pub fn under_writes(juju: Version) {
 
     etcd.model.add_units(APP, 1, &[]).unwrap();
     etcd.becomes_healthy();
+    assert_eq!(running_versions(&etcd), vec![Some(current_version); 4]);
     let settings = |unit: &str| {
         let address = etcd.model.address(unit).unwrap().to_string();
         let root = etcd.model.root(unit).unwrap().display().to_string();
@@ -85,15 +93,25 @@ fn behaviour(etcd: &Etcd) -> BTreeMap<String, String> {
 
 fn member_settings(etcd: &Etcd, unit: &str) -> String {
     let file = format!("etc/quorate/{}/member.env", unit.replace('/', "-"));
-    let text = std::fs::read_to_string(etcd.model.root(unit).unwrap().join(file)).unwrap();
+    let text = fs::read_to_string(etcd.model.root(unit).unwrap().join(file)).unwrap();
     text.lines().filter(|line| !line.starts_with('#')).collect::<Vec<_>>().join("\n")
 }
 
-fn release(etcd: &Etcd, unit: &str) -> PathBuf {
-    let link = format!("opt/quorate/{}/current", unit.replace('/', "-"));
-    std::fs::read_link(etcd.model.root(unit).unwrap().join(link))
-        .unwrap()
-        .file_name()
-        .unwrap()
-        .into()
+/// The Quorate version that each unit's running member reports; `None` for a member that does not respond. The link
+/// `current` would not prove a restart, because it changes first.
+fn running_versions(etcd: &Etcd) -> Vec<Option<String>> {
+    let version = |unit: &String| etcd.agent(unit)?["version"].as_str().map(number_of);
+    etcd.units().iter().map(version).collect()
+}
+
+/// The Quorate version of the member that an unpacked charm bundles.
+fn version_in(charm: &Path) -> String {
+    let output = Command::new(charm.join("bin/quorate")).arg("--version").output().unwrap();
+    let text = String::from_utf8(output.stdout).unwrap();
+    number_of(text.lines().find_map(|line| line.strip_prefix("quorate Version: ")).unwrap())
+}
+
+/// The `X.Y.Z` of a version, without the commit that may follow.
+fn number_of(version: &str) -> String {
+    version.chars().take_while(|it| it.is_ascii_digit() || *it == '.').collect()
 }
