@@ -129,7 +129,7 @@ async fn send(command: &Command, stream: UnixStream) -> Result<Response<Incoming
         .await
         .map_err(|error| error.to_string())?;
     // The task ends with the runtime; connection errors surface through the response.
-    tokio::spawn(connection);
+    host::task::spawn(connection);
     let body = command.body.as_ref().map(Value::to_string).unwrap_or_default();
     let request = Request::builder()
         .method(&command.method)

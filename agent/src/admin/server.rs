@@ -5,6 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use host::task::SpawnBoxed;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
@@ -47,7 +48,7 @@ impl Server {
         let (listener, file) = socket::listen(path).await?;
         tracing::info!(path = %path.display(), "listening on the admin socket");
         let (stop, stopping) = watch::channel(false);
-        let serving = tokio::spawn(serve(listener, lifecycle, stopping));
+        let serving = host::task::spawn(serve(listener, lifecycle, stopping));
         Ok(Self { stop, serving, file })
     }
 
@@ -84,7 +85,7 @@ async fn serve(
             Ok((stream, _)) => {
                 let Some(uid) = authorized_user(&stream) else { continue };
                 let (lifecycle, stopping) = (lifecycle.clone(), stopping.clone());
-                connections.spawn(async move {
+                connections.spawn_boxed(async move {
                     connection(stream, uid, lifecycle, stopping).await;
                     drop(place);
                 });

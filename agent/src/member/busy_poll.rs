@@ -55,7 +55,7 @@ impl BusyPoll {
         let now = self.now();
         self.answered.store(now, Relaxed);
         if keeps_pace {
-            tokio::spawn(self.clone().keep(now));
+            host::task::spawn(self.clone().keep(now));
         }
     }
 
@@ -121,7 +121,7 @@ mod tests {
         let busy_poll = old();
         let late = busy_poll.now() + 3_600_000_000_000;
         busy_poll.answered.store(late, Relaxed);
-        let waiting = tokio::spawn(busy_poll.clone().keep(late));
+        let waiting = host::task::spawn(busy_poll.clone().keep(late));
         tokio::task::yield_now().await;
         assert!(!waiting.is_finished());
         busy_poll.end();

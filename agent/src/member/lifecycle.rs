@@ -238,7 +238,7 @@ mod tests {
     #[tokio::test]
     async fn leave_request_is_answered_by_the_main_task() {
         let (lifecycle, mut leave_requests) = Lifecycle::new("a");
-        let asking = tokio::spawn({
+        let asking = host::task::spawn({
             let lifecycle = lifecycle.clone();
             async move { lifecycle.leave().await }
         });

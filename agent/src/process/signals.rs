@@ -58,7 +58,7 @@ impl Signals {
     /// Exits immediately on a second signal, skipping the graceful shutdown.
     pub fn exit_on_next_signal(mut self) {
         let asked = Instant::now();
-        tokio::spawn(async move {
+        host::task::spawn(async move {
             self.next().await;
             while asked.elapsed() < DUPLICATE_SIGNAL_WINDOW {
                 self.next().await;

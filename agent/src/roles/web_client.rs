@@ -183,7 +183,7 @@ where
     let opened = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await;
     let (mut sender, connection) = opened.map_err(text)?;
     // The task ends when `sender` is dropped; connection errors surface through the request.
-    let connection = tokio::spawn(connection);
+    let connection = host::task::spawn(connection);
     let response = sender.send_request(request).await.map_err(text)?;
     let (head, body) = response.into_parts();
     let body = Limited::new(body, ANSWER_BYTES_MAX).collect().await;
@@ -213,7 +213,7 @@ mod tests {
     async fn server(answers: &'static [&'static str]) -> (String, tokio::task::JoinHandle<String>) {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let address = listener.local_addr().expect("bound").to_string();
-        let serving = tokio::spawn(async move {
+        let serving = host::task::spawn(async move {
             let mut asked = String::new();
             for answer in answers {
                 let (mut stream, _) = listener.accept().await.expect("a client");

@@ -49,7 +49,7 @@ async fn ask(socket: &Path, method: Method, path: &str, body: &str) -> (u16, Hea
     let stream = UnixStream::connect(socket).await.expect("connected");
     let (mut sender, connection) =
         hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.expect("HTTP/1");
-    tokio::spawn(connection);
+    host::task::spawn(connection);
     let request = Request::builder()
         .method(method)
         .uri(path)
@@ -391,7 +391,7 @@ async fn only_one_concurrent_request_gets_the_lock() {
     let services = member.lifecycle.member().expect("the member is serving");
     let attempts = (0..8).map(|number| {
         let services = services.clone();
-        tokio::spawn(async move {
+        host::task::spawn(async move {
             operator_lock::take(&services, "restart", &format!("m{number}"), 60).await
         })
     });
@@ -428,7 +428,7 @@ async fn leave_request_waits_for_the_outcome() {
     let (lifecycle, mut leave_requests) = Lifecycle::new("a");
     let socket = Socket::open(&lifecycle).await;
     lifecycle.enter(State::Starting, "");
-    let process = tokio::spawn(async move {
+    let process = host::task::spawn(async move {
         for outcome in
             [Err(LeaveError::LastVoter), Err(LeaveError::NoQuorum("no leader".to_owned())), Ok(())]
         {
@@ -448,12 +448,12 @@ async fn leave_request_waits_for_the_outcome() {
 async fn shutdown_removes_the_socket_file_and_finishes_pending_responses() {
     let (lifecycle, mut leave_requests) = Lifecycle::new("a");
     let Socket { server, path, _directory } = Socket::open(&lifecycle).await;
-    let asking = tokio::spawn({
+    let asking = host::task::spawn({
         let path = path.clone();
         async move { ask(&path, Method::POST, "/v1/leave", "{}").await }
     });
     let order = leave_requests.recv().await.expect("a request");
-    let closing = tokio::spawn(server.close());
+    let closing = host::task::spawn(server.close());
     eventually("the socket file to be removed", async || (!path.exists()).then_some(())).await;
     order.answer(Ok(()));
     assert_eq!(asking.await.expect("no panic").0, 200);

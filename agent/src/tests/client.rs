@@ -127,7 +127,7 @@ impl TestMember {
         let stream = TcpStream::connect(self.address).await.expect("connected");
         let (mut sender, connection) =
             hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.expect("HTTP/1");
-        tokio::spawn(connection);
+        host::task::spawn(connection);
         let mut request = Request::builder().method(method).uri(path).header("host", "member");
         for (name, value) in headers {
             request = request.header(*name, *value);
@@ -154,7 +154,7 @@ pub async fn call_at(
         hyper::client::conn::http2::handshake(TokioExecutor::new(), TokioIo::new(stream))
             .await
             .expect("HTTP/2");
-    tokio::spawn(connection);
+    host::task::spawn(connection);
     let request = Request::post(format!("http://{address}/{path}"))
         .header("content-type", "application/grpc")
         .header("te", "trailers")

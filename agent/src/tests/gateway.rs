@@ -20,7 +20,7 @@ async fn post_h2(member: &TestMember, path: &str, body: &str) -> (u16, HeaderMap
     let io = TokioIo::new(stream);
     let (mut sender, connection) =
         hyper::client::conn::http2::handshake(TokioExecutor::new(), io).await.expect("HTTP/2");
-    tokio::spawn(connection);
+    host::task::spawn(connection);
     let request = Request::post(format!("http://{}/v3/{path}", member.address))
         .header("grpc-timeout", "10S")
         .body(Full::new(Bytes::copy_from_slice(body.as_bytes())))

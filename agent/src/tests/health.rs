@@ -59,8 +59,8 @@ async fn empty_service_name_is_serving_and_others_are_unknown() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn health_watchers_are_notified_of_shutdown() {
     let member = TestMember::start(&[]).await;
-    let known = tokio::spawn(call_at(member.address, WATCH, asking_for("")));
-    let unknown = tokio::spawn(call_at(member.address, WATCH, asking_for("nothing")));
+    let known = host::task::spawn(call_at(member.address, WATCH, asking_for("")));
+    let unknown = host::task::spawn(call_at(member.address, WATCH, asking_for("nothing")));
     let both_told = "grpc_server_msg_sent_total{grpc_method=\"Watch\",\
                      grpc_service=\"grpc.health.v1.Health\",grpc_type=\"server_stream\"} 2";
     eventually("the first statuses", async || {

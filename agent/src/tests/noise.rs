@@ -38,7 +38,7 @@ async fn connect(member: &TestMember) -> SendRequest<Body> {
     let io = TokioIo::new(stream);
     let (sender, connection) =
         hyper::client::conn::http2::handshake(TokioExecutor::new(), io).await.expect("HTTP/2");
-    tokio::spawn(connection);
+    host::task::spawn(connection);
     sender
 }
 

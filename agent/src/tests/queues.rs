@@ -55,7 +55,7 @@ impl Connection {
         let handshake =
             hyper::client::conn::http2::handshake(TokioExecutor::new(), TokioIo::new(stream));
         let (sender, connection) = handshake.await.expect("HTTP/2");
-        tokio::spawn(connection);
+        host::task::spawn(connection);
         let address = address.to_string().into();
         Self { sender, address, metadata: Vec::new() }
     }
@@ -244,8 +244,8 @@ async fn waiter_whose_key_is_deleted_fails_immediately() {
     client.lock("l", 7).await.expect("held");
     client.campaign(7, "v").await.expect("led");
     let waiting = (client.clone(), client.clone());
-    let locking = tokio::spawn(async move { waiting.0.lock("l", 8).await });
-    let campaigning = tokio::spawn(async move { waiting.1.campaign(9, "w").await });
+    let locking = host::task::spawn(async move { waiting.0.lock("l", 8).await });
+    let campaigning = host::task::spawn(async move { waiting.1.campaign(9, "w").await });
     client.until_queue_is("l", &["l/7", "l/8"]).await;
     client.until_queue_is("e", &["e/7", "e/9"]).await;
     client.revoke(8).await;
@@ -267,7 +267,7 @@ async fn compaction_does_not_affect_waiters() {
     client.grant(8).await;
     let held = client.lock("l", 7).await.expect("held");
     let waiting = client.clone();
-    let waiting = tokio::spawn(async move { waiting.lock("l", 8).await });
+    let waiting = host::task::spawn(async move { waiting.lock("l", 8).await });
     for _ in 0..20 {
         let revision = member.put("k", b"").await.expect("put").header.expect("a header").revision;
         let request = CompactionRequest { revision, physical: false };
@@ -306,7 +306,7 @@ async fn observer_sees_a_waiting_candidate_become_leader() {
     client.grant(8).await;
     let leader = client.campaign(7, "a").await.expect("led");
     let waiting = client.clone();
-    let waiting = tokio::spawn(async move { waiting.campaign(8, "b").await });
+    let waiting = host::task::spawn(async move { waiting.campaign(8, "b").await });
     client.until_queue_is("e", &["e/7", "e/8"]).await;
     let mut observer = client.observe().await;
     assert_eq!(observer.next().await, told("e/7", "a"));
@@ -314,7 +314,7 @@ async fn observer_sees_a_waiting_candidate_become_leader() {
     assert_eq!(observer.next().await, told("e/8", "b"));
     waiting.await.expect("no panic").expect("led");
     // A stopping member ends the stream with an error.
-    let stopping = tokio::spawn(async move { member.running.stop().await });
+    let stopping = host::task::spawn(async move { member.running.stop().await });
     let (code, _) = observer.next().await.expect_err("the member stops");
     assert_eq!(code, 14, "unavailable");
     stopping.await.expect("stopped");

@@ -34,7 +34,7 @@ async fn ask(member: &TestMember) -> (http2::SendRequest<Full<Bytes>>, Bytes, In
         .handshake(TokioIo::new(stream))
         .await
         .expect("HTTP/2");
-    tokio::spawn(connection);
+    host::task::spawn(connection);
     let mut frame = Frame::encode(&everything());
     let request = Request::post("http://member/etcdserverpb.KV/Range")
         .header("content-type", "application/grpc")

@@ -52,7 +52,7 @@ async fn head_is_answered_without_a_body_over_http_2() {
     let stream = TcpStream::connect(member.address).await.expect("connected");
     let connected = handshake(TokioExecutor::new(), TokioIo::new(stream)).await;
     let (mut sender, connection) = connected.expect("HTTP/2");
-    tokio::spawn(connection);
+    host::task::spawn(connection);
     for (path, expected) in [("status/", 200), ("metrics", 200), ("health", 405), ("status", 301)] {
         let request = Request::head(format!("http://{}/{path}", member.address));
         let request = request.body(Empty::<Bytes>::new()).expect("a request");

@@ -94,7 +94,7 @@ async fn open_keep_alive_stream_does_not_delay_shutdown() {
     )
     .await
     .expect("HTTP/2");
-    let connection = tokio::spawn(connection);
+    let connection = host::task::spawn(connection);
     let open = http_body_util::StreamBody::new(futures::stream::pending::<
         Result<http_body::Frame<Bytes>, std::convert::Infallible>,
     >());

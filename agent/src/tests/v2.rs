@@ -26,7 +26,7 @@ pub(super) async fn watch(member: &TestMember, path: &str) -> (HeaderMap, Incomi
     let stream = TcpStream::connect(member.address).await.expect("connected");
     let (mut sender, connection) =
         hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.expect("HTTP/1");
-    tokio::spawn(connection);
+    host::task::spawn(connection);
     let request = Request::get(format!("/v2/keys{path}")).header("host", "member");
     let request = request.body(Empty::<Bytes>::new()).expect("a request");
     let answer = tokio::time::timeout(DEADLINE, sender.send_request(request)).await;
@@ -123,7 +123,7 @@ async fn streaming_watch_delivers_all_events_until_shutdown() {
             "{event}"
         );
     }
-    let ended = tokio::spawn(async move { line(&mut events).await });
+    let ended = host::task::spawn(async move { line(&mut events).await });
     member.running.stop().await;
     assert_eq!(ended.await.expect("no panic"), None);
 }

@@ -77,7 +77,11 @@ impl<S: Service> EarlyServer<S> {
             ready,
             opened: opened_sender,
         };
-        tokio::spawn(service.run(Arc::downgrade(&socket), self.waiting.clone(), unread_sender));
+        host::task::spawn(service.run(
+            Arc::downgrade(&socket),
+            self.waiting.clone(),
+            unread_sender,
+        ));
         let (unread, opened) = (unread.into(), Some(opened));
         listener.socket = Listening::Early(EarlyListener { socket, is_ready, unread, opened });
         listener
@@ -135,7 +139,7 @@ impl<S: Service> EarlyService<S> {
             match accepted {
                 Ok((stream, _)) => {
                     let slot = waiting.enter().await;
-                    tokio::spawn(self.clone().until_evicted(slot, stream, unread.clone()));
+                    host::task::spawn(self.clone().until_evicted(slot, stream, unread.clone()));
                 }
                 Err(_) => tokio::time::sleep(ACCEPT_RETRY).await,
             }

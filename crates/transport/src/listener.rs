@@ -124,7 +124,7 @@ impl<S: Service> Acceptor<S> {
         if let Listening::Early(early) = &mut socket
             && let Some(held) = early.take_opened()
         {
-            tokio::spawn(self.clone().adopt_all(held, port));
+            host::task::spawn(self.clone().adopt_all(held, port));
         }
         let handshake = Handshake { door, names_users, port };
         let mut warned_at = None;
@@ -166,7 +166,7 @@ impl<S: Service> Acceptor<S> {
     /// moved to another runtime.
     pub(super) async fn adopt(&self, mut opened: DetectedConnection, port: Port) {
         opened.stream.hold(slot(&self.slots, port, &mut None).await);
-        tokio::spawn(self.clone().serve(opened, port));
+        host::task::spawn(self.clone().serve(opened, port));
     }
 
     fn spawn(

@@ -114,7 +114,7 @@ impl WatchFixture {
         let past = StorePast::new(store, rows.clone());
         let member = Arc::new(Member { past, leader: watch::Sender::new(true) });
         let hub = Arc::new(Hub::new(options));
-        tokio::spawn(hub.clone().run(member.clone()));
+        host::task::spawn(hub.clone().run(member.clone()));
         let service = WatchService::new(hub.clone(), member.clone());
         Self { rows, member, hub, service, sequence: AtomicU64::new(0) }
     }

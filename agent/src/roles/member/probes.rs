@@ -4,6 +4,7 @@ use std::os::fd::AsFd;
 use std::sync::Arc;
 use std::time::Duration;
 
+use host::task::SpawnBoxed;
 use http::{Request, Response, StatusCode};
 use hyper::body::Incoming;
 use tokio::net::TcpListener;
@@ -54,7 +55,7 @@ impl Probes {
             let socket =
                 Listening::Tcp(TcpListener::from_std(socket.as_fd().try_clone_to_owned()?.into())?);
             let shared = Listener { socket, door: listener.door.clone(), names_users: false };
-            probes.acceptors.spawn(acceptor.clone().run(shared, Port::Metrics));
+            probes.acceptors.spawn_boxed(acceptor.clone().run(shared, Port::Metrics));
         }
         Ok(probes)
     }

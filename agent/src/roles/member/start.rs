@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
+use host::task::SpawnBoxed;
 use raft::{Hooks, LeaveError, Node, StopReason};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -146,7 +147,7 @@ pub async fn start(
 
     lifecycle.set_member(Some(member.clone()));
     let mut tasks = JoinSet::new();
-    tasks.spawn(member.watchers.clone().run(source));
+    tasks.spawn_boxed(member.watchers.clone().run(source));
     spawn_background_tasks(&mut tasks, &member, &config);
     let (routes, stop) = (Routes(member.clone()), member.stop.subscribe());
     let acceptor = Acceptor::new(routes, bind::http2(&config), stop, Arc::new(threads));
@@ -155,10 +156,10 @@ pub async fn start(
     let addresses = clients.iter().filter_map(|(_, listener)| listener.socket.address()).collect();
     for (port, listener) in clients {
         tracing::info!(at = listener.socket.place(), ?port, "listening");
-        acceptors.spawn(accept(acceptor.clone(), listener, port, opened.clone()));
+        acceptors.spawn_boxed(accept(acceptor.clone(), listener, port, opened.clone()));
     }
-    tasks.spawn(reload_on_sighup(certificates));
-    tasks.spawn(announce(member.clone(), lifecycle.clone(), config, opens, probes));
+    tasks.spawn_boxed(reload_on_sighup(certificates));
+    tasks.spawn_boxed(announce(member.clone(), lifecycle.clone(), config, opens, probes));
     Ok(Started::Serving(Running { member, lifecycle, fatal, acceptors, tasks, addresses }))
 }
 
@@ -177,22 +178,22 @@ fn spawn_background_tasks(tasks: &mut JoinSet<()>, member: &Arc<Member>, config:
         rows_max: config.tuning.compaction_rows_max,
         pause: config.tuning.compaction_pause,
     };
-    tasks.spawn(compaction::run_physical(member.clone(), steps));
-    tasks.spawn(compaction::run_auto(member.clone(), config.auto_compaction));
-    tasks.spawn(lease_expiry::run(member.clone()));
-    tasks.spawn(lease_expiry::run_takeover(member.clone(), checkpoint_settings(config)));
-    tasks.spawn(leader_log::run(member.clone()));
-    tasks.spawn(latency_samples::run(member.clone()));
-    tasks.spawn(quota_alarm::run(member.clone()));
-    tasks.spawn(corruption::run_periodic(member.clone(), config.checks.periodic));
-    tasks.spawn(corruption::run_at_compactions(member.clone(), config.checks.at_compactions));
-    tasks.spawn(corruption::run_fence(member.clone()));
-    tasks.spawn(backup_record::run(member.clone()));
-    tasks.spawn(fork_alarm::run(member.clone()));
-    tasks.spawn(stale_alarms::run(member.clone()));
-    tasks.spawn(disk_full::run(member.clone()));
-    tasks.spawn(v2_expiry::run(member.clone()));
-    tasks.spawn(cluster_version::run_monitor(member.clone(), config.downgrade_check));
+    tasks.spawn_boxed(compaction::run_physical(member.clone(), steps));
+    tasks.spawn_boxed(compaction::run_auto(member.clone(), config.auto_compaction));
+    tasks.spawn_boxed(lease_expiry::run(member.clone()));
+    tasks.spawn_boxed(lease_expiry::run_takeover(member.clone(), checkpoint_settings(config)));
+    tasks.spawn_boxed(leader_log::run(member.clone()));
+    tasks.spawn_boxed(latency_samples::run(member.clone()));
+    tasks.spawn_boxed(quota_alarm::run(member.clone()));
+    tasks.spawn_boxed(corruption::run_periodic(member.clone(), config.checks.periodic));
+    tasks.spawn_boxed(corruption::run_at_compactions(member.clone(), config.checks.at_compactions));
+    tasks.spawn_boxed(corruption::run_fence(member.clone()));
+    tasks.spawn_boxed(backup_record::run(member.clone()));
+    tasks.spawn_boxed(fork_alarm::run(member.clone()));
+    tasks.spawn_boxed(stale_alarms::run(member.clone()));
+    tasks.spawn_boxed(disk_full::run(member.clone()));
+    tasks.spawn_boxed(v2_expiry::run(member.clone()));
+    tasks.spawn_boxed(cluster_version::run_monitor(member.clone(), config.downgrade_check));
 }
 
 fn checkpoint_settings(config: &Config) -> Option<CheckpointSettings> {

@@ -75,7 +75,7 @@ impl<E: Endpoint> Members<E> {
         let (address, interval) = (member.address(), self.retry_delay);
         // etcd's exact log text, which other tools wait for.
         tracing::warn!(address, ?interval, left, %error, "deactivated endpoint");
-        tokio::spawn(Self::retry(Arc::downgrade(self), interval, member));
+        host::task::spawn(Self::retry(Arc::downgrade(self), interval, member));
     }
 
     /// Ends when the member answers, is no longer listed, or the list is dropped.

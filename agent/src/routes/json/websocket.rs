@@ -80,7 +80,7 @@ pub fn serve(
     let upgrade = hyper::upgrade::on(&mut request);
     let stream =
         Stream { member: member.clone(), connection: connection.clone(), method, call, headers };
-    tokio::spawn(async move {
+    host::task::spawn(async move {
         if let Ok(upgraded) = upgrade.await {
             stream.run(upgraded, permit).await;
         }

@@ -204,7 +204,7 @@ async fn filters_limit_reads_and_writes_but_not_refusals() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn client_cannot_escape_the_log_by_canceling_its_request() {
     let audited = std::sync::Arc::new(Audited::start(&[]).await);
-    let on_the_members_thread = tokio::spawn({
+    let on_the_members_thread = host::task::spawn({
         let audited = audited.clone();
         async move {
             let root = audited.world.user("root").await;
@@ -220,7 +220,7 @@ async fn client_cannot_escape_the_log_by_canceling_its_request() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn revocation_with_unknown_outcome_names_the_keys() {
     let audited = std::sync::Arc::new(Audited::start(&["--audit-log-prefixes=k"]).await);
-    let on_the_members_thread = tokio::spawn({
+    let on_the_members_thread = host::task::spawn({
         let audited = audited.clone();
         async move {
             let (root, member) = (audited.world.user("root").await, &audited.world.member);

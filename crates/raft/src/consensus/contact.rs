@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use host::task::SpawnBoxed;
 use openraft::async_runtime::watch::WatchReceiver;
 use storage::Incarnation;
 use store::MemberId;
@@ -33,7 +34,7 @@ pub(crate) async fn monitor_peers(shared: Arc<Shared>) {
         let members = membership.borrow_watched().membership_config.clone();
         for (id, _) in members.nodes() {
             if *id != shared.local.member && known.insert(*id) {
-                tasks.spawn(monitor_peer(shared.clone(), *id));
+                tasks.spawn_boxed(monitor_peer(shared.clone(), *id));
             }
         }
         tokio::select! {

@@ -362,7 +362,7 @@ async fn suspended_leader_considers_no_member_dead() {
     let leading = leading.expect("a leader knows the members' liveness");
     // Block both worker threads of the runtime.
     let still = || std::thread::sleep(Duration::from_secs(4));
-    let standing: Vec<_> = (0..2).map(|_| tokio::spawn(async move { still() })).collect();
+    let standing: Vec<_> = (0..2).map(|_| host::task::spawn(async move { still() })).collect();
     std::thread::sleep(Duration::from_millis(2_500));
     let lives: Vec<_> = others.iter().map(|id| leading.liveness_of(*id)).collect();
     assert!(!lives.contains(&Liveness::Silent), "{lives:?}");

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use host::task::SpawnBoxed;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
@@ -29,7 +30,7 @@ pub(crate) async fn answer_calls(controller: Arc<Controller>, mut calls: mpsc::R
     while let Some(call) = calls.recv().await {
         while served.try_join_next().is_some() {}
         if served.len() < SERVED_MAX {
-            served.spawn(answer_call(controller.clone(), call));
+            served.spawn_boxed(answer_call(controller.clone(), call));
         }
     }
 }

@@ -91,7 +91,7 @@ impl IncomingSnapshot {
         blocking(|| self.writer.finish()).map_err(|error| self.failed(error))?;
         let Self { shared, vote, meta, writer, transfer, .. } = self;
         let snapshot = Snapshot { meta, snapshot: SnapshotData::Incoming(Box::new(writer)) };
-        let installing = tokio::spawn(async move {
+        let installing = host::task::spawn(async move {
             let is_held = |last: LogId| {
                 let found = blocking(|| shared.log.position_of(last.index));
                 matches!(found, Ok(Some(position)) if position == to_position(last))

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use futures::future::BoxFuture;
+use host::task::SpawnBoxed;
 use openraft::errors::{InitializeError, RaftError};
 use parking_lot::Mutex as SyncMutex;
 use tokio::sync::{Mutex, mpsc, watch};
@@ -142,19 +143,19 @@ impl Node {
         let log_limits =
             LogLimits { entries: config.snapshot_catchup_entries, bytes: config.log_bytes_max };
         let mut tasks = spawn_tasks(&controller, leadership, reads, config.peer_listeners);
-        tasks.spawn(in_turn(proposals.run(shared.clone())));
-        tasks.spawn(make_snapshots(shared.clone(), log_limits));
-        tasks.spawn(answer_calls(controller.clone(), calls));
-        tasks.spawn(announce_addresses(controller.clone()));
+        tasks.spawn_boxed(in_turn(proposals.run(shared.clone())));
+        tasks.spawn_boxed(make_snapshots(shared.clone(), log_limits));
+        tasks.spawn_boxed(answer_calls(controller.clone(), calls));
+        tasks.spawn_boxed(announce_addresses(controller.clone()));
         if let Some((join, notes)) = config.join.zip(notes) {
-            tasks.spawn(notes);
-            tasks.spawn(note_peers(shared.clone()));
-            tasks.spawn(run_leader_loop(controller.clone()));
-            tasks.spawn(ask_seeds_when_forgotten(shared.clone(), join.seeds.clone()));
-            tasks.spawn(watch_first_sync(controller.clone(), join.seeds));
+            tasks.spawn_boxed(notes);
+            tasks.spawn_boxed(note_peers(shared.clone()));
+            tasks.spawn_boxed(run_leader_loop(controller.clone()));
+            tasks.spawn_boxed(ask_seeds_when_forgotten(shared.clone(), join.seeds.clone()));
+            tasks.spawn_boxed(watch_first_sync(controller.clone(), join.seeds));
         }
         if let Some(monitor) = monitor {
-            tasks.spawn(monitor.run());
+            tasks.spawn_boxed(monitor.run());
         }
         if let Some(initial_members) = opened.initial_members {
             bootstrap(&shared, initial_members).await?;
@@ -217,20 +218,20 @@ fn spawn_tasks(
     listeners: Vec<PeerListener>,
 ) -> JoinSet<()> {
     let (shared, mut tasks) = (&controller.shared, JoinSet::new());
-    tasks.spawn(observe(shared.clone(), leadership));
-    tasks.spawn(replace_exited_leaders(shared.clone()));
-    tasks.spawn(pause_after_votes(shared.clone()));
-    tasks.spawn(reads.run(shared.clone()));
-    tasks.spawn(tasks::expire_proposals(shared.clone()));
-    tasks.spawn(tasks::maintain_members(controller.clone()));
-    tasks.spawn(tasks::follow_membership(shared.clone()));
-    tasks.spawn(tasks::follow_removals(shared.clone()));
-    tasks.spawn(tasks::ask_when_forgotten(shared.clone()));
-    tasks.spawn(monitor_peers(shared.clone()));
-    tasks.spawn(track_forks(shared.clone()));
-    tasks.spawn(watch_disk(shared.clone()));
+    tasks.spawn_boxed(observe(shared.clone(), leadership));
+    tasks.spawn_boxed(replace_exited_leaders(shared.clone()));
+    tasks.spawn_boxed(pause_after_votes(shared.clone()));
+    tasks.spawn_boxed(reads.run(shared.clone()));
+    tasks.spawn_boxed(tasks::expire_proposals(shared.clone()));
+    tasks.spawn_boxed(tasks::maintain_members(controller.clone()));
+    tasks.spawn_boxed(tasks::follow_membership(shared.clone()));
+    tasks.spawn_boxed(tasks::follow_removals(shared.clone()));
+    tasks.spawn_boxed(tasks::ask_when_forgotten(shared.clone()));
+    tasks.spawn_boxed(monitor_peers(shared.clone()));
+    tasks.spawn_boxed(track_forks(shared.clone()));
+    tasks.spawn_boxed(watch_disk(shared.clone()));
     for listener in listeners {
-        tasks.spawn(serve(controller.clone(), listener));
+        tasks.spawn_boxed(serve(controller.clone(), listener));
     }
     tasks
 }

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use api::Error;
 use bytes::{Bytes, BytesMut};
+use host::task::SpawnBoxed;
 use openraft::raft::AppendEntriesRequest;
 use tls::{HandshakeSlot, HandshakeSlots};
 use tokio::io::{AsyncReadExt, BufReader};
@@ -71,7 +72,7 @@ pub(crate) async fn serve(controller: Arc<Controller>, listener: PeerListener) {
                 let (controller, connection_checks) =
                     (controller.clone(), connection_checks.clone());
                 let place = openings.enter().await;
-                connections.spawn(async move {
+                connections.spawn_boxed(async move {
                     if let Err(error) = exchange(controller, connection_checks, stream, place).await
                     {
                         tracing::debug!(?from, %error, "peer connection ended");
@@ -134,7 +135,7 @@ pub(super) async fn serve_session(
     let mut tasks = JoinSet::new();
     let traffic = controller.shared.local.traffic(from);
     let _open = traffic.open();
-    tasks.spawn(in_turn(write_replies(write, queued, traffic.clone())));
+    tasks.spawn_boxed(in_turn(write_replies(write, queued, traffic.clone())));
     // Whichever half ends first ends the connection; dropping the set ends the other.
     tokio::select! {
         read = Session::new(controller, from, number, replies).read_all(read, &traffic) => read,
@@ -425,7 +426,11 @@ impl Session {
     fn appends(&mut self) -> &mpsc::Sender<(Append, AppendEntriesRequest<TypeConfig>)> {
         self.appends.get_or_insert_with(|| {
             let (sender, receiver) = mpsc::channel(APPENDS_QUEUED_MAX);
-            self.tasks.spawn(answer_appends(self.shared.clone(), receiver, self.replies.clone()));
+            self.tasks.spawn_boxed(answer_appends(
+                self.shared.clone(),
+                receiver,
+                self.replies.clone(),
+            ));
             sender
         })
     }
@@ -435,7 +440,7 @@ impl Session {
         let permit = self.working.clone().acquire_owned().await.map_err(io::Error::other)?;
         let (controller, replies, from) =
             (self.controller.clone(), self.replies.clone(), self.from);
-        self.tasks.spawn(async move {
+        self.tasks.spawn_boxed(async move {
             let number = frame.number;
             if let Ok(reply) = answer(&controller, from, frame).await {
                 // The connection may have ended meanwhile.

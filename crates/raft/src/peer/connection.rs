@@ -139,9 +139,9 @@ impl Connection {
             recalled: Notify::new(),
         });
         let (read, write) = split(opened.stream);
-        let writing = tokio::spawn(in_turn(write_while_taken(write, frames, state.clone())));
+        let writing = host::task::spawn(in_turn(write_while_taken(write, frames, state.clone())));
         let (reading, open) = (read_all(read, state.clone()), state.traffic.open());
-        let reading = tokio::spawn(async move {
+        let reading = host::task::spawn(async move {
             reading.await;
             drop(open);
         });

@@ -133,7 +133,7 @@ impl Follower {
     /// of them.
     async fn send_entries(&self) {
         let raft = self.raft.clone();
-        tokio::spawn(async move {
+        host::task::spawn(async move {
             // Polled in this order. The answers come after the installation, or never.
             let _ = futures::future::join3(
                 raft.append_entries(append(old_leader(), 51..=60, None)),
@@ -201,12 +201,12 @@ const SECOND: u64 = 90;
 async fn openraft_still_panics_when_a_second_snapshot_comes_during_an_installation() {
     let follower = Follower::start().await;
     let (raft, snapshot) = (follower.raft.clone(), follower.snapshot(log_id(1, FIRST)));
-    tokio::spawn(async move { raft.install_full_snapshot(old_leader(), snapshot).await });
+    host::task::spawn(async move { raft.install_full_snapshot(old_leader(), snapshot).await });
     follower.installing().await;
     follower.send_entries().await;
     let (raft, snapshot) = (follower.raft.clone(), follower.snapshot(log_id(2, SECOND)));
     let second =
-        tokio::spawn(async move { raft.install_full_snapshot(new_leader(), snapshot).await });
+        host::task::spawn(async move { raft.install_full_snapshot(new_leader(), snapshot).await });
     follower.knows_of(log_id(2, SECOND)).await;
     drop(follower.go_on);
     let second = second.await.expect("not the task that panics");
@@ -220,7 +220,7 @@ async fn install_lock_makes_a_second_snapshot_wait_for_the_first() {
     let gate = InstallLock::default();
     let install = |vote, last| {
         let (gate, raft, snapshot) = (gate.clone(), follower.raft.clone(), follower.snapshot(last));
-        tokio::spawn(async move { gate.install(&raft, vote, snapshot, |_| false).await })
+        host::task::spawn(async move { gate.install(&raft, vote, snapshot, |_| false).await })
     };
     let first = install(old_leader(), log_id(1, FIRST));
     follower.installing().await;

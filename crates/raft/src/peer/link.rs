@@ -254,7 +254,7 @@ impl Link {
                 let connection = self.start(opened);
                 if let Some(lost) = slot.lost.take() {
                     let over = connection.clone();
-                    tokio::spawn(async move { over.recall(&lost).await });
+                    host::task::spawn(async move { over.recall(&lost).await });
                 }
                 *slot = Slot { connection: Some(connection.clone()), ..Slot::default() };
                 Ok(connection)

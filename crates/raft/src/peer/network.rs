@@ -145,7 +145,7 @@ impl RaftNetworkV2<TypeConfig> for Network {
             }
             let (sender, replies) = mpsc::channel(APPENDS_IN_FLIGHT_MAX);
             let sending =
-                AbortOnDrop(tokio::spawn(in_turn(send_appends(link.clone(), input, sender))));
+                AbortOnDrop(host::task::spawn(in_turn(send_appends(link.clone(), input, sender))));
             Ok(append_results(link, replies, sending, resolve).boxed())
         })
     }

@@ -103,7 +103,7 @@ impl Path {
             return;
         }
         given_up.iter().filter_map(|known| known.state.upgrade()).for_each(|state| state.close());
-        tokio::spawn(async move {
+        host::task::spawn(async move {
             tokio::time::sleep(LINGER).await;
             given_up.iter().flat_map(|known| &known.tasks).for_each(AbortHandle::abort);
         });

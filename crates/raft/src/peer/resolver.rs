@@ -100,7 +100,7 @@ impl Resolver {
         let start = || {
             let (ends, running) = watch::channel(());
             let (resolver, authority) = (self.clone(), authority.to_owned());
-            tokio::spawn(async move {
+            host::task::spawn(async move {
                 resolver.learn(&authority, lookup.await.unwrap_or_default());
                 drop(ends);
             });

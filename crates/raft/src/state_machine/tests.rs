@@ -139,7 +139,7 @@ async fn the_log_may_be_purged_up_to_a_snapshot_because_all_of_it_is_synced() {
     let machine = machine(directory.path());
     apply(&machine, [put(1)]).await;
     let stop = Arc::new(AtomicBool::new(false));
-    let writer = tokio::spawn({
+    let writer = host::task::spawn({
         let (machine, stop) = (machine.clone(), stop.clone());
         async move {
             let mut index = 1;
@@ -234,7 +234,7 @@ async fn stalled_database_blocks_only_applying() {
             PutRequest { key: "k".into(), value: vec![7; 1 << 20].into(), ..PutRequest::default() };
         entry(index, Op::Put(request))
     };
-    let applying = tokio::spawn({
+    let applying = host::task::spawn({
         let machine = machine.clone();
         async move { apply(&machine, (1..=40).map(big)).await }
     });
@@ -244,7 +244,7 @@ async fn stalled_database_blocks_only_applying() {
         std::thread::sleep(Duration::from_millis(1));
     }
     for _ in 0..100 {
-        let other = tokio::spawn(std::future::ready(()));
+        let other = host::task::spawn(std::future::ready(()));
         tokio::time::timeout(Duration::from_secs(20), other).await.expect("in time").expect("runs");
     }
     assert!(!applying.is_finished());

@@ -77,7 +77,7 @@ async fn serve(listener: TcpListener, members: Arc<Members<Address>>) {
         match listener.accept().await {
             Ok((client, _)) => {
                 let members = members.clone();
-                tokio::spawn(async move {
+                host::task::spawn(async move {
                     // The client and the member handle a broken connection themselves.
                     let _ = forward(client, &members).await;
                     drop(place);

@@ -160,7 +160,7 @@ impl Namespace {
     fn outgoing(&self, body: Incoming, rewrite: Rewrite) -> RequestBody {
         let (requests, rewritten) = mpsc::channel(REQUESTS_MAX);
         let namespace = self.clone();
-        tokio::spawn(async move {
+        host::task::spawn(async move {
             let mut messages = Messages::requests(body, REQUEST_BYTES_MAX);
             // An undecodable message ends the request stream; the receiver reports the error.
             while let Ok(Some(message)) = messages.next().await {

@@ -8,6 +8,7 @@ use std::process::ExitCode;
 use std::sync::Arc;
 
 use anyhow::Context;
+use host::task::SpawnBoxed;
 use http::{Method, Request, Response, StatusCode};
 use hyper::body::Incoming;
 use parking_lot::Mutex;
@@ -106,7 +107,7 @@ async fn start(
     let mut serving = JoinSet::new();
     for listener in listeners {
         tracing::info!(at = listener.socket.place(), "listening");
-        serving.spawn(acceptor.clone().run(listener, Port::Clients));
+        serving.spawn_boxed(acceptor.clone().run(listener, Port::Clients));
     }
     Ok(async move {
         // Keep both alive for as long as this future runs.

@@ -91,7 +91,7 @@ impl Calls {
             .await?;
         let state = Arc::<State>::default();
         let pings = connection.ping_pong().expect("the ping handle is taken only once");
-        tokio::spawn(drive(stream, connection, pings, keepalive, state.clone()));
+        host::task::spawn(drive(stream, connection, pings, keepalive, state.clone()));
         Ok(Self { requests, state, masking: Masking::Unneeded })
     }
 
@@ -150,7 +150,7 @@ impl Calls {
         }
         // The member waits for the end of the stream, even if the body is empty.
         if !is_over {
-            tokio::spawn(pass_on(body, rest));
+            host::task::spawn(pass_on(body, rest));
         }
         let under_way = state.under_way.clone();
         let mut answer = answer.await.map_err(Refused::Lost)?;
@@ -270,7 +270,7 @@ mod tests {
     async fn echo(stream: DuplexStream) {
         let mut connection = h2::server::handshake(stream).await.expect("HTTP/2");
         while let Some(Ok((request, mut respond))) = connection.accept().await {
-            tokio::spawn(async move {
+            host::task::spawn(async move {
                 let (mut body, mut heard) = (request.into_body(), Vec::new());
                 while let Some(data) = body.data().await {
                     heard.extend_from_slice(&data.expect("request data"));
@@ -284,7 +284,7 @@ mod tests {
     #[tokio::test]
     async fn request_body_and_its_end_are_forwarded_regardless_of_timing() {
         let (near, far) = tokio::io::duplex(64 << 10);
-        tokio::spawn(echo(far));
+        host::task::spawn(echo(far));
         let calls = Calls::open(near, KeepAlive::default()).await.expect("HTTP/2");
         for (before, after) in [(0, 0), (1, 0), (2, 0), (0, 2), (1, 1)] {
             let (sender, body) = mpsc::channel(4);
@@ -297,7 +297,7 @@ mod tests {
             };
             say(before);
             let request = Request::post("http://a/b").body(RequestBody::Made(body)).expect("valid");
-            let answer = tokio::spawn(calls.clone().call(request));
+            let answer = host::task::spawn(calls.clone().call(request));
             tokio::task::yield_now().await;
             say(after);
             drop(sender);

@@ -246,7 +246,7 @@ impl Upstream {
         let stream = self.secured(stream, |security| &security.http1).await?;
         let opened = http1::handshake(TokioIo::new(stream)).await;
         let (requests, connection) = opened.map_err(io::Error::other)?;
-        tokio::spawn(async move { drop(connection.await) });
+        host::task::spawn(async move { drop(connection.await) });
         Ok(requests)
     }
 

@@ -54,7 +54,7 @@ pub fn open(watches: Arc<Watches>, request: Request<RequestBody>) -> Response<An
         asked: None,
         revision: 0,
     };
-    tokio::spawn(client.run(messages));
+    host::task::spawn(client.run(messages));
     let frames =
         stream::unfold(told, async |mut told| told.recv().await.map(|answer| (answer, told)));
     let frames = frames.map(|queued| queued.map(|(frame, _space)| frame));

@@ -188,7 +188,7 @@ impl Follower {
         let (sender, updates) = mpsc::channel(OWN_UPDATES_MAX);
         let (asks, mut asked) = mpsc::channel(1);
         let mut audience = FeedReceivers::One(sender.clone());
-        tokio::spawn(async move {
+        host::task::spawn(async move {
             tokio::select! {
                 () = feed.run(&mut audience, &mut asked) => {}
                 () = sender.closed() => {}

@@ -92,7 +92,7 @@ impl SharedFeeds {
         let running = self.clone().run(subject, feed, updates, begins, asked);
         // The first subscriber of a feed saves nothing.
         coalesced.dec();
-        tokio::spawn(async move {
+        host::task::spawn(async move {
             running.await;
             coalesced.inc();
         });
