@@ -6,8 +6,9 @@ use super::poller::{ClusterStatus, MemberStatus};
 use crate::commands::alarm;
 use crate::output::{Align, columns, size};
 
+/// New columns go last, because scripts read this table.
 const TITLES: [&str; 9] =
-    ["MEMBER", "ROLE", "VERSION", "QUORATE", "SIZE", "IN USE", "BEHIND", "CERTIFICATE", "ENDPOINT"];
+    ["MEMBER", "ROLE", "VERSION", "SIZE", "IN USE", "BEHIND", "CERTIFICATE", "ENDPOINT", "QUORATE"];
 
 const DAY_S: i64 = 24 * 3600;
 
@@ -21,11 +22,11 @@ pub fn show(facts: &ClusterStatus, advice: &[String], now_s: i64) -> String {
     let note =
         member_version::notice(versions).map(|line| format!("Note: {line}\n")).unwrap_or_default();
     let advice: String = match advice {
-        [] if note.is_empty() => "Nothing to do.\n".to_owned(),
+        [] => "Nothing to do.\n".to_owned(),
         lines => lines.iter().map(|line| format!("To do: {line}\n")).collect(),
     };
     let backup = last_backup(facts);
-    format!("{}\n\n{members}\nAlarms: {alarms}\n{backup}{advice}{note}", sentence(facts))
+    format!("{}\n\n{members}\nAlarms: {alarms}\n{backup}{note}{advice}", sentence(facts))
 }
 
 /// One line; empty if no member records backups, as with etcd.
@@ -65,12 +66,12 @@ fn row(seen: &MemberStatus, facts: &ClusterStatus, now_s: i64) -> [String; 9] {
             name,
             role.to_owned(),
             version,
-            quorate,
             size,
             used,
             behind,
             certificate,
             endpoint,
+            quorate,
         ];
     };
     let role = match (status.leader == id, status.is_learner) {
@@ -83,12 +84,12 @@ fn row(seen: &MemberStatus, facts: &ClusterStatus, now_s: i64) -> [String; 9] {
         name,
         role.to_owned(),
         status.version.clone(),
-        facts.quorate_version(seen).unwrap_or_default(),
         size(status.db_size.unsigned_abs()),
         size(status.db_size_in_use.unsigned_abs()),
         facts.applied().saturating_sub(status.raft_applied_index).to_string(),
         certificate.unwrap_or_default(),
         endpoint,
+        facts.quorate_version(seen).unwrap_or_default(),
     ]
 }
 
@@ -115,14 +116,15 @@ mod tests {
         let expected = "\
 Cluster 0: 3 of 3 members reachable, leader: m1, revision 0
 
-MEMBER  ROLE      QUORATE       SIZE  IN USE  BEHIND
-m1      leader    0.4.0         0 B   0 B     0
-m2      follower  0.3 or older  0 B   0 B     0
-m3      follower  0.3 or older  0 B   0 B     0
+MEMBER  ROLE      SIZE  IN USE  BEHIND  QUORATE
+m1      leader    0 B   0 B     0       0.4.0
+m2      follower  0 B   0 B     0       0.3 or older
+m3      follower  0 B   0 B     0       0.3 or older
 
 Alarms: none
 Last backup: none reported
 Note: members run different Quorate versions (0.3 or older, 0.4.0): finish the upgrade
+Nothing to do.
 ";
         assert_eq!(show(&facts, &[], 0), expected);
     }
