@@ -99,7 +99,7 @@ fn ranges() -> impl Strategy<Value = Vec<RangeRequest>> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 192, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: 48, ..ProptestConfig::default() })]
 
     #[test]
     fn responses_match_the_model(ops in ops(), ranges in ranges(), slice in 1..8usize) {

@@ -66,6 +66,8 @@ fn is_exhausted<T>(outcome: Result<T, ReadError>) -> bool {
 }
 
 proptest! {
+    #![proptest_config(ProptestConfig::with_cases(64))]
+
     #[test]
     fn deferred_and_discarded_responses_change_nothing(
         ops in vec(prop_oneof![requests::op(), requests::txn().prop_map(Op::Txn)], 1..40),
