@@ -74,7 +74,20 @@ pub(crate) fn write_package(
     let file = format!("quorate_{}_{}.deb", debian::version(), architecture()?);
     let sum = format!("{}  {file}\n", hex::<Sha256>(&package));
     replace(&place.join(format!("{file}.sha256")), sum.as_bytes())?;
+    remove_other_versions(place, &file)?;
     replace(&place.join(file), &package)
+}
+
+/// Removes the packages that were built for other versions, so that the manual's `quorate_*.deb` matches one file.
+fn remove_other_versions(place: &Path, package: &str) -> Result<()> {
+    for entry in fs::read_dir(place)? {
+        let name = entry?.file_name().to_string_lossy().into_owned();
+        let stem = name.strip_suffix(".sha256").unwrap_or(&name);
+        if stem.starts_with("quorate_") && stem.ends_with(".deb") && stem != package {
+            fs::remove_file(place.join(&name)).with_context(|| format!("cannot remove {name}"))?;
+        }
+    }
+    Ok(())
 }
 
 /// Writes a file atomically, through a temporary file and a rename.
@@ -100,6 +113,19 @@ pub(crate) fn hex<D: Digest>(bytes: &[u8]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn packages_of_other_versions_are_removed() {
+        let place = tempfile::tempdir().unwrap();
+        let kept = ["SHA256SUMS", "quorate_2_amd64.deb", "quorate_2_amd64.deb.sha256"];
+        let removed = ["quorate_1_amd64.deb", "quorate_1_amd64.deb.sha256"];
+        for name in kept.iter().chain(&removed) {
+            fs::write(place.path().join(name), "").unwrap();
+        }
+        remove_other_versions(place.path(), kept[1]).unwrap();
+        let exists = |name: &str| place.path().join(name).exists();
+        assert_eq!((kept.map(exists), removed.map(exists)), ([true; 3], [false; 2]));
+    }
 
     #[test]
     fn checksums_match_the_standard_test_vectors() {
