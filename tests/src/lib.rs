@@ -22,6 +22,7 @@ mod ports;
 mod process;
 mod script;
 mod secured;
+mod selection;
 mod server;
 mod session;
 mod strace;

@@ -39,6 +39,10 @@ impl Process {
                 command.env_remove(name);
             }
         }
+        if cfg!(target_arch = "aarch64") {
+            // Older releases of etcd refuse to start without it.
+            command.env("ETCD_UNSUPPORTED_ARCH", "arm64");
+        }
         command.stdin(Stdio::null());
         command
     }

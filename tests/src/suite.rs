@@ -9,9 +9,12 @@ use std::process::ExitCode;
 
 use libtest_mimic::{Arguments, Trial};
 
+use crate::selection::Selection;
 use crate::server::Server;
 
 type Body = Box<dyn FnOnce() + Send>;
+/// Boxed at once, so that the code which adds a case is not compiled again for each of them.
+type ServerBody = Box<dyn FnOnce(Server) -> Pin<Box<dyn Future<Output = ()>>> + Send>;
 
 /// The function that adds a suite's cases.
 pub type AddCases = fn(&mut Suite);
@@ -65,14 +68,7 @@ impl Suite {
         F: FnOnce(Server) -> R + Send + Clone + 'static,
         R: Future<Output = ()> + 'static,
     {
-        let references = Server::references();
-        if references.is_empty() {
-            self.case(format!("etcd::{name}"), Some("no real etcd installed".into()), || async {});
-        }
-        for reference in references {
-            let (name, body) = (format!("{}::{name}", reference.label()), body.clone());
-            self.case(name, skip(&reference), move || body(reference));
-        }
+        self.add_for_references(name, skip, &|| boxed(body.clone()));
     }
 
     /// Adds the case `name` for Quorate only. A missing binary fails the case instead of skipping it.
@@ -81,18 +77,40 @@ impl Suite {
         F: FnOnce(Server) -> R + Send + 'static,
         R: Future<Output = ()> + 'static,
     {
-        self.case(format!("ours::{name}"), skip, move || async move {
-            match Server::ours() {
-                Ok(server) => body(server).await,
-                Err(reason) => panic!("{reason}"),
-            }
-        });
+        self.add_for_ours(name, skip, boxed(body));
     }
 
     /// Takes over the cases of `other`.
     pub fn extend(&mut self, other: Self) {
         self.cases.extend(other.cases);
     }
+
+    fn add_for_references(
+        &mut self,
+        name: &str,
+        skip: fn(&Server) -> Option<String>,
+        new_body: &dyn Fn() -> ServerBody,
+    ) {
+        let references = Server::references();
+        if references.is_empty() {
+            self.case(format!("etcd::{name}"), Some("no real etcd installed".into()), || async {});
+        }
+        for reference in references {
+            let (name, body) = (format!("{}::{name}", reference.label()), new_body());
+            self.case(name, skip(&reference), move || body(reference));
+        }
+    }
+
+    fn add_for_ours(&mut self, name: &str, skip: Option<String>, body: ServerBody) {
+        let ours = || Server::ours().unwrap_or_else(|reason| panic!("{reason}"));
+        self.case(format!("ours::{name}"), skip, move || body(ours()));
+    }
+}
+
+fn boxed<R: Future<Output = ()> + 'static>(
+    body: impl FnOnce(Server) -> R + Send + 'static,
+) -> ServerBody {
+    Box::new(move |server| Box::pin(body(server)))
 }
 
 /// Runs or lists the cases of these suites, as the command line says. A case is named `suite::case`.
@@ -106,11 +124,18 @@ pub fn run_suites(suites: &[(&str, AddCases)]) -> ExitCode {
     // Adding a suite's cases starts programs to look for its prerequisites, so one case loads only its own suite.
     let only = arguments.filter.as_deref().filter(|_| arguments.exact);
     let only = only.and_then(|name| name.split("::").next());
+    let selection = Selection::from_environment();
+    let is_loaded = |name| only.is_none_or(|only| only == name) && selection.includes_suite(name);
     let mut trials = Vec::new();
-    for (name, add) in suites.iter().filter(|(name, _)| only.is_none_or(|only| only == *name)) {
+    for (name, add) in suites.iter().filter(|(name, _)| is_loaded(name)) {
         let mut suite = Suite::default();
         add(&mut suite);
-        trials.extend(suite.cases.into_iter().map(|case| case.into_trial(name, speak)));
+        if let Some(unknown) = selection.unknown_case(name, suite.cases.iter().map(|it| &it.name)) {
+            eprintln!("there is no case {unknown}; correct its name in tests/suites.yaml");
+            return ExitCode::FAILURE;
+        }
+        let selected = suite.cases.into_iter().filter(|case| selection.includes(name, &case.name));
+        trials.extend(selected.map(|case| case.into_trial(name, speak)));
     }
     libtest_mimic::run(&arguments, trials).exit_code()
 }

@@ -19,6 +19,7 @@ mod observing;
 mod operations;
 mod proxies;
 mod recover;
+mod releases;
 mod scenarios;
 mod scripts;
 mod tls;
@@ -47,6 +48,7 @@ fn main() -> ExitCode {
         ("operations", operations::add),
         ("proxies", proxies::add),
         ("recover", recover::add),
+        ("releases", releases::add),
         ("scenarios", scenarios::add),
         ("scripts", scripts::add),
         ("tls", tls::add),

@@ -3,18 +3,17 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::process::ExitCode;
+use std::process::{Command, ExitCode};
 
 use anyhow::Result;
 use clap::Args;
 
-use crate::lint;
 use crate::step::{self, cargo, has_cargo, must, root};
 use crate::workspace::{self, Package, Workspace};
+use crate::{lint, test};
 
-/// The harness that starts member processes. Its suites, and the integration tests of packages that
-/// depend on it, are not in-process.
-const PROCESS_HARNESS: &str = "quorate-tests";
+/// The name of the test binaries whose suites start processes.
+const PROCESS_SUITES: &str = "suites";
 
 /// A change of one of these affects every crate.
 const BUILD_SETTINGS: [&str; 4] = ["Cargo.toml", "Cargo.lock", ".cargo", ".config"];
@@ -47,22 +46,38 @@ pub(crate) fn run(options: &Options) -> Result<ExitCode> {
         eprintln!("no tests run: no file has changed; use --since COMMIT or --all");
         return Ok(ExitCode::SUCCESS);
     }
+    let has_clippy = lint::is_installed("clippy", "rustup component add clippy");
+    // With one selection of packages for every run, cargo resolves the same features and compiles only what changed.
+    must(&mut incremental(has_clippy, &["build", "--workspace", "--all-targets"]))?;
     if has_cargo("nextest") {
-        // With one selection of packages for every run, cargo resolves the same features as for
-        // `cargo xtask test` and compiles only what changed. The filter picks the tests to run.
-        let mut command = cargo(["nextest", "run", "--locked", "--workspace", "--lib", "--bins"]);
-        let suites: BTreeSet<_> = selected.iter().flat_map(|it| in_process_suites(it)).collect();
-        command.args(suites.into_iter().flat_map(|suite| ["--test", suite]));
-        return step::run(command.args(["--no-tests=warn", "-E", &filter(&selected)]));
+        let mut command = incremental(has_clippy, &["nextest", "run", "--workspace", "--tests"]);
+        command.args(["--config", test::RUNNER, "--no-tests=warn", "-E", &filter(&selected)]);
+        return step::run(&mut command);
     }
     for package in selected {
-        let mut command = cargo(["test", "--locked", "--package", &package.name]);
+        let mut command = incremental(has_clippy, &["test", "--package", &package.name]);
         for (kind, flag) in [("lib", "--lib"), ("bin", "--bins")] {
             command.args(targets(package, kind).next().map(|_| flag));
         }
-        must(command.args(in_process_suites(package).flat_map(|suite| ["--test", suite])))?;
+        let in_process = targets(package, "test").filter(|name| *name != PROCESS_SUITES);
+        must(command.args(in_process.flat_map(|name| ["--test", name])))?;
     }
     Ok(ExitCode::SUCCESS)
+}
+
+/// A cargo command that compiles the workspace's crates incrementally and through clippy, so that linting needs no pass
+/// of its own. cargo keeps these artefacts beside those of `cargo xtask test`; the two share only the dependencies.
+fn incremental(has_clippy: bool, args: &[&str]) -> Command {
+    let mut command = cargo(args);
+    command
+        .arg("--locked")
+        .env("CARGO_INCREMENTAL", "1")
+        .env("CARGO_PROFILE_DEV_CODEGEN_UNITS", "256");
+    if has_clippy {
+        // The variables that `cargo clippy -- -Dwarnings` sets.
+        command.env("RUSTC_WORKSPACE_WRAPPER", "clippy-driver").env("CLIPPY_ARGS", "-Dwarnings");
+    }
+    command
 }
 
 /// Without a branch named main, only uncommitted changes count.
@@ -93,21 +108,10 @@ fn affected<'a>(packages: &'a [Package], root: &Path, changed: &[PathBuf]) -> Ve
     packages.iter().filter(|it| names.contains(it.name.as_str())).collect()
 }
 
-/// A nextest filterset for the unit tests and in-process suites of these packages.
+/// A nextest filterset for the in-process tests of these packages.
 fn filter(packages: &[&Package]) -> String {
-    let of_package = |package: &&Package| {
-        let kinds = match in_process_suites(package).next() {
-            Some(_) => "",
-            None => " & !kind(test)",
-        };
-        format!("(package(={}){kinds})", package.name)
-    };
-    packages.iter().map(of_package).collect::<Vec<_>>().join(" | ")
-}
-
-fn in_process_suites(package: &Package) -> impl Iterator<Item = &str> {
-    let starts_members = package.name == PROCESS_HARNESS || depends_on(package, PROCESS_HARNESS);
-    targets(package, "test").filter(move |_| !starts_members)
+    let packages: Vec<_> = packages.iter().map(|it| format!("package(={})", it.name)).collect();
+    format!("({}) & !binary(={PROCESS_SUITES})", packages.join(" | "))
 }
 
 fn targets<'a>(package: &'a Package, kind: &'a str) -> impl Iterator<Item = &'a str> {
@@ -150,9 +154,8 @@ mod tests {
         let packages = Workspace::members().unwrap().packages;
         let named = |name: &str| packages.iter().find(|it| it.name == name).unwrap();
         assert_eq!(
-            filter(&["quorate-store", "quorate-ctl", PROCESS_HARNESS].map(named)),
-            "(package(=quorate-store)) | (package(=quorate-ctl) & !kind(test)) \
-             | (package(=quorate-tests) & !kind(test))"
+            filter(&["quorate-store", "quorate-ctl"].map(named)),
+            "(package(=quorate-store) | package(=quorate-ctl)) & !binary(=suites)"
         );
     }
 }

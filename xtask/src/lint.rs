@@ -7,32 +7,32 @@ use anyhow::Result;
 use crate::layers;
 use crate::step::{cargo, has_cargo, must};
 
-/// Set to `clippy-driver` when a full build follows anyway: clippy then checks each workspace crate during that build,
-/// instead of in a separate pass.
-const WRAPPER: &str = "RUSTC_WORKSPACE_WRAPPER";
-
 pub(crate) fn run() -> Result<ExitCode> {
     sources()?;
-    if_installed("deny", &["--locked", "check"], "cargo install cargo-deny")?;
+    if is_installed("clippy", "rustup component add clippy") {
+        let args = ["clippy", "--workspace", "--all-targets", "--locked", "--", "-D", "warnings"];
+        must(&mut cargo(args))?;
+    }
+    if is_installed("deny", "cargo install cargo-deny") {
+        must(&mut cargo(["deny", "--locked", "check"]))?;
+    }
     Ok(ExitCode::SUCCESS)
 }
 
-/// The checks that need no network; cargo-deny downloads a database of advisories.
+/// The checks that compile nothing.
 pub(crate) fn sources() -> Result<()> {
     layers::check()?;
-    if_installed("fmt", &["--all", "--check"], "rustup component add rustfmt")?;
-    if std::env::var_os(WRAPPER).is_some_and(|name| name == "clippy-driver") {
-        eprintln!("skipping cargo clippy: the build runs clippy");
-        return Ok(());
+    if is_installed("fmt", "rustup component add rustfmt") {
+        must(&mut cargo(["fmt", "--all", "--check"]))?;
     }
-    let args = ["--workspace", "--all-targets", "--locked", "--", "-D", "warnings"];
-    if_installed("clippy", &args, "rustup component add clippy")
+    Ok(())
 }
 
-fn if_installed(subcommand: &str, args: &[&str], remedy: &str) -> Result<()> {
-    if has_cargo(subcommand) {
-        return must(cargo([subcommand]).args(args));
+/// Whether a cargo subcommand is installed. If not, says that its check is skipped.
+pub(crate) fn is_installed(subcommand: &str, remedy: &str) -> bool {
+    let is_installed = has_cargo(subcommand);
+    if !is_installed {
+        eprintln!("skipped: cargo {subcommand} is not installed ({remedy})");
     }
-    eprintln!("skipped: cargo {subcommand} is not installed ({remedy})");
-    Ok(())
+    is_installed
 }

@@ -38,20 +38,21 @@ struct Line {
 
 #[derive(Subcommand)]
 enum Command {
-    /// Run every test, or those the filter selects.
+    /// Run the quick tier of the tests, all of them, or those that a filter selects.
     ///
-    /// Installs Debian's etcd-client and etcd-server when run as root on a machine with apt-get:
-    /// many suites run against real etcd too and compare the answers. Without them those cases
-    /// are skipped, by name. Uses cargo-nextest when it is installed, else cargo test. In CI a failed
-    /// test of a third-party program runs once more, alone; if it passes then, it is listed as flaky.
-    #[command(after_help = "Examples:\n  cargo xtask test\n  cargo xtask test watch\n  \
+    /// The quick tier has every in-process test, and the cases with real processes that tests/suites.yaml names.
+    /// Missing tools are installed; Debian's packages, such as etcd to compare with, need root. A case without its
+    /// tool is skipped, by name. Uses cargo-nextest when it is installed, else cargo test.
+    #[command(after_help = "Examples:\n  cargo xtask test\n  cargo xtask test --all\n  \
+                            cargo xtask test --since main\n  cargo xtask test watch\n  \
                             cargo xtask test -p quorate-store\n  \
-                            QUORATE_EXTENDED=1 cargo xtask test faults\n  \
+                            QUORATE_EXTENDED=1 cargo xtask test faults::\n  \
                             cargo xtask test --repeat 20 --since main~5")]
     Test(test::Options),
     /// Check a change quickly: lint, and the in-process tests of the changed crates and their dependants.
     ///
-    /// Builds no package, installs no tool and needs no root.
+    /// Builds no package, installs no tool and needs no root. The first run compiles the whole workspace; later ones are
+    /// incremental.
     #[command(after_help = "Examples:\n  cargo xtask check\n  cargo xtask check --since HEAD~3")]
     Check(check::Options),
     /// Run all failure scenarios, and write their results into docs/scenarios.md (needs root).

@@ -10,7 +10,7 @@ use crate::backup::fixture::{Fixture, bound_to_test, until};
 const KEY: &str = "test-key";
 const SECRET: &str = "test-secret";
 
-/// The binary in `QUORATE_TEST_MINIO`, or the one that `cargo xtask test` installs.
+/// The binary in `QUORATE_TEST_MINIO`, or the one that `cargo xtask test --all` installs.
 fn minio() -> PathBuf {
     let installed = || Path::new(env!("CARGO_TARGET_TMPDIR")).with_file_name("s3/bin/minio");
     std::env::var_os("QUORATE_TEST_MINIO").map_or_else(installed, PathBuf::from)

@@ -58,7 +58,9 @@ pub fn cannot_run() -> Option<String> {
     } else if !rustix::process::geteuid().is_root() {
         Some("only root can make and remove the volumes".to_owned())
     } else {
-        env::var_os(ARCHIVE).is_none().then(|| format!("no {ARCHIVE}; run `cargo xtask test`"))
+        env::var_os(ARCHIVE)
+            .is_none()
+            .then(|| format!("no {ARCHIVE}; run `cargo xtask test --all`"))
     }
 }
 

@@ -9,8 +9,8 @@ mod foreign_connections;
 mod joining;
 mod leaders;
 mod leases;
-mod load;
-mod membership;
+pub mod load;
+pub mod membership;
 mod refusals;
 
 use quorate_tests::{Suite, cannot_mount};

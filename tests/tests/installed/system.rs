@@ -8,7 +8,7 @@ use std::process::{Command, Output, Stdio};
 
 use tempfile::TempDir;
 
-/// The package to install, which `cargo xtask test` makes.
+/// The package to install, which `cargo xtask test --all` makes.
 pub const PACKAGE: &str = "QUORATE_TEST_PACKAGE";
 
 /// What the package's scripts call, and `setpriv`, which starts the member as its user.
@@ -34,7 +34,7 @@ pub fn missing() -> Option<String> {
         return Some(format!("no {name} on this machine"));
     }
     let is_named = std::env::var_os(PACKAGE).is_some();
-    (!is_named).then(|| format!("no package in {PACKAGE}; cargo xtask test makes one"))
+    (!is_named).then(|| format!("no package in {PACKAGE}; cargo xtask test --all makes one"))
 }
 
 /// A minimal root directory, removed when dropped.

@@ -12,7 +12,7 @@ use quorate_tests::Suite;
 use crate::manifests::rendered::{CLUSTERS, DISCOVERY, Rendered, kubectl};
 
 pub fn add(suite: &mut Suite) {
-    let missing = |name| format!("no {name}; run `cargo xtask test`");
+    let missing = |name| format!("no {name}; run `cargo xtask test --all`");
     let skip = kubectl().is_none().then(|| missing("kubectl"));
     for directory in CLUSTERS {
         suite.case(format!("{directory}::keeps_the_rules"), skip.clone(), async || {

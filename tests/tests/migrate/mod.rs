@@ -34,7 +34,7 @@ pub fn add(suite: &mut Suite) {
     suite.on_each(name, storage_version::up_and_down);
     if !references.iter().any(|etcd| etcd.at_least(3, 5)) {
         let etcd = Server::etcd_3_5();
-        let skip = etcd.is_none().then(|| "no etcd 3.5; run `cargo xtask test`".to_owned());
+        let skip = etcd.is_none().then(|| "no etcd 3.5; run `cargo xtask test --all`".to_owned());
         suite.case(format!("etcd-3.5::{name}"), skip, || {
             storage_version::up_and_down(etcd.expect("else it is skipped"))
         });

@@ -89,8 +89,8 @@ pub(crate) fn build(profile: Profile) -> Result<Executables> {
     }
     let directory = profile.directory();
     Ok(Executables {
-        hooks: program_names("hooks")?,
-        actions: program_names("actions")?,
+        hooks: program_names(&root(), "hooks")?,
+        actions: program_names(&root(), "actions")?,
         launcher: stripped(directory, LAUNCHER)?,
         member: stripped(directory, "quorate")?,
         tool: stripped(directory, "quoratectl")?,
@@ -98,10 +98,11 @@ pub(crate) fn build(profile: Profile) -> Result<Executables> {
     })
 }
 
-/// Builds the whole workspace, including tests. It uses one invocation because each package selection unifies features
-/// differently, so cargo would recompile the shared dependencies for each.
+/// Builds the workspace's tests and the shipped programs. It uses one invocation because each package selection unifies
+/// features differently, so cargo would recompile the shared dependencies for each.
 pub(crate) fn build_workspace() -> Result<()> {
-    must(&mut cargo(["build", "--locked", "--workspace", "--all-targets"]))
+    let mut command = cargo(["build", "--locked", "--workspace", "--tests"]);
+    must(command.args(SHIPPED.iter().flat_map(|(_, program)| ["--bin", program])))
 }
 
 /// Builds `quorate-model` and the charm's programs, also in one invocation.
@@ -149,8 +150,8 @@ fn build_command(profile: Profile, programs: &[(&str, &str)]) -> Command {
 
 /// Names of a package's programs: one file each in its src/bin, named as Juju names the hook or
 /// action.
-pub(crate) fn program_names(package: &str) -> Result<Vec<String>> {
-    let directory = root().join(package).join("src/bin");
+pub(crate) fn program_names(source: &Path, package: &str) -> Result<Vec<String>> {
+    let directory = source.join(package).join("src/bin");
     let files = fs::read_dir(&directory)
         .with_context(|| format!("no programs in {}", directory.display()))?;
     let mut names = Vec::new();

@@ -7,6 +7,7 @@ mod descriptors;
 mod plan;
 pub(crate) mod portable;
 mod quiet;
+mod released;
 mod retarget;
 #[cfg(test)]
 mod rules;
@@ -23,6 +24,7 @@ use self::archive::CompressionLevel;
 pub(crate) use self::build::{
     Profile, SHIPPED, architecture, build_workspace, member, server_build, tool,
 };
+pub(crate) use self::released::of_newest_release;
 use crate::step::{root, target_dir};
 
 /// What `cargo xtask charm` takes.
@@ -75,7 +77,8 @@ pub(crate) fn pack(profile: Profile, directory: &Path) -> Result<PathBuf> {
 /// Builds the charm's programs and writes all its files to `directory`.
 pub(crate) fn write_tree(profile: Profile, directory: &Path) -> Result<()> {
     // Check before the build, which takes minutes.
-    let (hooks, actions) = (build::program_names("hooks")?, build::program_names("actions")?);
+    let (hooks, actions) =
+        (build::program_names(&root(), "hooks")?, build::program_names(&root(), "actions")?);
     descriptors::check_programs(&root(), &hooks, &actions)?;
     let plan = plan::plan(&build::build(profile)?)?;
     // The other profiles run only on the machine that builds them.

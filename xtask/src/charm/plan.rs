@@ -59,10 +59,19 @@ impl File {
 /// All files, sorted by path.
 pub(crate) fn plan(built: &Executables) -> Result<Vec<File>> {
     let manifest = descriptors::manifest_for(&root(), architecture()?)?;
-    let mut files = vec![
+    let mut files = deployable(&root(), built);
+    files.extend([
         text("manifest.yaml", manifest),
         text(notices::FILE, notices::text()?),
         text("version", format!("{}\n", version())),
+    ]);
+    files.sort_by(|a, b| a.path.cmp(&b.path));
+    Ok(files)
+}
+
+/// The programs, and the descriptors of the source tree `source`: all that the Juju simulator needs to deploy a charm.
+pub(crate) fn deployable(source: &Path, built: &Executables) -> Vec<File> {
+    let mut files = vec![
         program("bin", "quorate", &built.member),
         program("bin", "quoratectl", &built.tool),
         program("bin", "quorate-charm", &built.program),
@@ -73,11 +82,10 @@ pub(crate) fn plan(built: &Executables) -> Result<Vec<File>> {
     files.extend(
         COPIED.iter().map(|name| File {
             path: (*name).to_owned(),
-            content: Content::Copy(root().join(name)),
+            content: Content::Copy(source.join(name)),
         }),
     );
-    files.sort_by(|a, b| a.path.cmp(&b.path));
-    Ok(files)
+    files
 }
 
 fn text(path: &str, content: String) -> File {

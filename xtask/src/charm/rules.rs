@@ -223,7 +223,8 @@ fn actions_declare_their_parameters_and_reject_others() {
 
 #[test]
 fn every_program_has_its_hook_or_action_and_every_action_its_program() {
-    let (hooks, actions) = (program_names("hooks").unwrap(), program_names("actions").unwrap());
+    let (hooks, actions) =
+        (program_names(&root(), "hooks").unwrap(), program_names(&root(), "actions").unwrap());
     check_programs(&root(), &hooks, &actions).unwrap();
 }
 

@@ -12,8 +12,8 @@ use anyhow::{Context, Result, ensure};
 use clap::Args;
 use serde::de::DeserializeOwned;
 
-use crate::step::{self, has_cargo, must, root, target_dir};
-use crate::test::Suites;
+use crate::step::{has_cargo, must, root, target_dir};
+use crate::test::{self, Plan, Prepared, Report};
 use table::{List, Outcome};
 
 const PAGE: &str = "docs/scenarios.md";
@@ -30,12 +30,14 @@ pub(crate) struct Options {
 
 pub(crate) fn run(options: &Options) -> Result<ExitCode> {
     ensure!(has_cargo("nextest"), "this needs nextest: cargo install --locked cargo-nextest");
-    let suites = Suites::prepare_members_and_charm()?;
+    // The suites whose cases cover a row and need more than the quick tier does.
+    let plan = Plan::filtered(&["scenarios", "backup"].map(str::to_owned))?;
+    let prepared = Prepared::new(&plan, &[])?;
     let results = tempfile::tempdir_in(target_dir())?;
     let nextest = |filter: &str| {
-        let mut command = suites.nextest();
+        let mut command = prepared.nextest();
         command.env("QUORATE_EXTENDED", "1").env("QUORATE_SCENARIO_RESULTS", results.path());
-        command.args(["--profile", "scenarios", "-E", filter]);
+        command.args(["--status-level", "pass", "-E", filter]);
         command
     };
     must(&mut nextest(LISTING))?;
@@ -43,11 +45,9 @@ pub(crate) fn run(options: &Options) -> Result<ExitCode> {
     list.select(&options.rows)?;
     let tests = list.entries.iter().filter_map(|entry| entry.test.as_ref());
     let filters = tests.map(|test| format!(" | test(={test})"));
-    let report = root().join("target/nextest/scenarios/junit.xml");
-    fs::remove_file(&report).context("cannot access the test runner's report")?;
-    let code = step::run(&mut nextest(&format!("{LISTING}{}", filters.collect::<String>())))?;
-    let report = fs::read_to_string(report).context("the runner wrote no report")?;
-    add_outcomes(&mut list, &report, results.path())?;
+    let filter = format!("{LISTING}{}", filters.collect::<String>());
+    let (code, report) = Report::of_run(&mut nextest(&filter))?;
+    add_outcomes(&mut list, &report.context("the test runner wrote no report")?, results.path());
     write_page(&list)?;
     let mut missing = list.entries.iter().filter(|entry| entry.is_missing());
     if let Some(entry) = missing.next() {
@@ -56,21 +56,18 @@ pub(crate) fn run(options: &Options) -> Result<ExitCode> {
     Ok(code)
 }
 
-fn add_outcomes(list: &mut List, report: &str, results: &Path) -> Result<()> {
-    let report =
-        roxmltree::Document::parse(report).context("cannot access the test runner's report")?;
+fn add_outcomes(list: &mut List, report: &Report, results: &Path) {
     for entry in &mut list.entries {
-        let Some(test) = entry.test.as_deref() else { continue };
-        let case = report.descendants().find(|case| case.attribute("name") == Some(test));
-        let has = |tag| case.is_some_and(|case| case.children().any(|node| node.has_tag_name(tag)));
-        if has("failure") || has("error") {
-            entry.outcome = Outcome::Failed;
-        } else if case.is_some() && !has("skipped") {
+        let Some(name) = entry.test.as_deref() else { continue };
+        match report.outcome(name) {
+            Some(test::Outcome::Failed) => entry.outcome = Outcome::Failed,
             // Tests of other suites record no measurements.
-            entry.outcome = Outcome::Passed(read(results, test).ok());
+            Some(test::Outcome::Passed) => {
+                entry.outcome = Outcome::Passed(read(results, name).ok())
+            }
+            Some(test::Outcome::Skipped) | None => (),
         }
     }
-    Ok(())
 }
 
 fn write_page(list: &List) -> Result<()> {

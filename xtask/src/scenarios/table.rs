@@ -149,9 +149,10 @@ mod tests {
         }
         let report = r#"<testsuite>
             <testcase name="a" classname="suite"/> <testcase name="b" classname="suite"/>
-            <testcase name="other" classname="suite"/> <testcase name="gone" classname="another"/>
+            <testcase name="other" classname="suite"/> <testcase name="gone" classname="suite"><skipped/></testcase>
             <testcase name="bad" classname="suite"><failure/></testcase> </testsuite>"#;
-        super::super::add_outcomes(&mut list, report, results.path()).unwrap();
+        let report = crate::test::Report::parse(report).unwrap();
+        super::super::add_outcomes(&mut list, &report, results.path());
         assert_eq!(
             list.tables("| 3 | old |\n| 4 | old |").lines().skip(5).collect::<Vec<_>>(),
             [

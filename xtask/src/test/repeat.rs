@@ -6,14 +6,14 @@ use std::thread;
 
 use anyhow::{Result, bail};
 
-use super::{Suites, touched};
-use crate::step::{self, cargo, has_cargo};
+use super::{Plan, Prepared, touched};
+use crate::step::{self, has_cargo};
 
-pub(super) fn run(times: u16, since: &str, filter: &[String]) -> Result<ExitCode> {
+pub(super) fn run(times: u16, since: &str, filter: &[String], all: bool) -> Result<ExitCode> {
     if !has_cargo("nextest") {
         bail!("--repeat needs cargo-nextest: cargo install --locked cargo-nextest");
     }
-    let selected = if filter.is_empty() {
+    let selected = if filter.is_empty() && !all {
         let Some(expression) = touched::since(since)? else {
             eprintln!(
                 "no file with tests has changed since {since}; choose another commit with --since"
@@ -24,16 +24,18 @@ pub(super) fn run(times: u16, since: &str, filter: &[String]) -> Result<ExitCode
     } else {
         filter.to_vec()
     };
-    let suites = Suites::prepare(filter)?;
+    let plan = if all { Plan::everything() } else { Plan::filtered(&selected) }?;
+    let prepared = Prepared::new(&plan, filter)?;
     // Build before starting the CPU load.
-    let mut build = cargo(["nextest", "run", "--locked", "--no-run"]);
-    step::must(suites.tell(&mut build))?;
+    step::must(prepared.nextest().args(filter).args(["--no-run"]))?;
     let failed = under_cpu_load(|| -> Result<u16> {
         // Loop here: with `--stress-count`, nextest reports success whenever the last round passes.
         let mut failed = 0;
         for round in 1..=times {
             eprintln!("round {round} of {times}, {failed} failed so far");
-            failed += u16::from(step::run(suites.nextest().args(&selected))? != ExitCode::SUCCESS);
+            let mut tests = prepared.nextest();
+            tests.args(&selected).env("PROPTEST_RNG_SEED", round.to_string());
+            failed += u16::from(step::run(&mut tests)? != ExitCode::SUCCESS);
         }
         Ok(failed)
     })?;

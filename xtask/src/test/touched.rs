@@ -5,30 +5,46 @@ use std::path::Path;
 
 use anyhow::Result;
 
+use super::plan::suites_covering;
 use crate::workspace::{Target, Workspace, changed_since};
 
 /// A nextest filterset for the tests of all files that differ from `commit`, including new files; `None` if they have
 /// no tests.
 pub(super) fn since(commit: &str) -> Result<Option<String>> {
     let workspace = Workspace::members()?;
-    let files = changed_since(commit)?.into_iter().filter(|file| file.exists());
-    let tests: BTreeSet<String> = files.filter_map(|file| workspace.tests_of(&file)).collect();
+    let mut tests = BTreeSet::new();
+    for file in changed_since(commit)?.into_iter().filter(|file| file.exists()) {
+        match workspace.target_of(&file) {
+            // These cases are not named after their modules, so a change selects the whole suite.
+            Some((_, target)) if target.name == "suites" => {
+                let of_suite = |suite| format!("binary(=suites) & test(/^{suite}::/)");
+                tests.extend(suites_covering(&file)?.into_iter().map(of_suite));
+            }
+            _ => tests.extend(workspace.tests_of(&file)),
+        }
+    }
     let all = tests.into_iter().map(|one| format!("({one})")).collect::<Vec<_>>();
     Ok((!all.is_empty()).then(|| all.join(" + ")))
 }
 
 impl Workspace {
-    /// The filterset for one file's tests. The target with the deepest root above the file is the one that compiles it.
-    fn tests_of(&self, file: &Path) -> Option<String> {
+    /// The package and the target that compile a file: the target with the deepest root above it. A library shares its
+    /// directory with `main.rs`, and holds the modules.
+    fn target_of(&self, file: &Path) -> Option<(&str, &Target)> {
         if file.extension()? != "rs" {
             return None;
         }
         let targets = self.packages.iter().flat_map(|package| {
             package.targets.iter().map(move |target| (package.name.as_str(), target))
         });
-        let (package, target) = targets
-            .filter(|(_, target)| target.compiles(file))
-            .max_by_key(|(_, target)| target.src_path.components().count())?;
+        targets.filter(|(_, target)| target.compiles(file)).max_by_key(|(_, target)| {
+            (target.src_path.components().count(), target.src_path.ends_with("lib.rs"))
+        })
+    }
+
+    /// The filterset for one file's tests.
+    fn tests_of(&self, file: &Path) -> Option<String> {
+        let (package, target) = self.target_of(file)?;
         let binary = match target.kind.first()?.as_str() {
             "test" => format!("binary(={})", target.name),
             kind @ ("lib" | "bin") => format!("kind({kind})"),
@@ -89,6 +105,7 @@ mod tests {
         };
         let store = vec![
             target("quorate_store", "lib", "/w/crates/store/src/lib.rs"),
+            target("tool", "bin", "/w/crates/store/src/main.rs"),
             target("auth", "test", "/w/crates/store/tests/auth.rs"),
             target("watch", "test", "/w/crates/store/tests/watch/main.rs"),
             target("load", "bench", "/w/crates/store/benches/load.rs"),

@@ -10,24 +10,13 @@ use zip::ZipArchive;
 
 use super::common::{APP, Etcd};
 
-/// The variable that overrides the packed charm's location.
+/// The variable that names the packed charm.
 const VARIABLE: &str = "QUORATE_TEST_PACKED_CHARM";
-/// The command that builds the packed charm.
-const COMMAND: &str = "cargo xtask charm --profile dev";
 
-/// The packed charm: `QUORATE_TEST_PACKED_CHARM`, else the test build below target/charm. The error says how to build
-/// it.
+/// The packed charm. There is no default location, because an archive found there may be of an earlier build.
 pub fn archive() -> Result<PathBuf, String> {
-    let workspace = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-    let target =
-        std::env::var_os("CARGO_TARGET_DIR").map_or(workspace.join("target"), PathBuf::from);
-    let architecture = if cfg!(target_arch = "aarch64") { "arm64" } else { "amd64" };
-    let usual = target.join(format!("charm/quorate-dev_{architecture}.charm"));
-    let archive = std::env::var_os(VARIABLE).map_or(usual, PathBuf::from);
-    match archive.is_file() {
-        true => Ok(archive),
-        false => Err(format!("no packed charm at {}: type `{COMMAND}`", archive.display())),
-    }
+    let missing = || format!("no packed charm in {VARIABLE}: run `cargo xtask test --all`");
+    std::env::var_os(VARIABLE).map(PathBuf::from).ok_or_else(missing)
 }
 
 /// Deploys three units from the archive, with nothing else of the workspace.

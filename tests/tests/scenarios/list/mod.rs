@@ -60,7 +60,7 @@ impl List {
 
     /// Marks the row as covered by the simulator's script `row_NN_name` alone.
     pub fn simulated(&mut self, row: u8, name: &str) {
-        self.entries.push(json!({"row": row, "test": format!("row_{row:02}_{name}")}));
+        self.covered_by(row, "simulator", &format!("script::row_{row:02}_{name}"));
     }
 
     /// Why the row, or a part of it, has no test.

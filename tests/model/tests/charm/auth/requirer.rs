@@ -17,10 +17,10 @@ const METADATA: &str = "name: requirer\nrequires: {etcd: {interface: etcd_client
 const CONFIG: &str =
     "options: {version: {type: int}, prefix: {type: string}, cert: {type: string}}\n";
 
-/// Where `cargo xtask test` installs the requirer's library.
+/// Where `cargo xtask test --all` installs the requirer's library.
 pub fn library() -> Result<PathBuf, String> {
     quorate_tests::provided("dpcharmlibs")
-        .ok_or_else(|| "no dpcharmlibs-interfaces: run cargo xtask test".to_owned())
+        .ok_or_else(|| "no dpcharmlibs-interfaces: run cargo xtask test --all".to_owned())
 }
 
 /// The unpacked charm. It starts Python only for the hooks that matter, because that takes most of a second.

@@ -21,7 +21,7 @@ pub fn minio() -> Result<PathBuf, String> {
     program
         .is_file()
         .then_some(program)
-        .ok_or_else(|| "no MinIO: `cargo xtask test` installs it".into())
+        .ok_or_else(|| "no MinIO: `cargo xtask test --all` installs it".into())
 }
 
 /// Covers the relation's lifecycle, from the bucket request to its removal.

@@ -44,6 +44,7 @@ pub struct Disturbance {
     /// The client URL of the member that was tried.
     pub url: String,
     /// The error message.
+    #[expect(dead_code, reason = "printed with a failed assertion")]
     pub error: String,
     /// True when the raft term had changed by the next acknowledged write.
     pub has_new_term: bool,

@@ -237,10 +237,7 @@ impl Drop for Operator<'_> {
         if std::thread::panicking() {
             let Self { seed, stage, plan, .. } = self;
             eprintln!("seed {seed} failed at {stage}:\n{plan}");
-            eprintln!(
-                "replay: {VARIABLE}={seed} cargo xtask test -p quorate-model {}",
-                case_name(*seed)
-            );
+            eprintln!("replay: {VARIABLE}={seed} cargo xtask test {}", case_name(*seed));
         }
     }
 }
