@@ -29,4 +29,5 @@ jobs:
       - uses: ./.github/actions/setup
       - run: .ci/run
         env:
+          QUORATE_TEST_REQUIRE_TOOLS: "1"
           QUORATE_CI_BASE: ${{ github.event.pull_request.base.sha || github.event.before }}

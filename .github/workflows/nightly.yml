@@ -10,6 +10,7 @@ permissions:
 
 env:
   CARGO_INCREMENTAL: "0"
+  QUORATE_TEST_REQUIRE_TOOLS: "1"
 
 jobs:
   long:
@@ -23,10 +24,12 @@ jobs:
           - name: Simulator
             # Each night begins where no earlier one has been.
             command: cargo xtask sim --seed "${GITHUB_RUN_NUMBER}000000" --minutes 60
+          - name: Property tests
+            command: PROPTEST_RNG_SEED="$GITHUB_RUN_NUMBER" PROPTEST_CASES=2000 cargo test --locked -p quorate-store
           - name: Optimised release
             command: rustup component add llvm-tools && cargo xtask pgo && cargo xtask release
           - name: All tests, extended
-            command: QUORATE_EXTENDED=1 cargo xtask test --all
+            command: PROPTEST_RNG_SEED="$GITHUB_RUN_NUMBER" QUORATE_EXTENDED=1 cargo xtask test --all
     runs-on: ubuntu-24.04
     timeout-minutes: 240
     # The suites install Debian packages, and create namespaces and mounts.

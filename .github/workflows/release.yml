@@ -51,6 +51,8 @@ jobs:
           cache: "false"
       - run: rustup component add llvm-tools
       - run: .ci/release build
+        env:
+          QUORATE_TEST_REQUIRE_TOOLS: "1"
       - uses: actions/upload-artifact@v4
         with:
           name: ${{ matrix.architecture }}
