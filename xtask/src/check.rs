@@ -15,6 +15,9 @@ use crate::{lint, test};
 /// The name of the test binaries whose suites start processes.
 const PROCESS_SUITES: &str = "suites";
 
+/// Twice the default of `.config/nextest.toml`: without the simulator, most of the time passes waiting for elections.
+const TEST_THREADS: &str = "12";
+
 /// A change of one of these affects every crate.
 const BUILD_SETTINGS: [&str; 4] = ["Cargo.toml", "Cargo.lock", ".cargo", ".config"];
 
@@ -52,7 +55,7 @@ pub(crate) fn run(options: &Options) -> Result<ExitCode> {
     if has_cargo("nextest") {
         let mut command = incremental(has_clippy, &["nextest", "run", "--workspace", "--tests"]);
         command.args(["--config", test::RUNNER, "--no-tests=warn", "-E", &filter(&selected)]);
-        return step::run(&mut command);
+        return step::run(command.args(["--test-threads", TEST_THREADS]));
     }
     for package in selected {
         let mut command = incremental(has_clippy, &["test", "--package", &package.name]);
