@@ -37,14 +37,18 @@ impl Audited {
     /// One summary for each line after the fixture's setup, once the last one begins with `last`.
     async fn summaries(&self, last: &str) -> Vec<String> {
         eventually(last, async || {
-            let text = self.text().await;
-            let lines =
-                text.lines().map(|line| serde_json::from_str(line).map(|line| summary(&line)));
-            let lines: Vec<String> = lines.collect::<Result<_, _>>().ok()?;
-            let setup = lines.iter().position(|line| line.contains("AuthEnable"))?;
-            lines.last()?.starts_with(last).then(|| lines[setup + 1..].to_vec())
+            self.written().await.filter(|lines| lines.last().is_some_and(|it| it.starts_with(last)))
         })
         .await
+    }
+
+    /// The summaries of the lines after the setup; `None` while a line is incomplete.
+    async fn written(&self) -> Option<Vec<String>> {
+        let text = self.text().await;
+        let lines = text.lines().map(|line| serde_json::from_str(line).map(|line| summary(&line)));
+        let lines: Vec<String> = lines.collect::<Result<_, _>>().ok()?;
+        let setup = lines.iter().position(|line| line.contains("AuthEnable"))?;
+        Some(lines[setup + 1..].to_vec())
     }
 }
 
@@ -280,8 +284,11 @@ async fn cleanup_of_a_canceled_lock_and_automatic_alarms_are_logged() {
         _ = root.call::<_, Nothing>(Method::Lock, &waiter) => panic!("the lock is held"),
         _ = eventually("the waiter's key", is_queued) => {}
     }
-    let lines = audited.summaries("cluster LockCleanup").await;
-    assert_eq!(lines.last().expect("a line"), "cluster LockCleanup OK Delete:l/2..=1 @4");
+    // The cleanup is a task of its own, so the canceled request's line may come before or after its line.
+    let is_cleanup = |line: &String| line.starts_with("cluster LockCleanup");
+    let cleanup = async || audited.written().await?.into_iter().find(is_cleanup);
+    let line = eventually("the cleanup's line", cleanup).await;
+    assert_eq!(line, "cluster LockCleanup OK Delete:l/2..=1 @4");
 
     let (action, alarm) = (AlarmAction::Activate.into(), AlarmType::Nospace.into());
     let raise = Op::Alarm(AlarmRequest { action, member_id: member.node.member_id().0, alarm });
