@@ -61,7 +61,11 @@ fn run_once(plan: &Plan, filter: &[String]) -> Result<ExitCode> {
     }
     let (code, report) = Report::of_run(prepared.nextest().args(filter))?;
     if let Some(report) = report {
-        print!("{}{}", report.skipped(), report.times());
+        // nextest reports every ignored test, whether or not a filter selects it.
+        if filter.is_empty() {
+            print!("{}", report.skipped());
+        }
+        print!("{}", report.times());
         let (preparation, tests) =
             (preparation.as_secs(), (began.elapsed() - preparation).as_secs());
         println!("\nBuild and preparation took {preparation} s, the tests {tests} s.");
