@@ -67,7 +67,16 @@ a:bad GET /keys/a/b
 nobody:bad GET /keys/a/b
 root:r PUT /auth/roles/guest {"role":"guest","revoke":{"kv":{"read":["/*"],"write":["/*"]}}}
 - GET /keys/
+a:y GET /keys/a
+a:y GET /keys/a/
+a:y GET /keys/a%2F
+a:y GET /keys/a/?recursive=true&sorted=true
+a:y GET /keys/b/
 a:y DELETE /keys/a/b
+a:y DELETE /keys/a?recursive=true
+a:y DELETE /keys/a/?recursive=true
+a:y PUT /keys/a?dir=true
+a:y PUT /keys/a/?dir=true
 root:r GET /keys/q
 - POST /members {"peerURLs":["http://127.0.0.1:1"]}
 - GET /members/none

@@ -16,7 +16,7 @@ use crate::member::auth::Credentials;
 use crate::member::request::{ClientIdentity, KeyExcerpt, RequestContext};
 use crate::member::v2::now;
 use crate::routes::http::drain_body;
-use crate::services::v2::{self, Permission, Principal, Watching, auth};
+use crate::services::v2::{self, Permission, Principal, RequestedKeys, Watching, auth};
 use transport::rpc::caller::{Caller, Connection, Entry};
 use transport::rpc::response_body::Answer;
 
@@ -66,12 +66,16 @@ async fn respond(
     }
     drop(form);
     let key = below(KEYS, request.uri().path()).unwrap_or_default();
-    let path = Path::parse(&percent::decode(key.as_bytes(), Plus::Plus).map_err(invalid)?)?;
-    describe(context, method, &path, parameters.is_recursive());
+    let key = percent::decode(key.as_bytes(), Plus::Plus).map_err(invalid)?;
+    let path = Path::parse(&key)?;
+    let recursive = parameters.is_recursive();
+    let keys =
+        RequestedKeys { path: path.clone(), has_trailing_slash: key.ends_with('/'), recursive };
+    describe(context, method, &path, recursive);
     let caller = Caller { connection, headers: request.headers(), entry: Entry::Gateway };
     let login = login::of(connection, request.headers());
     let writes = !matches!(*method, Method::GET | Method::HEAD);
-    let permission = Permission::Key { path: &path, writes, recursive: parameters.is_recursive() };
+    let permission = Permission::Key { keys: &keys, writes };
     let principal =
         Principal::admit(member, context, &Credentials::of(&caller), &login, permission).await?;
     if auth::is_hidden(&path) {
@@ -79,7 +83,7 @@ async fn respond(
     }
     let outcome = match *method {
         Method::GET if parameters.waits() => {
-            return wait(member, &context.client, principal, path, &parameters);
+            return wait(member, &context.client, principal, keys, &parameters);
         }
         Method::GET | Method::HEAD => {
             let read = parameters.to_read(method, path.clone());
@@ -133,12 +137,10 @@ fn wait(
     member: &Arc<Member>,
     client: &ClientIdentity,
     principal: Principal,
-    path: Path,
+    keys: RequestedKeys,
     parameters: &Parameters,
 ) -> Result<Response<Answer>, Error> {
-    let recursive = parameters.is_recursive();
-    let watching =
-        Watching::begin(member, client, principal, path, recursive, parameters.wait_index)?;
+    let watching = Watching::begin(member, client, principal, keys, parameters.wait_index)?;
     let index = watching.index();
     Ok(answer::of_keys(member, StatusCode::OK, index, events::body(watching, parameters.stream)))
 }

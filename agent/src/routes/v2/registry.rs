@@ -21,7 +21,7 @@ use crate::member::auth::Credentials;
 use crate::member::request::RequestContext;
 use crate::member::v2::now;
 use crate::routes::http::{drain_body, reply};
-use crate::services::v2::{self, Permission, Principal};
+use crate::services::v2::{self, Permission, Principal, RequestedKeys};
 use transport::rpc::caller::{Caller, Connection, Entry};
 use transport::rpc::response_body::Answer;
 
@@ -159,7 +159,9 @@ async fn register(
     let token = format!("{:032x}", rand::rng().random::<u128>());
     let directory = Path::parse(&format!("{REGISTRY}/{token}"))?;
     let login = login::of(caller.connection, caller.headers);
-    let permission = Permission::Key { path: &directory, writes: true, recursive: true };
+    let keys =
+        RequestedKeys { path: directory.clone(), has_trailing_slash: false, recursive: true };
+    let permission = Permission::Key { keys: &keys, writes: true };
     let principal =
         Principal::admit(member, context, &Credentials::of(caller), &login, permission).await?;
     let place = directory.child("_config").child("size");

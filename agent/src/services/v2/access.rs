@@ -9,6 +9,8 @@
 //!
 //! A member holds the keys of both APIs, so no v2 user may add one while v3 authentication is on.
 
+use std::borrow::Cow;
+
 use store::v2::{Error, ErrorCode, Index, Path};
 
 use super::auth::{self, BasicLogin, GUEST, ROOT, Role, User};
@@ -37,17 +39,36 @@ pub enum Principal {
     Operator,
 }
 
+/// The keys that a request names.
+#[derive(Clone, Debug)]
+pub struct RequestedKeys {
+    /// Normalized, so `..` cannot leave a role's pattern.
+    pub path: Path,
+    /// As in etcd, patterns see a final `/`: `/app/*` matches `/app/` but not `/app`, although both name one node.
+    pub has_trailing_slash: bool,
+    /// Covers every key below `path` too.
+    pub recursive: bool,
+}
+
+impl RequestedKeys {
+    /// The text that role patterns must match.
+    fn spelling(&self) -> Cow<'_, str> {
+        match self.has_trailing_slash {
+            true => format!("{}/", self.path.as_str()).into(),
+            false => key(&self.path).into(),
+        }
+    }
+}
+
 /// What a request needs permission for.
 #[derive(Clone, Copy, Debug)]
 pub enum Permission<'a> {
     /// Reading or writing a key.
     Key {
-        /// Normalized, so `..` cannot leave a role's pattern.
-        path: &'a Path,
+        /// What the role's patterns must cover.
+        keys: &'a RequestedKeys,
         /// Needs a write pattern instead of a read pattern.
         writes: bool,
-        /// Covers every key below `path` too.
-        recursive: bool,
     },
     /// Reading or changing users and roles.
     Root,
@@ -197,18 +218,19 @@ async fn v3_root(
 
 /// As in etcd, a guest's permission on a directory also covers recursive requests for it.
 fn guest_has(member: &Member, permission: Permission<'_>) -> bool {
-    let Permission::Key { path, writes, .. } = permission else { return false };
+    let Permission::Key { keys, writes } = permission else { return false };
     auth::admits_guests(member)
-        && Role::find(member, GUEST).is_some_and(|role| role.may_touch(key(path), writes, false))
+        && Role::find(member, GUEST)
+            .is_some_and(|role| role.may_touch(&keys.spelling(), writes, false))
 }
 
 fn user_has(member: &Member, user: &User, permission: Permission<'_>) -> bool {
     match permission {
         Permission::Root => user.names().any(|role| role == ROOT),
-        Permission::Key { path, writes, recursive } => user
+        Permission::Key { keys, writes } => user
             .names()
             .filter_map(|name| Role::find(member, name))
-            .any(|role| role.may_touch(key(path), writes, recursive)),
+            .any(|role| role.may_touch(&keys.spelling(), writes, keys.recursive)),
     }
 }
 

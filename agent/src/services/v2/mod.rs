@@ -10,7 +10,7 @@ mod read;
 mod watch;
 mod write;
 
-pub use access::{Permission, Principal, ReadScope, may_change_members};
+pub use access::{Permission, Principal, ReadScope, RequestedKeys, may_change_members};
 pub use hidden::before_hidden_name;
 pub use read::{Read, get};
 pub use watch::Watching;

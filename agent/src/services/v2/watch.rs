@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use store::v2::{Error, Event, Index, Path, Wait};
+use store::v2::{Error, Event, Index, Wait};
 
-use super::access::{Permission, Principal};
+use super::access::{Permission, Principal, RequestedKeys};
 use super::read::check_not_corrupt;
 use crate::member::Member;
 use crate::member::request::ClientIdentity;
@@ -18,8 +18,7 @@ const WATCHES_MAX: usize = 16_384;
 pub struct Watching {
     member: Arc<Member>,
     principal: Principal,
-    path: Path,
-    recursive: bool,
+    keys: RequestedKeys,
     wait: Wait,
     _registration: WatchRegistration,
 }
@@ -34,8 +33,7 @@ impl Watching {
         member: &Arc<Member>,
         client: &ClientIdentity,
         principal: Principal,
-        path: Path,
-        recursive: bool,
+        keys: RequestedKeys,
         since: Option<Index>,
     ) -> Result<Self, Error> {
         check_not_corrupt(member)?;
@@ -43,14 +41,15 @@ impl Watching {
         if waiters.waiting() >= WATCHES_MAX {
             return Err(api::Error::TooManyRequests.into());
         }
-        let wait = waiters.wait(&member.store, &path, recursive, since)?;
+        let (path, recursive) = (&keys.path, keys.recursive);
+        let wait = waiters.wait(&member.store, path, recursive, since)?;
         let watched = match super::before_hidden_name(path.as_str()) {
             // `quoratectl top` must not show a hidden name.
             Some(visible) => visible.to_owned(),
             None => format!("{}{}", path.as_str(), if recursive { "/" } else { "" }),
         };
         let _registration = member.recorder.watches.register(client, WatchedKeys::V2(watched));
-        Ok(Self { member: member.clone(), principal, path, recursive, wait, _registration })
+        Ok(Self { member: member.clone(), principal, keys, wait, _registration })
     }
 
     /// The tree's index when the waiting began.
@@ -65,7 +64,7 @@ impl Watching {
             event = &mut self.wait => event.ok()?,
             () = self.member.stopped() => return None,
         };
-        let read = Permission::Key { path: &self.path, writes: false, recursive: self.recursive };
+        let read = Permission::Key { keys: &self.keys, writes: false };
         self.principal.check(&self.member, read).ok()?;
         Some(event)
     }
@@ -74,7 +73,8 @@ impl Watching {
     pub fn after(mut self, event: &Event) -> Option<Self> {
         let next = Some(event.index().next());
         let waiters = &self.member.v2.waiters;
-        self.wait = waiters.wait(&self.member.store, &self.path, self.recursive, next).ok()?;
+        self.wait =
+            waiters.wait(&self.member.store, &self.keys.path, self.keys.recursive, next).ok()?;
         Some(self)
     }
 }

@@ -123,3 +123,43 @@ async fn an_upgrade_does_not_open_keys_to_guests() {
     assert_eq!(status(&world, &basic("root:v2"), "GET /keys/a", "").await, 200);
     world.stop().await;
 }
+
+/// Sets the read and write patterns of guests, who have none before.
+async fn grant_guests(world: &AuthFixture, patterns: &str) {
+    let kv = format!(r#"{{"read":{patterns},"write":{patterns}}}"#);
+    let grant = format!(r#"{{"role":"guest","grant":{{"kv":{kv}}}}}"#);
+    for change in [NO_GUESTS, grant.as_str()] {
+        assert_eq!(status(world, &basic("root:v2"), "PUT /auth/roles/guest", change).await, 200);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn patterns_see_the_trailing_slash_of_the_normalized_path() {
+    let world = AuthFixture::start(&[]).await;
+    enable_v2(&world, ANONYMOUS).await;
+    grant_guests(&world, r#"["/app/*","/exact","/directory/"]"#).await;
+    let (_, mut events) = watch(&world.test, "/app/?wait=true&recursive=true").await;
+    for (request, expected) in [
+        ("POST /keys/app/?value=job", 201),
+        ("POST /keys/app?value=job", 401),
+        ("GET /keys/app/", 200),
+        ("HEAD /keys/app/", 200),
+        ("GET /keys/app%2F?quorum=true", 200),
+        ("GET /keys/app", 401),
+        ("GET /keys/application/", 401),
+        ("GET /keys/app/../", 401),
+        ("GET /keys/app/%2e%2e/secret/", 401),
+        ("GET /keys/app/a/..", 401),
+        ("DELETE /keys/app?recursive=true", 401),
+        ("DELETE /keys/app/?recursive=true", 200),
+        ("PUT /keys/app/?dir=true", 201),
+        ("GET /keys/exact", 404),
+        ("GET /keys/exact/", 401),
+        ("GET /keys/directory/", 404),
+        ("GET /keys/directory", 401),
+    ] {
+        assert_eq!(status(&world, ANONYMOUS, request, "").await, expected, "{request}");
+    }
+    assert!(line(&mut events).await.expect("the watch is still permitted").contains("job"));
+    world.stop().await;
+}
