@@ -11,9 +11,9 @@ use transport::rpc::caller::Connection;
 
 const BASIC: &str = "basic ";
 
-/// Extracts the credentials of a request.
+/// Extracts the credentials of a request. As in etcd, an empty header counts as none.
 pub fn of(connection: &Connection, headers: &HeaderMap) -> BasicLogin {
-    let Some(header) = headers.get(AUTHORIZATION) else {
+    let Some(header) = headers.get(AUTHORIZATION).filter(|header| !header.is_empty()) else {
         return match &connection.common_name {
             Some(name) => BasicLogin::Certificate(name.clone()),
             None => BasicLogin::Nobody,
@@ -54,6 +54,7 @@ mod tests {
             assert!(matches!(read(Some(header)), BasicLogin::Malformed), "{header}");
         }
         assert!(matches!(read(None), BasicLogin::Nobody));
+        assert!(matches!(read(Some("")), BasicLogin::Nobody));
         let connection =
             Connection { common_name: Some("a".into()), is_secure: true, address: None };
         assert!(matches!(of(&connection, &HeaderMap::new()), BasicLogin::Certificate(_)));

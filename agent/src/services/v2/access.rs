@@ -26,7 +26,7 @@ const INSUFFICIENT: &str = "Insufficient credentials";
 pub enum Principal {
     /// Identified while v2 authentication was off; anonymous if v3 authentication was off too.
     V3(Access),
-    /// Sent no credentials while v2 authentication was on.
+    /// Sent no credentials, or a certificate that names no v2 user, while v2 authentication was on.
     Guest,
     /// A v2 user.
     User {
@@ -125,10 +125,11 @@ impl Principal {
         if !auth::is_enabled(member) {
             return Ok(Self::V3(v3_root(member, context, credentials).await?));
         }
-        if matches!(login, BasicLogin::Nobody) {
-            return Ok(Self::Guest);
-        }
         let Some(user) = login.user(member).await else {
+            // A certificate may serve only to secure the transport.
+            if matches!(login, BasicLogin::Nobody | BasicLogin::Certificate(_)) {
+                return Ok(Self::Guest);
+            }
             if let BasicLogin::User(name, _) = login {
                 context.describe(|event| event.add_target("failed login of", name));
             }

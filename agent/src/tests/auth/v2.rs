@@ -3,11 +3,16 @@
 use api::etcdserverpb::{AuthEnableRequest, AuthEnableResponse};
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
-use http::Method;
+use http::{HeaderMap, Method};
 use store::v2::{New, Path, Write};
+use transport::rpc::caller::{Caller, Connection, Entry};
 
 use super::world::AuthFixture;
-use crate::services::v2::{self, Principal};
+use crate::member::audit::AuditClass;
+use crate::member::auth::Credentials;
+use crate::member::request::{Api, ClientIdentity, RequestContext};
+use crate::services::v2::auth::BasicLogin;
+use crate::services::v2::{self, Permission, Principal, RequestedKeys};
 use crate::tests::v2::{line, watch};
 
 const ANONYMOUS: &str = "";
@@ -161,5 +166,45 @@ async fn patterns_see_the_trailing_slash_of_the_normalized_path() {
         assert_eq!(status(&world, ANONYMOUS, request, "").await, expected, "{request}");
     }
     assert!(line(&mut events).await.expect("the watch is still permitted").contains("job"));
+    world.stop().await;
+}
+
+/// Whether a client whose certificate has the common name `name` may read `key`.
+async fn certificate_reads(world: &AuthFixture, name: &str, key: &str) -> bool {
+    let (connection, headers) = (&Connection::default(), &HeaderMap::new());
+    let credentials = Credentials::of(&Caller { connection, headers, entry: Entry::Gateway });
+    let client = ClientIdentity::of(Api::V2, connection, headers);
+    let mut context =
+        RequestContext::new(&world.member.recorder, client, "V2Get", AuditClass::Read);
+    let path = Path::parse(key).expect("a path");
+    let keys = RequestedKeys { path, has_trailing_slash: false, recursive: false };
+    let read = Permission::Key { keys: &keys, writes: false };
+    let login = BasicLogin::Certificate(name.into());
+    Principal::admit(&world.member, &mut context, &credentials, &login, read).await.is_ok()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn certificate_without_a_v2_user_has_the_rights_of_a_guest() {
+    let world = AuthFixture::start(&[]).await;
+    let owner = basic("root:v2");
+    enable_v2(&world, ANONYMOUS).await;
+    grant_guests(&world, r#"["/open"]"#).await;
+    let ann = r#"{"user":"ann","password":"x"}"#;
+    assert_eq!(status(&world, &owner, "PUT /auth/users/ann", ann).await, 201);
+    for (name, open, closed) in [
+        ("worker", true, false),
+        ("", true, false),
+        ("root/", true, false),
+        ("ann", false, false),
+        ("root", true, true),
+    ] {
+        assert_eq!(certificate_reads(&world, name, "/open").await, open, "{name}");
+        assert_eq!(certificate_reads(&world, name, "/closed").await, closed, "{name}");
+    }
+    assert_eq!(status(&world, &basic("worker:x"), "GET /keys/open", "").await, 401);
+
+    assert_eq!(status(&world, &owner, "DELETE /auth/enable", "").await, 200);
+    enable_v3(&world).await;
+    assert!(!certificate_reads(&world, "worker", "/open").await, "v3 authentication has no guests");
     world.stop().await;
 }
