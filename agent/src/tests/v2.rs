@@ -6,6 +6,8 @@ use http::{HeaderMap, Method, Request};
 use http_body_util::{BodyExt, Empty};
 use hyper::body::Incoming;
 use hyper_util::rt::TokioIo;
+use store::Op;
+use store::v2::{Index, New, Path, UnixNanos, Write};
 use tokio::net::TcpStream;
 
 use super::client::{DEADLINE, TestMember, eventually};
@@ -45,10 +47,10 @@ pub(super) async fn line(body: &mut Incoming) -> Option<String> {
 async fn response_headers_carry_etcd_index_and_raft_position() {
     let member = TestMember::start(&[]).await;
     let (status, headers, body) = put(&member, "/a", "value=1").await;
-    assert_eq!((status, &headers["x-etcd-index"]), (201, &"1".parse().expect("a value")));
+    assert_eq!((status, &headers["x-etcd-index"]), (201, &"2".parse().expect("a value")));
     assert_eq!(headers["content-type"], "application/json");
     assert_eq!(headers["access-control-allow-origin"], "*");
-    let node = r#"{"key":"/a","value":"1","modifiedIndex":1,"createdIndex":1}"#;
+    let node = r#"{"key":"/a","value":"1","modifiedIndex":2,"createdIndex":2}"#;
     assert_eq!(body, format!("{{\"action\":\"set\",\"node\":{node}}}\n"));
     for name in ["x-raft-index", "x-raft-term", "x-etcd-cluster-id"] {
         assert!(headers.contains_key(name), "{name}");
@@ -74,7 +76,7 @@ async fn keys_expire_after_their_ttl_and_not_before() {
     let (_, _, body) = put(&member, "/short", "value=1&ttl=1").await;
     assert!(body.contains(r#""ttl":1,"#), "{body}");
     put(&member, "/long", "value=1&ttl=100").await;
-    let (_, mut events) = watch(&member, "/short?wait=true&waitIndex=2").await;
+    let (_, mut events) = watch(&member, "/short?wait=true&waitIndex=3").await;
     let event = line(&mut events).await.expect("an event");
     assert!(event.starts_with(r#"{"action":"expire","node":{"key":"/short","#), "{event}");
     assert_eq!(line(&mut events).await, None);
@@ -114,8 +116,8 @@ async fn keys_can_be_deleted_during_a_nospace_alarm() {
 async fn streaming_watch_delivers_all_events_until_shutdown() {
     let member = TestMember::start(&[]).await;
     let (headers, mut events) = watch(&member, "/d?wait=true&recursive=true&stream=true").await;
-    assert_eq!(headers["x-etcd-index"], "0");
-    for number in 1..=3 {
+    assert_eq!(headers["x-etcd-index"], "1");
+    for number in 2..=4 {
         put(&member, "/d/a", &format!("value={number}")).await;
         let event = line(&mut events).await.expect("an event");
         assert!(
@@ -160,4 +162,39 @@ async fn discovery_token_gives_access_only_to_its_own_directory() {
         assert_eq!(member.http(method, &format!("/{token}{below}")).await.0, status, "{below}");
     }
     member.running.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn watch_after_the_index_of_a_new_cluster_reports_the_first_write() {
+    let test = TestMember::start(&[]).await;
+    for (method, path) in [(Method::GET, "/"), (Method::GET, "/a"), (Method::DELETE, "/a")] {
+        let (status, headers, body) = test.http(method, &format!("/v2/keys{path}")).await;
+        assert_eq!(headers["x-etcd-index"], "1", "{body}");
+        assert!(status == 200 || body.contains(r#""index":1"#), "{body}");
+    }
+    let index = test.lifecycle.member().expect("serving").store.read(|store| store.v2().index());
+    assert_eq!(index, Index(0), "reads and failed writes leave a rollback possible");
+
+    put(&test, "/a", "value=first").await;
+    for since in [1, 2] {
+        let (_, mut events) =
+            watch(&test, &format!("/?wait=true&recursive=true&waitIndex={since}")).await;
+        let event = line(&mut events).await.expect("an event");
+        assert!(event.contains(r#""value":"first","modifiedIndex":2"#), "{event}");
+    }
+    assert!(!get(&test, "/?recursive=true").await.1.contains("auth"));
+    test.running.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn waiting_client_gets_the_first_write_of_an_earlier_release() {
+    let test = TestMember::start(&[]).await;
+    let member = test.lifecycle.member().expect("the member is serving");
+    let (_, mut events) = watch(&test, "/a?wait=true&waitIndex=2").await;
+    let write = Write::Set(Path::root().child("a"), New::default());
+    let request = store::v2::Request { at: UnixNanos(1), write };
+    member.node.propose_op(Op::V2(request)).await.expect("applied");
+    assert!(line(&mut events).await.expect("an event").contains(r#""modifiedIndex":1"#));
+    drop(member);
+    test.running.stop().await;
 }

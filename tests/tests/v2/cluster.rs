@@ -23,7 +23,7 @@ async fn every_member_accepts_writes(server: Server) {
     let addresses: Vec<String> = cluster.members.iter().map(|m| m.client_address()).collect();
     for (number, address) in addresses.iter().enumerate() {
         let written = answer(address, &format!("PUT /k{number} value={number}")).await;
-        assert_eq!((written.status, index(&written)), (StatusCode::CREATED, number as u64 + 1));
+        assert_eq!((written.status, index(&written)), (StatusCode::CREATED, number as u64 + 2));
         for other in &addresses {
             let read = answer(other, &format!("GET /k{number}?quorum=true")).await;
             assert!(read.body.contains(&format!(r#""value":"{number}""#)), "{}", read.body);
@@ -92,6 +92,6 @@ async fn a_restart_keeps_everything(server: Server) {
     assert!(before.body.contains("expiration"), "{}", before.body);
     assert_eq!(index(&after), index(&last));
     // A watch can still return events from before the restart.
-    let event = answer(&address, "GET /d?wait=true&recursive=true&waitIndex=2").await;
+    let event = answer(&address, "GET /d?wait=true&recursive=true&waitIndex=3").await;
     assert!(event.body.contains(r#""key":"/d/t""#), "{}", event.body);
 }

@@ -2,10 +2,11 @@
 
 use http::header::{ALLOW, CONTENT_TYPE};
 use http::{HeaderMap, HeaderName, HeaderValue, Response, StatusCode};
-use store::v2::{Error, Index, json};
+use store::v2::{Error, ErrorCode, Index, json};
 
 use crate::member::Member;
 use crate::routes::http::reply;
+use crate::services::v2::reported_index;
 use transport::rpc::response_body::Answer;
 
 const JSON: HeaderValue = HeaderValue::from_static("application/json");
@@ -27,7 +28,7 @@ pub fn of_keys(
     let mut response = with_json(member, status, body);
     let headers = response.headers_mut();
     let log = member.node.status();
-    headers.insert(INDEX, index.0.into());
+    headers.insert(INDEX, reported_index(index).0.into());
     headers.insert(RAFT_INDEX, log.committed_index.into());
     headers.insert(RAFT_TERM, log.term.into());
     response
@@ -37,9 +38,14 @@ pub fn of_keys(
 pub fn of_error(member: &Member, error: &Error) -> Response<Answer> {
     let status = StatusCode::from_u16(error.code.http_status())
         .expect("the error table has valid HTTP statuses");
-    let body = Answer::Full(json::error(error).into());
+    // Only these errors can come from an unused tree. As in etcd, a request that never reaches the tree reports 0.
+    let index = match error.code {
+        ErrorCode::KeyNotFound | ErrorCode::RootIsReadOnly => reported_index(error.index),
+        _ => error.index,
+    };
+    let body = Answer::Full(json::error(&Error { index, ..error.clone() }).into());
     let mut response = with_json(member, status, body);
-    response.headers_mut().insert(INDEX, error.index.0.into());
+    response.headers_mut().insert(INDEX, index.0.into());
     response
 }
 

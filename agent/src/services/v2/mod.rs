@@ -5,12 +5,14 @@
 
 mod access;
 pub mod auth;
+mod first_index;
 mod hidden;
 mod read;
 mod watch;
 mod write;
 
 pub use access::{Permission, Principal, ReadScope, RequestedKeys, may_change_members};
+pub use first_index::reported_index;
 pub use hidden::before_hidden_name;
 pub use read::{Read, get};
 pub use watch::Watching;

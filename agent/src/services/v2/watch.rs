@@ -5,6 +5,7 @@ use std::sync::Arc;
 use store::v2::{Error, Event, Index, Wait};
 
 use super::access::{Permission, Principal, RequestedKeys};
+use super::first_index::watch_start;
 use super::read::check_not_corrupt;
 use crate::member::Member;
 use crate::member::request::ClientIdentity;
@@ -41,6 +42,7 @@ impl Watching {
         if waiters.waiting() >= WATCHES_MAX {
             return Err(api::Error::TooManyRequests.into());
         }
+        let since = since.map(|since| watch_start(member, since));
         let (path, recursive) = (&keys.path, keys.recursive);
         let wait = waiters.wait(&member.store, path, recursive, since)?;
         let watched = match super::before_hidden_name(path.as_str()) {

@@ -5,9 +5,9 @@ use store::v2::{Error, ErrorCode, Event, Index, Request, Write, json};
 use store::{Op, Reply};
 use transport::backlog::MemoryPermit;
 
-use super::Answer;
 use super::access::{Principal, refused};
 use super::read::check_not_corrupt;
+use super::{Answer, first_index};
 use crate::member::auth::Access;
 use crate::member::v2::now;
 use crate::member::{Member, admission, fault, quota};
@@ -29,14 +29,21 @@ pub async fn write(
     admission::admit_voter(member).map_err(|error| member.unprocessed(error))?;
     check_not_corrupt(member)?;
     check_directories(member, &write)?;
-    let op = Op::V2(Request { at: now(), write });
-    let (access, command) = match principal {
-        Principal::V3(access) => (access, member.command_of(access, op)?),
+    let open = Access::open();
+    let access = if let Principal::V3(access) = principal { access } else { &open };
+    let command_of = |op: Op| match principal {
+        Principal::V3(_) => member.command_of(access, op),
         // The state machine knows only v3 users. It would reject a v2 user's write as anonymous.
         Principal::Guest | Principal::User { .. } | Principal::Operator => {
-            (&Access::open(), member.authorized_command(op)?)
+            member.authorized_command(op)
         }
     };
+    let request = Request { at: now(), write };
+    let reservation = first_index::reservation(member, &request);
+    let command = command_of(Op::V2(request))?;
+    if let Some(op) = reservation {
+        Box::pin(member.propose(access, command_of(op)?)).await.map_err(refused)?;
+    }
     match member.propose(access, command).await.map_err(refused)? {
         Reply::V2(outcome) => Ok(answer(&*outcome?, tells_values).await),
         _ => Err(fault::mismatched_reply().into()),

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-/// Counts the successful writes to the tree; 0 before the first. Clients see it as `X-Etcd-Index`.
+/// Counts the successful writes to the tree; 0 before the first. Clients see it as `X-Etcd-Index`, with 1 for 0.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Index(pub u64);
 
