@@ -65,7 +65,7 @@ impl Shared {
         payload: Bytes,
     ) -> Result<Bytes, Error> {
         match method {
-            KNOWS_COMMAND => return Ok(command_support::answer(&payload)),
+            KNOWS_COMMAND => return Ok(command_support::answer(&self.local.releases, &payload)),
             TRUSTS_FOR => return Ok(self.trusts_for_ms().to_bytes()),
             _ => {}
         }

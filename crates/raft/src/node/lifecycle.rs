@@ -40,6 +40,7 @@ use crate::membership::{
 use crate::model::hooks::Hooks;
 use crate::model::types::Peer;
 use crate::peer::PeerListener;
+use crate::peer::releases::keep_releases;
 use crate::peer::snapshot_space::SnapshotSpace;
 use crate::peer::{InstallLock, LinkPool, LocalMember, Notice, keep_notes};
 use crate::state_machine::Machine;
@@ -78,6 +79,7 @@ impl Node {
         local.is_held.store(true, Ordering::Release);
         let pause = config.controller_config.timers.note_pause();
         let notes = config.join.is_some().then(|| keep_notes(local.clone(), pause));
+        let releases = keep_releases(local.clone(), config.election_timeout / 4);
         let log_store = opened.log_store.recording(local.load_history(&opened.log)?);
         let waiting = machine.clone();
         let (called, calls) = mpsc::channel(CALLS_QUEUED_MAX);
@@ -147,6 +149,7 @@ impl Node {
         tasks.spawn_boxed(make_snapshots(shared.clone(), log_limits));
         tasks.spawn_boxed(answer_calls(controller.clone(), calls));
         tasks.spawn_boxed(announce_addresses(controller.clone()));
+        tasks.spawn_boxed(releases);
         if let Some((join, notes)) = config.join.zip(notes) {
             tasks.spawn_boxed(notes);
             tasks.spawn_boxed(note_peers(shared.clone()));

@@ -243,6 +243,7 @@ async fn accept_handshake(
     let checked = host::task::blocking(|| shared.local.check_peer(&hello));
     match checked.and_then(|()| shared.local.hear_log_summary(hello.from, payload)) {
         Ok(()) => {
+            shared.local.record_release(&hello);
             let answer = shared.local.hello(hello.from);
             frame::write(stream, &Frame::new(Kind::Welcome, 0, answer)).await?;
             Ok(hello)

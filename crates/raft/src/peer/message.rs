@@ -39,7 +39,8 @@ impl Method {
 }
 
 /// Asks whether a member supports a command kind. The request is the kind in 1 byte; the response is 1 or 0.
-/// Release 0.1 responds with an error.
+/// Release 0.1 responds with an error. If a member ID follows the kind, the response is that member's
+/// [release](super::releases::Release) as the receiver last saw it, or 0.
 pub(crate) const KNOWS_COMMAND: u8 = 206;
 
 /// Asks whether a member can reach another. The request is the target's ID in 8 bytes; the response is 1 or 0.

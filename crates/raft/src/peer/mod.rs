@@ -24,6 +24,7 @@ mod path;
 mod pool;
 pub(crate) mod presence;
 pub(crate) mod recall;
+pub(crate) mod releases;
 mod resolver;
 pub(crate) mod snapshot_space;
 mod socket;

@@ -133,6 +133,7 @@ impl Opener {
                 checked.and_then(|()| self.local.hear_log_summary(hello.from, payload)).map_err(
                     |refusal| io::Error::new(io::ErrorKind::ConnectionRefused, refusal.text),
                 )?;
+                self.local.record_release(&hello);
                 Ok(hello)
             }
             Kind::Refused => {

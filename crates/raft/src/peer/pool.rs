@@ -20,6 +20,7 @@ use super::high_water::HighWaterMarks;
 use super::link::Link;
 use super::message::{HandshakeRejection, Hello};
 use super::path::Path;
+use super::releases::PeerReleases;
 use super::traffic::{PeerStats, Traffic};
 use crate::model::codec::Wire;
 use crate::model::hooks::Hooks;
@@ -78,6 +79,7 @@ pub(crate) struct LocalMember {
     paths: Mutex<HashMap<u64, Arc<Path>>>,
     pub(crate) high_water: HighWaterMarks,
     pub(crate) forks: ForkDetector,
+    pub(crate) releases: PeerReleases,
     /// Completes when the recovered cluster that replaces this one has been recorded on disk.
     superseded: Once,
 }
@@ -121,6 +123,7 @@ impl LocalMember {
             paths,
             high_water: HighWaterMarks::default(),
             forks: ForkDetector::default(),
+            releases: PeerReleases::default(),
             superseded: Once::new(),
         }
     }

@@ -1,10 +1,13 @@
 use std::io;
 
+use storage::Note;
 use store::Reply;
 use store::v2::{New, Path, Request, UnixNanos, Write};
 
 use super::*;
-use crate::harness::{Member, answered, cluster, introduce, leader, put, until};
+use crate::harness::{
+    Member, answered, cluster, config, introduce, leader, listen_at, put, start_with, until,
+};
 
 fn set() -> Op {
     let path = Path::parse("/a").expect("a path");
@@ -25,36 +28,65 @@ async fn write_v2(member: &Member) -> Result<Index, Error> {
 #[test]
 fn member_that_rejects_the_query_does_not_support_the_command() {
     let unknown = Error::Internal("question 206 is not known to this release".to_owned());
-    assert_eq!(verdict(Ok(answer(&[CommandKind::V2 as u8]))), Ok(()));
-    assert_eq!(verdict(Ok(answer(&[200]))), Err(Error::NotCapable));
-    assert_eq!(verdict(Err(LinkError::Failed(unknown))), Err(Error::NotCapable));
+    let own = |kind: u8| is_confirmation(Ok(answer(&PeerReleases::default(), &[kind])));
+    assert_eq!(own(CommandKind::V2 as u8), Ok(true));
+    assert_eq!(own(200), Err(Error::NotCapable));
+    assert_eq!(is_confirmation(Err(LinkError::Failed(unknown))), Err(Error::NotCapable));
     let lost = LinkError::NotSent(io::ErrorKind::NotConnected.into());
-    assert!(matches!(verdict(Err(lost)), Err(Error::Unavailable(_))));
+    assert_eq!(is_confirmation(Err(lost)), Ok(false));
 }
 
-/// A member that is down might run release 0.1, which is ruled out once a v2 key exists.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn only_the_first_v2_key_needs_every_member() {
-    let (_, mut members) = cluster(3, 100_000, 100_000).await;
-    introduce(&members).await;
-    let follower = (leader(&members).await + 1) % 3;
-    assert_eq!(write_v2(&members[follower]).await, Ok(Index(1)));
-    until("the key everywhere", || members.iter().all(|member| index(member) == Index(1))).await;
-    let stopped = members.remove(follower);
-    stopped.node.kill().await;
-    for (number, member) in members.iter().enumerate() {
-        assert_eq!(write_v2(member).await, Ok(Index(number as u64 + 2)));
+#[test]
+fn silent_member_must_have_been_seen_and_never_last_as_the_first_release() {
+    let (later, first) = (Some(Release::Later), Some(Release::First));
+    for (seen, expected) in [([None, None], false), ([None, later], true), ([later, first], false)]
+    {
+        let answers = seen.map(|release| {
+            let releases = PeerReleases::default();
+            if let Some(release) = release {
+                releases.record(7, release);
+            }
+            Ok(answer(&releases, &[CommandKind::V2 as u8, 7, 0, 0, 0, 0, 0, 0, 0]))
+        });
+        assert_eq!(is_remembered_as_later(Vec::from(answers)), expected, "{seen:?}");
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn without_every_member_there_is_no_first_v2_key() {
+async fn first_v2_key_is_written_without_a_known_member_after_a_restart() {
+    let (plan, mut members) = cluster(3, 100_000, 100_000).await;
+    introduce(&members).await;
+    until("the releases on disk", || {
+        members.iter().all(|member| {
+            let note = member.node.shared().local.data_dir.note(Note::Releases);
+            note.is_ok_and(|lines| lines.lines().count() == 2)
+        })
+    })
+    .await;
+    members.remove(leader(&members).await).node.kill().await;
+    let mut stopped = Vec::new();
+    for member in members {
+        member.node.shutdown().await;
+        stopped.push((member.directory, member.url));
+    }
+    let mut survivors = Vec::new();
+    for (directory, url) in stopped {
+        let config = config(&plan, directory.path(), listen_at(&url).await, &url);
+        survivors.push(start_with(config, directory, url).await);
+    }
+    put(&survivors[0].node, "k", "v").await;
+    assert_eq!(write_v2(&survivors[0]).await, Ok(Index(1)));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn rollback_that_another_member_has_seen_prevents_the_first_v2_key() {
     let (_, mut members) = cluster(3, 100_000, 100_000).await;
     introduce(&members).await;
     let stopped = members.remove((leader(&members).await + 1) % 3);
     stopped.node.kill().await;
+    put(&members[0].node, "k", "v3 still works").await;
+    members[1].node.shared().local.releases.record(stopped.node.member_id().0, Release::First);
     let refused = write_v2(&members[0]).await;
     assert!(matches!(refused, Err(Error::Unavailable(_))), "{refused:?}");
-    put(&members[0].node, "k", "v3 still works").await;
     assert_eq!(index(&members[0]), Index(0));
 }
