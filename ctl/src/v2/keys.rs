@@ -192,11 +192,12 @@ impl Write {
     }
 }
 
-/// A request for a key.
+/// A request for a key. A trailing slash is kept, because the role pattern `/app/*` matches `/app/` but not `/app`.
 pub fn request(method: Method, key: &OsStr) -> Request {
     let path: String =
         segments(key.as_bytes()).iter().map(|it| format!("/{}", encoded(it))).collect();
-    Request::new(method, format!("{PREFIX}{}", if path.is_empty() { "/" } else { &path }))
+    let slash = if path.is_empty() || key.as_bytes().ends_with(b"/") { "/" } else { "" };
+    Request::new(method, format!("{PREFIX}{path}{slash}"))
 }
 
 /// The segments of a path after `.` and `..` are resolved; `..` never leads above the root.

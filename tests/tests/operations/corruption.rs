@@ -163,7 +163,8 @@ pub async fn v2_keys(server: Server) {
     let corrupt = id(&member.client()).await;
     stop(member).await;
     // As an earlier release would leave it: no row checksum, and outdated table digests.
-    let damage = "UPDATE v2_node SET node = CAST(substr(node, 1, length(node) - 5) || 'wrong' AS BLOB), sum = NULL;
+    let damage = "UPDATE v2_node SET node = CAST(substr(node, 1, length(node) - 5) || 'wrong' AS BLOB), sum = NULL
+        WHERE path = '/a';
         UPDATE meta SET value = x'', sum = NULL WHERE name = 'digests'";
     Connection::open(database(member)).unwrap().execute_batch(damage).unwrap();
     member.start();

@@ -47,7 +47,7 @@ async fn passes(server: Server) {
     assert_eq!(created.status, StatusCode::CREATED, "{}", created.body);
     // A v2 watch outlasts the request timeout, and returns a write made through another member.
     let address = cluster.members[proxy].client_address();
-    let waits = WebRequest::get(&address, "/v2/keys/a?wait=true&waitIndex=2");
+    let waits = WebRequest::get(&address, "/v2/keys/a?wait=true&waitIndex=3");
     let (waited, _) =
         tokio::join!(fetch(waits), ask(&cluster, 0, Method::PUT, "/v2/keys/a?value=2"));
     assert!(waited.unwrap().body.contains(r#""value":"2""#));

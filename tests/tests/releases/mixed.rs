@@ -124,7 +124,7 @@ async fn raft_snapshot(sender: Server, receiver: Server) {
     cluster.members.iter_mut().for_each(Member::start);
     cluster.all_ready().await;
     make_leader(&cluster, 0).await;
-    // The first v2 write needs a confirmation from every member.
+    // In earlier releases, the first v2 write needs a confirmation from every member.
     v2::write(&cluster.members[0], "PUT keys/dir/early?value=1").await;
     cluster.members[2].kill();
     v2::write(&cluster.members[0], "PUT keys/dir/late?value=2").await;

@@ -28,6 +28,8 @@ pub(super) struct V2Store {
     tree: Tree,
     /// Writes to paths that Quorate cannot hold.
     skipped: usize,
+    /// A node was deleted or has expired, so clients may know the index although no key is left.
+    has_deleted: bool,
 }
 
 #[derive(Deserialize)]
@@ -35,6 +37,15 @@ pub(super) struct V2Store {
 struct SavedStore {
     root: SavedNode,
     current_index: u64,
+    stats: Option<SavedStats>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct SavedStats {
+    delete_success: u64,
+    compare_and_delete_success: u64,
+    expire_count: u64,
 }
 
 #[derive(Deserialize)]
@@ -79,6 +90,9 @@ impl V2Store {
         if saved.current_index > i64::MAX.cast_unsigned() / 2 {
             return Err(format!("the v2 index {} is out of range", saved.current_index));
         }
+        store.has_deleted = saved.stats.is_some_and(|stats| {
+            [stats.delete_success, stats.compare_and_delete_success, stats.expire_count] != [0; 3]
+        });
         let mut nodes = vec![saved.root];
         while let Some(saved) = nodes.pop() {
             let path = Path::parse(&saved.path).map_err(|error| error.to_string())?;
@@ -122,7 +136,8 @@ impl V2Store {
             b"PUT" => Write::put(path, request.prev_exist, expected, new),
             _ => Write::delete(path, expected, request.dir, request.recursive),
         };
-        let _ = self.tree.apply(&Request { at: UnixNanos(request.time), write });
+        let applied = self.tree.apply(&Request { at: UnixNanos(request.time), write });
+        self.has_deleted |= applied.iter().flatten().any(|applied| !applied.removed.is_empty());
     }
 
     /// The peer URLs and learner flag of a member.
@@ -147,7 +162,7 @@ impl V2Store {
                 add_auth_record(&mut tree, record, node);
             }
         }
-        if tree.nodes_total() > 0 {
+        if tree.nodes_total() > 0 || self.has_deleted {
             // One above etcd's index: a client that waits for an event that it has not seen must read again.
             tree.restart_history(self.tree.index().next());
         }
@@ -179,4 +194,27 @@ fn expiry(text: &str) -> Result<Option<UnixNanos>, String> {
     // etcd treats all times before 2000 as "no TTL".
     const YEAR_2000_S: i64 = 946_684_800;
     Ok(time.timestamp_nanos_opt().filter(|_| time.timestamp() >= YEAR_2000_S).map(UnixNanos))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn index_is_kept_when_all_keys_were_deleted() {
+        let index_after = |methods: &[&'static str]| {
+            let mut store = V2Store::default();
+            store.apply(&internal_write());
+            for method in methods {
+                store.apply(&V2Request {
+                    method: (*method).into(),
+                    path: "/1/a".into(),
+                    ..V2Request::default()
+                });
+            }
+            store.convert().0.index()
+        };
+        assert_eq!(index_after(&[]), Index(0));
+        assert_eq!(index_after(&["PUT", "DELETE"]), Index(4));
+    }
 }

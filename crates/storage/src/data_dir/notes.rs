@@ -15,6 +15,8 @@ pub enum Note {
     Peers,
     /// The terms of the committed log, and whether the member is fenced after a fork.
     History,
+    /// Which peers ran release 0.1 at their last handshake.
+    Releases,
 }
 
 impl Note {
@@ -25,6 +27,7 @@ impl Note {
             Self::Backup => "backup",
             Self::Peers => "peers",
             Self::History => "history",
+            Self::Releases => "releases",
         }
     }
 
