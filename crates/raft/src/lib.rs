@@ -51,7 +51,7 @@ pub use bootstrap::recovery::{
 };
 pub use bootstrap::start::StartError;
 pub use bootstrap::start_fault::StartFault;
-pub use consensus::leadership::Leadership;
+pub use consensus::leadership::{LEADER_SILENCE_TIMEOUTS, Leadership};
 pub use membership::{LeaveError, MoveRefused, RemoveError};
 pub use model::controller_config::{ControllerConfig, Platform};
 pub use model::durations::{DurationCounts, DurationHistogram};

@@ -14,6 +14,12 @@ use crate::consensus::Shared;
 use crate::consensus::failover::trusted_for;
 use crate::model::stop_reason::StopReason;
 
+/// Election timeouts without contact after which [`Leadership`] no longer names the leader.
+pub const LEADER_SILENCE_TIMEOUTS: u32 = 2;
+
+/// Checks per election timeout for whether a silent leader is back, which changes none of openraft's metrics.
+const CHECKS_WHILE_SILENT: u32 = 4;
+
 /// The leader and its term.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Leadership {
@@ -134,16 +140,17 @@ pub(crate) async fn observe(shared: Arc<Shared>, leadership: watch::Sender<Leade
     loop {
         // Frequent readings keep the slow drift of the clocks from looking like a suspension.
         shared.awake_for();
-        let alone = {
+        let (alone, next_check_in) = {
             let now = metrics.borrow_watched();
             let membership = &now.membership_config;
             let leader = now.current_leader.map(MemberId);
             let is_self = leader == Some(MemberId(shared.local.member));
             let alone = is_self && membership.nodes().count() == 1;
             let is_only_voter = is_self && membership.voter_ids().eq([shared.local.member]);
+            let contact_left = shared.leader_contact_left(is_self);
             let current = Leadership {
                 // A single voter always has a quorum, even if a learner never connects.
-                leader: leader.filter(|_| is_only_voter || shared.has_leader_contact(is_self)),
+                leader: leader.filter(|_| is_only_voter || contact_left.is_some()),
                 term: now.vote.leader_id().term,
                 is_self,
             };
@@ -157,11 +164,13 @@ pub(crate) async fn observe(shared: Arc<Shared>, leadership: watch::Sender<Leade
             if is_self {
                 shared.local.machine.members_to_tend.notify_one();
             }
-            alone
+            let while_silent = shared.election_timeout / CHECKS_WHILE_SILENT;
+            let known_for = is_only_voter.then_some(FOREVER).or(contact_left);
+            (alone, known_for.unwrap_or(while_silent).min(shared.election_timeout))
         };
         // A single-member cluster needs no heartbeats or elections. Disable the tick so that an idle member sleeps.
         shared.raft.runtime_config().tick(!alone);
-        let limit = if alone { FOREVER } else { shared.election_timeout };
+        let limit = if alone { FOREVER } else { next_check_in };
         if let Ok(Err(_)) = tokio::time::timeout(limit, metrics.changed()).await {
             let reason = shared
                 .why_ended()
@@ -175,10 +184,10 @@ pub(crate) async fn observe(shared: Arc<Shared>, leadership: watch::Sender<Leade
 const FOREVER: Duration = Duration::from_secs(100 * 365 * 86_400);
 
 impl Shared {
-    /// Whether the leader that openraft reports is alive: within two election timeouts, a follower must have heard
-    /// from the leader, and a leader from a quorum. openraft keeps reporting a dead leader until another is
+    /// How much longer the leader that openraft reports counts as alive; `None` if it no longer does. A follower must
+    /// hear from the leader, and a leader from a quorum. openraft keeps reporting a dead leader until another is
     /// elected.
-    fn has_leader_contact(&self, is_self: bool) -> bool {
+    fn leader_contact_left(&self, is_self: bool) -> Option<Duration> {
         let silence = if is_self {
             let acked = self.raft.metrics().borrow_watched().last_quorum_acked;
             // Without this fallback, a leader whose voters failed before their first acknowledgement would consider
@@ -188,7 +197,9 @@ impl Shared {
         } else {
             self.local.silence()
         };
-        silence < 2 * self.election_timeout
+        (LEADER_SILENCE_TIMEOUTS * self.election_timeout)
+            .checked_sub(silence)
+            .filter(|left| !left.is_zero())
     }
 }
 
