@@ -121,15 +121,16 @@ async fn remove(
     own_lease: Option<i64>,
     mut key_state: KeyState,
 ) {
-    let was_creating = matches!(key_state, KeyState::Creating(_));
+    let is_late =
+        matches!(key_state, KeyState::Creating(_)) || node.leadership().borrow().leader.is_none();
     if let KeyState::Creating(task) = key_state {
         key_state = after(&task.await.unwrap_or(Err(Error::Stopped)));
     }
     let removal = match (own_lease, key_state) {
         (Some(lease), _) => Op::LeaseRevoke(vec![LeaseId(lease)]),
-        // A retry with the same lease, on any member, may have been committed right behind the creation. It has then
-        // found this key, and reported that the client holds the lock if the key is first.
-        (None, KeyState::Created(revision)) if was_creating => {
+        // A retry with the same lease, on any member, may be committed right behind the creation, or while this member
+        // waits for a leader. It has then found this key, and reported that the client holds the lock if the key is first.
+        (None, KeyState::Created(revision)) if is_late => {
             Op::Txn(deletion_unless_first(&queue, key.clone(), revision))
         }
         (None, KeyState::Created(revision)) => Op::Txn(deletion(key.clone(), revision)),
