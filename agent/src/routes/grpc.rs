@@ -16,6 +16,7 @@ use crate::member::request::{RequestContext, RequestResult, StreamContext};
 use crate::member::{Member, admission, auth as permissions};
 use crate::metrics::request_stages::{self, Stage};
 use crate::routes::counted_stream::CountedStream;
+use crate::routes::leader_loss::LeaderLoss;
 use crate::routes::{unary_call, v2};
 use crate::services::reply::Reply;
 use crate::services::{
@@ -147,9 +148,11 @@ async fn respond_admitted(
         Method::Put => Box::pin(kv::put(member, access, raw)).await,
         Method::Txn => Box::pin(kv::txn(member, access, raw)).await,
         Method::DeleteRange => Box::pin(kv::delete_range(member, access, raw)).await,
-        rare => Box::pin(respond_rare(member, rare, caller, context, access, raw))
-            .await
-            .map(Reply::Whole),
+        rare => {
+            let mut call = Box::pin(respond_rare(member, rare, caller, context, access, raw));
+            let mut leader_loss = LeaderLoss::of(member, rare, caller.headers);
+            leader_loss.ends_call(call.as_mut()).await.map(Reply::Whole)
+        }
     }
 }
 
@@ -245,9 +248,13 @@ pub async fn open(
     body: RequestBody,
 ) -> Result<Frames, Failure> {
     let mut context = RequestContext::of_call(member, method, caller);
-    let opened = open_admitted(member, method, caller, &mut context, body).await;
+    let mut leader_loss = LeaderLoss::of(member, method, caller.headers);
+    let opened = {
+        let opening = pin!(open_admitted(member, method, caller, &mut context, body));
+        leader_loss.ends_call(opening).await
+    };
     context.finish(RequestResult::of(&opened), 0);
-    let frames = opened?;
+    let frames = leader_loss.ends_stream(opened?);
     Ok(Box::pin(CountedStream::new(StreamContext::of(&context), frames)))
 }
 
@@ -272,6 +279,6 @@ async fn open_admitted(
         Method::HealthWatch => health::watch(member, body).await,
         Method::ElectionObserve => election::observe(member, &access, body).await,
         Method::LeaseKeepAlive => Ok(lease::keep_alive(member, access, body)),
-        _ => watch::open(member, caller, &mut context.client, body).await,
+        _ => Ok(watch::open(member, caller, &mut context.client, body).await),
     }
 }

@@ -9,6 +9,7 @@ pub mod forwarded;
 pub mod grpc;
 pub mod http;
 pub mod json;
+mod leader_loss;
 pub mod peer;
 mod slow_log;
 pub mod unary_call;

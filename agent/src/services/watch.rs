@@ -1,8 +1,6 @@
 //! Connects the watch service to the gRPC router and to the member.
 
 use std::cell::OnceCell;
-use std::future::Future;
-use std::pin::Pin;
 use std::sync::Arc;
 
 use api::Error;
@@ -10,7 +8,7 @@ use api::etcdserverpb::ResponseHeader;
 use bytes::Bytes;
 use client::audit::KeyAction;
 use http_body_util::BodyExt;
-use raft::{Leadership, Node};
+use raft::Node;
 use store::HistoryError;
 use store::watch::WatchHistory;
 
@@ -27,15 +25,12 @@ use transport::rpc::response_body::Frames;
 use transport::rpc::status::Failure;
 
 /// Opens a watch stream. Any client may open one; authentication happens per watcher.
-///
-/// # Errors
-/// `NoLeader` if the client requires a leader and there is none.
 pub async fn open(
     member: &Arc<Member>,
     caller: &Caller<'_>,
     client: &mut ClientIdentity,
     body: RequestBody,
-) -> Result<Frames, Failure> {
+) -> Frames {
     let credentials = Credentials::of(caller);
     if member.store.auth_is_enabled() {
         // Wait here for a token that has not been replicated yet: checks within the stream cannot wait.
@@ -49,17 +44,17 @@ pub async fn open(
         access: OnceCell::new(),
     };
     let guard = Guard::new(Box::new(watching));
-    let mut stream = member.watch.open(caller.headers, guard, body)?;
+    let mut stream = member.watch.open(guard, body);
     // The JSON gateway converts whole messages.
     if caller.entry == Entry::Grpc {
         stream.split_messages();
     }
     let registration = member.recorder.watches.register(client, WatchedKeys::Stream(stream.id()));
-    Ok(Box::pin(stream.map_frame(move |frame| {
+    Box::pin(stream.map_frame(move |frame| {
         // The closure owns the registration, so that it lasts as long as the stream.
         let _ = &registration;
         frame.map_data(Frame::plain)
-    })))
+    }))
 }
 
 /// What the caller of a stream may watch.
@@ -138,7 +133,6 @@ impl Permissions for WatchPermissions {
 /// The member, as the watch service needs it.
 pub struct MemberSource {
     node: Node,
-    leadership: tokio::sync::watch::Receiver<Leadership>,
     past: StorePast,
     fatal: Box<dyn Fn(String) + Send + Sync>,
 }
@@ -147,7 +141,7 @@ impl MemberSource {
     /// `fatal` is called if the history cannot be read.
     pub fn new(node: Node, fatal: impl Fn(String) + Send + Sync + 'static) -> Self {
         let past = StorePast::new(node.store().clone(), Arc::new(node.backend().clone()));
-        Self { leadership: node.leadership(), past, node, fatal: Box::new(fatal) }
+        Self { past, node, fatal: Box::new(fatal) }
     }
 }
 
@@ -163,21 +157,6 @@ impl WatchSource for MemberSource {
             revision: self.past.store().current_revision(),
             raft_term: self.node.term(),
         }
-    }
-
-    fn has_leader(&self) -> bool {
-        self.leadership.borrow().leader.is_some()
-    }
-
-    fn leadership_changed(&self) -> Pin<Box<dyn Future<Output = ()> + Send + '_>> {
-        // Subscribed now, so that no change after this call is missed.
-        let mut leadership = self.leadership.clone();
-        leadership.mark_unchanged();
-        Box::pin(async move {
-            if leadership.changed().await.is_err() {
-                std::future::pending::<()>().await;
-            }
-        })
     }
 
     fn history_failed(&self, error: &HistoryError) {

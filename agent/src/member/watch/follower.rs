@@ -30,7 +30,7 @@ pub struct Follower {
 
 impl Follower {
     pub(super) fn new(hub: Arc<Hub>, source: Arc<dyn WatchSource>) -> Self {
-        let (id, delivery) = hub.open(false);
+        let (id, delivery) = hub.open();
         Self { hub, source, id, delivery, answers: VecDeque::new() }
     }
 

@@ -16,9 +16,6 @@ use super::source::WatchSource;
 /// milliseconds.
 const REVISIONS_PER_HOLD: i64 = 64;
 
-/// A stream that requires a leader is closed after this many election timeouts without one, as in etcd.
-const ELECTION_TIMEOUTS_MAX: u32 = 3;
-
 /// Watch settings.
 #[derive(Clone, Copy, Debug)]
 pub struct Options {
@@ -26,8 +23,6 @@ pub struct Options {
     pub limits: Limits,
     /// Interval of progress notifications to idle watchers that requested them; at least 100 ms.
     pub progress_interval: Duration,
-    /// The election timeout.
-    pub election_timeout: Duration,
     /// Bytes one request message may have.
     pub request_bytes_max: usize,
 }
@@ -81,18 +76,13 @@ impl Hub {
 
     /// The hub task; ends after [`Self::stop`] or when history cannot be read.
     pub async fn run(self: Arc<Self>, source: Arc<dyn WatchSource>) {
-        tokio::select! {
-            result = self.serve(&source) => {
-                if let Err(error) = result {
-                    source.history_failed(&error);
-                }
-            }
-            () = self.follow_leadership(source.as_ref()) => {}
+        if let Err(error) = self.serve(&source).await {
+            source.history_failed(&error);
         }
     }
 
-    pub(super) fn open(&self, needs_leader: bool) -> (StreamId, Delivery) {
-        self.state.lock().open(needs_leader)
+    pub(super) fn open(&self) -> (StreamId, Delivery) {
+        self.state.lock().open()
     }
 
     /// Calls `visit` with the first key of each watcher of a stream, under the hub's lock.
@@ -200,27 +190,6 @@ impl Hub {
         let compacted = source.past().compact_revision();
         self.state.lock().replay(replay, compacted);
         Ok(true)
-    }
-
-    /// Ends the streams that need a leader whenever there has been none for too long.
-    async fn follow_leadership(&self, source: &dyn WatchSource) {
-        let grace = self.options.election_timeout * ELECTION_TIMEOUTS_MAX;
-        loop {
-            wait_for(source, false).await;
-            while tokio::time::timeout(grace, wait_for(source, true)).await.is_err() {
-                self.state.lock().leader_lost();
-            }
-        }
-    }
-}
-
-async fn wait_for(source: &dyn WatchSource, leader: bool) {
-    loop {
-        let changed = source.leadership_changed();
-        if source.has_leader() == leader {
-            return;
-        }
-        changed.await;
     }
 }
 

@@ -1,8 +1,6 @@
 //! What watching needs to know of the member.
 
-use std::future::Future;
 use std::ops::ControlFlow;
-use std::pin::Pin;
 use std::sync::Arc;
 
 use api::etcdserverpb::{RangeRequest, RangeResponse, ResponseHeader};
@@ -20,12 +18,6 @@ pub trait WatchSource: Send + Sync + 'static {
 
     /// A response header with the store's current revision and the current term.
     fn header(&self) -> ResponseHeader;
-
-    /// Whether a leader is known.
-    fn has_leader(&self) -> bool;
-
-    /// Resolves when [`Self::has_leader`] may have changed since the call.
-    fn leadership_changed(&self) -> Pin<Box<dyn Future<Output = ()> + Send + '_>>;
 
     /// History could not be read: the member cannot go on.
     fn history_failed(&self, error: &HistoryError);

@@ -50,13 +50,7 @@ struct Progress {
 }
 
 impl WatchStream {
-    pub(super) fn new<B>(
-        hub: Arc<Hub>,
-        source: Arc<dyn WatchSource>,
-        guard: Guard,
-        needs_leader: bool,
-        body: B,
-    ) -> Self
+    pub(super) fn new<B>(hub: Arc<Hub>, source: Arc<dyn WatchSource>, guard: Guard, body: B) -> Self
     where
         B: Body<Data = Bytes> + Send + 'static,
         B::Error: Into<Box<dyn std::error::Error + Send + Sync>>,
@@ -64,7 +58,7 @@ impl WatchStream {
         let decoder = ProstCodec::<WatchRequest, WatchRequest>::default().decoder();
         let bytes_max = Some(hub.options().request_bytes_max);
         let requests = Some(Streaming::new_request(decoder, body, None, bytes_max));
-        let (id, delivery) = hub.open(needs_leader);
+        let (id, delivery) = hub.open();
         Self { hub, source, guard, id, requests, delivery, progress: None, ended: false }
     }
 

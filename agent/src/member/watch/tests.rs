@@ -1,7 +1,6 @@
 //! The service over a real store with its history in memory; a client that speaks gRPC frames.
 
 use std::collections::BTreeMap;
-use std::future::Future;
 use std::ops::ControlFlow;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -15,7 +14,7 @@ use api::etcdserverpb::{
     WatchProgressRequest, WatchRequest, WatchResponse,
 };
 use bytes::Bytes;
-use http::{HeaderMap, Request};
+use http::HeaderMap;
 use http_body::{Body, Frame};
 use http_body_util::BodyExt;
 use parking_lot::Mutex;
@@ -25,9 +24,9 @@ use store::{
     Change, Command, CommandId, History, HistoryError, MemberId, Op, Options as StoreOptions,
     Record, Revision, Row, RowKind, SharedStore, Store,
 };
-use tokio::sync::{mpsc, watch};
+use tokio::sync::mpsc;
 
-use super::{Hub, Options, StorePast, WatchService, WatchSource};
+use super::{Guard, Hub, Options, StorePast, WatchService, WatchSource};
 
 /// A test that waits longer than this has failed.
 const DEADLINE: Duration = Duration::from_secs(20);
@@ -60,7 +59,6 @@ impl History for Rows {
 
 struct Member {
     past: StorePast,
-    leader: watch::Sender<bool>,
 }
 
 impl WatchSource for Member {
@@ -71,15 +69,6 @@ impl WatchSource for Member {
     fn header(&self) -> ResponseHeader {
         let revision = self.past.store().current_revision();
         ResponseHeader { cluster_id: 1, member_id: 2, revision, raft_term: 3 }
-    }
-
-    fn has_leader(&self) -> bool {
-        *self.leader.borrow()
-    }
-
-    fn leadership_changed(&self) -> Pin<Box<dyn Future<Output = ()> + Send + '_>> {
-        let mut leader = self.leader.subscribe();
-        Box::pin(async move { leader.changed().await.expect("the member outlives its hub") })
     }
 
     fn history_failed(&self, error: &HistoryError) {
@@ -100,7 +89,6 @@ fn options() -> Options {
     Options {
         limits: Limits::default(),
         progress_interval: Duration::from_millis(100),
-        election_timeout: Duration::from_millis(10),
         request_bytes_max: 1 << 20,
     }
 }
@@ -112,7 +100,7 @@ impl WatchFixture {
         let store = Store::new(StoreOptions::default());
         let store = Arc::new(SharedStore::new(store, rows.clone()));
         let past = StorePast::new(store, rows.clone());
-        let member = Arc::new(Member { past, leader: watch::Sender::new(true) });
+        let member = Arc::new(Member { past });
         let hub = Arc::new(Hub::new(options));
         host::task::spawn(hub.clone().run(member.clone()));
         let service = WatchService::new(hub.clone(), member.clone());
@@ -141,20 +129,10 @@ impl WatchFixture {
         self.apply(Op::Put(PutRequest { key, value, ..PutRequest::default() }));
     }
 
-    async fn open(&self) -> Client {
-        self.open_with(HeaderMap::new()).await.unwrap_or_else(|_| panic!("the stream opens"))
-    }
-
-    async fn open_with(&self, headers: HeaderMap) -> Result<Client, HeaderMap> {
+    fn open(&self) -> Client {
         let (requests, receiver) = mpsc::unbounded_channel();
-        let mut request = Request::new(Requests(receiver));
-        *request.headers_mut() = headers;
-        let response = self.service.call(request).await;
-        assert_eq!(response.headers()["content-type"], "application/grpc");
-        if response.headers().contains_key("grpc-status") {
-            return Err(response.headers().clone());
-        }
-        Ok(Client { requests: Some(requests), body: response.into_body(), unread: Vec::new() })
+        let body = tonic::body::Body::new(self.service.open(Guard::open(), Requests(receiver)));
+        Client { requests: Some(requests), body, unread: Vec::new() }
     }
 }
 
@@ -257,13 +235,6 @@ fn all_keys() -> WatchCreateRequest {
     WatchCreateRequest { range_end: vec![0].into(), ..WatchCreateRequest::default() }
 }
 
-fn needs_leader() -> HeaderMap {
-    HeaderMap::from_iter([(
-        http::HeaderName::from_static("hasleader"),
-        http::HeaderValue::from_static("true"),
-    )])
-}
-
 async fn wait_until(what: &str, mut condition: impl FnMut() -> bool) {
     let waiting = async {
         while !condition() {
@@ -279,7 +250,7 @@ async fn wait_until(what: &str, mut condition: impl FnMut() -> bool) {
 async fn a_put_reaches_the_watcher_with_a_complete_header() {
     let world = WatchFixture::start(options());
     world.put("before", b"");
-    let mut client = world.open().await;
+    let mut client = world.open();
     client.create(all_keys());
     assert_eq!(client.created().await.header.unwrap().revision, 2);
     world.put("k", b"v");
@@ -296,7 +267,7 @@ async fn a_watch_from_the_past_reads_history_and_previous_versions() {
     for value in [b"1", b"2", b"3"] {
         world.put("k", value);
     }
-    let mut client = world.open().await;
+    let mut client = world.open();
     client.create(WatchCreateRequest { start_revision: 3, prev_kv: true, ..all_keys() });
     client.created().await;
     let events = client.next().await.unwrap().events;
@@ -314,7 +285,7 @@ async fn watch_from_a_compacted_revision_gets_the_compact_revision() {
         world.put("k", b"");
     }
     world.apply(Op::Compact(CompactionRequest { revision: 3, physical: false }));
-    let mut client = world.open().await;
+    let mut client = world.open();
     client.create(WatchCreateRequest { start_revision: 2, ..all_keys() });
     client.created().await;
     let response = client.next().await.unwrap();
@@ -325,7 +296,7 @@ async fn watch_from_a_compacted_revision_gets_the_compact_revision() {
 #[tokio::test]
 async fn cancel_and_progress_requests_are_answered_on_the_stream() {
     let world = WatchFixture::start(options());
-    let mut client = world.open().await;
+    let mut client = world.open();
     client.create(all_keys());
     client.create(all_keys());
     client.send(RequestUnion::CancelRequest(WatchCancelRequest { watch_id: 0 }));
@@ -340,7 +311,7 @@ async fn cancel_and_progress_requests_are_answered_on_the_stream() {
 #[tokio::test]
 async fn idle_watcher_gets_a_progress_notification_after_the_interval() {
     let world = WatchFixture::start(options());
-    let mut client = world.open().await;
+    let mut client = world.open();
     client.create(WatchCreateRequest { progress_notify: true, key: "x".into(), ..all_keys() });
     client.created().await;
     world.put("a", b"");
@@ -356,7 +327,7 @@ async fn idle_watcher_gets_a_progress_notification_after_the_interval() {
 #[tokio::test]
 async fn watchers_outlive_the_request_stream_and_end_with_the_response_body() {
     let world = WatchFixture::start(options());
-    let mut client = world.open().await;
+    let mut client = world.open();
     client.create(all_keys());
     client.created().await;
     client.requests = None;
@@ -370,7 +341,7 @@ async fn watchers_outlive_the_request_stream_and_end_with_the_response_body() {
 #[tokio::test]
 async fn broken_stream_ends_with_etcds_error_text() {
     let world = WatchFixture::start(options());
-    let mut client = world.open().await;
+    let mut client = world.open();
     client.create(all_keys());
     client.created().await;
     client.requests.as_ref().unwrap().send(None).unwrap();
@@ -379,27 +350,9 @@ async fn broken_stream_ends_with_etcds_error_text() {
 }
 
 #[tokio::test]
-async fn leader_loss_ends_only_streams_that_require_a_leader() {
-    let world = WatchFixture::start(options());
-    let mut other = world.open().await;
-    other.create(all_keys());
-    other.created().await;
-    let mut client = world.open_with(needs_leader()).await.unwrap_or_else(|_| panic!("opens"));
-    client.create(all_keys());
-    client.created().await;
-    world.member.leader.send_replace(false);
-    let expected = ("14".to_owned(), "etcdserver: no leader".to_owned());
-    assert_eq!(client.trailers().await, expected);
-    let Err(refused) = world.open_with(needs_leader()).await else { panic!("no leader") };
-    assert_eq!(status(&refused), expected);
-    world.put("k", b"");
-    assert_eq!(other.events_until(2).await, [2]);
-}
-
-#[tokio::test]
 async fn a_stopping_member_ends_all_streams() {
     let world = WatchFixture::start(options());
-    let mut client = world.open().await;
+    let mut client = world.open();
     client.create(all_keys());
     client.created().await;
     world.hub.stop();
@@ -411,7 +364,7 @@ async fn a_stopping_member_ends_all_streams() {
 #[tokio::test]
 async fn rows_that_overflow_the_inbox_are_read_from_history() {
     let world = WatchFixture::start(options());
-    let mut client = world.open().await;
+    let mut client = world.open();
     client.create(all_keys());
     client.created().await;
     for _ in 0..40 {
@@ -424,10 +377,10 @@ async fn rows_that_overflow_the_inbox_are_read_from_history() {
 async fn slow_client_has_a_bounded_buffer_and_misses_no_event() {
     let limits = Limits { stream_bytes_max: 10_000, recent_bytes_max: 10_000, ..Limits::default() };
     let world = WatchFixture::start(Options { limits, ..options() });
-    let mut slow = world.open().await;
+    let mut slow = world.open();
     slow.create(all_keys());
     slow.created().await;
-    let mut quick = world.open().await;
+    let mut quick = world.open();
     quick.create(all_keys());
     quick.created().await;
     for revision in 2..=2001 {
@@ -447,7 +400,7 @@ async fn slow_client_has_a_bounded_buffer_and_misses_no_event() {
 #[tokio::test]
 async fn watcher_resumes_at_its_revision_after_the_store_is_replaced() {
     let world = WatchFixture::start(options());
-    let mut client = world.open().await;
+    let mut client = world.open();
     client.create(all_keys());
     client.created().await;
     // Rows that came with a snapshot: in history, but never handed to the hub.
@@ -467,7 +420,7 @@ async fn many_watchers_on_many_streams_see_every_revision_in_order_under_load() 
     let world = Arc::new(WatchFixture::start(Options { limits, ..options() }));
     let mut readers = tokio::task::JoinSet::new();
     for start_revision in 0..8 {
-        let mut client = world.open().await;
+        let mut client = world.open();
         client.create(WatchCreateRequest { start_revision, ..all_keys() });
         client.created().await;
         readers.spawn(async move { (start_revision, client.events_until(REVISIONS).await) });
@@ -488,7 +441,7 @@ async fn many_watchers_on_many_streams_see_every_revision_in_order_under_load() 
 #[tokio::test]
 async fn ten_thousand_watchers_share_a_stream() {
     let world = WatchFixture::start(options());
-    let mut client = world.open().await;
+    let mut client = world.open();
     for _ in 0..10_000 {
         client.create(all_keys());
     }

@@ -43,7 +43,6 @@ pub fn watching(config: &Config) -> watch::Options {
             ..Default::default()
         },
         progress_interval: config.watch_progress_interval,
-        election_timeout: Duration::from_millis(config.timing.election_ms),
         request_bytes_max: limits.message_bytes_max(),
     }
 }

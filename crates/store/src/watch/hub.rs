@@ -42,7 +42,6 @@ pub(super) struct Stream {
     pub(super) parked: Vec<u32>,
     /// The store's revision when the client requested a bookmark for the whole stream, while that request is pending.
     bookmark_wanted: Option<i64>,
-    needs_leader: bool,
 }
 
 /// The ID and key range of a new watcher, or the reason for rejecting it.
@@ -124,8 +123,8 @@ impl Hub {
         self.watchers.is_empty()
     }
 
-    /// Opens a stream. One that `needs_leader` is ended by [`Self::leader_lost`].
-    pub fn open(&mut self, needs_leader: bool) -> (StreamId, Delivery) {
+    /// Opens a stream.
+    pub fn open(&mut self) -> (StreamId, Delivery) {
         let outbox = Arc::new(Outbox::new(self.limits, self.counters.clone()));
         self.counters.streams.fetch_add(1, Ordering::Relaxed);
         let slot = self.streams.insert(Stream {
@@ -137,7 +136,6 @@ impl Hub {
             unsynced: 0,
             parked: Vec::new(),
             bookmark_wanted: None,
-            needs_leader,
         });
         (StreamId(slot), Delivery::new(outbox, self.limits))
     }
@@ -248,13 +246,6 @@ impl Hub {
             }
         }
         self.publish();
-    }
-
-    /// Ends the streams that require a leader. Called when there has been no leader for too long.
-    pub fn leader_lost(&mut self) {
-        for (_, stream) in self.streams.iter().filter(|(_, stream)| stream.needs_leader) {
-            stream.outbox.end(api::Error::NoLeader);
-        }
     }
 
     /// Ends all streams because the member stops.

@@ -42,7 +42,7 @@ const HEADER: ResponseHeader =
 
 impl Client {
     pub(super) fn open(hub: &mut Hub) -> Self {
-        let (stream, mut delivery) = hub.open(false);
+        let (stream, mut delivery) = hub.open();
         delivery.split_messages();
         Self {
             stream,
