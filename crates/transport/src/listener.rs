@@ -192,6 +192,7 @@ impl<S: Service> Acceptor<S> {
 
     async fn serve(self, opened: DetectedConnection, port: Port) {
         let DetectedConnection { protocol, stream, connection } = opened;
+        let is_secure = connection.is_secure;
         let handler = Handler { service: self.service, port, connection: Arc::new(connection) };
         match protocol {
             Protocol::Http1 => {
@@ -202,7 +203,7 @@ impl<S: Service> Acceptor<S> {
             }
             Protocol::Http2 => {
                 let handler = |request, activity| handler.clone().call(request, activity);
-                Box::pin(http2::serve(stream, &self.settings, handler, self.stop)).await;
+                Box::pin(http2::serve(stream, &self.settings, is_secure, handler, self.stop)).await;
             }
             Protocol::Tls => {}
         }

@@ -36,7 +36,7 @@ const HEADER_LIST_BYTES_MAX: u32 = 16 << 10;
 pub struct Settings {
     /// Maximum concurrent streams per connection.
     pub streams_max: u32,
-    /// A client that pings at shorter intervals is disconnected.
+    /// Without TLS, a client that pings at shorter intervals is disconnected.
     pub keepalive_min_time: Duration,
     /// Idle time after which the server pings the client; `None` disables keepalive pings.
     pub keepalive_interval: Option<Duration>,
@@ -49,6 +49,7 @@ pub struct Settings {
 pub async fn serve<S, H, F>(
     stream: S,
     settings: &Settings,
+    is_secure: bool,
     handler: H,
     mut stop: watch::Receiver<bool>,
 ) where
@@ -57,7 +58,10 @@ pub async fn serve<S, H, F>(
     F: Future<Output = Result<Response<CallBody>, h2::Error>> + Send + 'static,
 {
     let activity = Arc::<Activity>::default();
-    let pings = Pings::new(settings.keepalive_min_time, activity.clone());
+    let pings = match is_secure {
+        true => Pings::lenient(activity.clone()),
+        false => Pings::new(settings.keepalive_min_time, activity.clone()),
+    };
     let stream = CompatStream::new(stream, FRAME_BYTES_MAX as usize, pings);
     let coalescer = WriteCoalescer::new(stream);
     let service = service_fn(|request| handler(request, activity.clone()));
@@ -183,7 +187,7 @@ mod tests {
                 Ok(answer.map(|answer| Call::open(activity).answer(answer)))
             }
         };
-        tokio::spawn(async move { serve(stream, &SETTINGS, handler, stopped).await });
+        tokio::spawn(async move { serve(stream, &SETTINGS, false, handler, stopped).await });
         let io = TokioIo::new(client);
         let (sender, connection) = handshake(TokioExecutor::new(), io).await.expect("HTTP/2");
         tokio::spawn(connection);

@@ -3,6 +3,9 @@
 //! The rule is that of grpc-go's server, which etcd's clients are written against: a ping that comes sooner than
 //! allowed after the one before is a strike, unless the member has sent headers or data in between, which resets the
 //! strikes; the third strike ends the connection. While no call is open only one ping in two hours is allowed.
+//!
+//! etcd serves TLS ports with Go's HTTP server, which does not count pings, and jetcd and other clients rely on that.
+//! Over TLS only a flood ends the connection.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,11 +20,17 @@ const STRIKES_MAX: u32 = 2;
 /// Minimum time between two pings while no call is open.
 const IDLE_MIN: Duration = Duration::from_secs(2 * 3600);
 
+/// Over TLS, more pings than this within [`FLOOD_WINDOW`] are a flood.
+const FLOOD_PINGS_MAX: u32 = 100;
+const FLOOD_WINDOW: Duration = Duration::from_secs(1);
+
 /// The pings of one connection.
 #[derive(Debug)]
 pub struct Pings {
-    min: Duration,
+    /// `None` limits only floods.
+    min: Option<Duration>,
     activity: Arc<Activity>,
+    /// The last ping; without `min`, the first ping of the current window.
     last: Option<Instant>,
     strikes: u32,
 }
@@ -29,21 +38,34 @@ pub struct Pings {
 impl Pings {
     /// `min` is the minimum time between two pings while a call is open.
     pub fn new(min: Duration, activity: Arc<Activity>) -> Self {
-        Self { min, activity, last: None, strikes: 0 }
+        Self { min: Some(min), activity, last: None, strikes: 0 }
+    }
+
+    /// Allows everything but a flood, whether or not a call is open.
+    pub fn lenient(activity: Arc<Activity>) -> Self {
+        Self { min: None, activity, last: None, strikes: 0 }
     }
 
     /// Records a ping. Returns true if the client has exceeded the limit.
     pub fn take(&mut self, now: Instant) -> bool {
-        let last = self.last.replace(now);
         if self.activity.take_answered() {
-            self.strikes = 0;
+            (self.last, self.strikes) = (Some(now), 0);
             return false;
         }
-        let min = if self.activity.has_calls() { self.min } else { IDLE_MIN };
-        if last.is_some_and(|last| now < last + min) {
+        let Some(min) = self.min else { return self.floods(now) };
+        let min = if self.activity.has_calls() { min } else { IDLE_MIN };
+        if self.last.replace(now).is_some_and(|last| now < last + min) {
             self.strikes += 1;
         }
         self.strikes > STRIKES_MAX
+    }
+
+    fn floods(&mut self, now: Instant) -> bool {
+        if self.last.is_none_or(|first| now >= first + FLOOD_WINDOW) {
+            (self.last, self.strikes) = (Some(now), 0);
+        }
+        self.strikes += 1;
+        self.strikes > FLOOD_PINGS_MAX
     }
 }
 
@@ -92,6 +114,15 @@ mod tests {
     async fn idle_pings_every_two_hours_are_allowed() {
         let (mut pings, _) = pings();
         assert_eq!(taken(&mut pings, IDLE_MIN), 20);
+    }
+
+    #[tokio::test]
+    async fn lenient_policy_allows_idle_pings_and_ends_a_flood() {
+        let (mut pings, start) = (Pings::lenient(Arc::default()), Instant::now());
+        assert!((0..1000).all(|count| !pings.take(start + SECOND / 50 * count)));
+        let later = start + IDLE_MIN;
+        let allowed = (0..1000).take_while(|_| !pings.take(later)).count();
+        assert_eq!(allowed, FLOOD_PINGS_MAX as usize);
     }
 
     #[tokio::test]
