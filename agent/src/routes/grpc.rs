@@ -17,7 +17,7 @@ use crate::member::{Member, admission, auth as permissions};
 use crate::metrics::request_stages::{self, Stage};
 use crate::routes::counted_stream::CountedStream;
 use crate::routes::leader_loss::LeaderLoss;
-use crate::routes::{unary_call, v2};
+use crate::routes::{older_clients, unary_call, v2};
 use crate::services::reply::Reply;
 use crate::services::{
     auth, cluster, diagnostics, election, health, kv, lease, lock, maintenance, watch,
@@ -61,6 +61,7 @@ async fn unary(
         let answer = pin!(answer_in_time(member, method, caller, &mut context, &mut body));
         request_stages::timed(clock, answer).await
     };
+    let outcome = outcome.map_err(|failure| older_clients::adapt(failure, caller.headers));
     unary_call::finish(member, &mut context, &outcome, trace);
     match outcome {
         Ok(reply) => status::with_body(reply.into()),
@@ -253,6 +254,7 @@ pub async fn open(
         let opening = pin!(open_admitted(member, method, caller, &mut context, body));
         leader_loss.ends_call(opening).await
     };
+    let opened = opened.map_err(|failure| older_clients::adapt(failure, caller.headers));
     context.finish(RequestResult::of(&opened), 0);
     let frames = leader_loss.ends_stream(opened?);
     Ok(Box::pin(CountedStream::new(StreamContext::of(&context), frames)))

@@ -10,6 +10,7 @@ pub mod grpc;
 pub mod http;
 pub mod json;
 mod leader_loss;
+mod older_clients;
 pub mod peer;
 mod slow_log;
 pub mod unary_call;

@@ -131,8 +131,12 @@ pub async fn learners_are_limited_and_promoted_when_ready(server: Server) {
         learner.range(local.clone()).await.ok().filter(|answer| answer.count == 1)
     })
     .await;
-    let unsupported =
-        if server.at_least(3, 6) { Code::FailedPrecondition } else { Code::Unavailable };
+    // This client sends no `client-api-version`, so Quorate takes it for an older one.
+    let unsupported = if server.kind == quorate_tests::Kind::Etcd && server.at_least(3, 6) {
+        Code::FailedPrecondition
+    } else {
+        Code::Unavailable
+    };
     refused(
         learner.range(get("a")).await,
         unsupported,

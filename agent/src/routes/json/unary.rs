@@ -19,7 +19,7 @@ use super::value_stream::Requests;
 use crate::member::Member;
 use crate::member::request::RequestContext;
 use crate::metrics::request_stages::{self, Stage};
-use crate::routes::{grpc, unary_call};
+use crate::routes::{grpc, older_clients, unary_call};
 use transport::rpc::caller::{Caller, Connection, Entry};
 use transport::rpc::frame::{Frame, PREFIX_BYTES};
 use transport::rpc::method::Method;
@@ -45,6 +45,7 @@ pub async fn serve(
     let clock = context.stage_clock();
     let answer = answer_in_time(member, method, call, &caller, &mut context, body);
     let (outcome, trace) = request_stages::timed(clock, answer).await;
+    let outcome = outcome.map_err(|failure| older_clients::adapt(failure, caller.headers));
     unary_call::finish(member, &mut context, &outcome, trace);
     let encoded = outcome.and_then(|mut frame| {
         frame.advance(PREFIX_BYTES);
