@@ -7,6 +7,7 @@ mod http;
 mod identity;
 mod namespace;
 mod proxy;
+mod refusals;
 mod users;
 mod watches;
 
@@ -20,5 +21,6 @@ pub fn add(suite: &mut Suite) {
     http::add(suite);
     identity::add(suite);
     flags::add(suite);
+    refusals::add(suite);
     users::add(suite);
 }

@@ -3,6 +3,7 @@
 use std::fmt::Display;
 use std::sync::Arc;
 
+use api::Error;
 use bytes::Bytes;
 use http::header::{
     CONNECTION, CONTENT_LENGTH, CONTENT_TYPE, HeaderName, PROXY_AUTHENTICATE, PROXY_AUTHORIZATION,
@@ -16,16 +17,14 @@ use prost::Message;
 use serde_json::json;
 use tonic::{Code, Status};
 use transport::rpc::frame::{Frame, PREFIX_BYTES};
-use transport::rpc::read_message;
+use transport::rpc::method::Method as RpcMethod;
 use transport::rpc::request_body::RequestBody;
 use transport::rpc::response_body::Answer;
 use transport::rpc::status::{self, Failure};
 
 use super::members::{Endpoint, Members};
+use super::replay::Replay;
 use super::upstream::{CallAnswer, Failed, OwnCall, Upstream};
-
-/// The one call that only the leader accepts.
-const MOVE_LEADER: &str = "/etcdserverpb.Maintenance/MoveLeader";
 
 /// Members that are tried for one request.
 const ATTEMPTS_MAX: usize = 16;
@@ -51,43 +50,10 @@ pub async fn call(
     members: &Arc<Members<Upstream>>,
     request: Request<RequestBody>,
 ) -> Response<Answer> {
-    if request.uri().path() == MOVE_LEADER {
-        return Box::pin(call_leader(members, request)).await;
-    }
     match open(members, request).await {
         Ok(response) => passed_on(response),
         Err(reason) => status::failure(Code::Unavailable, &reason),
     }
-}
-
-/// Offers a unary call to each member until one does not answer "not leader".
-async fn call_leader(
-    members: &Arc<Members<Upstream>>,
-    request: Request<RequestBody>,
-) -> Response<Answer> {
-    let (head, mut body) = request.into_parts();
-    let frame = match read_message::read(&mut body, BODY_BYTES_MAX).await {
-        Ok(message) => Frame::message(message).into_bytes(),
-        Err(failure) => return status::failure(failure.code, &failure.text),
-    };
-    let mut last = status::failure(Code::Unavailable, &nobody(members));
-    for member in members.all() {
-        let request = Request::from_parts(head.clone(), RequestBody::Whole(frame.clone()));
-        match member.call(request).await {
-            Ok(response) => last = passed_on(response),
-            Err(Failed::Unreached(..)) => continue,
-            Err(Failed::Lost(reason)) => return status::failure(Code::Unavailable, &reason),
-        }
-        let refusal = Status::from_header_map(last.headers());
-        let is_wrong_member = |status: Status| {
-            status.message() == api::Error::NotLeader.text()
-                || status.message().ends_with("for learner")
-        };
-        if !refusal.is_some_and(is_wrong_member) {
-            break;
-        }
-    }
-    last
 }
 
 /// As [`call`], for responses that the proxy decodes itself.
@@ -96,29 +62,55 @@ async fn call_leader(
 /// The reason why no member responded.
 pub async fn open(
     members: &Arc<Members<Upstream>>,
-    mut request: Request<RequestBody>,
+    request: Request<RequestBody>,
 ) -> Result<Response<CallAnswer>, String> {
-    for _ in 0..ATTEMPTS_MAX {
-        let Some(member) = members.next() else { break };
-        match member.call(request).await {
-            Ok(response) => return Ok(response),
-            Err(Failed::Unreached(reason, unsent)) => {
-                members.deactivate(member, &reason);
-                request = unsent;
+    let method = RpcMethod::from_path(request.uri().path());
+    let (mut request, mut tried) = (Replay::new(request), Vec::new());
+    let (mut refused, mut is_leaderless) = (None, false);
+    while tried.len() < ATTEMPTS_MAX
+        && request.can_be_sent()
+        && let Some(member) = members.next_except(&tried)
+    {
+        match request.send(&member).await {
+            Ok(response) => {
+                let Some(error) = wrong_member(method, response.headers()) else {
+                    request.commit();
+                    return Ok(response);
+                };
+                // `NoLeader` tells the client more than a learner's refusal does.
+                if !is_leaderless {
+                    (refused, is_leaderless) = (Some(response), error == Error::NoLeader);
+                }
             }
+            Err(Failed::Unreached(reason, _)) => members.deactivate(member.clone(), &reason),
             Err(Failed::Lost(reason)) => return Err(format!("{}: {reason}", member.address())),
         }
+        tried.push(member);
     }
-    Err(nobody(members))
+    refused.ok_or_else(|| nobody(members))
 }
 
-/// Builds a gRPC request that the proxy sends with a client's credentials.
+/// The error in these response headers, if it says that the call had no effect and another member may serve it.
+fn wrong_member(method: Option<RpcMethod>, headers: &HeaderMap) -> Option<Error> {
+    let status = Status::from_header_map(headers)?;
+    let errors = [Error::NotSupportedForLearner, Error::NoLeader, Error::NotLeader];
+    errors.into_iter().find(|error| error.text() == status.message()).filter(|error| match error {
+        // A lock or campaign that loses the leader while it waits has created its key.
+        Error::NoLeader => !method.is_some_and(RpcMethod::waits_for_others),
+        Error::NotLeader => method == Some(RpcMethod::MoveLeader),
+        _ => true,
+    })
+}
+
+/// Builds a gRPC request that the proxy sends with a client's credentials. It requires a leader, so that a member that
+/// is cut off refuses or ends it, and another member is tried.
 pub fn request(
     path: &'static str,
     mut identity: HeaderMap,
     body: RequestBody,
 ) -> Request<RequestBody> {
     identity.insert(CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
+    identity.insert("hasleader", HeaderValue::from_static("true"));
     identity.insert(TE, HeaderValue::from_static("trailers"));
     let mut request = Request::new(body);
     *request.method_mut() = Method::POST;
@@ -260,6 +252,26 @@ fn strip(headers: &mut HeaderMap) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_calls_without_an_effect_go_to_another_member() {
+        for (method, error, is_retried) in [
+            (RpcMethod::Put, Error::NotSupportedForLearner, true),
+            (RpcMethod::Put, Error::NoLeader, true),
+            (RpcMethod::Put, Error::Timeout, false),
+            (RpcMethod::Put, Error::NotLeader, false),
+            (RpcMethod::MoveLeader, Error::NotLeader, true),
+            (RpcMethod::Lock, Error::NotSupportedForLearner, true),
+            (RpcMethod::Lock, Error::NoLeader, false),
+        ] {
+            let headers = status::error_trailers(error.code(), error.text());
+            assert_eq!(
+                wrong_member(Some(method), &headers).is_some(),
+                is_retried,
+                "{method:?}: {error}"
+            );
+        }
+    }
 
     #[test]
     fn every_valid_request_target_is_forwarded() {

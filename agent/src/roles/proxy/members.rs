@@ -42,6 +42,13 @@ impl<E: Endpoint> Members<E> {
         self.rotation.lock().next()
     }
 
+    /// The next active member that is not among `tried`.
+    pub fn next_except(&self, tried: &[Arc<E>]) -> Option<Arc<E>> {
+        let mut rotation = self.rotation.lock();
+        let is_new = |member: &Arc<E>| !tried.iter().any(|old| Arc::ptr_eq(old, member));
+        (0..=tried.len()).find_map(|_| rotation.next().filter(is_new))
+    }
+
     /// All members, including those that are left out.
     pub fn all(&self) -> Vec<Arc<E>> {
         self.rotation.lock().all().cloned().collect()

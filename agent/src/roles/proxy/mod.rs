@@ -10,6 +10,7 @@ pub mod grpc;
 pub mod http;
 mod members;
 mod process;
+mod replay;
 mod rotation;
 mod socket;
 mod upstream;

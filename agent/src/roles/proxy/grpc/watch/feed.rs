@@ -7,7 +7,6 @@ use std::time::Duration;
 use api::etcdserverpb::watch_request::RequestUnion;
 use api::etcdserverpb::{WatchCreateRequest, WatchProgressRequest, WatchRequest, WatchResponse};
 use bytes::Bytes;
-use http::HeaderValue;
 use prost::Message;
 use tokio::sync::{broadcast, mpsc, watch};
 use tokio::time::sleep;
@@ -139,10 +138,7 @@ impl Feed {
         let (requests, body) = mpsc::channel(REQUESTS_MAX);
         let create = RequestUnion::CreateRequest(self.request.clone());
         let _ = requests.try_send(frame(create));
-        let mut request =
-            forward::request(WATCH, self.credentials.headers(), RequestBody::Made(body));
-        // A member without a leader must end the stream: another member may have one.
-        request.headers_mut().insert("hasleader", HeaderValue::from_static("true"));
+        let request = forward::request(WATCH, self.credentials.headers(), RequestBody::Made(body));
         let answer = forward::open(&self.watches.members, request).await.map_err(lost)?;
         let (head, body) = answer.into_parts();
         let mut messages = Messages::responses(body);
