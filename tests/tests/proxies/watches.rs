@@ -127,6 +127,11 @@ async fn as_one_of_a_member(server: Server) {
     watch.send(pb::WatchRequest { ask: Some(cancel) }).await;
     let canceled = watch.expect().await;
     assert!(canceled.canceled && canceled.watch_id == 1, "{canceled:?}");
+    for negative in [-1, i64::MIN] {
+        watch.send(create("a", negative)).await;
+        let refused = watch.expect().await;
+        assert!(refused.created && refused.canceled && refused.watch_id == -1, "{refused:?}");
+    }
 }
 
 /// Regression: eight watchers that did not read used up the flow-control window of the proxy's upstream connection,

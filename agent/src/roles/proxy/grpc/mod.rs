@@ -220,7 +220,9 @@ impl Proxy {
         match method {
             Some(Method::Watch) => self.watches.open(request),
             Some(Method::Range) => self.reads.range(request).await,
-            Some(Method::MemberList) if !is_quoratectl(&request) => {
+            Some(Method::MemberList)
+                if self.proxies.is_advertised() && !is_quoratectl(&request) =>
+            {
                 Box::pin(self.proxies.list(Credentials::of(request.headers()).headers())).await
             }
             _ => {

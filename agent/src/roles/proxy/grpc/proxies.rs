@@ -75,6 +75,11 @@ impl Proxies {
         Self { members, namespace, address, directory }
     }
 
+    /// False with an empty `--advertise-client-url`: clients then get the real member list.
+    pub fn is_advertised(&self) -> bool {
+        !self.address.is_empty()
+    }
+
     /// Handles MemberList by listing the registered proxies, or only this one if there are none.
     pub async fn list(&self, identity: HeaderMap) -> Response<Answer> {
         let found = match &self.directory {

@@ -84,7 +84,8 @@ impl Follower {
         asked: mpsc::Receiver<()>,
     ) -> Self {
         let subscription = watches.feeds.join(&watches, &credentials, &request);
-        let (source, after) = (Source::Joining(subscription), request.start_revision - 1);
+        let (source, after) =
+            (Source::Joining(subscription), request.start_revision.saturating_sub(1));
         Self {
             id,
             watches,
@@ -137,10 +138,10 @@ impl Follower {
             let slot = feed.updates.recv().await;
             return self.handle_shared_update(slot.ok().and_then(|slot| slot.lock().clone()));
         }
-        // When the read fails, a member decides on this watch itself and words the refusal.
+        // When the read fails or the start is negative, a member decides on this watch itself and words the refusal.
         let header = self.current_header().await.ok();
         let start = self.request.start_revision;
-        let Some(header) = header.filter(|header| !(1..=header.revision).contains(&start)) else {
+        let Some(header) = header.filter(|header| start == 0 || start > header.revision) else {
             return self.handle_shared_update(None);
         };
         self.after = self.after.max(header.revision);
