@@ -57,17 +57,30 @@ impl Connection {
         method: &str,
         request: &impl Message,
     ) -> Result<R> {
-        timeout(REQUEST_TIMEOUT, async { self.begin(method, request, true).await?.next().await })
-            .await?
+        timeout(REQUEST_TIMEOUT, async {
+            self.begin(method, request, true, false).await?.next().await
+        })
+        .await?
     }
 
+    /// Opens a stream. Half of them require a leader.
     pub async fn stream(&self, method: &str, request: &impl Message) -> Result<Call> {
-        timeout(REQUEST_TIMEOUT, self.begin(method, request, false)).await?
+        timeout(REQUEST_TIMEOUT, self.begin(method, request, false, rand::random())).await?
     }
 
-    async fn begin(&self, method: &str, request: &impl Message, is_last: bool) -> Result<Call> {
+    /// Sends the first request, and waits for the response headers without a timeout.
+    pub async fn begin(
+        &self,
+        method: &str,
+        request: &impl Message,
+        is_last: bool,
+        requires_leader: bool,
+    ) -> Result<Call> {
         let package = if method.contains('.') { "" } else { "etcdserverpb." };
-        let head = http::Request::post(format!("http://member/{package}{method}"));
+        let mut head = http::Request::post(format!("http://member/{package}{method}"));
+        if requires_leader {
+            head = head.header("hasleader", "true");
+        }
         let head =
             head.header("content-type", "application/grpc").header("te", "trailers").body(())?;
         let (response, mut requests) =

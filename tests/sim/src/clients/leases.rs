@@ -16,6 +16,7 @@ use super::Shared;
 use super::grpc::{Call, REQUEST_TIMEOUT};
 use super::keys::Session;
 use crate::machine::clock::seconds_between;
+use crate::machine::network::MachineId;
 use crate::setup::pick;
 use crate::trace;
 
@@ -27,6 +28,9 @@ const REVOKE_PROBABILITY: f64 = 0.4;
 
 const ABANDONED_TTL_S: i64 = 60;
 const ABANDON_EVERY: Duration = Duration::from_secs(20);
+
+/// How long etcd's Go client waits before it opens another keep-alive stream.
+const REOPEN_PAUSE: Duration = Duration::from_millis(500);
 
 struct Lease {
     id: i64,
@@ -61,6 +65,31 @@ pub async fn abandon(shared: Rc<Shared>, client: usize) {
         if !shared.is_read_only.get() && grant(&session, &lease).await.is_ok() {
             sleep(ABANDON_EVERY).await;
         }
+    }
+}
+
+/// Renews a lease on each of `servers` in turn. Like etcd's Go client, it requires a leader, has no timeout, and moves
+/// on only when the stream ends.
+pub async fn keep_like_the_go_client(shared: Rc<Shared>, servers: Vec<MachineId>, id: i64) {
+    for server in servers {
+        let _ended = renew_until_error(&shared, server, id).await;
+        sleep(REOPEN_PAUSE).await;
+    }
+}
+
+async fn renew_until_error(shared: &Shared, server: MachineId, id: i64) -> Result<()> {
+    let (connection, request) = (shared.connect_to(server).await?, LeaseKeepAliveRequest { id });
+    let mut call = connection.begin("Lease/LeaseKeepAlive", &request, false, true).await?;
+    loop {
+        shared.record.borrow_mut().late_leases.renewal_sent(LeaseId(id));
+        let response: LeaseKeepAliveResponse = call.next().await?;
+        shared.record.borrow_mut().late_leases.renewal_answered(LeaseId(id));
+        ensure!(response.ttl > 0, "the lease has expired");
+        let pause = Duration::from_secs(response.ttl.unsigned_abs()) / 3;
+        if let Ok(ended) = timeout(pause, call.next::<()>()).await {
+            return ended;
+        }
+        call.send(&request)?;
     }
 }
 

@@ -109,6 +109,34 @@ impl Clients {
             .spawn(async move { shared.connect_to(server).await?.unary(method, &request).await })
     }
 
+    /// Sends one request to `server`, outside the history, and reads responses without a timeout until the call fails.
+    pub fn call_until_error(
+        &self,
+        server: MachineId,
+        method: &'static str,
+        request: impl prost::Message + 'static,
+        requires_leader: bool,
+    ) -> tokio::task::JoinHandle<anyhow::Result<()>> {
+        let shared = self.shared.clone();
+        let is_last = !matches!(method, "Watch/Watch" | "Lease/LeaseKeepAlive");
+        self.process.spawn(async move {
+            let connection = shared.connect_to(server).await?;
+            let mut call = connection.begin(method, &request, is_last, requires_leader).await?;
+            loop {
+                call.next::<()>().await?;
+            }
+        })
+    }
+
+    /// See [`leases::keep_like_the_go_client`].
+    pub fn keep_lease_alive(
+        &self,
+        servers: Vec<MachineId>,
+        id: i64,
+    ) -> tokio::task::JoinHandle<()> {
+        self.process.spawn(leases::keep_like_the_go_client(self.shared.clone(), servers, id))
+    }
+
     /// Reads every key from `server`, for the history. The task's result says whether all reads succeeded.
     pub fn read_all(&self, server: MachineId) -> tokio::task::JoinHandle<anyhow::Result<()>> {
         self.process.spawn(keys::read_all(self.shared.clone(), server))

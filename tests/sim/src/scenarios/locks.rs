@@ -23,8 +23,8 @@ pub const ALL: &[Scenario] = &[
     ),
 ];
 
-const LOCK: &str = "v3lockpb.Lock/Lock";
-const CAMPAIGN: &str = "v3electionpb.Election/Campaign";
+pub(super) const LOCK: &str = "v3lockpb.Lock/Lock";
+pub(super) const CAMPAIGN: &str = "v3electionpb.Election/Campaign";
 
 /// The retry finds the key of the canceled request, and holds the lock with it.
 fn canceled_lock_request_spares_its_retry() -> Script {
@@ -74,7 +74,7 @@ fn canceled_campaign_of_the_leader_keeps_its_key() -> Script {
 }
 
 /// A cluster with the leases 1 and 2.
-fn with_leases() -> Script {
+pub(super) fn with_leases() -> Script {
     let mut script = Script::running(Setup::of_size(3));
     for id in [1, 2] {
         let request = LeaseGrantRequest { id, ttl: 600 };
@@ -94,7 +94,7 @@ fn cancel_during_commit(script: &mut Script, server: MachineId, lease: i64) {
 }
 
 /// The keys of the lock, once every cleanup has ended.
-fn queue(script: &mut Script) -> Vec<String> {
+pub(super) fn queue(script: &mut Script) -> Vec<String> {
     script.end_faults();
     script.wait(5);
     let request = RangeRequest { key: "l/".into(), range_end: "l0".into(), ..Default::default() };
@@ -102,6 +102,6 @@ fn queue(script: &mut Script) -> Vec<String> {
     response.kvs.iter().map(|found| String::from_utf8_lossy(&found.key).into_owned()).collect()
 }
 
-fn request(lease: i64) -> LockRequest {
+pub(super) fn request(lease: i64) -> LockRequest {
     LockRequest { name: "l".into(), lease }
 }

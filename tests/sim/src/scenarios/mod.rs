@@ -2,6 +2,7 @@
 
 mod disks;
 mod elections;
+mod leader_loss;
 mod leases;
 mod locks;
 mod membership;
@@ -15,13 +16,14 @@ use crate::simulation::Ending;
 
 type Scenario = (&'static str, fn() -> Script);
 
-const ALL: [&[Scenario]; 8] = [
+const ALL: [&[Scenario]; 9] = [
     processes::ALL,
     disks::ALL,
     membership::ALL,
     network::ALL,
     leases::ALL,
     locks::ALL,
+    leader_loss::ALL,
     elections::ALL,
     regressions::ALL,
 ];
