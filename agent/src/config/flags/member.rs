@@ -54,7 +54,7 @@ pub(super) const FLAGS: &[Flag] = &[
         Works,
         "Maximum concurrent requests and streams per client connection."),
     Flag::new("grpc-keepalive-min-time", Kind::Duration, "5s", Works,
-        "Minimum interval between client pings. A client that pings more often is disconnected."),
+        "Minimum interval between client pings without TLS. A client that pings more often is disconnected."),
     Flag::new("grpc-keepalive-interval", Kind::Duration, "2h", Works,
         "Idle time before the member pings a client; 0 disables pings."),
     Flag::new("grpc-keepalive-timeout", Kind::Duration, "20s", Works,

@@ -174,8 +174,9 @@ fn options(mut flags: Flags) -> Result<Options, ConfigError> {
     Ok(Options {
         metrics: metrics_address(&flags.metrics_addr, tls.is_some())?,
         advertised: match flags.advertise_client_url {
-            none if none.is_empty() => listen.clone(),
-            given => given,
+            // A proxy that registers itself needs an address.
+            Some(given) if !given.is_empty() || flags.resolver_prefix.is_empty() => given,
+            _ => listen.clone(),
         },
         listen,
         directory: directory(flags.resolver_prefix, flags.resolver_ttl)?,
@@ -376,6 +377,21 @@ mod tests {
         let Ok(Parsed::Start(options)) = parsed(line) else { panic!("the flags are valid") };
         assert_eq!(options.endpoints, ["https://a:1", "b:2"]);
         assert!(options.speaks_tls && options.tls.is_some());
+    }
+
+    #[test]
+    fn empty_advertised_address_differs_from_the_default() {
+        for (line, expected) in [
+            ("start", "127.0.0.1:23790"),
+            ("start --advertise-client-url=", ""),
+            (
+                "start --advertise-client-url= --resolver-prefix=/a --resolver-ttl=5",
+                "127.0.0.1:23790",
+            ),
+        ] {
+            let Ok(Parsed::Start(options)) = parsed(line) else { panic!("the flags are valid") };
+            assert_eq!(options.advertised, expected, "{line}");
+        }
     }
 
     #[test]

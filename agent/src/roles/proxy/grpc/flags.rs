@@ -101,9 +101,9 @@ pub struct Flags {
     /// How long a stopped proxy stays registered
     #[arg(long, value_name = "seconds", default_value = "0", hide_default_value = true)]
     pub resolver_ttl: u32,
-    /// This proxy's address in the member list that clients get; default: --listen-addr
-    #[arg(long, value_name = "address", default_value = "", hide_default_value = true)]
-    pub advertise_client_url: String,
+    /// This proxy's address in the member list that clients get; default: --listen-addr; empty lists the real members
+    #[arg(long, value_name = "address")]
+    pub advertise_client_url: Option<String>,
     /// Directory for the --auto-tls certificate; nothing else is stored
     #[arg(long, value_name = "path", default_value = "default.proxy", value_parser = path)]
     pub data_dir: PathBuf,
