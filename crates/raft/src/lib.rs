@@ -49,7 +49,7 @@ pub use bootstrap::recovery::{
     MemberCondition, PeerStatus, QuorumAssessment, REVISIONS_SKIPPED, RecoverError, Recovered,
     RecoveryPlan, RecoveryVerdict, SurveyedMember, Survivor, SurvivorSummary, finish_interrupted,
 };
-pub use bootstrap::start::StartError;
+pub use bootstrap::start::{StartError, check_name};
 pub use bootstrap::start_fault::StartFault;
 pub use consensus::leadership::{LEADER_SILENCE_TIMEOUTS, Leadership};
 pub use membership::{LeaveError, MoveRefused, RemoveError};
@@ -65,6 +65,7 @@ pub use model::seeds::SeedSource;
 pub use model::stop_reason::StopReason;
 pub use model::timers::Timers;
 pub use model::url::each_address;
+pub use model::url_match::{DNS_WAIT, UrlMismatch, match_urls, match_urls_blocking};
 pub use model::waits::{OperatorWait, OperatorWaits};
 pub use model::witness::{Witness, WitnessReading};
 pub use node::{Node, Status};

@@ -81,6 +81,12 @@ impl Config {
         Duration::from_secs(5) + 2 * self.election_timeout
     }
 
+    /// This member's URLs in [`Self::initial_cluster`]; the advertised ones if its name is not listed there.
+    pub(crate) fn initial_peer_urls(&self) -> &[String] {
+        let own = self.initial_cluster.iter().find(|(name, _)| *name == self.name);
+        own.map_or(self.advertise_peer_urls.as_slice(), |(_, urls)| urls.as_slice())
+    }
+
     /// Opens connections to peers.
     pub(crate) fn dialer(&self) -> Dialer {
         Dialer::new(self.peer_tls.clone(), self.peer_local_address)

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
+use std::time::Duration;
 
 use storage::{
     Backend, BackendOptions, BootRecord, DataDir, Identity, Incarnation, Log, LogOptions,
@@ -24,6 +25,7 @@ use crate::model::member_info::{MemberInfo, listed};
 use crate::model::owner::Owner;
 use crate::model::types::Peer;
 use crate::model::url::PeerAddress;
+use crate::model::url_match::{DNS_WAIT, UrlMismatch, match_urls};
 use crate::peer::{DiscoverError, Discovered, DiscoveredMember, discover};
 use crate::state_machine::waiters::Waiters;
 use crate::state_machine::{ClusterMembership, MachineState, stored_membership};
@@ -47,13 +49,15 @@ pub enum StartError {
     Discover(#[from] DiscoverError),
     /// The existing cluster does not expect this member.
     #[error(
-        "no member of cluster {cluster:x} has the peer URLs {urls}; add this member first (etcdctl member add) and start it with the same --initial-advertise-peer-urls"
+        "no member of cluster {cluster:x} has the peer URLs {urls}{detail}; add this member first (etcdctl member add) and start it with the same --initial-advertise-peer-urls"
     )]
     NotAMember {
         /// The cluster that was asked.
         cluster: u64,
         /// The URLs that this member advertises.
         urls: String,
+        /// What prevented the comparison of the URLs, in parentheses after a space; usually empty.
+        detail: String,
     },
     /// The data directory belongs to a different member than the one being started.
     #[error(
@@ -215,6 +219,7 @@ impl OpenedStorage {
             return Err(StartError::Removed);
         }
         let members = listed(&membership.stored, &store.read(|store| store.members()));
+        let members = respell_if_renamed(config, identity.member_id, members).await;
         check_name(config, identity.member_id, &members)?;
         if let Some(boot) = config.join.as_ref().and_then(|join| join.boot.as_ref()) {
             Owner::record(&data_dir, &config.name, boot.token.as_ref());
@@ -274,7 +279,8 @@ impl OpenedStorage {
 async fn new_identity(config: &Config, data_dir: &DataDir) -> Result<Identity, StartError> {
     let (cluster, member) = if config.join_existing {
         check_listed(config)?;
-        joining_member(config, &discover(&config.dialer(), &peers(config)).await?)?
+        let answers = discover(&config.dialer(), &other_members(config)).await?;
+        joining_member(config, &answers).await?
     } else {
         check_may_bootstrap(config, data_dir)?;
         initial_member_identity(config)
@@ -306,34 +312,85 @@ pub(crate) fn check_may_bootstrap(config: &Config, data_dir: &DataDir) -> Result
 
 /// Finds this member in the cluster's member list by its peer URLs. A member that has started before must have lost
 /// its disk, and fails here: the peers would reject its new incarnation anyway.
-fn joining_member(
+async fn joining_member(
     config: &Config,
     answers: &[(PeerAddress, Discovered)],
 ) -> Result<(u64, MemberId), StartError> {
-    let own = sorted(&config.advertise_peer_urls);
-    // A lagging peer may list a member that has since been removed.
-    let is_gone = |id| answers.iter().any(|(_, found)| found.removed.contains(&id));
-    let places = answers.iter().filter_map(|(at, found)| {
-        let is_own =
-            |member: &&DiscoveredMember| sorted(&member.peer_urls) == own && !is_gone(member.id);
-        found.members.iter().find(is_own).map(|member| (at, found.cluster, member))
-    });
-    let places: Vec<_> = places.collect();
-    if let Some((at, _, member)) = places.iter().find(|(.., member)| member.is_pinned) {
+    let listed = current_members(answers);
+    let candidates: Vec<Vec<String>> = listed.iter().map(|(.., it)| it.peer_urls.clone()).collect();
+    let own = find_own_urls(config, &candidates, DNS_WAIT).await;
+    let own = own.map_err(|mismatch| StartError::NotAMember {
+        cluster: answers.first().map_or(0, |(_, found)| found.cluster),
+        urls: config.advertise_peer_urls.join(", "),
+        detail: match mismatch {
+            UrlMismatch::Different | UrlMismatch::ResolvedElsewhere => String::new(),
+            cause => format!(" ({cause})"),
+        },
+    })?;
+    let matching: Vec<_> = listed.into_iter().filter(|(.., it)| it.peer_urls == own).collect();
+    if let Some((at, _, member)) = matching.iter().find(|(.., member)| member.is_pinned) {
         let (member, at) = (MemberId(member.id), at.to_string());
         return Err(StartError::Bootstrapped { member, at });
     }
-    let place = places.first().map(|(_, cluster, member)| (*cluster, MemberId(member.id)));
-    place.ok_or_else(|| StartError::NotAMember {
-        cluster: answers.first().map_or(0, |(_, found)| found.cluster),
-        urls: config.advertise_peer_urls.join(", "),
-    })
+    let (_, cluster, member) = matching.first().expect("the match is one of the candidates");
+    Ok((*cluster, MemberId(member.id)))
+}
+
+/// Each listed member, with the address and the cluster ID of the peer that lists it.
+fn current_members(
+    answers: &[(PeerAddress, Discovered)],
+) -> Vec<(&PeerAddress, u64, &DiscoveredMember)> {
+    // A lagging peer may list a member that has since been removed.
+    let is_gone = |id: u64| answers.iter().any(|(_, found)| found.removed.contains(&id));
+    let listed = answers.iter().flat_map(|(at, found)| {
+        found.members.iter().map(move |member| (at, found.cluster, member))
+    });
+    listed.filter(|(.., member)| !is_gone(member.id)).collect()
+}
+
+/// Finds this member's peer URLs among the `candidates` of an existing cluster. As in etcd, the member's entry in
+/// `--initial-cluster` identifies it too, whatever it advertises.
+pub(crate) async fn find_own_urls(
+    config: &Config,
+    candidates: &[Vec<String>],
+    wait: Duration,
+) -> Result<Vec<String>, UrlMismatch> {
+    let (advertised, initial) = (config.advertise_peer_urls.as_slice(), config.initial_peer_urls());
+    let is_listed_as_text = candidates.iter().any(|urls| sorted(urls) == sorted(advertised));
+    if is_listed_as_text || advertised == initial {
+        return match_urls(advertised, candidates, wait).await;
+    }
+    let by_entry = match_urls(initial, candidates, wait).await;
+    match by_entry {
+        Ok(urls) => Ok(urls),
+        Err(_) => match_urls(advertised, candidates, Duration::ZERO).await,
+    }
+}
+
+/// Gives a renamed member its advertised URLs in `members` if they are another spelling of the listed ones, so that
+/// [`check_name`] does not take the member for one at a new address.
+async fn respell_if_renamed(
+    config: &Config,
+    own: MemberId,
+    mut members: Vec<MemberInfo>,
+) -> Vec<MemberInfo> {
+    let renamed = members.iter().position(|it| it.id == own && it.name != config.name);
+    if let Some(at) = renamed {
+        let listed = [members[at].peer_urls.clone()];
+        if match_urls(&config.advertise_peer_urls, &listed, Duration::ZERO).await.is_ok() {
+            members[at].peer_urls.clone_from(&config.advertise_peer_urls);
+        }
+    }
+    members
 }
 
 /// Detects a start on another member's data directory, which would give two members one identity. Renaming and
 /// moving a member are allowed. Starting under another member's name is not, nor is starting with a new name and a
 /// new address in a directory that is named after the old member.
-pub(crate) fn check_name(
+///
+/// # Errors
+/// [`StartError::OtherMember`], if the directory of the member `own` is not that of the configured member.
+pub fn check_name(
     config: &Config,
     own: MemberId,
     members: &[MemberInfo],
@@ -445,6 +502,13 @@ pub(crate) fn peers(config: &Config) -> Vec<String> {
         .filter(|url| !config.advertise_peer_urls.contains(url))
         .cloned()
         .collect()
+}
+
+/// As [`peers`], also without another spelling of this member's URLs.
+fn other_members(config: &Config) -> Vec<String> {
+    let mut urls = peers(config);
+    urls.retain(|url| !config.initial_peer_urls().contains(url));
+    urls
 }
 
 fn sorted(urls: &[String]) -> Vec<String> {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::io;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use futures::future::join_all;
 use host::task::blocking;
@@ -19,6 +20,7 @@ use super::relocation::{MoveDecision, MoveFacts, OldAddress, decide};
 use crate::model::seeds::SeedSource;
 use crate::model::types::StoredMembership;
 use crate::model::url::PeerAddress;
+use crate::model::url_match::{DNS_PAUSE, DNS_WAIT, UrlMismatch, match_urls};
 use crate::peer::PeerListener;
 use crate::peer::{Discovered, DiskState, Presence, Running, survey};
 
@@ -37,6 +39,8 @@ struct ObservedMember {
 pub(crate) struct MoveHold {
     /// The peer URLs of this process.
     pub(super) advertised: Vec<String>,
+    /// This member's URLs in `--initial-cluster`.
+    initial: Vec<String>,
     /// `None` without self-healing: such a member announces nothing and, as in etcd, may run with stale flags,
     /// so only a running original holds it.
     pub(super) seeds: Option<SeedSource>,
@@ -46,8 +50,40 @@ pub(crate) struct MoveHold {
 }
 
 impl MoveHold {
-    pub(crate) fn new(advertised: Vec<String>, seeds: Option<SeedSource>) -> Self {
-        Self { advertised, seeds, is_copy: Mutex::new(false) }
+    pub(crate) fn new(
+        advertised: Vec<String>,
+        initial: Vec<String>,
+        seeds: Option<SeedSource>,
+    ) -> Self {
+        Self { advertised, initial, seeds, is_copy: Mutex::new(false) }
+    }
+
+    /// The URLs that the membership should have for this member: `listed` if the advertised ones are another spelling
+    /// of them, which the peers may be unable to resolve.
+    ///
+    /// While `--initial-cluster` still has the listed URLs, DNS gets [`DNS_WAIT`] to catch up: the record of a
+    /// restarted pod is missing or stale at first.
+    pub(super) async fn urls_to_list(&self, listed: &[String]) -> Vec<String> {
+        let wait = if self.initial == listed { DNS_WAIT } else { Duration::ZERO };
+        let (candidates, deadline) = ([listed.to_vec()], Instant::now() + wait);
+        let mut is_logged = false;
+        loop {
+            let mismatch = match match_urls(&self.advertised, &candidates, Duration::ZERO).await {
+                Ok(listed) => return listed,
+                Err(mismatch) => mismatch,
+            };
+            if mismatch == UrlMismatch::Different || Instant::now() >= deadline {
+                return self.advertised.clone();
+            }
+            if !std::mem::replace(&mut is_logged, true) {
+                tracing::warn!(
+                    %mismatch,
+                    seconds = wait.as_secs(),
+                    "the listed peer URLs do not resolve to the advertised ones; waiting for DNS before announcing a move"
+                );
+            }
+            tokio::time::sleep(DNS_PAUSE).await;
+        }
     }
 }
 
@@ -353,6 +389,17 @@ mod tests {
     use super::*;
     use crate::peer::DiscoveredMember;
     use crate::state_machine::Lineage;
+
+    #[tokio::test(start_paused = true)]
+    async fn another_spelling_is_no_move_and_another_address_is_one_at_once() {
+        let began = Instant::now();
+        let listed = vec!["http://localhost:1".to_owned()];
+        let advertising = |url: &str| MoveHold::new(vec![url.to_owned()], listed.clone(), None);
+        assert_eq!(advertising("http://127.0.0.1:1").urls_to_list(&listed).await, listed);
+        let moved = "http://127.0.0.2:1";
+        assert_eq!(advertising(moved).urls_to_list(&listed).await, [moved]);
+        assert_eq!(began.elapsed(), Duration::ZERO);
+    }
 
     #[test]
     fn a_first_release_member_is_the_original_unless_it_lists_another_member_at_the_address() {

@@ -112,17 +112,26 @@ impl Wire for AddressAnnouncement {
 pub(crate) async fn announce_addresses(controller: Arc<Controller>) {
     controller.wait_for_release().await;
     let Some(seeds) = &controller.hold.seeds else { return };
-    let advertised = &controller.hold.advertised;
-    let (mut metrics, announcement) =
-        (controller.shared.raft.server_metrics(), controller.announcement(advertised));
+    let mut metrics = controller.shared.raft.server_metrics();
+    let mut announcement = controller.announcement(&controller.hold.advertised);
+    // The listed URLs that were last compared with the advertised ones.
+    let mut compared: Vec<String> = Vec::new();
     let mut rounds_alone = 0u32;
     let mut reminders = interval_at(Instant::now() + REMINDER_PAUSE, REMINDER_PAUSE);
     reminders.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         let known = metrics.borrow_watched().membership_config.clone();
         let own = known.get_node(&controller.shared.local.member).map(|peer| &peer.peer_urls);
+        if let Some(listed) = own
+            && *listed != compared
+        {
+            compared.clone_from(listed);
+            announcement.peer_urls = controller.hold.urls_to_list(listed).await;
+            // The membership may have changed during the lookups.
+            continue;
+        }
         // Before the first membership arrives there is nothing to compare with.
-        if own.is_none_or(|urls| urls == advertised) {
+        if own.is_none_or(|urls| *urls == announcement.peer_urls) {
             controller.config.waits.clear(WAIT);
             tokio::select! {
                 changed = metrics.changed() => if changed.is_err() { return },

@@ -19,5 +19,6 @@ pub(crate) mod stop_reason;
 pub(crate) mod timers;
 pub(crate) mod types;
 pub(crate) mod url;
+pub(crate) mod url_match;
 pub(crate) mod waits;
 pub(crate) mod witness;

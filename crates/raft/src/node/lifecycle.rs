@@ -129,6 +129,7 @@ impl Node {
             changing: Mutex::default(),
             hold: MoveHold::new(
                 config.advertise_peer_urls.clone(),
+                config.initial_peer_urls().to_vec(),
                 config.join.as_ref().map(|join| join.seeds.clone()),
             ),
             max_learners: config.max_learners,

@@ -2,6 +2,7 @@
 //! settings; no operator has to add it.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use host::task::blocking;
 use storage::{DataDir, KnownCluster};
@@ -9,9 +10,9 @@ use store::MemberId;
 
 use super::JoinSettings;
 use crate::bootstrap::config::Config;
-use crate::bootstrap::start::{StartError, initial_member_identity, peers};
+use crate::bootstrap::start::{StartError, find_own_urls, initial_member_identity, peers};
 use crate::model::url::PeerAddress;
-use crate::peer::{discover, discover_at};
+use crate::peer::{Discovered, discover, discover_at};
 
 /// Join settings for a member without seeds. The other initial members serve as seeds.
 pub(super) fn settings(config: &Config) -> JoinSettings {
@@ -41,13 +42,21 @@ pub(super) async fn own_id(config: &Config, at: &PeerAddress) -> MemberId {
 /// # Errors
 /// When the directory cannot be written.
 pub(super) async fn is_missed(config: &Config, directory: &DataDir) -> Result<bool, StartError> {
-    let own = &config.advertise_peer_urls;
     let Ok(answers) = discover(&config.dialer(), &peers(config)).await else { return Ok(false) };
+    let missing = missing_urls(&answers);
+    let own = find_own_urls(config, &missing, Duration::ZERO).await;
+    let own = own.unwrap_or_else(|_| config.advertise_peer_urls.clone());
     // No member has ID 0, so this matches by URL only.
-    let successor_cluster = answers.into_iter().find(|(_, found)| found.lineage.misses(0, own));
+    let successor_cluster = answers.into_iter().find(|(_, found)| found.lineage.misses(0, &own));
     let Some((at, found)) = successor_cluster else { return Ok(false) };
     let successor_cluster =
         KnownCluster { cluster: found.cluster, peer_urls: vec![at.to_string()] };
     blocking(|| directory.record_successor(&successor_cluster))?;
     Ok(true)
+}
+
+/// The peer URLs of each member that a recovered cluster misses.
+fn missing_urls(answers: &[(PeerAddress, Discovered)]) -> Vec<Vec<String>> {
+    let missing = answers.iter().flat_map(|(_, found)| &found.lineage.missing);
+    missing.map(|member| member.peer_urls.clone()).collect()
 }

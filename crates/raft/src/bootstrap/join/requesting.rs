@@ -15,6 +15,7 @@ use crate::membership::INCARNATION_TAKEN;
 use crate::model::fail_point::fail_point;
 use crate::model::join_request::{JoinRequest, JoinRequestKind, JoinResponse};
 use crate::model::marker::ProcessIdentity;
+use crate::model::url_match::{DNS_WAIT, match_urls};
 
 /// Election timeouts after which `boot` treats a rejection as final. A member that has just died counts as alive
 /// for two.
@@ -30,11 +31,9 @@ impl JoinProcedure<'_> {
     ) -> Result<RoundOutcome, StartError> {
         // A member that sends a join request no longer offers to bootstrap.
         self.discovery_server.present(None);
+        let peer_urls = self.peer_urls(answers).await;
         let disk = blocking(|| directory.disk_space(cluster))?;
-        let own = ProcessIdentity {
-            name: self.settings.name.clone(),
-            peer_urls: self.config.advertise_peer_urls.clone(),
-        };
+        let own = ProcessIdentity { name: self.settings.name.clone(), peer_urls };
         let space = SpaceNeeded::of(cluster, &own, answers, disk.former_bytes);
         if space.missing_bytes(disk.free_bytes, disk.redundant_bytes) > 0 {
             return Ok(RoundOutcome::after(format!(
@@ -45,10 +44,13 @@ impl JoinProcedure<'_> {
         }
         let join_request = JoinRequest {
             name: self.settings.name.clone(),
-            peer_urls: self.config.advertise_peer_urls.clone(),
+            peer_urls: own.peer_urls.clone(),
             client_urls: self.settings.client_urls.clone(),
             incarnation: self.incarnation(&directory)?,
-            kind: self.kind(answers),
+            kind: match is_listed(&own.peer_urls, answers) {
+                true => JoinRequestKind::ReplaceSelf,
+                false => JoinRequestKind::Join,
+            },
         };
         let mut last = "no member responded to the join request".to_owned();
         let mut members: Vec<_> = answers.iter().filter(|it| it.found.cluster == cluster).collect();
@@ -94,14 +96,22 @@ impl JoinProcedure<'_> {
         Ok(RoundOutcome::after(last))
     }
 
-    /// A replacement if a responding member lists one of this member's peer URLs, otherwise a plain join.
-    fn kind(&self, answers: &[SeedResponse]) -> JoinRequestKind {
-        let is_known = answers
-            .iter()
-            .flat_map(|answer| &answer.found.members)
-            .flat_map(|member| &member.peer_urls)
-            .any(|url| self.config.advertise_peer_urls.contains(url));
-        if is_known { JoinRequestKind::ReplaceSelf } else { JoinRequestKind::Join }
+    /// This member's peer URLs as the cluster spells them, or else as `--initial-cluster` does. The leader compares
+    /// text, and would add a second member for another spelling.
+    async fn peer_urls(&self, answers: &[SeedResponse]) -> Vec<String> {
+        let advertised = &self.config.advertise_peer_urls;
+        if is_listed(advertised, answers) {
+            return advertised.clone();
+        }
+        let candidates = possibly_own_urls(&self.settings.name, answers);
+        let wait = DNS_WAIT.saturating_sub(self.started.elapsed());
+        let listed = match_urls(advertised, &candidates, wait).await;
+        if let Ok(listed) = listed {
+            return listed;
+        }
+        let initial = [self.config.initial_peer_urls().to_vec()];
+        let initial = match_urls(advertised, &initial, Duration::ZERO).await;
+        initial.unwrap_or_else(|_| advertised.clone())
     }
 
     /// The incarnation for the join request. Damaged data stays in place until the request is granted, so in that
@@ -185,4 +195,20 @@ impl JoinProcedure<'_> {
         }
         Ok(RoundOutcome::after(reason))
     }
+}
+
+/// Whether a responding member lists one of `peer_urls`.
+fn is_listed(peer_urls: &[String], answers: &[SeedResponse]) -> bool {
+    let members = answers.iter().flat_map(|answer| &answer.found.members);
+    members.flat_map(|member| &member.peer_urls).any(|url| peer_urls.contains(url))
+}
+
+/// The peer URLs of the listed members, except those of voters with another name than `name`. The DNS record of a
+/// voter that is down may still hold an address that has been reassigned to this member.
+fn possibly_own_urls(name: &str, answers: &[SeedResponse]) -> Vec<Vec<String>> {
+    let voters = answers.iter().filter_map(SeedResponse::running).flat_map(|it| &it.voters);
+    let others: Vec<_> = voters.filter(|it| !it.name.is_empty() && it.name != name).collect();
+    let members = answers.iter().flat_map(|answer| &answer.found.members);
+    let members = members.filter(|it| !others.iter().any(|other| other.is_at(&it.peer_urls)));
+    members.map(|it| it.peer_urls.clone()).collect()
 }
