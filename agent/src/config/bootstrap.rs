@@ -1,6 +1,9 @@
 //! `--initial-cluster`, and what a member with an empty data directory must find in it.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
+
+use raft::UrlMismatch;
 
 use super::error::ConfigError;
 use super::types::{ClusterState, Config, InitialMember};
@@ -34,9 +37,28 @@ impl InitialMember {
 }
 
 impl Config {
+    /// This member's URLs in `--initial-cluster`, if its name is listed there.
+    pub fn listed_peer_urls(&self) -> Option<&Vec<Url>> {
+        let own = self.initial_members.iter().find(|member| member.name == self.name);
+        own.map(|member| &member.peer_urls)
+    }
+
+    /// Advertises this member's URLs in `--initial-cluster` if they are another spelling of the advertised ones: the
+    /// other members derive the IDs from that text, and connect to it. Waits at most `wait` for names to resolve.
+    ///
+    /// # Errors
+    /// If the URLs are not the same; the configuration is then unchanged.
+    pub async fn adopt_listed_peer_urls(&mut self, wait: Duration) -> Result<(), UrlMismatch> {
+        let Some(listed) = self.listed_peer_urls().cloned() else { return Ok(()) };
+        let (advertised, candidates) = (texts(&self.urls.advertise_peer), [texts(&listed)]);
+        raft::match_urls(&advertised, &candidates, wait).await?;
+        self.urls.advertise_peer = listed;
+        Ok(())
+    }
+
     /// The checks for a member with an empty data directory: it must be listed as an initial member, with
     /// its own addresses. As in etcd, a member with data ignores `--initial-cluster`, so a stale value does
-    /// not block its start.
+    /// not block its start. URLs are compared as text, so call [`Self::adopt_listed_peer_urls`] first.
     ///
     /// # Errors
     /// If this member is missing, is listed with other addresses (checked on bootstrap, not on join), or an
@@ -75,8 +97,7 @@ impl Config {
 
     fn check_advertised(&self, own: &InitialMember) -> Result<(), ConfigError> {
         let advertised = &self.urls.advertise_peer;
-        let within = |url: &Url, list: &[Url]| list.iter().any(|other| url.same_endpoint(other));
-        if let Some(url) = own.peer_urls.iter().find(|url| !within(url, advertised)) {
+        if let Some(url) = own.peer_urls.iter().find(|url| !advertised.contains(url)) {
             return Err(ConfigError::Rule(format!(
                 "--initial-cluster has {}={url} but missing from \
                  --initial-advertise-peer-urls={}",
@@ -84,7 +105,7 @@ impl Config {
                 join(advertised)
             )));
         }
-        if let Some(url) = advertised.iter().find(|url| !within(url, &own.peer_urls)) {
+        if let Some(url) = advertised.iter().find(|url| !own.peer_urls.contains(url)) {
             return Err(ConfigError::Rule(format!(
                 "--initial-advertise-peer-urls has {url} but missing from --initial-cluster={}={}",
                 own.name,
@@ -96,5 +117,9 @@ impl Config {
 }
 
 fn join(urls: &[Url]) -> String {
-    urls.iter().map(Url::as_str).collect::<Vec<_>>().join(",")
+    texts(urls).join(",")
+}
+
+fn texts(urls: &[Url]) -> Vec<String> {
+    urls.iter().map(ToString::to_string).collect()
 }

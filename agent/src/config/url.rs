@@ -144,11 +144,6 @@ impl Url {
         self.host.parse::<IpAddr>().is_ok_and(|address| address.is_unspecified())
     }
 
-    /// Whether scheme, host and port are equal, as far as can be told without DNS.
-    pub(super) fn same_endpoint(&self, other: &Self) -> bool {
-        self.scheme == other.scheme && self.same_host_and_port(other)
-    }
-
     fn same_host_and_port(&self, other: &Self) -> bool {
         fn host(url: &Url) -> &str {
             if url.host == "localhost" { "127.0.0.1" } else { &url.host }

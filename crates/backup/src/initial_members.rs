@@ -1,9 +1,10 @@
 //! The initial members of a restored cluster, from `--initial-cluster` and related flags.
 
 use std::collections::BTreeMap;
-use std::net::{SocketAddr, ToSocketAddrs};
+use std::io::{self, Write};
+use std::time::Duration;
 
-use raft::initial_member_id;
+use raft::{DNS_WAIT, UrlMismatch, initial_member_id, match_urls_blocking};
 use store::MemberId;
 use thiserror::Error;
 
@@ -68,7 +69,8 @@ pub struct InitialMember {
 
 impl InitialCluster {
     /// Reads the flags: `cluster` is `name=url,name=url`, where a name may come several times, `advertised`
-    /// the URLs of the member `name`, separated by commas.
+    /// the URLs of the member `name`, separated by commas. Blocks while names are resolved, if the two flags spell
+    /// the member's URLs differently.
     ///
     /// # Errors
     /// When they contradict each other or are malformed.
@@ -93,7 +95,7 @@ impl InitialCluster {
         let advertised = parts.map(|url| checked(url, "--initial-advertise-peer-urls"));
         let mut advertised = advertised.collect::<Result<Vec<String>, _>>()?;
         advertised.sort_unstable();
-        if !are_equivalent(own, &advertised) {
+        if !are_same(own, &advertised) {
             return Err(InitialClusterError::Addresses {
                 name: name.to_owned(),
                 listed: own.join(","),
@@ -109,26 +111,17 @@ impl InitialCluster {
     }
 }
 
-/// Whether each URL of either list is in the other, literally or after name resolution, as etcd compares them.
-/// Equal lists are never resolved: the names of a cluster that is being restored may not exist yet.
-fn are_equivalent(listed: &[String], advertised: &[String]) -> bool {
-    let is_in = |url: &String, others: &[String]| {
-        others.contains(url) || {
-            let own = resolved(url);
-            others.iter().flat_map(|other| resolved(other)).any(|address| own.contains(&address))
+/// Whether both lists lead to the same member. Says on stderr when it waits for DNS.
+fn are_same(listed: &[String], advertised: &[String]) -> bool {
+    let compare = |wait| match_urls_blocking(advertised, &[listed.to_vec()], wait);
+    match compare(Duration::ZERO) {
+        Err(cause @ UrlMismatch::Unresolved(_)) => {
+            // The comparison does not depend on stderr being open.
+            let _ = writeln!(io::stderr(), "warning: {cause}; retrying for {DNS_WAIT:?}");
+            compare(DNS_WAIT).is_ok()
         }
-    };
-    listed.len() == advertised.len()
-        && listed.iter().all(|url| is_in(url, advertised))
-        && advertised.iter().all(|url| is_in(url, listed))
-}
-
-/// The addresses of a URL, each with its scheme; none for a unix socket or an unknown name. Blocks.
-fn resolved(url: &str) -> Vec<(&str, SocketAddr)> {
-    let Some((scheme @ ("http" | "https"), place)) = url.split_once("://") else {
-        return Vec::new();
-    };
-    place.to_socket_addrs().into_iter().flatten().map(|address| (scheme, address)).collect()
+        outcome => outcome.is_ok(),
+    }
 }
 
 fn check_unique<'a>(urls: impl Iterator<Item = &'a String>) -> Result<(), InitialClusterError> {

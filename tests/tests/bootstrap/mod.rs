@@ -4,6 +4,7 @@ mod disks;
 mod exits;
 mod initial_start;
 mod readiness;
+mod spellings;
 
 use quorate_tests::Suite;
 
@@ -11,5 +12,6 @@ pub fn add(suite: &mut Suite) {
     disks::add(suite);
     initial_start::add(suite);
     readiness::add(suite);
+    spellings::add(suite);
     exits::add(suite);
 }

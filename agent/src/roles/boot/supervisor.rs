@@ -8,7 +8,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use host::task::blocking;
 use parking_lot::Mutex;
-use raft::{Backups, BootSettings, RestartCause, StartError};
+use raft::{Backups, BootSettings, RestartCause, StartError, UrlMismatch};
 use tokio::sync::{Notify, watch};
 
 use super::backups::BackupStore;
@@ -33,6 +33,8 @@ pub struct Boot {
     client_seeds: Arc<Option<ClientSeeds>>,
     initial_members: Arc<Mutex<InitialCluster>>,
     is_outdated: Arc<AtomicBool>,
+    /// Whether the data directory belonged to a member when joining began.
+    has_data: AtomicBool,
 }
 
 /// The initial cluster, as far as it is known.
@@ -40,6 +42,8 @@ pub struct Boot {
 struct InitialCluster {
     members: Vec<(String, Vec<String>)>,
     token: String,
+    /// This member's peer URLs, as `members` spells them if possible.
+    advertised: Vec<String>,
     /// Why this member must not bootstrap a cluster with these members.
     fault: Option<String>,
     /// Peer URLs of the other initial members, including any whose names are unknown.
@@ -56,8 +60,21 @@ impl InitialCluster {
             seeds: others.flat_map(|(_, urls)| urls.clone()).collect(),
             members,
             token: config.cluster_token.clone(),
+            advertised: settings::texts(&config.urls.advertise_peer),
             fault: config.check_bootstrap().err().map(|fault| fault.to_string()),
         }
+    }
+
+    /// As [`Self::of`], but accepts another spelling of this member's URLs. The next poll retries a failed lookup.
+    async fn resolved(mut config: Config) -> Self {
+        let adopted = config.adopt_listed_peer_urls(Duration::ZERO).await;
+        let mut initial = Self::of(&config);
+        if let (Some(fault), Err(cause @ UrlMismatch::Unresolved(_))) =
+            (&mut initial.fault, adopted)
+        {
+            *fault = format!("{fault} ({cause})");
+        }
+        initial
     }
 
     fn unknown(config: &Config, reason: impl ToString) -> Self {
@@ -68,16 +85,15 @@ impl InitialCluster {
 impl Boot {
     /// Sets up the supervisor without any network request.
     pub fn open(config: &Config) -> anyhow::Result<Self> {
-        let initial_members = match config.initial_members.len() > 1 {
-            true => InitialCluster::of(config),
-            false => InitialCluster::unknown(config, "the initial members are not known yet"),
-        };
+        let initial_members =
+            InitialCluster::unknown(config, "the initial members are not known yet");
         Ok(Self {
             config: config.clone(),
             platform: Platform::open(config)?,
             client_seeds: Arc::new(ClientSeeds::open(config)?),
             initial_members: Arc::new(Mutex::new(initial_members)),
             is_outdated: Arc::default(),
+            has_data: AtomicBool::new(true),
         })
     }
 
@@ -175,7 +191,12 @@ impl Boot {
         lifecycle: &Lifecycle,
     ) -> anyhow::Result<Joined> {
         loop {
-            let InitialCluster { members, token, fault, .. } = self.initial_members.lock().clone();
+            let InitialCluster { members, token, advertised, fault, .. } =
+                self.initial_members.lock().clone();
+            // A member with data takes the spelling of its URLs from the membership.
+            if !self.has_data.load(Ordering::Acquire) {
+                raft.advertise_peer_urls = advertised;
+            }
             (raft.initial_cluster, raft.initial_cluster_token) = (members, token);
             raft.bootstrap_fault = fault;
             match joining::join(raft, lifecycle).await {
@@ -227,7 +248,7 @@ impl Boot {
             Ok(None) => {}
             Err(reason) => return InitialCluster::unknown(&config, reason),
         }
-        InitialCluster::of(&config)
+        InitialCluster::resolved(config).await
     }
 
     /// Whether this member may only join. Members with nothing but seeds would each bootstrap their own
@@ -289,6 +310,11 @@ impl Supervisor for Boot {
                 .await?;
             // If the data directory cannot be inspected, the join reports the error.
             let has_data = discovery::has_data(&self.config).unwrap_or(true);
+            self.has_data.store(has_data, Ordering::Release);
+            if self.config.initial_members.len() > 1 {
+                let listed = InitialCluster::resolved(self.config.clone()).await;
+                *self.initial_members.lock() = listed;
+            }
             tokio::select! {
                 biased;
                 never = self.poll_initial_members(has_data, lifecycle) => match never {},

@@ -1,9 +1,9 @@
 //! SRV records of a domain: `_etcd-server-ssl._tcp` for members with TLS, `_etcd-server._tcp` for others.
 
-use std::collections::HashSet;
-use std::net::SocketAddr;
+use std::time::Duration;
 
 use client::dns;
+use raft::{UrlMismatch, match_urls};
 
 use crate::config::{Config, InitialMember, Url};
 
@@ -43,14 +43,19 @@ pub async fn initial_members(
     config: &Config,
 ) -> anyhow::Result<Vec<InitialMember>> {
     let urls = urls(domain, name).await?;
-    let mut own = HashSet::new();
+    let candidates: Vec<Vec<String>> = urls.iter().map(without_scheme).collect();
+    let mut own = Vec::new();
     for url in &config.urls.advertise_peer {
-        own.extend(addresses(url).await);
+        // Names that do not resolve are not awaited: they may be those of members that have not started yet.
+        match match_urls(&without_scheme(url), &candidates, Duration::ZERO).await {
+            Ok(record) => own.push(record),
+            Err(UrlMismatch::Ambiguous(_)) => return Err(several_records(domain)),
+            Err(_) => {}
+        }
     }
     let mut found = Vec::new();
     for url in urls {
-        let is_own = config.urls.advertise_peer.contains(&url)
-            || addresses(&url).await.iter().any(|address| own.contains(address));
+        let is_own = own.contains(&without_scheme(&url));
         let place = || format!("{}:{}", url.host(), url.port());
         let name = if is_own { config.name.clone() } else { place() };
         found.push(InitialMember { name, peer_urls: vec![url] });
@@ -59,10 +64,9 @@ pub async fn initial_members(
     Ok(found)
 }
 
-/// Resolves a URL. Empty if the name does not resolve, as may happen for a member that has not started yet.
-async fn addresses(url: &Url) -> Vec<SocketAddr> {
-    let found = tokio::net::lookup_host((url.host(), url.port())).await;
-    found.map(Iterator::collect).unwrap_or_default()
+/// The URL as [`match_urls`] takes it, with a fixed scheme: the record alone decides whether TLS is used.
+fn without_scheme(url: &Url) -> Vec<String> {
+    vec![format!("http://{}", url.authority())]
 }
 
 fn check(found: &[InitialMember], config: &Config, domain: &str) -> anyhow::Result<()> {
@@ -73,8 +77,12 @@ fn check(found: &[InitialMember], config: &Config, domain: &str) -> anyhow::Resu
              --initial-advertise-peer-urls={}",
             super::join(&config.urls.advertise_peer)
         ),
-        _ => anyhow::bail!(
-            "--discovery-srv: {domain} has several records for this member's address: keep only one"
-        ),
+        _ => Err(several_records(domain)),
     }
+}
+
+fn several_records(domain: &str) -> anyhow::Error {
+    anyhow::anyhow!(
+        "--discovery-srv: {domain} has several records for this member's address: keep only one"
+    )
 }

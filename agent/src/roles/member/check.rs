@@ -8,7 +8,7 @@ use anyhow::Context;
 use raft::StartError;
 use storage::DataDirError;
 
-use super::{importing, seeds, settings};
+use super::{importing, peer_urls, seeds, settings};
 use crate::admin;
 use crate::config::{Config, Url};
 use crate::logging::Log;
@@ -38,11 +38,15 @@ pub fn all_but_certificates(config: &Config) -> anyhow::Result<Vec<String>> {
     }
     Authenticator::new(&config.auth).context("--auth-token")?;
     let of_etcd = importing::describe_pending_import(config)?;
-    let is_running = of_etcd.is_none() && is_running(config)?;
+    let runtime = threads::runtime().context("cannot start the member's threads")?;
+    let is_running = of_etcd.is_none() && {
+        let mut config = config.clone();
+        runtime.block_on(peer_urls::reconcile(&mut config))?;
+        is_running(&config)?
+    };
     let mut notes = Vec::new();
     if std::env::var_os(SOCKETS).is_none_or(|answer| answer != "false") {
         AuditLog::check(config)?;
-        let runtime = threads::runtime().context("cannot start the member's threads")?;
         notes = runtime.block_on(check_sockets(config, is_running))?;
     }
     if is_running {

@@ -6,6 +6,7 @@ pub mod initial_snapshot;
 pub mod joining;
 mod listeners;
 mod peer_trust;
+mod peer_urls;
 mod probes;
 mod publish;
 mod readiness;

@@ -16,7 +16,9 @@ use super::listeners::Sockets;
 use super::probes::Probes;
 use super::startup_page;
 use super::supervisor::Supervisor;
-use super::{importing, initial_snapshot, publish, readiness, restart, root_password, settings};
+use super::{
+    importing, initial_snapshot, peer_urls, publish, readiness, restart, root_password, settings,
+};
 use crate::background::{
     backup_record, cluster_version, compaction, corruption, disk_full, fork_alarm, latency_samples,
     leader_log, lease_expiry, quota_alarm, stale_alarms, v2_expiry,
@@ -83,6 +85,9 @@ pub async fn start(
     let recorder = RequestRecorder::open(&config)?;
     back_off(&config, &lifecycle).await;
     importing::import(&config, &lifecycle).await?;
+    if supervisor.is_none() {
+        peer_urls::reconcile(&mut config).await?;
+    }
     initial_snapshot::restore(&config, &lifecycle).await?;
     if supervisor.is_none() {
         discovery::find_initial_members(&mut config, &lifecycle).await?;
