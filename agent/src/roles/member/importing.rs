@@ -3,7 +3,7 @@
 use anyhow::Context;
 use backup::{EtcdDir, Owner};
 
-use super::settings::texts;
+use super::settings::{self, texts};
 use crate::config::Config;
 use crate::member::lifecycle::{Lifecycle, State};
 
@@ -70,7 +70,14 @@ fn find(config: &Config) -> anyhow::Result<Option<EtcdDir>> {
     }
     let peer_urls = texts(&config.urls.advertise_peer);
     let find = || EtcdDir::find(&config.data_dir, config.wal_dir.as_deref(), &peer_urls);
-    owner(config)?.run(find).context(IMPORT_CONTEXT)
+    let Some(found) = owner(config)?.run(find).context(IMPORT_CONTEXT)? else { return Ok(None) };
+    // A playbook may have copied one member's restored directory to every host.
+    let members = found.members();
+    if members.len() > 1 {
+        let raft = settings::raft(config, Vec::new(), None, raft::Observers::default());
+        raft::check_name(&raft, found.member_id(), &members).context(IMPORT_CONTEXT)?;
+    }
+    Ok(Some(found))
 }
 
 /// The user whose etcd data it is. Root reads and converts it as that user.

@@ -10,6 +10,7 @@ use super::error::ImportError;
 use super::log::{self, EtcdLog};
 use super::membership::Membership;
 use super::messages::{CONF_CHANGE, ConfState, REMOVE, Snapshot, SnapshotFile};
+use super::restored;
 use super::v2;
 use super::v2_store::{self, V2Store};
 use crate::fill::FillSummary;
@@ -116,8 +117,10 @@ fn read_raft_snapshot(
 ) -> Result<(ConfState, V2Store), ImportError> {
     let mark = &log.snapshot;
     let path = snapshots.join(format!("{:016x}-{:016x}.snap", mark.term, mark.index));
-    // etcd 3.6, the first with a storage version, has no v2 keys and does not need the file.
-    let is_unneeded = mark.members.is_some() && database.storage_version()?.is_some();
+    // etcd 3.6, the first with a storage version, has no v2 keys and does not need the file. etcdutl 3.7 writes none,
+    // even when it restores a snapshot without a storage version.
+    let is_unneeded = mark.members.is_some()
+        && (database.storage_version()?.is_some() || restored::members(log).is_some());
     if mark.index == 0 || is_unneeded && !exists(&path)? {
         return Ok((mark.members.clone().unwrap_or_default(), V2Store::default()));
     }

@@ -2,6 +2,7 @@
 //!
 //! - [`mod@log`], [`segment`], [`messages`]: read etcd's WAL, which may have entries that its database lacks
 //! - [`data`], [`membership`], [`v2_store`]: rebuild the members and the v2 keys from the raft snapshot and the WAL
+//! - [`restored`]: recognizes the directories of etcd's `snapshot restore`, the only ones that may have other members
 //! - [`v2`], [`v2_check`]: detect v2 keys, for `check v2store`
 //! - [`commands`], [`mod@replay`]: apply the pending WAL entries with Quorate's store
 //! - this module: detects the directory and runs the steps of the import
@@ -14,6 +15,7 @@ mod log;
 mod membership;
 mod messages;
 mod replay;
+mod restored;
 mod segment;
 #[cfg(test)]
 mod tests;
@@ -23,9 +25,10 @@ mod v2_store;
 
 use std::fmt;
 use std::fs::File;
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-use raft::{RestoredMember, restored_membership};
+use raft::{MemberInfo, RestoredMember, restored_cluster_id, restored_membership};
 use rustix::fs::FlockOperation;
 use rustix::io::Errno;
 use storage::StagedDir;
@@ -49,6 +52,8 @@ pub struct EtcdDir {
     database: BackupFile,
     data: EtcdData,
     own: StoredMember,
+    /// All members, including `own`, in the same order on each of them.
+    members: Vec<StoredMember>,
     version: Option<String>,
     _lock: File,
 }
@@ -71,8 +76,8 @@ impl EtcdDir {
     /// inside `path`. `peer_urls` is used if the member has not recorded its own.
     ///
     /// # Errors
-    /// When it is an etcd data directory that cannot be imported: etcd is running, the cluster has other members, or
-    /// the data is corrupt.
+    /// When it is an etcd data directory that cannot be imported: etcd is running, it has run there with other
+    /// members, or the data is corrupt.
     pub fn find(
         path: &Path,
         wal_dir: Option<&Path>,
@@ -88,7 +93,8 @@ impl EtcdDir {
         let data = EtcdData::read(&member, wal_dir, &database)?;
         let mut data = data.ok_or_else(|| ImportError::NoLog(path.to_owned()))?;
         let own = own(&database, &data, peer_urls)?;
-        if data.members.len() > 1 {
+        let restored = restored::members(&data.log).filter(|members| members.len() > 1);
+        if data.members.len() > 1 && restored.is_none() {
             let wal_flag = wal_dir.map(|it| format!(" --etcd-wal-dir {}", it.display()));
             return Err(ImportError::MultiMember(Box::new(MultiMember {
                 path: path.to_owned(),
@@ -101,7 +107,28 @@ impl EtcdDir {
         }
         data.warnings.extend(data.v2.finish(None));
         let version = database.storage_version()?.or(database.cluster_version()?);
-        Ok(Some(Self { path: path.to_owned(), database, data, own, version, _lock: lock }))
+        let members =
+            restored.unwrap_or_else(|| vec![StoredMember { id: data.log.member, ..own.clone() }]);
+        // After etcdctl 3.4's restore, the database still lists the members of the snapshot's cluster.
+        let own =
+            members.iter().find(|member| member.id == data.log.member).cloned().unwrap_or(own);
+        Ok(Some(Self { path: path.to_owned(), database, data, own, members, version, _lock: lock }))
+    }
+
+    /// The ID of the member that the directory belongs to.
+    pub fn member_id(&self) -> MemberId {
+        MemberId(self.data.log.member)
+    }
+
+    /// The IDs, names and peer URLs of all members. There are several only in a restored cluster that has never run.
+    pub fn members(&self) -> Vec<MemberInfo> {
+        let info = |member: &StoredMember| MemberInfo {
+            id: MemberId(member.id),
+            name: member.name.clone(),
+            peer_urls: member.peer_urls.clone(),
+            ..MemberInfo::default()
+        };
+        self.members.iter().map(info).collect()
     }
 
     /// What an import would leave out, one line each.
@@ -111,7 +138,7 @@ impl EtcdDir {
 
     /// Builds a Quorate data directory with the same name, IDs, URLs and revisions next to etcd's data, then swaps the
     /// two. `wal_dir` is for the new WAL. `now_s` (Unix seconds) goes into the name under which etcd's data is
-    /// archived. Blocks.
+    /// archived. A restored cluster of several members gets a new cluster ID, which depends on its data. Blocks.
     ///
     /// # Errors
     /// When the import fails, which leaves the directory unchanged.
@@ -122,21 +149,27 @@ impl EtcdDir {
         source.v2 = std::mem::take(&mut self.data.v2);
         disk_space::check(&source, &self.path, free_bytes)?.map_err(RestoreError::from)?;
         let staged = StagedDir::begin(&self.path)?;
-        let id = MemberId(self.data.log.member);
-        let member = RestoredMember {
-            id,
-            peer_urls: self.own.peer_urls.clone(),
-            incarnation: Some(staged.incarnation()?),
+        let ids: Vec<MemberId> = self.members.iter().map(|member| MemberId(member.id)).collect();
+        // Several members must start with the same membership, and do not know each other's incarnations yet.
+        let (cluster, incarnation) = match ids.len() {
+            1 => (self.data.log.cluster, Some(staged.incarnation()?)),
+            _ => (restored_cluster_id(&ids, &restored::checksum(&source)?), None),
         };
-        let attributes = MemberAttributes {
-            member: id,
-            name: self.own.name.clone(),
-            client_urls: self.own.client_urls.clone(),
-        };
+        let members = self.members.iter().map(|member| RestoredMember {
+            id: MemberId(member.id),
+            peer_urls: member.peer_urls.clone(),
+            incarnation,
+        });
+        let attributes = self.members.iter().map(|member| MemberAttributes {
+            member: MemberId(member.id),
+            name: member.name.clone(),
+            client_urls: member.client_urls.clone(),
+        });
+        let (members, attributes): (Vec<_>, Vec<_>) = (members.collect(), attributes.collect());
         let replayed = self.data.log.pending();
         let initial_state = InitialState {
-            membership: restored_membership(&[member]),
-            members: &[attributes],
+            membership: restored_membership(&members),
+            members: &attributes,
             bump: None,
             // Replay needs the alarms, because they were active when etcd applied the pending entries.
             has_alarms: replayed > 0,
@@ -146,7 +179,7 @@ impl EtcdDir {
         if replayed > 0 {
             revision = self.data.replay(&directory)?.revision;
         }
-        staged.identify(self.data.log.cluster, id, wal_dir)?;
+        staged.identify(cluster, self.member_id(), wal_dir)?;
         let kept = staged.replace_etcd_member(now_s)?;
         Ok(Imported { kept, revision, replayed, warnings: self.data.warnings })
     }
@@ -175,22 +208,38 @@ impl fmt::Display for EtcdDir {
         let version = self.version.as_deref().unwrap_or("3");
         let mb = self.database.database_bytes().div_ceil(1_000_000);
         let (id, v2) = (self.data.log.member, V2Summary::of(&self.data.v2.tree));
-        write!(f, "member {} ({id:x}) of etcd {version}, {mb} MB{v2}", self.own.name)
+        write!(f, "member {} ({id:x}) of etcd {version}, {mb} MB{v2}", self.own.name)?;
+        match self.members.len() {
+            1 => Ok(()),
+            count => write!(f, ", restored as one of {count} members"),
+        }
     }
 }
 
-/// Takes the lock that a running etcd has on its database.
+/// Takes the lock that a running etcd has on its database. NFS grants an exclusive lock only on a descriptor that is
+/// open for writing, so a read-only database gets the shared lock.
 fn lock(path: &Path, database: &Path) -> Result<File, ImportError> {
-    lock_with(path, database, FlockOperation::NonBlockingLockExclusive)
+    let is_read_only =
+        |kind| matches!(kind, ErrorKind::PermissionDenied | ErrorKind::ReadOnlyFilesystem);
+    match File::options().read(true).write(true).open(database) {
+        Ok(file) => lock_with(path, database, file, FlockOperation::NonBlockingLockExclusive),
+        Err(error) if is_read_only(error.kind()) => lock_shared(path, database),
+        Err(error) => Err(ImportError::io("opening", database, error)),
+    }
 }
 
 /// Keeps etcd from starting, but lets several restores read its files at once.
 pub(crate) fn lock_shared(path: &Path, database: &Path) -> Result<File, ImportError> {
-    lock_with(path, database, FlockOperation::NonBlockingLockShared)
+    let file = File::open(database).map_err(|error| ImportError::io("opening", database, error))?;
+    lock_with(path, database, file, FlockOperation::NonBlockingLockShared)
 }
 
-fn lock_with(path: &Path, database: &Path, operation: FlockOperation) -> Result<File, ImportError> {
-    let file = File::open(database).map_err(|error| ImportError::io("opening", database, error))?;
+fn lock_with(
+    path: &Path,
+    database: &Path,
+    file: File,
+    operation: FlockOperation,
+) -> Result<File, ImportError> {
     match rustix::fs::flock(&file, operation) {
         Ok(()) => Ok(file),
         Err(Errno::WOULDBLOCK) => Err(ImportError::Running(path.to_owned())),

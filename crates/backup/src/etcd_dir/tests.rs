@@ -193,6 +193,44 @@ fn snapshot_beyond_the_database_and_the_wal_is_rejected() {
 }
 
 #[test]
+fn only_the_untouched_wal_of_a_restore_counts_as_restored() {
+    let names = |written: &WalBuilder, applied| {
+        let members = restored::members(&written.read(Some(applied)).expect("whole"))?;
+        Some(Vec::from_iter(members.into_iter().map(|member| member.name)).join(","))
+    };
+    let mark =
+        |term, index| SnapshotMark { term, index, ..SnapshotMark::default() }.encode_to_vec();
+    let bootstrapped = || {
+        let mut written = WalBuilder::new();
+        written.change(2, 0, 8);
+        written
+    };
+    let mut written = bootstrapped();
+    assert_eq!(names(&written, 2), None, "bootstrapped by etcd");
+    written.add(SNAPSHOT, mark(1, 2));
+    assert_eq!(names(&written, 2).as_deref(), Some("m7,m8"));
+    written.entry(3, b"");
+    assert_eq!(names(&written, 2), None, "a leader was elected");
+
+    let mut written = bootstrapped();
+    written.add(SNAPSHOT, mark(1, 2));
+    written.add(SNAPSHOT, mark(2, 90));
+    assert_eq!(names(&written, 90), None, "a leader has sent its snapshot");
+}
+
+#[test]
+fn lock_is_taken_on_a_writable_descriptor_and_excludes_restores() {
+    let place = tempfile::tempdir().expect("a directory");
+    let database = place.path().join("db");
+    fs::write(&database, "data").expect("written");
+    let file = lock(place.path(), &database).expect("not in use");
+    let flags = rustix::fs::fcntl_getfl(&file).expect("open");
+    assert!(flags.contains(rustix::fs::OFlags::RDWR), "NFS needs it for an exclusive lock");
+    assert!(matches!(lock_shared(place.path(), &database), Err(ImportError::Running(_))));
+    assert_eq!(fs::read(&database).expect("readable"), b"data");
+}
+
+#[test]
 fn commands_keep_their_user_and_v2_requests_are_skipped() {
     let id = CommandId { member: MemberId(7), sequence: 1 };
     let header = Some(RequestHeader { user: "ann".to_owned(), auth_revision: 4 });
