@@ -35,6 +35,18 @@ fn empty_data_directory_needs_a_matching_initial_cluster() {
     }
 }
 
+#[tokio::test]
+async fn initial_member_adopts_the_listed_spelling_but_no_other_address() {
+    let mut same = of_args(&["--name=a", "--initial-cluster=a=http://127.0.0.1:2380"]);
+    assert_eq!(same.adopt_listed_peer_urls(Duration::ZERO).await, Ok(()));
+    assert_eq!(same.urls.advertise_peer[0].as_str(), "http://127.0.0.1:2380");
+    assert_eq!(same.check_bootstrap(), Ok(()));
+
+    let mut other = of_args(&["--name=a", "--initial-cluster=a=http://127.0.0.2:2380"]);
+    assert!(other.adopt_listed_peer_urls(Duration::ZERO).await.is_err());
+    assert!(other.check_bootstrap().is_err());
+}
+
 #[test]
 fn a_joining_member_need_not_repeat_its_addresses() {
     let cluster = "--initial-cluster=a=http://10.0.0.9:1,b=http://10.0.0.8:1";

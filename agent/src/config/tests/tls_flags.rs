@@ -3,12 +3,6 @@
 use super::*;
 
 #[test]
-fn localhost_equals_the_loopback_address() {
-    let args = ["--name=a", "--initial-cluster=a=http://127.0.0.1:2380"];
-    assert_eq!(of_args(&args).check_bootstrap(), Ok(()));
-}
-
-#[test]
 fn certificate_flags_apply_only_to_their_own_port() {
     let config = of_args(&[
         "--listen-client-urls=https://127.0.0.1:1",

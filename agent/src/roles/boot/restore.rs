@@ -60,7 +60,9 @@ impl RestoreSource {
             Self::Backup(_) => "the initial backup".to_owned(),
         };
         lifecycle.enter(State::Starting, format!("restoring {what}"));
-        let config = config.clone();
+        let mut config = config.clone();
+        // The other members connect to the listed spelling. Without a match, the advertised URLs are used.
+        let _ = config.adopt_listed_peer_urls(raft::DNS_WAIT).await;
         let restored = spawn_blocking(move || self.restore_blocking(reached, &config)).await?;
         restored.with_context(|| format!("cannot start from {what}"))
     }
