@@ -23,11 +23,11 @@ impl Store {
 
     /// Runs `change`, which writes or deletes the object `name`. For another user this blocks, because the change
     /// needs a runtime whose threads are that user's.
-    pub(super) async fn as_owner(
+    pub(super) async fn as_owner<T: Send>(
         &self,
         name: &str,
-        change: impl AsyncFnOnce() -> Result<(), Error> + Send,
-    ) -> Result<(), Error> {
+        change: impl AsyncFnOnce() -> Result<T, Error> + Send,
+    ) -> Result<T, Error> {
         match self.other_owner(name)? {
             None => change().await,
             Some(owner) => owner.run(move || client::block_on(change())?),

@@ -148,8 +148,11 @@ impl Catalog {
             Some(root) => kept.iter().all(|full| full.id != *root),
             None => kept.iter().all(|full| entry.sequence < full.sequence && entry < full),
         };
-        let listed = self.listed.keys().rev().filter(|entry| entry.line == line);
-        listed.filter(is_expired).copied().collect()
+        // Data of another size and without a manifest is not ours: `unzstd` and `age` name their output so.
+        let listed = self.listed.iter().rev().filter(|(entry, objects)| {
+            entry.line == line && (objects.has_manifest || objects.data_bytes == Some(entry.bytes))
+        });
+        listed.map(|(entry, _)| entry).filter(is_expired).copied().collect()
     }
 }
 

@@ -1,29 +1,37 @@
-//! Lists the folders of a directory store.
+//! Lists and writes the files of a directory store.
 //!
 //! `object_store` omits a file whose `stat` fails. A restore would then take an older backup, and a backup that seems
-//! to have no manifest would be deleted.
+//! to have no manifest would be deleted. It also fails on a file system that cannot fsync a directory.
 
-use std::fs::{self, DirEntry, Metadata, ReadDir};
-use std::io;
-use std::path::PathBuf;
+use std::fs::{self, DirEntry, File, Metadata, ReadDir};
+use std::io::{self, Read};
+use std::path::{Path, PathBuf};
 
 use futures::{Stream, TryFutureExt, TryStreamExt, stream};
+use rustix::io::Errno;
 use tokio::task::spawn_blocking;
 
 /// The entries that one blocking task reads.
 const BATCH_ENTRIES: usize = 1024;
+/// Bounds the search for an unused staging name. Each killed writer of an object leaves one file.
+const STAGING_FILES_MAX: u32 = 1000;
 
 /// The name and the metadata of a file or folder. Symbolic links are followed.
 type DirectoryEntry = (String, Metadata);
 
-/// The entries of `directory` whose names begin with a digit, as those of timelines, backups and reservations do.
-/// A missing directory is empty.
-pub fn numbered_entries(directory: PathBuf) -> impl Stream<Item = io::Result<DirectoryEntry>> {
+/// Selects the names of a listing.
+pub type NameFilter = fn(&str) -> bool;
+
+/// The entries of `directory` whose names are wanted; the others are not examined. A missing directory is empty.
+pub fn entries(
+    directory: PathBuf,
+    is_wanted: NameFilter,
+) -> impl Stream<Item = io::Result<DirectoryEntry>> {
     let batches = async move {
         let opened = spawn_blocking(move || unless_missing(fs::read_dir(directory))).await??;
-        io::Result::Ok(stream::try_unfold(opened, |rest: Option<ReadDir>| async move {
+        io::Result::Ok(stream::try_unfold(opened, move |rest: Option<ReadDir>| async move {
             let Some(rest) = rest else { return Ok(None) };
-            spawn_blocking(move || read_batch(rest)).await?.map(Some)
+            spawn_blocking(move || read_batch(rest, is_wanted)).await?.map(Some)
         }))
     };
     batches
@@ -33,18 +41,21 @@ pub fn numbered_entries(directory: PathBuf) -> impl Stream<Item = io::Result<Dir
 }
 
 /// Also returns `entries`, unless they have ended.
-fn read_batch(mut entries: ReadDir) -> io::Result<(Vec<DirectoryEntry>, Option<ReadDir>)> {
+fn read_batch(
+    mut entries: ReadDir,
+    is_wanted: NameFilter,
+) -> io::Result<(Vec<DirectoryEntry>, Option<ReadDir>)> {
     let mut batch = Vec::new();
     for _ in 0..BATCH_ENTRIES {
         let Some(entry) = entries.next() else { return Ok((batch, None)) };
-        batch.extend(examine(&entry?)?);
+        batch.extend(examine(&entry?, is_wanted)?);
     }
     Ok((batch, Some(entries)))
 }
 
-/// `None` if the name does not begin with a digit, or another process has just deleted the file.
-fn examine(entry: &DirEntry) -> io::Result<Option<DirectoryEntry>> {
-    let Some(name) = entry.file_name().into_string().ok().filter(|name| is_numbered(name)) else {
+/// `None` if the name is not wanted, or another process has just deleted the file.
+fn examine(entry: &DirEntry, is_wanted: NameFilter) -> io::Result<Option<DirectoryEntry>> {
+    let Some(name) = entry.file_name().into_string().ok().filter(|name| is_wanted(name)) else {
         return Ok(None);
     };
     let path = entry.path();
@@ -56,8 +67,48 @@ fn examine(entry: &DirEntry) -> io::Result<Option<DirectoryEntry>> {
     }
 }
 
-pub fn is_numbered(name: &str) -> bool {
-    name.starts_with(|first: char| first.is_ascii_digit())
+/// Unlike [`Path::is_file`], reports I/O errors.
+pub fn is_file(path: &Path) -> io::Result<bool> {
+    Ok(unless_missing(fs::metadata(path))?.is_some_and(|metadata| metadata.is_file()))
+}
+
+/// Makes `target` appear whole and durably, by way of a staging file `target#N`. Needs no hard links. Blocks.
+pub fn write_file(target: &Path, mut source: impl Read) -> io::Result<()> {
+    let (staged, mut file) = create_staging_file(target)?;
+    let written = io::copy(&mut source, &mut file).and_then(|_| file.sync_all());
+    // Some FUSE file systems cannot rename an open file.
+    drop(file);
+    if let Err(error) = written.and_then(|()| fs::rename(&staged, target)) {
+        // If this fails too, a sweep removes the file.
+        let _ = fs::remove_file(&staged);
+        return Err(error);
+    }
+    sync_directory(target.parent().unwrap_or(target))
+}
+
+fn create_staging_file(target: &Path) -> io::Result<(PathBuf, File)> {
+    for number in 1..=STAGING_FILES_MAX {
+        let mut path = target.as_os_str().to_owned();
+        path.push(format!("#{number}"));
+        match File::create_new(&path) {
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
+            created => return Ok((path.into(), created?)),
+        }
+    }
+    Err(io::Error::other(format!("{} has too many staging files", target.display())))
+}
+
+/// The name of the object that the staging file `name` was to become.
+pub fn staged_name(name: &str) -> Option<&str> {
+    name.split_once('#').filter(|(_, number)| number.parse::<u32>().is_ok()).map(|(name, _)| name)
+}
+
+/// Makes a directory's entries durable, if its file system can: SMB and some FUSE file systems cannot.
+pub fn sync_directory(path: &Path) -> io::Result<()> {
+    match rustix::fs::fsync(File::open(path)?) {
+        Err(Errno::INVAL | Errno::NOTSUP | Errno::NOSYS) => Ok(()),
+        outcome => outcome.map_err(io::Error::from),
+    }
 }
 
 fn unless_missing<T>(outcome: io::Result<T>) -> io::Result<Option<T>> {
@@ -76,7 +127,9 @@ mod tests {
     #[tokio::test]
     async fn all_batches_are_listed_and_other_names_are_not_examined() {
         let place = tempfile::tempdir().unwrap();
-        let list = |path| numbered_entries(path).map_ok(|it| it.0).try_collect::<BTreeSet<_>>();
+        let list = |path| {
+            entries(path, |name| name != "loop").map_ok(|it| it.0).try_collect::<BTreeSet<_>>()
+        };
         let names: BTreeSet<_> = (0..=BATCH_ENTRIES).map(|number| number.to_string()).collect();
         names.iter().for_each(|name| fs::write(place.path().join(name), "").unwrap());
         std::os::unix::fs::symlink("loop", place.path().join("loop")).unwrap();
@@ -89,8 +142,15 @@ mod tests {
     async fn dangling_link_is_an_error_that_names_it() {
         let place = tempfile::tempdir().unwrap();
         std::os::unix::fs::symlink("unmounted", place.path().join("1-moved")).unwrap();
-        let listed = numbered_entries(place.path().to_owned()).try_collect::<Vec<_>>().await;
+        let listed = entries(place.path().to_owned(), |_| true).try_collect::<Vec<_>>().await;
         let error = listed.unwrap_err().to_string();
         assert!(error.contains("1-moved"), "{error}");
+    }
+
+    #[test]
+    fn a_directory_that_cannot_be_synced_is_no_error() {
+        // procfs has no fsync.
+        sync_directory(Path::new("/proc")).unwrap();
+        assert!(sync_directory(Path::new("/proc/missing")).is_err());
     }
 }

@@ -10,6 +10,7 @@ use super::encoding::Encoding;
 use crate::size;
 
 const TIME_IN_NAME: &str = "%Y%m%dT%H%M%S%.3fZ";
+const REVISION_DIGITS: usize = 19;
 
 /// A timeline: one history of one cluster. Revisions are comparable only within a timeline.
 #[derive(Clone, Copy, Debug, Deserialize, Serialize, PartialEq, Eq, PartialOrd, Ord)]
@@ -40,6 +41,15 @@ pub struct Entry {
     /// How the data is stored, according to the data object's name. A manifest's name does not show it.
     #[serde(default)]
     pub encoding: Encoding,
+}
+
+impl Timeline {
+    /// Whether `name` has the form of a timeline's folder: `LINE-CLUSTER`.
+    pub(super) fn is_folder_name(name: &str) -> bool {
+        let Some((number, cluster)) = name.split_once('-') else { return false };
+        let parsed = number.parse::<u64>().ok().zip(u64::from_str_radix(cluster, 16).ok());
+        parsed.is_some_and(|(number, cluster)| name == format!("{number:010}-{cluster:016x}"))
+    }
 }
 
 impl Entry {
@@ -123,6 +133,11 @@ impl fmt::Display for Entry {
         let (kind, time, size) = (self.kind(), self.time(), size(self.bytes));
         write!(out, "{kind} backup {:016x} (revision {}, {time}, {size})", self.id, self.revision)
     }
+}
+
+/// Whether a name inside a folder begins with a revision, as those of backups and reservations do.
+pub fn starts_with_revision(name: &str) -> bool {
+    name.bytes().take_while(u8::is_ascii_digit).count() == REVISION_DIGITS
 }
 
 /// The current Unix time in milliseconds.

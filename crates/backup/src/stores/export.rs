@@ -7,6 +7,7 @@ use std::path::Path;
 
 use storage::DataDir;
 
+use super::directory::sync_directory;
 use super::error::Error;
 use super::scratch::{TempBackupFile, link};
 use crate::database_copy::directory_to_backup;
@@ -89,6 +90,12 @@ fn put_in_place(data: &Path, output: &Path) -> io::Result<()> {
     let mut copy = tempfile::NamedTempFile::new_in(directory)?;
     io::copy(&mut File::open(data)?, copy.as_file_mut())?;
     copy.as_file().sync_all()?;
-    copy.persist_noclobber(output)?;
-    File::open(directory)?.sync_all()
+    if let Err(failure) = copy.persist_noclobber(output) {
+        if output.symlink_metadata().is_ok() {
+            return Err(failure.error);
+        }
+        // The file system may have neither hard links nor RENAME_NOREPLACE.
+        failure.file.persist(output)?;
+    }
+    sync_directory(directory)
 }

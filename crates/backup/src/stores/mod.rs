@@ -36,6 +36,7 @@ mod store;
 mod time;
 mod timelines;
 mod v2;
+mod write;
 
 pub use bucket::Access;
 pub use capture::{Capture, Captured};

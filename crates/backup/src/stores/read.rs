@@ -1,4 +1,4 @@
-//! Reads a backup's data from a store: resumes an interrupted download, verifies the checksum, and decodes.
+//! Reads a backup from a store: resumes an interrupted download, verifies the checksum, and decodes.
 
 use std::io::{self, Write};
 
@@ -7,10 +7,11 @@ use indicatif::ProgressBar;
 use object_store::GetRange;
 use sha2::{Digest, Sha256};
 
+use super::bucket::Transient;
 use super::encoding::Decoder;
 use super::entry::Entry;
 use super::error::Error;
-use super::manifest::{Manifest, hex};
+use super::manifest::{MANIFEST_BYTES_MAX, Manifest, hex};
 use super::scratch::{TempBackupFile, check_disk_space};
 use super::store::Store;
 
@@ -24,6 +25,25 @@ struct Received {
 }
 
 impl Store {
+    /// The manifest of a backup, verified.
+    pub async fn manifest(&self, entry: &Entry) -> Result<Manifest, Error> {
+        let mut retries = self.retries();
+        loop {
+            let object = self.get(entry, entry.manifest_name(), None).await?;
+            if object.meta.size > MANIFEST_BYTES_MAX {
+                let reason = format!("its manifest has more than {MANIFEST_BYTES_MAX} bytes");
+                return Err(Error::Damaged { id: entry.id, reason });
+            }
+            let error = match object.bytes().await {
+                Ok(bytes) => return Manifest::decode(entry, &bytes),
+                Err(error) => error,
+            };
+            if !retries.wait(is_silence(&error)).await {
+                return Err(self.failed(&error));
+            }
+        }
+    }
+
     /// Appends a backup's decoded data to `sink`, then verifies its size and checksum. A missing key is reported
     /// before any data is read.
     pub async fn read(
@@ -44,6 +64,16 @@ impl Store {
     /// Reads a backup only to verify its checksums, which needs no key.
     pub async fn verify(&self, entry: &Entry) -> Result<Manifest, Error> {
         self.read_stored(entry, &mut io::sink(), &ProgressBar::hidden()).await
+    }
+
+    /// Verifies a backup's data object against a manifest that need not be in the store.
+    pub(super) async fn verify_data(
+        &self,
+        entry: &Entry,
+        manifest: &Manifest,
+    ) -> Result<(), Error> {
+        let received = self.download(entry, &mut io::sink(), &ProgressBar::hidden()).await?;
+        received.check(entry, manifest.clone()).map(drop)
     }
 
     /// Verifies a backup's checksums and decodes its data. Returns false if the data could not be decrypted for lack of
@@ -104,8 +134,8 @@ impl Store {
         })
     }
 
-    /// Copies the data object to `sink`. `object_store` resumes a download only during its first
-    /// [`retry_for`](super::Access::retry_for); this resumes it for as long as it makes progress.
+    /// Copies the data object to `sink`. Resumes for as long as the download makes progress, and otherwise retries it
+    /// like any request.
     async fn download(
         &self,
         entry: &Entry,
@@ -113,6 +143,7 @@ impl Store {
         bar: &ProgressBar,
     ) -> Result<Received, Error> {
         let (mut sum, mut bytes, mut resumes) = (Sha256::new(), 0, 0);
+        let mut retries = self.retries();
         'resume: loop {
             let start = bytes;
             let range = (start > 0).then_some(GetRange::Offset(start));
@@ -124,10 +155,15 @@ impl Store {
                     None => break,
                     Some(Ok(piece)) => piece,
                     Some(Err(_)) if bytes > start && resumes < RESUMES_MAX => {
-                        resumes += 1;
+                        (resumes, retries) = (resumes + 1, self.retries());
                         continue 'resume;
                     }
-                    Some(Err(error)) => return Err(self.failed(&error)),
+                    Some(Err(error)) => {
+                        if resumes < RESUMES_MAX && retries.wait(is_silence(&error)).await {
+                            continue 'resume;
+                        }
+                        return Err(self.failed(&error));
+                    }
                 };
                 sink.write_all(&piece)?;
                 sum.update(&piece);
@@ -156,6 +192,10 @@ impl Received {
         };
         Err(Error::Damaged { id: entry.id, reason })
     }
+}
+
+fn is_silence(error: &object_store::Error) -> bool {
+    Transient::within(error).is_some_and(|failure| failure.is_unreachable)
 }
 
 fn wrong_size(entry: &Entry, bytes: u64) -> Error {

@@ -1,5 +1,6 @@
 //! Removing old backups.
 
+use std::collections::HashSet;
 use std::time::Duration;
 
 use super::catalog::Catalog;
@@ -13,7 +14,7 @@ const ABANDONED_AFTER: Duration = Duration::from_secs(3600);
 
 /// Keeps `keep` chains of a timeline, or all if 0. Deletes nothing until the newest chain's full backup has been
 /// verified. Other timelines are never touched: backups of a cluster that restarted empty must not displace those of
-/// its lost data.
+/// its lost data. A store that refuses to delete causes only a warning.
 pub async fn apply(store: &Store, line: Timeline, keep: usize) -> Result<(), Error> {
     store.sweep(ABANDONED_AFTER);
     let catalog = store.catalog().await?;
@@ -36,10 +37,33 @@ pub async fn apply(store: &Store, line: Timeline, keep: usize) -> Result<(), Err
         }
         verified => verified?,
     };
-    for entry in &expired {
-        store.remove(entry).await?;
+    remove(store, &expired).await
+}
+
+/// Removes `expired`, which has children before their parents. A backup that the store refuses to delete keeps its
+/// ancestors. Older chains are still tried: a bucket's retention period ends for them first.
+async fn remove(store: &Store, expired: &[Entry]) -> Result<(), Error> {
+    let (mut needed, mut refusal, mut removed) = (HashSet::<u64>::new(), None, 0);
+    for entry in expired {
+        if needed.contains(&entry.id) {
+            needed.extend(entry.parent);
+        } else if let Some(error) = store.try_remove(entry).await? {
+            needed.extend(entry.parent);
+            refusal = Some(error);
+        } else {
+            removed += 1;
+        }
     }
-    note(format!("removed old backups: {}", expired.len()));
+    if removed > 0 {
+        note(format!("removed old backups: {removed}"));
+    }
+    if let Some(error) = refusal {
+        note(format!(
+            "warning: cannot delete {} old backups: {error}; for a write-once store, use --keep 0 and a \
+             lifecycle rule",
+            expired.len() - removed
+        ));
+    }
     Ok(())
 }
 

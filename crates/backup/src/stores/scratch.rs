@@ -11,6 +11,7 @@ use bolt::Cipher;
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use rustix::fs::{AtFlags, CWD, FallocateFlags, fallocate, linkat};
 
+use super::directory::sync_directory;
 use super::error::Error;
 use super::keys::random;
 use crate::{BackupFile, size};
@@ -151,7 +152,7 @@ impl Cipher for ScratchCipher {
 /// Gives the file `data`, which may be unnamed, the name `target`, durably and without copying it. Returns false if
 /// that is impossible, as between two file systems or when `target` exists.
 pub(super) fn link(data: &Path, target: &Path) -> io::Result<bool> {
-    let directory = File::open(target.parent().unwrap_or(target))?;
+    let directory = target.parent().unwrap_or(target);
     let file = File::open(data)?;
     if file.metadata()?.dev() != directory.metadata()?.dev() {
         return Ok(false);
@@ -162,7 +163,7 @@ pub(super) fn link(data: &Path, target: &Path) -> io::Result<bool> {
     }
     // The second fsync records the link count.
     file.sync_all()?;
-    directory.sync_all().map(|()| true)
+    sync_directory(directory).map(|()| true)
 }
 
 /// A path at which this process can open `file`, even if it has no name.

@@ -1,40 +1,31 @@
 //! Where backups are kept: a directory or a bucket. Objects appear whole and are never changed.
 
 use std::collections::BTreeMap;
-use std::fs::{self, DirBuilder, File};
-use std::io::Read;
+use std::fs::{self, DirBuilder};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use futures::stream::BoxStream;
+use futures::stream::{self, BoxStream};
 use futures::{StreamExt, TryStreamExt, future};
 use object_store::local::LocalFileSystem;
 use object_store::path::Path as Key;
 use object_store::prefix::PrefixStore;
-use object_store::{GetOptions, GetRange, MultipartUpload, ObjectStore, ObjectStoreExt};
+use object_store::{GetOptions, GetRange, ObjectStore};
 use tokio::time::timeout;
 
-use super::bucket::{Access, Bucket, OpenError, Provider};
+use super::bucket::{Access, Bucket, OpenError, Provider, Retries};
 use super::catalog::{Catalog, Objects};
-use super::directory::{is_numbered, numbered_entries};
-use super::entry::Entry;
+use super::directory::{NameFilter, entries, staged_name};
+use super::entry::{Entry, Timeline, starts_with_revision};
 use super::error::{Error, Problem};
 use super::keys::Identities;
 use super::listing::Listing;
-use super::manifest::{MANIFEST_BYTES_MAX, Manifest};
-use super::scratch::{check_disk_space, link, path_of};
-use crate::{Owner, progress};
+use crate::Owner;
 
-/// The part size of multipart uploads. One part is in memory at a time.
-const PART_BYTES: u64 = 8 << 20;
-/// S3's limit for one object.
-const PARTS_MAX: u64 = 10_000;
-/// How long a failed upload waits for the server to discard its parts: the server may be hung.
-const ABORT_MAX: Duration = Duration::from_secs(3);
 /// The objects of about two years of backups, one a minute, without retention.
 const OBJECTS_MAX: usize = 2_000_000;
-/// Limits the listing of a folder that gains one entry per restore.
+/// Limits the timelines and the reservations, which each gain one entry per restore.
 const NAMES_MAX: usize = 100_000;
 /// Ends a listing whose pages never end.
 const LIST_MAX: Duration = Duration::from_secs(30 * 60);
@@ -45,9 +36,9 @@ const CAUSE_CHARS_MAX: usize = 500;
 /// A directory, or a prefix in a bucket.
 pub struct Store {
     name: String,
-    objects: Box<dyn ObjectStore>,
+    pub(super) objects: Box<dyn ObjectStore>,
     directory: Option<PathBuf>,
-    bucket: Option<Bucket>,
+    pub(super) bucket: Option<Bucket>,
     pub(super) identities: Identities,
 }
 
@@ -116,7 +107,7 @@ impl Store {
         let prefix = Key::from_absolute_path(&path);
         let prefix =
             prefix.map_err(|error| Error::Other(format!("backup store {name}: {error}")))?;
-        let objects = Box::new(PrefixStore::new(LocalFileSystem::new().with_fsync(true), prefix));
+        let objects = Box::new(PrefixStore::new(LocalFileSystem::new(), prefix));
         Ok(Self {
             name,
             objects,
@@ -157,12 +148,19 @@ impl Store {
     }
 
     async fn list(&self) -> Result<(BTreeMap<Entry, Objects>, usize), Error> {
-        let folders = self.timeline_folders().await?;
+        let top = self.children("", Timeline::is_folder_name);
+        let folders =
+            top.try_filter_map(|(name, bytes)| future::ok(bytes.is_none().then_some(name)));
+        let folders: Vec<String> = folders.take(NAMES_MAX + 1).try_collect().await?;
+        if folders.len() > NAMES_MAX {
+            return Err(self.too_large(&format!("it has more than {NAMES_MAX} timelines")));
+        }
         let (mut listing, mut count) = (Listing::default(), 0);
         for folder in &folders {
-            let mut objects = self.objects_in(folder);
-            while let Some((name, bytes)) = objects.try_next().await? {
-                listing.add(&name, bytes);
+            let mut children = self.children(folder, starts_with_revision);
+            while let Some((name, bytes)) = children.try_next().await? {
+                let Some(bytes) = bytes else { continue };
+                listing.add(&format!("{folder}/{name}"), bytes);
                 count += 1;
                 if count > OBJECTS_MAX {
                     return Err(self.too_large(&format!("it has more than {OBJECTS_MAX} objects")));
@@ -172,95 +170,39 @@ impl Store {
         Ok((listing.finish(), folders.len()))
     }
 
-    async fn timeline_folders(&self) -> Result<Vec<Key>, Error> {
-        let folders = match &self.bucket {
-            Some(bucket) => bucket.folders().await.map_err(|error| self.failed(&error))?,
-            None => {
-                let root = self.directory.clone().expect("a store is a bucket or a directory");
-                let folders = numbered_entries(root).try_filter_map(|(name, metadata)| {
-                    future::ok(Key::parse(name).ok().filter(|_| metadata.is_dir()))
-                });
-                let folders = folders.take(NAMES_MAX + 1).try_collect::<Vec<_>>().await;
-                Some(folders.map_err(|error| self.failed(&error))?)
-                    .filter(|it| it.len() <= NAMES_MAX)
-            }
-        };
-        let folders = folders.ok_or_else(|| self.too_large("its top level has too many names"))?;
-        Ok(folders.into_iter().filter(|folder| is_numbered(folder.as_ref())).collect())
-    }
-
-    /// The name, with its folder, and the size in bytes of each object in `folder`.
-    fn objects_in<'a>(&'a self, folder: &'a Key) -> BoxStream<'a, Result<(String, u64), Error>> {
-        let Some(root) = &self.directory else {
-            let objects =
-                self.objects.list(Some(folder)).map_ok(|it| (it.location.to_string(), it.size));
-            return objects.map_err(|error| self.failed(&error)).boxed();
-        };
-        let files =
-            numbered_entries(root.join(folder.as_ref())).try_filter_map(move |(name, metadata)| {
-                future::ok(metadata.is_file().then(|| (format!("{folder}/{name}"), metadata.len())))
-            });
-        files.map_err(|error| self.failed(&error)).boxed()
-    }
-
-    /// Stores a backup durably. Idempotent.
-    pub async fn put(&self, entry: &Entry, manifest: &Manifest, data: &Path) -> Result<(), Error> {
-        let name = entry.data_name();
-        let file =
-            self.other_owner(&name)?.map(|owner| self.hand_over(&owner, data)).transpose()?;
-        let data = file.as_ref().map_or_else(|| data.to_owned(), path_of);
-        self.as_owner(&name, async || self.put_objects(entry, manifest, &data).await).await
-    }
-
-    async fn put_objects(
+    /// The wanted names directly in `folder`, or at the top level if it is empty. Each object comes with its size in
+    /// bytes, and each folder without one.
+    fn children(
         &self,
-        entry: &Entry,
-        manifest: &Manifest,
-        data: &Path,
-    ) -> Result<(), Error> {
-        if !self.link(entry, data)? {
-            self.upload(entry, data).await?;
-        }
-        let put = self.objects.put(&entry.manifest_name().into(), manifest.encode().into()).await;
-        put.map(drop).map_err(|error| self.failed(&error))
-    }
-
-    /// In a directory store, adds `data` without a copy if it is on the same disk. Returns false if it has to be copied.
-    fn link(&self, entry: &Entry, data: &Path) -> Result<bool, Error> {
-        let Some(directory) = &self.directory else { return Ok(false) };
-        self.check_is_there()?;
-        let path = directory.join(entry.data_name());
-        self.create_private(path.parent().expect("a backup is inside its timeline's directory"))?;
-        File::open(directory).and_then(|it| it.sync_all()).map_err(|it| self.failed(&it))?;
-        if link(data, &path).map_err(|error| self.failed(&error))? {
-            return Ok(true);
-        }
-        check_disk_space(directory, entry.bytes).map(|()| false)
-    }
-
-    async fn upload(&self, entry: &Entry, data: &Path) -> Result<(), Error> {
-        let key = Key::from(entry.data_name());
-        if entry.bytes <= PART_BYTES {
-            self.objects.put(&key, fs::read(data)?.into()).await.map_err(|it| self.failed(&it))?;
-        } else {
-            let mut upload =
-                self.objects.put_multipart(&key).await.map_err(|it| self.failed(&it))?;
-            if let Err(error) = self.put_parts(&mut *upload, data, entry.bytes).await {
-                // Report the upload's error, not the abort's.
-                let _ = timeout(ABORT_MAX, upload.abort()).await;
-                return Err(error);
+        folder: &str,
+        is_wanted: NameFilter,
+    ) -> BoxStream<'_, Result<(String, Option<u64>), Error>> {
+        let Some(bucket) = &self.bucket else {
+            let root = self.directory().expect("a store is a bucket or a directory");
+            let found = entries(root.join(folder), is_wanted).try_filter_map(|(name, metadata)| {
+                let bytes = metadata.is_file().then_some(metadata.len());
+                future::ok((bytes.is_some() || metadata.is_dir()).then_some((name, bytes)))
+            });
+            return found.map_err(|error| self.failed(&error)).boxed();
+        };
+        let pages = bucket.list(folder).map_err(|error| self.failed(&error)).map_ok(move |page| {
+            let folders = page.common_prefixes.into_iter().map(|key| (key, None));
+            let objects = page.objects.into_iter().map(|it| (it.location, Some(it.size)));
+            let mut wanted = Vec::new();
+            for (key, bytes) in folders.chain(objects) {
+                let name = key.filename().filter(|name| is_wanted(name));
+                wanted.extend(name.map(|name| Ok::<_, Error>((name.to_owned(), bytes))));
             }
-        }
-        Ok(())
+            stream::iter(wanted)
+        });
+        pages.try_flatten().boxed()
     }
 
-    /// The names of the objects in a folder that holds no backups. Names that do not begin with a digit may be omitted.
+    /// The names that begin with a revision, in a folder that holds no backups.
     pub(super) async fn names_in(&self, folder: &str) -> Result<Vec<String>, Error> {
-        let key = Key::from(folder);
-        let listed = self.objects_in(&key).take(NAMES_MAX + 1);
+        let listed = self.children(folder, starts_with_revision).take(NAMES_MAX + 1);
         let names =
-            listed.map_ok(|(name, _)| name.rsplit('/').next().unwrap_or_default().to_owned());
-        let names = timeout(LIST_MAX, names.try_collect::<Vec<_>>()).await;
+            timeout(LIST_MAX, listed.map_ok(|(name, _)| name).try_collect::<Vec<_>>()).await;
         let names = names.map_err(|_| self.too_large("the listing takes more than 30 min"))??;
         match names.len() > NAMES_MAX {
             true => Err(self.too_large(&format!("{folder}/ has more than {NAMES_MAX} objects"))),
@@ -268,46 +210,7 @@ impl Store {
         }
     }
 
-    /// Durably creates an object whose name is all that matters.
-    pub(super) async fn put_name(&self, folder: &str, name: &str) -> Result<(), Error> {
-        if let Some(directory) = &self.directory {
-            self.create_private(&directory.join(folder))?;
-            File::open(directory).and_then(|it| it.sync_all()).map_err(|it| self.failed(&it))?;
-        }
-        let name = format!("{folder}/{name}");
-        self.as_owner(&name, async || {
-            let put = self.objects.put(&name.as_str().into(), "\n".into()).await;
-            put.map(drop).map_err(|error| self.failed(&error))
-        })
-        .await
-    }
-
-    /// The manifest of a backup, verified.
-    pub async fn manifest(&self, entry: &Entry) -> Result<Manifest, Error> {
-        let object = self.get(entry, entry.manifest_name(), None).await?;
-        if object.meta.size > MANIFEST_BYTES_MAX {
-            let reason = format!("its manifest has more than {MANIFEST_BYTES_MAX} bytes");
-            return Err(Error::Damaged { id: entry.id, reason });
-        }
-        Manifest::decode(entry, &object.bytes().await.map_err(|error| self.failed(&error))?)
-    }
-
-    /// Removes a backup; the manifest first, so that a crash leaves nothing that looks like one.
-    pub async fn remove(&self, entry: &Entry) -> Result<(), Error> {
-        self.as_owner(&entry.data_name(), async || self.remove_objects(entry).await).await
-    }
-
-    async fn remove_objects(&self, entry: &Entry) -> Result<(), Error> {
-        for name in [entry.manifest_name(), entry.data_name()] {
-            match self.objects.delete(&name.into()).await {
-                Ok(()) | Err(object_store::Error::NotFound { .. }) => {}
-                Err(error) => return Err(self.failed(&error)),
-            }
-        }
-        Ok(())
-    }
-
-    /// In a directory store, removes the staging files (`name#1`, from `object_store`) that killed writers left behind
+    /// In a directory store, removes the staging files (`name#1`) that killed writers left behind
     /// and that have been unmodified for `idle`.
     pub fn sweep(&self, idle: Duration) {
         let Some(directory) = &self.directory else { return };
@@ -315,7 +218,7 @@ impl Store {
         for file in within(directory.clone()).flat_map(|line| within(line.path())) {
             let path = file.path();
             let name = path.strip_prefix(directory).unwrap_or(&path).to_string_lossy();
-            let is_staged = name.split_once('#').and_then(|it| Entry::parse(it.0)).is_some();
+            let is_staged = staged_name(&name).and_then(Entry::parse).is_some();
             let age = || file.metadata().ok()?.modified().ok()?.elapsed().ok();
             if is_staged && age().is_some_and(|age| age >= idle) {
                 // A leftover file only wastes disk space; the next sweep retries.
@@ -325,21 +228,9 @@ impl Store {
         }
     }
 
-    async fn put_parts(
-        &self,
-        upload: &mut dyn MultipartUpload,
-        data: &Path,
-        bytes: u64,
-    ) -> Result<(), Error> {
-        let (file, bar) = (File::open(data)?, progress::bytes(bytes));
-        let part_bytes = PART_BYTES.max(bytes.div_ceil(PARTS_MAX));
-        for _ in 0..bytes.div_ceil(part_bytes) {
-            let mut part = Vec::with_capacity(part_bytes as usize);
-            let count = (&file).take(part_bytes).read_to_end(&mut part)?;
-            upload.put_part(part.into()).await.map_err(|error| self.failed(&error))?;
-            bar.inc(count as u64);
-        }
-        upload.complete().await.map(drop).map_err(|error| self.failed(&error))
+    /// The retries of a request that starts now. A directory gets none.
+    pub(super) fn retries(&self) -> Retries {
+        Retries::new(self.bucket.as_ref().map_or(Duration::ZERO, |bucket| bucket.retry_for))
     }
 
     pub(super) async fn get(
@@ -362,12 +253,12 @@ impl Store {
     }
 
     /// Fails if the store's directory is missing, which must not be mistaken for an empty store.
-    fn check_is_there(&self) -> Result<(), Error> {
+    pub(super) fn check_is_there(&self) -> Result<(), Error> {
         self.directory().map(fs::read_dir).transpose().map(drop).map_err(|it| self.failed(&it))
     }
 
     /// Creates a directory that only its owner can access: backups hold every secret of the cluster.
-    fn create_private(&self, path: &Path) -> Result<(), Error> {
+    pub(super) fn create_private(&self, path: &Path) -> Result<(), Error> {
         let create = || DirBuilder::new().recursive(true).mode(0o700).create(path);
         Owner::of(path).and_then(|owner| owner.run(create)).map_err(|it| self.failed(&it))
     }
@@ -398,4 +289,39 @@ fn is_mistyped_url(name: &str) -> bool {
     let scheme = |separator| Some(name.split_once(separator)?.0.trim().to_lowercase());
     let is_known = |scheme: String| scheme == "file" || Provider::of(&scheme).is_some();
     [":", "//"].into_iter().filter_map(scheme).any(is_known)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::reservation::reserve;
+    use super::super::retention::{self, tests::put};
+    use super::*;
+
+    #[tokio::test]
+    async fn foreign_files_are_neither_examined_nor_deleted() {
+        let place = tempfile::tempdir().unwrap();
+        let store = Store::local(place.path()).unwrap();
+        let old = put(&store, 1, None, 0, false).await;
+        let new = put(&store, 2, None, 0, false).await;
+        let data = old.data_name();
+        let (folder, _) = data.split_once('/').unwrap();
+        let links = ["2026-01".to_owned(), "lost+found".to_owned(), format!("{folder}/1.json")];
+        for link in &links {
+            std::os::unix::fs::symlink("unmounted", place.path().join(link)).unwrap();
+        }
+        fs::create_dir(place.path().join("reserved")).unwrap();
+        let decoded = Entry { sequence: 0, ..old }.data_name();
+        let files = [decoded, format!("{data}#copy"), "reserved/20260131".to_owned()];
+        for file in &files {
+            fs::write(place.path().join(file), "not a backup").unwrap();
+        }
+
+        retention::apply(&store, new.line, 1).await.unwrap();
+        store.sweep(Duration::ZERO);
+        assert_eq!(store.catalog().await.unwrap().entries, [new]);
+        assert_eq!(reserve(&store, 0, 10).await.unwrap(), 11);
+        for name in links.iter().chain(&files) {
+            assert!(place.path().join(name).symlink_metadata().is_ok(), "{name}");
+        }
+    }
 }

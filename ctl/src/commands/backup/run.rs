@@ -20,6 +20,7 @@ const FULL_CHECK_EVERY: Duration = Duration::from_secs(60);
 /// per period every second backup would be skipped.
 const FULL_CHECKS_MIN: u32 = 10;
 /// Short, so that backups reach the spool within 30 s even if the store hangs. Every round tries the store again.
+/// The parts of a large upload are retried for longer.
 const RETRY_FOR: Duration = Duration::from_secs(3);
 
 /// The flags of `backup run`.

@@ -4,7 +4,7 @@ use object_store::ClientOptions;
 use object_store::azure::{AzureConfigKey as Setting, MicrosoftAzure, MicrosoftAzureBuilder};
 
 use super::http::Connector;
-use super::{Access, OpenError, endpoint, settings, variable};
+use super::{Access, OpenError, endpoint, no_retries, settings, variable};
 
 /// The names that the `az` program uses, where they differ from the client's.
 const AZ_VARIABLES: [(&str, Setting); 2] =
@@ -41,7 +41,7 @@ pub fn open(container: &str, access: Access) -> Result<MicrosoftAzure, OpenError
     }
     builder
         .with_container_name(container)
-        .with_retry(access.retries())
+        .with_retry(no_retries())
         .with_http_connector(Connector::new(access, None))
         .build()
         .map_err(OpenError::from)

@@ -6,7 +6,7 @@ use object_store::gcp::{
 };
 
 use super::http::Connector;
-use super::{Access, OpenError, endpoint, settings};
+use super::{Access, OpenError, endpoint, no_retries, settings};
 
 /// Settings of which each authenticates without the machine's service account.
 const CREDENTIALS: [Setting; 4] = [
@@ -33,7 +33,7 @@ pub fn open(bucket: &str, access: Access) -> Result<GoogleCloudStorage, OpenErro
     }
     builder
         .with_bucket_name(bucket)
-        .with_retry(access.retries())
+        .with_retry(no_retries())
         .with_http_connector(Connector::new(access, None))
         .build()
         .map_err(OpenError::from)

@@ -1,5 +1,5 @@
 //! The HTTP client below `object_store`. Unlike the default one, it times out on silence rather than on the duration of
-//! an upload, verifies certificates by this project's rules, and bounds and checks listings.
+//! an upload, retries requests, verifies certificates by this project's rules, and bounds and checks listings.
 
 use std::error::Error;
 use std::io;
@@ -20,6 +20,8 @@ use object_store::client::{
 use object_store::{ClientConfigKey, ClientOptions};
 use tokio::time::{Instant, Sleep, sleep, timeout_at};
 
+use super::page::{is_bucket_listing, without_illegal_names};
+use super::retry::{Retries, SendOnce, Transient};
 use super::{Access, variable};
 use crate::stores::note;
 
@@ -119,37 +121,55 @@ impl HttpConnector for Connector {
 #[async_trait::async_trait]
 impl HttpService for Service {
     async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
-        let (start, host) = (Instant::now(), request.uri().host().unwrap_or_default().to_owned());
-        let outcome = self.exchange(request).await;
-        let mut health = self.health.lock().unwrap_or_else(PoisonError::into_inner);
-        health.has_responded |= outcome.is_ok();
-        let cause = match &outcome {
-            Ok(response) if is_transient(response.status()) => response.status().to_string(),
-            Err(error) if error.kind() == HttpErrorKind::Request => root_cause(error),
-            _ => {
-                (health.failing_since, health.has_warned) = (None, false);
+        let is_part = has_parameter(&request, "partNumber=")
+            || has_parameter(&request, "comp=block")
+            || is_assembly(&request);
+        let mut retries =
+            if is_part { Retries::of_part(self.retry_for) } else { Retries::new(self.retry_for) };
+        let may_resend = request.extensions().get::<SendOnce>().is_none();
+        loop {
+            let start = Instant::now();
+            let outcome = self.exchange(request.clone()).await;
+            let failure = outcome.as_ref().err().and_then(|error| Transient::within(error));
+            self.record(request.uri().host().unwrap_or_default(), start, failure)?;
+            let Some(failure) = failure.filter(|_| may_resend) else { return outcome };
+            if !retries.wait(failure.is_unreachable).await {
                 return outcome;
             }
+        }
+    }
+}
+
+impl Service {
+    /// Records the outcome of an attempt and reports lasting failures. Fails if the server seems not to exist.
+    fn record(
+        &self,
+        host: &str,
+        start: Instant,
+        failure: Option<&Transient>,
+    ) -> Result<(), HttpError> {
+        let mut health = self.health.lock().unwrap_or_else(PoisonError::into_inner);
+        let Some(Transient { cause, response, .. }) = failure else {
+            *health = Health { has_responded: true, ..Health::default() };
+            return Ok(());
         };
+        health.has_responded |= response.is_some();
         let failing_for = health.failing_since.get_or_insert(start).elapsed();
         if !health.has_responded && failing_for >= FIRST_RESPONSE_MAX {
-            return Err(permanent(cause));
+            return Err(permanent(cause.clone()));
         }
         let is_reportable = (WARN_AFTER..self.retry_for).contains(&failing_for);
         if is_reportable && !std::mem::replace(&mut health.has_warned, true) {
             note(format!("warning: {host}: {cause}; retrying (see --retry-for)"));
         }
-        outcome
+        Ok(())
     }
-}
 
-impl Service {
+    /// One attempt. A response that asks for a retry is returned as a [`Transient`] error.
     async fn exchange(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
-        let has = |parameter: &str| {
-            request.uri().query().unwrap_or_default().split('&').any(|it| it.starts_with(parameter))
-        };
-        let is_listing = has("list-type=") || has("comp=list");
-        let is_assembly = request.method() == Method::POST && has("uploadId=");
+        let is_listing =
+            has_parameter(&request, "list-type=") || has_parameter(&request, "comp=list");
+        let is_assembly = is_assembly(&request);
         let is_object = request.method() == Method::GET && !is_listing;
         let silence_max = if is_assembly { ASSEMBLY_MAX } else { SILENCE_MAX };
         let (head, body) = self.send(request, silence_max).await?.into_parts();
@@ -163,12 +183,20 @@ impl Service {
             error.downcast::<HttpError>().map_or_else(too_long, |error| *error)
         })?;
         let document = document.to_bytes();
-        if is_listing && head.status.is_success() && !is_bucket_listing(&document) {
+        let text = String::from_utf8_lossy(&document).into_owned();
+        // S3 sends the status before it assembles the parts, and a later error in the body.
+        let has_failed_late = is_assembly && head.status.is_success() && text.contains("<Error>");
+        if has_failed_late || is_transient(head.status, &text) {
+            let (cause, response) = (head.status.to_string(), Some(text));
+            return Err(transient(Transient { cause, response, is_unreachable: false }));
+        } else if !is_listing || !head.status.is_success() {
+            return Ok(HttpResponse::from_parts(head, document.into()));
+        } else if !is_bucket_listing(&document) {
             // `object_store` would read any other document as an empty bucket.
             let text = "the response is not the listing of a bucket: the endpoint or its addressing style is wrong";
             return Err(permanent(text.to_owned()));
         }
-        Ok(HttpResponse::from_parts(head, document.into()))
+        Ok(HttpResponse::from_parts(head, Bytes::from(without_illegal_names(&text)).into()))
     }
 
     /// Sends the request and waits for the head of the response.
@@ -236,28 +264,39 @@ impl Body for Download {
     }
 }
 
-fn is_transient(status: StatusCode) -> bool {
+fn has_parameter(request: &HttpRequest, start: &str) -> bool {
+    request.uri().query().unwrap_or_default().split('&').any(|it| it.starts_with(start))
+}
+
+/// Whether the request completes a multipart upload to S3 or GCS.
+fn is_assembly(request: &HttpRequest) -> bool {
+    request.method() == Method::POST && has_parameter(request, "uploadId=")
+}
+
+fn is_transient(status: StatusCode, body: &str) -> bool {
     status.is_server_error()
         || [StatusCode::TOO_MANY_REQUESTS, StatusCode::REQUEST_TIMEOUT].contains(&status)
+        // S3's response to an upload that has stalled.
+        || status == StatusCode::BAD_REQUEST && body.contains("<Code>RequestTimeout</Code>")
 }
 
-/// Whether the document's root is that of a listing of S3 and GCS, or of Azure.
-fn is_bucket_listing(document: &[u8]) -> bool {
-    let start = String::from_utf8_lossy(&document[..document.len().min(1024)]);
-    ["ListBucket", "EnumerationResults"].iter().any(|root| start.contains(root))
-}
-
-/// `object_store` retries errors of the kind `Request` whatever the method, which is safe because objects never change.
 fn failed(error: reqwest::Error) -> HttpError {
-    let is_final = error.is_builder() || root_cause(&error).contains("certificate");
-    let kind = if is_final { HttpErrorKind::Unknown } else { HttpErrorKind::Request };
     // A URL may contain a SAS token.
-    HttpError::new(kind, error.without_url())
+    let error = error.without_url();
+    let cause = root_cause(&error);
+    if error.is_builder() || cause.contains("certificate") {
+        return permanent(cause);
+    }
+    transient(Transient { cause, response: None, is_unreachable: error.is_connect() })
 }
 
 fn silent(limit: Duration) -> HttpError {
-    let text = format!("no response for {} s", limit.as_secs());
-    HttpError::new(HttpErrorKind::Request, io::Error::other(text))
+    let cause = format!("no response for {} s", limit.as_secs());
+    transient(Transient { cause, response: None, is_unreachable: true })
+}
+
+fn transient(failure: Transient) -> HttpError {
+    HttpError::new(HttpErrorKind::Request, failure)
 }
 
 fn permanent(text: String) -> HttpError {

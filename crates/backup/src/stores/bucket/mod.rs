@@ -5,23 +5,24 @@
 mod azure;
 mod gcs;
 mod http;
+mod page;
+mod retry;
 mod s3;
 
 use std::str::FromStr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::{Stream, stream};
 use object_store::list::{PaginatedListOptions, PaginatedListStore};
 use object_store::path::Path as Key;
 use object_store::prefix::PrefixStore;
-use object_store::{BackoffConfig, ObjectStore, RetryConfig};
+use object_store::{ListResult, ObjectStore, RetryConfig};
 
-/// The longest pause between two attempts of a request.
-const BACKOFF_MAX: Duration = Duration::from_secs(5);
-/// Bounds the attempts of one request; [`Access::retry_for`] normally ends them first.
-const RETRIES_MAX: usize = 10_000;
-/// Limits the listing of a store's top level to about 100,000 names.
-const TOP_PAGES_MAX: usize = 100;
+pub use self::retry::{Retries, SendOnce, Transient};
+
+/// Limits the listing of one folder to about ten million names.
+const PAGES_MAX: usize = 10_000;
 
 /// How a bucket is accessed.
 #[derive(Clone, Copy, Debug)]
@@ -43,6 +44,8 @@ pub enum Provider {
 /// A prefix in a bucket.
 pub struct Bucket {
     pub provider: Provider,
+    /// As in [`Access`].
+    pub retry_for: Duration,
     prefix: Key,
     pages: Arc<dyn PaginatedListStore>,
 }
@@ -101,9 +104,9 @@ impl Bucket {
         access: Access,
     ) -> Result<(Self, Box<dyn ObjectStore>), OpenError> {
         Ok(match provider {
-            Provider::S3 => Self::of(provider, s3::open(name, access)?, prefix),
-            Provider::Azure => Self::of(provider, azure::open(name, access)?, prefix),
-            Provider::Gcs => Self::of(provider, gcs::open(name, access)?, prefix),
+            Provider::S3 => Self::of(provider, s3::open(name, access)?, prefix, access),
+            Provider::Azure => Self::of(provider, azure::open(name, access)?, prefix, access),
+            Provider::Gcs => Self::of(provider, gcs::open(name, access)?, prefix, access),
         })
     }
 
@@ -111,37 +114,60 @@ impl Bucket {
         provider: Provider,
         client: C,
         prefix: Key,
+        access: Access,
     ) -> (Self, Box<dyn ObjectStore>) {
         let objects = Box::new(PrefixStore::new(client.clone(), prefix.clone()));
-        (Self { provider, prefix, pages: Arc::new(client) }, objects)
+        (Self { provider, retry_for: access.retry_for, prefix, pages: Arc::new(client) }, objects)
     }
 
-    /// The folders directly below the prefix; `None` if there are too many names to list.
-    pub async fn folders(&self) -> object_store::Result<Option<Vec<Key>>> {
-        let prefix = (!self.prefix.as_ref().is_empty()).then(|| format!("{}/", self.prefix));
-        let (mut folders, mut page_token) = (Vec::new(), None);
-        for _ in 0..TOP_PAGES_MAX {
-            let delimiter = Some("/".into());
-            let options = PaginatedListOptions { delimiter, page_token, ..Default::default() };
-            let page = self.pages.list_paginated(prefix.as_deref(), options).await?;
-            let names = page.result.common_prefixes.iter();
-            folders.extend(names.filter_map(|it| Some(it.prefix_match(&self.prefix)?.collect())));
-            page_token = page.page_token.filter(|token| !token.is_empty());
-            if page_token.is_none() {
-                return Ok(Some(folders));
-            }
+    /// The pages that list the objects and folders directly in `folder`, or at the store's top level if it is empty.
+    pub fn list(
+        &self,
+        folder: &str,
+    ) -> impl Stream<Item = object_store::Result<ListResult>> + use<> {
+        let mut prefix = self.full_name(folder);
+        if !prefix.is_empty() && !prefix.ends_with('/') {
+            prefix.push('/');
         }
-        Ok(None)
+        let client = self.pages.clone();
+        // The state is the token and number of the next page.
+        stream::try_unfold(Some((None::<String>, 1_usize)), move |next| {
+            let (client, prefix) = (client.clone(), prefix.clone());
+            async move {
+                let Some((token, number)) = next else { return Ok(None) };
+                let (delimiter, page_token) = (Some("/".into()), token.clone());
+                let options = PaginatedListOptions { delimiter, page_token, ..Default::default() };
+                let prefix = Some(prefix.as_str()).filter(|prefix| !prefix.is_empty());
+                let page = client.list_paginated(prefix, options).await?;
+                let next = page.page_token.filter(|token| !token.is_empty());
+                if next.is_some() && (next == token || number == PAGES_MAX) {
+                    let source = format!("the listing has not ended after {number} pages").into();
+                    return Err(object_store::Error::Generic { store: "bucket", source });
+                }
+                Ok(Some((page.result, next.map(|token| (Some(token), number + 1)))))
+            }
+        })
+    }
+
+    /// Whether the listing shows the object `key`.
+    pub async fn is_listed(&self, key: &Key) -> object_store::Result<bool> {
+        let name = self.full_name(key.as_ref());
+        let page = self.pages.list_paginated(Some(&name), PaginatedListOptions::default()).await?;
+        Ok(page.result.objects.iter().any(|object| object.location.as_ref() == name))
+    }
+
+    fn full_name(&self, name: &str) -> String {
+        if self.prefix.as_ref().is_empty() {
+            name.to_owned()
+        } else {
+            format!("{}/{name}", self.prefix)
+        }
     }
 }
 
-impl Access {
-    fn retries(self) -> RetryConfig {
-        let max_backoff =
-            BACKOFF_MAX.min(self.retry_for / 4).max(BackoffConfig::default().init_backoff);
-        let backoff = BackoffConfig { max_backoff, ..BackoffConfig::default() };
-        RetryConfig { backoff, max_retries: RETRIES_MAX, retry_timeout: self.retry_for }
-    }
+/// Turns off the retries of `object_store`: see [`retry`].
+fn no_retries() -> RetryConfig {
+    RetryConfig { max_retries: 0, ..RetryConfig::default() }
 }
 
 /// The variables that start with `prefix` and that the client knows. Unlike the clients' `from_env`, treats empty

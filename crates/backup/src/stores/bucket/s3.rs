@@ -4,7 +4,7 @@ use object_store::ClientOptions;
 use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey, Checksum};
 
 use super::http::Connector;
-use super::{Access, OpenError, endpoint, settings, variable};
+use super::{Access, OpenError, endpoint, no_retries, settings, variable};
 
 /// The variables that can name the endpoint, most specific first.
 const ENDPOINT_VARIABLES: [&str; 3] = ["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL", "AWS_ENDPOINT"];
@@ -48,7 +48,7 @@ pub fn open(bucket: &str, access: Access) -> Result<AmazonS3, OpenError> {
         .with_bucket_name(bucket)
         // Objects are deleted one by one, and not every S3-compatible server supports bulk deletion.
         .with_disable_bulk_delete(true)
-        .with_retry(access.retries())
+        .with_retry(no_retries())
         .with_http_connector(Connector::new(access, Some("AWS_CA_BUNDLE")))
         .build()
         .map_err(OpenError::from)
