@@ -1,19 +1,28 @@
 //! The spool: one runner's size-limited local store, where backups wait while the real store is unavailable.
 
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use rustix::fs::{FlockOperation, flock};
+use rustix::io::Errno;
 
 use super::capture::Captured;
 use super::encoding::EncodingChoice;
+use super::entry::Entry;
 use super::error::{Error, note};
 use super::head::Head;
-use super::manifest::MANIFEST_BYTES_MAX;
+use super::manifest::{self, MANIFEST_BYTES_MAX, Manifest};
 use super::store::Store;
 
 const HEAD_FILE: &str = "head.json";
+
+/// NFS grants an exclusive lock only on a file that is open for writing.
+const LOCK_FILE: &str = "lock";
+
+/// How many names a backup tries if objects with other content have taken them.
+const NAMES_MAX: usize = 8;
 
 /// Keeps the backups that were spooled before encryption was turned on. Beside the spool's own directory.
 const UNENCRYPTED_DIRECTORY: &str = "unencrypted";
@@ -23,7 +32,7 @@ pub struct Spool {
     store: Store,
     directory: PathBuf,
     bytes_max: u64,
-    _lock: File,
+    _locks: Vec<File>,
 }
 
 impl Spool {
@@ -42,11 +51,28 @@ impl Spool {
             return Err(refused("contains the backup store itself"));
         }
         store.create()?;
-        let lock = File::open(&directory)?;
-        flock(&lock, FlockOperation::NonBlockingLockExclusive)
-            .map_err(|_| refused("is in use by another backup run process"))?;
+        let open = || File::options().append(true).create(true).open(directory.join(LOCK_FILE));
+        // Earlier releases lock the directory. That lock also works if the disk is too full for the file.
+        let opened = [crate::Owner::of(&directory)?.run(open), File::open(&directory)];
+        let mut locks = Vec::new();
+        for file in opened.into_iter().flatten() {
+            let outcome = flock(&file, FlockOperation::NonBlockingLockExclusive);
+            match outcome {
+                Err(Errno::WOULDBLOCK) => {
+                    return Err(refused("is in use by another backup run process"));
+                }
+                Err(_) => {}
+                Ok(()) => locks.push(file),
+            }
+        }
+        if locks.is_empty() {
+            note(format!(
+                "warning: cannot lock {}; make sure that no other backup run process uses it",
+                directory.display()
+            ));
+        }
         store.sweep(Duration::ZERO);
-        Ok(Self { store, directory, bytes_max, _lock: lock })
+        Ok(Self { store, directory, bytes_max, _locks: locks })
     }
 
     /// The total size of the spooled backups.
@@ -76,6 +102,8 @@ impl Spool {
         // A runner that started during the outage could not know that the store is encrypted.
         let must_encrypt = waiting.entries.iter().any(|entry| !entry.encoding.is_encrypted())
             && encoding.encoder(stored.encoding(), None)?.encoding.is_encrypted();
+        // Maps the ID in the spool to the backup in `target`.
+        let mut renamed = BTreeMap::<u64, Entry>::new();
         for entry in &waiting.entries {
             match self.store.verify(entry).await {
                 // Drop it: the broken chain is then detected in the store, and a full backup follows.
@@ -92,10 +120,26 @@ impl Spool {
                     ));
                 }
                 manifest => {
-                    target.put(entry, &manifest?, &self.directory.join(entry.data_name())).await?;
-                    note(format!("stored {entry} from the spool"));
+                    let parent = entry.parent.map(|id| renamed.get(&id).map_or(id, |it| it.id));
+                    let data = self.directory.join(entry.data_name());
+                    let child = Entry { parent, ..*entry };
+                    let named = put_under_free_name(target, child, &manifest?, &data).await?;
+                    note(format!("stored {named} from the spool"));
+                    if named != *entry {
+                        // It stays until its children are stored, so that a repeated drain renames them too.
+                        renamed.insert(entry.id, named);
+                        continue;
+                    }
                 }
             }
+            self.store.remove(entry).await?;
+        }
+        if let Some(head) = self.head()
+            && let Some(entry) = renamed.get(&head.entry.id)
+        {
+            self.remember(&Head { entry: *entry, ..head })?;
+        }
+        for entry in waiting.entries.iter().rev().filter(|entry| renamed.contains_key(&entry.id)) {
             self.store.remove(entry).await?;
         }
         Ok(true)
@@ -111,6 +155,28 @@ impl Spool {
     pub fn remember(&self, head: &Head) -> Result<(), Error> {
         let text = serde_json::to_vec(head).expect("numbers and strings serialize to JSON");
         Ok(replace(&self.directory.join(HEAD_FILE), &text)?)
+    }
+}
+
+/// Stores a backup, and returns it as stored. If a damaged object has its name, which nothing may replace, the backup
+/// is dated a millisecond later, and so gets another ID.
+async fn put_under_free_name(
+    target: &Store,
+    mut entry: Entry,
+    manifest: &Manifest,
+    data: &Path,
+) -> Result<Entry, Error> {
+    let mut names_left = NAMES_MAX;
+    loop {
+        entry.id = manifest::id(&entry, &manifest.encode());
+        names_left -= 1;
+        match target.put(&entry, manifest, data).await {
+            Err(error @ Error::Damaged { .. }) if names_left > 0 => {
+                note(format!("warning: in the backup store, {error}; using another ID"));
+                entry.time_ms += 1;
+            }
+            outcome => return outcome.map(|()| entry),
+        }
     }
 }
 
@@ -146,5 +212,42 @@ mod tests {
         assert_eq!(target.catalog().await.unwrap().entries, []);
         assert_eq!(spool.bytes().await.unwrap(), 0);
         store(UNENCRYPTED_DIRECTORY).verify(&entry).await.unwrap();
+    }
+
+    #[tokio::test]
+    async fn a_chain_whose_name_is_taken_is_stored_under_other_names() {
+        let place = tempfile::tempdir().unwrap();
+        let target = Store::local(&place.path().join("target")).unwrap();
+        let spool = Spool::open(place.path(), u64::MAX, &target).unwrap();
+        let full = put(&spool.store, 1, None, 0, false).await;
+        put(&spool.store, 2, Some(full.id), 0, false).await;
+        let taken = place.path().join("target").join(full.data_name());
+        fs::create_dir_all(taken.parent().unwrap()).unwrap();
+        fs::write(&taken, "junk").unwrap();
+
+        let choice = EncodingChoice { recipients: None, is_compressed: None };
+        spool.drain(&target, &choice).await.unwrap();
+        let catalog = target.catalog().await.unwrap();
+        assert_eq!(catalog.entries.len(), 2);
+        assert_eq!(catalog.chain(&catalog.entries[1]).unwrap(), catalog.entries);
+        for entry in &catalog.entries {
+            target.verify(entry).await.unwrap();
+        }
+        assert_eq!(fs::read(&taken).unwrap(), b"junk");
+        assert_eq!(spool.bytes().await.unwrap(), 0);
+    }
+
+    #[test]
+    fn either_lock_keeps_a_second_runner_out() {
+        let place = tempfile::tempdir().unwrap();
+        let target = Store::local(&place.path().join("target")).unwrap();
+        fs::create_dir(place.path().join("waiting")).unwrap();
+        fs::write(place.path().join("waiting").join(LOCK_FILE), "").unwrap();
+        for name in ["waiting", "waiting/lock"] {
+            let held = File::open(place.path().join(name)).unwrap();
+            flock(&held, FlockOperation::LockExclusive).unwrap();
+            let error = Spool::open(place.path(), 0, &target).err().unwrap().to_string();
+            assert!(error.contains("in use"), "{error}");
+        }
     }
 }
