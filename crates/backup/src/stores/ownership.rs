@@ -42,6 +42,14 @@ enum Ownership {
 /// Finds the timeline of `owner`. May download full backups of earlier releases into `directory` to read their members.
 pub async fn choose(store: Store, owner: &BackupOwner, directory: &Path) -> Result<Choice, Error> {
     let catalog = store.catalog().await?;
+    if let Some(entry) = catalog.unfinished().last().filter(|_| catalog.entries.is_empty()) {
+        // The manifests may have been deleted. Either way a cluster had data here, so the store is not empty.
+        return Ok(Choice::Doubtful(format!(
+            "not restoring a backup: {} has no manifest, and the store has no other backup; put the manifest \
+             back, or delete that folder or change --restore-from to start empty",
+            entry.data_name()
+        )));
+    }
     let mut timelines = Summary::all(&catalog, |_| true);
     let witnessed = timelines.iter().rfind(|it| owner.witnessed.contains(&it.cluster()));
     let last_witnessed = witnessed.map(Summary::number);
@@ -314,5 +322,17 @@ mod tests {
             let owner = BackupOwner { token: own.map(str::to_owned), ..owner() };
             assert_eq!(chosen(&[only], &owner), expected, "{host} {recorded:?} {own:?}");
         }
+    }
+
+    #[tokio::test]
+    async fn a_store_whose_manifests_are_lost_is_not_empty() {
+        let place = tempfile::tempdir().unwrap();
+        let store = || Store::local(place.path()).unwrap();
+        std::fs::write(place.path().join("notes.json"), "").unwrap();
+        assert_eq!(choose(store(), &owner(), place.path()).await.unwrap(), Choice::Empty);
+        let entry = super::super::retention::tests::put(&store(), 1, None, 0, false).await;
+        std::fs::remove_file(place.path().join(entry.manifest_name())).unwrap();
+        let choice = choose(store(), &owner(), place.path()).await.unwrap();
+        assert!(matches!(choice, Choice::Doubtful(_)), "{choice:?}");
     }
 }
