@@ -8,6 +8,8 @@ use quorate_tests::Server;
 use crate::backup::fixture::Fixture;
 use crate::backup::mock::{ACCOUNT, CREDENTIAL, Dialect, Mock, POD_TOKEN};
 
+const DIALECTS: [Dialect; 3] = [Dialect::S3, Dialect::Gcs, Dialect::Azure];
+
 /// The last variable holds the credential.
 async fn start(server: &Server, dialect: Dialect) -> (Fixture, Mock) {
     let (mut fixture, mock) = (Fixture::start(server).await, Mock::start(dialect));
@@ -89,6 +91,86 @@ pub async fn faults(server: Server) {
     fixture.run("backup verify --from STORE --retry-for 0s");
     mock.state().cut_after = Some(0);
     fixture.refuses("backup verify --from STORE --retry-for 0s", "backup store s3://");
+}
+
+pub async fn write_once(server: Server) {
+    for dialect in DIALECTS {
+        let (fixture, mock) = start(&server, dialect).await;
+        mock.state().locked = Some(String::new());
+        let runner = fixture.runner(0, "spool", "--retry-for 0s");
+        runner.has("stored full", 1).await;
+        mock.state().unavailable_suffix = Some(".json");
+        let revision = fixture.put("a 1");
+        runner.has("spooled incremental", revision).await;
+        drop(runner);
+        mock.state().unavailable_suffix = None;
+        fixture.runner(0, "spool", "").has("from the spool", revision).await;
+
+        fixture.run("backup create --to STORE --keep 1");
+        fixture.run("backup verify --from STORE");
+        assert_eq!(mock.state().rewrites, 0);
+    }
+}
+
+pub async fn locked_backup(server: Server) {
+    let (fixture, mock) = start(&server, Dialect::S3).await;
+    fixture.back_up("full");
+    let parent = fixture.json("backup create --to STORE");
+    fixture.put("a 1");
+    let locked = fixture.back_up("incremental");
+    mock.state().locked = locked["id"].as_str().map(str::to_owned);
+    let newest = fixture.json("backup create --to STORE --keep 1");
+    assert_eq!(fixture.list(), [parent, locked, newest]);
+}
+
+pub async fn lost_responses(server: Server) {
+    for dialect in DIALECTS {
+        let (fixture, mock) = start(&server, dialect).await;
+        fixture.put_megabytes();
+        mock.state().loses_responses = true;
+        fixture.run("backup create --to STORE --compression none");
+        fixture.back_up("incremental");
+        fixture.run("backup reserve --from STORE --revision 100");
+        fixture.run("backup verify --from STORE");
+        let state = mock.state();
+        assert_eq!((state.objects.len(), state.rewrites), (5, 0));
+    }
+}
+
+pub async fn failing_parts(server: Server) {
+    for dialect in DIALECTS {
+        let (fixture, mock) = start(&server, dialect).await;
+        fixture.put_megabytes();
+        mock.state().failing_parts = 4;
+        // Every part takes longer than this.
+        let runner = fixture.runner(0, "spool", "--compression none --retry-for 1ms");
+        runner.wait_for_log(&["stored full"]).await;
+        assert!(!runner.log().contains("spooled"), "{}", runner.log());
+        assert_eq!(mock.state().uploads, usize::from(dialect != Dialect::Azure));
+    }
+}
+
+pub async fn foreign_objects(server: Server) {
+    for dialect in DIALECTS {
+        let (fixture, mock) = start(&server, dialect).await;
+        fixture.back_up("full");
+        let own = mock.state().objects.keys().next().unwrap().clone();
+        let (timeline, _) = own.rsplit_once('/').unwrap();
+        let mut foreign = vec!["some/prefix/".to_owned()];
+        for folder in ["some/prefix", "some/prefix/reserved", "some/prefix/2026", timeline] {
+            let names = ["/a", "../a", ".DS_Store", "1.json", "1\tb", "a//b", "a\u{1}b/c"];
+            foreign.extend(names.map(|name| format!("{folder}/{name}")));
+        }
+        mock.state().objects.extend(foreign.iter().map(|name| (name.clone(), Vec::new())));
+
+        fixture.put("a 1");
+        let newest = fixture.json("backup create --to STORE --keep 1");
+        assert_eq!(fixture.list(), [newest]);
+        fixture.run("backup verify --from STORE");
+        assert_eq!(fixture.run("backup reserve --from STORE --revision 9").trim(), "9");
+        fixture.assert_restorable().await;
+        assert!(foreign.iter().all(|name| mock.state().objects.contains_key(name)));
+    }
 }
 
 pub async fn hung(server: Server) {

@@ -38,7 +38,19 @@ pub struct State {
     pub is_hung: bool,
     /// The bucket is not recognized in the host name.
     pub is_path_style_only: bool,
+    /// Objects whose names contain this text can be neither replaced nor deleted.
+    pub locked: Option<String>,
+    /// Uploads of objects whose names end with this text get status 503.
+    pub unavailable_suffix: Option<&'static str>,
+    /// This many of the next parts get status 500.
+    pub failing_parts: usize,
+    /// A request that creates an object gets no response.
+    pub loses_responses: bool,
     pub requests: usize,
+    /// The number of multipart uploads that S3 or GCS has begun.
+    pub uploads: usize,
+    /// The number of attempts to upload an object that exists.
+    pub rewrites: usize,
     parts: BTreeMap<String, Vec<u8>>,
 }
 
@@ -86,7 +98,11 @@ fn serve(mut stream: &TcpStream, dialect: Dialect, state: &Mutex<State>) -> io::
         drop(state);
         return stream.read(&mut [0]).map(drop);
     }
+    let objects_before = state.objects.len();
     let Response(status, headers, body) = state.respond(dialect, &request);
+    if state.loses_responses && state.objects.len() > objects_before {
+        return Ok(());
+    }
     let is_object = headers.contains("Last-Modified");
     let sent = state.cut_after.filter(|_| is_object).unwrap_or(usize::MAX).min(body.len());
     drop(state);
@@ -187,7 +203,33 @@ impl State {
         }
     }
 
+    /// The response to a request that a lock or an injected fault rejects.
+    fn rejection(&mut self, request: &Request, key: &str) -> Option<Response> {
+        let has = |name: &str| request.query.contains_key(name);
+        let is_put = request.method == "PUT" && request.parameter("comp") != "blocklist";
+        let is_rewrite = (is_put || has("uploads")) && self.objects.contains_key(key);
+        self.rewrites += usize::from(is_rewrite);
+        let is_batch = request.parameter("comp") == "batch";
+        let is_deletion = is_batch || request.method == "DELETE" && !has("uploadId");
+        let names = if is_batch { String::from_utf8_lossy(&request.body) } else { key.into() };
+        let is_locked = self.locked.as_deref().is_some_and(|text| names.contains(text));
+        if is_locked && (is_rewrite || is_deletion) {
+            Some(error(403, "The object is subject to a retention policy."))
+        } else if is_put && self.unavailable_suffix.is_some_and(|end| key.ends_with(end)) {
+            Some(error(503, "The service is unavailable."))
+        } else if self.failing_parts > 0 && (has("partNumber") || has("blockid")) {
+            self.failing_parts -= 1;
+            Some(error(500, "Please try again."))
+        } else {
+            self.uploads += usize::from(has("uploads"));
+            None
+        }
+    }
+
     fn in_bucket(&mut self, dialect: Dialect, request: &Request, key: String) -> Response {
+        if let Some(response) = self.rejection(request, &key) {
+            return response;
+        }
         let checksum = BASE64_STANDARD.encode(Sha256::digest(&request.body));
         let part = [request.parameter("partNumber"), request.parameter("blockid")].concat();
         let (body, has) =
@@ -244,8 +286,9 @@ impl State {
     fn assemble(&mut self, key: String, document: &str, element: &str) -> Response {
         let open = format!("<{element}>");
         let names = document.split(&open).skip(1).map(|it| it.split('<').next().unwrap());
-        let parts: Vec<_> =
-            names.map(|name| self.parts.remove(&format!("{key} {name}")).unwrap()).collect();
+        let parts: Option<Vec<_>> =
+            names.map(|name| self.parts.remove(&format!("{key} {name}"))).collect();
+        let Some(parts) = parts else { return error(404, "The upload does not exist.") };
         self.objects.insert(key, parts.concat());
         ok("<CompleteMultipartUploadResult><ETag>\"1\"</ETag></CompleteMultipartUploadResult>")
     }

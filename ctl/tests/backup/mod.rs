@@ -62,6 +62,11 @@ pub fn add(suite: &mut Suite) {
     suite.on_ours("cloud_gcs", None, cloud::gcs);
     suite.on_ours("cloud_azure", None, cloud::azure);
     suite.on_ours("cloud_requests_are_retried_and_downloads_resumed", None, cloud::faults);
+    suite.on_ours("cloud_write_once_bucket_outlasts_an_outage", None, cloud::write_once);
+    suite.on_ours("cloud_locked_backup_keeps_only_its_chain", None, cloud::locked_backup);
+    suite.on_ours("cloud_lost_response_rewrites_nothing", None, cloud::lost_responses);
+    suite.on_ours("cloud_failing_part_is_retried", None, cloud::failing_parts);
+    suite.on_ours("cloud_foreign_objects_break_nothing", None, cloud::foreign_objects);
     suite.on_ours("cloud_hang_is_noticed_within_30_s", quorate_tests::extended(), cloud::hung);
     suite.on_ours("cloud_role_and_endpoint_variables_apply", None, cloud::settings);
     suite.on_ours("two_runners_do_no_harm", None, schedule::two_runners);
