@@ -18,7 +18,8 @@ const RESOURCE_EXHAUSTED: u32 = 8;
 /// A client with the command's timeout and request size limit.
 pub struct Session {
     client: Client,
-    call_max: Duration,
+    /// The command timeout.
+    pub call_max: Duration,
     request_bytes_max: usize,
     /// The credentials with which snapshots and diagnostics ask for v2 data.
     pub v2_login: Option<Login>,
@@ -106,6 +107,40 @@ impl Session {
     /// As [`Client::stream`].
     pub async fn stream(&self, method: Method) -> Result<Stream, CallError> {
         self.client.stream(method, self.call_max).await
+    }
+
+    /// Sends the only request of a stream, and waits up to `within` for the first response. Tries each endpoint once.
+    ///
+    /// # Errors
+    /// On a timeout, or when the stream fails.
+    pub async fn start(
+        &self,
+        method: Method,
+        request: Bytes,
+        within: Duration,
+    ) -> Result<(Stream, Option<Bytes>), CallError> {
+        let mut left = self.endpoint_count();
+        loop {
+            let mut stream = self.stream(method).await?;
+            stream.send(request.clone())?;
+            stream.finish()?;
+            left -= 1;
+            let first = tokio::time::timeout(within, stream.next()).await;
+            match first.unwrap_or_else(|_| Err(CallError::Late(String::new()))) {
+                Err(error) if left > 0 && self.fail_over(&stream, &error) => {}
+                first => return Ok((stream, first?)),
+            }
+        }
+    }
+
+    /// As [`Client::fail_over`].
+    pub fn fail_over(&self, stream: &Stream, error: &CallError) -> bool {
+        self.client.fail_over(stream, error)
+    }
+
+    /// As [`Client::endpoint_count`].
+    pub fn endpoint_count(&self) -> usize {
+        self.client.endpoint_count()
     }
 }
 

@@ -73,14 +73,17 @@ impl<'a> SessionLease<'a> {
         let mut until = Instant::now() + self.life;
         let mut stream = None;
         while Instant::now() < until {
-            match timeout(self.life / RENEWALS, self.renew(&mut stream)).await {
-                Ok(Ok(0)) => return,
-                Ok(Ok(_)) => {
+            let renewed = timeout(self.life / RENEWALS, self.renew(&mut stream)).await;
+            match renewed.unwrap_or_else(|_| Err(CallError::Transport("no response".to_owned()))) {
+                Ok(0) => return,
+                Ok(_) => {
                     until = Instant::now() + self.life;
                     sleep(self.life / RENEWALS).await;
                 }
-                Ok(Err(_)) | Err(_) => {
-                    stream = None;
+                Err(error) => {
+                    if let Some(failed) = stream.take() {
+                        self.session.fail_over(&failed, &error);
+                    }
                     sleep(PAUSE).await;
                 }
             }

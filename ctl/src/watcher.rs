@@ -57,7 +57,9 @@ impl<'a> Watcher<'a> {
                         return Ok(response);
                     }
                 }
-                Err(error) if !is_transient(&error) => return Err(error),
+                Err(error) if !self.session.fail_over(stream, &error) && !is_internal(&error) => {
+                    return Err(error);
+                }
                 Ok(None) | Err(_) => {
                     self.stream = None;
                     sleep(PAUSE).await;
@@ -126,9 +128,8 @@ fn frame(request: RequestUnion) -> bytes::Bytes {
     encode(&WatchRequest { request_union: Some(request) })
 }
 
-/// Whether the error is transient: the connection or member is gone, or there is currently no leader.
-fn is_transient(error: &CallError) -> bool {
+/// Whether gRPC itself failed, as when a proxy resets the stream. etcd's client reopens the watch then.
+fn is_internal(error: &CallError) -> bool {
     const INTERNAL: u32 = 13;
-    const UNAVAILABLE: u32 = 14;
-    error.is_transport() || matches!(error, CallError::Status { code: INTERNAL | UNAVAILABLE, .. })
+    matches!(error, CallError::Status { code: INTERNAL, .. })
 }

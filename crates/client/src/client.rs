@@ -3,8 +3,8 @@
 use std::cell::{Cell, RefCell};
 use std::time::Duration;
 
-use api::Error;
 use api::etcdserverpb::AuthenticateRequest;
+use api::{Error, Version};
 use bytes::Bytes;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
@@ -26,7 +26,7 @@ const UNAVAILABLE: u32 = 14;
 /// A client of a cluster. Lives on a `LocalSet`, as its channels do.
 ///
 /// Each call has a time limit. Within the limit, a call is retried at the next endpoint if it cannot have been executed
-/// or is a read. A write with an unknown outcome is not retried.
+/// or is harmless to repeat. Any other write with an unknown outcome is not retried.
 pub struct Client {
     channels: Vec<Channel>,
     /// Index of the channel that is tried first.
@@ -42,7 +42,15 @@ impl Client {
     pub fn new(channels: Vec<Channel>) -> Self {
         assert!(!channels.is_empty(), "a client needs an endpoint");
         let (login, token) = (RefCell::new(None), RefCell::new(None));
-        Self { channels, current: Cell::new(0), login, token }
+        let client = Self { channels, current: Cell::new(0), login, token };
+        let version = HeaderValue::try_from(Version::own().short()).expect("digits and a dot");
+        client.add_metadata("client-api-version", &version);
+        client
+    }
+
+    /// The number of endpoints; at least 1.
+    pub fn endpoint_count(&self) -> usize {
+        self.channels.len()
     }
 
     /// Sends this metadata with every later call, on all endpoints.
@@ -61,10 +69,10 @@ impl Client {
         within: Duration,
     ) -> Result<(), CallError> {
         let request = AuthenticateRequest { name: name.into(), password: password.into() };
-        let answer = self.ask(&request, within).await?;
-        self.use_token(&answer.message.token)?;
+        let answer = self.ask(&request, within).await;
+        // Kept after a failure too: authentication may be enabled later.
         self.login.replace(Some(request));
-        Ok(())
+        self.use_token(&answer?.message.token)
     }
 
     /// The token from [`login`](Self::login), which every member accepts.
@@ -102,11 +110,21 @@ impl Client {
                     Err(error) if error.is_transport() => {
                         self.skip_endpoint(place, &error, &last).await
                     }
-                    outcome => return outcome,
+                    outcome => return outcome.map(|stream| stream.at(place)),
                 }
             }
         };
         timeout(within, opening).await.unwrap_or_else(|_| Err(CallError::Late(last.take())))
+    }
+
+    /// Whether `stream` is worth reopening after `error`. If so, later calls start at the next endpoint: a learner or a
+    /// member without a leader accepts the connection, and would be chosen again.
+    pub fn fail_over(&self, stream: &Stream, error: &CallError) -> bool {
+        let is_retried = is_transient(error) || self.is_learner_rejection(error);
+        if is_retried {
+            self.current.set((stream.place() + 1) % self.channels.len());
+        }
+        is_retried
     }
 
     /// Retries until there is a response or a final error; the caller bounds the time. `last` holds the latest error.
@@ -127,14 +145,34 @@ impl Client {
                 }
                 Err(error) => error,
             };
-            if !renewed && is_old_token(&error) && self.renew_token(place).await {
+            if !renewed && self.renews_after(&error, place).await {
                 renewed = true;
-            } else if reads && is_transient(&error) || self.is_learner_rejection(&error) {
+            } else if self.retries(method, reads, &error) {
                 self.skip_endpoint(place, &error, last).await;
             } else {
                 return Err(error);
             }
         }
+    }
+
+    /// Whether to repeat a unary call at the next endpoint.
+    fn retries(&self, method: Method, reads: bool, error: &CallError) -> bool {
+        // etcd's client repeats these writes too. At worst, a lease that nobody knows of expires unused.
+        let is_repeatable = self.channels.len() > 1
+            && matches!(method, Method::LeaseGrant | Method::LeaseRevoke | Method::Alarm);
+        (reads || is_repeatable) && is_transient(error) || self.is_learner_rejection(error)
+    }
+
+    /// Whether `error` reports outdated credentials, and the call can now be sent with current ones.
+    async fn renews_after(&self, error: &CallError, place: usize) -> bool {
+        let CallError::Status { message, .. } = error else { return false };
+        let is = |known: Error| known.text() == message;
+        if self.login.borrow().is_none() {
+            // A client certificate has no token: the request only raced with a change of users or roles.
+            return is(Error::AuthOldRevision);
+        }
+        (is(Error::InvalidAuthToken) || is(Error::AuthOldRevision) || is(Error::UserEmpty))
+            && self.renew_token(place).await
     }
 
     async fn skip_endpoint(&self, place: usize, error: &CallError, last: &RefCell<String>) {
@@ -175,7 +213,8 @@ impl Client {
         }
     }
 
-    /// Whether a learner rejected the call and another endpoint could serve it.
+    /// Whether a learner rejected the call and another endpoint could serve it. Only the text is compared: the code is
+    /// `Unavailable` up to etcd 3.5, and `FailedPrecondition` since 3.6.
     fn is_learner_rejection(&self, error: &CallError) -> bool {
         let learner = Error::NotSupportedForLearner.text();
         self.channels.len() > 1
@@ -203,15 +242,47 @@ fn is_transient(error: &CallError) -> bool {
     error.is_transport() || matches!(error, CallError::Status { code: UNAVAILABLE, .. })
 }
 
-fn is_old_token(error: &CallError) -> bool {
-    let texts = [Error::InvalidAuthToken, Error::AuthOldRevision];
-    matches!(error, CallError::Status { message, .. }
-        if texts.iter().any(|text| text.text() == message))
-}
-
 fn reason(error: &CallError) -> String {
     match error {
         CallError::Transport(text) | CallError::Status { message: text, .. } => text.clone(),
         other => other.to_string(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Credentials;
+
+    const FAILED_PRECONDITION: u32 = 9;
+
+    fn client(endpoints: usize) -> Client {
+        let channel = |_| Channel::new("unix://unused", &Credentials::default()).unwrap();
+        Client::new((0..endpoints).map(channel).collect())
+    }
+
+    fn status(code: u32, error: Error) -> CallError {
+        CallError::Status { code, message: error.text().to_owned() }
+    }
+
+    #[test]
+    fn a_write_that_a_learner_rejects_is_retried_elsewhere_with_either_code() {
+        for code in [UNAVAILABLE, FAILED_PRECONDITION] {
+            let rejection = status(code, Error::NotSupportedForLearner);
+            assert!(client(2).retries(Method::Put, false, &rejection));
+            assert!(!client(1).retries(Method::Put, false, &rejection));
+        }
+    }
+
+    #[test]
+    fn only_harmless_calls_are_repeated_after_an_unknown_outcome() {
+        let error = status(UNAVAILABLE, Error::NoLeader);
+        assert!(client(1).retries(Method::Range, true, &error));
+        for method in [Method::LeaseGrant, Method::LeaseRevoke, Method::Alarm] {
+            assert!(client(2).retries(method, false, &error), "{method:?}");
+        }
+        for method in [Method::Put, Method::DeleteRange, Method::Txn, Method::MemberAdd] {
+            assert!(!client(2).retries(method, false, &error), "{method:?}");
+        }
     }
 }

@@ -15,13 +15,30 @@ pub struct Stream {
     head: Option<ResponseFuture>,
     body: Option<RecvStream>,
     frames: Frames,
+    /// The index of the endpoint, if a [`Client`](crate::Client) opened the stream.
+    place: usize,
     /// Counts this stream as open for the channel's keepalive.
     _open: Arc<()>,
 }
 
 impl Stream {
     pub(crate) fn new(send: SendStream<Bytes>, head: ResponseFuture, open: Arc<()>) -> Self {
-        Self { send, head: Some(head), body: None, frames: Frames::default(), _open: open }
+        Self {
+            send,
+            head: Some(head),
+            body: None,
+            frames: Frames::default(),
+            place: 0,
+            _open: open,
+        }
+    }
+
+    pub(crate) fn at(self, place: usize) -> Self {
+        Self { place, ..self }
+    }
+
+    pub(crate) fn place(&self) -> usize {
+        self.place
     }
 
     /// Sends one message, framed by [`encode`](crate::encode).

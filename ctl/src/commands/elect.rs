@@ -80,15 +80,13 @@ async fn campaign(
 async fn observe(context: &mut Context, election: Bytes) -> Result<(), Failure> {
     let session = context.session().await?;
     let mut interrupt = Interrupt::new()?;
-    let mut stream = session.stream(Method::Observe).await?;
-    stream.send(encode(&LeaderRequest { name: election }))?;
-    stream.finish()?;
+    let request = encode(&LeaderRequest { name: election });
+    let (mut stream, mut next) = tokio::select! {
+        started = session.start(Method::Observe, request, NO_TIMEOUT) => started?,
+        () = interrupt.received() => return Ok(()),
+    };
     loop {
-        let message = tokio::select! {
-            message = stream.next() => message?,
-            () = interrupt.received() => return Ok(()),
-        };
-        let message = message.ok_or_else(|| Failure::Other("elect: observer lost".to_owned()))?;
+        let message = next.ok_or_else(|| Failure::Other("elect: observer lost".to_owned()))?;
         let elected = LeaderResponse::decode(message);
         let elected = elected.map_err(|_| CallError::Reply("cannot decode the response"))?;
         // Print the leader key in the format of `get`.
@@ -98,5 +96,9 @@ async fn observe(context: &mut Context, election: Bytes) -> Result<(), Failure> 
         let answer = Answer { method: Method::Range, bytes, message: found };
         get::show(&mut context.printer, &answer, false)?;
         context.printer.flush()?;
+        next = tokio::select! {
+            message = stream.next() => message?,
+            () = interrupt.received() => return Ok(()),
+        };
     }
 }

@@ -171,13 +171,13 @@ async fn streamed(
 ) -> Result<Answer<RangeResponse>, CallError> {
     /// RangeStreamResponse.range_response.
     const PIECE: u64 = 1;
-    let mut stream = session.stream(Method::RangeStream).await?;
-    stream.send(encode(request))?;
-    stream.finish()?;
+    let (mut stream, mut next) =
+        session.start(Method::RangeStream, encode(request), session.call_max).await?;
     let mut message = RangeResponse::default();
-    while let Some(next) = session.next_of(&mut stream).await? {
-        let piece = Fields::bytes(&next, PIECE).unwrap_or_default();
+    while let Some(chunk) = next {
+        let piece = Fields::bytes(&chunk, PIECE).unwrap_or_default();
         message.merge(piece).map_err(|_| CallError::Reply("cannot decode the response"))?;
+        next = session.next_of(&mut stream).await?;
     }
     Ok(Answer { method: Method::Range, bytes: message.encode_to_vec().into(), message })
 }

@@ -32,12 +32,17 @@ impl KeepAlive {
         let id = self.lease.id("lease keep-alive command needs lease ID as argument")?;
         let session = context.session().await?;
         let mut stream = None;
+        // `--once` tries each endpoint once.
+        let mut retries = if self.once { session.endpoint_count() - 1 } else { usize::MAX };
         loop {
             if stream.is_none() {
                 stream = Some(session.stream(Method::LeaseKeepAlive).await?);
             }
-            let renewed = match renew(stream.as_mut().expect("opened above"), id).await {
-                Err(error) if error.is_transport() && !self.once => {
+            let open = stream.as_mut().expect("opened above");
+            let outcome = renew(open, id).await;
+            let renewed = match outcome {
+                Err(error) if retries > 0 && session.fail_over(open, &error) => {
+                    retries -= 1;
                     stream = None;
                     sleep(PAUSE).await;
                     continue;
