@@ -3,10 +3,14 @@
 use std::path::Path;
 use std::sync::OnceLock;
 
-const QUORATECTL: &str = "quoratectl";
+/// The program's own name.
+pub const QUORATECTL: &str = "quoratectl";
+
+/// The name of etcd's tool for files.
+pub const ETCDUTL: &str = "etcdutl";
 
 /// The etcd tools that this program can replace.
-const ETCD_TOOLS: [&str; 2] = ["etcdctl", "etcdutl"];
+const ETCD_TOOLS: [&str; 2] = ["etcdctl", ETCDUTL];
 
 /// Set once at the start. Only the binary knows the commit, so that a new commit does not recompile this library.
 static COMMIT: OnceLock<&str> = OnceLock::new();

@@ -8,6 +8,7 @@ use client::{Answer, CallError, Client, Method, Request, Stream};
 use http::HeaderValue;
 
 use crate::failure::Failure;
+use crate::output::warn;
 use crate::target::{Login, Target};
 
 /// An effectively infinite timeout, for calls that wait for a lock, an election or an unavailable member.
@@ -42,6 +43,11 @@ impl Session {
             Err(CallError::Status { message, .. })
                 if message == api::Error::AuthNotEnabled.text() =>
             {
+                Ok(())
+            }
+            // `--user "$NAME:$PASSWORD"` with unset variables: etcdctl does not log in, and a certificate may suffice.
+            Err(CallError::Status { .. }) if name.is_empty() || password.is_empty() => {
+                warn("the user name or password is empty; continuing without a login");
                 Ok(())
             }
             outcome => outcome.map_err(|error| Failure::while_connecting(&error)),

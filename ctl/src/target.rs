@@ -49,9 +49,12 @@ impl Target {
     /// # Errors
     /// When flags conflict, or SRV discovery finds no endpoints.
     pub async fn of(global: &Global) -> Result<Self, Failure> {
-        let mut files = files(&global.cert, &global.key, &global.cacert)?;
+        let mut files = files("", &global.cert, &global.key, &global.cacert)?;
         files.skip_verify = global.insecure_skip_tls_verify;
-        let mut endpoints = without_brackets(&global.endpoints);
+        // etcdctl reads the list as CSV, and trims each entry.
+        let listed =
+            global.endpoints.iter().map(|it| it.trim().trim_matches('"').trim().to_owned());
+        let mut endpoints = without_brackets(&listed.collect::<Vec<_>>());
         if !global.discovery_srv.is_empty() {
             let (domain, name) = (&global.discovery_srv, &global.discovery_srv_name);
             let found = dns::client_urls(domain, name, global.insecure_discovery).await;
@@ -125,7 +128,7 @@ impl Target {
 
     /// Whether the connection to an endpoint uses TLS.
     pub fn is_tls(&self, endpoint: &str) -> bool {
-        match endpoint.split_once("://") {
+        match canonical(endpoint).split_once("://") {
             Some((scheme, _)) => ["https", "unixs"].contains(&scheme),
             None => self.secure,
         }
@@ -140,25 +143,26 @@ impl Target {
                     Failure::Arguments(format!("{error} (see --cacert, --cert and --key)"))
                 })?);
         }
-        let channel = Channel::new(endpoint, &credentials)?;
+        let channel = Channel::new(&canonical(endpoint), &credentials)?;
         // The gRPC proxy recognizes this user agent and lists the real members instead of itself.
         channel.add_metadata("user-agent", "quoratectl".parse().expect("a header value"));
         Ok(channel.with_connect_timeout(self.dial_max).with_keepalive(self.keepalive))
     }
 }
 
-/// The TLS files from a certificate, a key and a CA flag.
+/// The TLS files from a certificate, a key and a CA flag, whose names begin with `prefix`.
 ///
 /// # Errors
 /// When a certificate comes without its key, or a key without its certificate.
 pub fn files(
+    prefix: &str,
     cert: &Option<PathBuf>,
     key: &Option<PathBuf>,
     ca: &Option<PathBuf>,
 ) -> Result<ClientFiles, Failure> {
     for (flag, file) in [("cert", cert), ("key", key), ("cacert", ca)] {
         if file.as_ref().is_some_and(|file| file.as_os_str().is_empty()) {
-            let text = format!("empty string is passed to --{flag} option");
+            let text = format!("empty string is passed to --{prefix}{flag} option");
             return Err(Failure::Arguments(text));
         }
     }
@@ -172,6 +176,24 @@ pub fn files(
     }
     let cert_and_key = cert.clone().zip(key.clone());
     Ok(ClientFiles { ca: ca.clone(), cert_and_key, ..ClientFiles::default() })
+}
+
+/// The endpoint as etcd's client reads it: the scheme in any case, a URL without its path, `unix:PATH`, and a missing
+/// host as this host.
+fn canonical(endpoint: &str) -> String {
+    let local = |address: &str| match address.strip_prefix(':').map(str::parse::<u16>) {
+        Some(Ok(port)) => format!("127.0.0.1:{port}"),
+        _ => address.to_owned(),
+    };
+    let (scheme, rest) = endpoint.split_once(':').unwrap_or_default();
+    let scheme = scheme.to_ascii_lowercase();
+    match (scheme.as_str(), rest.strip_prefix("//")) {
+        ("http" | "https", Some(rest)) => {
+            format!("{scheme}://{}", local(rest.split(['/', '?', '#']).next().unwrap_or(rest)))
+        }
+        ("unix" | "unixs", path) => format!("{scheme}://{}", path.unwrap_or(rest)),
+        _ => local(endpoint),
+    }
 }
 
 /// Accepts `[a,b]` as `a,b`: etcdctl's help prints its default that way, early releases accepted it, and guides still
@@ -190,6 +212,22 @@ fn without_brackets(endpoints: &[String]) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn endpoints_are_read_as_etcds_client_reads_them() {
+        for (typed, expected) in [
+            ("HTTPS://a:1/v3", "https://a:1"),
+            ("http://:1", "http://127.0.0.1:1"),
+            (":1", "127.0.0.1:1"),
+            ("unix:/run/a.sock", "unix:///run/a.sock"),
+            ("unixs://a:1", "unixs://a:1"),
+            ("[::1]:1", "[::1]:1"),
+            ("http:1", "http:1"),
+            ("a", "a"),
+        ] {
+            assert_eq!(canonical(typed), expected);
+        }
+    }
 
     #[test]
     fn list_brackets_are_stripped_and_ipv6_brackets_kept() {

@@ -1,6 +1,8 @@
 //! The `snapshot restore` and `snapshot status` commands, with etcdutl's flags and defaults. A binary offers them by
 //! including [`Snapshot`] among its subcommands.
 
+pub mod values;
+
 use std::io::{self, Write};
 use std::path::PathBuf;
 
@@ -10,6 +12,7 @@ use crate::error::RestoreError;
 use crate::initial_members::InitialCluster;
 use crate::restore::{Restore, Restored};
 use crate::status::{Format, Status};
+use values::{integer, path, switch};
 
 /// Commands for snapshot files.
 #[derive(Clone, Debug, PartialEq, Eq, Subcommand)]
@@ -27,7 +30,7 @@ pub struct RestoreFlags {
     #[arg(value_name = "file")]
     file: PathBuf,
     /// With member/snap/db of an etcd that ran with --wal-dir: that directory
-    #[arg(long, value_name = "path")]
+    #[arg(long, value_name = "path", value_parser = path())]
     etcd_wal_dir: Option<PathBuf>,
     #[command(flatten)]
     member: MemberFlags,
@@ -36,11 +39,11 @@ pub struct RestoreFlags {
 /// Settings of the restored member, shared by `snapshot restore` and `backup restore`.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub struct MemberFlags {
-    /// Data directory to create; must be missing or empty
-    #[arg(long, value_name = "path")]
-    data_dir: PathBuf,
+    /// Data directory to create; must be missing or empty. By default NAME.etcd
+    #[arg(long, value_name = "path", value_parser = path())]
+    data_dir: Option<PathBuf>,
     /// Separate directory for the WAL
-    #[arg(long, value_name = "path")]
+    #[arg(long, value_name = "path", value_parser = path())]
     wal_dir: Option<PathBuf>,
     /// Name of this member
     #[arg(long, value_name = "text", default_value = "default")]
@@ -57,19 +60,19 @@ pub struct MemberFlags {
     /// Ignore a wrong or missing checksum; required for a database copied from a data directory
     #[arg(long, num_args = 0..=1, require_equals = true, default_missing_value = "true",
         default_value_t = false, hide_default_value = true, value_name = "bool",
-        hide_possible_values = true)]
+        hide_possible_values = true, value_parser = switch)]
     skip_hash_check: bool,
     /// Increase the revision by this amount, so that clients never see it go back; requires --mark-compacted
-    #[arg(long, value_name = "number", default_value_t = 0)]
+    #[arg(long, value_name = "number", default_value_t = 0, value_parser = integer::<u64>)]
     bump_revision: u64,
     /// Mark the new revision as compacted, so that watchers resynchronize; requires --bump-revision
     #[arg(long, num_args = 0..=1, require_equals = true, default_missing_value = "true",
         default_value_t = false, hide_default_value = true, value_name = "bool",
-        hide_possible_values = true)]
+        hide_possible_values = true, value_parser = switch)]
     mark_compacted: bool,
     /// Accepted for compatibility with etcdutl; has no effect
-    #[arg(long, value_name = "bytes", default_value_t = 0, hide_default_value = true)]
-    initial_memory_map_size: u64,
+    #[arg(long, value_name = "bytes", value_parser = integer::<u64>)]
+    initial_memory_map_size: Option<u64>,
 }
 
 /// The arguments of `snapshot status`.
@@ -99,10 +102,11 @@ impl Snapshot {
     pub fn run_with_warnings(&self) -> Result<(String, Vec<String>), RestoreError> {
         match self {
             Self::Restore(flags) => {
-                let restored = flags
+                let mut restored = flags
                     .member
                     .restore(flags.file.clone())?
-                    .run_with_etcd_wal(flags.etcd_wal_dir.as_deref())?;
+                    .run_with_etcd_wal(given(&flags.etcd_wal_dir).as_deref())?;
+                restored.warnings.extend(flags.member.warnings());
                 for warning in &restored.warnings {
                     // The restore has succeeded even if stderr is closed.
                     let _ = writeln!(io::stderr(), "warning: {warning}");
@@ -133,8 +137,8 @@ impl MemberFlags {
         )?;
         Ok(Restore {
             file,
-            data_dir: self.data_dir.clone(),
-            wal_dir: self.wal_dir.clone(),
+            data_dir: self.data_dir(),
+            wal_dir: given(&self.wal_dir),
             initial_members,
             skip_hash_check: self.skip_hash_check,
             bump_revision: Some(self.bump_revision).filter(|bump| *bump > 0),
@@ -148,10 +152,54 @@ impl MemberFlags {
             restored.revision,
             restored.rows,
             restored.v2,
-            self.data_dir.display(),
+            self.data_dir().display(),
             self.name,
             restored.member,
             restored.cluster
         )
+    }
+
+    fn data_dir(&self) -> PathBuf {
+        given(&self.data_dir).unwrap_or_else(|| format!("{}.etcd", self.name).into())
+    }
+
+    /// Warnings about flags that were given and had no effect.
+    fn warnings(&self) -> Vec<String> {
+        let mut warnings = Vec::new();
+        if self.data_dir.is_some() && given(&self.data_dir).is_none() {
+            warnings.push(format!("--data-dir is empty; using {}", self.data_dir().display()));
+        }
+        if self.initial_memory_map_size.is_some() {
+            warnings.push("--initial-memory-map-size has no effect".to_owned());
+        }
+        warnings
+    }
+}
+
+/// The path of a flag, unless it is empty: etcd's tools read an empty path as unset.
+pub fn given(flag: &Option<PathBuf>) -> Option<PathBuf> {
+    flag.clone().filter(|path| !path.as_os_str().is_empty())
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser;
+
+    use super::*;
+
+    #[derive(Parser)]
+    struct Line {
+        #[command(flatten)]
+        member: MemberFlags,
+    }
+
+    #[test]
+    fn empty_directories_select_the_defaults() {
+        let cluster = "--initial-cluster=m1=http://localhost:2380";
+        let words = ["x", "--name=m1", cluster, "--data-dir=", "--wal-dir", ""];
+        let flags = Line::try_parse_from(words).unwrap().member;
+        let restore = flags.restore("s.db".into()).unwrap();
+        assert_eq!((restore.data_dir, restore.wal_dir), (PathBuf::from("m1.etcd"), None));
+        assert_eq!(flags.warnings(), ["--data-dir is empty; using m1.etcd"]);
     }
 }

@@ -1,52 +1,86 @@
 //! The `ETCDCTL_*` environment variables, which supply flags missing from the command line.
 
-use std::ffi::OsString;
+use std::collections::BTreeMap;
+use std::ffi::{OsStr, OsString};
 
+use clap::error::ErrorKind;
 use clap::parser::ValueSource;
-use clap::{ArgMatches, Args, Command};
+use clap::{Arg, ArgAction, ArgMatches, Args, Command};
 
-use super::Global;
-use crate::failure::Failure;
+use super::{Global, each_flag, offline, tolerant};
 use crate::output::complain;
+use crate::program::{self, ETCDUTL, QUORATECTL};
 
 /// The variable that selected the API version up to etcd 3.5.
 const API: &str = "ETCDCTL_API";
 
+/// The command whose subcommands also read `ETCDCTL_CLUSTER`.
+pub const ENDPOINT: &str = "endpoint";
+
 /// Whether the v2 commands are selected.
 pub fn is_v2() -> bool {
-    std::env::var_os(API).is_some_and(|chosen| chosen == "2")
+    Environment::of_process().api().is_some_and(|chosen| chosen == "2")
 }
 
-/// Refuses an API version that does not exist.
-///
-/// # Errors
-/// When `ETCDCTL_API` is set to anything but 2 or 3.
-pub fn check_api() -> Result<(), Failure> {
-    let chosen = std::env::var_os(API).unwrap_or_default();
-    match chosen.to_str() {
-        Some("" | "2" | "3") => Ok(()),
-        _ => {
-            let chosen = chosen.to_string_lossy();
-            Err(Failure::Other(format!("unsupported API version: {chosen} (unset {API})")))
-        }
+/// The variables of a process, and the name of the program, which decides which of them apply.
+pub struct Environment {
+    /// As [`program::name`].
+    pub program: &'static str,
+    /// All variables, by name.
+    pub variables: BTreeMap<OsString, OsString>,
+}
+
+impl Environment {
+    /// The environment of this process.
+    pub fn of_process() -> Self {
+        Self { program: program::name(), variables: std::env::vars_os().collect() }
     }
-}
 
-/// The global flags that are set in the environment and absent from `typed`. Empty variables count as unset.
-pub fn flags(typed: &ArgMatches) -> Vec<OsString> {
-    let all = Global::augment_args(Command::new("flags"));
-    let flags = all.get_arguments().filter_map(|flag| {
-        let by_hand = typed.value_source(flag.get_id().as_str()) == Some(ValueSource::CommandLine);
-        let name = flag.get_long().filter(|_| !by_hand)?;
-        // The --key of `audit` is a key of the store, and ETCDCTL_KEY is a TLS key.
-        let name =
-            Some(name).filter(|name| (typed.subcommand_name(), *name) != (Some("audit"), "key"))?;
-        let value = std::env::var_os(variable(name)).filter(|value| !value.is_empty())?;
-        let mut word = OsString::from(format!("--{name}="));
-        word.push(value);
-        Some(word)
-    });
-    flags.collect()
+    /// The value of `ETCDCTL_API`, which etcdutl does not read.
+    pub fn api(&self) -> Option<&OsString> {
+        self.get(API).filter(|_| self.program != ETCDUTL)
+    }
+
+    /// The flags that are set in the environment and absent from `typed`. As in etcdctl, an invalid value is no error.
+    pub fn flags(&self, typed: &ArgMatches, warnings: &mut Vec<String>) -> Vec<OsString> {
+        if self.api().is_some_and(|chosen| chosen != "3") {
+            warnings.push(format!("{API} is neither 2 nor 3; using the v3 API"));
+        }
+        // etcd's tools read the variables only when they connect.
+        if self.program != QUORATECTL && offline::is_selected(typed) {
+            return Vec::new();
+        }
+        let endpoint = typed.subcommand_matches(ENDPOINT);
+        let cluster =
+            endpoint.map(|_| Arg::new("cluster").long("cluster").action(ArgAction::SetTrue));
+        let all = each_flag(Global::augment_args(Command::new("flags")).args(cluster), tolerant);
+        let flags = all.get_arguments().filter_map(|flag| {
+            let source = endpoint.unwrap_or(typed).value_source(flag.get_id().as_str());
+            let name = flag.get_long().filter(|_| source != Some(ValueSource::CommandLine))?;
+            // The --key of `audit` is a key of the store, and ETCDCTL_KEY is a TLS key.
+            if (typed.subcommand_name(), name) == (Some("audit"), "key") {
+                return None;
+            }
+            let value = self.get(&variable(name))?;
+            let mut word = OsString::from(format!("--{name}="));
+            word.push(value);
+            let parsed = all.clone().no_binary_name(true).try_get_matches_from([&word]);
+            if !parsed.is_err_and(|error| error.kind() == ErrorKind::ValueValidation) {
+                return Some(word);
+            }
+            // An invalid switch is false, not its default: ETCDCTL_INSECURE_TRANSPORT=no must not turn TLS off.
+            let is_switch = flag.is_require_equals_set();
+            let used = if is_switch { "false" } else { "the default" };
+            warnings.push(format!("invalid value {value:?} in {}; using {used}", variable(name)));
+            is_switch.then(|| OsString::from(format!("--{name}=false")))
+        });
+        flags.collect()
+    }
+
+    /// The value of a variable. An empty variable counts as unset.
+    fn get(&self, name: &str) -> Option<&OsString> {
+        self.variables.get(OsStr::new(name)).filter(|value| !value.is_empty())
+    }
 }
 
 /// Prints the effective global flags on stderr, except secrets.
@@ -61,6 +95,6 @@ pub fn show(matches: &ArgMatches) {
 }
 
 /// The variable of a flag.
-pub fn variable(flag: &str) -> String {
+fn variable(flag: &str) -> String {
     format!("ETCDCTL_{}", flag.to_uppercase().replace('-', "_"))
 }

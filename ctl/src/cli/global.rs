@@ -27,27 +27,29 @@ pub struct Global {
     /// Print keys and values in hexadecimal
     #[arg(long, global = true, hide = true)]
     pub hex: bool,
-    /// Timeout for connecting and authenticating
-    #[arg(long, global = true, hide = true, default_value = "2s", value_parser = values::duration)]
-    #[arg(value_name = "TIME")]
+    /// Timeout for connecting and authenticating; 0 for none
+    #[arg(long, global = true, hide = true, default_value = "2s", value_name = "TIME")]
+    #[arg(value_parser = values::timeout_or_never)]
     pub dial_timeout: Duration,
     /// Timeout for each request; 5s by default, unlimited for snapshots
-    #[arg(long, global = true, hide = true, value_parser = values::duration, value_name = "TIME")]
+    #[arg(long, global = true, hide = true, value_parser = values::timeout, value_name = "TIME")]
     pub command_timeout: Option<Duration>,
-    /// Interval between keepalive pings; values below 10s are raised to 10s
-    #[arg(long, global = true, hide = true, default_value = "2s", value_parser = values::duration)]
-    #[arg(value_name = "TIME")]
+    /// Interval between keepalive pings; values below 10s are raised to 10s, and 0 turns them off
+    #[arg(long, global = true, hide = true, default_value = "2s", value_name = "TIME")]
+    #[arg(value_parser = values::timeout_or_never)]
     pub keepalive_time: Duration,
     /// Time to wait for a keepalive response before closing the connection
-    #[arg(long, global = true, hide = true, default_value = "6s", value_parser = values::duration)]
-    #[arg(value_name = "TIME")]
+    #[arg(long, global = true, hide = true, default_value = "6s", value_name = "TIME")]
+    #[arg(value_parser = values::keepalive_timeout)]
     pub keepalive_timeout: Duration,
     /// Maximum request size
     #[arg(long, global = true, hide = true, default_value = "2097152", value_name = "BYTES")]
+    #[arg(value_parser = values::request_bytes)]
     pub max_request_bytes: usize,
     /// Maximum response size; has no effect, because responses are not limited
     #[arg(long, global = true, hide = true, default_value = "2147483647", value_name = "BYTES")]
-    pub max_recv_bytes: usize,
+    #[arg(value_parser = values::number)]
+    pub max_recv_bytes: i64,
     /// Use no TLS for endpoints without a scheme, unless certificates are given
     #[arg(long, global = true, hide = true, action = ArgAction::Set, default_value = "true")]
     #[arg(num_args = 0..=1, require_equals = true, default_missing_value = "true")]

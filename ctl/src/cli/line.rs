@@ -14,7 +14,7 @@ pub trait Line: Parser + CommandFactory + FromArgMatches {
     /// When clap rejects the arguments.
     fn read(words: Vec<OsString>) -> Result<Self, clap::Error> {
         let definition = Self::command().no_binary_name(true).disable_help_flag(true);
-        let definition = each_flag(definition, tolerant);
+        let definition = each_flag(definition.args_override_self(true), tolerant);
         Self::from_arg_matches(&definition.try_get_matches_from(words)?)
     }
 }

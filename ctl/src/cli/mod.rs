@@ -1,12 +1,14 @@
 //! Parses this process's command line and environment.
 
-mod defaults;
 #[cfg(test)]
 mod documents;
 mod environment;
 mod global;
 mod line;
+mod offline;
 mod order;
+#[cfg(test)]
+mod tests;
 mod usage_errors;
 mod values;
 
@@ -15,17 +17,20 @@ pub use global::Global;
 pub use line::Line;
 pub use order::has_long;
 pub use usage_errors::explained;
-pub use values::{duration, hex, number, path, switch, unsigned_hex};
+pub use values::{decimal, duration, hex, integer, number, path, switch, timeout, unsigned_hex};
 
 use std::ffi::OsString;
 
 use clap::builder::ValueParser;
 use clap::error::ErrorKind;
+use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, Args, Command, CommandFactory, FromArgMatches, Parser};
 
 use crate::commands;
 use crate::failure::Failure;
+use crate::output::{Format, warn};
 use crate::program;
+use environment::Environment;
 
 /// What the command line asks for.
 pub enum Request {
@@ -43,6 +48,9 @@ struct Tool {
     global: Global,
     #[command(subcommand)]
     command: commands::Command,
+    /// Flags and variables that were given and have no effect.
+    #[arg(skip)]
+    warnings: Vec<String>,
 }
 
 /// Reads arguments and environment of this process.
@@ -50,12 +58,12 @@ struct Tool {
 /// # Errors
 /// One line that names the word, flag or variable that is wrong.
 pub fn read() -> Result<Request, Failure> {
-    environment::check_api()?;
-    let mut words = order::command_first(&Tool::command(), std::env::args_os().collect());
-    let parsed = parse(&words)
-        .or_else(|error| defaults::completed(&words).map_or(Err(error), |ours| parse(&ours)));
-    match parsed {
-        Ok(tool) => Ok(Request::Run(Box::new(tool.global), tool.command)),
+    let mut words = normalised(std::env::args_os().collect());
+    match parse(&words, &Environment::of_process()) {
+        Ok(tool) => {
+            tool.warnings.iter().map(String::as_str).for_each(warn);
+            Ok(Request::Run(Box::new(tool.global), tool.command))
+        }
         Err(error) => match error.kind() {
             ErrorKind::DisplayHelp => Ok(Request::Print(help(&words, &error))),
             ErrorKind::DisplayVersion => {
@@ -65,25 +73,53 @@ pub fn read() -> Result<Request, Failure> {
                 words.push("--help".into());
                 Ok(Request::Print(help(&words, &error)))
             }
-            _ => Err(Failure::Other(explained(&error))),
+            _ => Err(Failure::Other(
+                usage_errors::unsupported(&words).unwrap_or_else(|| explained(&error)),
+            )),
         },
     }
 }
 
-fn parse(words: &[OsString]) -> Result<Tool, clap::Error> {
+/// Rewrites Go's syntax for clap: the command comes first, and `--help` has no value.
+fn normalised(words: Vec<OsString>) -> Vec<OsString> {
+    let flags_end = words.iter().position(|word| word == "--").unwrap_or(words.len());
+    let words = words.into_iter().enumerate().filter_map(|(place, word)| {
+        let flag = word.to_str().filter(|_| place < flags_end).and_then(|it| it.split_once('='));
+        let help = flag.filter(|(name, _)| ["--help", "-h"].contains(name));
+        match help.and_then(|(_, value)| switch(value).ok()) {
+            Some(is_wanted) => is_wanted.then(|| OsString::from("--help")),
+            None => Some(word),
+        }
+    });
+    order::command_first(&offline::with_timeout(Tool::command()), words.collect())
+}
+
+fn parse(words: &[OsString], variables: &Environment) -> Result<Tool, clap::Error> {
     let mut matches = definition().try_get_matches_from(words)?;
-    let from_environment = environment::flags(&matches);
+    let mut warnings = Vec::new();
+    let from_environment = variables.flags(&matches, &mut warnings);
     if !from_environment.is_empty() {
-        let (program, rest) =
-            words.split_first().expect("a command line with a flag starts with the program name");
-        let words = std::iter::once(program).chain(&from_environment).chain(rest);
+        // `--cluster` is valid only after the word `endpoint`.
+        let is_endpoint = matches.subcommand_name() == Some(environment::ENDPOINT);
+        let (before, after) = words.split_at(if is_endpoint { 2 } else { 1 });
+        let words = before.iter().chain(&from_environment).chain(after);
         matches = definition().try_get_matches_from(words)?;
     }
-    let tool = Tool::from_arg_matches(&matches)?;
+    let mut tool = Tool::from_arg_matches(&matches)?;
+    if offline::ignores_format(&matches) && Format::named(&tool.global.write_out).is_err() {
+        warnings.push("--write-out has no effect on this command".to_owned());
+        tool.global.write_out = "simple".to_owned();
+    }
+    if offline::has_timeout(&matches) {
+        warnings.push("--timeout has no effect: a database in use is refused at once".to_owned());
+    }
+    if matches.value_source("max_recv_bytes") == Some(ValueSource::CommandLine) {
+        warnings.push("--max-recv-bytes has no effect".to_owned());
+    }
     if tool.global.debug {
         environment::show(&matches);
     }
-    Ok(tool)
+    Ok(Tool { warnings, ..tool })
 }
 
 /// Renders help from a definition without the parser-only flag settings.
@@ -95,7 +131,7 @@ fn help(words: &[OsString], error: &clap::Error) -> String {
 
 /// The command definition used for parsing.
 fn definition() -> Command {
-    each_flag(Tool::command(), tolerant)
+    each_flag(offline::with_timeout(Tool::command()), tolerant)
 }
 
 /// The help text for the global flags.
@@ -141,47 +177,5 @@ pub fn tolerant(flag: Arg) -> Arg {
             flag.allow_hyphen_values(true)
         }
         _ => flag,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn read(words: &[&str]) -> Result<Tool, clap::Error> {
-        parse(&order::command_first(&Tool::command(), words.iter().map(OsString::from).collect()))
-    }
-
-    #[test]
-    fn clap_definition_is_valid() {
-        definition().debug_assert();
-        complete().debug_assert();
-    }
-
-    #[test]
-    fn flags_are_accepted_anywhere_and_the_last_one_wins() {
-        let words = ["x", "-w", "json", "--endpoints=a:1,b:2", "get", "k", "-wfields", "--hex=0"];
-        let tool = read(&words).unwrap_or_else(|error| panic!("{error}"));
-        assert_eq!(tool.global.endpoints, ["a:1", "b:2"]);
-        assert_eq!((tool.global.write_out.as_str(), tool.global.hex), ("fields", false));
-    }
-
-    #[test]
-    fn endpoints_before_and_after_the_command_are_merged() {
-        let tool = read(&["x", "--endpoints=a:1", "get", "k", "--endpoints=b:2"]);
-        assert_eq!(tool.unwrap_or_else(|error| panic!("{error}")).global.endpoints, ["a:1", "b:2"]);
-    }
-
-    #[test]
-    fn negative_numbers_are_values_and_command_prefixes_are_accepted() {
-        for words in [&["x", "get", "a", "--limit", "-1"][..], &["x", "mem", "list"]] {
-            assert!(read(words).is_ok(), "{words:?}");
-        }
-    }
-
-    #[test]
-    fn global_flags_can_be_listed() {
-        let text = options();
-        assert!(text.contains("--endpoints") && text.contains("--keepalive-time"), "{text}");
     }
 }

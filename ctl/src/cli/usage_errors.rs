@@ -1,12 +1,31 @@
 //! Formats command-line errors as one line, in etcdctl's wording.
 
 use std::error::Error as _;
+use std::ffi::OsString;
 
 use clap::Error;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
-use super::environment::variable;
 use crate::program;
+
+/// The flags that identify the commands of etcd's tools that are missing here, and the error for each.
+const UNSUPPORTED: [(&[&str], &str); 2] = [
+    (
+        &["--backup-dir"],
+        "backup --backup-dir of etcdutl 3.5 is not supported, and nothing was saved (use snapshot save)",
+    ),
+    (
+        &["--no-ttl", "--transformer"],
+        "migrate of etcdctl 3.4, which converts v2 keys to v3, is not supported (Quorate serves the v2 API)",
+    ),
+];
+
+/// The error for a command line that does not parse because its command is missing here.
+pub fn unsupported(words: &[OsString]) -> Option<String> {
+    let has = |flag: &&str| words.iter().any(|word| word.to_string_lossy().starts_with(*flag));
+    let found = UNSUPPORTED.into_iter().find(|(flags, _)| flags.iter().any(has));
+    found.map(|(_, text)| text.to_owned())
+}
 
 /// Describes a parse error, with a hint on where to find help.
 pub fn explained(error: &Error) -> String {
@@ -44,7 +63,10 @@ fn unknown_command(name: &str, error: &Error) -> String {
         _ => None,
     };
     let remedy = match similar {
-        _ if is_first_command(name) && crate::v2::has_command(name) => {
+        _ if program != program::ETCDUTL
+            && is_first_command(name)
+            && crate::v2::has_command(name) =>
+        {
             "it is a v2 API command: set ETCDCTL_API=2".to_owned()
         }
         Some(similar) => format!("did you mean {similar}?"),
@@ -81,11 +103,6 @@ fn value(error: &Error, flag: &str, value: &str) -> String {
     }
     let why = error.source().map(ToString::to_string);
     let why = why.unwrap_or_else(|| format!("one of {}", names(error)));
-    let from = variable(flag.trim_start_matches('-'));
-    let typed = std::env::args().any(|word| word.starts_with(flag));
-    if !typed && std::env::var_os(&from).is_some() {
-        return format!("invalid value {value:?} in {from}: {why}");
-    }
     format!("invalid argument {value:?} for {flag:?} flag: {why}")
 }
 

@@ -1,27 +1,17 @@
 //! Parsers for flag and argument values, with Go's error texts.
 
 use std::num::{IntErrorKind, ParseIntError};
-use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::builder::{OsStringValueParser, TypedValueParser};
+pub use backup::command::values::{integer, path, switch};
 
-/// Parses a path. An empty path is accepted here and rejected later with a specific message.
-pub fn path() -> impl TypedValueParser<Value = PathBuf> {
-    OsStringValueParser::new().map(PathBuf::from)
-}
+use crate::session::NO_TIMEOUT;
 
-/// `true` and `false` in the spellings Go knows.
-///
-/// # Errors
-/// On any other word.
-pub fn switch(text: &str) -> Result<bool, String> {
-    match text {
-        "1" | "t" | "T" | "true" | "TRUE" | "True" => Ok(true),
-        "0" | "f" | "F" | "false" | "FALSE" | "False" => Ok(false),
-        _ => Err(format!("strconv.ParseBool: parsing {text:?}: invalid syntax")),
-    }
-}
+/// The request size limit of etcd's client.
+const REQUEST_BYTES_DEFAULT: usize = 2 << 20;
+
+/// The keepalive timeout of gRPC.
+const KEEPALIVE_TIMEOUT_DEFAULT: Duration = Duration::from_secs(20);
 
 /// A time with its unit, as `5s`, `1m30s`, `1.5h` or `2d`.
 ///
@@ -33,11 +23,55 @@ pub fn duration(text: &str) -> Result<Duration, String> {
     nanoseconds.map(Duration::from_nanos).ok_or_else(wrong)
 }
 
-/// A whole number; hex and octal ones with `0x` and `0o`.
+/// A timeout, which may be negative as in Go. That counts as 0.
+///
+/// # Errors
+/// When the text is not a duration.
+pub fn timeout(text: &str) -> Result<Duration, String> {
+    match duration::parse(text) {
+        Some(..0) => Ok(Duration::ZERO),
+        _ => duration(text),
+    }
+}
+
+/// As [`timeout`], where 0 means never.
+///
+/// # Errors
+/// When the text is not a duration.
+pub fn timeout_or_never(text: &str) -> Result<Duration, String> {
+    timeout(text).map(|time| if time.is_zero() { NO_TIMEOUT } else { time })
+}
+
+/// As [`timeout`], where 0 selects gRPC's default.
+///
+/// # Errors
+/// When the text is not a duration.
+pub fn keepalive_timeout(text: &str) -> Result<Duration, String> {
+    timeout(text).map(|time| if time.is_zero() { KEEPALIVE_TIMEOUT_DEFAULT } else { time })
+}
+
+/// A request size limit. 0, the default of etcdctl's flag, and negative values select the default of etcd's client.
+///
+/// # Errors
+/// As [`number`].
+pub fn request_bytes(text: &str) -> Result<usize, String> {
+    let bytes = usize::try_from(number(text)?).ok();
+    Ok(bytes.filter(|bytes| *bytes > 0).unwrap_or(REQUEST_BYTES_DEFAULT))
+}
+
+/// The integer value of a flag, as [`integer`] reads it.
 ///
 /// # Errors
 /// When the text is not an integer, or is out of range.
 pub fn number(text: &str) -> Result<i64, String> {
+    integer(text)
+}
+
+/// An integer argument. Unlike in a flag, `010` is ten; hex and octal need `0x` and `0o`.
+///
+/// # Errors
+/// When the text is not an integer, or is out of range.
+pub fn decimal(text: &str) -> Result<i64, String> {
     let (sign, digits) = text.strip_prefix('-').map_or(("", text), |digits| ("-", digits));
     let (digits, base) = match digits.get(..2) {
         Some("0x" | "0X") => (&digits[2..], 16),
@@ -91,6 +125,7 @@ mod tests {
     #[test]
     fn invalid_numbers_give_go_error_messages() {
         assert_eq!((number("0x10"), number("-1")), (Ok(16), Ok(-1)));
+        assert_eq!((number("010"), decimal("010")), (Ok(8), Ok(10)));
         let text = "strconv.ParseInt: parsing \"zz\": invalid syntax";
         assert_eq!(hex("zz"), Err(text.to_owned()));
         assert!(unsigned_hex("11112222333344445").unwrap_err().ends_with("value out of range"));

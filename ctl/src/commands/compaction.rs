@@ -4,7 +4,7 @@ use api::etcdserverpb::CompactionRequest;
 use clap::Args;
 
 use super::wrong;
-use crate::cli::number;
+use crate::cli::decimal;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::program::usage;
@@ -26,7 +26,7 @@ impl Compaction {
         let [revision] = &self.words[..] else {
             return Err(wrong("compaction command needs 1 argument"));
         };
-        let revision = number(revision).map_err(Failure::Other)?;
+        let revision = decimal(revision).map_err(Failure::Other)?;
         let request = CompactionRequest { revision, physical: self.physical };
         context.session().await?.ask(&request).await?;
         Ok(context.printer.line(&format!("compacted revision {revision}"))?)

@@ -3,14 +3,16 @@
 use std::path::PathBuf;
 
 use api::etcdserverpb::DefragmentRequest;
+use backup::command::given;
 use clap::Args;
 
 use super::endpoint::endpoints;
-use super::{NoArgs, offline};
+use super::{NoArgs, offline, wrong};
+use crate::cli::path;
 use crate::context::Context;
 use crate::failure::{Failure, plain};
-use crate::output::complain;
-use crate::program;
+use crate::output::{complain, warn};
+use crate::program::{self, ETCDUTL};
 
 /// Defragments the members at the endpoints, one at a time.
 #[derive(Args, Debug)]
@@ -21,15 +23,22 @@ pub struct Defrag {
     #[arg(long)]
     cluster: bool,
     /// Defragment the data directory of a stopped etcd or Quorate member instead of the endpoints
-    #[arg(long, value_name = "DIR", required = program::name() == "etcdutl")]
+    #[arg(long, value_name = "DIR", required = program::name() == ETCDUTL)]
+    #[arg(value_parser = path())]
     data_dir: Option<PathBuf>,
 }
 
 impl Defrag {
     /// Defragments each endpoint in turn, continuing after a failure.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
-        if let Some(data_dir) = &self.data_dir {
-            return offline::defragment(data_dir);
+        if let Some(data_dir) = given(&self.data_dir) {
+            return offline::defragment(&data_dir);
+        }
+        if program::name() == ETCDUTL {
+            return Err(wrong("--data-dir is empty (pass the data directory of a stopped member)"));
+        }
+        if self.data_dir.is_some() {
+            warn("--data-dir is empty; defragmenting the endpoints");
         }
         let target = context.target().await?;
         let mut failed = false;

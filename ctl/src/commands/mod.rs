@@ -42,6 +42,7 @@ use clap::Subcommand;
 use crate::context::Context;
 use crate::failure::Failure;
 
+// The aliases are etcdctl's abbreviations that our additional commands would make ambiguous.
 /// The top-level commands.
 #[derive(Subcommand, Debug)]
 pub enum Command {
@@ -60,8 +61,10 @@ pub enum Command {
     ///
     /// A comparison looks like mod("key") > "0", with create, mod, version, value or lease, and =, !=, < or >. A
     /// request is a get, put or del with that command's flags.
+    #[command(alias = "t")]
     Txn(txn::Txn),
     /// Compact the key history before a revision
+    #[command(aliases = ["co", "com", "comp"])]
     Compaction(compaction::Compaction),
     /// Watch keys and print their changes
     ///
@@ -123,7 +126,7 @@ pub enum Command {
     #[command(subcommand)]
     Backup(backup::Backup),
     /// Save, restore and inspect snapshot files
-    #[command(subcommand)]
+    #[command(subcommand, alias = "s")]
     Snapshot(snapshot::Snapshot),
     #[command(flatten)]
     Offline(offline::Offline),
@@ -141,13 +144,13 @@ pub enum Command {
     /// lag. Rerun the same command to resume. To switch over, stop the clients and run it with --finish.
     Migrate(Box<migrate::Migrate>),
     /// Enable or disable authentication
-    #[command(subcommand)]
+    #[command(subcommand, alias = "au")]
     Auth(auth::Auth),
     /// Manage users, their passwords and roles
-    #[command(subcommand)]
+    #[command(subcommand, aliases = ["u", "us"])]
     User(user::User),
     /// Manage roles and their permissions
-    #[command(subcommand)]
+    #[command(subcommand, alias = "r")]
     Role(role::Role),
     /// Create member and client certificates with a private CA
     ///

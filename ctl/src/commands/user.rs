@@ -8,6 +8,7 @@ use api::etcdserverpb::{
 use clap::{ArgAction, Args, Subcommand};
 
 use super::{NoArgs, role, wrong};
+use crate::cli::switch;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::BARE;
@@ -54,6 +55,7 @@ pub struct Add {
     /// Prompt for the password; if false, read it as one line from stdin
     #[arg(long, action = ArgAction::Set, default_value = "true", value_name = "BOOL")]
     #[arg(num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    #[arg(value_parser = switch)]
     interactive: bool,
     /// Password of the new user; if set, the name may contain a colon
     #[arg(long, default_value = "", value_name = "PASSWORD")]
@@ -81,6 +83,7 @@ pub struct Passwd {
     /// Prompt for the password; if false, read it as one line from stdin
     #[arg(long, action = ArgAction::Set, default_value = "true", value_name = "BOOL")]
     #[arg(num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    #[arg(value_parser = switch)]
     interactive: bool,
 }
 
@@ -126,9 +129,15 @@ impl User {
 impl Add {
     async fn run(self, context: &mut Context) -> Result<(), Failure> {
         let [word] = self.names.take("user add command requires user name as its argument")?;
+        if word.is_empty() {
+            // The member's error for this is also the one for a missing login.
+            let text = api::Error::UserEmpty.text();
+            return Err(Failure::Other(format!("{text} (pass the name of the new user)")));
+        }
         let (name, password) = match word.split_once(':') {
             _ if self.no_password => (word, String::new()),
             _ if !self.new_user_password.is_empty() => (word, self.new_user_password),
+            Some(("", _)) => return Err(wrong("empty user name is not allowed")),
             Some((name, password)) => (name.to_owned(), password.to_owned()),
             None => {
                 let password = read(&word, self.interactive)?;

@@ -211,3 +211,8 @@ pub fn print(text: &str) -> io::Result<()> {
 pub fn complain(text: &str) -> io::Result<()> {
     writeln!(io::stderr(), "{text}")
 }
+
+/// Prints a warning on stderr. A closed stderr does not stop the command.
+pub fn warn(text: &str) {
+    let _ = complain(&format!("Warning: {text}"));
+}

@@ -8,7 +8,7 @@ use clap::error::{ContextKind, ErrorKind};
 use clap::{Arg, Args, CommandFactory, FromArgMatches, Parser};
 
 use super::{Command, Error};
-use crate::cli::{duration, each_flag, explained, has_long, path, switch, tolerant};
+use crate::cli::{each_flag, explained, has_long, path, switch, timeout, tolerant};
 use crate::program;
 
 const DEFAULT_ENDPOINTS: &str = "http://127.0.0.1:2379,http://127.0.0.1:4001";
@@ -75,10 +75,10 @@ pub struct Global {
     #[arg(short, long, global = true, value_name = "NAME[:PASSWORD]")]
     username: Option<String>,
     /// Time that one endpoint may take to respond; 0 for no limit
-    #[arg(long, global = true, default_value = "2s", value_parser = duration, value_name = "TIME")]
+    #[arg(long, global = true, default_value = "2s", value_parser = timeout, value_name = "TIME")]
     pub timeout: Duration,
     /// Time that a request may take at all endpoints together; does not apply to watches
-    #[arg(long, global = true, default_value = "5s", value_parser = duration, value_name = "TIME")]
+    #[arg(long, global = true, default_value = "5s", value_parser = timeout, value_name = "TIME")]
     pub total_timeout: Duration,
     /// Print each request as a curl command on stderr
     #[arg(long, global = true)]
@@ -201,7 +201,7 @@ fn normalised(tool: &clap::Command, words: Vec<OsString>) -> Vec<OsString> {
             flags.push(if text == "-help" { "--help".into() } else { word });
         } else if command.has_subcommands() {
             command = command.find_subcommand(&word).unwrap_or(command);
-            names.push(if names.len() == 1 && text == "h" { "help".into() } else { word });
+            names.push(if text == "h" { "help".into() } else { word });
         } else {
             arguments.push(word);
             if command.get_name() == EXEC_WATCH && arguments.len() == 2 {
@@ -235,6 +235,37 @@ mod tests {
     #[test]
     fn the_definition_is_consistent() {
         each_flag(Tool::command(), tolerant).debug_assert();
+    }
+
+    #[test]
+    fn every_flag_of_etcdctl_is_accepted_with_empty_and_go_values() {
+        let global = "--debug=false -no-sync -o= --output json -D= --discovery-srv= --insecure-discovery=0 -C= \
+            --peers= --endpoint= --endpoints= --cert-file= --key-file= --ca-file= -u= --username= --timeout -1s \
+            --total-timeout=1m";
+        let permission = "--path= --read --write=F --readwrite --rw=T";
+        for (command, flags) in [
+            ("backup", "--data-dir= --wal-dir= --backup-dir= --backup-wal-dir= --with-v3"),
+            ("cluster-health", "--forever -f=0"),
+            ("exec-watch", "--after-index=0x1 --recursive -r"),
+            ("get", "--sort --quorum -q=false"),
+            ("ls", "--sort --recursive -r -p=t --quorum -q"),
+            ("mk", "--in-order --ttl=1_0"),
+            ("mkdir", "--ttl=+1"),
+            ("rm", "--dir --recursive -r --with-value= --with-index=0"),
+            ("role grant", permission),
+            ("role revoke", permission),
+            ("set", "--ttl -1 --swap-with-value= --swap-with-index=0b1"),
+            ("setdir", "--ttl=0"),
+            ("update", "--ttl=0"),
+            ("updatedir", "--ttl=0"),
+            ("user grant", "--roles=a --roles b,c"),
+            ("user revoke", "--roles="),
+            ("watch", "--forever -f --after-index=1 --recursive -r"),
+        ] {
+            let line = format!("x {global} {command} {flags} key {flags}");
+            let request = read(line.split(' ').map(OsString::from).collect());
+            assert!(matches!(request, Ok(Request::Run(..))), "{command}");
+        }
     }
 
     #[test]

@@ -134,7 +134,7 @@ impl Connection {
     /// Reads the flags and prompts for a missing password. Sends nothing to the cluster.
     pub async fn unsynced(global: &Global) -> Result<Self, Error> {
         let [cert, key, ca] = global.tls_files();
-        let mut files = target::files(&cert, &key, &ca)?;
+        let mut files = target::files("", &cert, &key, &ca)?;
         let mut endpoints = global.endpoints();
         if let Some((domain, is_insecure)) = global.discovery() {
             let name = setting(&None, "ETCDCTL_DISCOVERY_SRV_NAME").unwrap_or_default();

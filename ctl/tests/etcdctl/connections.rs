@@ -93,7 +93,8 @@ fn flags_override_variables_and_empty_variables_are_ignored() {
     let output = fixture.run("ctl ls /");
     assert!(error_line(&output).contains("set ETCDCTL_API=2"), "{}", error_line(&output));
     let output = fixture.run("ETCDCTL_DIAL_TIMEOUT=x ctl get a");
-    assert!(error_line(&output).contains("in ETCDCTL_DIAL_TIMEOUT: "), "{}", error_line(&output));
+    let warning = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success() && warning.contains("in ETCDCTL_DIAL_TIMEOUT"), "{warning}");
 }
 
 fn uses_the_name_etcdctl_when_invoked_as_etcdctl() {

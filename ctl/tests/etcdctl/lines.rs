@@ -21,6 +21,8 @@ pub const KEYS: &[&str] = &[
     "ctl get '' --prefix --keys-only; ctl get '' --from-key --limit 1; ctl get u1 --rev -1; ctl get u1 --limit 0x1",
     "ctl get u1 -wjson; ctl get u1 -w=json; ctl --write-out json get u1 --write-out fields; ctl get u1 --hex=false",
     "ctl put a 1 >/dev/null; R=$(ctl get a -w json | sed 's/.*mod_revision\":\\([0-9]*\\).*/\\1/'); ctl put a 2; ctl get a --rev $R",
+    "ctl get u --prefix --limit 0b1_0 --dial-timeout 0 --keepalive-timeout=-1s --help=false; ETCDCTL_HEX=yes ctl get u1",
+    r#"unset ETCDCTL_ENDPOINTS; ctl --endpoints " HTTP://$ENDPOINT/v3 " --user : get u1"#,
     "ctl put a b c d; ctl get a b c; ctl get -- --prefix; ctl put u1 --ignore-value; ctl put u1 x --ignore-lease",
 ];
 
@@ -73,6 +75,7 @@ pub const MEMBERS: &[&str] = &[
     "ctl endpoint hashkv; ctl endpoint hashkv --rev 1 -w json; ctl endpoint hashkv -w fields; ctl endpoint hashkv -w table",
     "ctl endpoint health -w json | sed 's/took\":\"[^\"]*//'; ctl endpoint health -w fields | grep -v Took",
     "ctl alarm list; ctl alarm list -w json; ctl alarm disarm; ctl alarm disarm -w json",
+    "ctl defrag --data-dir=; ctl version -w bogus >/dev/null",
     "ctl defrag; ctl defrag --cluster; ctl mem list; ctl auth disable",
     "ctl snapshot save s.db 2>/dev/null; stat -c %a s.db; ls",
     "ctl put a 1; ctl put a 2; ctl compaction 2 >/dev/null 2>&1; ctl compaction 999999",
@@ -141,6 +144,8 @@ pub const INVALID_COMMANDS: &[&str] = &[
     "ctl alarm list x",
     "ctl auth enable x",
     "ctl user add",
+    "ctl user add :password",
+    "ctl user add '' --no-password",
     "ctl user grant-role u",
     "ctl role list x",
     "ctl role grant-permission r bogus z",

@@ -4,6 +4,7 @@ use clap::Args;
 
 use super::load::Load;
 use super::{Cleanup, empty, perf, size};
+use crate::commands::NoArgs;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::metrics;
@@ -24,6 +25,8 @@ const MB: f64 = 1024.0 * 1024.0;
 /// Reads memory usage from the first endpoint's metrics before and after the writes.
 #[derive(Args, Debug)]
 pub struct Datascale {
+    #[command(flatten)]
+    nothing: NoArgs,
     /// Number of 1 KiB keys: s 10 thousand, m 100 thousand, l 1 million, xl 3 million
     #[arg(long, default_value = "s", value_name = "SIZE")]
     load: String,

@@ -7,6 +7,7 @@ use clap::Args;
 use super::load::{Load, LoadResult};
 use super::{Cleanup, empty, size};
 use crate::cli::duration;
+use crate::commands::NoArgs;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::Printer;
@@ -25,6 +26,8 @@ const DEVIATION_MAX_S: f64 = 0.1;
 /// Passes if throughput reaches 90% of the target rate and the slowest write takes at most 500 ms.
 #[derive(Args, Debug)]
 pub struct Perf {
+    #[command(flatten)]
+    nothing: NoArgs,
     /// Writes per second: s 150, m 1000, l 8000, xl 15000
     #[arg(long, default_value = "s", value_name = "SIZE")]
     load: String,

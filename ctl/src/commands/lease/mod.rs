@@ -13,7 +13,7 @@ use clap::{Args, Subcommand};
 use client::CallError;
 
 use super::{NoArgs, wrong};
-use crate::cli::{hex, number};
+use crate::cli::{decimal, hex};
 use crate::context::Context;
 use crate::failure::{Failure, plain};
 use crate::output::{Format, MESSAGE, field};
@@ -85,7 +85,7 @@ impl Lease {
 }
 
 async fn grant(context: &mut Context, seconds: &SingleArg) -> Result<(), Failure> {
-    let ttl = number(seconds.word("lease grant command needs TTL argument")?);
+    let ttl = decimal(seconds.word("lease grant command needs TTL argument")?);
     let ttl = ttl.map_err(|why| wrong(format!("bad TTL ({why})")))?;
     let answer = context.session().await?.ask(&LeaseGrantRequest { ttl, id: 0 }).await;
     let answer = answer.map_err(|error| failed("grant", &error))?;

@@ -5,12 +5,14 @@ mod copy;
 
 use std::path::PathBuf;
 
+use backup::command::given;
 use clap::{ArgAction, Args};
 
 use super::wrong;
-use crate::cli::{number, path, switch};
+use crate::cli::{integer, number, path, switch};
 use crate::context::Context;
 use crate::failure::Failure;
+use crate::output::warn;
 use crate::password;
 use crate::program::usage;
 use crate::target::{Target, files};
@@ -28,8 +30,8 @@ pub struct MakeMirror {
     /// Skip the initial copy and mirror only changes from this revision on
     #[arg(long, default_value = "0", value_parser = number, value_name = "REVISION")]
     rev: i64,
-    /// Maximum operations per transaction; must not exceed the destination's limit
-    #[arg(long, default_value = "128", value_name = "COUNT")]
+    /// Maximum operations per transaction; must not exceed the destination's limit. 0 for no limit
+    #[arg(long, default_value = "128", value_name = "COUNT", value_parser = integer::<usize>)]
     max_txn_ops: usize,
     /// Prefix that replaces --prefix in the destination
     #[arg(long, default_value = "", value_name = "PREFIX")]
@@ -68,9 +70,6 @@ impl MakeMirror {
         if self.no_dest_prefix && !self.dest_prefix.is_empty() {
             return Err(super::get::both("--dest-prefix", "--no-dest-prefix"));
         }
-        if self.max_txn_ops == 0 {
-            return Err(wrong("--max-txn-ops must be at least 1"));
-        }
         let here = context.target().await?;
         let there = self.destination(destination, &here)?.open().await?;
         let prefix = match self.dest_prefix.as_str() {
@@ -82,13 +81,22 @@ impl MakeMirror {
             to: there,
             prefix: self.prefix.into(),
             new_prefix: prefix.into(),
-            changes_max: self.max_txn_ops,
+            changes_max: if self.max_txn_ops == 0 { usize::MAX } else { self.max_txn_ops },
         };
         copying.run(self.rev, &mut context.printer).await
     }
 
     fn destination(&self, endpoint: &str, here: &Target) -> Result<Target, Failure> {
-        let files = files(&self.dest_cert, &self.dest_key, &self.dest_cacert)?;
+        // etcdctl refuses an empty --cert, --key or --cacert, but reads these three as unset.
+        let flags =
+            [("cert", &self.dest_cert), ("key", &self.dest_key), ("cacert", &self.dest_cacert)];
+        let [cert, key, ca] = flags.map(|(name, flag)| {
+            if flag.is_some() && given(flag).is_none() {
+                warn(&format!("--dest-{name} is empty and has no effect"));
+            }
+            given(flag)
+        });
+        let files = files("dest-", &cert, &key, &ca)?;
         let named = files.ca.is_some() || files.cert_and_key.is_some();
         let password = self.dest_password.as_deref();
         Ok(Target {

@@ -7,7 +7,7 @@ use backup::{InitialCluster, Restore};
 use clap::{Args, value_parser};
 
 use crate::cli::{duration, path};
-use crate::commands::wrong;
+use crate::commands::{NoArgs, wrong};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::password;
@@ -21,6 +21,8 @@ const CALL_MAX: Duration = Duration::from_secs(60);
 #[derive(Args, Debug)]
 #[command(override_usage = usage("migrate --from <endpoints> --to <endpoints> [flags]"))]
 pub struct Migrate {
+    #[command(flatten)]
+    nothing: NoArgs,
     /// Endpoints of the source cluster, separated by commas
     #[arg(long, value_delimiter = ',', value_name = "HOST:PORT")]
     from: Vec<String>,
@@ -97,6 +99,7 @@ impl Migrate {
                 "migrate requires --from and --to, or --data-dir and --target-version",
             ));
         }
+        self.nothing.checked("migrate takes no arguments (separate endpoints with commas)")?;
         let both = context.target().await?;
         let side = |endpoints: &[String], own: tls::ClientFiles, user: &Option<String>, prompt| {
             let mut side = both.clone();
@@ -112,8 +115,8 @@ impl Migrate {
             side.request_bytes_max = usize::MAX;
             Ok::<_, Failure>(side)
         };
-        let from = files(&self.from_cert, &self.from_key, &self.from_cacert)?;
-        let to = files(&self.to_cert, &self.to_key, &self.to_cacert)?;
+        let from = files("from-", &self.from_cert, &self.from_key, &self.from_cacert)?;
+        let to = files("to-", &self.to_cert, &self.to_key, &self.to_cacert)?;
         Ok((
             side(&self.from, from, &self.from_user, "Source Password: ")?,
             side(&self.to, to, &self.to_user, "Target Password: ")?,

@@ -6,9 +6,12 @@ mod hashkv;
 use std::path::{Path, PathBuf};
 
 use backup::EtcdDir;
+use backup::command::given;
 use backup::offline::{self, Database, OfflineError};
 use clap::{Args, Subcommand};
 
+use super::{NoArgs, wrong};
+use crate::cli::{integer, path};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::progress;
@@ -40,7 +43,7 @@ pub struct IterateBucket {
     /// Bucket name
     bucket: String,
     /// Maximum number of key-value pairs; 0 for all
-    #[arg(long, default_value = "0", value_name = "NUMBER")]
+    #[arg(long, default_value = "0", value_name = "NUMBER", value_parser = integer::<usize>)]
     limit: usize,
     /// Decode keys, leases, users and roles instead of printing raw bytes
     #[arg(long)]
@@ -50,11 +53,13 @@ pub struct IterateBucket {
 /// The flags of `check v2store`.
 #[derive(Args, Debug)]
 pub struct V2Store {
+    #[command(flatten)]
+    nothing: NoArgs,
     /// Data directory of the stopped etcd member
-    #[arg(long, value_name = "DIR")]
+    #[arg(long, value_name = "DIR", value_parser = path())]
     data_dir: PathBuf,
     /// WAL directory, if it is outside the data directory
-    #[arg(long, value_name = "DIR")]
+    #[arg(long, value_name = "DIR", value_parser = path())]
     wal_dir: Option<PathBuf>,
 }
 
@@ -109,9 +114,12 @@ impl IterateBucket {
 impl V2Store {
     /// Fails if the data directory holds v2 keys. Blocks.
     pub fn run(self, context: &mut Context) -> Result<(), Failure> {
+        if self.data_dir.as_os_str().is_empty() {
+            return Err(wrong("--data-dir is empty (pass the data directory of a stopped etcd)"));
+        }
         // Reject anything but a stopped etcd member's directory, with the same errors as the other commands.
         drop(Database::open(&self.data_dir)?);
-        let found = EtcdDir::has_v2_keys(&self.data_dir, self.wal_dir.as_deref());
+        let found = EtcdDir::has_v2_keys(&self.data_dir, given(&self.wal_dir).as_deref());
         if found.map_err(|error| Failure::Other(error.to_string()))? {
             let text = "detected custom content in v2store (the snapshot or WAL has v2 API keys, which etcd's \
              snapshots do not include; Quorate imports them from the data directory)";

@@ -65,8 +65,10 @@ impl Keys {
             (true, true) => {
                 return Err(wrong("--from-key and --prefix flags are mutually exclusive"));
             }
+            // etcdctl reads the empty key as the smallest key, and ignores an end after it.
+            (false, false) if key.is_empty() => (Bytes::from_static(b"\0"), Bytes::new()),
             (false, false) => (key, end.unwrap_or_default()),
-            (prefix, _) if end.is_some() => {
+            (prefix, _) if end.is_some() && !key.is_empty() => {
                 let flag = if prefix { "--prefix" } else { "--from-key" };
                 return Err(wrong(format!("unexpected endkey argument with {flag} flag")));
             }

@@ -3,7 +3,7 @@
 use api::etcdserverpb::Compare;
 use api::etcdserverpb::compare::{CompareResult, CompareTarget, TargetUnion};
 
-use crate::cli::{hex, number};
+use crate::cli::{decimal, hex};
 use crate::quote::{quoted, unquoted};
 
 /// Parses one comparison.
@@ -33,9 +33,9 @@ pub fn read(line: &[u8]) -> Result<Compare, String> {
     };
     let text = String::from_utf8_lossy(value);
     let (target, operand) = match &*target {
-        "ver" | "version" => (CompareTarget::Version, number(&text).map(TargetUnion::Version)),
-        "c" | "create" => (CompareTarget::Create, number(&text).map(TargetUnion::CreateRevision)),
-        "m" | "mod" => (CompareTarget::Mod, number(&text).map(TargetUnion::ModRevision)),
+        "ver" | "version" => (CompareTarget::Version, decimal(&text).map(TargetUnion::Version)),
+        "c" | "create" => (CompareTarget::Create, decimal(&text).map(TargetUnion::CreateRevision)),
+        "m" | "mod" => (CompareTarget::Mod, decimal(&text).map(TargetUnion::ModRevision)),
         "val" | "value" => (CompareTarget::Value, Ok(TargetUnion::Value(value.clone().into()))),
         "lease" => (CompareTarget::Lease, hex(&text).map(TargetUnion::Lease)),
         _ => return Err(format!("malformed comparison: {shown} (unknown target {target})")),
