@@ -100,23 +100,41 @@ pub fn explained(error: &CallError) -> String {
     if let CallError::Late(why) = error {
         let why = without_errno(why);
         let comma = if why.is_empty() { "" } else { "; " };
-        // A rejected certificate appears as either error, depending on whether the TLS alert is read before the next
-        // write.
-        let remedy = match why.contains("broken pipe") || why.contains("fatal alert") {
-            true => {
-                "does the endpoint use TLS or require a client certificate? See --cacert, --cert and --key"
-            }
-            false => "is the cluster running, and is --endpoints correct?",
-        };
-        return CallError::Late(format!("{why}{comma}{remedy}")).to_string();
+        return CallError::Late(format!("{why}{comma}{}", timeout_remedy(&why))).to_string();
     }
     let text = plain(error);
-    // Some errors arrive with a prefix other than `etcdserver:`.
-    let is = |known: &Known| text.ends_with(known.text().trim_start_matches("etcdserver: "));
-    match REMEDIES.iter().find(|(known, _)| is(known)) {
-        Some((_, remedy)) => format!("{text} ({remedy})"),
+    match remedy(&text) {
+        Some(remedy) => format!("{text} ({remedy})"),
         None => text,
     }
+}
+
+/// The remedy for a call that timed out. `why` is the error of its last attempt, or empty.
+fn timeout_remedy(why: &str) -> &'static str {
+    // A rejected client certificate appears as either error, depending on whether the TLS alert is read before the next
+    // write.
+    if why.contains("broken pipe") || why.contains("fatal alert") {
+        "does the endpoint use TLS or require a client certificate? See --cacert, --cert and --key"
+    } else if why.contains("certificate") {
+        "check --cacert, --cert and --key, and that a SAN of the member's certificate matches the endpoint"
+    } else if why.starts_with("etcdserver: ") {
+        remedy(why).unwrap_or(
+            "the member is reachable, but did not serve the request: see endpoint status",
+        )
+    } else {
+        "is the cluster running, and is --endpoints correct?"
+    }
+}
+
+/// The remedy for one of etcd's errors.
+fn remedy(text: &str) -> Option<&'static str> {
+    // Some errors arrive with a prefix other than `etcdserver:`. With a path before it, `permission denied` is about a
+    // file of the member.
+    let is = |known: &Known| {
+        let before = text.strip_suffix(known.text().trim_start_matches("etcdserver: "));
+        before.is_some_and(|before| !before.contains('/'))
+    };
+    REMEDIES.iter().find(|(known, _)| is(known)).map(|(_, remedy)| *remedy)
 }
 
 /// Formats an RPC error as etcdctl does: etcd's named errors as their bare text, others with the gRPC code.
@@ -191,7 +209,7 @@ const CODES: [&str; 17] = [
     "Unauthenticated",
 ];
 
-const REMEDIES: [(Known, &str); 15] = [
+const REMEDIES: [(Known, &str); 16] = [
     (Known::UserEmpty, "authentication is enabled: pass --user NAME[:PASSWORD]"),
     (Known::AuthFailed, "see --user and --password"),
     (Known::PermissionDenied, "use another --user, or grant this user a role with the permission"),
@@ -208,6 +226,7 @@ const REMEDIES: [(Known, &str); 15] = [
     (Known::MemberNotEnoughStarted, "start the previously added members first"),
     (Known::Unhealthy, "try again when all members are connected"),
     (Known::LearnerNotReady, "try again when the learner has caught up"),
+    (Known::NotSupportedForLearner, "add a voting member to --endpoints"),
     (Known::RequestTooLarge, "see the members' --max-request-bytes"),
     (Known::DuplicateKey, "a transaction may modify each key only once"),
 ];
@@ -224,6 +243,22 @@ mod tests {
         assert_eq!(explained(&status(5, text)), format!("{text} (see member list)"));
         let unnamed = plain(&status(2, "auth: user name is empty"));
         assert_eq!(unnamed, "rpc error: code = Unknown desc = auth: user name is empty");
+    }
+
+    #[test]
+    fn a_remedy_names_the_actual_cause() {
+        for (why, expected) in [
+            ("a:1: invalid peer certificate: UnknownIssuer", "--cacert"),
+            (Known::NoLeader.text(), "a quorum of members"),
+            (Known::NotSupportedForLearner.text(), "a voting member"),
+            ("etcdserver: request timed out", "the member is reachable"),
+        ] {
+            let text = explained(&CallError::Late(why.to_owned()));
+            assert!(text.contains(expected) && !text.contains("is the cluster running"), "{text}");
+        }
+        let file =
+            CallError::Status { code: 2, message: "open d/db.tmp: permission denied".to_owned() };
+        assert_eq!(explained(&file), plain(&file));
     }
 
     #[test]
