@@ -57,6 +57,8 @@ enum Command {
 /// The flags of etcdctl's `backup`, accepted so that the refusal can say what to use instead.
 #[derive(Args, Debug)]
 struct Backup {
+    #[command(flatten)]
+    ignored: Words,
     #[arg(long, aliases = ["wal-dir", "backup-dir", "backup-wal-dir"], hide = true)]
     data_dir: Option<OsString>,
     #[arg(long, hide = true)]
