@@ -6,6 +6,7 @@ pub mod auth;
 pub(crate) mod busy_poll;
 pub mod certificates;
 pub(crate) mod compaction_hashes;
+pub mod database_size;
 pub mod fault;
 pub mod health;
 pub(crate) mod http_rules;

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use store::MemberId;
 
 use super::Member;
+use super::database_size::DatabaseSize;
 use super::peer_request::PeerRequest;
 
 /// How long another member may take to answer; all are asked at once.
@@ -36,7 +37,9 @@ pub struct Report {
     pub applied_index: u64,
     /// The size of the member's database on disk, in bytes.
     pub size_bytes: u64,
-    /// Database bytes that count towards the member's quota.
+    /// The member's `dbSize`; `None` from a release whose `dbSize` is `size_bytes`.
+    pub db_size_bytes: Option<u64>,
+    /// The member's `dbSizeInUse`.
     pub in_use_bytes: u64,
     /// The member's quota in bytes; 0 for none.
     pub quota_bytes: u64,
@@ -63,14 +66,15 @@ pub enum ReportOutcome {
 impl Report {
     /// Builds the report of the local member.
     pub fn of(member: &Member) -> Self {
-        let in_use = member.applied.size_in_use();
+        let size = DatabaseSize::of(member);
         let ends = member.certificates.expiries().into_iter().map(|expiry| expiry.not_after_s);
         Self {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             etcd_version: ETCD_VERSION.to_owned(),
             applied_index: member.node.status().applied_index,
-            size_bytes: member.node.backend().size_bytes().max(in_use),
-            in_use_bytes: member.applied.bytes_in_use(),
+            size_bytes: size.file_bytes,
+            db_size_bytes: Some(size.total_bytes),
+            in_use_bytes: size.in_use_bytes,
             quota_bytes: member.quota.bytes(),
             is_disk_full: !member.disk_has_space(),
             certificate_ends_s: ends.min(),

@@ -9,9 +9,6 @@ use tokio::sync::{Notify, watch};
 
 use super::compaction_hashes::CompactionHashes;
 
-/// The size that etcd reports for an empty database: four pages.
-const EMPTY_BYTES: u64 = 16 << 10;
-
 /// State derived from applied log entries, which request handlers can read without a lock.
 #[derive(Debug)]
 pub struct AppliedState {
@@ -94,12 +91,6 @@ impl AppliedState {
     /// Bytes of all reachable rows, as of the last applied batch.
     pub fn bytes_in_use(&self) -> u64 {
         self.bytes_in_use.load(Ordering::Relaxed)
-    }
-
-    /// The size in use as reported to clients, including the size of an empty database. As in etcd it is
-    /// never zero: JSON would omit the field, and clients expect it.
-    pub fn size_in_use(&self) -> u64 {
-        EMPTY_BYTES + self.bytes_in_use()
     }
 
     /// Records that the rows up to a compaction are deleted, or kept only for a running snapshot.

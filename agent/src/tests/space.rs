@@ -1,11 +1,14 @@
 //! Exceeding the quota, and recovering from it.
 
+use api::etcdserverpb::request_op::Request;
 use api::etcdserverpb::{
     AlarmRequest, AlarmResponse, AlarmType, CompactionRequest, CompactionResponse,
-    DeleteRangeRequest, DeleteRangeResponse,
+    DefragmentRequest, DefragmentResponse, DeleteRangeRequest, DeleteRangeResponse, PutRequest,
+    RequestOp, StatusRequest, StatusResponse, TxnRequest, TxnResponse,
 };
 
 use super::client::{TestMember, eventually};
+use super::metrics::sample;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn writes_are_rejected_over_quota_until_space_is_freed() {
@@ -30,4 +33,42 @@ async fn writes_are_rejected_over_quota_until_space_is_freed() {
     let _: CompactionResponse = member.unary("KV/Compact", &compact).await.expect("accepted");
     eventually("writes to be accepted", async || member.put("k", b"v").await.ok()).await;
     member.running.stop().await;
+}
+
+/// Regression: `dbSize` included SQLite's overhead, so it was up to 144% of the quota at NOSPACE, and the overhead
+/// looked like fragmentation.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn size_reaches_the_quota_at_nospace_for_values_of_any_size() {
+    const QUOTA_BYTES: i64 = 1 << 20;
+    for value_bytes in [16_usize, 1_400, 2_100] {
+        let member = TestMember::start(&[&format!("--quota-backend-bytes={QUOTA_BYTES}")]).await;
+        let put = |number: usize| {
+            let (key, value) = (format!("{number:032}").into(), vec![0_u8; value_bytes].into());
+            let put = PutRequest { key, value, ..Default::default() };
+            RequestOp { request: Some(Request::RequestPut(put)) }
+        };
+        let success = (0..(32_000 / value_bytes).min(128)).map(put).collect();
+        let txn = TxnRequest { success, ..Default::default() };
+        let refused = loop {
+            if let Err((code, _)) = member.unary::<_, TxnResponse>("KV/Txn", &txn).await {
+                break code;
+            }
+        };
+        assert_eq!(refused, 8);
+        let defragment = DefragmentRequest::default();
+        let _: DefragmentResponse =
+            member.unary("Maintenance/Defragment", &defragment).await.expect("defragmented");
+
+        let status: StatusResponse =
+            member.unary("Maintenance/Status", &StatusRequest::default()).await.expect("a status");
+        let percent = status.db_size * 100 / QUOTA_BYTES;
+        assert!((95..=102).contains(&percent), "{percent}% with values of {value_bytes} bytes");
+        assert_eq!(status.db_size_in_use, status.db_size);
+        let (_, _, page) = member.http(http::Method::GET, "/metrics").await;
+        let size = Some(status.db_size.unsigned_abs());
+        assert_eq!(sample(&page, "etcd_mvcc_db_total_size_in_bytes"), size);
+        assert_eq!(sample(&page, "etcd_mvcc_db_total_size_in_use_in_bytes"), size);
+        assert!(sample(&page, "quorate_database_file_bytes") > size);
+        member.running.stop().await;
+    }
 }

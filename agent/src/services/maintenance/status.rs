@@ -9,6 +9,7 @@ use store::MemberId;
 
 use super::{details, v2_backup};
 use crate::member::auth::Access;
+use crate::member::database_size::DatabaseSize;
 use crate::member::{Member, decode};
 use transport::rpc::caller::Caller;
 use transport::rpc::frame::Frame;
@@ -37,7 +38,7 @@ pub async fn status(
     }
     let details = details::respond(member, access, decode(raw)?).await?;
     let status = member.node.status();
-    let in_use = member.applied.size_in_use();
+    let size = DatabaseSize::of(member);
     let alarms = member.store.read(|store| store.alarms());
     let versions = member.store.read(|store| {
         let owned = |version: Option<&str>| version.map(str::to_owned);
@@ -49,13 +50,13 @@ pub async fn status(
     let response = StatusResponse {
         header: Some(member.header()),
         version: ETCD_VERSION.to_owned(),
-        db_size: signed(member.node.backend().size_bytes().max(in_use)),
+        db_size: signed(size.total_bytes),
         leader: status.leader.map_or(0, |MemberId(id)| id),
         raft_index: status.committed_index,
         raft_term: status.term,
         raft_applied_index: status.applied_index,
         errors,
-        db_size_in_use: signed(in_use),
+        db_size_in_use: signed(size.in_use_bytes),
         is_learner: status.is_learner(),
         storage_version: versions.0.unwrap_or_else(|| STORAGE_VERSION.to_owned()),
         db_size_quota: signed(member.quota.bytes()),

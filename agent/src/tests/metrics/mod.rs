@@ -90,6 +90,11 @@ async fn alerts_and_dashboard_use_only_exported_metrics() {
     }
 }
 
+/// The whole-number value of the series with exactly this name and these labels.
+pub(super) fn sample(page: &str, series: &str) -> Option<u64> {
+    page.lines().find_map(|line| line.strip_prefix(series)?.strip_prefix(' ')?.parse().ok())
+}
+
 /// Names of metrics in a query.
 fn metrics_in(query: &str) -> impl Iterator<Item = &str> {
     let words = query.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');

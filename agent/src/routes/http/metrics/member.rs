@@ -8,6 +8,7 @@ use prometheus_client::encoding::DescriptorEncoder;
 
 use crate::logging;
 use crate::member::Member;
+use crate::member::database_size::DatabaseSize;
 use crate::metrics::{counter, gauge};
 
 const WAITS: &str = "quorate_operator_waits";
@@ -78,14 +79,16 @@ fn consensus(member: &Member, encoder: &mut DescriptorEncoder<'_>) -> fmt::Resul
 }
 
 fn database(member: &Member, e: &mut DescriptorEncoder<'_>) -> fmt::Result {
-    let in_use = member.applied.size_in_use();
-    let size = member.node.backend().size_bytes().max(in_use) as f64;
+    let size = DatabaseSize::of(member);
+    let help = "Size in use plus what a defragmentation would release, in bytes; comparable with the quota";
     // The second name is the one before 3.4.
     for name in ["etcd_mvcc_db_total_size_in_bytes", "etcd_debugging_mvcc_db_total_size_in_bytes"] {
-        gauge(e, name, "Size of the database on disk", size)?;
+        gauge(e, name, help, size.total_bytes as f64)?;
     }
     let help = "Size of all key versions that have not been compacted, in bytes";
-    gauge(e, "etcd_mvcc_db_total_size_in_use_in_bytes", help, in_use as f64)?;
+    gauge(e, "etcd_mvcc_db_total_size_in_use_in_bytes", help, size.in_use_bytes as f64)?;
+    let help = "Size of the database file on disk, in bytes";
+    gauge(e, "quorate_database_file_bytes", help, size.file_bytes as f64)?;
     let quota = member.quota.gauge();
     gauge(e, "etcd_server_quota_backend_bytes", "Database quota in bytes, -1 for none", quota)?;
     let is_low = flag(member.quota.is_low(member.applied.bytes_in_use()));

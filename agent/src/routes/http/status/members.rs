@@ -71,6 +71,8 @@ fn report_details(page: &mut Html, member: &MemberFacts, report: &Report, now_s:
     };
     page.markup("</dd><dt>In use</dt><dd>").text(words::size(report.in_use_bytes));
     quota(page, report);
+    let db_size_bytes = report.db_size_bytes.unwrap_or(report.size_bytes);
+    page.markup("</dd><dt>DB size</dt><dd>").text(words::size(db_size_bytes));
     page.markup("</dd><dt>On disk</dt><dd>").text(words::size(report.size_bytes));
     page.markup(if report.is_disk_full { ", and the disk is full" } else { "" }).markup("</dd>");
     if let Some(end) = report.certificate_ends_s {

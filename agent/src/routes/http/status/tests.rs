@@ -18,6 +18,7 @@ fn report() -> Report {
         etcd_version: "3.7.1".to_owned(),
         applied_index: 90,
         size_bytes: 3 << 20,
+        db_size_bytes: Some(2 << 20),
         in_use_bytes: 1 << 20,
         quota_bytes: 4 << 20,
         is_disk_full: false,
