@@ -94,10 +94,9 @@ impl Hooks for AgentHooks {
         let mut alarms_changed = false;
         for change in changes {
             match change {
-                Change::Row(row) => match row.kind {
-                    RowKind::Put => self.parts.metrics.store.put(row.record.as_bytes().len()),
-                    RowKind::Delete => self.parts.metrics.store.delete(),
-                },
+                Change::Row(row) if row.kind == RowKind::Put => {
+                    self.parts.metrics.store.version_written(&row.record);
+                }
                 Change::Lease { ttl_s, .. } => {
                     self.parts.metrics.store.lease(*ttl_s);
                     leases.push(change);
@@ -152,6 +151,7 @@ impl Hooks for AgentHooks {
 
     fn command_took(&self, op: &Op, outcome: &Outcome, took: Duration) {
         self.parts.metrics.operations.applied(op, outcome, took);
+        self.parts.metrics.store.applied(op, outcome);
         self.parts.metrics.v2.applied(op, outcome);
     }
 

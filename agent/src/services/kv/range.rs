@@ -26,12 +26,12 @@ const QUICK_ROWS_MAX: usize = 1024;
 pub async fn range(member: &Member, access: &Access, raw: Bytes) -> Result<Reply, Failure> {
     let request: RangeRequest = decode(raw)?;
     store::check_range(&request)?;
-    member.metrics.store.range();
     if !request.serializable {
         admission::admit_read(member, false)?;
         member.read_index().await?;
     }
     let right = access.permit(member, |store, who| store.auth().check_range(who, &request))?;
+    member.metrics.store.range();
     let begin = Instant::now();
     let read = read(member, &request).await;
     member.metrics.operations.ranged(read.is_ok(), begin.elapsed());

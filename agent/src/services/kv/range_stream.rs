@@ -41,6 +41,7 @@ pub async fn range_stream(
         move |store, who| store.auth().check_range(who, &request)
     });
     let right = access.permit(member, question)?;
+    member.metrics.store.range();
     let chunks =
         member.store.range_stream(request, member.header(), member.limits.request_bytes_max);
     let stream = Stream { member: member.clone(), right, chunks: chunks.map_err(fault::read)? };

@@ -26,7 +26,6 @@ pub async fn txn(member: &Member, access: &Access, raw: Bytes) -> Result<Reply, 
     drop(raw);
     let Op::Txn(request) = command.op() else { return Err(fault::mismatched_reply().into()) };
     store::check_txn(request, member.limits.txn_ops_max)?;
-    member.metrics.store.txn();
     if let Some(serializable) = read_only(request) {
         request_stages::only_reads();
         return Box::pin(read(member, access, command, serializable)).await;
@@ -78,10 +77,13 @@ async fn read(
 async fn look(member: &Member, command: Command) -> Result<store::Reply, Failure> {
     let permit = member.long_reads.clone().acquire_owned().await;
     let (store, header) = (member.store.clone(), member.header());
+    let metrics = member.metrics.store.clone();
     let response = host::task::spawn_blocking(move || {
         let _permit = permit;
         match command.op() {
-            Op::Txn(request) => store.txn_read_only(request, &header, backlog::whole_bytes()),
+            Op::Txn(request) => store
+                .txn_read_only(request, &header, backlog::whole_bytes())
+                .inspect(|reply| metrics.read_only_txn(request, reply)),
             _ => unreachable!("checked by the caller"),
         }
     });

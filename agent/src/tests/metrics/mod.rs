@@ -1,6 +1,7 @@
 //! Checks docs/metrics.md against a member's `/metrics`, and both against etcd's metric names.
 
 mod absent;
+mod counters;
 mod dashboard;
 mod reference;
 

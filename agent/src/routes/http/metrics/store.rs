@@ -33,10 +33,14 @@ impl Collector for KeyCollector {
 fn operations(member: &Member, e: &mut DescriptorEncoder<'_>) -> fmt::Result {
     let store = &member.metrics.store;
     for (name, help, value) in [
-        ("put", "Keys written", &store.puts),
-        ("delete", "Keys deleted", &store.deletes),
-        ("range", "Range requests served", &store.ranges),
-        ("txn", "Transactions served", &store.txns),
+        ("put", "Puts applied, also inside transactions", &store.puts),
+        (
+            "delete",
+            "Deletions applied: one per range, and one per key of a revoked lease",
+            &store.deletes,
+        ),
+        ("range", "Ranges read, also inside transactions and for comparisons", &store.ranges),
+        ("txn", "Storage transactions with more than one operation", &store.txns),
     ] {
         for family in ["etcd_mvcc", "etcd_debugging_mvcc"] {
             counter(e, &format!("{family}_{name}"), help, value.load(Relaxed) as f64)?;
@@ -48,7 +52,7 @@ fn operations(member: &Member, e: &mut DescriptorEncoder<'_>) -> fmt::Result {
 fn revisions(member: &Member, e: &mut DescriptorEncoder<'_>) -> fmt::Result {
     let store = &member.metrics.store;
     let put_bytes = store.put_bytes.load(Relaxed) as f64;
-    let help = "Bytes of the versions written";
+    let help = "Bytes of the keys and values written";
     gauge(e, "etcd_debugging_mvcc_total_put_size_in_bytes", help, put_bytes)?;
     let keys = member.store.read(|store| store.keys_total()) as f64;
     gauge(e, "etcd_debugging_mvcc_keys_total", "Live keys", keys)?;
