@@ -10,6 +10,7 @@ mod encode;
 mod grpc;
 mod health;
 pub(crate) mod histogram;
+mod http_requests;
 mod latencies;
 mod latency_history;
 mod maintenance;
@@ -35,12 +36,13 @@ pub use self::disk::DiskMetrics;
 pub use self::encode::{counter, gauge};
 pub use self::grpc::GrpcMetrics;
 pub use self::health::HealthMetrics;
+pub use self::http_requests::{HttpMetrics, MethodLabel};
 pub use self::latency_history::{Latency, SAMPLE_EVERY, Sample};
 use self::latency_history::{LatencyHistory, LatencyTotals};
 pub use self::maintenance::MaintenanceMetrics;
 pub use self::operations::OperationMetrics;
 pub use self::store::StoreMetrics;
-pub use self::v2::V2Metrics;
+pub use self::v2::{CountedV2Request, V2Metrics};
 use crate::config::{Config, FeatureGate};
 
 /// The operator's metrics settings.
@@ -88,7 +90,7 @@ pub struct Metrics {
     /// Health checks.
     pub health: Arc<HealthMetrics>,
     /// Requests for v2 keys.
-    pub v2: V2Metrics,
+    pub v2: Arc<V2Metrics>,
     /// See [`Options::feature_gates`].
     pub feature_gates: Vec<FeatureGate>,
     latencies: LatencyHistory,
@@ -112,7 +114,7 @@ impl Metrics {
             maintenance: Arc::default(),
             consensus: Arc::default(),
             health: Arc::default(),
-            v2: V2Metrics::default(),
+            v2: Arc::default(),
             feature_gates: options.feature_gates,
             latencies: LatencyHistory::new(Instant::now()),
             began: host::wall_clock(),

@@ -8,16 +8,14 @@ use api::Error;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::DescriptorEncoder;
 use prometheus_client::metrics::MetricType;
-use store::{AuthOp, Op, Outcome};
+use store::v2::Write;
+use store::{AuthOp, Op, Outcome, Reply};
 
 use super::histogram::Histogram;
 
 /// etcd's buckets of both.
 const FIRST: Duration = Duration::from_micros(100);
 const BOUNDS: u32 = 20;
-
-/// The label `version`; there is no second one any more.
-const VERSION: &str = "v3";
 
 macro_rules! kinds {
     ($($name:ident)*) => {
@@ -36,10 +34,11 @@ kinds! {
     Authenticate AuthEnable AuthDisable
     AuthUserAdd AuthUserDelete AuthUserChangePassword AuthUserGrantRole AuthUserRevokeRole
     AuthRoleAdd AuthRoleDelete AuthRoleGrantPermission AuthRoleRevokePermission
+    V2Put V2Post V2Delete V2Sync
 }
 
 impl Kind {
-    /// `None` for what concerns the consensus or the v2 keys alone.
+    /// `None` for what concerns the consensus alone.
     fn of(op: &Op) -> Option<Self> {
         Some(match op {
             Op::Put(_) => Self::Put,
@@ -52,7 +51,13 @@ impl Kind {
             Op::MemberAttributes(_) => Self::ClusterMemberAttrSet,
             Op::ClusterVersion(_) => Self::ClusterVersionSet,
             Op::Downgrade(_) => Self::DowngradeInfoSet,
-            Op::MembershipRecord(_) | Op::LeaseCheckpoint(_) | Op::V2(_) => return None,
+            Op::MembershipRecord(_) | Op::LeaseCheckpoint(_) => return None,
+            Op::V2(request) => match request.write {
+                Write::CreateInOrder(..) => Self::V2Post,
+                Write::Delete(..) | Write::CompareAndDelete(..) => Self::V2Delete,
+                Write::Expire(_) => Self::V2Sync,
+                _ => Self::V2Put,
+            },
             Op::Auth(op) => match op {
                 AuthOp::Authenticate { .. } => Self::Authenticate,
                 AuthOp::Enable => Self::AuthEnable,
@@ -97,7 +102,8 @@ impl OperationMetrics {
     pub fn applied(&self, op: &Op, outcome: &Outcome, took: Duration) {
         let Some(kind) = Kind::of(op) else { return };
         // As in etcd, a `Compacted` error does not count as a failure.
-        let is_good = matches!(outcome, Ok(_) | Err(Error::Compacted));
+        let is_good = matches!(outcome, Ok(_) | Err(Error::Compacted))
+            && !matches!(outcome, Ok(Reply::V2(Err(_))));
         self.applied[kind as usize][usize::from(is_good)].took(took);
     }
 
@@ -113,8 +119,13 @@ impl Collector for OperationMetrics {
         let help = "Time to apply a committed command, by operation, in seconds";
         let mut family = encoder.encode_descriptor(name, help, None, MetricType::Histogram)?;
         for (word, outcomes) in OPERATION_LABELS.iter().zip(&self.applied) {
+            // etcd names a v2 operation by its HTTP method.
+            let (op, version) = match word.strip_prefix("V2") {
+                Some(method) => (method.to_ascii_uppercase(), "v2"),
+                None => ((*word).to_owned(), "v3"),
+            };
             for (success, histogram) in happened(outcomes) {
-                let labels = [("op", *word), ("success", success), ("version", VERSION)];
+                let labels = [("op", op.as_str()), ("success", success), ("version", version)];
                 histogram.encode(family.encode_family(&labels)?)?;
             }
         }
@@ -140,7 +151,6 @@ pub(super) fn happened(
 mod tests {
     use api::etcdserverpb::PutRequest;
     use prometheus_client::registry::Registry;
-    use store::Reply;
 
     use super::*;
 

@@ -31,7 +31,7 @@ use crate::member::Member;
 use crate::member::audit::{AuditClass, AuditEvent, PendingEvent};
 use crate::member::auth::Access;
 use crate::metrics::request_stages::StageClock;
-use crate::metrics::{GrpcMetrics, VERSION_HEADER};
+use crate::metrics::{CountedV2Request, GrpcMetrics, VERSION_HEADER};
 
 /// One request in progress. If it is dropped before [`Self::finish`], it is recorded as canceled.
 pub struct RequestContext<'a> {
@@ -43,6 +43,8 @@ pub struct RequestContext<'a> {
     pub received_bytes: usize,
     /// The request is a transaction without writes.
     pub only_reads: bool,
+    /// Set once a request for v2 keys is found valid and authorized.
+    pub v2_request: Option<CountedV2Request>,
     recorder: &'a Arc<RequestRecorder>,
     /// The method of a v3 call, and the metrics that count the call.
     call: Option<(Method, &'a Arc<GrpcMetrics>)>,
@@ -68,6 +70,7 @@ impl<'a> RequestContext<'a> {
             keys: None,
             received_bytes: 0,
             only_reads: false,
+            v2_request: None,
             recorder,
             call: None,
             operation,
@@ -149,6 +152,9 @@ impl<'a> RequestContext<'a> {
                 _ if code == Code::Ok => {}
                 _ => metrics.end(method, code),
             }
+        }
+        if let (Some(request), RequestResult::Http(status)) = (self.v2_request.take(), result) {
+            request.finish(status, took);
         }
         let load = Load {
             requests: 1,

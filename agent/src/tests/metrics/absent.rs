@@ -2,15 +2,14 @@
 
 const PHASES: &str = "the storage engine's commits have no such phases";
 const FILES: &str = "snapshots for followers are streamed and not saved to a file";
-const NO_V2: &str = "requests for v2 keys are counted in /v2/stats/store";
-const NO_PROXY: &str = "this process is never a proxy";
+const NO_PROXY: &str = "a member is not a proxy; see [proxy.md](proxy.md)";
 const SEND_LOOP: &str = "each connection sends its own events; there is no shared send loop";
 
 const LOG_WRITES: &str =
     "`etcd_disk_wal_fsync_duration_seconds` measures the WAL write and its fsync together";
 
 /// Name and reason.
-pub(super) const ABSENT: [(&str, &str); 37] = [
+pub(super) const ABSENT: [(&str, &str); 29] = [
     ("etcd_debugging_disk_backend_commit_rebalance_duration_seconds", PHASES),
     ("etcd_debugging_disk_backend_commit_spill_duration_seconds", PHASES),
     ("etcd_debugging_disk_backend_commit_write_duration_seconds", PHASES),
@@ -25,11 +24,6 @@ pub(super) const ABSENT: [(&str, &str); 37] = [
     ("etcd_debugging_server_watch_send_loop_watch_stream_duration_seconds", SEND_LOOP),
     ("etcd_debugging_snap_save_marshalling_duration_seconds", FILES),
     ("etcd_debugging_snap_save_total_duration_seconds", FILES),
-    ("etcd_debugging_store_expires_total", NO_V2),
-    ("etcd_debugging_store_reads_total", NO_V2),
-    ("etcd_debugging_store_watch_requests_total", NO_V2),
-    ("etcd_debugging_store_watchers", NO_V2),
-    ("etcd_debugging_store_writes_total", NO_V2),
     ("etcd_disk_wal_write_bytes_total", LOG_WRITES),
     ("etcd_disk_wal_write_duration_seconds", LOG_WRITES),
     ("etcd_grpc_proxy_cache_hits_total", NO_PROXY),
@@ -37,9 +31,6 @@ pub(super) const ABSENT: [(&str, &str); 37] = [
     ("etcd_grpc_proxy_cache_misses_total", NO_PROXY),
     ("etcd_grpc_proxy_events_coalescing_total", NO_PROXY),
     ("etcd_grpc_proxy_watchers_coalescing_total", NO_PROXY),
-    ("etcd_http_failed_total", NO_V2),
-    ("etcd_http_received_total", NO_V2),
-    ("etcd_http_successful_duration_seconds", NO_V2),
     (
         "etcd_network_server_stream_failures_total",
         "`grpc_server_handled_total` reports how streams ended",

@@ -110,6 +110,8 @@ async fn page() -> &'static str {
         let flags =
             ["--metrics=extensive", "--auto-tls", "--listen-metrics-urls=https://127.0.0.1:0"];
         let member = TestMember::start(&flags).await;
+        member.http(Method::PUT, "/v2/keys/a?value=1").await;
+        member.http(Method::GET, "/v2/keys/missing").await;
         let raise = AlarmRequest { action: 1, member_id: 7, alarm: AlarmType::Nospace.into() };
         let _: AlarmResponse = member.unary("Maintenance/Alarm", &raise).await.expect("raised");
         for path in ["/readyz", "/livez"] {

@@ -58,6 +58,7 @@ fn collectors(member: &Arc<Member>) -> Vec<Box<dyn Collector>> {
         Box::new(metrics.consensus.clone()),
         Box::new(metrics.health.clone()),
         Box::new(store::KeyCollector(member.clone())),
+        Box::new(metrics.v2.clone()),
         Box::new(metrics.compaction.clone()),
         Box::new(metrics.maintenance.clone()),
         Box::new(identity::IdentityCollector(member.clone())),

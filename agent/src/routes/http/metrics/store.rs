@@ -89,5 +89,6 @@ fn watching(member: &Member, e: &mut DescriptorEncoder<'_>) -> fmt::Result {
     gauge(e, "etcd_debugging_mvcc_watch_stream_total", "Watch streams", streams)?;
     let pending = counters.pending_events() as f64;
     gauge(e, "etcd_debugging_mvcc_pending_events_total", "Events not sent yet", pending)?;
-    counter(e, "etcd_debugging_mvcc_events", "Events sent", counters.events() as f64)
+    counter(e, "etcd_debugging_mvcc_events", "Events sent", counters.events() as f64)?;
+    gauge(e, "etcd_debugging_store_watchers", "v2 watchers", member.v2.waiters.waiting() as f64)
 }
