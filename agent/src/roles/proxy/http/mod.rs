@@ -2,12 +2,14 @@
 //! requests to the cluster's members.
 
 mod listed;
+mod metrics;
 mod outgoing;
 
 use std::process::ExitCode;
 use std::sync::Arc;
 
 use anyhow::Context;
+use host::Instant;
 use host::task::SpawnBoxed;
 use http::{Method, Request, Response, StatusCode};
 use hyper::body::Incoming;
@@ -25,14 +27,18 @@ use transport::rpc::status;
 use transport::threads::{self, ConnectionThreads};
 
 use self::listed::MemberListFetcher;
+use self::metrics::Metrics;
 use super::members::Members;
 use super::upstream::{Security, Upstream};
 use super::{forward, process};
 use crate::config::{Config, ProxyMode, ProxySettings};
 use crate::member::certificates::Certificates;
+use crate::metrics::MethodLabel;
 use crate::roles::bind::{self, http2};
 use crate::roles::discovery::find_members;
 use crate::roles::logged;
+use crate::routes::http::metrics::render_with_process;
+use crate::routes::http::reply;
 
 /// The proxy's own page, with the members that it knows.
 const OWN_PAGE: &str = "/v2/config/local/proxy";
@@ -100,6 +106,7 @@ async fn start(
         urls: Mutex::default(),
         settings: config.proxy,
         security,
+        metrics: Arc::default(),
     });
     let threads = Arc::new(ConnectionThreads::start(THREADS_MORE)?);
     let (stop, stopped) = watch::channel(false);
@@ -126,6 +133,7 @@ struct Proxy {
     urls: Mutex<Vec<String>>,
     settings: ProxySettings,
     security: Security,
+    metrics: Arc<Metrics>,
 }
 
 impl Proxy {
@@ -171,9 +179,18 @@ impl Service for ProxyService {
             let body = json!({ "endpoints": *proxy.urls.lock() }).to_string();
             return Response::new(Answer::Full(body.into()));
         }
+        if request.method() == Method::GET && request.uri().path() == "/metrics" {
+            let page = render_with_process(Box::new(proxy.metrics.clone()));
+            return reply::with(StatusCode::OK, "text/plain; version=0.0.4; charset=utf-8", page);
+        }
         if only_reads && request.method() != Method::GET {
             return forward::refusal(StatusCode::NOT_IMPLEMENTED, "this proxy is read-only");
         }
-        forward::fetch(&members, request).await
+        let (method, begin) = (MethodLabel::of(request.method()), Instant::now());
+        proxy.metrics.received(method);
+        let response = forward::fetch(&members, request).await;
+        let knows_members = !proxy.urls.lock().is_empty();
+        proxy.metrics.finished(method, &response, begin.elapsed(), knows_members);
+        response
     }
 }
