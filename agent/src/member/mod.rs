@@ -190,7 +190,9 @@ impl Member {
     /// `Timeout` when no leader confirms itself in time.
     pub async fn read_index(&self) -> Result<(), Error> {
         request_stages::passed(Stage::Checks);
+        let wait = self.metrics.consensus.read_index_begun();
         let outcome = self.node.read_index().await;
+        wait.ended();
         request_stages::passed(Stage::ReadIndex);
         let outcome = outcome.inspect_err(|error| self.metrics.consensus.read_index_failed(error));
         outcome.map_err(|error| self.unprocessed(error))
@@ -255,7 +257,9 @@ impl Member {
     async fn propose_once(&self, command: Command) -> Outcome {
         request_stages::passed(Stage::Checks);
         let keeps_pace = self.node.proposals_pending() == 0 && self.busy_poll.end();
+        let wait = self.metrics.consensus.proposal_begun();
         let outcome = self.node.propose_command(command).await;
+        wait.ended();
         if self.node.proposals_pending() == 0 {
             self.busy_poll.begin(keeps_pace);
         }

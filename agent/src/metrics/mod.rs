@@ -31,7 +31,7 @@ use tokio::time::Instant;
 pub use self::apply::ApplyMetrics;
 pub use self::client_versions::{ClientVersionMetrics, VERSION_HEADER};
 pub use self::compaction::CompactionMetrics;
-pub use self::consensus::ConsensusMetrics;
+pub use self::consensus::{AbandonGuard, ConsensusMetrics};
 pub use self::disk::DiskMetrics;
 pub use self::encode::{counter, gauge};
 pub use self::grpc::GrpcMetrics;
