@@ -3,19 +3,25 @@
 //! A plain table of atomics: a call pays a few relaxed additions, labels exist only in a scrape.
 
 use std::fmt;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
+use bytes::Bytes;
+use http_body::Body;
+use http_body_util::BodyExt;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::counter::ConstCounter;
-use tonic::Code;
+use tonic::{Code, Status};
 
 use super::histogram::Histogram;
 use super::latencies::LatencyCounts;
+use super::message_counter::MessageCounter;
 use super::requests::RequestMetrics;
 use transport::rpc::method::{ALL, Method};
+use transport::rpc::request_body::RequestBody;
 
 /// gRPC's codes as the label `grpc_code` spells them; the index is the code.
 const CODES: [&str; 17] = [
@@ -79,7 +85,7 @@ impl GrpcMetrics {
         }
     }
 
-    /// Counts a started call. It is ended with [`Self::end`] or [`Self::end_unary`].
+    /// Counts a started call. It is ended with [`Self::end`], [`Self::end_timed`] or [`Self::end_unary`].
     pub fn begin(&self, method: Method) {
         self.methods[method as usize].started.fetch_add(1, Relaxed);
     }
@@ -94,11 +100,16 @@ impl GrpcMetrics {
         took: Duration,
         sent_bytes: usize,
     ) {
-        self.end(method, code);
+        self.end_timed(method, code, took);
         if code == Code::Ok {
             self.sent(method, 1, sent_bytes);
         }
         self.requests.took(method, only_reads, code == Code::Ok, took);
+    }
+
+    /// Counts the end of a call of any kind, with the time since its start.
+    pub fn end_timed(&self, method: Method, code: Code, took: Duration) {
+        self.end(method, code);
         if let Some(histograms) = &self.seconds {
             histograms[method as usize].took(took);
         }
@@ -113,6 +124,22 @@ impl GrpcMetrics {
     pub fn received(&self, method: Method, messages: u64, bytes: usize) {
         self.methods[method as usize].received.fetch_add(messages, Relaxed);
         self.received_bytes.fetch_add(bytes as u64, Relaxed);
+    }
+
+    /// Returns `body` such that its messages are counted as they are read.
+    pub fn count_requests(
+        self: Arc<Self>,
+        method: Method,
+        body: RequestBody,
+    ) -> impl Body<Data = Bytes, Error = Status> + Send + 'static {
+        let mut counter = MessageCounter::default();
+        body.map_frame(move |frame: http_body::Frame<Bytes>| {
+            if let Some(chunk) = frame.data_ref() {
+                let (messages, bytes) = counter.count(chunk);
+                self.received(method, messages, bytes);
+            }
+            frame
+        })
     }
 
     /// Messages went out, `bytes` long together.
@@ -247,7 +274,7 @@ mod tests {
 
     #[test]
     fn calls_are_counted_by_method_and_outcome() {
-        let metrics = std::sync::Arc::new(GrpcMetrics::new(true));
+        let metrics = Arc::new(GrpcMetrics::new(true));
         for code in [Code::Ok, Code::Cancelled] {
             metrics.begin(Method::Put);
             metrics.end_unary(Method::Put, code, false, Duration::ZERO, 0);

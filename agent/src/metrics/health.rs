@@ -63,9 +63,9 @@ impl Collector for HealthMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
         let e = &mut encoder;
         let healthy = self.successes.load(Relaxed) as f64;
-        gauge(e, "etcd_server_health_success", "Number of successful health checks", healthy)?;
+        gauge(e, "etcd_server_health_success", "Successful requests for /health", healthy)?;
         let unhealthy = self.failures.load(Relaxed) as f64;
-        gauge(e, "etcd_server_health_failures", "Number of failed health checks", unhealthy)?;
+        gauge(e, "etcd_server_health_failures", "Failed requests for /health", unhealthy)?;
         let help = "Result of the last run of each health check: 1 for success, 0 for failure";
         let mut family =
             e.encode_descriptor("etcd_server_healthcheck", help, None, MetricType::Gauge)?;

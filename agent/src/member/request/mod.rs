@@ -150,7 +150,7 @@ impl<'a> RequestContext<'a> {
                 Kind::Unary => metrics.end_unary(method, code, self.only_reads, took, sent_bytes),
                 // The stream's context counts the end of a stream that has opened.
                 _ if code == Code::Ok => {}
-                _ => metrics.end(method, code),
+                _ => metrics.end_timed(method, code, took),
             }
         }
         if let (Some(request), RequestResult::Http(status)) = (self.v2_request.take(), result) {

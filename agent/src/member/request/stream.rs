@@ -3,12 +3,13 @@
 use std::sync::Arc;
 
 use client::top::Load;
+use host::Instant;
 use tonic::Code;
 use transport::rpc::method::Method;
 
 use super::{ClientIdentity, KeyExcerpt, RequestContext, RequestRecorder, RequestResult};
 use crate::member::audit::AuditEvent;
-use crate::metrics::GrpcMetrics;
+use crate::metrics::{GrpcMetrics, MessageCounter};
 
 /// Counts a stream's messages for its method and for the client that opened it. If it is dropped before
 /// [`Self::ended`], the call counts as canceled.
@@ -19,6 +20,8 @@ pub struct StreamContext {
     method: Method,
     keys: Option<Box<KeyExcerpt>>,
     code: Option<Code>,
+    started: Instant,
+    responses: MessageCounter,
 }
 
 impl StreamContext {
@@ -32,12 +35,19 @@ impl StreamContext {
             method,
             keys: request.keys.clone().map(Box::new),
             code: None,
+            started: request.started,
+            responses: MessageCounter::default(),
         }
     }
 
     /// The method of the call.
     pub fn method(&self) -> Method {
         self.method
+    }
+
+    /// The messages and their bytes in the next chunk of a response whose chunks can end inside a message.
+    pub fn measure(&mut self, chunk: &[u8]) -> (u64, usize) {
+        self.responses.count(chunk)
     }
 
     /// Counts response messages. Each one of `LeaseKeepAlive` answers a request within the stream.
@@ -72,6 +82,7 @@ impl StreamContext {
 
 impl Drop for StreamContext {
     fn drop(&mut self) {
-        self.metrics.end(self.method, self.code.unwrap_or(Code::Cancelled));
+        let code = self.code.unwrap_or(Code::Cancelled);
+        self.metrics.end_timed(self.method, code, self.started.elapsed());
     }
 }
