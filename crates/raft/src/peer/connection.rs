@@ -109,7 +109,6 @@ pub(crate) struct State {
     heard: Mutex<Instant>,
     next: AtomicU64,
     traffic: Arc<Traffic>,
-    measures_round_trips: bool,
     notices: Notices,
     proposals: SentProposals,
     /// Signals that the peer accepts no more proposals on this connection.
@@ -124,7 +123,6 @@ impl Connection {
         path: &Path,
         notices: Notices,
         traffic: Arc<Traffic>,
-        measures_round_trips: bool,
     ) -> Self {
         let (queue, frames) = mpsc::channel(QUEUE_FRAMES_MAX);
         let state = Arc::new(State {
@@ -133,7 +131,6 @@ impl Connection {
             heard: Mutex::new(Instant::now()),
             next: AtomicU64::new(1),
             traffic,
-            measures_round_trips,
             notices,
             proposals: SentProposals::default(),
             recalled: Notify::new(),
@@ -336,7 +333,7 @@ async fn read_all(socket: ReadHalf, state: Arc<State>) {
             state.traffic.heard();
         }
         if let Some(waiting) = waiting {
-            if state.measures_round_trips {
+            if waiting.kind == Kind::Echo {
                 state.traffic.round_trip(waiting.since.elapsed());
             }
             // The caller may have stopped waiting; a late reply was a round trip all the same.
@@ -383,8 +380,8 @@ mod tests {
             answers_echo: false,
         };
         let path = Path::default();
-        let connection = Connection::start(opened, &path, Arc::new(|_| ()), traffic.clone(), true);
-        drop(connection.send(Kind::Append, Bytes::from_static(b"late")).await.expect("queued"));
+        let connection = Connection::start(opened, &path, Arc::new(|_| ()), traffic.clone());
+        drop(connection.send(Kind::Echo, Bytes::from_static(b"late")).await.expect("queued"));
         let waiting = connection.send(Kind::Append, Bytes::new()).await.expect("queued");
         for _ in 0..2 {
             let request = frame::read(&mut peer).await.expect("a frame").expect("a frame");
@@ -393,7 +390,7 @@ mod tests {
         }
         reply(waiting, Duration::from_secs(20)).await.expect("an answer");
         let stats = traffic.stats(MemberId(1));
-        assert_eq!(stats.round_trips.count(), 2);
+        assert_eq!(stats.round_trips.count(), 1, "only the echo is timed");
         assert_eq!((stats.sent_bytes, stats.received_bytes), (2 * 17 + 4, 2 * (17 + 3)));
         assert_eq!((stats.send_failures, stats.receive_failures), (0, 0));
     }

@@ -31,7 +31,6 @@ pub(crate) struct Link {
     opener: Opener,
     notices: Notices,
     traffic: Arc<Traffic>,
-    measures_round_trips: bool,
     slot: Mutex<Slot>,
 }
 
@@ -80,14 +79,8 @@ impl LeaderConnection {
 impl Link {
     pub(super) fn new(local: Arc<LocalMember>, target: u64, notices: Notices) -> Self {
         let traffic = local.traffic(target);
-        let (measures_round_trips, slot) = (false, Mutex::default());
         let opener = Opener::new(local, target);
-        Self { opener, notices, traffic, measures_round_trips, slot }
-    }
-
-    /// Records the round-trip times of requests on this link.
-    pub(super) fn measuring_round_trips(self) -> Self {
-        Self { measures_round_trips: true, ..self }
+        Self { opener, notices, traffic, slot: Mutex::default() }
     }
 
     /// Opens the connection if necessary. Afterwards both ends know each other's incarnation.
@@ -270,6 +263,6 @@ impl Link {
     fn start(&self, opened: OpenedConnection) -> Arc<Connection> {
         let (notices, traffic) = (self.notices.clone(), self.traffic.clone());
         let path = self.opener.path();
-        Arc::new(Connection::start(opened, path, notices, traffic, self.measures_round_trips))
+        Arc::new(Connection::start(opened, path, notices, traffic))
     }
 }

@@ -74,8 +74,7 @@ impl RaftNetworkFactory<TypeConfig> for NetworkFactory {
 
     async fn new_heartbeat_client(&mut self, target: u64, node: &Peer) -> Network {
         self.0.learn(target, node);
-        // This link carries only empty appends, so their round trips measure the latency to the peer.
-        let bulk = Arc::new(self.0.own(target).measuring_round_trips());
+        let bulk = Arc::new(self.0.own(target));
         Network { target, pool: self.0.clone(), bulk, is_for_heartbeats: true }
     }
 

@@ -106,7 +106,7 @@ impl Traffic {
         self.receive_failures.fetch_add(1, Relaxed);
     }
 
-    /// A heartbeat was answered.
+    /// An echo request was answered.
     pub(crate) fn round_trip(&self, took: Duration) {
         self.round_trips.observe(took);
     }
@@ -166,7 +166,7 @@ pub struct PeerStats {
     pub send_failures: u64,
     /// Connections that broke while reading.
     pub receive_failures: u64,
-    /// From a heartbeat to its answer, however late it came. Only a leader sends heartbeats.
+    /// From an echo request to its response, however late it came.
     pub round_trips: DurationCounts,
     /// Connections open now, whoever opened them.
     pub connections: u64,

@@ -104,8 +104,9 @@ async fn traffic_with_peers_is_counted_on_both_sides() {
             && of(&follower.node, leader_id).is_some_and(|stats| stats.received_bytes > 10_000)
     })
     .await;
-    until("a heartbeat", || {
+    until("an echo in each direction", || {
         of(&leader.node, follower_id).is_some_and(|stats| stats.round_trips.count() > 0)
+            && of(&follower.node, leader_id).is_some_and(|stats| stats.round_trips.count() > 0)
     })
     .await;
     let stats = of(&leader.node, follower_id).expect("a peer");

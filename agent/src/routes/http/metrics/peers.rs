@@ -35,7 +35,7 @@ impl Collector for PeerCollector {
         }
         let mut family = encoder.encode_descriptor(
             "etcd_network_peer_round_trip_time_seconds",
-            "Heartbeat round-trip time in seconds, measured by the leader",
+            "Round-trip time to a peer in seconds",
             None,
             MetricType::Histogram,
         )?;
