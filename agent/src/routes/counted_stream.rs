@@ -27,8 +27,8 @@ impl CountedStream {
     fn count(&mut self, frame: &BodyFrame<Frame>) {
         if let Some(data) = frame.data_ref() {
             let (messages, bytes) = match self.context.method() {
-                // Watch chunks are not parsed: each counts as one message, including its prefixes.
-                Method::Watch => (1, data.remaining()),
+                // A watch's frames are plain, so their first chunk is all of them.
+                Method::Watch => self.context.measure(data.chunk()),
                 _ => {
                     let messages = data.messages();
                     (messages as u64, data.remaining() - messages * PREFIX_BYTES)

@@ -20,6 +20,7 @@ use crate::member::traffic::WatchedKeys;
 use crate::member::watch::{Guard, Permissions, StorePast, WatchSource};
 use transport::rpc::caller::{Caller, Entry};
 use transport::rpc::frame::Frame;
+use transport::rpc::method::Method;
 use transport::rpc::request_body::RequestBody;
 use transport::rpc::response_body::Frames;
 use transport::rpc::status::Failure;
@@ -44,6 +45,7 @@ pub async fn open(
         access: OnceCell::new(),
     };
     let guard = Guard::new(Box::new(watching));
+    let body = member.metrics.grpc.clone().count_requests(Method::Watch, body);
     let mut stream = member.watch.open(guard, body);
     // The JSON gateway converts whole messages.
     if caller.entry == Entry::Grpc {

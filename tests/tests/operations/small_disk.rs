@@ -88,7 +88,7 @@ pub async fn filled_by_the_member(server: Server) {
         let compact = pb::CompactionRequest { revision, physical: true };
         client.compact(compact).await.expect("a compaction fits");
         eventually_within(WITHIN, "the database is small", async || {
-            let size = client.status(pb::Empty {}).await.ok()?.db_size;
+            let size = super::sizes::file_bytes(&cluster, 0).await?;
             (size < SMALL_BYTES).then_some(())
         })
         .await;

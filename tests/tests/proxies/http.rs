@@ -71,6 +71,14 @@ async fn passes(server: Server) {
         is_said.then_some(())
     })
     .await;
+    let page = ask(&cluster, proxy, Method::GET, "/metrics").await.body;
+    for series in [
+        r#"etcd_proxy_requests_total{method="PUT"} 1"#,
+        r#"etcd_proxy_handled_total{code="201",method="PUT"} 1"#,
+        r#"etcd_proxy_dropped_total{method="GET",proxying_error="failed_getting_response"}"#,
+    ] {
+        assert!(page.contains(series), "{series}\nin\n{page}");
+    }
 }
 
 async fn reads(server: Server) {

@@ -122,7 +122,6 @@ pub async fn answer(member: &Member, probe: Probe, query: &Query<'_>) -> Respons
             }
         }
     }
-    member.metrics.health_checked(healthy);
     match (healthy, query.has("verbose")) {
         (false, _) => reply::error(StatusCode::SERVICE_UNAVAILABLE, &lines),
         (true, true) => reply::text(StatusCode::OK, lines + "ok\n"),

@@ -83,11 +83,14 @@ async fn respond(
     }
     let outcome = match *method {
         Method::GET if parameters.waits() => {
+            context.v2_request = Some(member.metrics.v2.watch_received());
             return wait(member, &context.client, principal, keys, &parameters);
         }
         Method::GET | Method::HEAD => {
             let read = parameters.to_read(method, path.clone());
             let is_quorum_read = read.quorum;
+            context.v2_request =
+                Some(member.metrics.v2.read_received(method, read.quorum, read.recursive));
             let outcome = v2::get(member, read).await;
             if is_quorum_read {
                 // The member may have applied a revocation while it caught up.
@@ -96,6 +99,7 @@ async fn respond(
             outcome?
         }
         _ => {
+            context.v2_request = Some(member.metrics.v2.write_received(method));
             let tells_values = !parameters.no_value_on_success;
             let write = parameters.into_write(method, path, now());
             let outcome = v2::write(member, &principal, write, tells_values).await?;

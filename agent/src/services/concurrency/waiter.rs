@@ -152,7 +152,6 @@ async fn create(
 ) -> Result<TxnResponse, Error> {
     store::check_txn(&request, member.limits.txn_ops_max)?;
     access.check(member, |store, who| store.check_txn_permitted(who, &request)).await?;
-    member.metrics.store.txn();
     // The session may have been revoked during the lease grant.
     access.check_not_revoked(member)?;
     let command = member.command_of(access, Op::Txn(request))?;

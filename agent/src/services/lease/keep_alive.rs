@@ -138,7 +138,8 @@ impl KeepAlive {
     /// revoking a lease or does not know one.
     fn renew(&mut self, ids: Vec<i64>) -> Option<Result<BytesMut, Error>> {
         let metrics = &self.member.metrics.grpc;
-        metrics.received(Method::LeaseKeepAlive, ids.len() as u64, 0);
+        let bytes = ids.iter().map(|&id| LeaseKeepAliveRequest { id }.encoded_len()).sum();
+        metrics.received(Method::LeaseKeepAlive, ids.len() as u64, bytes);
         let Ok(access) = self.access.renewing(&self.member, &ids) else {
             self.asking =
                 Some(Box::pin(ask_when_up_to_date(self.member.clone(), self.access.clone(), ids)));

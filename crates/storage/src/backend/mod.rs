@@ -138,6 +138,8 @@ struct Shared {
     on_short: Option<LowSpaceObserver>,
     /// Pages of the database, used and free, as of the last commit.
     allocated_bytes: AtomicU64,
+    /// The part of `allocated_bytes` in free pages.
+    free_page_bytes: AtomicU64,
     /// Free disk space at the writer's last check.
     free_space_bytes: AtomicU64,
     /// Numbers the files being made: databases being received, exports.
@@ -250,6 +252,7 @@ impl Backend {
             commit_observer: options.commit_observer,
             on_short: options.on_short,
             allocated_bytes: AtomicU64::new(0),
+            free_page_bytes: AtomicU64::new(0),
             free_space_bytes: AtomicU64::new(u64::MAX),
             incoming: AtomicU64::new(1),
             #[cfg(test)]
@@ -422,6 +425,11 @@ impl Backend {
     /// added: its length reflects recent activity, not the amount of data.
     pub fn size_bytes(&self) -> u64 {
         self.0.shared.allocated_bytes.load(Ordering::Relaxed)
+    }
+
+    /// The part of [`Self::size_bytes`] that [`Self::shrink`] would release, as of the last commit.
+    pub fn free_page_bytes(&self) -> u64 {
+        self.0.shared.free_page_bytes.load(Ordering::Relaxed)
     }
 
     /// Bytes of pages that hold data. Blocks on a read.

@@ -369,8 +369,9 @@ impl Writer {
 
     /// Publishes the size of the database, including pages that are still in the write-ahead file.
     fn note_size(&self) -> Result<(), BackendError> {
-        let bytes = self.page_counts()?.all.unsigned_abs() * PAGE_BYTES;
-        self.shared.allocated_bytes.store(bytes, Ordering::Relaxed);
+        let PageCounts { all, free } = self.page_counts()?;
+        self.shared.allocated_bytes.store(all.unsigned_abs() * PAGE_BYTES, Ordering::Relaxed);
+        self.shared.free_page_bytes.store(free.unsigned_abs() * PAGE_BYTES, Ordering::Relaxed);
         Ok(())
     }
 

@@ -64,6 +64,8 @@ impl Collector for Metrics {
         ] {
             counter(&mut encoder, &format!("etcd_grpc_proxy_{name}"), help, count.get() as f64)?;
         }
+        let help = "Cached responses; this proxy has no cache";
+        gauge(&mut encoder, "etcd_grpc_proxy_cache_keys_total", help, 0.0)?;
         let name = "etcd_grpc_proxy_watchers_coalescing_total";
         let saved = self.watchers_coalesced.get().max(0) as f64;
         gauge(&mut encoder, name, "Watchers that share another watcher's watch", saved)
