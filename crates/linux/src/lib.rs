@@ -1,4 +1,4 @@
-//! Stops a build for any system but Linux with one clear message.
+//! Stops a build for any system but Linux with one clear message, and hides differences between its file systems.
 //!
 //! Every crate that uses the operating system's interfaces depends on this crate, directly or not, so cargo compiles none
 //! of them after this error. This crate must have no dependencies, so that cargo can compile it at once.
@@ -7,3 +7,5 @@
 compile_error!(
     "Quorate requires Linux. Build and run it on a Linux machine, or in a Linux VM or container (docs/docker.md)."
 );
+
+pub mod files;

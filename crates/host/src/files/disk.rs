@@ -11,6 +11,14 @@ use rustix::fs::OFlags;
 
 use super::{File, Fs};
 
+/// The `statfs` types of btrfs, ZFS, bcachefs and NILFS.
+const COPY_ON_WRITE_TYPES: [u32; 4] = [0x9123_683e, 0x2fc1_2fc1, 0xca45_1a4e, 0x3434];
+
+/// On those file systems, overwriting and deleting need free space too, and the old blocks are freed only later. This
+/// fraction of the disk, up to `MARGIN_BYTES_MAX`, is left for that.
+const MARGIN_DIVISOR: u64 = 16;
+const MARGIN_BYTES_MAX: u64 = 128 << 20;
+
 /// Files of the operating system.
 pub struct Disk;
 
@@ -45,12 +53,24 @@ impl Fs for Disk {
     }
 
     fn sync_dir(&self, directory: &Path) -> io::Result<()> {
-        fs::File::open(directory)?.sync_all()
+        linux::files::sync_directory(directory)
     }
 
     fn free_bytes(&self, directory: &Path) -> u64 {
-        rustix::fs::statvfs(directory)
-            .map_or(u64::MAX, |found| found.f_bavail.saturating_mul(found.f_frsize))
+        let Ok(found) = rustix::fs::statvfs(directory) else { return u64::MAX };
+        let is_copy_on_write = rustix::fs::statfs(directory)
+            .is_ok_and(|found| COPY_ON_WRITE_TYPES.contains(&(found.f_type as u32)));
+        let bytes = |blocks: u64| blocks.saturating_mul(found.f_frsize);
+        usable_bytes(bytes(found.f_blocks), bytes(found.f_bavail), is_copy_on_write)
+    }
+}
+
+/// The free bytes that files may grow by. Some FUSE and network file systems report no size at all.
+fn usable_bytes(disk_bytes: u64, free_bytes: u64, is_copy_on_write: bool) -> u64 {
+    match (disk_bytes, is_copy_on_write) {
+        (0, _) => u64::MAX,
+        (_, true) => free_bytes.saturating_sub((disk_bytes / MARGIN_DIVISOR).min(MARGIN_BYTES_MAX)),
+        (_, false) => free_bytes,
     }
 }
 
@@ -99,7 +119,12 @@ impl File for DiskFile {
             Ok(count) => Ok(count == blocks.len()),
             Err(error) if error.kind() == io::ErrorKind::Interrupted => Ok(false),
             // The disk's blocks are larger than ours, or the file system no longer supports direct I/O.
-            Err(error) if error.kind() == io::ErrorKind::InvalidInput => {
+            Err(error)
+                if matches!(
+                    error.kind(),
+                    io::ErrorKind::InvalidInput | io::ErrorKind::Unsupported
+                ) =>
+            {
                 self.durable_works.store(false, Ordering::Relaxed);
                 Ok(false)
             }
@@ -131,6 +156,21 @@ mod tests {
         let memory = vec![byte; (count + 2) * BLOCK_BYTES];
         let begin = memory.as_ptr().wrapping_add(1).align_offset(BLOCK_BYTES) + 1;
         (memory, begin..begin + count * BLOCK_BYTES)
+    }
+
+    #[test]
+    fn copy_on_write_keeps_a_margin_and_a_disk_without_a_size_is_not_full() {
+        assert_eq!(usable_bytes(1600, 150, false), 150);
+        assert_eq!(usable_bytes(1600, 150, true), 50);
+        assert_eq!(usable_bytes(1600, 50, true), 0);
+        assert_eq!(usable_bytes(1 << 40, 1 << 30, true), (1 << 30) - MARGIN_BYTES_MAX);
+        assert_eq!(usable_bytes(0, 0, false), u64::MAX);
+    }
+
+    #[test]
+    fn directory_that_cannot_be_synced_is_no_error() {
+        Disk.sync_dir(Path::new("/proc")).expect("procfs has no fsync");
+        assert!(Disk.sync_dir(Path::new("/proc/absent")).is_err());
     }
 
     /// Direct writes and writes through the page cache must be visible to each other.

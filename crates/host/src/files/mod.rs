@@ -43,7 +43,7 @@ pub trait Fs: Send + Sync {
     fn remove(&self, path: &Path) -> io::Result<()>;
     /// Makes creations, renames and removals in the directory durable.
     fn sync_dir(&self, directory: &Path) -> io::Result<()>;
-    /// Bytes that files in the directory may grow by.
+    /// Bytes that files in the directory may grow by, less a margin on a copy-on-write file system.
     fn free_bytes(&self, directory: &Path) -> u64;
 }
 

@@ -1,6 +1,5 @@
 //! The connections that read, and the files they belong to.
 
-use std::fs::File;
 use std::path::{Path, PathBuf};
 
 use host::thread::Condvar;
@@ -65,7 +64,6 @@ pub(super) fn wal_path(path: &Path) -> PathBuf {
 
 /// Makes creations, renames and removals in the directory durable.
 pub(super) fn sync_directory(directory: &Path) -> Result<(), BackendError> {
-    File::open(directory)
-        .and_then(|file| file.sync_all())
+    linux::files::sync_directory(directory)
         .map_err(|error| BackendError::io("syncing", directory, error))
 }

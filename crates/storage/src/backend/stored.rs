@@ -60,7 +60,10 @@ impl Backend {
         let Some((number, path)) = files::current_state(from)? else { return Ok(()) };
         let copy = files::state_path(to, number);
         for (from, to) in [(path.clone(), copy.clone()), (wal_path(&path), wal_path(&copy))] {
-            match fs::copy(&from, &to) {
+            // `fs::copy` would also set the mode, which some file systems refuse.
+            let copied = fs::File::open(&from)
+                .and_then(|mut file| std::io::copy(&mut file, &mut fs::File::create(&to)?));
+            match copied {
                 Err(error) if error.kind() == std::io::ErrorKind::NotFound && from != path => {}
                 Err(error) => return Err(BackendError::io("copying", &from, error)),
                 Ok(_) => {}
