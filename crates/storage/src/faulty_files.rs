@@ -26,6 +26,8 @@ struct State {
     /// From this step on nothing works: the machine is off.
     crash_at: Option<u64>,
     fail_syncs: bool,
+    /// Simulates a full copy-on-write file system, which finds no space when it writes back.
+    is_writeback_full: bool,
     /// Simulates a file system without direct I/O.
     refuse_durable_writes: bool,
     /// Bytes by which files may still grow.
@@ -63,6 +65,10 @@ impl Faulty {
 
     pub fn fail_syncs(&self, fail: bool) {
         self.0.lock().fail_syncs = fail;
+    }
+
+    pub fn fill_at_writeback(&self, is_full: bool) {
+        self.0.lock().is_writeback_full = is_full;
     }
 
     pub fn refuse_durable_writes(&self) {
@@ -225,12 +231,13 @@ impl FaultyFile {
     fn write_back(&self, range: Range<usize>) -> io::Result<()> {
         let mut state = self.state.lock();
         state.step()?;
-        let fails = state.fail_syncs;
+        let (is_full, fails) = (state.is_writeback_full, state.fail_syncs);
         let inode = &mut state.inodes[self.number];
         inode.durable.resize(inode.live.len(), 0);
-        if fails {
+        if fails || is_full {
             inode.failed.extend(range.filter(|at| inode.live[*at] != inode.durable[*at]));
-            return Err(io::Error::other("simulated disk failure"));
+            let kind = if is_full { io::ErrorKind::StorageFull } else { io::ErrorKind::Other };
+            return Err(io::Error::new(kind, "simulated disk failure"));
         }
         let skipped: Vec<_> = inode.failed.iter().map(|at| (*at, inode.durable[*at])).collect();
         inode.durable[range.clone()].copy_from_slice(&inode.live[range]);

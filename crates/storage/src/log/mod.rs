@@ -252,7 +252,7 @@ impl Log {
         }
         // If another caller has just queued a job, the log's thread takes both.
         if let Some(taken) = shared.queue.take_only() {
-            writer.batch(taken);
+            writer.batch_here(taken);
         }
     }
 

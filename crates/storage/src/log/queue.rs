@@ -1,5 +1,6 @@
 //! The queue of jobs for the log's thread.
 
+use std::collections::VecDeque;
 use std::io;
 
 use bytes::Bytes;
@@ -30,6 +31,11 @@ pub(super) enum Job {
         upto: LogPosition,
         done: Done,
     },
+    /// An append that has met a full disk on its caller's thread. Its records are in the writer's buffer.
+    Buffered {
+        job: u64,
+        done: Done,
+    },
     /// A rejected call. Nothing is written, and its callback gets the error in queue order.
     Refused(io::Error, Done),
 }
@@ -56,7 +62,7 @@ pub(super) struct Queue {
 
 #[derive(Default)]
 struct State {
-    jobs: std::collections::VecDeque<Job>,
+    jobs: VecDeque<Job>,
     committed: Option<LogPosition>,
     closing: bool,
     /// The thread has ended.
@@ -80,18 +86,25 @@ impl JobBatch {
 impl Queue {
     /// Adds a call for the thread and wakes it; after the end of the thread it fails at once.
     pub fn push(&self, job: Job) {
-        if self.add(job) {
+        if self.add(job, VecDeque::push_back) {
+            self.filled.notify_one();
+        }
+    }
+
+    /// Returns a taken call to the head of the queue, for the thread. The caller must hold the writer's lock.
+    pub fn put_back(&self, job: Job) {
+        if self.add(job, VecDeque::push_front) {
             self.filled.notify_one();
         }
     }
 
     /// Adds a call that the caller is going to take itself, if it is the only one.
     pub fn push_unseen(&self, job: Job) {
-        self.add(job);
+        self.add(job, VecDeque::push_back);
     }
 
     /// Whether the call is queued.
-    fn add(&self, job: Job) -> bool {
+    fn add(&self, job: Job, insert: fn(&mut VecDeque<Job>, Job)) -> bool {
         let mut state = self.state.lock();
         if state.closed {
             drop(state);
@@ -99,7 +112,7 @@ impl Queue {
             job.finish(Err(error));
             return false;
         }
-        state.jobs.push_back(job);
+        insert(&mut state.jobs, job);
         true
     }
 
@@ -166,6 +179,7 @@ impl Job {
     pub fn finish(self, outcome: io::Result<()>) {
         match self {
             Self::Append { done, .. }
+            | Self::Buffered { done, .. }
             | Self::Vote { done, .. }
             | Self::TruncateAfter { done, .. }
             | Self::Purge { done, .. } => done(outcome),

@@ -64,6 +64,8 @@ struct State {
     is_rolling: bool,
     next_number: u64,
     disk_full: bool,
+    /// The writer cannot write to its segment because the disk is full. No spare is begun meanwhile.
+    is_stalled: bool,
     /// The last spare had to be shorter than wanted, or could not be made.
     is_short: bool,
     failed: Option<(io::ErrorKind, String)>,
@@ -105,6 +107,7 @@ impl Spares {
             is_rolling: false,
             next_number: 1,
             disk_full: false,
+            is_stalled: false,
             is_short: false,
             failed: None,
             draining: false,
@@ -180,9 +183,41 @@ impl Spares {
         self.work.notify_one();
     }
 
-    /// Whether the next segment is there or can be made.
+    /// Deletes the ready spares, to give their space to the active segment. Returns whether there were any.
+    pub fn release(&self) -> bool {
+        let spares = std::mem::take(&mut self.state.lock().ready);
+        for spare in &spares {
+            // The next process takes over a spare that stays behind.
+            let _ = self.fs.remove(&spare.path);
+        }
+        !spares.is_empty()
+    }
+
+    /// Reports a full disk until [`Self::end_stall`], and frees space or else pauses. Returns whether the writer should
+    /// try again; false if the log is being closed.
+    pub fn stall(&self) -> bool {
+        self.state.lock().is_stalled = true;
+        if self.release() {
+            return true;
+        }
+        let mut state = self.state.lock();
+        if state.draining || state.closing {
+            return false;
+        }
+        self.ready.wait_until(&mut state, host::Instant::now() + FULL_RETRY);
+        true
+    }
+
+    /// Ends [`Self::stall`], after which the spares are made again.
+    pub fn end_stall(&self) {
+        self.state.lock().is_stalled = false;
+        self.work.notify_one();
+    }
+
+    /// Whether the active segment can be written, and the next one is there or can be made.
     pub fn has_room(&self) -> bool {
-        !self.state.lock().disk_full
+        let state = self.state.lock();
+        !state.disk_full && !state.is_stalled
     }
 
     /// Whether low disk space made the last spare shorter than wanted, or prevented it.
@@ -239,7 +274,7 @@ impl Spares {
             let ready = state.ready.iter().map(|spare| spare.capacity).filter(|it| *it >= least);
             // Only creating a spare shows that a full disk has space again.
             let is_due = state.disk_full || ready.sum::<u64>() < state.needed.max(wanted / 2);
-            if is_due && !state.is_rolling {
+            if is_due && !state.is_rolling && !state.is_stalled {
                 state.next_number += 1;
                 let number = state.next_number - 1;
                 // If an entry fits in no existing spare, make it wait only for a spare of the size that it needs.
@@ -268,15 +303,30 @@ impl Spares {
             state.next_number += u64::from(keep);
             keep.then(|| state.next_number - 1)
         };
-        let Some(number) = number else {
-            self.fs.remove(&file.path)?;
-            return self.fs.sync_dir(&self.directory);
-        };
+        let Some(number) = number else { return self.delete(file) };
         let path = self.spare_path(number);
-        self.fs.rename(&file.path, &path)?;
+        match self.fs.rename(&file.path, &path) {
+            Err(error) if is_full(&error) => return self.delete(file),
+            outcome => outcome?,
+        }
         self.fs.sync_dir(&self.directory)?;
         self.add(Spare { path, ..file });
         Ok(())
+    }
+
+    /// On a copy-on-write file system, deleting needs space too. The file then stays first in line.
+    fn delete(&self, file: Spare) -> io::Result<()> {
+        match self.fs.remove(&file.path) {
+            Err(error) if is_full(&error) => {
+                let mut state = self.state.lock();
+                state.retired.push_front(file);
+                if !state.closing {
+                    self.work.wait_until(&mut state, host::Instant::now() + FULL_RETRY);
+                }
+                Ok(())
+            }
+            outcome => outcome.and_then(|()| self.fs.sync_dir(&self.directory)),
+        }
     }
 
     /// The capacity of the next spare, reduced to fit the free disk space.

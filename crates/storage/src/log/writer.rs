@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use host::Instant;
-use host::files::{BLOCK_BYTES, File, Fs};
+use host::files::{BLOCK_BYTES, File, Fs, is_full};
 use parking_lot::Mutex;
 
 use super::blocks::Blocks;
@@ -74,7 +74,7 @@ pub(super) struct Writer {
     mark_changes: Vec<MarkChange>,
     /// How long the last sync took.
     last_sync: Duration,
-    /// Set permanently by the first failed write or sync, after which the state of the file is unknown.
+    /// Set permanently by the first write or sync that fails for another reason than a full disk.
     poison: Option<(io::ErrorKind, String)>,
 }
 
@@ -146,7 +146,12 @@ impl Writer {
         if self.fits(record_bytes(0)) {
             self.put(&draft)?;
         }
-        self.write_and_sync()?;
+        match self.write_and_sync() {
+            Err(error) if is_full(&error) && self.shared.spares.release() => {
+                self.write_and_sync()?
+            }
+            outcome => outcome?,
+        }
         self.publish(None);
         self.want_spare();
         if let Some(purged) = self.summary.purged {
@@ -182,9 +187,28 @@ impl Writer {
         if taken.is_empty() {
             return;
         }
-        if self.poison.is_none()
-            && let Err(error) = self.write_batch(&taken)
-        {
+        let outcome = if self.poison.is_none() { self.write_batch(&taken) } else { Ok(()) };
+        self.finish(taken, outcome);
+    }
+
+    /// Like [`Self::batch`], for one append that [`Self::can_append_here`] has allowed. If the disk is full, the log's
+    /// thread takes over, because the caller has other work that must not wait.
+    pub fn batch_here(&mut self, taken: JobBatch) {
+        let written = self.put_batch(&taken).and_then(|job| self.write_and_sync().map(|()| job));
+        if !written.as_ref().is_err_and(is_full) {
+            let outcome = written.map(|last_job| self.publish(last_job));
+            return self.finish(taken, outcome);
+        }
+        for job in taken.jobs {
+            let Job::Append { job, done, .. } = job else {
+                unreachable!("a caller writes only its own append");
+            };
+            self.shared.queue.put_back(Job::Buffered { job, done });
+        }
+    }
+
+    fn finish(&mut self, taken: JobBatch, outcome: io::Result<()>) {
+        if let Err(error) = outcome {
             self.poison = Some((error.kind(), error.to_string()));
         }
         let mut purged = None;
@@ -209,6 +233,30 @@ impl Writer {
     }
 
     fn write_batch(&mut self, taken: &JobBatch) -> io::Result<()> {
+        let last_job = self.put_batch(taken)?;
+        self.retry_while_full(Self::write_and_sync)?;
+        self.publish(last_job);
+        Ok(())
+    }
+
+    /// Repeats `attempt` until the disk has space or the log is closed. On a copy-on-write file system, even
+    /// overwriting a preallocated segment needs space.
+    fn retry_while_full(
+        &mut self,
+        attempt: impl Fn(&mut Self) -> io::Result<()>,
+    ) -> io::Result<()> {
+        let mut outcome = attempt(self);
+        if outcome.as_ref().is_err_and(is_full) {
+            while outcome.as_ref().is_err_and(is_full) && self.shared.spares.stall() {
+                outcome = attempt(self);
+            }
+            self.shared.spares.end_stall();
+        }
+        outcome
+    }
+
+    /// Adds a batch to the buffer, and returns the number of its last job.
+    fn put_batch(&mut self, taken: &JobBatch) -> io::Result<Option<u64>> {
         if let Some(position) = taken.committed {
             self.put(&Draft { kind: Kind::Committed, tag: 0, position, payload: &[] })?;
             self.summary.committed = Some(position);
@@ -218,9 +266,7 @@ impl Writer {
             last_job = self.put_job(job)?.or(last_job);
         }
         self.pad();
-        self.write_and_sync()?;
-        self.publish(last_job);
-        Ok(())
+        Ok(last_job)
     }
 
     /// Fills the last block, which is written whole anyway: the next write need not repeat it.
@@ -261,6 +307,7 @@ impl Writer {
                 self.summary.purge(*upto);
                 Ok(Some(*job))
             }
+            Job::Buffered { job, .. } => Ok(Some(*job)),
             Job::Refused(..) => Ok(None),
         }
     }
@@ -326,7 +373,7 @@ impl Writer {
         let spare = self.shared.spares.take(needed)?;
         let position = self.summary.last.unwrap_or_default();
         self.put_here(&Draft { kind: Kind::Seal, tag: 0, position, payload: &[] });
-        self.write_and_sync()?;
+        self.retry_while_full(Self::write_and_sync)?;
         self.publish(None);
         self.activate(spare)?;
         self.put_header()?;
@@ -340,7 +387,7 @@ impl Writer {
         let sequence = self.active.sequence + 1;
         let first_index = self.summary.last.map_or(0, |last| last.index + 1);
         let path = self.directory.join(segment_name(sequence, first_index));
-        self.fs.rename(&spare.path, &path)?;
+        self.retry_while_full(|writer| writer.fs.rename(&spare.path, &path))?;
         self.fs.sync_dir(&self.directory)?;
         self.active = Active {
             file: spare.file,
@@ -375,6 +422,8 @@ impl Writer {
         self.shared.spares.want(capacity.max(FIRST_SEGMENT_BYTES).min(self.segment_bytes));
     }
 
+    /// Can be repeated after a failure. A failed fsync may have dropped the dirty pages, so only repeating the fsync
+    /// would prove nothing; but every byte that is not durable is still in the buffer, and is written again.
     fn write_and_sync(&mut self) -> io::Result<()> {
         let begin = Instant::now();
         if !self.write_blocks()? {

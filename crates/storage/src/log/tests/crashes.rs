@@ -284,3 +284,40 @@ fn log_that_blocked_on_a_full_disk_reopens_on_it() {
     assert_eq!(all(&reopened), records(1, 0..next + 40, 400));
     log.close();
 }
+
+#[test]
+fn full_copy_on_write_disk_blocks_no_caller_and_loses_nothing() {
+    for has_direct_writes in [true, false] {
+        let fs = Faulty::default();
+        if !has_direct_writes {
+            fs.refuse_durable_writes();
+        }
+        let (log, _) = open(&fs);
+        until("a spare is ready", || log.bytes_on_disk() == 2 * SEGMENT_BYTES);
+        fs.fill_at_writeback(true);
+        let (sender, receiver) = mpsc::channel();
+        for index in 0..2 {
+            let sender = sender.clone();
+            let done: Done =
+                Box::new(move |outcome| sender.send((index, outcome.is_ok())).unwrap());
+            log.append_here(records(1, index..index + 1, 100), done);
+        }
+        until("the spare is released", || log.bytes_on_disk() == SEGMENT_BYTES);
+        assert!(!log.has_room() && receiver.try_recv().is_err());
+        assert_eq!(all(&log).len(), 2, "reads are served");
+        fs.fill_at_writeback(false);
+        for index in 0..2 {
+            assert_eq!(receiver.recv_timeout(DEADLINE), Ok((index, true)));
+        }
+        until("disk space is available again", || log.has_room());
+        assert_eq!(all(&open(&fs.after_crash(Unsynced::Lost)).0), records(1, 0..2, 100));
+
+        fs.fill_at_writeback(true);
+        log.append(
+            records(1, 2..3, 100),
+            Box::new(move |it| sender.send((2, it.is_ok())).unwrap()),
+        );
+        log.close();
+        assert_eq!(receiver.recv_timeout(DEADLINE), Ok((2, false)));
+    }
+}
