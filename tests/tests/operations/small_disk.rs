@@ -132,3 +132,20 @@ pub async fn filled_by_others(server: Server) {
         .await;
     cluster.members[0].kill();
 }
+
+/// An empty mount point must not become a new member, or a new log or database of the old one.
+pub async fn missing_mount(server: Server) {
+    for place in ["member", "member/snap", "member/wal"] {
+        let mut cluster = Cluster::prepare(&server, ClusterConfig::of(1));
+        let disk = Tmpfs::mount(&cluster.members[0].data_dir().join(place), "size=45m").unwrap();
+        cluster.members[0].start();
+        cluster.all_ready().await;
+        let member = &mut cluster.members[0];
+        member.kill();
+        drop(disk);
+        member.start();
+        assert!(!member.exits_within(WITHIN).await.success());
+        let log = member.log();
+        assert!(log.contains(&format!("had a disk mounted at {place},")), "{log}");
+    }
+}

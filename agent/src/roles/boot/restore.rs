@@ -199,12 +199,9 @@ fn clear(data_dir: &Path) -> anyhow::Result<()> {
         "{} has the data of a member; restore on an empty volume",
         data_dir.display()
     );
-    let member = data_dir.join("member");
-    if member.exists() {
+    if data_dir.join("member").exists() {
         // Opening fails if another process uses the directory, or if it has data without an identity.
-        let _locked = DataDir::open(data_dir)?;
-        fs::remove_dir_all(&member)
-            .with_context(|| format!("cannot remove {}", member.display()))?;
+        DataDir::open(data_dir)?.clear()?;
     }
     Ok(())
 }

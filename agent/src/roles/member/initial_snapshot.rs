@@ -43,13 +43,16 @@ pub fn restore_logged(restore: &Restore) -> anyhow::Result<()> {
 /// Whether the directory has a member's data, or an archive of a former member.
 pub fn has_had_member(data_dir: &Path) -> anyhow::Result<bool> {
     let context = || format!("cannot read {}", data_dir.display());
-    let entries = match std::fs::read_dir(data_dir) {
-        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(false),
-        entries => entries.with_context(context)?,
-    };
-    for entry in entries {
-        if entry.with_context(context)?.file_name().to_string_lossy().starts_with("member.") {
-            return Ok(true);
+    // If `member` is a mount or a link, the archives are inside it.
+    for directory in [data_dir.to_owned(), data_dir.join("member")] {
+        let entries = match std::fs::read_dir(directory) {
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(false),
+            entries => entries.with_context(context)?,
+        };
+        for entry in entries {
+            if entry.with_context(context)?.file_name().to_string_lossy().starts_with("member.") {
+                return Ok(true);
+            }
         }
     }
     data_dir.join("member/identity").try_exists().with_context(context)

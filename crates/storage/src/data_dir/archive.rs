@@ -1,7 +1,7 @@
 //! Archives of removed members' data, kept until the new member is a voter or needs the disk space.
 //!
 //! An archive is the folder `member` under another name, `member.old-<unix seconds>-<member id>`,
-//! inside the data directory: a rename there works on a mount point as well.
+//! inside the data directory; layout.rs says where.
 
 use std::fs;
 use std::io;
@@ -9,8 +9,8 @@ use std::path::{Path, PathBuf};
 
 use super::claim::{self, IncarnationPurpose};
 use super::{
-    DataDir, DataDirError, IDENTITY, Identity, LOG, MEMBER, Note, log_location, related_clusters,
-    replacement, sealed,
+    DataDir, DataDirError, IDENTITY, Identity, LOCK, MEMBER, Note, Switch, layout,
+    related_clusters, replacement, sealed, staged, switch,
 };
 
 /// Archives that [`DataDir::prune_archives`] keeps, the newest ones.
@@ -47,7 +47,7 @@ impl DataDir {
     /// the newest one, the second after that is used.
     ///
     /// # Errors
-    /// When it belongs to no member, or cannot be renamed; then nothing has changed.
+    /// When it belongs to no member, or cannot be renamed.
     pub fn archive(self, now_s: u64) -> Result<PathBuf, DataDirError> {
         let newest_s = self.archives()?.pop().and_then(|path| age(path.file_name()?.to_str()?));
         self.archive_at(newest_s.map_or(now_s, |newest_s| now_s.max(newest_s.saturating_add(1))))
@@ -58,13 +58,38 @@ impl DataDir {
             return Err(DataDirError::NoIdentity { path: self.path.clone() });
         };
         // Without `member` next to it, an unfinished replacement would look complete and be swapped in.
-        replacement::remove_unfinished(&self.path)?;
-        let archive = self.path.join(format!("{PREFIX}{time_s}-{:016x}", identity.member_id.0));
+        layout::remove(&self.path, replacement::UNFINISHED)?;
+        layout::remove(&self.path, staged::UNFINISHED)?;
+        let name = format!("{PREFIX}{time_s}-{:016x}", identity.member_id.0);
+        Switch { archive: Some(name.clone()), install: None }.run(&self.path, true)?;
+        Ok(layout::locate(&self.path, &name))
+    }
+
+    /// Deletes the files of a directory that has no member yet, and releases it. Archives, mounts and links stay.
+    ///
+    /// # Errors
+    /// When it has an identity, or a file cannot be deleted.
+    pub fn clear(self) -> Result<(), DataDirError> {
+        if self.identity().is_some() {
+            return Err(DataDirError::HasIdentity { path: self.path.clone() });
+        }
         let member = self.path.join(MEMBER);
-        fs::rename(&member, &archive)
-            .map_err(|error| DataDirError::io("archiving", &member, &error))?;
-        sealed::sync_directory(&self.path)?;
-        Ok(archive)
+        for name in switch::movable(&member)? {
+            let entry = member.join(&name);
+            if layout::PARTS.contains(&name.as_str()) && layout::is_fixed(&entry) {
+                let names = switch::movable(&entry)?;
+                names.iter().try_for_each(|name| layout::remove_tree(&entry.join(name)))?;
+            } else {
+                layout::remove_tree(&entry)?;
+            }
+        }
+        if layout::is_plain(&self.path) {
+            layout::remove_tree(&member.join(LOCK))?;
+            // NFS keeps a deleted file while it is open. A `member` without data is harmless.
+            drop(self);
+            let _ = fs::remove_dir(&member);
+        }
+        Ok(())
     }
 
     /// The newest archive, if it holds the data from before a recovery and nothing has replaced them: the
@@ -96,16 +121,13 @@ impl DataDir {
     /// # Errors
     /// When a folder cannot be renamed.
     pub fn restore_archive(self, archive: &Path) -> Result<(), DataDirError> {
-        let (path, member) = (self.path.clone(), self.path.join(MEMBER));
+        let path = self.path.clone();
         if self.identity().is_some() {
             self.archive_at(0)?;
         } else {
-            fs::remove_dir_all(&member)
-                .map_err(|error| DataDirError::io("deleting", &member, &error))?;
+            self.clear()?;
         }
-        fs::rename(archive, &member)
-            .map_err(|error| DataDirError::io("restoring", archive, &error))?;
-        sealed::sync_directory(&path)
+        Switch { archive: None, install: Some(name_of(archive)) }.run(&path, false)
     }
 
     /// The archives, oldest first.
@@ -113,7 +135,7 @@ impl DataDir {
     /// # Errors
     /// When the directory cannot be listed.
     pub fn archives(&self) -> Result<Vec<PathBuf>, DataDirError> {
-        listed(&self.path).map_err(|error| DataDirError::io("listing", &self.path, &error))
+        listed(&self.path)
     }
 
     /// The directory's history: `None` if it has never held a member or sent a join request. A directory with a
@@ -147,11 +169,7 @@ impl DataDir {
     pub fn prune_archives(&self) -> Result<(), DataDirError> {
         let archives = self.archives()?;
         for archive in &archives[..archives.len().saturating_sub(ARCHIVES_KEPT)] {
-            if let Ok(Some(identity)) = identity_in(archive) {
-                log_location::delete(&archive.join(LOG), &identity)?;
-            }
-            fs::remove_dir_all(archive)
-                .map_err(|error| DataDirError::io("deleting", archive, &error))?;
+            layout::remove(&self.path, &name_of(archive))?;
         }
         Ok(())
     }
@@ -162,12 +180,24 @@ pub(super) fn identity_in(archive: &Path) -> Result<Option<Identity>, DataDirErr
     sealed::read(&path)?.map(|text| Identity::parse(&text, &path)).transpose()
 }
 
-pub(super) fn listed(path: &Path) -> io::Result<Vec<PathBuf>> {
+pub(super) fn name_of(archive: &Path) -> String {
+    archive.file_name().unwrap_or_default().to_string_lossy().into_owned()
+}
+
+/// The archives of the data directory `path`, oldest first.
+pub(super) fn listed(path: &Path) -> Result<Vec<PathBuf>, DataDirError> {
     let mut found = Vec::new();
-    for entry in fs::read_dir(path)?.take(ARCHIVES_MAX) {
-        let entry = entry?;
-        if let Some(age) = entry.file_name().to_str().and_then(age) {
-            found.push((age, entry.path()));
+    for home in layout::homes(path) {
+        let failed = |error: io::Error| DataDirError::io("listing", &home, &error);
+        let entries = match fs::read_dir(&home) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
+            entries => entries.map_err(failed)?,
+        };
+        for entry in entries.take(ARCHIVES_MAX) {
+            let entry = entry.map_err(failed)?;
+            if let Some(age) = entry.file_name().to_str().and_then(age) {
+                found.push((age, entry.path()));
+            }
         }
     }
     found.sort();

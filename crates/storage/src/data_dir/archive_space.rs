@@ -1,15 +1,15 @@
 //! Disk space that earlier members take, and giving it to a new member that would not fit otherwise.
 
 use std::fs;
-use std::io;
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use host::files::free_bytes;
 
-use super::archive::{identity_in, listed};
-use super::{BootRecord, DATABASE, DataDir, DataDirError, LOG, MEMBER, log_location};
+use super::archive::{identity_in, listed, name_of};
+use super::{BootRecord, DataDir, DataDirError, MEMBER, layout, log_location};
 
-/// The disk of a data directory, as a new member of one cluster would find it.
+/// The disk of the database, as a new member of one cluster would find it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct DiskSpace {
     /// Free bytes.
@@ -27,10 +27,13 @@ impl DataDir {
     /// When the directory cannot be listed.
     pub fn disk_space(&self, cluster: u64) -> Result<DiskSpace, DataDirError> {
         let members = self.archives()?.into_iter().chain([self.path.join(MEMBER)]);
-        let sizes: Vec<u64> =
-            members.filter(|it| is_redundant(it, cluster)).map(|it| data_bytes(&it)).collect();
+        let disk = layout::database_disk(&self.path);
+        let sizes: Vec<u64> = members
+            .filter(|it| is_redundant(it, cluster))
+            .map(|it| data_bytes(&it, &disk))
+            .collect();
         Ok(DiskSpace {
-            free_bytes: free_bytes(&self.path),
+            free_bytes: free_bytes(&disk),
             redundant_bytes: sizes.iter().sum(),
             former_bytes: sizes.iter().copied().max().unwrap_or_default(),
         })
@@ -47,24 +50,14 @@ impl DataDir {
         cluster: u64,
         wanted_bytes: u64,
     ) -> Result<u64, DataDirError> {
-        let archives = listed(path).map_err(|error| DataDirError::io("listing", path, &error))?;
+        let (archives, disk) = (listed(path)?, layout::database_disk(path));
         let mut deleted = 0;
         for archive in archives.iter().filter(|it| is_redundant(it, cluster)) {
-            if free_bytes(path) >= wanted_bytes {
+            if free_bytes(&disk) >= wanted_bytes {
                 break;
             }
-            deleted += data_bytes(archive);
-            if let Some(identity) = identity_in(archive)? {
-                log_location::delete(&archive.join(LOG), &identity)?;
-            }
-            for folder in [DATABASE, LOG].map(|name| archive.join(name)) {
-                match fs::remove_dir_all(&folder) {
-                    Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                        return Err(DataDirError::io("deleting", &folder, &error));
-                    }
-                    _ => {}
-                }
-            }
+            deleted += data_bytes(archive, &disk);
+            layout::remove_parts(path, &name_of(archive))?;
         }
         Ok(deleted)
     }
@@ -78,12 +71,15 @@ fn is_redundant(member: &Path, cluster: u64) -> bool {
     is_ours && lacks(BootRecord::RolledBack) && lacks(BootRecord::Forked)
 }
 
-/// The size of the database and the log; a log on another disk does not count.
-fn data_bytes(member: &Path) -> u64 {
-    let folders = [DATABASE, LOG].map(|name| member.join(name));
-    let here = folders.iter().filter(|folder| !log_location::is_elsewhere(folder));
-    let files = here.flat_map(fs::read_dir).flatten().flatten();
-    files.filter_map(|file| file.metadata().ok()).map(|file| file.len()).sum()
+/// The size of the database and the log, as far as they are on the file system of `disk`.
+fn data_bytes(member: &Path, disk: &Path) -> u64 {
+    let device = |path: &Path| fs::metadata(path).ok().map(|found| found.dev());
+    let folders = layout::PARTS.map(|name| member.join(name));
+    let here =
+        folders.iter().filter(|it| !log_location::is_dedicated(it) && device(it) == device(disk));
+    let entries = here.flat_map(fs::read_dir).flatten().flatten();
+    let files = entries.filter_map(|entry| entry.metadata().ok()).filter(fs::Metadata::is_file);
+    files.map(|file| file.len()).sum()
 }
 
 #[cfg(test)]
@@ -91,6 +87,7 @@ mod tests {
     use store::MemberId;
 
     use super::*;
+    use crate::data_dir::DATABASE;
 
     #[test]
     fn only_redundant_archives_are_emptied_and_only_when_disk_space_is_low() {

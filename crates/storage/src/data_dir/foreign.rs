@@ -8,13 +8,19 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::claim::IncarnationPurpose;
-use super::related_clusters::SUCCESSOR;
-use super::staged::{UNFINISHED, database_of_etcd};
-use super::{DATABASE, DataDirError, IDENTITY, LOCK, LOG, MEMBER, PINS, archive, replacement};
+use linux::files::is_system_entry;
 
-/// What a fresh file system or an interrupted first start may leave.
-const HARMLESS: [&str; 2] = ["lost+found", "fixtures"];
+use super::claim::IncarnationPurpose;
+use super::record::SCRATCH;
+use super::related_clusters::SUCCESSOR;
+use super::staged::{UNFINISHED, database_of_etcd, is_etcd_archive};
+use super::{
+    DATABASE, DataDirError, IDENTITY, LOCK, LOG, MEMBER, PINS, archive, layout, log_location,
+    mounts, replacement, switch,
+};
+
+/// The certificates of auto-TLS, which an interrupted first start may leave.
+const FIXTURES: &str = "fixtures";
 
 /// Files that exist only in a member's own directory.
 const MEMBER_FILES: [&str; 3] = [IDENTITY, PINS, "db"];
@@ -32,7 +38,9 @@ const SEARCH_ENTRIES_MAX: usize = 10_000;
 /// Refuses a directory that is neither new nor ours.
 pub(super) fn check(path: &Path) -> Result<(), DataDirError> {
     let member = path.join(MEMBER);
-    if is_there(&member.join(IDENTITY))? {
+    let has_identity = is_there(&member.join(IDENTITY))?;
+    mounts::check(path)?;
+    if has_identity {
         return Ok(());
     }
     let foreign =
@@ -43,7 +51,10 @@ pub(super) fn check(path: &Path) -> Result<(), DataDirError> {
              directory",
         );
     }
-    if !names(&member.join(LOG))?.is_empty() || !names(&member.join(DATABASE))?.is_empty() {
+    let has_files = |part: &str| {
+        switch::movable(&member.join(part)).map(|it| it.iter().any(|it| it != SCRATCH))
+    };
+    if has_files(LOG)? || has_files(DATABASE)? {
         return foreign(
             "holds a log or a database but no identity file, so part of it was lost or it belongs \
              to another product; restore member/identity, or move the directory away and replace \
@@ -53,9 +64,18 @@ pub(super) fn check(path: &Path) -> Result<(), DataDirError> {
     if !is_there(&member)? && is_there(&path.join(replacement::UNFINISHED))? {
         return foreign("was being recovered; run quorate recover again to finish the recovery");
     }
+    // An archive accounts for the data of an imported etcd, and for logs in a `--wal-dir` in this directory.
+    let has_archive = !archive::listed(path)?.is_empty();
+    let is_ours = |name: &str| {
+        name == replacement::UNFINISHED
+            || archive::is_one(name)
+            || replacement::is_kept(name)
+            || (has_archive && is_etcd_archive(name))
+    };
     let known = |name: &String| {
         is_harmless(name)
-            || [LOCK, PINS, LOG, DATABASE, SUCCESSOR].contains(&name.as_str())
+            || is_ours(name)
+            || [LOCK, PINS, LOG, DATABASE, SUCCESSOR, UNFINISHED].contains(&name.as_str())
             || [IncarnationPurpose::Claim, IncarnationPurpose::Bootstrap]
                 .iter()
                 .any(|drawn| drawn.file() == name)
@@ -68,18 +88,18 @@ pub(super) fn check(path: &Path) -> Result<(), DataDirError> {
              choose an empty directory"
         ));
     }
-    if is_there(&path.join(UNFINISHED))? {
+    let unfinished = layout::locate(path, UNFINISHED);
+    if is_there(&unfinished)? {
         return foreign(&format!(
             "holds a restore that was interrupted; run the restore again, or delete {}",
-            path.join(UNFINISHED).display()
+            unfinished.display()
         ));
     }
-    let mut search = DataSearch { root: path, entries_left: SEARCH_ENTRIES_MAX };
+    let mut search =
+        DataSearch { root: path, entries_left: SEARCH_ENTRIES_MAX, ignores_logs: has_archive };
     for name in names(path)? {
-        let is_ours = [MEMBER, replacement::UNFINISHED].contains(&name.as_str())
-            || archive::is_one(&name)
-            || replacement::is_kept(&name);
-        if !is_ours
+        if name != MEMBER
+            && !is_ours(&name)
             && !is_harmless(&name)
             && let Some(found) = search.find(&path.join(name), 1)?
         {
@@ -97,6 +117,8 @@ pub(super) fn check(path: &Path) -> Result<(), DataDirError> {
 struct DataSearch<'a> {
     root: &'a Path,
     entries_left: usize,
+    /// Whether raft logs are expected. They are no member without a database.
+    ignores_logs: bool,
 }
 
 impl DataSearch<'_> {
@@ -109,6 +131,10 @@ impl DataSearch<'_> {
             );
             DataDirError::Foreign { path: self.root.to_owned(), what }
         })?;
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        if is_system_entry(&name) || (self.ignores_logs && is_log(path, &name)) {
+            return Ok(None);
+        }
         let metadata = match fs::metadata(path) {
             Ok(metadata) => metadata,
             // A dangling link with such a name may lead to a disk that is not mounted.
@@ -125,7 +151,7 @@ impl DataSearch<'_> {
         if is_data_directory(path) {
             return Ok(Some(path.to_owned()));
         }
-        if level < SEARCH_LEVELS_MAX && !path.ends_with("lost+found") {
+        if level < SEARCH_LEVELS_MAX {
             for name in names(path)? {
                 if let Some(found) = self.find(&path.join(name), level + 1)? {
                     return Ok(Some(found));
@@ -134,6 +160,13 @@ impl DataSearch<'_> {
         }
         Ok(None)
     }
+}
+
+/// A WAL segment, an entry of a directory `wal`, or a member's subdirectory of `--wal-dir`.
+fn is_log(path: &Path, name: &str) -> bool {
+    name.ends_with(".wal")
+        || path.parent().is_some_and(|it| it.ends_with(LOG))
+        || log_location::is_log_folder(name)
 }
 
 /// `member`, or a renamed one such as `member.bak`.
@@ -153,7 +186,7 @@ fn is_data_file(path: &Path, level: usize) -> bool {
 
 /// Whether something of that name may be in a directory that counts as empty.
 pub(super) fn is_harmless(name: &str) -> bool {
-    HARMLESS.contains(&name)
+    name == FIXTURES || is_system_entry(name)
 }
 
 pub(super) fn is_there(path: &Path) -> Result<bool, DataDirError> {

@@ -6,27 +6,34 @@ use std::path::Path;
 
 use rustix::fs::{Access, access};
 
-use super::{DataDir, DataDirError, MEMBER, foreign, log_location};
+use super::{DataDir, DataDirError, MEMBER, Switch, foreign, log_location};
 use crate::log::Log;
 
 impl DataDir {
-    /// Like [`DataDir::open`], but creates nothing. Returns `None` if a new member could start there. `dedicated`
-    /// is the directory for a raft log on a separate disk.
+    /// Like [`DataDir::open`], but creates nothing. Returns `None` if a new member could start there, or
+    /// if the next start finishes a change of member. `dedicated` is the directory for a raft log on a separate disk.
     ///
     /// # Errors
     /// Those of [`DataDir::open`] and [`DataDir::open_log`], as far as they show without the log.
     pub fn inspect(path: &Path, dedicated: Option<&Path>) -> Result<Option<Self>, DataDirError> {
+        if Switch::interrupted(path)?.is_some() {
+            return Ok(None);
+        }
         foreign::check(path)?;
+        let dedicated = log_location::unless_default(path, dedicated);
         if !foreign::is_there(&path.join(MEMBER))? {
             check_is_writable(path)?;
             dedicated.map_or(Ok(()), check_is_writable)?;
             return Ok(None);
         }
-        let found = Self::open(path)?;
+        let found = Self::open_as_found(path.to_owned())?;
         let log = found.log_directory();
         match (dedicated, found.identity()) {
             (Some(root), Some(identity)) if fs::symlink_metadata(&log).is_ok() => {
                 log_location::settle(&log, root, &identity)?;
+            }
+            (Some(root), None) if log.exists() => {
+                return Err(DataDirError::LogElsewhere { is: log, wanted: root.to_owned() });
             }
             (Some(root), _) => check_is_writable(root)?,
             (None, _) => {}

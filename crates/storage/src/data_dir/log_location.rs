@@ -9,11 +9,30 @@ use std::io;
 use std::os::unix::fs::{DirBuilderExt, symlink};
 use std::path::{Path, PathBuf};
 
-use super::{DataDirError, Identity, PRIVATE, sealed};
+use super::{DataDirError, Identity, Incarnation, LOG, MEMBER, PRIVATE, sealed};
 
-/// Whether the log is not in the data directory itself.
-pub(super) fn is_elsewhere(log: &Path) -> bool {
-    fs::symlink_metadata(log).is_ok_and(|found| found.is_symlink())
+/// Whether `log` is a symlink made by [`settle`], which belongs to one member. An operator's symlink belongs to the
+/// data directory.
+pub(super) fn is_dedicated(log: &Path) -> bool {
+    let name = || fs::read_link(log).ok()?.file_name()?.to_str().map(is_log_folder);
+    log.ends_with(LOG) && name() == Some(true)
+}
+
+/// Whether `name` is that of a member's subdirectory of the operator's directory.
+pub(super) fn is_log_folder(name: &str) -> bool {
+    name.parse::<Incarnation>().is_ok_and(|incarnation| incarnation.to_string() == name)
+}
+
+/// `dedicated`, unless it is only another spelling of `member/wal` in the data directory `path`.
+pub(super) fn unless_default<'a>(path: &Path, dedicated: Option<&'a Path>) -> Option<&'a Path> {
+    dedicated.filter(|root| resolved(root) != resolved(&path.join(MEMBER).join(LOG)))
+}
+
+/// `path` with the symlinks resolved in the part that exists.
+fn resolved(path: &Path) -> PathBuf {
+    let path = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
+    let resolve = |it: &Path| Some(it.canonicalize().ok()?.join(path.strip_prefix(it).ok()?));
+    path.ancestors().find_map(resolve).unwrap_or_else(|| path.clone())
 }
 
 /// Makes `link` lead to this member's folder below `root`, durably.
@@ -26,7 +45,11 @@ pub(super) fn settle(link: &Path, root: &Path, identity: &Identity) -> Result<()
     match fs::symlink_metadata(link) {
         Ok(found) => {
             let is = if found.is_symlink() { target(link)? } else { link.to_owned() };
-            if is == place { Ok(()) } else { Err(DataDirError::LogElsewhere { is, wanted: place }) }
+            if resolved(&is) == resolved(&place) {
+                Ok(())
+            } else {
+                Err(DataDirError::LogElsewhere { is, wanted: place })
+            }
         }
         // The log was created and is now missing. Opening the log reports that.
         Err(error) if error.kind() == io::ErrorKind::NotFound && identity.has_log => Ok(()),
@@ -44,7 +67,7 @@ pub(super) fn settle(link: &Path, root: &Path, identity: &Identity) -> Result<()
 
 /// The operator's directory for logs, if this log is outside the data directory.
 pub(super) fn root(link: &Path) -> Result<Option<PathBuf>, DataDirError> {
-    match is_elsewhere(link) {
+    match is_dedicated(link) {
         true => Ok(target(link)?.parent().map(Path::to_owned)),
         false => Ok(None),
     }
@@ -52,7 +75,7 @@ pub(super) fn root(link: &Path) -> Result<Option<PathBuf>, DataDirError> {
 
 /// Deletes a log outside the data directory that `link` leads to, if it is one.
 pub(super) fn delete(link: &Path, identity: &Identity) -> Result<(), DataDirError> {
-    if !is_elsewhere(link) {
+    if !is_dedicated(link) {
         return Ok(());
     }
     let place = target(link)?;

@@ -7,7 +7,7 @@
 //! member/claim        the incarnation for join requests; docs/formats/identity.md
 //! member/founder      the incarnation for bootstrapping; docs/formats/identity.md
 //! member/acknowledged, addresses  cached information about peers; notes.rs
-//! member/wal/         the raft log, or a link to where it is; log_place.rs
+//! member/wal/         the raft log, or a link to where it is; log_location.rs
 //! member/snap/        the database
 //! member/heir, parent the clusters after and before a recovery; docs/formats/identity.md
 //! member/owner, genesis, reseed, quarantine  of `quorate boot`; record.rs
@@ -15,7 +15,11 @@
 //! member.etcd-*/      archived data of an imported etcd member; staged.rs
 //! unfinished/         a member being imported or restored; staged.rs
 //! member.before-recovery-*/  archived data from before a recovery; replacement.rs
+//! member/switch       the remaining steps of a change of member; switch.rs
+//! quorate-mounts      which of member, member/snap and member/wal are mounts; mounts.rs
 //! ```
+//!
+//! With such mounts, or links, the archives and staged members are inside them; layout.rs.
 
 mod archive;
 mod archive_space;
@@ -24,7 +28,9 @@ mod error;
 mod foreign;
 mod identity;
 mod inspect;
+mod layout;
 mod log_location;
+mod mounts;
 mod notes;
 mod pins;
 mod record;
@@ -33,6 +39,7 @@ mod related_clusters;
 mod replacement;
 mod sealed;
 mod staged;
+mod switch;
 #[cfg(test)]
 mod tests;
 
@@ -56,6 +63,7 @@ pub use record::BootRecord;
 pub use related_clusters::KnownCluster;
 pub use replacement::Replacement;
 pub use staged::StagedDir;
+use switch::Switch;
 
 use crate::backend::Backend;
 use crate::log::{Log, LogError, LogOptions, LogState};
@@ -82,13 +90,19 @@ pub struct DataDir {
 }
 
 impl DataDir {
-    /// Locks the directory, creating it if missing, and reads its identity and pins.
+    /// Locks the directory, creating it if missing, and reads its identity and pins. First finishes a change of
+    /// member that was interrupted on a mount or link.
     ///
     /// # Errors
     /// If the directory is foreign, has data without an identity, is in use or is inaccessible. The error gives the
     /// remedy in one line, and nothing in the directory is changed.
     pub fn open(path: impl Into<PathBuf>) -> Result<Self, DataDirError> {
         let path = path.into();
+        Switch::resume(&path)?;
+        Self::open_as_found(path)
+    }
+
+    fn open_as_found(path: PathBuf) -> Result<Self, DataDirError> {
         let member = path.join(MEMBER);
         foreign::check(&path)?;
         fs::DirBuilder::new()
@@ -100,6 +114,10 @@ impl DataDir {
         let identity = sealed::read(&member.join(IDENTITY))?
             .map(|text| Identity::parse(&text, &member.join(IDENTITY)))
             .transpose()?;
+        if identity.is_none() && foreign::is_there(&member.join(switch::JOURNAL))? {
+            // The previous holder of the lock has left a switch unfinished since the check above.
+            return Err(DataDirError::InUse { path });
+        }
         let pins = Pins::open(&member.join(PINS))?;
         Ok(Self {
             path,
@@ -249,10 +267,11 @@ impl DataDir {
             return Err(DataDirError::NoIdentity { path: self.path.clone() });
         };
         let log = self.log_directory();
-        if let Some(root) = dedicated {
+        mounts::record(&self.path);
+        if let Some(root) = log_location::unless_default(&self.path, dedicated) {
             log_location::settle(&log, root, identity)?;
         }
-        if log_location::is_elsewhere(&log) && self.log_lock.lock().is_none() {
+        if log.is_symlink() && self.log_lock.lock().is_none() {
             // A copy of this directory leads to the same log.
             *self.log_lock.lock() = Some(lock(&log, &log.join(LOCK))?);
         }
@@ -325,6 +344,11 @@ fn take_lock(file: fs::File, directory: &Path, path: &Path) -> Result<fs::File, 
     match rustix::fs::flock(&file, FlockOperation::NonBlockingLockExclusive) {
         Ok(()) => {}
         Err(rustix::io::Errno::WOULDBLOCK) => return Err(in_use()),
+        Err(rustix::io::Errno::NOLCK | rustix::io::Errno::NOSYS | rustix::io::Errno::OPNOTSUPP) => {
+            let reason = "the file system provides no locks; enable them (on NFS, start rpc.statd or mount with \
+                          local_lock=flock)";
+            return Err(DataDirError::io("locking", path, &io::Error::other(reason)));
+        }
         Err(error) => return Err(DataDirError::io("locking", path, &error.into())),
     }
     // The previous holder may have archived the member, including the lock file, in the meantime. A lock on the

@@ -1,13 +1,13 @@
 //! Boot records: one-line files in which a self-healing member records its state. Their content is opaque here.
 
+use std::fs;
 use std::path::{Path, PathBuf};
-use std::{fs, io};
 
 use super::claim::{self, IncarnationPurpose};
-use super::{DATABASE, DataDir, DataDirError, Incarnation, MEMBER, sealed};
+use super::{DATABASE, DataDir, DataDirError, Incarnation, MEMBER, layout, sealed, switch};
 
 /// Where a backup is unpacked. Because of its suffix, the data directory still counts as empty.
-const SCRATCH: &str = "backup.new";
+pub(super) const SCRATCH: &str = "backup.new";
 
 /// A small file beside the identity.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -93,13 +93,15 @@ impl DataDir {
     /// # Errors
     /// When that cannot be removed.
     pub fn clear_scratch(&self) -> Result<PathBuf, DataDirError> {
-        let path = self.path.join(MEMBER).join(SCRATCH);
-        match fs::remove_dir_all(&path) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                Err(DataDirError::io("removing", &path, &error))
-            }
-            _ => Ok(path),
-        }
+        let path = self.scratch();
+        layout::remove_tree(&path).map(|()| path)
+    }
+
+    /// The scratch directory, on the disk of the database.
+    fn scratch(&self) -> PathBuf {
+        let database = self.database_directory();
+        let parent = if layout::is_fixed(&database) { database } else { self.path.join(MEMBER) };
+        parent.join(SCRATCH)
     }
 
     /// Makes the database that was restored to [`Self::clear_scratch`] this directory's.
@@ -107,9 +109,15 @@ impl DataDir {
     /// # Errors
     /// When it has one already, or that cannot be moved.
     pub fn adopt_scratch(&self) -> Result<(), DataDirError> {
-        let restored = self.path.join(MEMBER).join(SCRATCH).join(MEMBER).join(DATABASE);
-        fs::rename(&restored, self.database_directory())
-            .map_err(|error| DataDirError::io("moving", &restored, &error))?;
+        let (restored, database) =
+            (self.scratch().join(MEMBER).join(DATABASE), self.database_directory());
+        let failed = |error| DataDirError::io("moving", &restored, &error);
+        if layout::is_fixed(&database) {
+            fs::metadata(&restored).map_err(failed)?;
+            switch::move_contents(&restored, &database)?;
+        } else {
+            fs::rename(&restored, &database).map_err(failed)?;
+        }
         self.clear_scratch().map(drop)
     }
 }

@@ -6,7 +6,7 @@
 //! member.before-recovery-<seconds>   what was there before, kept for ever
 //! ```
 //!
-//! An interruption leaves either the old directory unchanged, or both directories complete under other names, which
+//! In a plain layout (layout.rs), an interruption leaves either the old directory unchanged, or both directories complete under other names, which
 //! [`DataDir::finish_replacement`] resolves. An unfinished replacement is removed before `member` is renamed for
 //! any other reason.
 
@@ -16,13 +16,14 @@ use std::os::unix::fs::{DirBuilderExt, MetadataExt, lchown};
 use std::path::{Path, PathBuf};
 
 use host::files::free_bytes;
+use linux::files::{sync_directory, unless_refused};
 use store::MemberId;
 
 use super::identity::{Identity, Incarnation, MembershipStatus};
 use super::related_clusters::{self, KnownCluster};
 use super::{
-    BootRecord, DATABASE, DataDir, DataDirError, IDENTITY, LOCK, LOG, MEMBER, PRIVATE, foreign,
-    lock, log_location, sealed,
+    BootRecord, DATABASE, DataDir, DataDirError, IDENTITY, LOCK, LOG, MEMBER, PRIVATE, Switch,
+    foreign, layout, lock, log_location, sealed,
 };
 use crate::backend::{Backend, BackendError};
 use crate::log::LogOptions;
@@ -80,7 +81,8 @@ impl Replacement {
 impl DataDir {
     /// How many more bytes of disk space a replacement needs; 0 if there is enough.
     pub fn missing_space_bytes(&self, database_bytes: u64) -> u64 {
-        (database_bytes + COPY_HEADROOM_BYTES).saturating_sub(free_bytes(&self.path))
+        let free_bytes = free_bytes(&layout::database_disk(&self.path));
+        (database_bytes + COPY_HEADROOM_BYTES).saturating_sub(free_bytes)
     }
 
     /// Starts a replacement for the same member in another cluster, with a copy of its database and no log.
@@ -96,8 +98,8 @@ impl DataDir {
         let Some(own) = self.identity() else {
             return Err(DataDirError::NoIdentity { path: self.path.clone() });
         };
-        remove_unfinished(&self.path)?;
-        let path = self.path.join(UNFINISHED);
+        layout::remove(&self.path, UNFINISHED)?;
+        let path = layout::make(&self.path, UNFINISHED, &layout::PARTS)?;
         let database = path.join(DATABASE);
         fs::DirBuilder::new()
             .recursive(true)
@@ -131,34 +133,30 @@ impl DataDir {
             fs::metadata(&member).map_err(|error| DataDirError::io("reading", &member, &error))?;
         settle(&made.path, (owner.uid(), owner.gid()))?;
         // The newest name stays the highest, also within one second and after the clock was set back.
-        let taken = foreign::names(&self.path)?.into_iter().filter_map(|name| kept_at(&name));
+        let names = [foreign::names(&self.path)?, foreign::names(&member)?].concat();
+        let taken = names.iter().filter_map(|name| kept_at(name));
         let time_s = taken.map(|taken_s| taken_s.saturating_add(1)).fold(now_s, u64::max);
-        let kept = self.path.join(format!("{KEPT_PREFIX}{time_s}"));
-        rename(&member, &kept)?;
-        sealed::sync_directory(&self.path)?;
-        rename(&made.path, &member)?;
-        sealed::sync_directory(&self.path)?;
+        let kept = format!("{KEPT_PREFIX}{time_s}");
+        let install = Some(UNFINISHED.to_owned());
+        Switch { archive: Some(kept.clone()), install }.run(&self.path, true)?;
         drop(made.lock);
-        Ok(kept)
+        Ok(layout::locate(&self.path, &kept))
     }
 
-    /// Ends a [`Self::replace`] that was interrupted between its two steps; false when none was.
+    /// Ends a [`Self::replace`] that was interrupted after its first rename; false when none was.
     ///
     /// # Errors
     /// When the folder is in use, or cannot be renamed.
     pub fn finish_replacement(path: &Path) -> Result<bool, DataDirError> {
-        let (member, made) = (path.join(MEMBER), path.join(UNFINISHED));
-        let is_there = |path: &Path| match fs::symlink_metadata(path) {
-            Ok(_) => Ok(true),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
-            Err(error) => Err(DataDirError::io("reading", path, &error)),
-        };
-        if is_there(&member)? || !is_there(&made)? {
+        if let Some(finished) = Switch::resume(path)? {
+            return Ok(finished.installs(UNFINISHED));
+        }
+        let made = path.join(UNFINISHED);
+        if foreign::is_there(&path.join(MEMBER))? || !foreign::is_there(&made)? {
             return Ok(false);
         }
         let _lock = lock(path, &made.join(LOCK))?;
-        rename(&made, &member)?;
-        sealed::sync_directory(path)?;
+        Switch { archive: None, install: Some(UNFINISHED.to_owned()) }.run(path, false)?;
         Ok(true)
     }
 }
@@ -168,41 +166,24 @@ fn identity(cluster_id: u64, member_id: MemberId, incarnation: Incarnation) -> I
     Identity { cluster_id, member_id, incarnation, has_log: true, standing }
 }
 
-fn rename(from: &Path, to: &Path) -> Result<(), DataDirError> {
-    fs::rename(from, to).map_err(|error| DataDirError::io("renaming", from, &error))
-}
-
-/// Removes what an interrupted attempt has left in a data directory.
-pub(super) fn remove_unfinished(data_dir: &Path) -> Result<(), DataDirError> {
-    let path = data_dir.join(UNFINISHED);
-    let identity = path.join(IDENTITY);
-    if let Ok(Some(text)) = sealed::read(&identity) {
-        log_location::delete(&path.join(LOG), &Identity::parse(&text, &identity)?)?;
-    }
-    match fs::remove_dir_all(&path) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => {
-            Err(DataDirError::io("removing", &path, &error))
-        }
-        _ => Ok(()),
-    }
-}
-
 /// Fsyncs everything under `path` and gives it to the old directory's owner, because the operator who runs a
 /// recovery is often a different user than the service.
 fn settle(path: &Path, owner: (u32, u32)) -> Result<(), DataDirError> {
     let at = |error: io::Error| DataDirError::io("syncing", path, &error);
     let found = fs::symlink_metadata(path).map_err(at)?;
     if (found.uid(), found.gid()) != owner {
-        lchown(path, Some(owner.0), Some(owner.1)).map_err(at)?;
+        // A mount point often belongs to root, and the service cannot give its files away.
+        unless_refused(lchown(path, Some(owner.0), Some(owner.1))).map_err(at)?;
     }
     if found.is_symlink() {
-        // The symlink points to the log directory, whose files were fsynced by their writer.
-        return settle(&fs::read_link(path).map_err(at)?, owner);
+        // The symlink points to the log or the database on another disk.
+        return settle(&path.canonicalize().map_err(at)?, owner);
     }
     if found.is_dir() {
         for entry in fs::read_dir(path).map_err(at)? {
             settle(&entry.map_err(at)?.path(), owner)?;
         }
+        return sync_directory(path).map_err(at);
     }
     fs::File::open(path).and_then(|file| file.sync_all()).map_err(at)
 }
@@ -292,7 +273,8 @@ mod tests {
         let data = member(place.path(), None);
         let made = replacement(&data);
         assert!(!DataDir::finish_replacement(place.path()).unwrap(), "the old one is in place");
-        rename(&place.path().join(MEMBER), &place.path().join("member.before-recovery-1")).unwrap();
+        fs::rename(place.path().join(MEMBER), place.path().join("member.before-recovery-1"))
+            .unwrap();
         let refused = DataDir::finish_replacement(place.path());
         assert!(matches!(refused, Err(DataDirError::InUse { .. })), "it is under way");
         drop((made, data));

@@ -58,7 +58,5 @@ fn unseal(bytes: &[u8]) -> Option<String> {
 
 /// Makes names in the directory durable.
 pub(super) fn sync_directory(path: &Path) -> Result<(), DataDirError> {
-    fs::File::open(path)
-        .and_then(|directory| directory.sync_all())
-        .map_err(|error| DataDirError::io("syncing", path, &error))
+    linux::files::sync_directory(path).map_err(|error| DataDirError::io("syncing", path, &error))
 }

@@ -1,4 +1,4 @@
-//! Builds a data directory from imported or restored data, and activates it atomically with one rename.
+//! Builds a data directory from imported or restored data, and activates it atomically.
 //!
 //! ```text
 //! unfinished/member/    the member while it is made: a data directory of its own
@@ -8,22 +8,30 @@
 //!
 //! The identity is written last, so an `unfinished/member` that has one is complete. etcd's `member` is archived
 //! only after that. If `member` is missing and a complete one is waiting, only the final rename remains.
+//! With mounts or links, see layout.rs and switch.rs.
 
 use std::fs;
-use std::io;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use store::MemberId;
 
 use super::{
-    DATABASE, DataDir, DataDirError, IDENTITY, Identity, Incarnation, LOCK, LOG, MEMBER, PRIVATE,
-    foreign, lock, log_location, sealed,
+    DATABASE, DataDir, DataDirError, IDENTITY, Identity, Incarnation, LOCK, MEMBER, PRIVATE,
+    Switch, foreign, layout, lock, log_location, mounts, sealed, switch,
 };
 
 pub(super) const UNFINISHED: &str = "unfinished";
 const SCRATCH: &str = "scratch";
 const ETCD_ARCHIVE_PREFIX: &str = "member.etcd-";
+
+/// Levels of empty directories that a free data directory may have: mount points, and a `--wal-dir` inside it.
+const EMPTY_LEVELS_MAX: usize = 3;
+
+/// Whether `name` is that of an imported etcd member's archive.
+pub(super) fn is_etcd_archive(name: &str) -> bool {
+    name.strip_prefix(ETCD_ARCHIVE_PREFIX).is_some_and(|time_s| time_s.parse::<u64>().is_ok())
+}
 
 /// A data directory under construction. If it is dropped before [`Self::put_in_place`], it is removed.
 pub struct StagedDir {
@@ -34,7 +42,8 @@ pub struct StagedDir {
 }
 
 impl StagedDir {
-    /// Checks that `path` is missing or empty, apart from the leftovers of an interrupted attempt. Changes nothing.
+    /// Checks that `path` is missing or has no files, apart from the leftovers of an interrupted attempt. Changes
+    /// nothing.
     ///
     /// # Errors
     /// When it holds anything, is in use, or cannot be read.
@@ -43,7 +52,8 @@ impl StagedDir {
         if foreign::is_there(&path.join(MEMBER).join(IDENTITY))? {
             return foreign("belongs to a member already; choose an empty directory".to_owned());
         }
-        let is_left = |name: &String| !foreign::is_harmless(name) && name != UNFINISHED;
+        check_may_stage(path)?;
+        let is_left = |name: &String| !is_no_data(path, name, EMPTY_LEVELS_MAX);
         match foreign::names(path)?.into_iter().find(is_left) {
             Some(name) => {
                 foreign(format!("is not empty ({name:?} is in it); choose an empty directory"))
@@ -58,15 +68,17 @@ impl StagedDir {
     /// If another process is building one there, or on an I/O error.
     pub fn begin(path: &Path) -> Result<Self, DataDirError> {
         let is_new = !foreign::is_there(path)?;
+        check_may_stage(path)?;
         fs::DirBuilder::new()
             .recursive(true)
             .mode(PRIVATE)
             .create(path)
             .map_err(|error| DataDirError::io("making", path, &error))?;
-        let unfinished = path.join(UNFINISHED);
-        remove_unfinished(&unfinished)?;
-        let directory = Some(DataDir::open(unfinished)?);
-        Ok(Self { path: path.to_owned(), is_new, directory })
+        remove_unfinished(path)?;
+        let directory = Some(DataDir::open(layout::locate(path, UNFINISHED))?);
+        let staged = Self { path: path.to_owned(), is_new, directory };
+        layout::make(path, UNFINISHED, &[DATABASE])?;
+        Ok(staged)
     }
 
     /// The directory for the staged database.
@@ -80,7 +92,7 @@ impl StagedDir {
     /// # Errors
     /// When it cannot be made, or was made before.
     pub fn make_scratch_directory(&self) -> Result<PathBuf, DataDirError> {
-        let path = self.path.join(UNFINISHED).join(SCRATCH);
+        let path = self.directory().path().join(SCRATCH);
         fs::create_dir(&path).map_err(|error| DataDirError::io("making", &path, &error))?;
         Ok(path)
     }
@@ -106,7 +118,7 @@ impl StagedDir {
     ) -> Result<Identity, DataDirError> {
         let directory = self.directory();
         let identity = directory.create_identity(cluster_id, member_id)?;
-        if let Some(root) = dedicated {
+        if let Some(root) = log_location::unless_default(&self.path, dedicated) {
             log_location::settle(&directory.log_directory(), root, &identity)?;
         }
         Ok(identity)
@@ -117,11 +129,7 @@ impl StagedDir {
     /// # Errors
     /// If another process has created a member there meanwhile, or on an I/O error.
     pub fn put_in_place(mut self) -> Result<(), DataDirError> {
-        // Keep the lock until the end. The lock file moves with the directory.
-        let directory = self.directory.take();
-        settle(&self.path)?;
-        drop(directory);
-        Ok(())
+        self.install(None)
     }
 
     /// Like [`Self::put_in_place`], but first archives the existing etcd member and returns the archive's path.
@@ -130,27 +138,34 @@ impl StagedDir {
     /// # Errors
     /// On an I/O error. If the etcd member was already archived, [`Self::resume`] completes the operation.
     pub fn replace_etcd_member(mut self, now_s: u64) -> Result<PathBuf, DataDirError> {
-        let aside = self.path.join(format!("{ETCD_ARCHIVE_PREFIX}{now_s}"));
-        rename(&self.path.join(MEMBER), &aside)?;
-        // From here on, the next start completes the operation if this process does not.
-        let directory = self.directory.take();
-        sealed::sync_directory(&self.path)?;
-        settle(&self.path)?;
-        drop(directory);
-        Ok(aside)
+        let name = format!("{ETCD_ARCHIVE_PREFIX}{now_s}");
+        self.install(Some(name.clone()))?;
+        Ok(layout::locate(&self.path, &name))
     }
 
-    /// Completes a [`Self::replace_etcd_member`] that was interrupted between its two renames. Returns whether
-    /// there was one.
+    fn install(&mut self, archive: Option<String>) -> Result<(), DataDirError> {
+        let outcome =
+            Switch { archive, install: Some(UNFINISHED.to_owned()) }.run(&self.path, false);
+        // Keep the staged data if the next start is going to complete the operation.
+        if outcome.is_ok() || !matches!(Self::waits(&self.path), Ok(false)) {
+            self.directory = None;
+        }
+        outcome?;
+        // The data directory itself may be new.
+        let parent =
+            std::path::absolute(&self.path).ok().and_then(|it| it.parent().map(Path::to_owned));
+        parent.map_or(Ok(()), |parent| sealed::sync_directory(&parent))
+    }
+
+    /// Completes an activation that was interrupted after its first step. Returns whether there was one.
     ///
     /// # Errors
     /// When the directory cannot be read or changed.
     pub fn resume(path: &Path) -> Result<bool, DataDirError> {
         let waits = Self::waits(path)?;
-        if waits {
-            let place = path.join(UNFINISHED);
-            let _kept = lock(path, &place.join(MEMBER).join(LOCK))?;
-            settle(path)?;
+        if waits && Switch::resume(path)?.is_none() {
+            let _kept = lock(path, &path.join(UNFINISHED).join(MEMBER).join(LOCK))?;
+            Switch { archive: None, install: Some(UNFINISHED.to_owned()) }.run(path, false)?;
         }
         Ok(waits)
     }
@@ -160,10 +175,12 @@ impl StagedDir {
     /// # Errors
     /// When the directory cannot be read.
     pub fn waits(path: &Path) -> Result<bool, DataDirError> {
-        let is_aside = |name: &String| name.starts_with(ETCD_ARCHIVE_PREFIX);
+        if let Some(switch) = Switch::interrupted(path)? {
+            return Ok(switch.installs(UNFINISHED));
+        }
         Ok(!foreign::is_there(&path.join(MEMBER))?
             && foreign::is_there(&path.join(UNFINISHED).join(MEMBER).join(IDENTITY))?
-            && foreign::names(path)?.iter().any(is_aside))
+            && foreign::names(path)?.iter().any(|name| is_etcd_archive(name)))
     }
 
     fn directory(&self) -> &DataDir {
@@ -173,9 +190,9 @@ impl StagedDir {
 
 impl Drop for StagedDir {
     fn drop(&mut self) {
-        if self.directory.is_some() {
+        if let Some(directory) = self.directory.take() {
             // The next attempt removes what stays behind.
-            let _ = remove_contents(&self.path.join(UNFINISHED));
+            let _ = remove_locked(&self.path, directory);
             if self.is_new {
                 let _ = fs::remove_dir(&self.path);
             }
@@ -183,43 +200,41 @@ impl Drop for StagedDir {
     }
 }
 
-/// The last step: durably renames the new directory to `member`.
-fn settle(path: &Path) -> Result<(), DataDirError> {
-    let unfinished = path.join(UNFINISHED);
-    rename(&unfinished.join(MEMBER), &path.join(MEMBER))?;
-    sealed::sync_directory(path)?;
-    // Leftovers here are harmless.
-    let _ = fs::remove_dir_all(unfinished.join(SCRATCH));
-    let _ = fs::remove_dir(&unfinished);
-    let parent = std::path::absolute(path).ok().and_then(|path| path.parent().map(Path::to_owned));
-    parent.map_or(Ok(()), |parent| sealed::sync_directory(&parent))
+/// Refuses a data directory with a missing disk, or with a change of member that has to be finished first.
+fn check_may_stage(path: &Path) -> Result<(), DataDirError> {
+    mounts::check(path)?;
+    if Switch::interrupted(path)?.is_none() {
+        return Ok(());
+    }
+    let what = "holds a member whose restore, import or archiving was interrupted; start quorate on it to finish";
+    Err(DataDirError::Foreign { path: path.to_owned(), what: what.to_owned() })
+}
+
+/// Whether the entry `name` of `directory` is a leftover, or a directory with nothing but leftovers.
+fn is_no_data(directory: &Path, name: &str, levels: usize) -> bool {
+    let path = directory.join(name);
+    let is_empty = |names: Vec<String>| names.iter().all(|it| is_no_data(&path, it, levels - 1));
+    foreign::is_harmless(name)
+        || [UNFINISHED, LOCK, mounts::LIST].contains(&name)
+        || name.strip_suffix(sealed::UNFINISHED_SUFFIX) == Some(switch::JOURNAL)
+        || (levels > 0 && path.is_dir() && foreign::names(&path).is_ok_and(is_empty))
 }
 
 /// Removes what an interrupted attempt has left, unless one is under way.
-fn remove_unfinished(unfinished: &Path) -> Result<(), DataDirError> {
+fn remove_unfinished(path: &Path) -> Result<(), DataDirError> {
+    let unfinished = layout::locate(path, UNFINISHED);
     let at = unfinished.join(MEMBER).join(LOCK);
-    let _nobody_else = if foreign::is_there(&at)? { Some(lock(unfinished, &at)?) } else { None };
-    remove_contents(unfinished)
+    let held = if foreign::is_there(&at)? { Some(lock(&unfinished, &at)?) } else { None };
+    remove_locked(path, held)
 }
 
-fn remove_contents(unfinished: &Path) -> Result<(), DataDirError> {
-    let member = unfinished.join(MEMBER);
-    let identity = member.join(IDENTITY);
-    if let Ok(Some(text)) = sealed::read(&identity)
-        && let Ok(identity) = Identity::parse(&text, &identity)
-    {
-        log_location::delete(&member.join(LOG), &identity)?;
+/// Removes the staged directory, whose lock is `held`. NFS cannot remove a directory with an open file in it.
+fn remove_locked(path: &Path, held: impl Sized) -> Result<(), DataDirError> {
+    if layout::remove(path, UNFINISHED).is_ok() {
+        return Ok(());
     }
-    match fs::remove_dir_all(unfinished) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => {
-            Err(DataDirError::io("removing", unfinished, &error))
-        }
-        _ => Ok(()),
-    }
-}
-
-fn rename(from: &Path, to: &Path) -> Result<(), DataDirError> {
-    fs::rename(from, to).map_err(|error| DataDirError::io("renaming", from, &error))
+    drop(held);
+    layout::remove(path, UNFINISHED)
 }
 
 /// The database of an etcd member in a data directory, if there is one.

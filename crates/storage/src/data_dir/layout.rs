@@ -1,0 +1,159 @@
+//! Where inactive member directories (archives and staged members) are kept, so that all data stays on its disk.
+//!
+//! `member`, `member/snap` and `member/wal` may each be *fixed*: a mount point or an operator's symlink, which must
+//! not be renamed.
+//!
+//! ```text
+//! NAME/                an inactive member directory
+//! member/NAME/         the same, if `member` is fixed
+//! member/snap/NAME/    its database, if `member/snap` is fixed; its `snap` is then a symlink to this directory
+//! member/wal/NAME/     likewise its log
+//! ```
+
+use std::fs;
+use std::io;
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, lchown, symlink};
+use std::path::{Path, PathBuf};
+
+use super::{
+    DATABASE, DataDirError, LOCK, LOG, MEMBER, PRIVATE, archive, foreign, log_location, mounts,
+    replacement, sealed, staged, switch,
+};
+
+/// The subdirectories of a member directory.
+pub(super) const PARTS: [&str; 2] = [DATABASE, LOG];
+
+/// Whether `name` is that of an inactive member directory.
+pub(super) fn is_inactive(name: &str) -> bool {
+    archive::is_one(name)
+        || replacement::is_kept(name)
+        || staged::is_etcd_archive(name)
+        || [staged::UNFINISHED, replacement::UNFINISHED].contains(&name)
+}
+
+/// Whether an entry of a fixed directory stays there when the member changes.
+pub(super) fn stays(name: &str) -> bool {
+    name == LOCK
+        || name.starts_with(switch::JOURNAL)
+        || foreign::is_harmless(name)
+        || is_inactive(name)
+}
+
+/// Whether `directory` must not be renamed. A copy of a fixed directory is fixed too while it has archives in it.
+pub(super) fn is_fixed(directory: &Path) -> bool {
+    !log_location::is_dedicated(directory)
+        && (directory.is_symlink()
+            || mounts::is_mount(directory)
+            || foreign::names(directory).is_ok_and(|names| names.iter().any(|it| is_inactive(it))))
+}
+
+/// Whether `member` can be renamed with all its data.
+pub(super) fn is_plain(path: &Path) -> bool {
+    let member = path.join(MEMBER);
+    !is_fixed(&member) && !PARTS.iter().any(|part| is_fixed(&member.join(part)))
+}
+
+/// The directories that may hold inactive member directories. Earlier releases used only the data directory.
+pub(super) fn homes(path: &Path) -> [PathBuf; 2] {
+    [path.join(MEMBER), path.to_owned()]
+}
+
+/// Where the inactive directory `name` is, or is to be created.
+pub(super) fn locate(path: &Path, name: &str) -> PathBuf {
+    let [inside, beside] = homes(path).map(|home| home.join(name));
+    let is_inside = inside.exists() || (!beside.exists() && is_fixed(&path.join(MEMBER)));
+    if is_inside { inside } else { beside }
+}
+
+/// The directory with the identity of `name`. A staged member is inside a data directory of its own.
+pub(super) fn member_directory(path: &Path, name: &str) -> PathBuf {
+    let directory = locate(path, name);
+    if name == staged::UNFINISHED { directory.join(MEMBER) } else { directory }
+}
+
+/// The database directory, or its nearest ancestor that exists.
+pub(super) fn database_disk(path: &Path) -> PathBuf {
+    let database = path.join(MEMBER).join(DATABASE);
+    database.ancestors().find(|it| it.exists()).unwrap_or(path).to_owned()
+}
+
+/// Durably creates the member directory of `name`, and those of its `parts` that are fixed in `member`. Can be
+/// repeated.
+pub(super) fn make(path: &Path, name: &str, parts: &[&str]) -> Result<PathBuf, DataDirError> {
+    let (member, directory) = (path.join(MEMBER), member_directory(path, name));
+    make_directory(&directory, &member)?;
+    for part in parts.iter().filter(|part| is_fixed(&member.join(part))) {
+        let target = member.join(part).join(name);
+        make_directory(&target, &member)?;
+        link(path, &target, &directory.join(part))?;
+    }
+    Ok(directory)
+}
+
+fn make_directory(directory: &Path, member: &Path) -> Result<(), DataDirError> {
+    fs::DirBuilder::new()
+        .recursive(true)
+        .mode(PRIVATE)
+        .create(directory)
+        .map_err(|error| DataDirError::io("making", directory, &error))?;
+    // The service must be able to read what root has archived. For other users this fails and is not needed.
+    if let Ok(owner) = fs::metadata(member) {
+        let _ = lchown(directory, Some(owner.uid()), Some(owner.gid()));
+    }
+    directory.parent().map_or(Ok(()), sealed::sync_directory)
+}
+
+/// Durably makes `at` a symlink to `target`, unless it exists. Within the data directory the link is relative,
+/// because a container sees that directory under another path.
+pub(super) fn link(path: &Path, target: &Path, at: &Path) -> Result<(), DataDirError> {
+    let parent = at.parent().unwrap_or(path);
+    let create = || -> io::Result<()> {
+        let (root, from, to) =
+            (path.canonicalize()?, parent.canonicalize()?, target.canonicalize()?);
+        match (from.strip_prefix(&root), to.strip_prefix(&root)) {
+            (Ok(from), Ok(to)) => {
+                symlink(from.iter().map(|_| "..").collect::<PathBuf>().join(to), at)
+            }
+            _ => symlink(&to, at),
+        }
+    };
+    if !foreign::is_there(at)? {
+        create().map_err(|error| DataDirError::io("linking", at, &error))?;
+    }
+    sealed::sync_directory(parent)
+}
+
+/// Deletes the database and the log of the inactive directory `name`, on whichever disk they are.
+pub(super) fn remove_parts(path: &Path, name: &str) -> Result<(), DataDirError> {
+    let directory = member_directory(path, name);
+    if let Ok(Some(identity)) = archive::identity_in(&directory) {
+        log_location::delete(&directory.join(LOG), &identity)?;
+    }
+    for part in PARTS {
+        remove_tree(&path.join(MEMBER).join(part).join(name))?;
+        remove_tree(&directory.join(part))?;
+    }
+    Ok(())
+}
+
+/// Deletes the inactive directory `name`, if it exists.
+pub(super) fn remove(path: &Path, name: &str) -> Result<(), DataDirError> {
+    remove_parts(path, name)?;
+    homes(path).iter().try_for_each(|home| remove_tree(&home.join(name)))
+}
+
+/// Deletes a file or a directory, if it exists. Symlinks are not followed.
+pub(super) fn remove_tree(path: &Path) -> Result<(), DataDirError> {
+    let removed = fs::symlink_metadata(path).and_then(|found| match found.is_dir() {
+        true => fs::remove_dir_all(path),
+        false => fs::remove_file(path),
+    });
+    match removed {
+        Err(error) if !is_absence(&error) => Err(DataDirError::io("deleting", path, &error)),
+        _ => Ok(()),
+    }
+}
+
+fn is_absence(error: &io::Error) -> bool {
+    matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory)
+}

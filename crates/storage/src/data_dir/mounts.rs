@@ -1,0 +1,80 @@
+//! Detects mounts, and refuses a data directory whose disk is missing.
+//!
+//! An empty mount point looks like a new member. The mounts that a member has used are therefore listed in the data
+//! directory itself, outside those disks.
+
+use std::fs;
+use std::io;
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+
+use super::layout::PARTS;
+use super::{DataDirError, foreign, log_location, sealed};
+
+/// The file with the list, beside `member`.
+pub(super) const LIST: &str = "quorate-mounts";
+
+const TITLE: &str = "quorate mounts 1\n";
+
+/// The directories that an operator may put on another disk.
+const PLACES: [&str; 3] = ["member", "member/snap", "member/wal"];
+
+/// Whether `path` is, or links to, a mount point or a btrfs subvolume.
+pub(super) fn is_mount(path: &Path) -> bool {
+    path.is_dir() && !is_same(path, &path.join(".."))
+}
+
+/// Whether a file can be renamed from one directory to the other.
+pub(super) fn is_same(one: &Path, other: &Path) -> bool {
+    let device = |path: &Path| fs::metadata(path).map(|found| found.dev());
+    if matches!((device(one), device(other)), (Ok(one), Ok(other)) if one != other) {
+        return false;
+    }
+    // A bind mount has the same device. Renaming `.` always fails, but Linux compares the mounts first.
+    let probe = fs::rename(one.join("."), other.join("."));
+    !probe.is_err_and(|error| error.kind() == io::ErrorKind::CrossesDevices)
+}
+
+/// Lists the current mounts for [`check`].
+pub(super) fn record(path: &Path) {
+    let mounts = PLACES.iter().filter(|place| is_mount(&path.join(place)));
+    let text = mounts.fold(TITLE.to_owned(), |text, place| format!("{text}{place}\n"));
+    let list = path.join(LIST);
+    // Only `member` has to be writable, so a failure must not stop the member.
+    if text == TITLE {
+        let _ = fs::remove_file(&list);
+    } else if sealed::read(&list).ok().flatten().as_ref() != Some(&text) {
+        let _ = sealed::write(&list, &text);
+    }
+}
+
+/// Refuses a dangling link, and an empty directory that used to be a mount point. Changes nothing.
+pub(super) fn check(path: &Path) -> Result<(), DataDirError> {
+    let list = path.join(LIST);
+    let listed = sealed::read(&list)?.unwrap_or_default();
+    for place in PLACES {
+        let directory = path.join(place);
+        // Opening the log reports a missing `--wal-dir`.
+        if directory.is_symlink()
+            && !log_location::is_dedicated(&directory)
+            && matches!(directory.try_exists(), Ok(false))
+        {
+            let reason = "dangling symbolic link; mount its disk, or create its target";
+            return Err(DataDirError::io("opening", &directory, &io::Error::other(reason)));
+        }
+        let is_no_data =
+            |name: &String| foreign::is_harmless(name) || PARTS.contains(&name.as_str());
+        if listed.lines().any(|line| line == place)
+            && !is_mount(&directory)
+            && foreign::names(&directory)?.iter().all(is_no_data)
+        {
+            let what = format!(
+                "had a disk mounted at {place}, which is now empty and not mounted; mount the disk, or delete {} \
+                 to continue without its data",
+                list.display()
+            );
+            return Err(DataDirError::Foreign { path: path.to_owned(), what });
+        }
+    }
+    Ok(())
+}
