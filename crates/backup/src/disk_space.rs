@@ -14,17 +14,22 @@ const WAL_RESERVE_BYTES: u64 = 8 << 20;
 const ROW_BYTES: u64 = 64;
 const RECORD_EIGHTHS: u64 = 10;
 
-/// Free bytes on the file system of `path`, or of its nearest existing ancestor.
+/// Free bytes on the file system of `path`, or of its nearest existing ancestor; `u64::MAX` if that file system does
+/// not report them. For a data directory, it is the file system of the database, which may be a separate disk.
 ///
 /// # Errors
-/// When the file system cannot be queried.
+/// When the working directory cannot be found.
 pub fn bytes_free(path: &Path) -> Result<u64, ReadError> {
     let absolute =
         std::path::absolute(path).map_err(|error| ReadError::io("finding", path, error))?;
-    let there = absolute.ancestors().find(|place| place.exists()).unwrap_or(Path::new("/"));
-    let disk_space = rustix::fs::statvfs(there)
-        .map_err(|error| ReadError::io("checking the free disk space of", there, error.into()))?;
-    Ok(disk_space.f_bavail.saturating_mul(disk_space.f_frsize))
+    let disk = rustix::fs::statvfs(database_disk(&absolute)).ok().filter(|disk| disk.f_blocks > 0);
+    Ok(disk.map_or(u64::MAX, |disk| disk.f_bavail.saturating_mul(disk.f_frsize)))
+}
+
+/// The database directory of `data_dir`, or its nearest existing ancestor.
+pub(crate) fn database_disk(data_dir: &Path) -> PathBuf {
+    let database = data_dir.join("member/snap");
+    database.ancestors().find(|it| it.is_dir()).unwrap_or(Path::new(".")).to_owned()
 }
 
 /// There is not enough free disk space.
@@ -94,5 +99,6 @@ mod tests {
         let error = checked(19).expect_err("10 MB of values plus the WAL do not fit");
         assert!((19 << 20..21 << 20).contains(&error.needed_bytes), "{error:?}");
         assert!(bytes_free(&place.path().join("not/there")).expect("a disk") > 0);
+        assert_eq!(bytes_free(Path::new("/proc")).expect("procfs"), u64::MAX, "it reports no size");
     }
 }

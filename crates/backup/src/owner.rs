@@ -9,6 +9,7 @@ use std::os::unix::fs::{DirBuilderExt, MetadataExt, fchown, lchown};
 use std::path::{Path, PathBuf};
 use std::{io, thread};
 
+use linux::files::unless_refused;
 use rustix::fs::{Access, access};
 use rustix::process::{Gid, Uid, geteuid};
 use rustix::thread::{
@@ -56,7 +57,7 @@ impl Owner {
         };
         directory.parent().map(fs::create_dir_all).transpose()?;
         DirBuilder::new().mode(0o700).create(directory)?;
-        lchown(directory, Some(user), Some(group))
+        unless_refused(lchown(directory, Some(user), Some(group)))
     }
 
     /// Runs `work` as this user. Threads that `work` starts are that user's too. Files that only root can open must be
@@ -89,7 +90,8 @@ impl Owner {
     /// # Errors
     /// When its owner cannot be changed.
     pub fn take(&self, file: &fs::File) -> io::Result<()> {
-        self.ids.map_or(Ok(()), |(user, group)| fchown(file, Some(user), Some(group)))
+        self.ids
+            .map_or(Ok(()), |(user, group)| unless_refused(fchown(file, Some(user), Some(group))))
     }
 
     /// Switches the calling thread to this user permanently. Root without `CAP_SETUID`, as in a restricted container,

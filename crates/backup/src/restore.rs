@@ -7,6 +7,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use linux::files::is_system_entry;
 use raft::{RestoredMember, restored_cluster_id, restored_membership};
 use storage::{Backend, StagedDir};
 use store::{MemberAttributes, MemberId};
@@ -103,7 +104,7 @@ impl Restore {
         etcd_wal_dir: Option<&Path>,
     ) -> Result<Restored, RestoreError> {
         self.check_directories()?;
-        let owner = Owner::of(&self.data_dir);
+        let owner = Owner::of(&self.data_dir.join("member"));
         let owner = owner.map_err(|error| ReadError::io("opening", &self.data_dir, error))?;
         if Backend::is_database_file(&self.file) {
             if !self.skip_hash_check {
@@ -111,8 +112,8 @@ impl Restore {
             }
             return self.run_as(&owner, || self.restore_database_copy(point));
         }
-        let nearest = self.data_dir.ancestors().find(|it| it.is_dir()).unwrap_or(Path::new("."));
-        let file = BackupFile::open_or_unpack(&self.file, nearest)?;
+        let nearest = disk_space::database_disk(&self.data_dir);
+        let file = BackupFile::open_or_unpack(&self.file, &nearest)?;
         let mut plan = self.plan(&file, point)?;
         if !file.has_sum() && point.is_none() {
             plan.add_etcd_files(etcd_wal_dir)?;
@@ -215,6 +216,6 @@ fn check_wal_dir(path: &Path) -> Result<(), RestoreError> {
     let is_other = entries
         .flatten()
         .map(|entry| entry.file_name())
-        .any(|name| name != "lost+found" && !name.to_str().is_some_and(is_log));
+        .any(|name| !name.to_str().is_some_and(|name| is_system_entry(name) || is_log(name)));
     if is_other { Err(RestoreError::WalDirNotEmpty(path.to_owned())) } else { Ok(()) }
 }

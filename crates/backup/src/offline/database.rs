@@ -39,7 +39,11 @@ impl Database {
     }
 
     fn locked(path: &Path, how: FlockOperation) -> Result<Self, OfflineError> {
-        let lock = bounded::check_regular_file(path, u64::MAX).and_then(|()| File::open(path));
+        // NFS grants an exclusive lock only on a file that is open for writing.
+        let is_exclusive = how == FlockOperation::NonBlockingLockExclusive;
+        let open = || File::options().read(true).write(is_exclusive).open(path);
+        let lock = bounded::check_regular_file(path, u64::MAX)
+            .and_then(|()| open().or_else(|_| File::open(path)));
         let lock = lock.map_err(|error| ReadError::io("opening", path, error))?;
         match flock(&lock, how) {
             Ok(()) => Ok(Self { file: BackupFile::open(path)?, _lock: lock }),

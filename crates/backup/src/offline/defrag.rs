@@ -7,6 +7,7 @@ use std::os::unix::fs::{MetadataExt, OpenOptionsExt, fchown};
 use std::path::Path;
 
 use bolt::{Reader, WriteError, Writer};
+use linux::files::{sync_directory, unless_refused};
 
 use super::{Database, OfflineError};
 use crate::disk_space;
@@ -30,8 +31,7 @@ pub(super) fn defragment(data_dir: &Path) -> Result<(), OfflineError> {
     check_disk_space(database, disk_space::bytes_free(&path)?)?;
     write(database, &copy).inspect_err(|_| drop(fs::remove_file(&copy)))?;
     fs::rename(&copy, &path).map_err(at("replacing"))?;
-    let directory = File::open(path.with_file_name("."));
-    Ok(directory.and_then(|directory| directory.sync_all()).map_err(at("syncing"))?)
+    Ok(sync_directory(&path.with_file_name(".")).map_err(at("syncing"))?)
 }
 
 fn check_disk_space(database: &Database, free_bytes: u64) -> Result<(), OfflineError> {
@@ -73,7 +73,11 @@ fn write(database: &Database, copy: &Path) -> Result<(), OfflineError> {
 fn create_like(path: &Path, other: &Path) -> io::Result<File> {
     let other = fs::metadata(other)?;
     let file = File::options().write(true).create_new(true).mode(0o600).open(path)?;
-    fchown(&file, Some(other.uid()), Some(other.gid()))?;
-    file.set_permissions(other.permissions())?;
+    let own = file.metadata()?;
+    // A file system without owners refuses the call. A copy with another owner would lock etcd out.
+    if (own.uid(), own.gid()) != (other.uid(), other.gid()) {
+        fchown(&file, Some(other.uid()), Some(other.gid()))?;
+    }
+    unless_refused(file.set_permissions(other.permissions()))?;
     Ok(file)
 }

@@ -1,5 +1,6 @@
 //! Offline operations on a Quorate database. Entries that are only in the WAL after a crash are ignored.
 
+use std::fs::DirEntry;
 use std::path::Path;
 use std::sync::{Arc, mpsc};
 
@@ -41,7 +42,8 @@ fn with_database<T>(
     let locked = DataDir::open(data_dir)?;
     let directory = locked.database_directory();
     // Opening would put an empty database in the place of a lost one.
-    if !directory.read_dir().is_ok_and(|mut files| files.next().is_some()) {
+    let is_database = |file: DirEntry| file.path().extension().is_some_and(|it| it == "db");
+    if !directory.read_dir().is_ok_and(|files| files.flatten().any(is_database)) {
         return Err(OfflineError::NoDatabase(data_dir.to_owned()));
     }
     Backend::check(&directory)?;
