@@ -25,9 +25,6 @@ const ARCHIVED_MARKER: &str = "owner";
 /// Separates the original name from the timestamp in the name of an archived directory.
 const ARCHIVE_INFIX: &str = ".old-";
 
-/// The only entry of a newly created file system.
-const LOST_AND_FOUND: &str = "lost+found";
-
 /// Maximum number of files counted for disk usage. Beyond it the result reads "more than".
 const COUNTED_MAX: usize = 10_000;
 
@@ -160,7 +157,10 @@ pub(crate) fn beside(path: &Path, ending: &str) -> PathBuf {
 fn has_contents(path: &Path) -> io::Result<bool> {
     match fs::read_dir(path) {
         Ok(mut entries) => {
-            Ok(entries.any(|entry| entry.is_ok_and(|one| one.file_name() != LOST_AND_FOUND)))
+            let is_data = |it: fs::DirEntry| {
+                !linux::files::is_system_entry(&it.file_name().to_string_lossy())
+            };
+            Ok(entries.any(|entry| entry.is_ok_and(is_data)))
         }
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
         Err(error) => Err(error),
@@ -249,7 +249,7 @@ mod tests {
     fn fresh_file_system_is_empty_and_unreadable_marker_still_counts() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("quorate");
-        fs::create_dir_all(path.join(LOST_AND_FOUND)).unwrap();
+        fs::create_dir_all(path.join("lost+found")).unwrap();
         fs::write(mark(&path), "format 9").unwrap();
         let found = DataDir::read(path).unwrap();
         assert!(!found.has_contents && found.has_mark && found.owner.is_none());

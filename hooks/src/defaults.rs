@@ -56,7 +56,10 @@ impl Capacity {
             Storage::Attached(disk) => &disk.location,
             Storage::None | Storage::Attaching(_) => local,
         };
-        let disk = path.ancestors().find_map(|path| rustix::fs::statvfs(path).ok())?;
+        let disk = path
+            .ancestors()
+            .find_map(|path| rustix::fs::statvfs(path).ok())
+            .filter(|disk| disk.f_blocks > 0)?;
         Some(Self {
             memory_bytes: kib.saturating_mul(1024),
             free_bytes: disk.f_bavail.saturating_mul(disk.f_frsize),

@@ -1,6 +1,6 @@
 //! Atomic file operations.
 
-use std::fs::{self, File, OpenOptions, Permissions};
+use std::fs::{self, OpenOptions, Permissions};
 use std::io::{self, Write};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, PermissionsExt, fchown};
 use std::path::{Path, PathBuf};
@@ -94,7 +94,7 @@ fn replace_for(path: &Path, text: &str, mode: u32, group: Option<u32>) -> io::Re
     file.write_all(text.as_bytes())?;
     file.sync_all()?;
     fs::rename(&beside, path)?;
-    File::open(folder)?.sync_all()
+    linux::files::sync_directory(folder)
 }
 
 /// Renames a file or directory durably.
@@ -103,7 +103,7 @@ fn replace_for(path: &Path, text: &str, mode: u32, group: Option<u32>) -> io::Re
 ///
 /// When the rename or the fsync fails.
 pub fn rename(from: &Path, to: &Path) -> Result<(), FileError> {
-    let sync = |()| File::open(to.parent().unwrap_or(to))?.sync_all();
+    let sync = |()| linux::files::sync_directory(to.parent().unwrap_or(to));
     fs::rename(from, to).and_then(sync).map_err(FileError::of("rename", from))
 }
 

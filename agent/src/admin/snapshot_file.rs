@@ -1,6 +1,5 @@
 //! The client's side of `quorate admin snapshot`: writes the response to a file and verifies it.
 
-use std::fs::File;
 use std::io::Write;
 use std::path::Path;
 
@@ -39,7 +38,7 @@ impl<'a> SnapshotFile<'a> {
         checked.map_err(|error| failed(path, &error))?;
         self.part.as_file().sync_all().map_err(|error| failed(path, &error))?;
         self.part.persist(path).map_err(|error| failed(path, &error.error))?;
-        let synced = File::open(directory(path)).and_then(|directory| directory.sync_all());
+        let synced = linux::files::sync_directory(directory(path));
         synced.map_err(|error| failed(path, &error))?;
         Ok(json!({ "file": path.to_string_lossy(), "bytes": bytes }).to_string())
     }

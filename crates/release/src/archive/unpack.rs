@@ -143,7 +143,10 @@ fn hard_link(
     }
     let place = staging.join(path);
     check_free(&place, path)?;
-    fs::hard_link(&from, &place).map_err(ArchiveError::io("create", &place))
+    // Not every file system has hard links.
+    fs::hard_link(&from, &place)
+        .or_else(|_| fs::copy(&from, &place).map(drop))
+        .map_err(ArchiveError::io("create", &place))
 }
 
 /// Makes the folders above an entry; each must be a folder, not a link to one.

@@ -1,6 +1,6 @@
 //! The links `current` and `previous`.
 
-use std::fs::{self, File};
+use std::fs;
 use std::io;
 use std::os::unix::fs::symlink;
 use std::path::Path;
@@ -70,5 +70,5 @@ impl Releases {
 
 /// Makes the names in a folder durable.
 pub(super) fn sync_dir(dir: &Path) -> Result<(), ReleaseError> {
-    File::open(dir).and_then(|file| file.sync_all()).map_err(ReleaseError::io("sync", dir))
+    linux::files::sync_directory(dir).map_err(ReleaseError::io("sync", dir))
 }

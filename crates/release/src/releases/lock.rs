@@ -17,7 +17,7 @@ const POLL: Duration = Duration::from_millis(50);
 /// An exclusive lock, held until dropped or until the process ends.
 ///
 /// It is a `flock` on the folder itself: no lock file that could be left over or deleted under its
-/// holder.
+/// holder. Only where a folder cannot be locked, as on NFS, it is on a file beside the folder.
 #[derive(Debug)]
 pub struct Lock {
     _file: File,
@@ -41,7 +41,13 @@ impl Releases {
 }
 
 fn lock_dir(dir: &Path, wait: Duration) -> Result<Lock, ReleaseError> {
-    let file = File::open(dir).map_err(ReleaseError::io("open", dir))?;
+    let mut file = File::open(dir).map_err(ReleaseError::io("open", dir))?;
+    let probe = flock(&file, FlockOperation::NonBlockingLockExclusive);
+    if !matches!(probe, Ok(()) | Err(Errno::WOULDBLOCK | Errno::INTR)) {
+        let path = dir.with_extension("lock");
+        let opened = File::options().append(true).create(true).open(&path);
+        file = opened.map_err(ReleaseError::io("open", &path))?;
+    }
     let deadline = Instant::now() + wait;
     loop {
         match flock(&file, FlockOperation::NonBlockingLockExclusive) {

@@ -1,7 +1,7 @@
 //! Keys, requests, and a certificate together with its key.
 
 use std::fmt;
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, OpenOptions};
 use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
@@ -81,7 +81,7 @@ fn replace(path: &Path, text: &str, mode: u32) -> Result<(), Error> {
     fs::rename(&beside, path).map_err(failed)?;
     let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
     let folder = folder.unwrap_or(Path::new("."));
-    File::open(folder).and_then(|folder| folder.sync_all()).map_err(failed)
+    linux::files::sync_directory(folder).map_err(failed)
 }
 
 fn beside(path: &Path) -> PathBuf {

@@ -86,7 +86,7 @@ fn swap(path: &Path, seen: Option<&str>, text: &str) -> io::Result<bool> {
     file.write_all(text.as_bytes())?;
     file.sync_all()?;
     fs::rename(next, path)?;
-    File::open(directory(path))?.sync_all()?;
+    linux::files::sync_directory(directory(path))?;
     Ok(true)
 }
 
