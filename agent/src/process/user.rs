@@ -145,7 +145,7 @@ fn make(data_dir: &Path, uid: u32) -> io::Result<()> {
 fn ensure_owned(directory: &Path, uid: u32, depth: usize) -> Result<()> {
     for entry in fs::read_dir(directory).with_context(|| directory.display().to_string())? {
         let entry = entry?;
-        if entry.file_name() == "lost+found" {
+        if linux::files::is_system_entry(&entry.file_name().to_string_lossy()) {
             continue;
         }
         let (path, metadata) = (entry.path(), entry.metadata()?);

@@ -116,7 +116,9 @@ async fn lock(directory: &Path) -> io::Result<File> {
             Err(rustix::io::Errno::WOULDBLOCK) if Instant::now() < deadline => {
                 tokio::time::sleep(LOCK_RETRY).await;
             }
-            Err(error) => return Err(error.into()),
+            Err(error @ rustix::io::Errno::WOULDBLOCK) => return Err(error.into()),
+            // The file system cannot lock a directory. The lock only orders two processes that start at once.
+            Err(_) => return Ok(file),
         }
     }
 }

@@ -66,6 +66,7 @@ pub fn add(suite: &mut Suite) {
         cannot_mount(),
         small_disk::filled_by_others,
     );
+    suite.on_ours("member_refuses_a_missing_mount", cannot_mount(), small_disk::missing_mount);
     suite.on_ours(
         "members_with_the_same_history_report_the_same_size_which_defragmenting_keeps_small",
         None,

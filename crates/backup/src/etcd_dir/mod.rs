@@ -105,6 +105,10 @@ impl EtcdDir {
                 end: data.end(),
             })));
         }
+        // Here and not in the import, so that `quorate check` reports it too.
+        let free_bytes = disk_space::bytes_free(path)?.saturating_sub(data.log.pending_bytes());
+        disk_space::check(&Source::open(&database, None)?, path, free_bytes)?
+            .map_err(RestoreError::from)?;
         data.warnings.extend(data.v2.finish(None));
         let version = database.storage_version()?.or(database.cluster_version()?);
         let members =
@@ -143,11 +147,8 @@ impl EtcdDir {
     /// # Errors
     /// When the import fails, which leaves the directory unchanged.
     pub fn import(mut self, wal_dir: Option<&Path>, now_s: u64) -> Result<Imported, ImportError> {
-        let free_bytes = disk_space::bytes_free(&self.path)?;
-        let free_bytes = free_bytes.saturating_sub(self.data.log.pending_bytes());
         let mut source = Source::open(&self.database, None)?;
         source.v2 = std::mem::take(&mut self.data.v2);
-        disk_space::check(&source, &self.path, free_bytes)?.map_err(RestoreError::from)?;
         let staged = StagedDir::begin(&self.path)?;
         let ids: Vec<MemberId> = self.members.iter().map(|member| MemberId(member.id)).collect();
         // Several members must start with the same membership, and do not know each other's incarnations yet.

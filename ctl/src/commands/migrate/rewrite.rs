@@ -52,7 +52,7 @@ impl Temporary {
         let renaming = || -> io::Result<()> {
             File::open(&self.0)?.sync_all()?;
             fs::rename(&self.0, path)?;
-            File::open(directory(path))?.sync_all()
+            linux::files::sync_directory(directory(path))
         };
         renaming().map_err(|error| at(path, error))
     }
@@ -76,7 +76,10 @@ pub fn rewrite(original: &Path, edit: &Edit) -> Result<Temporary, Failure> {
         let _ = fs::remove_file(copy.path());
         let file =
             File::options().write(true).create_new(true).mode(like.mode()).open(copy.path())?;
-        fchown(&file, Some(like.uid()), Some(like.gid()))?;
+        let own = file.metadata()?;
+        if (own.uid(), own.gid()) != (like.uid(), like.gid()) {
+            fchown(&file, Some(like.uid()), Some(like.gid()))?;
+        }
         write(&reader, file, edit)
     };
     writing().map_err(|error| at(copy.path(), error))?;
@@ -85,8 +88,7 @@ pub fn rewrite(original: &Path, edit: &Edit) -> Result<Temporary, Failure> {
 
 /// Fails if the file's disk has less than `bytes` of free space.
 pub fn check_disk_space(file: &Path, bytes: u64) -> Result<(), Failure> {
-    let disk = rustix::fs::statvfs(directory(file)).map_err(|error| at(file, error))?;
-    let free = disk.f_bavail.saturating_mul(disk.f_frsize);
+    let free = backup::bytes_free(directory(file)).map_err(|error| at(file, error))?;
     if free < bytes {
         return Err(at(
             file,

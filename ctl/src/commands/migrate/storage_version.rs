@@ -39,7 +39,12 @@ pub fn set(data_dir: &Path, version: &str, is_forced: bool) -> Result<String, Fa
     let path = data_dir.join("member/snap/db");
     // Resolve symlinks, so that a link to another disk is not replaced by a file.
     let path = path.canonicalize().map_err(|error| at(&path, error))?;
-    let lock = File::open(&path).map_err(|error| at(&path, error))?;
+    // NFS grants an exclusive lock only on a file that is open for writing.
+    let lock = File::options()
+        .write(true)
+        .open(&path)
+        .or_else(|_| File::open(&path))
+        .map_err(|error| at(&path, error))?;
     flock(&lock, FlockOperation::NonBlockingLockExclusive)
         .map_err(|_| at(&path, "the database is in use (stop etcd first)"))?;
     let reader = bolt::Reader::open(&path).map_err(failed)?;

@@ -88,7 +88,7 @@ impl PartialFile {
         self.file.sync_all()?;
         fs::rename(&self.path, &self.whole)?;
         let directory = self.whole.parent().filter(|parent| !parent.as_os_str().is_empty());
-        File::open(directory.unwrap_or(Path::new(".")))?.sync_all()?;
+        linux::files::sync_directory(directory.unwrap_or(Path::new(".")))?;
         Ok(Ok(()))
     }
 }

@@ -218,7 +218,7 @@ fn replace(path: &Path, content: &[u8], mode: u32) -> Result<(), Failure> {
         DirBuilder::new().recursive(true).mode(0o700).create(&directory)?;
         let mut file = tempfile::NamedTempFile::new_in(&directory)?;
         file.write_all(content)?;
-        file.as_file().set_permissions(Permissions::from_mode(mode))?;
+        linux::files::unless_refused(file.as_file().set_permissions(Permissions::from_mode(mode)))?;
         file.persist(path).map(drop).map_err(|error| error.error)
     };
     write().map_err(|error| failed("write", path, &error))
