@@ -149,8 +149,7 @@ pub async fn status(lifecycle: &Arc<Lifecycle>) -> Status {
     };
     match lifecycle.member() {
         Some(member) => {
-            let serves = matches!(stage.state, State::Starting | State::Member)
-                && !member.is_awaiting_authentication();
+            let serves = matches!(stage.state, State::Starting | State::Member) && member.is_open();
             let is_ready = async { serves && health::is_ready(&member).await };
             let (is_ready, versions) = tokio::join!(is_ready, member_versions(&member));
             let status = of_member(&member, process, is_ready, &versions);

@@ -11,15 +11,26 @@ use transport::rpc::status::Failure;
 ///
 /// # Errors
 /// Those of [`admit_voter`]; `NoLeader` if the client requires a leader; `Corrupt` during a CORRUPT alarm.
-pub fn admit(member: &Member, method: Method, requires_leader: bool) -> Result<(), Failure> {
+pub async fn admit(member: &Member, method: Method, requires_leader: bool) -> Result<(), Failure> {
     serves(method, || member.voting_status()).map_err(|error| member.unprocessed(error))?;
     if requires_leader && !member.has_leader() {
         return Err(Error::NoLeader.into());
     }
-    if member.applied.is_corrupt() && touches_keys_or_leases(method) {
-        return Err(Error::Corrupt.into());
+    if touches_keys_or_leases(method) {
+        check_not_corrupt(member).await?;
     }
     Ok(())
+}
+
+/// Rejects a request for keys or leases while this member is fenced.
+///
+/// # Errors
+/// `Corrupt`.
+pub async fn check_not_corrupt(member: &Member) -> Result<(), Error> {
+    if member.applied.is_corrupt() {
+        member.catch_up().await;
+    }
+    if member.applied.is_corrupt() { Err(Error::Corrupt) } else { Ok(()) }
 }
 
 /// Whether the method is a single command or read. Other methods may have had an effect before one of their

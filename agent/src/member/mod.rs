@@ -29,9 +29,11 @@ pub mod watch;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use api::Error;
 use api::etcdserverpb::ResponseHeader;
+use futures::future::BoxFuture;
 use raft::{Leadership, Node, VotingStatus};
 use store::{Command, CommandKind, Op, Outcome, SharedStore};
 use tokio::sync::{Semaphore, watch as channel};
@@ -53,6 +55,9 @@ use transport::rpc::status::Failure;
 /// Range requests and hashes that work through many rows at the same time, on blocking threads;
 /// the next ones wait.
 const LONG_READS_MAX: usize = 4;
+
+/// How long [`Member::catch_up`] holds up a response.
+const CATCH_UP_MAX: Duration = Duration::from_secs(1);
 
 /// Snapshots for clients that are made and sent at the same time; the next ones wait.
 pub const SNAPSHOTS_MAX: usize = 2;
@@ -107,6 +112,8 @@ pub struct Member {
     pub cluster_token: Option<String>,
     /// The client ports stay closed until authentication is enabled, and health checks fail meanwhile.
     pub awaits_authentication: AtomicBool,
+    /// Turns true when the client ports open. Health checks on the metrics port fail until then.
+    pub is_open: AtomicBool,
     /// Turns true when the member stops: no new requests, streams end.
     pub stop: channel::Sender<bool>,
     busy_poll: BusyPoll,
@@ -167,6 +174,7 @@ impl Member {
             watch,
             last_backup: last_backup::LastBackup::default(),
             awaits_authentication: AtomicBool::new(false),
+            is_open: AtomicBool::new(false),
             cluster_token: None,
             stop: channel::Sender::new(false),
         }
@@ -187,15 +195,25 @@ impl Member {
     /// Returns once everything that was acknowledged before the call can be read here.
     ///
     /// # Errors
-    /// `Timeout` when no leader confirms itself in time.
+    /// `Timeout` when no leader confirms itself in time; `Corrupt` if catching up brings the alarm that fences this member.
     pub async fn read_index(&self) -> Result<(), Error> {
         request_stages::passed(Stage::Checks);
         let wait = self.metrics.consensus.read_index_begun();
+        let was_corrupt = self.applied.is_corrupt();
         let outcome = self.node.read_index().await;
         wait.ended();
         request_stages::passed(Stage::ReadIndex);
         let outcome = outcome.inspect_err(|error| self.metrics.consensus.read_index_failed(error));
-        outcome.map_err(|error| self.unprocessed(error))
+        outcome.map_err(|error| self.unprocessed(error))?;
+        if self.applied.is_corrupt() && !was_corrupt { Err(Error::Corrupt) } else { Ok(()) }
+    }
+
+    /// As [`Self::read_index`], for a response that falls back on local state after [`CATCH_UP_MAX`]. Call it before a
+    /// refusal that a newer alarm could lift.
+    pub fn catch_up(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async {
+            let _ = tokio::time::timeout(CATCH_UP_MAX, self.node.read_index()).await;
+        })
     }
 
     /// The number of long reads in progress.
@@ -211,6 +229,11 @@ impl Member {
     /// Whether the member has a root password to set, and so does not serve clients yet.
     pub fn is_awaiting_authentication(&self) -> bool {
         self.awaits_authentication.load(Ordering::Relaxed)
+    }
+
+    /// Whether the client ports are open.
+    pub fn is_open(&self) -> bool {
+        self.is_open.load(Ordering::Relaxed)
     }
 
     /// Whether the cluster is the target of an unfinished migration.

@@ -122,6 +122,12 @@ pub async fn admit(member: &Member, op: &Op) -> Result<(), Error> {
         member.applied.note_disk_space(false);
         return Err(Error::NoSpace);
     }
+    // Another member may have acknowledged the deletion, the compaction or the clearing of the alarm.
+    if member.applied.is_out_of_space()
+        || member.quota.would_overflow(member.applied.bytes_in_use(), cost)
+    {
+        member.catch_up().await;
+    }
     if member.applied.is_out_of_space() {
         return Err(Error::NoSpace);
     }

@@ -112,7 +112,7 @@ async fn admit(
     raw: &Bytes,
 ) -> Result<Access, Failure> {
     context.received(raw);
-    admission::admit(member, method, metadata::requires_leader(caller.headers))?;
+    admission::admit(member, method, metadata::requires_leader(caller.headers)).await?;
     let access = permissions::admit(member, method, caller, &mut context.client).await?;
     request_stages::passed(Stage::Admission);
     Ok(context.audited(access))
@@ -267,7 +267,7 @@ async fn open_admitted(
     context: &mut RequestContext<'_>,
     mut body: RequestBody,
 ) -> Result<Frames, Failure> {
-    admission::admit(member, method, metadata::requires_leader(caller.headers))?;
+    admission::admit(member, method, metadata::requires_leader(caller.headers)).await?;
     let access = permissions::admit(member, method, caller, &mut context.client).await?;
     if method.kind() == Kind::ServerStream {
         // The context needs the size and the keys, and the handler reads the message again.

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use quorate_tests::{Cluster, ClusterConfig, Server, Suite, eventually, pb};
+use quorate_tests::{
+    Cluster, ClusterConfig, Server, Suite, WebRequest, eventually, eventually_every, fetch, pb,
+};
 
 use crate::admin::manager::MockServiceManager;
 use crate::bootstrap::disks::put;
@@ -16,6 +18,7 @@ pub fn add(suite: &mut Suite) {
     suite.on_ours("startup_extends_the_service_manager_timeout", None, extended);
     suite.on_ours("startup_without_a_quorum_keeps_extending_the_timeout", None, alone);
     suite.on_ours("a_member_that_never_caught_up_serves_nothing", None, never_caught_up);
+    suite.on_ours("an_added_voter_that_says_ready_serves_writes", None, added_voter);
 }
 
 fn fill(txn: usize) -> pb::TxnRequest {
@@ -120,4 +123,28 @@ async fn alone(server: Server) {
     })
     .await;
     assert!(!heard.iter().any(|line| line == "READY=1"), "{heard:?}");
+}
+
+/// Each sign of readiness is followed by one write, without a retry.
+async fn added_voter(server: Server) {
+    for sign in ["log", "/health", "/readyz"] {
+        let mut cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
+        let (first, new) = (cluster.client(), cluster.joining_member("m2"));
+        let peer_urls = vec![cluster.members[new].peer_url()];
+        first.member_add(pb::MemberAddRequest { peer_urls, is_learner: false }).await.unwrap();
+        cluster.set_initial_cluster(new, &[0, new]);
+        let member = &mut cluster.members[new];
+        member.start();
+        let is_ready = async || match sign {
+            "log" => member.log().contains("ready to serve client requests"),
+            path => fetch(WebRequest::get(&member.client_address(), path))
+                .await
+                .is_ok_and(|page| page.status == 200),
+        };
+        let (pause, limit) = (Duration::from_millis(1), Duration::from_secs(30));
+        eventually_every(pause, limit, sign, async || is_ready().await.then_some(())).await;
+        let listed = first.member_list(pb::MemberListRequest::default()).await.unwrap().members;
+        assert!(listed.iter().all(|it| !it.is_learner && !it.name.is_empty()), "{listed:?}");
+        member.client().put(put("a")).await.expect(sign);
+    }
 }

@@ -3,11 +3,14 @@
 //!
 //! A member that cannot catch up serves the data it has, as etcd does, but only if it has caught up once before.
 //! A joining member has nothing or a fragment of the history, and would report acknowledged keys as absent.
+//!
+//! A member that was added as a voter rejects requests like a learner until the leader promotes it. etcd has no such
+//! interval, so the ports also wait for that promotion, and the member does not report readiness without it.
 
 use std::time::Duration;
 
 use api::Error;
-use raft::Node;
+use raft::{Node, VotingStatus};
 use tokio::sync::oneshot;
 
 use crate::member::Member;
@@ -20,6 +23,10 @@ const UNANSWERED_MAX: usize = 2;
 
 /// How long the first start waits for its flush, which a full disk holds up.
 const FLUSH_MAX: Duration = Duration::from_secs(2);
+
+/// How long the ports wait for a promotion, and how often it is checked.
+const PROMOTION_WAIT_MAX: Duration = Duration::from_secs(5);
+const PROMOTION_CHECK_EVERY: Duration = Duration::from_millis(20);
 
 /// The kind of the operator wait of a member that has neither data nor a leader.
 const NO_DATA: &str = "no_data";
@@ -37,10 +44,21 @@ pub async fn wait(member: &Member, publishing: impl Future<Output = ()>) -> bool
         () = unanswered(member) => false,
     };
     node.waits().clear(NO_DATA);
+    if is_published {
+        let _ = tokio::time::timeout(PROMOTION_WAIT_MAX, promoted(node)).await;
+    }
     if is_first_start {
-        flush(node).await;
+        // Clients that see this member serve expect the others to list it.
+        tokio::join!(flush(node), node.propagate());
     }
     is_published
+}
+
+/// Returns once this member no longer waits for its automatic promotion.
+pub async fn promoted(node: &Node) {
+    while node.voting_status() == VotingStatus::Joining {
+        tokio::time::sleep(PROMOTION_CHECK_EVERY).await;
+    }
 }
 
 /// Every member publishes its name through the log before it first serves, and member IDs are never reused. A

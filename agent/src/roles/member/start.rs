@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use anyhow::Context;
@@ -239,7 +240,7 @@ async fn accept(
 }
 
 /// Publishes this member's name and URLs, and opens the client ports once that entry is applied locally and,
-/// with a root password, authentication is enabled.
+/// with a root password, authentication is enabled. Reports readiness only when the member can serve writes.
 async fn announce(
     member: Arc<Member>,
     lifecycle: Arc<Lifecycle>,
@@ -250,10 +251,6 @@ async fn announce(
     let mut stop = member.stop.subscribe();
     let client_urls = settings::texts(&config.urls.advertise_client);
     let mut publishing = pin!(publish::publish(member.clone(), config.name, client_urls));
-    let open = || {
-        tracing::info!("{READY}");
-        opens.send_replace(OpenPorts::All);
-    };
     let readiness = async {
         member.node.leave_quarantine().await;
         drop(probes);
@@ -279,12 +276,15 @@ async fn announce(
     });
     let Some(is_ready) = is_ready.await else { return };
     drop(stop);
-    open();
+    member.is_open.store(true, Ordering::Relaxed);
+    opens.send_replace(OpenPorts::All);
     if !is_ready {
         // No start timeout: a restart would not bring the other members back.
         systemd::while_starting(publishing).await;
     }
     lifecycle.serves();
+    systemd::while_starting(readiness::promoted(&member.node)).await;
+    tracing::info!("{READY}");
     systemd::ready();
 }
 

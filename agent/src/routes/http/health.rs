@@ -1,7 +1,5 @@
 //! `/health`: etcd's original health check, used by load balancers.
 
-use std::time::Duration;
-
 use api::etcdserverpb::{AlarmMember, AlarmType};
 use http::{Response, StatusCode};
 use raft::VotingStatus;
@@ -12,10 +10,6 @@ use super::{probes, reply};
 use crate::member::Member;
 use transport::rpc::response_body::Answer;
 
-/// How long a response is delayed for a joining member's promotion, and how often that is checked.
-const PROMOTION_WAIT_MAX: Duration = Duration::from_secs(2);
-const PROMOTION_CHECK_EVERY: Duration = Duration::from_millis(10);
-
 #[derive(Serialize)]
 struct Health<'a> {
     health: &'a str,
@@ -25,27 +19,20 @@ struct Health<'a> {
 /// `exclude=NOSPACE` overlooks an alarm, `serializable=true` asks only this member.
 pub async fn answer(member: &Member, query: &Query<'_>) -> Response<Answer> {
     let serializable = query.is("serializable", "true");
-    let reason = match reason_without_read(member, query, serializable) {
-        Some(reason) => Some(reason),
-        None => probes::read(member, serializable).await.err().map(|e| format!("RANGE ERROR:{e}")),
-    };
-    if reason.is_none() && !serializable {
-        await_promotion(member).await;
-    }
+    let reason = failure(member, query, serializable).await;
     member.metrics.health_checked(reason.is_none());
     respond(reason)
 }
 
-/// A member that was added as a voter rejects requests like a learner until the leader promotes it, which follows
-/// shortly after it has caught up. etcd has no such interval, so clients start as soon as `/health` says true.
-async fn await_promotion(member: &Member) {
-    let promoted = async {
-        while member.voting_status() == VotingStatus::Joining {
-            tokio::time::sleep(PROMOTION_CHECK_EVERY).await;
-        }
-    };
-    // After the timeout, report the member as healthy, like any learner.
-    let _ = tokio::time::timeout(PROMOTION_WAIT_MAX, promoted).await;
+/// Why the member is not healthy. Alarms are judged once it has caught up.
+async fn failure(member: &Member, query: &Query<'_>, serializable: bool) -> Option<String> {
+    if !serializable && !member.has_leader() {
+        return alarm(member, query).or_else(|| Some("RAFT NO LEADER".to_owned()));
+    }
+    let read = probes::read(member, serializable).await;
+    alarm(member, query)
+        .or_else(|| read.err().map(|error| format!("RANGE ERROR:{error}")))
+        .or_else(|| not_serving(member).filter(|_| !serializable).map(str::to_owned))
 }
 
 fn respond(reason: Option<String>) -> Response<Answer> {
@@ -60,21 +47,23 @@ fn respond(reason: Option<String>) -> Response<Answer> {
     }
 }
 
-fn reason_without_read(member: &Member, query: &Query<'_>, serializable: bool) -> Option<String> {
+fn alarm(member: &Member, query: &Query<'_>) -> Option<String> {
     let mut alarms = member.store.read(|store| store.alarms());
     // A corrupt member is fenced alone: the others serve (decision 0010).
     let is_corruption = |alarm: &AlarmMember| alarm.alarm == AlarmType::Corrupt as i32;
     alarms.retain(|alarm| !is_corruption(alarm) || member.applied.is_corrupt());
-    if let Some(alarm) = first_alarm(&alarms, query) {
-        return Some(format!("ALARM {alarm}"));
+    first_alarm(&alarms, query).map(|alarm| format!("ALARM {alarm}"))
+}
+
+/// Why a member that has caught up does not serve yet. One that was added as a learner is healthy, as in etcd.
+fn not_serving(member: &Member) -> Option<&'static str> {
+    if member.is_awaiting_authentication() {
+        Some("AUTHENTICATION NOT ENABLED YET")
+    } else if member.voting_status() == VotingStatus::Joining {
+        Some("NOT PROMOTED YET")
+    } else {
+        (!member.is_open()).then_some("CLIENT PORTS NOT OPEN YET")
     }
-    if serializable {
-        return None;
-    }
-    if !member.has_leader() {
-        return Some("RAFT NO LEADER".to_owned());
-    }
-    member.is_awaiting_authentication().then(|| "AUTHENTICATION NOT ENABLED YET".to_owned())
 }
 
 fn first_alarm(alarms: &[AlarmMember], query: &Query<'_>) -> Option<&'static str> {

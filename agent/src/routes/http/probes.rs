@@ -27,6 +27,8 @@ pub enum Check {
     DiskSpace,
     /// The member has a root password and has not enabled authentication yet.
     Authentication,
+    /// The client ports are not open yet, which only the metrics port can tell.
+    ClientPorts,
 }
 
 const LIVE: &[Check] = &[Check::SerializableRead];
@@ -37,6 +39,7 @@ const READY: &[Check] = &[
     Check::NonLearner,
     Check::DiskSpace,
     Check::Authentication,
+    Check::ClientPorts,
 ];
 
 impl Check {
@@ -48,6 +51,7 @@ impl Check {
             Self::NonLearner => "non_learner",
             Self::DiskSpace => "disk_space",
             Self::Authentication => "authentication",
+            Self::ClientPorts => "client_ports",
         }
     }
 
@@ -56,6 +60,7 @@ impl Check {
         match self {
             Self::DiskSpace => member.node.is_self_managing(),
             Self::Authentication => member.is_awaiting_authentication(),
+            Self::ClientPorts => !member.is_open(),
             _ => true,
         }
     }
@@ -70,6 +75,7 @@ impl Check {
                 Err("the disk is full")
             }
             Self::Authentication => Err("authentication is not enabled yet"),
+            Self::ClientPorts => Err("not open yet"),
             Self::DataCorruption | Self::NonLearner | Self::DiskSpace => Ok(()),
             Self::SerializableRead => return read(member, true).await.map_err(range_error),
             Self::LinearizableRead => return read(member, false).await.map_err(range_error),
@@ -108,11 +114,18 @@ pub fn find(path: &str) -> Option<Probe> {
 
 /// Runs the checks that are not excluded. Details are always listed on failure, and on request otherwise.
 pub async fn answer(member: &Member, probe: Probe, query: &Query<'_>) -> Response<Answer> {
-    let mut lines = String::new();
-    let mut healthy = true;
-    let checks = probe.checks.iter().filter(|check| check.applies_to(member));
-    for check in checks.filter(|check| !query.is("exclude", check.name())) {
-        let outcome = check.run(member).await;
+    let (mut lines, mut healthy) = (String::new(), true);
+    let is_asked = |check: &Check| !query.is("exclude", check.name());
+    // This read comes first, so that the other checks judge the state that it has caught up with.
+    let mut linearizable = None;
+    if probe.checks.contains(&Check::LinearizableRead) && is_asked(&Check::LinearizableRead) {
+        linearizable = Some(Check::LinearizableRead.run(member).await);
+    }
+    for check in probe.checks.iter().filter(|check| is_asked(check) && check.applies_to(member)) {
+        let outcome = match linearizable.take_if(|_| *check == Check::LinearizableRead) {
+            Some(outcome) => outcome,
+            None => check.run(member).await,
+        };
         member.metrics.health.checked(probe.name, check.name(), outcome.is_ok());
         match outcome {
             Ok(()) => lines.push_str(&format!("[+]{} ok\n", check.name())),

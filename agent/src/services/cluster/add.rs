@@ -5,7 +5,7 @@ use api::etcdserverpb::{MemberAddRequest, MemberAddResponse};
 use bytes::Bytes;
 use raft::MemberInfo;
 
-use super::{member_message, members, settle, urls};
+use super::{member_message, members, urls};
 use crate::member::auth::Access;
 use crate::member::{Member, decode};
 use transport::rpc::frame::Frame;
@@ -37,7 +37,7 @@ pub async fn add_member(
 ) -> Result<MemberInfo, Error> {
     access.check_root(member).await?;
     let added = member.node.member_add(urls::checked(peer_urls)?, is_learner).await?;
-    settle(member).await;
+    member.catch_up().await;
     tracing::info!(id = %added.id, learner = is_learner, "added a member");
     Ok(added)
 }

@@ -7,7 +7,6 @@ mod list;
 mod promote;
 mod remove;
 mod response;
-mod settle;
 mod update;
 mod urls;
 
@@ -16,5 +15,4 @@ pub use list::list;
 pub use promote::promote;
 pub use remove::{remove, remove_member};
 pub use response::{member_message, members};
-use settle::settle;
 pub use update::{update, update_member};

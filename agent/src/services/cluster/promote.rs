@@ -4,7 +4,7 @@ use api::etcdserverpb::{MemberPromoteRequest, MemberPromoteResponse};
 use bytes::Bytes;
 use store::MemberId;
 
-use super::{members, settle};
+use super::members;
 use crate::member::auth::Access;
 use crate::member::{Member, decode};
 use transport::rpc::frame::Frame;
@@ -20,7 +20,7 @@ pub async fn promote(member: &Member, access: &Access, raw: Bytes) -> Result<Fra
     let outcome = member.node.member_promote(MemberId(request.id)).await;
     member.metrics.consensus.promotion(&outcome);
     outcome?;
-    settle(member).await;
+    member.catch_up().await;
     tracing::info!(id = %MemberId(request.id), "promoted a member");
     let (header, members) = (Some(member.header_at(0)), members(member));
     Ok(Frame::encode(&MemberPromoteResponse { header, members }))

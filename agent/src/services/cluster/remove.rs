@@ -5,7 +5,7 @@ use api::etcdserverpb::{MemberRemoveRequest, MemberRemoveResponse};
 use bytes::Bytes;
 use store::MemberId;
 
-use super::{members, settle};
+use super::members;
 use crate::member::auth::Access;
 use crate::member::{Member, decode};
 use transport::rpc::frame::Frame;
@@ -32,7 +32,7 @@ pub async fn remove_member(member: &Member, access: &Access, id: MemberId) -> Re
     member.node.member_remove(id).await?;
     // A member that removed itself receives no more entries and must respond before it exits.
     if id.0 != member.id() {
-        settle(member).await;
+        member.catch_up().await;
     }
     tracing::info!(%id, "removed a member");
     Ok(())

@@ -5,7 +5,7 @@ use api::etcdserverpb::{MemberUpdateRequest, MemberUpdateResponse};
 use bytes::Bytes;
 use store::MemberId;
 
-use super::{members, settle, urls};
+use super::{members, urls};
 use crate::member::auth::Access;
 use crate::member::{Member, decode};
 use transport::rpc::frame::Frame;
@@ -41,7 +41,7 @@ pub async fn update_member(
         checked => checked?,
     };
     member.node.member_update(id, peer_urls).await?;
-    settle(member).await;
+    member.catch_up().await;
     tracing::info!(%id, "updated the peer URLs of a member");
     Ok(())
 }

@@ -32,7 +32,7 @@ pub async fn compact_to(
     member: &Member,
     request: CompactionRequest,
 ) -> Result<CompactionResponse, Failure> {
-    admission::admit(member, Method::Compact, false)?;
+    admission::admit(member, Method::Compact, false).await?;
     let reply = member.node.propose_op(Op::Compact(request)).await?;
     finish(member, request, reply).await
 }

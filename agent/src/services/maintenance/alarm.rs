@@ -13,15 +13,17 @@ use crate::member::{Member, decode};
 use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;
 
-/// Answers an `AlarmRequest`. A list is this member's view and needs no quorum, so that alarms can
-/// be seen in a cluster that has none.
+/// Answers an `AlarmRequest`. Without a quorum a list is this member's view, so that alarms can be seen then.
 ///
 /// # Errors
 /// Those of a proposal; `PermissionDenied` for raising and clearing without the root role.
 pub async fn alarm(member: &Member, access: &Access, raw: Bytes) -> Result<Frame, Failure> {
     let request: AlarmRequest = decode(raw)?;
     let mut response = match AlarmAction::try_from(request.action) {
-        Ok(AlarmAction::Get) => list(member, request.alarm),
+        Ok(AlarmAction::Get) => {
+            member.catch_up().await;
+            list(member, request.alarm)
+        }
         Ok(AlarmAction::Activate | AlarmAction::Deactivate) => {
             change(member, access, request).await?
         }

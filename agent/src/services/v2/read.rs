@@ -37,7 +37,7 @@ pub async fn get(member: &Arc<Member>, read: Read) -> Result<Answer, Error> {
         admission::admit_read(member, false)?;
         member.read_index().await?;
     }
-    check_not_corrupt(member)?;
+    admission::check_not_corrupt(member).await?;
     let outcome = list(member, read).await;
     member.metrics.v2.read(outcome.is_ok());
     outcome
@@ -98,9 +98,4 @@ fn try_list(
 
 fn answer(listing: &Listing, json: Bytes) -> Answer {
     Answer { is_creation: false, index: listing.index, path: None, json }
-}
-
-/// Rejects requests while this member is marked corrupt.
-pub(super) fn check_not_corrupt(member: &Member) -> Result<(), Error> {
-    if member.applied.is_corrupt() { Err(api::Error::Corrupt.into()) } else { Ok(()) }
 }

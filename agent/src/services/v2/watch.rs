@@ -6,7 +6,6 @@ use store::v2::{Error, Event, Index, Wait};
 
 use super::access::{Permission, Principal, RequestedKeys};
 use super::first_index::watch_start;
-use super::read::check_not_corrupt;
 use crate::member::Member;
 use crate::member::request::ClientIdentity;
 use crate::member::traffic::{WatchRegistration, WatchedKeys};
@@ -37,7 +36,9 @@ impl Watching {
         keys: RequestedKeys,
         since: Option<Index>,
     ) -> Result<Self, Error> {
-        check_not_corrupt(member)?;
+        if member.applied.is_corrupt() {
+            return Err(api::Error::Corrupt.into());
+        }
         let waiters = &member.v2.waiters;
         if waiters.waiting() >= WATCHES_MAX {
             return Err(api::Error::TooManyRequests.into());

@@ -6,7 +6,6 @@ use store::{Op, Reply};
 use transport::backlog::MemoryPermit;
 
 use super::access::{Principal, refused};
-use super::read::check_not_corrupt;
 use super::{Answer, first_index};
 use crate::member::auth::Access;
 use crate::member::v2::now;
@@ -27,7 +26,7 @@ pub async fn write(
     tells_values: bool,
 ) -> Result<Answer, Error> {
     admission::admit_voter(member).map_err(|error| member.unprocessed(error))?;
-    check_not_corrupt(member)?;
+    admission::check_not_corrupt(member).await?;
     check_directories(member, &write)?;
     let open = Access::open();
     let access = if let Principal::V3(access) = principal { access } else { &open };

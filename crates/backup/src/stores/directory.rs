@@ -8,7 +8,6 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 use futures::{Stream, TryFutureExt, TryStreamExt, stream};
-use rustix::io::Errno;
 use tokio::task::spawn_blocking;
 
 /// The entries that one blocking task reads.
@@ -83,7 +82,7 @@ pub fn write_file(target: &Path, mut source: impl Read) -> io::Result<()> {
         let _ = fs::remove_file(&staged);
         return Err(error);
     }
-    sync_directory(target.parent().unwrap_or(target))
+    linux::files::sync_directory(target.parent().unwrap_or(target))
 }
 
 fn create_staging_file(target: &Path) -> io::Result<(PathBuf, File)> {
@@ -101,14 +100,6 @@ fn create_staging_file(target: &Path) -> io::Result<(PathBuf, File)> {
 /// The name of the object that the staging file `name` was to become.
 pub fn staged_name(name: &str) -> Option<&str> {
     name.split_once('#').filter(|(_, number)| number.parse::<u32>().is_ok()).map(|(name, _)| name)
-}
-
-/// Makes a directory's entries durable, if its file system can: SMB and some FUSE file systems cannot.
-pub fn sync_directory(path: &Path) -> io::Result<()> {
-    match rustix::fs::fsync(File::open(path)?) {
-        Err(Errno::INVAL | Errno::NOTSUP | Errno::NOSYS) => Ok(()),
-        outcome => outcome.map_err(io::Error::from),
-    }
 }
 
 fn unless_missing<T>(outcome: io::Result<T>) -> io::Result<Option<T>> {
@@ -145,12 +136,5 @@ mod tests {
         let listed = entries(place.path().to_owned(), |_| true).try_collect::<Vec<_>>().await;
         let error = listed.unwrap_err().to_string();
         assert!(error.contains("1-moved"), "{error}");
-    }
-
-    #[test]
-    fn a_directory_that_cannot_be_synced_is_no_error() {
-        // procfs has no fsync.
-        sync_directory(Path::new("/proc")).unwrap();
-        assert!(sync_directory(Path::new("/proc/missing")).is_err());
     }
 }

@@ -7,11 +7,11 @@ use std::path::Path;
 
 use storage::DataDir;
 
-use super::directory::sync_directory;
 use super::error::Error;
 use super::scratch::{TempBackupFile, link};
 use crate::database_copy::directory_to_backup;
 use crate::{BackupFile, InitialCluster, PointInTime, Restore, RestoreError, Restored};
+use linux::files::sync_directory;
 
 /// A snapshot holds every secret of the cluster.
 const PRIVATE_MODE: u32 = 0o600;

@@ -11,10 +11,10 @@ use bolt::Cipher;
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use rustix::fs::{AtFlags, CWD, FallocateFlags, fallocate, linkat};
 
-use super::directory::sync_directory;
 use super::error::Error;
 use super::keys::random;
 use crate::{BackupFile, size};
+use linux::files::sync_directory;
 
 /// The unit of encryption: a database page.
 const CIPHER_BLOCK_BYTES: usize = 4096;

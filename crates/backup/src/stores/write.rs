@@ -16,13 +16,14 @@ use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
 use super::bucket::{Bucket, SendOnce, Transient};
-use super::directory::{is_file, sync_directory, write_file};
+use super::directory::{is_file, write_file};
 use super::entry::Entry;
 use super::error::Error;
 use super::manifest::Manifest;
 use super::scratch::{check_disk_space, link, path_of};
 use super::store::Store;
 use crate::progress;
+use linux::files::sync_directory;
 
 /// The part size of multipart uploads. One part is in memory at a time.
 const PART_BYTES: u64 = 8 << 20;

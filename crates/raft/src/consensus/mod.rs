@@ -17,6 +17,7 @@ mod members;
 pub(crate) mod peer_progress;
 pub(crate) mod peer_urls;
 mod presence;
+pub(crate) mod propagation;
 mod proposals;
 pub(crate) mod read_index;
 pub(crate) mod retention;

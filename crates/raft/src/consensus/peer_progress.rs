@@ -29,8 +29,12 @@ const MISSES_WHEN_DOWN: u32 = 2;
 #[derive(Default)]
 pub(crate) struct PeerProgress(Mutex<BTreeMap<u64, Report>>);
 
+#[derive(Default)]
 struct Report {
-    applied: u64,
+    /// `None` until the peer has reported.
+    applied: Option<u64>,
+    /// The latest index that the peer has failed to apply while a response waited for it.
+    overdue: Option<u64>,
     /// Zero for a learner.
     pause_per_proposal: Duration,
 }
@@ -40,7 +44,19 @@ impl PeerProgress {
     pub(super) fn record(&self, peer: u64, applied: u64, voter_lag: Option<Duration>) {
         let excess = voter_lag.unwrap_or_default().saturating_sub(LAG_MIN);
         let pause_per_proposal = PAUSE_MAX.mul_f64(excess.div_duration_f64(LAG_MAX - LAG_MIN));
-        self.0.lock().insert(peer, Report { applied, pause_per_proposal });
+        let mut reports = self.0.lock();
+        let report = reports.entry(peer).or_default();
+        *report = Report { applied: Some(applied), pause_per_proposal, ..*report };
+    }
+
+    /// Records that a peer has not applied `index` in time.
+    pub(super) fn record_overdue(&self, peer: u64, index: u64) {
+        self.0.lock().entry(peer).or_default().overdue = Some(index);
+    }
+
+    /// Whether a peer still lacks the index of [`Self::record_overdue`].
+    pub(super) fn is_overdue(&self, peer: u64) -> bool {
+        self.0.lock().get(&peer).is_some_and(|report| report.applied < report.overdue)
     }
 
     /// Stops slowing writes for a peer that has not reported. Its last applied index still limits purges: it may be
@@ -56,7 +72,7 @@ impl PeerProgress {
 
     /// The lowest applied index that a peer has reported.
     pub(super) fn lowest_applied(&self) -> Option<u64> {
-        self.0.lock().values().map(|report| report.applied).min()
+        self.0.lock().values().filter_map(|report| report.applied).min()
     }
 
     /// How long a leader pauses for each proposal, so that the slowest voter catches up.
@@ -147,6 +163,19 @@ mod tests {
         assert_eq!(lag_s([true, true, false, false, false, true], 1_000), None);
         assert_eq!(lag_s([true, true, false, true, false, true], 1_000), Some(3));
         assert_eq!(lag_s([false, false, true, true, true, true], 2_000), Some(2));
+    }
+
+    #[test]
+    fn a_peer_is_overdue_until_it_reports_the_index_that_it_missed() {
+        let progress = PeerProgress::default();
+        assert!(!progress.is_overdue(2));
+        progress.record_overdue(2, 10);
+        assert!(progress.is_overdue(2));
+        assert_eq!(progress.lowest_applied(), None);
+        progress.record(2, 9, None);
+        assert!(progress.is_overdue(2));
+        progress.record(2, 10, None);
+        assert!(!progress.is_overdue(2));
     }
 
     #[test]

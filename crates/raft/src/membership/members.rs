@@ -86,6 +86,10 @@ impl Controller {
             tokio::time::timeout(self.shared.request_timeout, self.change(method, payload));
         let answer = changed.await.unwrap_or(Err(Error::Timeout));
         drop(one_at_a_time);
+        // A joining member repeats its request, and acts on no other member's state.
+        if answer.is_ok() && method != Method::JoinRequest {
+            self.shared.propagate().await;
+        }
         answer
     }
 

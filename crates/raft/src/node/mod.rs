@@ -29,9 +29,9 @@ use tokio::sync::{Mutex, watch};
 use tokio::task::JoinSet;
 
 use crate::bootstrap::recovery::{RecoverError, Recovered, RecoveryPlan, Survivor};
-use crate::consensus::Shared;
 use crate::consensus::leadership::Leadership;
 use crate::consensus::read_index::ReadIndex;
+use crate::consensus::{Shared, propagation};
 use crate::membership::{Controller, LeaveError, MoveRefused, RemovalRequest, RemoveError};
 use crate::model::codec::Wire;
 use crate::model::member_info::MemberInfo;
@@ -119,13 +119,25 @@ impl Node {
         self.propose_command(Command::of_client(self.next_command_id(), user, op)).await
     }
 
-    /// Proposes a command built with [`Self::next_command_id`].
+    /// Proposes a command built with [`Self::next_command_id`]. After a change of users, roles or alarms it also waits
+    /// as [`Self::propagate`] does.
     ///
     /// # Errors
     /// As [`Self::propose`].
     pub async fn propose_command(&self, command: Command) -> Outcome {
-        let _stays = self.shared.departure.stay(self.shared.request_timeout).await?;
-        self.shared.propose(command).await
+        let stays = self.shared.departure.stay(self.shared.request_timeout).await?;
+        let changes_admission = propagation::changes_admission(command.op());
+        let outcome = self.shared.propose(command).await;
+        drop(stays);
+        if changes_admission && outcome.is_ok() {
+            self.propagate().await;
+        }
+        outcome
+    }
+
+    /// Waits until the other members that run have applied all that this member has, for at most a second.
+    pub fn propagate(&self) -> BoxFuture<'_, ()> {
+        Box::pin(self.shared.propagate())
     }
 
     /// Returns a unique ID for a new command of this member.

@@ -130,6 +130,13 @@ impl Link {
         asked.is_ok().then(Bytes::new)
     }
 
+    /// The peer's applied index. `None` if the peer cannot be reached, or runs release 0.1. The caller bounds the wait.
+    pub(crate) async fn applied_index(&self) -> Option<u64> {
+        let connection = self.connection().await.ok().filter(|it| it.answers_echo)?;
+        let response = connection.send(Kind::Echo, Bytes::new()).await.ok()?;
+        u64::parse(&mut response.await.ok()?.ok()?).ok()
+    }
+
     /// A response on a connection that one end opened says nothing about connections that the other end opened. If
     /// there are any, and no new one can be opened in that direction, they are abandoned.
     async fn check_other_way(&self, called_back: bool) {

@@ -1,6 +1,7 @@
 //! Where v2 users and roles are kept in the tree. Clients cannot access these paths.
 
 use super::path::Path;
+use super::request::Write;
 
 /// The directory of the v2 auth data. Its name begins with `_`, so lists and watches omit the directory.
 const DIRECTORY: &str = "_\u{1}auth";
@@ -18,4 +19,17 @@ pub const SWITCH_VERSION: u32 = 2;
 /// The path of `parts` below the directory of all auth records.
 pub fn place(parts: &[&str]) -> Path {
     parts.iter().fold(Path::root().child(DIRECTORY), |path, part| path.child(part))
+}
+
+/// Whether `write` changes a user, a role or the switch.
+pub fn is_changed_by(write: &Write) -> bool {
+    match write {
+        Write::Set(path, _)
+        | Write::Create(path, _)
+        | Write::CompareAndSwap(path, ..)
+        | Write::Delete(path, _) => {
+            path.as_str().strip_prefix('/').is_some_and(|name| name.starts_with(DIRECTORY))
+        }
+        _ => false,
+    }
 }

@@ -8,6 +8,7 @@ mod locks;
 mod membership;
 mod network;
 mod processes;
+mod propagation;
 mod regressions;
 mod script;
 
@@ -16,7 +17,7 @@ use crate::simulation::Ending;
 
 type Scenario = (&'static str, fn() -> Script);
 
-const ALL: [&[Scenario]; 9] = [
+const ALL: [&[Scenario]; 10] = [
     processes::ALL,
     disks::ALL,
     membership::ALL,
@@ -25,6 +26,7 @@ const ALL: [&[Scenario]; 9] = [
     locks::ALL,
     leader_loss::ALL,
     elections::ALL,
+    propagation::ALL,
     regressions::ALL,
 ];
 
