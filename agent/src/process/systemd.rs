@@ -1,9 +1,13 @@
 //! Notifications to systemd. They do nothing if the process does not run under systemd.
 
+use std::ffi::OsStr;
 use std::future::Future;
+use std::io;
+use std::os::linux::net::SocketAddrExt;
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::time::Duration;
 
-use sd_notify::NotifyState;
 use tokio::sync::watch;
 
 use crate::member::lifecycle::Stage;
@@ -16,12 +20,12 @@ const EXTEND_BY: Duration = Duration::from_secs(60);
 
 /// Reports readiness: the member serves, or has got as far as it will.
 pub fn ready() {
-    send(&[NotifyState::Ready], "is ready");
+    send("READY=1", "is ready");
 }
 
 /// Reports that a graceful shutdown has begun.
 pub fn stopping() {
-    send(&[NotifyState::Stopping], "stops");
+    send("STOPPING=1", "stops");
 }
 
 /// Publishes the process state to `systemctl status` until `work` completes.
@@ -52,7 +56,7 @@ async fn follow<T>(
 }
 
 fn status(stage: &Stage) {
-    send(&[NotifyState::Status(&line(stage))], "has changed its state");
+    send(&format!("STATUS={}", line(stage)), "has changed its state");
 }
 
 /// Runs `work` and keeps extending systemd's start timeout meanwhile. `work` must not block its thread.
@@ -68,8 +72,7 @@ pub async fn while_starting<T>(work: impl Future<Output = T>) -> T {
 }
 
 fn extend() {
-    let by_us = u32::try_from(EXTEND_BY.as_micros()).unwrap_or(u32::MAX);
-    send(&[NotifyState::ExtendTimeoutUsec(by_us)], "is still starting");
+    send(&format!("EXTEND_TIMEOUT_USEC={}", EXTEND_BY.as_micros()), "is still starting");
 }
 
 /// One line, whatever the reason contains.
@@ -81,16 +84,45 @@ fn line(stage: &Stage) -> String {
     }
 }
 
-fn send(states: &[NotifyState<'_>], what: &str) {
-    if let Err(error) = sd_notify::notify(states) {
+fn send(assignment: &str, what: &str) {
+    let socket = std::env::var_os("NOTIFY_SOCKET").filter(|socket| !socket.is_empty());
+    let Some(socket) = socket else { return };
+    if let Err(error) = send_to(&socket, assignment) {
         tracing::warn!(%error, "cannot notify the service manager that the member {what}");
     }
+}
+
+/// Sends one datagram as sd_notify(3) does: a leading `@` names a socket in the abstract namespace.
+fn send_to(socket: &OsStr, assignment: &str) -> io::Result<()> {
+    let address = match socket.as_bytes().strip_prefix(b"@") {
+        Some(name) => SocketAddr::from_abstract_name(name)?,
+        None => SocketAddr::from_pathname(socket)?,
+    };
+    UnixDatagram::unbound()?.send_to_addr(format!("{assignment}\n").as_bytes(), &address)?;
+    Ok(())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::member::lifecycle::State;
+
+    #[test]
+    fn notifications_reach_file_sockets_and_abstract_sockets() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("notify").display().to_string();
+        for (variable, address) in [
+            (path.clone(), SocketAddr::from_pathname(&path)),
+            (format!("@{path}"), SocketAddr::from_abstract_name(&path)),
+        ] {
+            let manager = UnixDatagram::bind_addr(&address.unwrap()).unwrap();
+            manager.set_nonblocking(true).unwrap();
+            send_to(OsStr::new(&variable), "READY=1").unwrap();
+            let mut buffer = [0; 64];
+            let bytes = manager.recv(&mut buffer).unwrap();
+            assert_eq!(&buffer[..bytes], b"READY=1\n", "{variable}");
+        }
+    }
 
     #[test]
     fn a_status_is_one_line() {
