@@ -1,5 +1,6 @@
 //! From settings to the typed configuration, with the checks that need more than one flag.
 
+use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -43,7 +44,7 @@ pub(super) fn build(
     let gates = feature_gates::spread(&mut settings)?;
     settings.settle()?;
     substitutes::apply(&mut settings)?;
-    let get = FlagReader { settings: &settings };
+    let get = FlagReader { settings: &settings, warnings: RefCell::default() };
     let name = get.text("name")?;
     if name.is_empty() {
         return Err(settings.invalid("name", "expected a name".into()));
@@ -106,7 +107,7 @@ pub(super) fn build(
         watch_progress_interval: get.positive_duration("watch-progress-notify-interval")?,
         log: log::log(&get)?,
         audit: super::audit::audit(&get)?,
-        warnings: [std::mem::take(&mut settings.warnings), warnings].concat(),
+        warnings: [settings.warnings.clone(), warnings, get.warnings.take()].concat(),
     })
 }
 
@@ -367,9 +368,19 @@ fn auto_compaction(get: &FlagReader<'_>) -> Result<AutoCompaction, ConfigError> 
 /// test would catch.
 pub(super) struct FlagReader<'a> {
     pub(super) settings: &'a Settings,
+    warnings: RefCell<Vec<String>>,
 }
 
 impl FlagReader<'_> {
+    /// Records a warning about a flag's value, once however often the flag is read.
+    pub(super) fn warn(&self, name: &str, text: &str) {
+        let warning = format!("{}: {text}", self.settings.place(name));
+        let mut warnings = self.warnings.borrow_mut();
+        if !warnings.contains(&warning) {
+            warnings.push(warning);
+        }
+    }
+
     fn value(&self, name: &str) -> Result<Value, ConfigError> {
         let flag =
             flags::find(name).expect("build.rs only reads flags that are in the flag tables");

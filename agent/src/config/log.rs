@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use serde::Deserialize;
+use serde_json::{Map, Value};
 
 use super::build::FlagReader;
 use super::error::ConfigError;
@@ -15,7 +16,6 @@ const OUTPUTS_MAX: usize = 8;
 const ROTATION_DEFAULT_MB: u64 = 100;
 
 pub(super) fn log(get: &FlagReader<'_>) -> Result<LogConfig, ConfigError> {
-    get.text("logger")?;
     let level = match get.text("log-level")?.as_str() {
         "debug" => LogLevel::Debug,
         "info" => LogLevel::Info,
@@ -36,12 +36,13 @@ pub(super) fn log(get: &FlagReader<'_>) -> Result<LogConfig, ConfigError> {
 fn outputs(get: &FlagReader<'_>) -> Result<Vec<LogOutput>, ConfigError> {
     let flag = "log-outputs";
     let invalid = |expected: String| get.settings.invalid(flag, expected);
-    let words = get.list(flag)?;
+    let mut words = get.list(flag)?;
     if words.is_empty() {
         return Err(invalid("expected stderr, stdout, systemd/journal or file paths".into()));
     }
     if words.len() > OUTPUTS_MAX {
-        return Err(invalid(format!("expected at most {OUTPUTS_MAX} outputs")));
+        get.warn(flag, &format!("only the first {OUTPUTS_MAX} outputs are used"));
+        words.truncate(OUTPUTS_MAX);
     }
     if words.len() > 1 && words.iter().any(|word| word.eq_ignore_ascii_case("default")) {
         return Err(invalid("default cannot be combined with other outputs".into()));
@@ -56,7 +57,10 @@ fn outputs(get: &FlagReader<'_>) -> Result<Vec<LogOutput>, ConfigError> {
     Ok(outputs)
 }
 
+/// As in etcd, a file may also be written as a `file://` URL.
 pub(super) fn output(word: &str) -> LogOutput {
+    let path = word.strip_prefix("file://localhost").or_else(|| word.strip_prefix("file://"));
+    let word = path.filter(|path| path.starts_with('/')).unwrap_or(word);
     match word.to_ascii_lowercase().as_str() {
         "default" | "stderr" | "/dev/stderr" => LogOutput::Stderr,
         "stdout" | "/dev/stdout" => LogOutput::Stdout,
@@ -69,9 +73,9 @@ pub(super) fn output(word: &str) -> LogOutput {
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct RotationJson {
-    maxsize: u64,
-    maxage: u64,
-    maxbackups: u64,
+    maxsize: i64,
+    maxage: i64,
+    maxbackups: i64,
     localtime: bool,
     compress: bool,
 }
@@ -84,7 +88,11 @@ fn rotation(
         return Ok(None);
     }
     let files = outputs.iter().filter(|output| matches!(output, LogOutput::File(_))).count();
-    if files != 1 {
+    if files == 0 {
+        get.warn("enable-log-rotation", "nothing is rotated, because --log-outputs names no file");
+        return Ok(None);
+    }
+    if files > 1 {
         return Err(ConfigError::Rule(format!(
             "--enable-log-rotation needs exactly one file in --log-outputs, found {files}"
         )));
@@ -99,21 +107,21 @@ pub(super) fn rotation_of(get: &FlagReader<'_>, flag: &str) -> Result<LogRotatio
         invalid(&format!("an object such as {{\"maxsize\": 100, \"maxbackups\": 3}}: {error}"))
     })?;
     if json.localtime {
-        return Err(invalid("localtime false: rotated file names always use UTC"));
+        get.warn(flag, "localtime has no effect: the names of rotated files use UTC");
     }
-    let megabytes = if json.maxsize == 0 { ROTATION_DEFAULT_MB } else { json.maxsize };
-    let file_bytes_max = megabytes.checked_mul(1 << 20).ok_or_else(|| invalid("megabytes"))?;
-    let some = |number: u64| Some(number).filter(|number| *number > 0);
+    let some = |number: i64| u64::try_from(number).ok().filter(|number| *number > 0);
     Ok(LogRotation {
-        file_bytes_max,
+        file_bytes_max: some(json.maxsize).unwrap_or(ROTATION_DEFAULT_MB).saturating_mul(1 << 20),
         days_max: some(json.maxage),
         files_max: some(json.maxbackups).map(|files| usize::try_from(files).unwrap_or(usize::MAX)),
         compress: json.compress,
     })
 }
 
-/// Requires a JSON object; serde alone would also accept an array.
+/// Reads a JSON object as Go does: keys in any case, and `null` for the default.
 fn parse(text: &str) -> serde_json::Result<RotationJson> {
-    let object: serde_json::Map<String, serde_json::Value> = serde_json::from_str(text)?;
-    serde_json::from_value(object.into())
+    let object: Map<String, Value> = serde_json::from_str(text)?;
+    let given = object.into_iter().filter(|(_, value)| !value.is_null());
+    let object = given.map(|(key, value)| (key.to_ascii_lowercase(), value)).collect();
+    serde_json::from_value(Value::Object(object))
 }

@@ -16,6 +16,7 @@ mod sink;
 use std::fs::OpenOptions;
 use std::io;
 use std::panic::Location;
+use std::path::Path;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -123,10 +124,11 @@ impl Log {
     pub fn check(config: &LogConfig) -> Result<(), LogError> {
         for output in &config.outputs {
             let new = match output {
+                // A rotated file never fails a start, and opening it would change the existing files.
+                LogOutput::File(_) if config.rotation.is_some() => continue,
                 LogOutput::File(path) if !path.exists() => Some(path),
                 _ => None,
             };
-            // Open without rotation, which would change the existing files.
             sink(output, None)?;
             if let Some(path) = new {
                 let _ = std::fs::remove_file(path);
@@ -158,7 +160,10 @@ fn sink(output: &LogOutput, rotation: Option<LogRotation>) -> Result<Box<dyn Sin
         LogOutput::File(path) => {
             let failed = |error| LogError::Open { path: path.display().to_string(), error };
             match rotation {
-                Some(rotation) => Box::new(RotatingFile::open(path, rotation).map_err(failed)?),
+                Some(rotation) => rotating(path, rotation).unwrap_or_else(|error| {
+                    eprintln!("quorate: {}; logging to stderr instead", failed(error));
+                    Box::new(Stream(io::stderr()))
+                }),
                 None => {
                     let file = OpenOptions::new().create(true).append(true).open(path);
                     Box::new(Stream(file.map_err(failed)?))
@@ -166,6 +171,14 @@ fn sink(output: &LogOutput, rotation: Option<LogRotation>) -> Result<Box<dyn Sin
             }
         }
     })
+}
+
+/// Opens a rotated log file. As in etcd, its directory is created, and the member starts even if that fails.
+fn rotating(path: &Path, rotation: LogRotation) -> io::Result<Box<dyn Sink>> {
+    if let Some(directory) = path.parent() {
+        std::fs::create_dir_all(directory)?;
+    }
+    Ok(Box::new(RotatingFile::open(path, rotation)?))
 }
 
 fn filter(level: LogLevel) -> Targets {

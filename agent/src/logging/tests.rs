@@ -107,6 +107,23 @@ impl Sink for FailingSink {
 }
 
 #[test]
+fn rotation_creates_the_log_directory_and_never_fails_a_start() {
+    let directory = tempfile::tempdir().unwrap();
+    let rotated = |path: &std::path::Path| {
+        let rotation =
+            LogRotation { file_bytes_max: 1000, days_max: None, files_max: None, compress: false };
+        LogConfig { rotation: Some(rotation), ..to_file(path, LogLevel::Info) }
+    };
+    let path = directory.path().join("logs/etcd/log");
+    assert!(Log::check(&to_file(&path, LogLevel::Info)).is_err());
+    Log::check(&rotated(&path)).unwrap();
+    assert!(!directory.path().join("logs").exists(), "a check leaves nothing behind");
+    assert!(Log::open(&rotated(&path)).is_ok() && path.is_file());
+    let below_a_file = rotated(&path.join("log"));
+    assert!(Log::check(&below_a_file).is_ok() && Log::open(&below_a_file).is_ok());
+}
+
+#[test]
 fn sink_error_is_logged_after_the_next_line() {
     let (written, lines) = channel();
     let sink = FailingSink(written, Some("a file stays".to_owned()));

@@ -29,7 +29,7 @@ pub(super) const LOGGING: &[Flag] = &[
     Flag::new("log-format", Kind::Choice(&["json", "console"]), "json", Works,
         "Log format: one JSON object per line, or human-readable text."),
     Flag::new("enable-log-rotation", Kind::Bool, "false", Works,
-        "Rotate the log file when it reaches its maximum size. Requires exactly one file in --log-outputs."),
+        "Rotate the log file when it reaches its maximum size. --log-outputs may name only one file."),
     Flag::new("log-rotation-config-json", Kind::Text,
         r#"{"maxsize": 100, "maxage": 0, "maxbackups": 0, "localtime": false, "compress": false}"#, Works,
         "Log rotation settings as JSON: maxsize (megabytes per file), maxage (days to keep old files), \

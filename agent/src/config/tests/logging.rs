@@ -14,6 +14,8 @@ fn log_rotation_accepts_etcd_json() {
     let default = of_args(&["--log-outputs=q.log", "--enable-log-rotation"]);
     assert_eq!(default.log.rotation, Some(hundred));
     assert_eq!(rotated("{\"maxsize\": 0, \"of\": 1}"), Some(hundred));
+    assert_eq!(rotated(r#"{"localtime": true, "maxage": -1, "compress": null}"#), Some(hundred));
+    assert_eq!(rotated(r#"{"MaxAge": 3}"#), Some(LogRotation { days_max: Some(3), ..hundred }));
     assert_eq!(
         rotated("{\"maxsize\":7,\"maxage\":3,\"maxbackups\":2,\"compress\":true}"),
         Some(LogRotation {
@@ -28,14 +30,10 @@ fn log_rotation_accepts_etcd_json() {
 #[test]
 fn invalid_log_rotation_gives_a_one_line_error() {
     let on = "--enable-log-rotation";
-    for outputs in ["--log-outputs=stderr", "--log-outputs=a.log,b.log"] {
-        let (line, code) = refused(&[on, outputs], &[], &[]);
-        assert!(line.starts_with("--enable-log-rotation needs exactly one file"), "{line}");
-        assert_eq!(code, 1);
-    }
-    for json in
-        ["{", "[]", "{\"maxsize\":-1}", "{\"localtime\":true}", "{\"maxsize\":99999999999999}"]
-    {
+    let (line, code) = refused(&[on, "--log-outputs=a.log,b.log"], &[], &[]);
+    assert!(line.starts_with("--enable-log-rotation needs exactly one file"), "{line}");
+    assert_eq!(code, 1);
+    for json in ["{", "[]", "{\"maxsize\":\"big\"}"] {
         let json = format!("--log-rotation-config-json={json}");
         let (line, code) = refused(&[on, "--log-outputs=a.log", &json], &[], &[]);
         assert!(line.contains("for flag --log-rotation-config-json: expected "), "{line}");
@@ -50,6 +48,8 @@ fn log_outputs_accept_several_values_including_the_journal() {
         log.outputs,
         [LogOutput::Journal, LogOutput::Stdout, LogOutput::File("/var/log/q".into())]
     );
+    let log = of_args(&["--log-outputs=file:///var/log/q"]).log;
+    assert_eq!(log.outputs, [LogOutput::File("/var/log/q".into())]);
 }
 
 /// Regression: the member creates that folder itself, and then rejected the partly created directory.
