@@ -1,6 +1,6 @@
 //! Parses the command line, translating Go's flag syntax for clap.
 
-use clap::builder::{PossibleValuesParser, StringValueParser};
+use clap::builder::StringValueParser;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Arg, ArgAction, Command};
 
@@ -9,7 +9,7 @@ use api::ETCD_VERSION;
 use super::error::ConfigError;
 use super::flags::{self, Flag, GROUPS, Group, Kind, Status};
 use super::settings::{Settings, Source};
-use super::words;
+use super::{feature_gates, value, words};
 
 /// The flag that names the configuration file.
 pub(super) const CONFIG_FILE: &str = "config-file";
@@ -19,14 +19,16 @@ const VERSION: &str = "version";
 const REST: &str = "rest";
 
 /// Flags for which etcd accepts an empty value, as from an unset shell variable, and uses the default.
-const MAY_BE_EMPTY: [&str; 7] = [
+const MAY_BE_EMPTY: [&str; 9] = [
     "auth-token",
     "auto-compaction-mode",
     "auto-compaction-retention",
     "backend-bbolt-freelist-type",
     "experimental-backend-bbolt-freelist-type",
+    "log-format",
     "log-level",
     "metrics",
+    "tls-min-version",
 ];
 
 /// The result of parsing the command line.
@@ -38,7 +40,7 @@ pub(super) enum Line {
 
 /// Reads the arguments.
 pub(super) fn parse(args: &[String]) -> Result<Line, ConfigError> {
-    let normalised = normalise(args)?;
+    let (normalised, obsolete) = normalise(args)?;
     let mut command = command();
     let matches = match command.try_get_matches_from_mut(normalised) {
         Ok(matches) => matches,
@@ -47,19 +49,20 @@ pub(super) fn parse(args: &[String]) -> Result<Line, ConfigError> {
     if matches.get_flag(HELP) {
         return Ok(Line::Help);
     }
-    if matches.get_one::<String>(VERSION).is_some_and(|text| text != "false") {
+    if matches.get_one::<bool>(VERSION) == Some(&true) {
         return Ok(Line::Version);
     }
     let mut settings = Settings::default();
     for name in flags::all().map(|flag| flag.name).chain([CONFIG_FILE]) {
-        if let Some(text) = matches.get_one::<String>(name) {
+        if let Some(texts) = matches.get_many::<String>(name) {
+            let text = texts.map(String::as_str).collect::<Vec<_>>().join(",");
             if text.is_empty() && MAY_BE_EMPTY.contains(&name) {
                 continue;
             }
-            if is_flag(text) {
+            if is_flag(&text) {
                 settings.warnings.push(format!("flag --{name} took {text} as its value"));
             }
-            settings.insert(name, text.clone(), Source::Line(name));
+            settings.insert(name, text, Source::Line(name));
         }
     }
     let rest: Vec<String> = matches.get_many(REST).into_iter().flatten().cloned().collect();
@@ -68,7 +71,17 @@ pub(super) fn parse(args: &[String]) -> Result<Line, ConfigError> {
         Some((word, others)) => return Err(stray(word, others, &settings)),
         None => {}
     }
+    settings.warnings.extend(obsolete.into_iter().map(obsolete_warning));
     Ok(Line::Settings(settings))
+}
+
+fn obsolete_warning(name: &str) -> String {
+    let hint = match name {
+        "config" => "; did you mean --config-file?",
+        "v" => "; did you mean --version?",
+        _ => "",
+    };
+    format!("flag --{name} has no effect: etcd ignores this obsolete flag too{hint}")
 }
 
 /// Whether an argument in value position looks like a known flag.
@@ -101,9 +114,10 @@ pub fn version(commit: &str) -> String {
 
 /// Gives single-dash flags their second dash and joins values to their flags, as Go reads them:
 /// the argument after a flag that needs a value is its value whatever it looks like, and the
-/// first word that is neither ends the flags.
-fn normalise(args: &[String]) -> Result<Vec<String>, ConfigError> {
+/// first word that is neither ends the flags. Obsolete flags are left out and returned separately.
+fn normalise(args: &[String]) -> Result<(Vec<String>, Vec<&'static str>), ConfigError> {
     let mut normalised = vec!["quorate".to_owned()];
+    let mut obsolete = Vec::new();
     let mut rest = args.iter();
     while let Some(arg) = rest.next() {
         let name = arg.strip_prefix("--").or_else(|| arg.strip_prefix('-')).unwrap_or_default();
@@ -114,6 +128,11 @@ fn normalise(args: &[String]) -> Result<Vec<String>, ConfigError> {
             normalised.extend(first.into_iter().chain(words));
             break;
         }
+        let key = name.split_once('=').map_or(name, |(key, _)| key);
+        if let Some(flag) = flags::OBSOLETE.into_iter().find(|flag| *flag == key) {
+            obsolete.push(flag);
+            continue;
+        }
         if !needs_value(name) {
             normalised.push(format!("--{name}"));
             continue;
@@ -121,7 +140,7 @@ fn normalise(args: &[String]) -> Result<Vec<String>, ConfigError> {
         let value = rest.next().ok_or_else(|| ConfigError::MissingValue(name.to_owned()))?;
         normalised.push(format!("--{name}={value}"));
     }
-    Ok(normalised)
+    Ok((normalised, obsolete))
 }
 
 /// Whether the flag's value is the next argument.
@@ -168,6 +187,8 @@ pub(crate) fn argument(flag: &'static Flag) -> Arg {
         .help(sentence(flag));
     match flag.kind {
         Kind::Bool => arg.num_args(0..=1).default_missing_value("true"),
+        // etcd merges repeated feature gates. Of every other flag, the last value counts.
+        _ if flag.name == feature_gates::FLAG => arg.num_args(1).action(ArgAction::Append),
         _ => arg.num_args(1),
     }
 }
@@ -185,8 +206,7 @@ fn general() -> [Arg; 3] {
         .require_equals(true)
         .num_args(0..=1)
         .default_missing_value("true")
-        .value_parser(PossibleValuesParser::new(["true", "false"]))
-        .hide_possible_values(true)
+        .value_parser(value::boolean)
         .help("Print the version and exit. The first line is the compatible etcd version.");
     let help = Arg::new(HELP)
         .long(HELP)
@@ -285,6 +305,6 @@ mod tests {
     fn a_value_may_look_like_a_flag() {
         let args = ["-name", "-x", "--pre-vote", "--data-dir=d"].map(str::to_owned);
         let expected = ["quorate", "--name=-x", "--pre-vote", "--data-dir=d"];
-        assert_eq!(normalise(&args), Ok(expected.map(str::to_owned).to_vec()));
+        assert_eq!(normalise(&args), Ok((expected.map(str::to_owned).to_vec(), Vec::new())));
     }
 }

@@ -8,7 +8,7 @@ use super::error::ConfigError;
 use super::settings::Settings;
 use super::types::FeatureGate;
 
-const FLAG: &str = "feature-gates";
+pub(super) const FLAG: &str = "feature-gates";
 
 /// The effect of a feature gate.
 #[derive(Clone, Copy)]
@@ -28,6 +28,10 @@ struct Gate {
 
 const ALPHA: &str = "ALPHA";
 const BETA: &str = "BETA";
+
+/// Names that set every gate of a stage that is not set by its own name or its flag.
+const ALL_ALPHA: &str = "AllAlpha";
+const ALL_BETA: &str = "AllBeta";
 
 /// etcd's gates, 3.6 and 3.7.
 const GATES: [Gate; 9] = [
@@ -72,10 +76,17 @@ pub(super) type ExplicitGates = Vec<(&'static str, bool)>;
 /// On a gate that is unknown or has no value, and when the flag of a gate is given too.
 pub(super) fn spread(settings: &mut Settings) -> Result<ExplicitGates, ConfigError> {
     let Some(text) = settings.text(FLAG).map(str::to_owned) else { return Ok(Vec::new()) };
+    let words = text.split(',').map(str::trim).filter(|word| !word.is_empty());
+    let words = words.map(parse).collect::<Result<Vec<_>, _>>();
+    let words = words.map_err(|expected| settings.invalid(FLAG, expected))?;
+    let last = |name: &str| words.iter().rfind(|(it, _)| *it == name).map(|(_, is_on)| *is_on);
     let mut given = Vec::new();
-    for word in text.split(',').map(str::trim).filter(|word| !word.is_empty()) {
-        let (gate, is_on) = parse(word).map_err(|expected| settings.invalid(FLAG, expected))?;
+    for gate in &GATES {
+        let named = last(gate.name);
+        let of_stage = || last(if gate.stage == ALPHA { ALL_ALPHA } else { ALL_BETA });
+        let Some(is_on) = named.or_else(of_stage) else { continue };
         match gate.switch {
+            GateEffect::Flag(flag) if settings.is_given(flag) && named.is_none() => continue,
             GateEffect::Flag(flag) if settings.is_given(flag) => {
                 return Err(ConfigError::Rule(format!(
                     "{} and the feature gate {} in --{FLAG} are the same setting: keep only the feature gate",
@@ -95,15 +106,15 @@ pub(super) fn spread(settings: &mut Settings) -> Result<ExplicitGates, ConfigErr
     Ok(given)
 }
 
-fn parse(word: &str) -> Result<(&'static Gate, bool), String> {
+fn parse(word: &str) -> Result<(&'static str, bool), String> {
     let Some((name, value)) = word.split_once('=') else {
         return Err(format!("expected Name=true or Name=false but {word:?} has no ="));
     };
-    let gate =
-        GATES.iter().find(|gate| gate.name.eq_ignore_ascii_case(name.trim())).ok_or_else(|| {
-            let names: Vec<&str> = GATES.iter().map(|gate| gate.name).collect();
-            format!("unknown feature gate {name}; known gates: {}", names.join(", "))
-        })?;
+    let known = || GATES.iter().map(|gate| gate.name).chain([ALL_ALPHA, ALL_BETA]);
+    let gate = known().find(|gate| gate.eq_ignore_ascii_case(name.trim())).ok_or_else(|| {
+        let names: Vec<&str> = known().collect();
+        format!("unknown feature gate {name}; known gates: {}", names.join(", "))
+    })?;
     let is_on = super::value::boolean(value.trim())
         .map_err(|expected| format!("{expected} for feature gate {name}"))?;
     Ok((gate, is_on))

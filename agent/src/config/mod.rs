@@ -102,6 +102,7 @@ pub fn load(
                     format!("flag --{name} is ignored: all settings come from {path}")
                 }));
                 settings.warnings.extend(environment::ignored(environment, &path));
+                settings.warnings.extend_from_slice(&line.warnings);
                 settings
             }
             None => environment::merge(line, environment)?,
@@ -130,7 +131,8 @@ fn config_file(line: &settings::Settings, environment: &[(String, String)]) -> O
         let found = environment.iter().find(|(name, _)| name == "ETCD_CONFIG_FILE");
         found.map(|(_, value)| environment::text(value).to_owned())
     };
-    from_line.or_else(variable).filter(|path| !path.is_empty())
+    let is_given = |path: &String| !path.is_empty();
+    from_line.filter(is_given).or_else(variable).filter(is_given)
 }
 
 #[cfg(test)]

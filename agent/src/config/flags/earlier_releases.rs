@@ -5,12 +5,37 @@ use super::{COUNT, Flag, Kind};
 
 const NO_TIMEOUT: super::Status = Ignored("the proxy waits as long as both connections stay open");
 
+/// Flags that etcd 3.4 to 3.7 accept and ignore. They are not in the tables, because etcd's help does not list them
+/// either. A value must be joined to such a flag with `=`.
+pub(crate) const OBSOLETE: [&str; 15] = [
+    "cluster-active-size",
+    "cluster-remove-delay",
+    "cluster-sync-interval",
+    "config",
+    "force",
+    "max-result-buffer",
+    "max-retry-attempts",
+    "peer-election-timeout",
+    "peer-heartbeat-interval",
+    "retry-interval",
+    "snapshot",
+    "test.coverprofile",
+    "test.outputdir",
+    "v",
+    "vv",
+];
+
 #[rustfmt::skip]
 pub(super) const FLAGS: &[Flag] = &[
     Flag::new("debug", Kind::Bool, "false", Works,
         "Same as --log-level=debug."),
     Flag::new("log-package-levels", Kind::Text, "", Ignored("--log-level applies to all packages"),
         "Log level per package."),
+    Flag::new("log-output", Kind::List, "default", AliasOf("log-outputs"),
+        "Deprecated name of --log-outputs."),
+    Flag::new("next-cluster-version-compatible", Kind::Bool, "false",
+        Ignored("a member runs only in a cluster of Quorate members"),
+        "Let an etcd 3.4 member run in a 3.5 cluster."),
     Flag::new("enable-v2", Kind::Bool, "true", Works,
         "Serve the v2 API. Enabled by default, unlike in etcd."),
     Flag::new("v2-deprecation", Kind::Text, "not-yet",

@@ -11,8 +11,8 @@ pub(super) const FLAGS: &[Flag] = &[
     Flag::new("data-dir", Kind::Text, "${name}.etcd", Works,
         "Path of the data directory."),
     Flag::new("wal-dir", Kind::Text, "", Works,
-        "Directory for the raft log (WAL), to put it on a separate disk. Set it before the first start. Must \
-         not be inside the member subdirectory of --data-dir."),
+        "Directory for the raft log (WAL), to put it on a separate disk. Set it before the first start. Inside \
+         the member subdirectory of --data-dir, only the default, member/wal, is allowed."),
     Flag::new("snapshot-count", COUNT, "100000", Works,
         "Number of applied entries after which the raft log may be truncated. 2 MiB of entries also triggers \
          truncation."),

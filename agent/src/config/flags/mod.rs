@@ -11,6 +11,8 @@ mod monitoring;
 mod reference;
 mod security;
 
+pub(crate) use self::earlier_releases::OBSOLETE;
+
 /// What a flag's value looks like.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {

@@ -19,8 +19,9 @@ pub(super) const MONITORING: &[Flag] = &[
 
 #[rustfmt::skip]
 pub(super) const LOGGING: &[Flag] = &[
-    Flag::new("logger", Kind::Choice(&["zap"]), "zap", Works,
-        "Accepted for compatibility. Logs always use the format of etcd's zap logger."),
+    Flag::new("logger", Kind::Choice(&["zap", "capnslog"]), "zap",
+        Ignored("logs always use the format of etcd's zap logger"),
+        "Logging library."),
     Flag::new("log-outputs", Kind::List, "default", Works,
         "Log destinations: stderr, stdout, systemd/journal or file paths; default means stderr."),
     Flag::new("log-level",

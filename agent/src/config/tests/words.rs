@@ -79,7 +79,7 @@ fn unknown_arguments_get_a_hint() {
 fn misspelled_flags_get_a_suggestion() {
     for (given, meant) in [
         ("--data_dir=/x", "--data-dir"),
-        ("--config=/x", "--config-file"),
+        ("--configfile=/x", "--config-file"),
         ("--listen-client-url=/x", "--listen-client-urls"),
         ("--Name=a", "--name"),
     ] {
