@@ -14,6 +14,9 @@ use super::error::ConfigError;
 /// The TTL for `--auth-token-ttl` 0, and the default TTL of a JWT.
 const TTL_DEFAULT: Duration = Duration::from_secs(300);
 
+/// A JWT's expiry is in whole seconds.
+const JWT_TTL_MIN: Duration = Duration::from_secs(1);
+
 /// bcrypt ignores bytes beyond this length.
 const PASSWORD_BYTES_MAX: usize = 72;
 
@@ -92,34 +95,39 @@ pub(super) fn auth(get: &FlagReader<'_>) -> Result<AuthSettings, ConfigError> {
         0 => TTL_DEFAULT,
         seconds => Duration::from_secs(seconds),
     };
-    let tokens =
-        tokens(&text, ttl).map_err(|expected| get.settings.invalid("auth-token", expected))?;
+    let tokens = tokens(&text, ttl, &|warning| get.warn("auth-token", warning))
+        .map_err(|expected| get.settings.invalid("auth-token", expected))?;
     let bcrypt_cost =
         u32::try_from(get.count("bcrypt-cost")?).expect("substitutes.rs limits the bcrypt cost");
     Ok(AuthSettings { tokens, bcrypt_cost, root_password: None })
 }
 
-fn tokens(text: &str, ttl: Duration) -> Result<TokenSettings, String> {
+fn tokens(text: &str, ttl: Duration, warn: &dyn Fn(&str)) -> Result<TokenSettings, String> {
     let mut words = text.split(',');
     match words.next().map(str::to_ascii_lowercase).as_deref() {
-        Some("simple") => match words.next() {
-            None => Ok(TokenSettings::Simple { ttl }),
-            Some(option) => Err(format!("simple takes no options, found {option}")),
-        },
-        Some("jwt") => jwt(words).map(TokenSettings::Jwt),
+        Some("simple") => {
+            if words.next().is_some() {
+                warn("options have no effect on simple tokens; --auth-token-ttl sets their TTL");
+            }
+            Ok(TokenSettings::Simple { ttl })
+        }
+        Some("jwt") => jwt(words, warn).map(TokenSettings::Jwt),
         _ => Err("expected simple, or jwt,sign-method=<method>,priv-key=<file>,pub-key=<file>\
                   ,ttl=<duration>"
             .to_owned()),
     }
 }
 
-fn jwt<'a>(words: impl Iterator<Item = &'a str>) -> Result<JwtSettings, String> {
+fn jwt<'a>(
+    words: impl Iterator<Item = &'a str>,
+    warn: &dyn Fn(&str),
+) -> Result<JwtSettings, String> {
     let mut options = BTreeMap::new();
     for word in words {
         let (name, value) =
             word.split_once('=').ok_or_else(|| format!("expected name=value, found {word}"))?;
         if !["sign-method", "pub-key", "priv-key", "ttl"].contains(&name) {
-            return Err(format!("unknown jwt option {name}"));
+            warn(&format!("the unknown jwt option {name} has no effect"));
         }
         if options.insert(name, value).is_some() {
             return Err(format!("{name} is given twice"));
@@ -131,7 +139,7 @@ fn jwt<'a>(words: impl Iterator<Item = &'a str>) -> Result<JwtSettings, String> 
         algorithm: algorithm(get("sign-method").ok_or("jwt needs sign-method=<method>")?)?,
         public_key: path("pub-key"),
         private_key: path("priv-key"),
-        ttl: get("ttl").map_or(Ok(TTL_DEFAULT), parse_ttl)?,
+        ttl: get("ttl").map_or(Ok(TTL_DEFAULT), |text| parse_ttl(text, warn))?,
     };
     if settings.public_key.is_none() && settings.private_key.is_none() {
         return Err("jwt needs priv-key=<file>, or pub-key=<file> to verify only".to_owned());
@@ -139,12 +147,14 @@ fn jwt<'a>(words: impl Iterator<Item = &'a str>) -> Result<JwtSettings, String> 
     Ok(settings)
 }
 
-fn parse_ttl(text: &str) -> Result<Duration, String> {
-    duration::parse(text)
-        .and_then(|nanoseconds| u64::try_from(nanoseconds).ok())
-        .map(Duration::from_nanos)
-        .filter(|ttl| *ttl >= Duration::from_secs(1))
-        .ok_or_else(|| format!("expected a ttl of at least 1s, such as 5m, found {text}"))
+fn parse_ttl(text: &str, warn: &dyn Fn(&str)) -> Result<Duration, String> {
+    let nanoseconds =
+        duration::parse(text).ok_or_else(|| format!("expected a ttl such as 5m, found {text}"))?;
+    let ttl = Duration::from_nanos(u64::try_from(nanoseconds).unwrap_or(0));
+    if ttl < JWT_TTL_MIN {
+        warn(&format!("ttl={text} is out of range, using 1s"));
+    }
+    Ok(ttl.max(JWT_TTL_MIN))
 }
 
 fn algorithm(name: &str) -> Result<Algorithm, String> {
@@ -179,11 +189,15 @@ mod tests {
 
     const TTL: Duration = Duration::from_secs(9);
 
+    fn parsed(text: &str) -> Result<TokenSettings, String> {
+        tokens(text, TTL, &|_| {})
+    }
+
     #[test]
     fn simple_token_ttl_comes_from_its_flag() {
-        assert_eq!(tokens("simple", TTL), Ok(TokenSettings::Simple { ttl: TTL }));
-        assert!(tokens("simple,ttl=5m", TTL).is_err());
-        assert!(tokens("", TTL).is_err() && tokens("jot", TTL).is_err());
+        assert_eq!(parsed("simple"), Ok(TokenSettings::Simple { ttl: TTL }));
+        assert_eq!(parsed("simple,ttl=5m"), parsed("simple"));
+        assert!(parsed("").is_err() && parsed("jot").is_err());
     }
 
     #[test]
@@ -195,7 +209,7 @@ mod tests {
             private_key: Some("/k".into()),
             ttl: Duration::from_secs(600),
         };
-        assert_eq!(tokens(text, TTL), Ok(TokenSettings::Jwt(expected)));
+        assert_eq!(parsed(text), Ok(TokenSettings::Jwt(expected)));
     }
 
     #[test]
@@ -205,13 +219,12 @@ mod tests {
             ("jwt,sign-method=RS256", "needs priv-key"),
             ("jwt,sign-method=none,priv-key=/k", "unknown sign-method"),
             ("jwt,sign-method=ES512,priv-key=/k", "P-521"),
-            ("jwt,sign-method=HS256,priv-key=/k,ttl=0s", "at least 1s"),
-            ("jwt,sign-method=HS256,priv-key=/k,ttl=x", "at least 1s"),
+            ("jwt,sign-method=HS256,priv-key=/k,ttl=x", "expected a ttl"),
             ("jwt,sign-method=HS256,priv-key", "name=value"),
-            ("jwt,sign-method=HS256,key=/k", "unknown jwt option"),
+            ("jwt,sign-method=HS256,key=/k", "needs priv-key"),
             ("jwt,sign-method=HS256,priv-key=/k,priv-key=/l", "twice"),
         ] {
-            let error = tokens(text, TTL).unwrap_err();
+            let error = parsed(text).unwrap_err();
             assert!(error.contains(part) && !error.contains('\n'), "{text}: {error}");
         }
     }

@@ -183,6 +183,7 @@ impl Config {
         }
         let ignored = |flag| format!("--{flag} is ignored: only quorate boot uses it");
         self.warnings.extend(self.boot.given.iter().map(ignored));
+        super::default_cluster::follow_name(self);
         Ok(())
     }
 

@@ -18,7 +18,9 @@ use super::types::{
 };
 use super::url::{Scheme, Url};
 use super::value::{self, Value};
-use super::{ReadFile, bootstrap, feature_gates, flags, log, memory, paths, substitutes};
+use super::{
+    ReadFile, bootstrap, default_cluster, feature_gates, flags, log, memory, paths, substitutes,
+};
 
 /// etcd's default quota.
 const QUOTA_DEFAULT_BYTES: u64 = 2 << 30;
@@ -28,13 +30,10 @@ const BATCH_INTERVAL_DEFAULT: Duration = Duration::from_millis(100);
 const BATCH_ROWS_DEFAULT: usize = 10_000;
 /// The lower bound, which limits the load on the members.
 const PROXY_REFRESH_MIN: Duration = Duration::from_millis(100);
-const HOUR_NS: u64 = 3_600_000_000_000;
+const HOUR_NS: i128 = 3_600_000_000_000;
 
 pub(super) const TCP: [Scheme; 2] = [Scheme::Http, Scheme::Https];
 const ANY: [Scheme; 4] = [Scheme::Http, Scheme::Https, Scheme::Unix, Scheme::Unixs];
-
-/// Lists that may be empty; every other one has a default.
-const LISTS_THAT_MAY_BE_EMPTY: [&str; 2] = ["listen-metrics-urls", "listen-client-http-urls"];
 
 /// Builds the configuration.
 pub(super) fn build(
@@ -42,8 +41,10 @@ pub(super) fn build(
     read_file: ReadFile<'_>,
 ) -> Result<Config, ConfigError> {
     let gates = feature_gates::spread(&mut settings)?;
+    substitutes::make_parsable(&mut settings);
     settings.settle()?;
     substitutes::apply(&mut settings)?;
+    default_cluster::yield_to_discovery(&mut settings);
     let get = FlagReader { settings: &settings, warnings: RefCell::default() };
     let name = get.text("name")?;
     if name.is_empty() {
@@ -119,7 +120,7 @@ fn data_dir(get: &FlagReader<'_>, name: &str) -> PathBuf {
 }
 
 fn wal_dir(get: &FlagReader<'_>, data_dir: &Path) -> Result<Option<PathBuf>, ConfigError> {
-    let wal_dir = get.path("wal-dir")?;
+    let wal_dir = get.path("wal-dir")?.filter(|path| !paths::is_default_wal(data_dir, path));
     match wal_dir.as_ref().filter(|path| paths::is_of_member(data_dir, path)) {
         None => Ok(wal_dir),
         Some(path) => Err(ConfigError::Rule(format!(
@@ -140,27 +141,31 @@ fn urls(get: &FlagReader<'_>) -> Result<Urls, ConfigError> {
         && !get.settings.are_from_file()
         && !get.settings.is_given("advertise-client-urls")
     {
-        return Err(ConfigError::Rule(format!(
-            "--advertise-client-urls is required when --listen-client-urls is set explicitly: \
-             clients must be told an address that reaches this member (set by {})",
-            get.settings.place("listen-client-urls")
-        )));
+        // etcd exempts a member that may become a proxy, which is its default with --discovery.
+        if get.text("discovery")?.is_empty() {
+            return Err(ConfigError::Rule(format!(
+                "--advertise-client-urls is required when --listen-client-urls is set explicitly: \
+                 clients must be told an address that reaches this member (set by {})",
+                get.settings.place("listen-client-urls")
+            )));
+        }
+        get.warn("advertise-client-urls", "not set, so localhost is advertised to clients");
     }
-    let advertise_peer = get.advertise("initial-advertise-peer-urls", &ANY)?;
+    let advertise_peer = get.reachable("initial-advertise-peer-urls", &ANY)?;
     let sets_local_address = get.bool("experimental-set-member-localaddr")?;
     Ok(Urls {
         peer_local_address: advertise_peer
             .iter()
             .find_map(Url::source_address)
             .filter(|_| sets_local_address),
-        listen_peer: get.listen("listen-peer-urls", &ANY)?,
-        listen_client: get.listen("listen-client-urls", &ANY)?,
-        listen_client_http: get.listen("listen-client-http-urls", &ANY)?,
-        listen_metrics: get.listen("listen-metrics-urls", &TCP)?,
+        listen_peer: get.listen("listen-peer-urls")?,
+        listen_client: get.listen("listen-client-urls")?,
+        listen_client_http: get.listen("listen-client-http-urls")?,
+        listen_metrics: get.listen("listen-metrics-urls")?,
         // Advertised schemes need not match the listen URLs: while TLS is being enabled, a member listens
         // on both and advertises the old one, and there may be a proxy.
         advertise_peer,
-        advertise_client: get.advertise("advertise-client-urls", &ANY)?,
+        advertise_client: get.reachable("advertise-client-urls", &ANY)?,
         reuse_port: get.bool("socket-reuse-port")?,
         reuse_address: get.bool("socket-reuse-address")?,
     })
@@ -336,32 +341,40 @@ fn checks(get: &FlagReader<'_>) -> Result<Checks, ConfigError> {
 fn auto_compaction(get: &FlagReader<'_>) -> Result<AutoCompaction, ConfigError> {
     let flag = "auto-compaction-retention";
     let text = get.text(flag)?;
-    let invalid = |expected: &str| get.settings.invalid(flag, expected.to_owned());
-    let number = match text.parse::<u64>() {
-        // As in etcd, a leading zero does not mean octal here.
-        Ok(number) => Some(number),
-        Err(_) => value::whole(&text).and_then(|number| u64::try_from(number).ok()),
-    };
-    if get.text("auto-compaction-mode")? == "revision" {
-        return match number {
-            Some(0) => Ok(AutoCompaction::Off),
-            Some(revisions) if i64::try_from(revisions).is_ok() => {
-                Ok(AutoCompaction::Revisions(revisions))
+    let counts_revisions = get.text("auto-compaction-mode")? == "revision";
+    // As in etcd, a leading zero does not mean octal here.
+    let number = text.parse::<i128>().ok().or_else(|| value::whole(&text));
+    let retention = match (number, duration::parse(&text)) {
+        (Some(revisions), _) if counts_revisions => revisions,
+        (Some(hours), _) => hours.saturating_mul(HOUR_NS),
+        (None, Some(nanoseconds)) => {
+            if counts_revisions && nanoseconds > 0 {
+                let effect = format!(
+                    "{text} keeps {nanoseconds} revisions, as in etcd; to keep a duration, set \
+                     --auto-compaction-mode=periodic"
+                );
+                get.warn(flag, &effect);
             }
-            _ => Err(invalid(
-                "expected a number of revisions, because --auto-compaction-mode is revision",
-            )),
-        };
-    }
-    let nanoseconds = match number {
-        Some(hours) => hours.checked_mul(HOUR_NS),
-        None => duration::parse(&text).and_then(|parsed| u64::try_from(parsed).ok()),
+            i128::from(nanoseconds)
+        }
+        (None, None) => {
+            let expected = if counts_revisions {
+                "expected a number of revisions, because --auto-compaction-mode is revision"
+            } else {
+                "expected a number of hours, or a duration such as 5m or 1h30m"
+            };
+            return Err(get.settings.invalid(flag, expected.to_owned()));
+        }
     };
-    match nanoseconds {
-        Some(0) => Ok(AutoCompaction::Off),
-        Some(nanoseconds) => Ok(AutoCompaction::Periodic(Duration::from_nanos(nanoseconds))),
-        None => Err(invalid("expected a number of hours, or a duration such as 5m or 1h30m")),
-    }
+    Ok(match i64::try_from(retention).ok().and_then(|it| u64::try_from(it).ok()) {
+        Some(0) => AutoCompaction::Off,
+        Some(revisions) if counts_revisions => AutoCompaction::Revisions(revisions),
+        Some(nanoseconds) => AutoCompaction::Periodic(Duration::from_nanos(nanoseconds)),
+        None => {
+            get.warn(flag, &format!("{text} is out of range, so auto compaction is off"));
+            AutoCompaction::Off
+        }
+    })
 }
 
 /// Typed access to settings by flag name. An unknown flag or a wrong type is a bug in this file, which any
@@ -472,15 +485,11 @@ impl FlagReader<'_> {
     }
 
     /// Addresses to bind: a socket cannot be bound to a name that may stand for several hosts.
-    fn listen(&self, name: &str, accepted: &[Scheme]) -> Result<Vec<Url>, ConfigError> {
+    fn listen(&self, name: &str) -> Result<Vec<Url>, ConfigError> {
         let urls = self.urls(name)?;
-        self.check_schemes(name, &urls, accepted)?;
         if let Some(url) = urls.iter().find(|url| !url.can_be_bound()) {
             let expected = format!("expected an IP address or localhost to listen on in {url}");
             return Err(self.settings.invalid(name, expected));
-        }
-        if urls.is_empty() && !LISTS_THAT_MAY_BE_EMPTY.contains(&name) {
-            return Err(self.settings.invalid(name, "expected at least one URL".into()));
         }
         Ok(urls)
     }
@@ -496,15 +505,6 @@ impl FlagReader<'_> {
         if let Some(url) = urls.iter().find(|url| url.host().is_empty()) {
             let expected = format!("expected a reachable host in {url}");
             return Err(self.settings.invalid(name, expected));
-        }
-        Ok(urls)
-    }
-
-    /// Addresses for others to connect to.
-    fn advertise(&self, name: &str, accepted: &[Scheme]) -> Result<Vec<Url>, ConfigError> {
-        let urls = self.reachable(name, accepted)?;
-        if urls.is_empty() {
-            return Err(self.settings.invalid(name, "expected at least one URL".into()));
         }
         Ok(urls)
     }

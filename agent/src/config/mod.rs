@@ -15,6 +15,7 @@ mod bootstrap;
 mod build;
 mod certificates;
 pub(crate) mod command_line;
+mod default_cluster;
 mod discovery;
 mod environment;
 mod error;

@@ -15,6 +15,11 @@ pub(super) fn is_of_member(data_dir: &Path, path: &Path) -> bool {
     from_root(path).starts_with(from_root(data_dir).join(MEMBER))
 }
 
+/// Whether `path` is where the WAL is without `--wal-dir`.
+pub(super) fn is_default_wal(data_dir: &Path, path: &Path) -> bool {
+    from_root(path) == from_root(data_dir).join(MEMBER).join("wal")
+}
+
 /// Makes a path absolute and resolves `..` lexically. If the working directory is unavailable, a relative
 /// path stays relative.
 fn from_root(path: &Path) -> PathBuf {

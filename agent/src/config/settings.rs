@@ -67,6 +67,11 @@ impl Settings {
         }
     }
 
+    /// Forgets a setting, so that its default applies.
+    pub(super) fn remove(&mut self, flag: &str) {
+        self.given.remove(flag);
+    }
+
     /// The flags given, in the order of the alphabet.
     pub(super) fn names(&self) -> impl Iterator<Item = &'static str> {
         self.given.keys().copied()

@@ -1,12 +1,12 @@
-//! Nonsensical numeric values that etcd accepts. They are harmless, so they do not prevent a start here
+//! Nonsensical values that etcd accepts. They are harmless, so they do not prevent a start here
 //! either: each is replaced by a sensible value, or causes a warning that explains its effect.
 
 use std::ops::RangeInclusive;
 
 use super::error::ConfigError;
-use super::flags;
+use super::flags::{self, COUNT, Flag, GROUPS, Group, Kind};
 use super::settings::Settings;
-use super::value::Value;
+use super::value::{self, Value};
 
 /// How to handle a flag value that falls in one of the ranges listed below.
 enum Substitute {
@@ -19,7 +19,7 @@ enum Substitute {
 use Substitute::{Use, Warn};
 
 /// Flag, range of values, and action. Durations are in nanoseconds.
-const RULES: [(&str, RangeInclusive<u64>, Substitute); 14] = [
+const RULES: [(&str, RangeInclusive<u64>, Substitute); 16] = [
     ("snapshot-count", 0..=0, Use("100000")),
     ("max-concurrent-streams", 0..=0, Use("4294967295")),
     ("compaction-batch-limit", 0..=0, Use("1000")),
@@ -32,6 +32,8 @@ const RULES: [(&str, RangeInclusive<u64>, Substitute); 14] = [
     ("watch-progress-notify-interval", 0..=0, Use("10m")),
     ("watch-progress-notify-interval", 1..=99_999_999, Use("100ms")),
     ("downgrade-check-time", 0..=0, Use("5s")),
+    ("discovery-dial-timeout", 0..=0, Use("2s")),
+    ("discovery-request-timeout", 0..=0, Use("5s")),
     ("max-request-bytes", (1 << 30) + 1..=u64::MAX, Use("1073741824")),
     (
         "max-request-bytes",
@@ -44,6 +46,58 @@ const RULES: [(&str, RangeInclusive<u64>, Substitute); 14] = [
         Warn("rejects every non-empty transaction; omit the setting to use the default, 128"),
     ),
 ];
+
+/// Counts that are signed in etcd, without the prefix `experimental-`.
+const SIGNED_COUNTS: [&str; 4] = [
+    "backend-batch-limit",
+    "compaction-batch-limit",
+    "distributed-tracing-sampling-rate",
+    "max-learners",
+];
+
+/// Choices for which etcd takes any unknown word as the default, without the prefix `experimental-`.
+const OPEN_CHOICES: [&str; 2] = ["backend-bbolt-freelist-type", "metrics"];
+
+/// Replaces the values that etcd accepts but that do not parse as their flag's kind.
+pub(super) fn make_parsable(settings: &mut Settings) {
+    let of_etcd = GROUPS.into_iter().filter(|(group, _)| *group != Group::Quorate);
+    for flag in of_etcd.flat_map(|(_, flags)| flags) {
+        let Some(text) = settings.text(flag.name) else { continue };
+        let Some(other) = parsable(flag, text.trim()) else { continue };
+        let warning = format!("{}: using {other} instead of {text:?}", settings.place(flag.name));
+        settings.warnings.push(warning);
+        settings.replace(flag.name, other);
+    }
+    // etcd 3.4 accepts both names at once, unlike for other renamed flags.
+    if settings.is_given("log-output") && settings.is_given("log-outputs") {
+        let (old, new) = (settings.place("log-output"), settings.place("log-outputs"));
+        settings.warnings.push(format!("{old} has no effect: {new} takes precedence"));
+        settings.remove("log-output");
+    }
+}
+
+fn parsable(flag: &Flag, text: &str) -> Option<&'static str> {
+    let name = flag.name.trim_start_matches("experimental-");
+    match flag.kind {
+        Kind::Urls if text.is_empty() && !flag.default.is_empty() => Some(flag.default),
+        // etcd rejects a negative value only for this duration.
+        Kind::Duration if name == "compact-hash-check-time" => None,
+        Kind::Duration => (duration::parse(text)? < 0).then_some("0s"),
+        Kind::Choice(_) if name == "log-level" => {
+            text.eq_ignore_ascii_case("warning").then_some("warn")
+        }
+        Kind::Choice(_) if OPEN_CHOICES.contains(&name) => {
+            Value::parse(flag.kind, text).is_err().then_some(flag.default)
+        }
+        kind if kind == COUNT => match value::whole(text)? {
+            ..0 if SIGNED_COUNTS.contains(&name) => Some("0"),
+            // Most counts are unsigned in etcd, and people write the largest one for "no limit".
+            number if number > i128::from(i64::MAX) => Some("9223372036854775807"),
+            _ => None,
+        },
+        _ => None,
+    }
+}
 
 /// Applies the rules to settings whose earlier names are resolved.
 ///

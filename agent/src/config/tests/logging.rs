@@ -58,9 +58,8 @@ fn wal_dir_inside_the_member_directory_is_rejected() {
     let here = std::env::current_dir().unwrap();
     for (data_dir, wal_dir) in [
         ("/var/lib/q", "/var/lib/q/member"),
-        ("/var/lib/q", "/var/lib/q/member/wal"),
-        ("/var/lib/q/", "/var/lib/q/log/.././member//wal/"),
-        ("q", "q/member/wal"),
+        ("/var/lib/q", "/var/lib/q/member/wal/log"),
+        ("/var/lib/q/", "/var/lib/q/log/.././member//snap/"),
         (&here.join("q").display().to_string(), "q/member"),
     ] {
         let args = [format!("--data-dir={data_dir}"), format!("--wal-dir={wal_dir}")];
@@ -75,5 +74,13 @@ fn wal_dir_inside_the_member_directory_is_rejected() {
     for wal_dir in ["/var/lib/q/log", "/var/lib/q/members", "/var/lib/log/member"] {
         let config = of_args(&["--data-dir=/var/lib/q", &format!("--wal-dir={wal_dir}")]);
         assert_eq!(config.wal_dir.as_deref(), Some(Path::new(wal_dir)));
+    }
+}
+
+#[test]
+fn wal_dir_at_its_default_place_counts_as_unset() {
+    let absolute = std::env::current_dir().unwrap().join("q/member/wal").display().to_string();
+    for wal_dir in ["q/member/wal", "./q/log/../member//wal/", absolute.as_str()] {
+        assert_eq!(of_args(&["--data-dir=q/", &format!("--wal-dir={wal_dir}")]).wal_dir, None);
     }
 }

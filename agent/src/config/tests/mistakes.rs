@@ -68,20 +68,15 @@ fn each_command_line_mistake_has_its_own_error() {
              address or localhost to listen on in http://example.com:1",
         ),
         (
-            &["--listen-peer-urls="],
-            2,
-            "invalid value \"\" for flag --listen-peer-urls: expected at least one URL",
-        ),
-        (
             &["--listen-peer-urls=https://127.0.0.1:1"],
             1,
             "flag --listen-peer-urls has https://127.0.0.1:1, but no TLS certificate is configured for it: \
              set --peer-cert-file and --peer-key-file, or --peer-auto-tls",
         ),
         (
-            &["--listen-metrics-urls=unix://a:1"],
+            &["--other-peers-client-urls=unix://a:1"],
             1,
-            "flag --listen-metrics-urls has unix://a:1: only http:// and https:// are accepted here",
+            "flag --other-peers-client-urls has unix://a:1: only http:// and https:// are accepted here",
         ),
         (
             &["--listen-client-urls=http://127.0.0.1:1"],
@@ -109,9 +104,9 @@ fn each_command_line_mistake_has_its_own_error() {
              hours, or a duration such as 5m or 1h30m",
         ),
         (
-            &["--auto-compaction-mode=revision", "--auto-compaction-retention=1h"],
+            &["--auto-compaction-mode=revision", "--auto-compaction-retention=abc"],
             2,
-            "invalid value \"1h\" for flag --auto-compaction-retention: expected a number of revisions, \
+            "invalid value \"abc\" for flag --auto-compaction-retention: expected a number of revisions, \
              because --auto-compaction-mode is revision",
         ),
         (
