@@ -24,8 +24,12 @@ const SECTIONS: [(&str, &str); 4] = [
     ("socket-options", "socket-"),
 ];
 
+/// Mappings within `discovery-config` whose keys belong to that section.
+const DISCOVERY_GROUPS: [&str; 3] = ["discovery-client", "discovery-secure", "discovery-auth"];
+
 /// Keys of sections whose flags have another word in the middle.
-const RENAMED: [(&str, &str); 3] = [
+const RENAMED: [(&str, &str); 4] = [
+    ("discovery-username", "discovery-user"),
     ("allowed-hostname", "client-cert-allowed-hostname"),
     ("peer-allowed-cn", "peer-cert-allowed-cn"),
     ("peer-allowed-hostname", "peer-cert-allowed-hostname"),
@@ -131,11 +135,20 @@ impl FileReader<'_> {
             let name = if name == CATCH_UP.0 { CATCH_UP.1 } else { &name };
             return self.entry(key, name, value);
         };
+        self.section(key, prefix, value)
+    }
+
+    /// The YAML parser limits the depth of this recursion.
+    fn section(&mut self, key: &str, prefix: &str, value: &Node) -> Result<(), ConfigError> {
         match value {
             Node::Null => Ok(()),
             Node::Mapping(entries) => entries.iter().try_for_each(|(entry, value)| {
                 let name = in_section(prefix, &entry.to_ascii_lowercase());
-                self.entry(&format!("{key}.{entry}"), &name, value)
+                let key = format!("{key}.{entry}");
+                if DISCOVERY_GROUPS.contains(&name.as_str()) {
+                    return self.section(&key, prefix, value);
+                }
+                self.entry(&key, &name, value)
             }),
             other => Err(self.wrong_type_error(key, other, "expected a mapping")),
         }

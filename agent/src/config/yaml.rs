@@ -260,6 +260,14 @@ impl<'de> Visitor<'de> for MappingVisitor<'_> {
             let Some(key) = entries.next_key::<String>()? else { break };
             match entries.next_value_seed(NodeSeed(shape))? {
                 Node::Mapping(others) if key == MERGE => merged.extend(others),
+                // In a list of mappings to merge, an earlier one overrides a later one.
+                Node::Sequence(items) if key == MERGE => {
+                    for item in items.into_iter().rev() {
+                        if let Node::Mapping(others) = item {
+                            merged.extend(others);
+                        }
+                    }
+                }
                 value => own.push((key, value)),
             }
         }
