@@ -39,6 +39,8 @@ pub struct Side {
     pub is_cert_optional: bool,
     /// A certificate with address SANs is accepted only from those addresses.
     pub checks_origin: bool,
+    /// Files that cannot be loaded stop the start. False only if no listen URL of this port uses TLS.
+    pub is_required: bool,
     /// TLS versions, cipher suites and allowed certificate names.
     pub policy: Policy,
 }
@@ -70,6 +72,8 @@ pub struct KeyPair {
 
 /// The flags of one port by their names.
 struct TlsFlagNames {
+    /// Connections that this member opens use the certificate and the CA too, whatever the listen URLs are.
+    connects: bool,
     cert: &'static str,
     key: &'static str,
     auth: &'static str,
@@ -86,6 +90,7 @@ struct TlsFlagNames {
 }
 
 const CLIENT: TlsFlagNames = TlsFlagNames {
+    connects: false,
     cert: "cert-file",
     key: "key-file",
     auth: "client-cert-auth",
@@ -101,6 +106,7 @@ const CLIENT: TlsFlagNames = TlsFlagNames {
 };
 
 const PEER: TlsFlagNames = TlsFlagNames {
+    connects: true,
     cert: "peer-cert-file",
     key: "peer-key-file",
     auth: "peer-client-cert-auth",
@@ -170,8 +176,13 @@ impl TlsFlagReader<'_, '_> {
         directory: PathBuf,
         alpn: Vec<Alpn>,
     ) -> Result<Option<Side>, ConfigError> {
-        let pair = self.pair(names.cert, names.key)?;
-        let outgoing = self.pair(names.outgoing_cert, names.outgoing_key)?;
+        let has_tls_url = urls(listening).any(Url::speaks_tls);
+        let pair = self.pair(names.cert, names.key, has_tls_url || names.connects)?;
+        let outgoing = self.pair(
+            names.outgoing_cert,
+            names.outgoing_key,
+            has_tls_url || pair.is_some() && names.connects,
+        )?;
         let old_ca = self.get.path(names.old_ca)?;
         let names_users = self.get.bool(names.auth)? || old_ca.is_some();
         if old_ca.is_some() && !self.get.bool(names.auth)? {
@@ -185,9 +196,10 @@ impl TlsFlagReader<'_, '_> {
         let trusted_ca = self.get.path(names.trusted_ca)?.or(old_ca);
         let revoked = self.get.path(names.crl)?;
         let shown = self.shown(names, pair, listening, directory)?;
-        let policy = self.policy(names, alpn)?;
+        let is_unused = shown.is_none() && outgoing.is_none() && trusted_ca.is_none();
+        let policy = self.policy(names, alpn, is_unused)?;
         self.check_urls(names, listening, shown.is_some(), names_users)?;
-        if shown.is_none() && outgoing.is_none() && trusted_ca.is_none() {
+        if is_unused {
             self.warn_of_unused_flags(names, names_users, revoked.is_some())?;
             return Ok(None);
         }
@@ -196,6 +208,8 @@ impl TlsFlagReader<'_, '_> {
         }
         let checks_origin = !self.get.bool("peer-skip-client-san-verification")?;
         let is_cert_optional = names.optional.map_or(Ok(false), |flag| self.get.bool(flag))?;
+        let is_required =
+            has_tls_url || names.connects && (shown.is_some() || trusted_ca.is_some());
         Ok(Some(Side {
             shown,
             outgoing,
@@ -204,22 +218,30 @@ impl TlsFlagReader<'_, '_> {
             names_users,
             is_cert_optional,
             checks_origin,
+            is_required,
             policy,
         }))
     }
 
-    /// The certificate and key flags must be given together.
-    fn pair(&self, cert: &'static str, key: &'static str) -> Result<Option<KeyPair>, ConfigError> {
-        let missing = |given: &str, missing: &str| {
-            let given = self.get.settings.place(given);
-            ConfigError::Rule(format!("{given} also requires --{missing}"))
+    /// The certificate and key flags must be given together. One alone is only a warning unless `is_required`.
+    fn pair(
+        &mut self,
+        cert: &'static str,
+        key: &'static str,
+        is_required: bool,
+    ) -> Result<Option<KeyPair>, ConfigError> {
+        let (given, missing) = match (self.get.path(cert)?, self.get.path(key)?) {
+            (Some(cert), Some(key)) => return Ok(Some(KeyPair { cert, key })),
+            (None, None) => return Ok(None),
+            (Some(_), None) => (cert, key),
+            (None, Some(_)) => (key, cert),
         };
-        match (self.get.path(cert)?, self.get.path(key)?) {
-            (Some(cert), Some(key)) => Ok(Some(KeyPair { cert, key })),
-            (None, None) => Ok(None),
-            (Some(_), None) => Err(missing(cert, key)),
-            (None, Some(_)) => Err(missing(key, cert)),
+        let given = self.get.settings.place(given);
+        if is_required {
+            return Err(ConfigError::Rule(format!("{given} also requires --{missing}")));
         }
+        self.warnings.push(format!("{given} has no effect without --{missing}"));
+        Ok(None)
     }
 
     fn shown(
@@ -248,7 +270,12 @@ impl TlsFlagReader<'_, '_> {
         Ok(is_made.then_some(CertificateSource::Made { directory, hosts, years: self.years }))
     }
 
-    fn policy(&self, names: &TlsFlagNames, alpn: Vec<Alpn>) -> Result<Policy, ConfigError> {
+    fn policy(
+        &self,
+        names: &TlsFlagNames,
+        alpn: Vec<Alpn>,
+        is_unused: bool,
+    ) -> Result<Policy, ConfigError> {
         let list =
             |flag: Option<&str>| flag.map_or_else(|| Ok(Vec::new()), |flag| self.get.list(flag));
         let policy = Policy {
@@ -256,7 +283,8 @@ impl TlsFlagReader<'_, '_> {
             max: self.version("tls-max-version")?,
             cipher_suites: self.cipher_suites.clone(),
             allowed_cn: list(names.allowed_cn)?,
-            allowed_hostnames: list(Some(names.allowed_hostname))?,
+            // Without TLS, allowed host names do not conflict with allowed common names.
+            allowed_hostnames: list((!is_unused).then_some(names.allowed_hostname))?,
             alpn,
             ..Policy::default()
         };

@@ -70,8 +70,8 @@ impl Certificates {
         let mut this = Self::default();
         if let Some(side) = &config.client
             && let Some(pair) = shown(side)?
+            && let Some(server) = if_loaded(side, server(side, &pair, CLIENT_FLAGS))?
         {
-            let server = server(side, &pair, CLIENT_FLAGS)?;
             this.note("clients", Some(&pair.cert), side.trusted_ca.as_ref());
             this.clients = Some(server);
         }
@@ -82,7 +82,7 @@ impl Certificates {
                 this.note("peers", Some(&pair.cert), side.trusted_ca.as_ref());
             }
             let showing = side.outgoing.clone().or(pair);
-            this.outgoing = Some(outgoing(side, showing.as_ref())?);
+            this.outgoing = if_loaded(side, outgoing(side, showing.as_ref()))?;
             this.note(
                 "outgoing",
                 showing.as_ref().map(|pair| &pair.cert),
@@ -100,12 +100,13 @@ impl Certificates {
     pub fn check(config: &config::Certificates) -> anyhow::Result<()> {
         for (side, flags) in [(&config.client, CLIENT_FLAGS), (&config.peer, PEER_FLAGS)] {
             if let Some(side) = side
+                && side.is_required
                 && let Some(CertificateSource::Files(pair)) = &side.shown
             {
                 server(side, pair, flags)?;
             }
         }
-        if let Some(side) = &config.peer {
+        if let Some(side) = config.peer.as_ref().filter(|side| side.is_required) {
             let pair = match &side.shown {
                 Some(CertificateSource::Files(pair)) => Some(pair),
                 _ => None,
@@ -214,6 +215,18 @@ impl Certificates {
 const CLIENT_FLAGS: &str = "--cert-file, --key-file, --trusted-ca-file, --client-crl-file";
 const PEER_FLAGS: &str = "--peer-cert-file, --peer-key-file, --peer-trusted-ca-file, \
      --peer-crl-file, --peer-client-cert-file, --peer-client-key-file";
+
+/// As in etcd, the files of a port without TLS need not exist.
+fn if_loaded<T>(side: &config::Side, loaded: anyhow::Result<T>) -> anyhow::Result<Option<T>> {
+    match loaded {
+        Err(error) if !side.is_required => {
+            let error = format!("{error:#}");
+            tracing::warn!(error, "ignoring the certificates of a port that has no TLS URL");
+            Ok(None)
+        }
+        loaded => loaded.map(Some),
+    }
+}
 
 /// The certificate and key to present, generated first if auto TLS is enabled.
 fn shown(side: &config::Side) -> anyhow::Result<Option<KeyPair>> {

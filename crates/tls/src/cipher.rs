@@ -66,12 +66,12 @@ impl CipherSuite {
     }
 
     /// Parses a list of names in any case. Suites that etcd accepts and rustls lacks are skipped;
-    /// the second value is then a warning that names them.
+    /// the second value is then a warning that names them. If none remains, the defaults apply, which are all
+    /// stronger than the skipped suites.
     ///
     /// # Errors
     ///
-    /// [`Error::Options`] for an unknown name, and when every suite was skipped: an empty list
-    /// would enable all suites, which the operator did not ask for.
+    /// [`Error::Options`] for an unknown name.
     pub fn parse_list(names: &[String]) -> Result<(Vec<Self>, Option<String>), Error> {
         let names = names.iter().map(|name| name.trim().to_ascii_uppercase());
         let (skipped, kept): (Vec<_>, Vec<_>) = names.partition(|name| OUTDATED.contains(&&**name));
@@ -80,14 +80,9 @@ impl CipherSuite {
             return Ok((suites, None));
         }
         let skipped = skipped.join(", ");
-        if suites.is_empty() {
-            let supported = Self::names().collect::<Vec<_>>().join(", ");
-            return Err(Error::Options(format!(
-                "none of the cipher suites is supported ({skipped}): add one of {supported}"
-            )));
-        }
+        let instead = if suites.is_empty() { ", using the default suites" } else { "" };
         let warning = format!(
-            "skipping unsupported cipher suites {skipped}; clients that offer only CBC, RC4 or RSA \
+            "skipping unsupported cipher suites {skipped}{instead}; clients that offer only CBC, RC4 or RSA \
              key exchange cannot connect"
         );
         Ok((suites, Some(warning)))
@@ -150,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn a_list_skips_outdated_suites_as_long_as_one_suite_remains() {
+    fn a_list_skips_outdated_suites() {
         let parse = |names: &[&str]| {
             CipherSuite::parse_list(&names.iter().map(|&name| name.to_owned()).collect::<Vec<_>>())
         };
@@ -160,7 +155,8 @@ mod tests {
         assert!(warning.unwrap().contains(old));
         assert_eq!(parse(&[good]).unwrap().1, None);
         assert_eq!(parse(&[]).unwrap(), (Vec::new(), None));
-        assert!(parse(&[old]).unwrap_err().to_string().starts_with("none of the cipher suites"));
+        let (suites, warning) = parse(&[old]).unwrap();
+        assert!(suites.is_empty() && warning.unwrap().contains("using the default suites"));
         assert!(parse(&[good, "TLS_NULL"]).unwrap_err().to_string().contains("is unknown"));
     }
 

@@ -152,8 +152,8 @@ fn each_environment_mistake_has_its_own_error() {
     let value = "invalid value \"x\" for environment variable ETCD_HEARTBEAT_INTERVAL: expected a \
                  whole number of milliseconds";
     assert_eq!(refused(&[], &[("ETCD_HEARTBEAT_INTERVAL", "x")], &[]), (value.to_owned(), 1));
-    let half = "environment variable ETCD_CERT_FILE also requires --key-file";
-    assert_eq!(refused(&[], &[("ETCD_CERT_FILE", "x")], &[]), (half.to_owned(), 1));
+    let half = "environment variable ETCD_PEER_CERT_FILE also requires --peer-key-file";
+    assert_eq!(refused(&[], &[("ETCD_PEER_CERT_FILE", "x")], &[]), (half.to_owned(), 1));
 }
 
 #[test]
@@ -173,7 +173,7 @@ fn each_config_file_mistake_has_its_own_error() {
             "key peer-transport-security.cert-file in q.yaml also requires --peer-key-file",
         ),
         (
-            "peer-transport-security:\n  allowed-cn: [x]\n  allowed-hostname: y\n",
+            "peer-transport-security:\n  auto-tls: true\n  allowed-cn: [x]\n  allowed-hostname: y\n",
             "allow either common names or host names, not both (see --tls-min-version, \
              --tls-max-version, --cipher-suites, --peer-cert-allowed-cn, \
              --peer-cert-allowed-hostname)",

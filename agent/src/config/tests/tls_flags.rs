@@ -103,8 +103,8 @@ fn unsupported_suites_are_skipped_with_one_warning() {
     let [warning] = &config.warnings[..] else { panic!("{:?}", config.warnings) };
     assert!(warning.contains("--cipher-suites") && warning.contains(old), "{warning}");
     assert_eq!(config.certificates.peer.expect("given").policy.cipher_suites.len(), 1);
-    let (line, _) = refused(&[&format!("--cipher-suites={old}")], &[], &[]);
-    assert!(line.contains("none of the cipher suites is supported"), "{line}");
+    let warnings = of_args(&[&format!("--cipher-suites={old}")]).warnings;
+    assert!(warnings[0].contains("using the default suites"), "{warnings:?}");
 }
 
 #[test]
@@ -115,4 +115,27 @@ fn client_urls_may_be_unix_sockets() {
     ]);
     let files: Vec<_> = config.urls.listen_client.iter().filter_map(Url::socket_path).collect();
     assert_eq!(files, [Path::new("/run/q.sock")]);
+}
+
+#[test]
+fn missing_certificate_files_stop_only_a_member_that_uses_them() {
+    use crate::member::certificates::Certificates as Loaded;
+
+    let loads = |line: &str| {
+        let config = of_args(&line.split(' ').collect::<Vec<_>>());
+        let is_loaded = Loaded::open(&config.certificates).is_ok();
+        assert_eq!(Loaded::check(&config.certificates).is_ok(), is_loaded, "{line}");
+        is_loaded
+    };
+    let client = "--cert-file=absent --key-file=absent --advertise-client-urls=http://a:1";
+    assert!(loads(client));
+    for flag in ["listen-client-urls", "listen-client-http-urls", "listen-metrics-urls"] {
+        assert!(!loads(&format!("{client} --{flag}=http://127.0.0.1:1,https://127.0.0.1:2")));
+    }
+    assert!(loads("--peer-client-cert-file=absent --peer-client-key-file=absent"));
+    // Other members may have https peer URLs.
+    assert!(!loads("--peer-cert-file=absent --peer-key-file=absent"));
+    assert!(!loads("--peer-trusted-ca-file=absent"));
+    let half = ["--cert-file=c", "--auto-tls", "--listen-metrics-urls=https://127.0.0.1:1"];
+    assert_eq!(refused(&half, &[], &[]).0, "flag --cert-file also requires --key-file");
 }

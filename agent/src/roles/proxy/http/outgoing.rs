@@ -101,6 +101,7 @@ mod tests {
             names_users: false,
             is_cert_optional: false,
             checks_origin: true,
+            is_required: true,
             policy: tls::Policy::default(),
         })
     }
