@@ -59,7 +59,7 @@ pub use self::types::{
 };
 pub use self::url::{Scheme, Url};
 pub use self::usage::usage_error;
-pub use self::value::{boolean, read_duration};
+pub use self::value::{boolean, read_count, read_duration};
 
 /// The configuration file of the packaged service.
 const PACKAGED_FILE: &str = "/etc/quorate/quorate.yaml";

@@ -111,11 +111,23 @@ fn without_fraction(digits: &str) -> Option<i128> {
     (number < FLOAT_MAX && number.fract() == 0.0).then_some(number as i128)
 }
 
-/// A duration as Go writes it, such as `1h30m`.
+/// A whole number as Go writes it, for the proxies' flags. A negative number counts as 0.
+///
+/// # Errors
+/// What was expected.
+pub fn read_count<T: TryFrom<i128>>(text: &str) -> Result<T, String> {
+    let number = whole(text).ok_or("expected a whole number")?;
+    T::try_from(number.max(0)).map_err(|_| "expected a smaller number".to_owned())
+}
+
+/// A duration as Go writes it, such as `1h30m`, for the proxies' flags. A negative duration counts as 0.
 ///
 /// # Errors
 /// What was expected.
 pub fn read_duration(text: &str) -> Result<Duration, String> {
+    if duration::parse(text).is_some_and(i64::is_negative) {
+        return Ok(Duration::ZERO);
+    }
     nanoseconds(text).map(Duration::from_nanos)
 }
 

@@ -1,10 +1,13 @@
 //! Command-line parsing shared by the proxy subcommands.
 
 use clap::error::ErrorKind;
-use clap::{ArgAction, Args, Parser};
+use clap::{ArgAction, Args, Command, Parser};
 use client::dns;
 
+use super::addresses;
 use crate::config::{ConfigError, boolean, usage_error};
+
+const START: &str = "start";
 
 /// The result of parsing a proxy's command line.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -31,14 +34,17 @@ impl<T> Parsed<T> {
     }
 }
 
-/// Parses the arguments after `program`. As in etcd, no arguments print the help.
+/// Parses the arguments after `program`. As in etcd, no arguments print the help. Returns the flags, and warnings.
 ///
 /// # Errors
 /// One line that says what is wrong with them.
-pub(super) fn read<L: Parser>(args: &[String], program: &str) -> Result<Parsed<L>, ConfigError> {
-    let words = std::iter::once(program).chain(args.iter().map(String::as_str));
-    match L::try_parse_from(words) {
-        Ok(line) => Ok(Parsed::Start(line)),
+pub(super) fn read<L: Parser>(
+    args: &[String],
+    program: &str,
+) -> Result<Parsed<(L, Vec<String>)>, ConfigError> {
+    let (words, warnings) = arrange(args, &L::command())?;
+    match L::try_parse_from(std::iter::once(program.to_owned()).chain(words)) {
+        Ok(line) => Ok(Parsed::Start((line, warnings))),
         Err(error) => match error.kind() {
             ErrorKind::DisplayHelp | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => {
                 Ok(Parsed::Help(error.render().to_string()))
@@ -46,6 +52,41 @@ pub(super) fn read<L: Parser>(args: &[String], program: &str) -> Result<Parsed<L
             _ => Err(usage_error(&error, program)),
         },
     }
+}
+
+/// Rewrites the arguments for clap as etcd reads them: flags may precede `start`, the argument after a flag that needs a
+/// value is its value whatever it looks like, and other words are ignored. Returns the arguments, and warnings.
+fn arrange(args: &[String], command: &Command) -> Result<(Vec<String>, Vec<String>), ConfigError> {
+    let needs_value = |name: &str| {
+        let mut flags = command.find_subcommand(START).into_iter().flat_map(Command::get_arguments);
+        // Only boolean flags require `=`.
+        flags.any(|flag| flag.get_long() == Some(name) && !flag.is_require_equals_set())
+    };
+    let (mut verb, mut flags, mut warnings) = (None, Vec::<String>::new(), Vec::new());
+    let mut rest = args.iter();
+    while let Some(arg) = rest.next() {
+        if arg.strip_prefix("--").is_some_and(needs_value) {
+            flags.push(rest.next().map_or_else(|| arg.clone(), |value| format!("{arg}={value}")));
+        } else if arg.starts_with('-') {
+            flags.push(arg.clone());
+        } else if verb.is_none() {
+            verb = Some(arg.clone());
+        } else if let Some(flag) = flags.last().filter(|flag| is_unsafe_switch(flag))
+            && boolean(arg) == Ok(false)
+        {
+            let line = format!("{flag} {arg} would turn that flag on; write {flag}={arg}");
+            return Err(ConfigError::Usage(line));
+        } else {
+            warnings
+                .push(format!("the argument {arg:?} is ignored; join a value to its flag with ="));
+        }
+    }
+    Ok((verb.into_iter().chain(flags).collect(), warnings))
+}
+
+/// Whether the argument is a flag without a value that turns off TLS or its verification.
+fn is_unsafe_switch(arg: &str) -> bool {
+    arg.starts_with("--insecure-") && !arg.contains('=')
 }
 
 /// The error for a flag whose value is not right.
@@ -64,6 +105,19 @@ pub struct AddressFlags {
     pub(super) listen_addr: String,
     #[command(flatten)]
     pub(super) discovery: Discovery,
+}
+
+impl AddressFlags {
+    /// Host and port of each endpoint. Empty with `--discovery-srv`, which overrides `--endpoints`.
+    ///
+    /// # Errors
+    /// If an endpoint is malformed, or there is none.
+    pub(super) fn addresses(&self) -> Result<Vec<String>, ConfigError> {
+        if !self.discovery.discovery_srv.is_empty() {
+            return Ok(Vec::new());
+        }
+        addresses::list(&self.endpoints).map_err(|expected| invalid("endpoints", expected))
+    }
 }
 
 /// The flags for discovering members through DNS SRV records.

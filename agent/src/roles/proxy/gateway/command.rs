@@ -5,8 +5,7 @@ use std::time::Duration;
 use clap::{Args, Parser, Subcommand};
 
 use crate::config::{ConfigError, read_duration};
-use crate::roles::proxy::addresses;
-use crate::roles::proxy::command::{self, AddressFlags, Discovery, Parsed, invalid};
+use crate::roles::proxy::command::{self, AddressFlags, Discovery, Parsed};
 
 const PROGRAM: &str = "quorate gateway";
 
@@ -18,12 +17,14 @@ const RETRY_DELAY_DEFAULT: Duration = Duration::from_secs(300);
 pub struct Options {
     /// Where clients connect.
     pub listen: String,
-    /// The members, each as host and port; at least one.
+    /// The members, each as host and port; at least one, unless SRV discovery is used.
     pub endpoints: Vec<String>,
     /// SRV discovery, which replaces `endpoints`.
     pub discovery: Discovery,
     /// How long a failed member is skipped; never zero.
     pub retry_delay: Duration,
+    /// Logged at the start.
+    pub warnings: Vec<String>,
 }
 
 #[derive(Parser)]
@@ -76,15 +77,14 @@ pub(crate) fn definition() -> clap::Command {
 /// One line that describes the invalid arguments.
 pub fn parse(args: &[String]) -> Result<Parsed<Options>, ConfigError> {
     command::read::<CommandLine>(args, PROGRAM)?.and_then(
-        |CommandLine { verb: ProxyCommand::Start(flags) }| {
-            let AddressFlags { endpoints, listen_addr: listen, discovery } = flags.ends;
-            let endpoints =
-                addresses::list(&endpoints).map_err(|expected| invalid("endpoints", expected))?;
+        |(CommandLine { verb: ProxyCommand::Start(flags) }, warnings)| {
+            let endpoints = flags.ends.addresses()?;
+            let AddressFlags { listen_addr: listen, discovery, .. } = flags.ends;
             let retry_delay = match flags.retry_delay {
                 Duration::ZERO => RETRY_DELAY_DEFAULT,
                 delay => delay,
             };
-            Ok(Options { listen, endpoints, discovery, retry_delay })
+            Ok(Options { listen, endpoints, discovery, retry_delay, warnings })
         },
     )
 }
@@ -117,6 +117,26 @@ mod tests {
         );
         assert_eq!(options.endpoints, ["a:1", "b:2", "c:3"]);
         assert_eq!((options.listen.as_str(), options.retry_delay), (":2", RETRY_DELAY_DEFAULT));
+    }
+
+    #[test]
+    fn flags_may_precede_start() {
+        let expected = started("start --endpoints=a:1 --listen-addr=:2 --discovery-srv-name=start");
+        for line in [
+            "--endpoints=a:1 --listen-addr=:2 --discovery-srv-name=start start",
+            "--discovery-srv-name start --endpoints a:1 start --listen-addr :2",
+        ] {
+            assert_eq!(started(line), expected, "{line}");
+        }
+    }
+
+    #[test]
+    fn odd_arguments_that_etcd_accepts_are_accepted() {
+        assert_eq!(started("start --retry-delay -1s").retry_delay, RETRY_DELAY_DEFAULT);
+        assert!(started("start --endpoints= --discovery-srv=example.com").endpoints.is_empty());
+        assert_eq!(started("start --insecure-discovery true").warnings.len(), 1);
+        let error = parsed("start --insecure-discovery false").unwrap_err().to_string();
+        assert!(error.ends_with("write --insecure-discovery=false"), "{error}");
     }
 
     #[test]

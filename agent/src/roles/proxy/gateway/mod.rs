@@ -26,6 +26,7 @@ const ACCEPT_RETRY: Duration = Duration::from_millis(100);
 pub fn run(options: Options) -> ExitCode {
     let threads = || Builder::new_multi_thread().thread_name("quorate").enable_all().build();
     process::run(&process::log(LogLevel::Info), threads, async || {
+        options.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
         let listener = socket::listen(&options.listen).await?;
         let endpoints = options.discovery.members(options.endpoints).await?;
         let endpoints = addresses::list(&endpoints).map_err(anyhow::Error::msg)?;

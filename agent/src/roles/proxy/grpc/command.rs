@@ -9,7 +9,6 @@ use tls::{Alpn, CipherSuite, ClientFiles, Policy, Version};
 use super::flags::Flags;
 use super::proxies::Directory;
 use crate::config::{CertificateSource, ConfigError, KeyPair, LogLevel};
-use crate::roles::proxy::addresses;
 use crate::roles::proxy::command::{self, AddressFlags, Discovery, Parsed, invalid};
 use crate::roles::proxy::upstream::KeepAlive;
 
@@ -37,7 +36,7 @@ pub struct Options {
     pub directory: Option<Directory>,
     /// The prefix of all keys of the clients; may be empty.
     pub namespace: String,
-    /// The members as they were named; at least one.
+    /// The members as they were named; at least one, unless SRV discovery is used.
     pub endpoints: Vec<String>,
     /// SRV discovery, which replaces `endpoints`.
     pub discovery: Discovery,
@@ -149,11 +148,12 @@ pub(crate) fn definition() -> clap::Command {
 /// # Errors
 /// One line that describes the invalid arguments.
 pub fn parse(args: &[String]) -> Result<Parsed<Options>, ConfigError> {
-    command::read::<CommandLine>(args, PROGRAM)?
-        .and_then(|CommandLine { verb: ProxyCommand::Start(flags) }| options(*flags))
+    command::read::<CommandLine>(args, PROGRAM)?.and_then(
+        |(CommandLine { verb: ProxyCommand::Start(flags) }, warnings)| options(*flags, warnings),
+    )
 }
 
-fn options(mut flags: Flags) -> Result<Options, ConfigError> {
+fn options(mut flags: Flags, mut warnings: Vec<String>) -> Result<Options, ConfigError> {
     for path in [
         &mut flags.cert,
         &mut flags.key,
@@ -165,11 +165,12 @@ fn options(mut flags: Flags) -> Result<Options, ConfigError> {
     ] {
         path.take_if(|path| path.as_os_str().is_empty());
     }
-    let mut warnings = warnings(&flags);
+    flags.ends.addresses()?;
+    flags.ends.endpoints.retain(|endpoint| !endpoint.trim().is_empty());
+    warnings.extend(flag_warnings(&flags));
     let tls = listener_tls(&flags, &mut warnings)?;
     let (http2, dial_keepalive) = (http2(&flags), dial_keepalive(&flags));
     let AddressFlags { endpoints, listen_addr: listen, discovery } = flags.ends;
-    addresses::list(&endpoints).map_err(|expected| invalid("endpoints", expected))?;
     let pair = pair(flags.cert, flags.key, "cert", "key")?;
     Ok(Options {
         metrics: metrics_address(&flags.metrics_addr, tls.is_some())?,
@@ -207,7 +208,7 @@ fn unless_zero<T: Default + PartialEq>(value: T) -> Option<T> {
     (value != T::default()).then_some(value)
 }
 
-fn warnings(flags: &Flags) -> Vec<String> {
+fn flag_warnings(flags: &Flags) -> Vec<String> {
     let is_plain = |endpoint: &String| endpoint.trim().starts_with("http://");
     let has_outgoing_tls = flags.cert.is_some() || flags.cacert.is_some();
     let all = [
@@ -263,16 +264,28 @@ fn listener_tls(
         };
     let suites = flags.listen_cipher_suites.iter().filter(|name| !name.is_empty());
     let suites: Vec<String> = suites.cloned().collect();
-    let has_ca = flags.trusted_ca_file.is_some();
-    for (flag, is_given) in [
-        ("trusted-ca-file", has_ca),
-        ("listen-cipher-suites", !suites.is_empty()),
-        ("tls-min-version", flags.tls_min_version.is_some()),
-        ("tls-max-version", flags.tls_max_version.is_some()),
-    ] {
-        check_effect(flag, is_given, "cert-file", shown.is_some())?;
+    let client_ca = flags.trusted_ca_file.clone();
+    let crl = flags.client_crl_file.clone().filter(|_| client_ca.is_some());
+    if crl != flags.client_crl_file {
+        let warning = "--client-crl-file has no effect without --trusted-ca-file: clients need no certificate";
+        warnings.push(warning.to_owned());
     }
-    check_effect("client-crl-file", flags.client_crl_file.is_some(), "trusted-ca-file", has_ca)?;
+    let Some(shown) = shown else {
+        // Ignoring the CA would admit every client.
+        if client_ca.is_some() {
+            let remedy = "has no effect without --cert-file; add that flag";
+            return Err(invalid("trusted-ca-file", remedy.to_owned()));
+        }
+        let unused = [
+            ("listen-cipher-suites", !suites.is_empty()),
+            ("tls-min-version", flags.tls_min_version.is_some()),
+            ("tls-max-version", flags.tls_max_version.is_some()),
+        ];
+        let given = unused.into_iter().filter(|(_, is_given)| *is_given);
+        warnings
+            .extend(given.map(|(flag, _)| format!("--{flag} has no effect without --cert-file")));
+        return Ok(None);
+    };
     let (cipher_suites, skipped) = CipherSuite::parse_list(&suites)
         .map_err(|error| invalid("listen-cipher-suites", error.to_string()))?;
     warnings.extend(skipped);
@@ -287,8 +300,7 @@ fn listener_tls(
         let flags = "--tls-min-version, --tls-max-version, --listen-cipher-suites";
         ConfigError::Usage(format!("{error} (see {flags})"))
     })?;
-    let (client_ca, crl) = (flags.trusted_ca_file.clone(), flags.client_crl_file.clone());
-    Ok(shown.map(|shown| ListenerTls { shown, client_ca, crl, policy }))
+    Ok(Some(ListenerTls { shown, client_ca, crl, policy }))
 }
 
 /// A self-signed certificate for the host of `--listen-addr`, stored where etcd stores it.
@@ -318,14 +330,6 @@ fn metrics_address(url: &str, has_tls: bool) -> Result<Option<MetricsAddress>, C
         }
     };
     Ok(Some(MetricsAddress { address: address.trim_end_matches('/').to_owned(), uses_tls }))
-}
-
-/// Rejects a flag that is given without the flag that makes it work.
-fn check_effect(flag: &str, is_given: bool, needed: &str, has_it: bool) -> Result<(), ConfigError> {
-    match is_given && !has_it {
-        true => Err(invalid(flag, format!("has no effect without --{needed}; add that flag"))),
-        false => Ok(()),
-    }
 }
 
 /// The resolver prefix and TTL must be given together.
@@ -404,16 +408,25 @@ mod tests {
     }
 
     #[test]
+    fn flags_without_effect_cause_a_warning() {
+        for line in [
+            "start --tls-min-version=TLS1.3",
+            "--listen-cipher-suites TLS_AES_128_GCM_SHA256 start",
+            "start --auto-tls --client-crl-file=/crl",
+        ] {
+            let Ok(Parsed::Start(options)) = parsed(line) else { panic!("{line}") };
+            assert!(options.warnings[0].contains(" has no effect without "), "{line}");
+            assert!(options.tls.is_none_or(|tls| tls.crl.is_none()), "{line}");
+        }
+    }
+
+    #[test]
     fn each_usage_error_is_one_line() {
         for (line, expected) in [
             ("start --endpoints=foo", "flag --endpoints: expected host:port or a URL, not \"foo\""),
             (
-                "start --tls-min-version=TLS1.3",
-                "flag --tls-min-version: has no effect without --cert-file; add that flag",
-            ),
-            (
-                "start --auto-tls --client-crl-file=/crl",
-                "flag --client-crl-file: has no effect without --trusted-ca-file; add that flag",
+                "start --trusted-ca-file=/ca",
+                "flag --trusted-ca-file: has no effect without --cert-file; add that flag",
             ),
             (
                 "start --auto-tls --self-signed-cert-validity=0",

@@ -6,7 +6,7 @@ use std::time::Duration;
 use clap::{ArgAction, Args};
 use tls::Version;
 
-use crate::config::{boolean, read_duration};
+use crate::config::{boolean, read_count, read_duration};
 use crate::roles::proxy::command::AddressFlags;
 
 // No doc comment: clap would show it as the description of `start`.
@@ -58,19 +58,19 @@ pub struct Flags {
     #[arg(long, value_name = "list", value_delimiter = ',')]
     pub listen_cipher_suites: Vec<String>,
     /// Oldest TLS version for clients: TLS1.2 (the default) or TLS1.3
-    #[arg(long, value_name = "version")]
+    #[arg(long, value_name = "version", value_parser = min_version)]
     pub tls_min_version: Option<Version>,
     /// Newest TLS version for clients: TLS1.2 or TLS1.3 (the default)
-    #[arg(long, value_name = "version")]
+    #[arg(long, value_name = "version", value_parser = max_version)]
     pub tls_max_version: Option<Version>,
     /// Largest request message sent to a member; 0 leaves the limit to the members
-    #[arg(long, value_name = "bytes", default_value = "0")]
+    #[arg(long, value_name = "bytes", default_value = "0", value_parser = read_count::<usize>)]
     pub max_send_bytes: usize,
     /// Largest response message accepted from a member; 0 means no limit
-    #[arg(long, value_name = "bytes", default_value = "0")]
+    #[arg(long, value_name = "bytes", default_value = "0", value_parser = read_count::<usize>)]
     pub max_recv_bytes: usize,
     /// Calls that one client connection may have open; 0 means no limit
-    #[arg(long, value_name = "count", default_value = "4294967295")]
+    #[arg(long, value_name = "count", default_value = "4294967295", value_parser = read_count::<u32>)]
     pub max_concurrent_streams: u32,
     /// Disconnect a client that pings more often
     #[arg(long, value_name = "duration", default_value = "5s", value_parser = read_duration)]
@@ -99,7 +99,8 @@ pub struct Flags {
     #[arg(long, value_name = "key", default_value = "", hide_default_value = true)]
     pub resolver_prefix: String,
     /// How long a stopped proxy stays registered
-    #[arg(long, value_name = "seconds", default_value = "0", hide_default_value = true)]
+    #[arg(long, value_name = "seconds", default_value = "0", hide_default_value = true,
+          value_parser = read_count::<u32>)]
     pub resolver_ttl: u32,
     /// This proxy's address in the member list that clients get; default: --listen-addr; empty lists the real members
     #[arg(long, value_name = "address")]
@@ -130,6 +131,16 @@ pub struct Flags {
           require_equals = true, default_value = "false", default_missing_value = "true",
           value_parser = boolean)]
     pub debug: bool,
+}
+
+/// An empty value means the default, as in etcd.
+fn min_version(text: &str) -> Result<Version, tls::Error> {
+    if text.is_empty() { Ok(Version::Tls12) } else { text.parse() }
+}
+
+/// An empty value means the default, as in etcd.
+fn max_version(text: &str) -> Result<Version, tls::Error> {
+    if text.is_empty() { Ok(Version::Tls13) } else { text.parse() }
 }
 
 /// Accepts an empty path too, which means "not given", as in etcd.
