@@ -19,11 +19,13 @@ enum Substitute {
 use Substitute::{Use, Warn};
 
 /// Flag, range of values, and action. Durations are in nanoseconds.
-const RULES: [(&str, RangeInclusive<u64>, Substitute); 16] = [
+const RULES: [(&str, RangeInclusive<u64>, Substitute); 17] = [
     ("snapshot-count", 0..=0, Use("100000")),
     ("max-concurrent-streams", 0..=0, Use("4294967295")),
     ("compaction-batch-limit", 0..=0, Use("1000")),
     ("compaction-batch-limit", 1_000_001..=u64::MAX, Use("1000000")),
+    // A century; adding much more to an instant overflows.
+    ("auth-token-ttl", 3_153_600_001..=u64::MAX, Use("3153600000")),
     ("bcrypt-cost", 0..=3, Use("10")),
     ("bcrypt-cost", 32..=u64::MAX, Use("10")),
     ("self-signed-cert-validity", 0..=0, Use("1")),
@@ -89,7 +91,7 @@ fn parsable(flag: &Flag, text: &str) -> Option<&'static str> {
         Kind::Choice(_) if OPEN_CHOICES.contains(&name) => {
             Value::parse(flag.kind, text).is_err().then_some(flag.default)
         }
-        kind if kind == COUNT => match value::whole(text)? {
+        COUNT => match value::whole(text)? {
             ..0 if SIGNED_COUNTS.contains(&name) => Some("0"),
             // Most counts are unsigned in etcd, and people write the largest one for "no limit".
             number if number > i128::from(i64::MAX) => Some("9223372036854775807"),

@@ -2,6 +2,7 @@
 
 mod bitnami;
 mod discovery_flags;
+mod etcd_flags;
 mod flag_table;
 mod logging;
 mod membership;

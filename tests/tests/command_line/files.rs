@@ -20,6 +20,7 @@ bcrypt-cost: 99
 pub fn add(suite: &mut Suite) {
     suite.on_each("config_file_has_the_same_effect_as_in_etcd", makes_the_same_member);
     suite.on_ours("a_file_in_utf_16_from_windows_starts_a_member", None, of_windows);
+    suite.on_ours("leftover_settings_that_etcd_accepts_start_a_member", None, with_leftovers);
 }
 
 async fn makes_the_same_member(server: Server) {
@@ -51,6 +52,21 @@ async fn of_windows(server: Server) {
         (members[0].name == "853e1").then_some(())
     })
     .await;
+}
+
+async fn with_leftovers(server: Server) {
+    let place = MemberSetup::new();
+    let text = format!(
+        "name: kv@host\ninitial-cluster: default=http://localhost:2380\nwal-dir: {}\n\
+         auto-compaction-mode: revision\nauto-compaction-retention: 10m\n\
+         log-outputs: [logs/kv.log]\nenable-log-rotation: true\n\
+         log-rotation-config-json: '{{\"localtime\": true}}'\n\
+         client-transport-security: {{cert-file: absent.pem, key-file: absent.key}}\n{}",
+        place.path("data/member/wal").display(),
+        place.settings()
+    );
+    let _member = started(&server, &place, text.as_bytes()).await;
+    assert!(place.path("logs/kv.log").is_file());
 }
 
 /// Starts a member with this file and waits until it serves.

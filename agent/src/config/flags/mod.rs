@@ -7,8 +7,6 @@ mod extensions;
 mod features;
 mod member;
 mod monitoring;
-#[cfg(test)]
-mod reference;
 mod security;
 
 pub(crate) use self::earlier_releases::OBSOLETE;
