@@ -42,7 +42,7 @@ pub async fn serve(sent: &[u8], part_bytes: usize) -> Vec<u8> {
     };
     let server = async {
         if let Ok((Protocol::Http2, stream)) = recognize(stream).await {
-            super::serve(stream, &SETTINGS, handler, stopped).await;
+            super::serve(stream, &SETTINGS, false, handler, stopped).await;
         }
     };
     let sending = async {
