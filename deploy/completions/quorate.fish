@@ -1,6 +1,6 @@
 # Print an optspec for argparse to handle cmd's options that are independent of any subcommand.
 function __fish_quorate_global_optspecs
-    string join \n name= data-dir= wal-dir= snapshot-count= heartbeat-interval= election-timeout= listen-peer-urls= listen-client-urls= listen-client-http-urls= memory-mlock quota-backend-bytes= backend-batch-interval= backend-batch-limit= max-txn-ops= max-request-bytes= max-concurrent-streams= grpc-keepalive-min-time= grpc-keepalive-interval= grpc-keepalive-timeout= socket-reuse-port enable-grpc-gateway feature-gates= initial-advertise-peer-urls= initial-cluster= initial-cluster-state= initial-cluster-token= advertise-client-urls= discovery= discovery-token= discovery-endpoints= discovery-dial-timeout= discovery-request-timeout= discovery-insecure-skip-tls-verify discovery-cert= discovery-key= discovery-cacert= discovery-user= discovery-password= discovery-fallback= discovery-proxy= discovery-srv= discovery-srv-name= strict-reconfig-check pre-vote auto-compaction-retention= auto-compaction-mode= admin-socket= agent-dead-after= agent-exit-on-refuse agent-pause agent-time-scale= audit-log= audit-log-prefixes= audit-log-reads audit-log-rotation-config-json= audit-log-users= bootstrap-policy= client-cert-optional cluster-size= join-seeds= join-seeds-file= kubernetes-service-account-dir= kubernetes-statefulset= lease-checkpoint-interval= other-peers-client-urls= quorum-loss-after= quorum-loss-policy= restore-from= restore-file= initial-backup= initial-backup-flags= restore-line= restore-identity-file= restore-instance-credentials self-healing value-cache-bytes= witness= metrics= listen-metrics-urls= logger= log-outputs= log-level= log-format= enable-log-rotation log-rotation-config-json= warning-unary-request-duration= corrupt-check-time= compact-hash-check-time= compaction-batch-limit= compaction-sleep-interval= watch-progress-notify-interval= warning-apply-duration= max-learners= downgrade-check-time= snapshot-catchup-entries= cert-file= key-file= client-cert-auth client-crl-file= client-cert-allowed-hostname= trusted-ca-file= auto-tls peer-cert-file= peer-key-file= peer-client-cert-auth peer-client-cert-file= peer-client-key-file= peer-trusted-ca-file= peer-cert-allowed-cn= peer-cert-allowed-hostname= peer-auto-tls peer-crl-file= peer-skip-client-san-verification self-signed-cert-validity= cipher-suites= tls-min-version= tls-max-version= cors= host-whitelist= auth-token= bcrypt-cost= auth-token-ttl= force-new-cluster config-file= version h/help
+    string join \n name= data-dir= wal-dir= snapshot-count= heartbeat-interval= election-timeout= listen-peer-urls= listen-client-urls= listen-client-http-urls= memory-mlock quota-backend-bytes= backend-batch-interval= backend-batch-limit= max-txn-ops= max-request-bytes= max-concurrent-streams= grpc-keepalive-min-time= grpc-keepalive-interval= grpc-keepalive-timeout= socket-reuse-port enable-grpc-gateway feature-gates= initial-advertise-peer-urls= initial-cluster= initial-cluster-state= initial-cluster-token= advertise-client-urls= discovery= discovery-token= discovery-endpoints= discovery-dial-timeout= discovery-request-timeout= discovery-insecure-skip-tls-verify discovery-cert= discovery-key= discovery-cacert= discovery-user= discovery-password= discovery-fallback= discovery-proxy= discovery-srv= discovery-srv-name= strict-reconfig-check pre-vote auto-compaction-retention= auto-compaction-mode= admin-socket= agent-dead-after= agent-exit-on-refuse agent-pause agent-time-scale= audit-log= audit-log-prefixes= audit-log-reads audit-log-rotation-config-json= audit-log-users= bootstrap-policy= client-cert-optional cluster-size= join-seeds= join-seeds-file= kubernetes-service-account-dir= kubernetes-statefulset= lease-checkpoint-interval= other-peers-client-urls= quorum-loss-after= quorum-loss-policy= restore-from= restore-file= initial-backup= initial-backup-flags= restore-line= restore-identity-file= restore-instance-credentials self-healing value-cache-bytes= witness= metrics= listen-metrics-urls= log-outputs= log-level= log-format= enable-log-rotation log-rotation-config-json= warning-unary-request-duration= corrupt-check-time= compact-hash-check-time= compaction-batch-limit= compaction-sleep-interval= watch-progress-notify-interval= warning-apply-duration= max-learners= downgrade-check-time= snapshot-catchup-entries= cert-file= key-file= client-cert-auth client-crl-file= client-cert-allowed-hostname= trusted-ca-file= auto-tls peer-cert-file= peer-key-file= peer-client-cert-auth peer-client-cert-file= peer-client-key-file= peer-trusted-ca-file= peer-cert-allowed-cn= peer-cert-allowed-hostname= peer-auto-tls peer-crl-file= peer-skip-client-san-verification self-signed-cert-validity= cipher-suites= tls-min-version= tls-max-version= cors= host-whitelist= auth-token= bcrypt-cost= auth-token-ttl= force-new-cluster config-file= version h/help
 end
 
 function __fish_quorate_needs_command
@@ -26,7 +26,7 @@ end
 
 complete -c quorate -n "__fish_quorate_needs_command" -l name -d 'Name of this member, as listed in --initial-cluster.' -r -f
 complete -c quorate -n "__fish_quorate_needs_command" -l data-dir -d 'Path of the data directory.' -r -f -a "(__fish_complete_directories)"
-complete -c quorate -n "__fish_quorate_needs_command" -l wal-dir -d 'Directory for the raft log (WAL), to put it on a separate disk. Set it before the first start. Must not be inside the member subdirectory of --data-dir.' -r -f -a "(__fish_complete_directories)"
+complete -c quorate -n "__fish_quorate_needs_command" -l wal-dir -d 'Directory for the raft log (WAL), to put it on a separate disk. Set it before the first start. Inside the member subdirectory of --data-dir, only the default, member/wal, is allowed.' -r -f -a "(__fish_complete_directories)"
 complete -c quorate -n "__fish_quorate_needs_command" -l snapshot-count -d 'Number of applied entries after which the raft log may be truncated. 2 MiB of entries also triggers truncation.' -r -f
 complete -c quorate -n "__fish_quorate_needs_command" -l heartbeat-interval -d 'Interval between the leader\'s heartbeats.' -r -f
 complete -c quorate -n "__fish_quorate_needs_command" -l election-timeout -d 'Time without a heartbeat before members start an election. At least five heartbeat intervals.' -r -f
@@ -39,7 +39,7 @@ complete -c quorate -n "__fish_quorate_needs_command" -l backend-batch-limit -d 
 complete -c quorate -n "__fish_quorate_needs_command" -l max-txn-ops -d 'Maximum operations in a transaction, including nested ones.' -r -f
 complete -c quorate -n "__fish_quorate_needs_command" -l max-request-bytes -d 'Maximum size of a client request in bytes.' -r -f
 complete -c quorate -n "__fish_quorate_needs_command" -l max-concurrent-streams -d 'Maximum concurrent requests and streams per client connection.' -r -f
-complete -c quorate -n "__fish_quorate_needs_command" -l grpc-keepalive-min-time -d 'Minimum interval between client pings. A client that pings more often is disconnected.' -r -f
+complete -c quorate -n "__fish_quorate_needs_command" -l grpc-keepalive-min-time -d 'Minimum interval between client pings without TLS. A client that pings more often is disconnected.' -r -f
 complete -c quorate -n "__fish_quorate_needs_command" -l grpc-keepalive-interval -d 'Idle time before the member pings a client; 0 disables pings.' -r -f
 complete -c quorate -n "__fish_quorate_needs_command" -l grpc-keepalive-timeout -d 'Timeout for a client\'s response to a ping; 0 means no timeout.' -r -f
 complete -c quorate -n "__fish_quorate_needs_command" -l feature-gates -d 'Feature gates to enable or disable, as Name=true,Other=false.' -r -f
@@ -100,7 +100,6 @@ complete -c quorate -n "__fish_quorate_needs_command" -l witness -d 'Where quora
 complete -c quorate -n "__fish_quorate_needs_command" -l metrics -d 'Whether /metrics includes histograms per gRPC method.' -r -f -a "basic\t''
 extensive\t''"
 complete -c quorate -n "__fish_quorate_needs_command" -l listen-metrics-urls -d 'Additional URLs that serve only /metrics and the health endpoints.' -r -f
-complete -c quorate -n "__fish_quorate_needs_command" -l logger -d 'Accepted for compatibility. Logs always use the format of etcd\'s zap logger.' -r -f -a "zap\t''"
 complete -c quorate -n "__fish_quorate_needs_command" -l log-outputs -d 'Log destinations: stderr, stdout, systemd/journal or file paths; default means stderr.' -r -f
 complete -c quorate -n "__fish_quorate_needs_command" -l log-level -d 'Minimum level of messages to log.' -r -f -a "debug\t''
 info\t''
@@ -159,7 +158,7 @@ complete -c quorate -n "__fish_quorate_needs_command" -l audit-log-reads -d 'Als
 complete -c quorate -n "__fish_quorate_needs_command" -l client-cert-optional -d 'Also accept clients without a certificate despite --client-cert-auth or --trusted-ca-file. A certificate that is presented is still verified.'
 complete -c quorate -n "__fish_quorate_needs_command" -l restore-instance-credentials -d 'Read --restore-from and --initial-backup with the credentials of this cloud instance, if the environment has none.'
 complete -c quorate -n "__fish_quorate_needs_command" -l self-healing -d 'Run in self-healing mode, like quorate boot: rejoin the cluster without an operator after the data directory was lost or corrupted.'
-complete -c quorate -n "__fish_quorate_needs_command" -l enable-log-rotation -d 'Rotate the log file when it reaches its maximum size. Requires exactly one file in --log-outputs.'
+complete -c quorate -n "__fish_quorate_needs_command" -l enable-log-rotation -d 'Rotate the log file when it reaches its maximum size. --log-outputs may name only one file.'
 complete -c quorate -n "__fish_quorate_needs_command" -l client-cert-auth -d 'Require a TLS client certificate from clients (mTLS).'
 complete -c quorate -n "__fish_quorate_needs_command" -l auto-tls -d 'Generate a self-signed certificate for client connections at startup.'
 complete -c quorate -n "__fish_quorate_needs_command" -l peer-client-cert-auth -d 'Require a TLS client certificate from peers (mTLS).'
@@ -179,7 +178,7 @@ complete -c quorate -n "__fish_quorate_needs_command" -f -a "gateway" -d 'Forwar
 complete -c quorate -n "__fish_quorate_needs_command" -f -a "grpc-proxy" -d 'Forwards gRPC requests to the members of a cluster, and coalesces identical watches and reads.'
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l name -d 'Name of this member, as listed in --initial-cluster.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l data-dir -d 'Path of the data directory.' -r -f -a "(__fish_complete_directories)"
-complete -c quorate -n "__fish_quorate_using_subcommand boot" -l wal-dir -d 'Directory for the raft log (WAL), to put it on a separate disk. Set it before the first start. Must not be inside the member subdirectory of --data-dir.' -r -f -a "(__fish_complete_directories)"
+complete -c quorate -n "__fish_quorate_using_subcommand boot" -l wal-dir -d 'Directory for the raft log (WAL), to put it on a separate disk. Set it before the first start. Inside the member subdirectory of --data-dir, only the default, member/wal, is allowed.' -r -f -a "(__fish_complete_directories)"
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l snapshot-count -d 'Number of applied entries after which the raft log may be truncated. 2 MiB of entries also triggers truncation.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l heartbeat-interval -d 'Interval between the leader\'s heartbeats.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l election-timeout -d 'Time without a heartbeat before members start an election. At least five heartbeat intervals.' -r -f
@@ -192,7 +191,7 @@ complete -c quorate -n "__fish_quorate_using_subcommand boot" -l backend-batch-l
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l max-txn-ops -d 'Maximum operations in a transaction, including nested ones.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l max-request-bytes -d 'Maximum size of a client request in bytes.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l max-concurrent-streams -d 'Maximum concurrent requests and streams per client connection.' -r -f
-complete -c quorate -n "__fish_quorate_using_subcommand boot" -l grpc-keepalive-min-time -d 'Minimum interval between client pings. A client that pings more often is disconnected.' -r -f
+complete -c quorate -n "__fish_quorate_using_subcommand boot" -l grpc-keepalive-min-time -d 'Minimum interval between client pings without TLS. A client that pings more often is disconnected.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l grpc-keepalive-interval -d 'Idle time before the member pings a client; 0 disables pings.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l grpc-keepalive-timeout -d 'Timeout for a client\'s response to a ping; 0 means no timeout.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l feature-gates -d 'Feature gates to enable or disable, as Name=true,Other=false.' -r -f
@@ -253,7 +252,6 @@ complete -c quorate -n "__fish_quorate_using_subcommand boot" -l witness -d 'Whe
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l metrics -d 'Whether /metrics includes histograms per gRPC method.' -r -f -a "basic\t''
 extensive\t''"
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l listen-metrics-urls -d 'Additional URLs that serve only /metrics and the health endpoints.' -r -f
-complete -c quorate -n "__fish_quorate_using_subcommand boot" -l logger -d 'Accepted for compatibility. Logs always use the format of etcd\'s zap logger.' -r -f -a "zap\t''"
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l log-outputs -d 'Log destinations: stderr, stdout, systemd/journal or file paths; default means stderr.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l log-level -d 'Minimum level of messages to log.' -r -f -a "debug\t''
 info\t''
@@ -312,7 +310,7 @@ complete -c quorate -n "__fish_quorate_using_subcommand boot" -l audit-log-reads
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l client-cert-optional -d 'Also accept clients without a certificate despite --client-cert-auth or --trusted-ca-file. A certificate that is presented is still verified.'
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l restore-instance-credentials -d 'Read --restore-from and --initial-backup with the credentials of this cloud instance, if the environment has none.'
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l self-healing -d 'Run in self-healing mode, like quorate boot: rejoin the cluster without an operator after the data directory was lost or corrupted.'
-complete -c quorate -n "__fish_quorate_using_subcommand boot" -l enable-log-rotation -d 'Rotate the log file when it reaches its maximum size. Requires exactly one file in --log-outputs.'
+complete -c quorate -n "__fish_quorate_using_subcommand boot" -l enable-log-rotation -d 'Rotate the log file when it reaches its maximum size. --log-outputs may name only one file.'
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l client-cert-auth -d 'Require a TLS client certificate from clients (mTLS).'
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l auto-tls -d 'Generate a self-signed certificate for client connections at startup.'
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l peer-client-cert-auth -d 'Require a TLS client certificate from peers (mTLS).'
@@ -323,7 +321,7 @@ complete -c quorate -n "__fish_quorate_using_subcommand boot" -l version -d 'Pri
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -s h -l help -d 'Print help'
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l name -d 'Name of this member, as listed in --initial-cluster.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l data-dir -d 'Path of the data directory.' -r -f -a "(__fish_complete_directories)"
-complete -c quorate -n "__fish_quorate_using_subcommand check" -l wal-dir -d 'Directory for the raft log (WAL), to put it on a separate disk. Set it before the first start. Must not be inside the member subdirectory of --data-dir.' -r -f -a "(__fish_complete_directories)"
+complete -c quorate -n "__fish_quorate_using_subcommand check" -l wal-dir -d 'Directory for the raft log (WAL), to put it on a separate disk. Set it before the first start. Inside the member subdirectory of --data-dir, only the default, member/wal, is allowed.' -r -f -a "(__fish_complete_directories)"
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l snapshot-count -d 'Number of applied entries after which the raft log may be truncated. 2 MiB of entries also triggers truncation.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l heartbeat-interval -d 'Interval between the leader\'s heartbeats.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l election-timeout -d 'Time without a heartbeat before members start an election. At least five heartbeat intervals.' -r -f
@@ -336,7 +334,7 @@ complete -c quorate -n "__fish_quorate_using_subcommand check" -l backend-batch-
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l max-txn-ops -d 'Maximum operations in a transaction, including nested ones.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l max-request-bytes -d 'Maximum size of a client request in bytes.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l max-concurrent-streams -d 'Maximum concurrent requests and streams per client connection.' -r -f
-complete -c quorate -n "__fish_quorate_using_subcommand check" -l grpc-keepalive-min-time -d 'Minimum interval between client pings. A client that pings more often is disconnected.' -r -f
+complete -c quorate -n "__fish_quorate_using_subcommand check" -l grpc-keepalive-min-time -d 'Minimum interval between client pings without TLS. A client that pings more often is disconnected.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l grpc-keepalive-interval -d 'Idle time before the member pings a client; 0 disables pings.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l grpc-keepalive-timeout -d 'Timeout for a client\'s response to a ping; 0 means no timeout.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l feature-gates -d 'Feature gates to enable or disable, as Name=true,Other=false.' -r -f
@@ -397,7 +395,6 @@ complete -c quorate -n "__fish_quorate_using_subcommand check" -l witness -d 'Wh
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l metrics -d 'Whether /metrics includes histograms per gRPC method.' -r -f -a "basic\t''
 extensive\t''"
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l listen-metrics-urls -d 'Additional URLs that serve only /metrics and the health endpoints.' -r -f
-complete -c quorate -n "__fish_quorate_using_subcommand check" -l logger -d 'Accepted for compatibility. Logs always use the format of etcd\'s zap logger.' -r -f -a "zap\t''"
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l log-outputs -d 'Log destinations: stderr, stdout, systemd/journal or file paths; default means stderr.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l log-level -d 'Minimum level of messages to log.' -r -f -a "debug\t''
 info\t''
@@ -456,7 +453,7 @@ complete -c quorate -n "__fish_quorate_using_subcommand check" -l audit-log-read
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l client-cert-optional -d 'Also accept clients without a certificate despite --client-cert-auth or --trusted-ca-file. A certificate that is presented is still verified.'
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l restore-instance-credentials -d 'Read --restore-from and --initial-backup with the credentials of this cloud instance, if the environment has none.'
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l self-healing -d 'Run in self-healing mode, like quorate boot: rejoin the cluster without an operator after the data directory was lost or corrupted.'
-complete -c quorate -n "__fish_quorate_using_subcommand check" -l enable-log-rotation -d 'Rotate the log file when it reaches its maximum size. Requires exactly one file in --log-outputs.'
+complete -c quorate -n "__fish_quorate_using_subcommand check" -l enable-log-rotation -d 'Rotate the log file when it reaches its maximum size. --log-outputs may name only one file.'
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l client-cert-auth -d 'Require a TLS client certificate from clients (mTLS).'
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l auto-tls -d 'Generate a self-signed certificate for client connections at startup.'
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l peer-client-cert-auth -d 'Require a TLS client certificate from peers (mTLS).'
@@ -537,7 +534,7 @@ complete -c quorate -n "__fish_quorate_using_subcommand recover" -l endpoints -d
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l bump-revision -d 'How far to raise the revision, so that clients resync; 0 keeps the revision and the history' -r
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l name -d 'Name of this member, as listed in --initial-cluster.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l data-dir -d 'Path of the data directory.' -r -f -a "(__fish_complete_directories)"
-complete -c quorate -n "__fish_quorate_using_subcommand recover" -l wal-dir -d 'Directory for the raft log (WAL), to put it on a separate disk. Set it before the first start. Must not be inside the member subdirectory of --data-dir.' -r -f -a "(__fish_complete_directories)"
+complete -c quorate -n "__fish_quorate_using_subcommand recover" -l wal-dir -d 'Directory for the raft log (WAL), to put it on a separate disk. Set it before the first start. Inside the member subdirectory of --data-dir, only the default, member/wal, is allowed.' -r -f -a "(__fish_complete_directories)"
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l snapshot-count -d 'Number of applied entries after which the raft log may be truncated. 2 MiB of entries also triggers truncation.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l heartbeat-interval -d 'Interval between the leader\'s heartbeats.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l election-timeout -d 'Time without a heartbeat before members start an election. At least five heartbeat intervals.' -r -f
@@ -550,7 +547,7 @@ complete -c quorate -n "__fish_quorate_using_subcommand recover" -l backend-batc
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l max-txn-ops -d 'Maximum operations in a transaction, including nested ones.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l max-request-bytes -d 'Maximum size of a client request in bytes.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l max-concurrent-streams -d 'Maximum concurrent requests and streams per client connection.' -r -f
-complete -c quorate -n "__fish_quorate_using_subcommand recover" -l grpc-keepalive-min-time -d 'Minimum interval between client pings. A client that pings more often is disconnected.' -r -f
+complete -c quorate -n "__fish_quorate_using_subcommand recover" -l grpc-keepalive-min-time -d 'Minimum interval between client pings without TLS. A client that pings more often is disconnected.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l grpc-keepalive-interval -d 'Idle time before the member pings a client; 0 disables pings.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l grpc-keepalive-timeout -d 'Timeout for a client\'s response to a ping; 0 means no timeout.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l feature-gates -d 'Feature gates to enable or disable, as Name=true,Other=false.' -r -f
@@ -611,7 +608,6 @@ complete -c quorate -n "__fish_quorate_using_subcommand recover" -l witness -d '
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l metrics -d 'Whether /metrics includes histograms per gRPC method.' -r -f -a "basic\t''
 extensive\t''"
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l listen-metrics-urls -d 'Additional URLs that serve only /metrics and the health endpoints.' -r -f
-complete -c quorate -n "__fish_quorate_using_subcommand recover" -l logger -d 'Accepted for compatibility. Logs always use the format of etcd\'s zap logger.' -r -f -a "zap\t''"
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l log-outputs -d 'Log destinations: stderr, stdout, systemd/journal or file paths; default means stderr.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l log-level -d 'Minimum level of messages to log.' -r -f -a "debug\t''
 info\t''
@@ -672,7 +668,7 @@ complete -c quorate -n "__fish_quorate_using_subcommand recover" -l audit-log-re
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l client-cert-optional -d 'Also accept clients without a certificate despite --client-cert-auth or --trusted-ca-file. A certificate that is presented is still verified.'
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l restore-instance-credentials -d 'Read --restore-from and --initial-backup with the credentials of this cloud instance, if the environment has none.'
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l self-healing -d 'Run in self-healing mode, like quorate boot: rejoin the cluster without an operator after the data directory was lost or corrupted.'
-complete -c quorate -n "__fish_quorate_using_subcommand recover" -l enable-log-rotation -d 'Rotate the log file when it reaches its maximum size. Requires exactly one file in --log-outputs.'
+complete -c quorate -n "__fish_quorate_using_subcommand recover" -l enable-log-rotation -d 'Rotate the log file when it reaches its maximum size. --log-outputs may name only one file.'
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l client-cert-auth -d 'Require a TLS client certificate from clients (mTLS).'
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l auto-tls -d 'Generate a self-signed certificate for client connections at startup.'
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l peer-client-cert-auth -d 'Require a TLS client certificate from peers (mTLS).'
@@ -683,7 +679,7 @@ complete -c quorate -n "__fish_quorate_using_subcommand recover" -l version -d '
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -s h -l help -d 'Print help'
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l name -d 'Name of this member, as listed in --initial-cluster.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l data-dir -d 'Path of the data directory.' -r -f -a "(__fish_complete_directories)"
-complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l wal-dir -d 'Directory for the raft log (WAL), to put it on a separate disk. Set it before the first start. Must not be inside the member subdirectory of --data-dir.' -r -f -a "(__fish_complete_directories)"
+complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l wal-dir -d 'Directory for the raft log (WAL), to put it on a separate disk. Set it before the first start. Inside the member subdirectory of --data-dir, only the default, member/wal, is allowed.' -r -f -a "(__fish_complete_directories)"
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l snapshot-count -d 'Number of applied entries after which the raft log may be truncated. 2 MiB of entries also triggers truncation.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l heartbeat-interval -d 'Interval between the leader\'s heartbeats.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l election-timeout -d 'Time without a heartbeat before members start an election. At least five heartbeat intervals.' -r -f
@@ -696,7 +692,7 @@ complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l backend-ba
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l max-txn-ops -d 'Maximum operations in a transaction, including nested ones.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l max-request-bytes -d 'Maximum size of a client request in bytes.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l max-concurrent-streams -d 'Maximum concurrent requests and streams per client connection.' -r -f
-complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l grpc-keepalive-min-time -d 'Minimum interval between client pings. A client that pings more often is disconnected.' -r -f
+complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l grpc-keepalive-min-time -d 'Minimum interval between client pings without TLS. A client that pings more often is disconnected.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l grpc-keepalive-interval -d 'Idle time before the member pings a client; 0 disables pings.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l grpc-keepalive-timeout -d 'Timeout for a client\'s response to a ping; 0 means no timeout.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l feature-gates -d 'Feature gates to enable or disable, as Name=true,Other=false.' -r -f
@@ -757,7 +753,6 @@ complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l witness -d
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l metrics -d 'Whether /metrics includes histograms per gRPC method.' -r -f -a "basic\t''
 extensive\t''"
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l listen-metrics-urls -d 'Additional URLs that serve only /metrics and the health endpoints.' -r -f
-complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l logger -d 'Accepted for compatibility. Logs always use the format of etcd\'s zap logger.' -r -f -a "zap\t''"
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l log-outputs -d 'Log destinations: stderr, stdout, systemd/journal or file paths; default means stderr.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l log-level -d 'Minimum level of messages to log.' -r -f -a "debug\t''
 info\t''
@@ -816,7 +811,7 @@ complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l audit-log-
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l client-cert-optional -d 'Also accept clients without a certificate despite --client-cert-auth or --trusted-ca-file. A certificate that is presented is still verified.'
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l restore-instance-credentials -d 'Read --restore-from and --initial-backup with the credentials of this cloud instance, if the environment has none.'
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l self-healing -d 'Run in self-healing mode, like quorate boot: rejoin the cluster without an operator after the data directory was lost or corrupted.'
-complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l enable-log-rotation -d 'Rotate the log file when it reaches its maximum size. Requires exactly one file in --log-outputs.'
+complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l enable-log-rotation -d 'Rotate the log file when it reaches its maximum size. --log-outputs may name only one file.'
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l client-cert-auth -d 'Require a TLS client certificate from clients (mTLS).'
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l auto-tls -d 'Generate a self-signed certificate for client connections at startup.'
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l peer-client-cert-auth -d 'Require a TLS client certificate from peers (mTLS).'
@@ -831,17 +826,15 @@ complete -c quorate -n "__fish_quorate_using_subcommand snapshot; and not __fish
 complete -c quorate -n "__fish_quorate_using_subcommand snapshot; and not __fish_seen_subcommand_from restore status" -f -a "restore" -d 'Restore a member\'s data directory from an etcd or Quorate snapshot'
 complete -c quorate -n "__fish_quorate_using_subcommand snapshot; and not __fish_seen_subcommand_from restore status" -f -a "status" -d 'Print the hash, revision, key count and size of a snapshot file'
 complete -c quorate -n "__fish_quorate_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -l etcd-wal-dir -d 'With member/snap/db of an etcd that ran with --wal-dir: that directory' -r -F
-complete -c quorate -n "__fish_quorate_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -l data-dir -d 'Data directory to create; must be missing or empty' -r -F
+complete -c quorate -n "__fish_quorate_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -l data-dir -d 'Data directory to create; must be missing or empty. By default NAME.etcd' -r -F
 complete -c quorate -n "__fish_quorate_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -l wal-dir -d 'Separate directory for the WAL' -r -F
 complete -c quorate -n "__fish_quorate_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -l name -d 'Name of this member' -r
 complete -c quorate -n "__fish_quorate_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -l initial-cluster -d 'All members of the new cluster, as name=url,name=url' -r
 complete -c quorate -n "__fish_quorate_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -l initial-cluster-token -d 'Token that distinguishes clusters with the same initial members' -r
 complete -c quorate -n "__fish_quorate_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -l initial-advertise-peer-urls -d 'Peer URLs of this member' -r
-complete -c quorate -n "__fish_quorate_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -l skip-hash-check -d 'Ignore a wrong or missing checksum; required for a database copied from a data directory' -r -f -a "true\t''
-false\t''"
+complete -c quorate -n "__fish_quorate_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -l skip-hash-check -d 'Ignore a wrong or missing checksum; required for a database copied from a data directory' -r
 complete -c quorate -n "__fish_quorate_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -l bump-revision -d 'Increase the revision by this amount, so that clients never see it go back; requires --mark-compacted' -r
-complete -c quorate -n "__fish_quorate_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -l mark-compacted -d 'Mark the new revision as compacted, so that watchers resynchronize; requires --bump-revision' -r -f -a "true\t''
-false\t''"
+complete -c quorate -n "__fish_quorate_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -l mark-compacted -d 'Mark the new revision as compacted, so that watchers resynchronize; requires --bump-revision' -r
 complete -c quorate -n "__fish_quorate_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -l initial-memory-map-size -d 'Accepted for compatibility with etcdutl; has no effect' -r
 complete -c quorate -n "__fish_quorate_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -s h -l help -d 'Print help'
 complete -c quorate -n "__fish_quorate_using_subcommand snapshot; and __fish_seen_subcommand_from status" -s w -l write-out -d 'Output format' -r -f -a "simple\t'One line, the values separated by commas'
@@ -893,7 +886,7 @@ complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_s
 complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l namespace -d 'Prefix for all keys of the clients, hidden from them' -r
 complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l resolver-prefix -d 'Key prefix under which the proxies of a cluster register; needs --resolver-ttl' -r
 complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l resolver-ttl -d 'How long a stopped proxy stays registered' -r
-complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l advertise-client-url -d 'This proxy\'s address in the member list that clients get; default: --listen-addr' -r
+complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l advertise-client-url -d 'This proxy\'s address in the member list that clients get; default: --listen-addr; empty lists the real members' -r
 complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l data-dir -d 'Directory for the --auto-tls certificate; nothing else is stored' -r -F
 complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l experimental-serializable-ordering -d 'Never answer a serializable read with a lower revision than an earlier read' -r
 complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l experimental-leasing-prefix -d 'Accepted with a warning: keys are not cached, so linearizable reads need the cluster' -r

@@ -75,7 +75,7 @@ fn resumed_member_knows_a_cleared_alarm() -> Script {
         if lists {
             assert_eq!(alarm(&mut script, behind, AlarmAction::Get, kind, behind).alarms, []);
         } else {
-            let put = PutRequest { key: "after".into(), ..Default::default() };
+            let put = PutRequest { key: kind.as_str_name().into(), ..Default::default() };
             script.call::<()>(behind, "KV/Put", put).expect("the alarm is cleared");
         }
         script.end_faults();
