@@ -9,7 +9,7 @@ use std::fs;
 use std::io;
 use std::path::Path;
 
-use super::{DataDir, DataDirError, MEMBER, sealed};
+use super::{DataDir, DataDirError, MEMBER, Switch, sealed};
 
 /// The successor's file.
 pub(super) const SUCCESSOR: &str = "heir";
@@ -86,11 +86,13 @@ impl DataDir {
     }
 
     /// The cluster that the member of a data directory was recovered from, with one address of each other
-    /// member, until [`Self::forget_parent`]. Takes no lock.
+    /// member, until [`Self::forget_parent`]. Like [`Self::open`], first finishes an interrupted change of member,
+    /// which may bring the record. Otherwise takes no lock.
     ///
     /// # Errors
-    /// When that cannot be read.
+    /// When the record cannot be read, or the change of member cannot be finished.
     pub fn parent(path: &Path) -> Result<Option<KnownCluster>, DataDirError> {
+        Switch::resume(path)?;
         read(&path.join(MEMBER), PARENT)
     }
 

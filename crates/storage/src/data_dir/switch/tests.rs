@@ -171,6 +171,20 @@ fn recovery_survives_every_crash() {
 }
 
 #[test]
+fn interrupted_recovery_never_hides_the_parent_cluster() {
+    with_crashes(|machine, steps| {
+        let data = machine.run_member(1);
+        let made = data.begin_replacement(8, Vec::new()).unwrap();
+        Log::open(made.log_options()).unwrap().0.close();
+        let has_crashed = crashes(steps, || data.replace(made, 9));
+        drop(data);
+        let parent = DataDir::parent(&machine.data).unwrap();
+        machine.assert_member_of(if parent.is_some() { 8 } else { 7 });
+        has_crashed
+    });
+}
+
+#[test]
 fn archive_survives_every_crash_and_can_be_restored() {
     with_crashes(|machine, steps| {
         let data = machine.run_member(1);
