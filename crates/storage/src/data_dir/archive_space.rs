@@ -30,7 +30,7 @@ impl DataDir {
         let disk = layout::database_disk(&self.path);
         let sizes: Vec<u64> = members
             .filter(|it| is_redundant(it, cluster))
-            .map(|it| data_bytes(&it, &disk))
+            .map(|it| data_bytes(&self.path, &it, &disk))
             .collect();
         Ok(DiskSpace {
             free_bytes: free_bytes(&disk),
@@ -56,7 +56,7 @@ impl DataDir {
             if free_bytes(&disk) >= wanted_bytes {
                 break;
             }
-            deleted += data_bytes(archive, &disk);
+            deleted += data_bytes(path, archive, &disk);
             layout::remove_parts(path, &name_of(archive))?;
         }
         Ok(deleted)
@@ -71,13 +71,15 @@ fn is_redundant(member: &Path, cluster: u64) -> bool {
     is_ours && lacks(BootRecord::RolledBack) && lacks(BootRecord::Forked)
 }
 
-/// The size of the database and the log, as far as they are on the file system of `disk`.
-fn data_bytes(member: &Path, disk: &Path) -> u64 {
+/// The size of the database and the log, as far as they are on the file system of `disk`. An archive does not
+/// count what it shares with the current member of the data directory `path`.
+fn data_bytes(path: &Path, member: &Path, disk: &Path) -> u64 {
     let device = |path: &Path| fs::metadata(path).ok().map(|found| found.dev());
     let folders = layout::PARTS.map(|name| member.join(name));
     let here =
         folders.iter().filter(|it| !log_location::is_dedicated(it) && device(it) == device(disk));
-    let entries = here.flat_map(fs::read_dir).flatten().flatten();
+    let own = here.filter(|it| member == path.join(MEMBER) || !layout::is_live(path, it));
+    let entries = own.flat_map(fs::read_dir).flatten().flatten();
     let files = entries.filter_map(|entry| entry.metadata().ok()).filter(fs::Metadata::is_file);
     files.map(|file| file.len()).sum()
 }

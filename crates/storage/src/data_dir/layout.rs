@@ -123,23 +123,43 @@ pub(super) fn link(path: &Path, target: &Path, at: &Path) -> Result<(), DataDirE
     sealed::sync_directory(parent)
 }
 
-/// Deletes the database and the log of the inactive directory `name`, on whichever disk they are.
+/// Whether `directory` is, contains or links to a directory of the current member. Earlier releases archived an
+/// operator's links by renaming them, and the operator may have made the same links again.
+pub(super) fn is_live(path: &Path, directory: &Path) -> bool {
+    let inode = |it: &Path| fs::metadata(it).ok().map(|found| (found.dev(), found.ino()));
+    let Some(wanted) = inode(directory) else { return false };
+    let member = path.join(MEMBER);
+    [member.join(DATABASE), member.join(LOG), member].into_iter().any(|live| {
+        let live = live.canonicalize().unwrap_or(live);
+        live.ancestors().any(|it| inode(it) == Some(wanted))
+    })
+}
+
+/// Deletes the database and the log of the inactive directory `name`, on whichever disk they are, unless the current
+/// member uses them.
 pub(super) fn remove_parts(path: &Path, name: &str) -> Result<(), DataDirError> {
     let directory = member_directory(path, name);
-    if let Ok(Some(identity)) = archive::identity_in(&directory) {
-        log_location::delete(&directory.join(LOG), &identity)?;
+    let log = directory.join(LOG);
+    if let Ok(Some(identity)) = archive::identity_in(&directory)
+        && !is_live(path, &log)
+    {
+        log_location::delete(&log, &identity)?;
     }
     for part in PARTS {
-        remove_tree(&path.join(MEMBER).join(part).join(name))?;
-        remove_tree(&directory.join(part))?;
+        remove_unless_live(path, &path.join(MEMBER).join(part).join(name))?;
+        remove_unless_live(path, &directory.join(part))?;
     }
     Ok(())
 }
 
-/// Deletes the inactive directory `name`, if it exists.
+/// Deletes the inactive directory `name`, if it exists and the current member does not use it.
 pub(super) fn remove(path: &Path, name: &str) -> Result<(), DataDirError> {
     remove_parts(path, name)?;
-    homes(path).iter().try_for_each(|home| remove_tree(&home.join(name)))
+    homes(path).iter().try_for_each(|home| remove_unless_live(path, &home.join(name)))
+}
+
+fn remove_unless_live(path: &Path, directory: &Path) -> Result<(), DataDirError> {
+    if is_live(path, directory) { Ok(()) } else { remove_tree(directory) }
 }
 
 /// Deletes a file or a directory, if it exists. Symlinks are not followed.

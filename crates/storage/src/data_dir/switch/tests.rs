@@ -229,6 +229,31 @@ fn pruning_and_emptying_archives_free_every_disk() {
 }
 
 #[test]
+fn archive_that_links_to_the_current_member_is_not_deleted_through() {
+    for links in LAYOUTS {
+        let machine = Machine::new(links);
+        let data = machine.run_member(1);
+        // Earlier releases renamed `member`, whether it was a link or held links.
+        let member = machine.data.join(MEMBER);
+        symlink(member.canonicalize().unwrap(), machine.data.join("member.old-1-01")).unwrap();
+        let renamed = machine.data.join("member.old-2-02");
+        fs::create_dir(&renamed).unwrap();
+        fs::copy(member.join(IDENTITY), renamed.join(IDENTITY)).unwrap();
+        for part in PARTS {
+            symlink(member.join(part).canonicalize().unwrap(), renamed.join(part)).unwrap();
+        }
+        for newer in 0..ARCHIVES_KEPT {
+            fs::create_dir(machine.data.join(format!("member.old-9-{newer}"))).unwrap();
+        }
+        assert_eq!(DataDir::empty_archives(&machine.data, 7, u64::MAX).unwrap(), 0);
+        data.prune_archives().unwrap();
+        assert!(!renamed.exists());
+        drop(data);
+        machine.assert_member_of(7);
+    }
+}
+
+#[test]
 fn backup_is_restored_on_the_disk_of_the_database() {
     let machine = Machine::new(&["member/snap"]);
     let scratch = machine.open().clear_scratch().unwrap();
