@@ -33,7 +33,8 @@ pub async fn import(config: &Config, lifecycle: &Lifecycle) -> anyhow::Result<()
         revision = imported.revision,
         from_log = imported.replayed,
         kept = %imported.kept.display(),
-        "imported the etcd data; delete the archived etcd files once you no longer need to roll back"
+        "imported the etcd data; delete the archived etcd files once you no longer need to roll back \
+         (see \"Delete an archive\" in docs/operations.md)"
     );
     for warning in imported.warnings {
         tracing::warn!("{warning}");

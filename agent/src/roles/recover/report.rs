@@ -65,9 +65,10 @@ pub fn plan(found: &SurvivorSummary, options: &Options, data_dir: &Path) -> Stri
          is kept.{kept}\nIf another member's disk has survived, compare with quorate recover --dry-run, and \
          recover the member whose\nlast entry has the highest term, or the highest index if the terms are \
          equal.\n\nWhat will be done:\n  - this member becomes the only member of a cluster with a new ID, \
-         with all keys, leases and users\n  - {revisions}\n  - the current data is archived in {}\n  - the \
-         other members rejoin automatically when started, with an empty disk or with old data\n",
-        data_dir.join("member.before-recovery-...").display()
+         with all keys, leases and users\n  - {revisions}\n  - the current data is archived as \
+         member.before-recovery-... under {}\n  - the other members rejoin automatically when started, with \
+         an empty disk or with old data\n",
+        data_dir.display()
     )
 }
 
@@ -75,7 +76,8 @@ pub fn plan(found: &SurvivorSummary, options: &Options, data_dir: &Path) -> Stri
 pub fn done(recovered: &Recovered) -> String {
     format!(
         "\nThis member is now the only member of cluster {:016x}, at revision {} (it was {}).\nThe old data \
-         is archived in {}: delete it once the cluster is healthy.\n{NEXT}",
+         is archived in {}.\nOnce the cluster is healthy, delete the archive: see \"Delete an archive\" in \
+         docs/operations.md.\n{NEXT}",
         recovered.cluster,
         recovered.revision,
         recovered.last_revision,

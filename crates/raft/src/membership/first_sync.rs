@@ -29,7 +29,8 @@ pub(crate) async fn watch_first_sync(controller: Arc<Controller>, seeds: SeedSou
                 WAIT,
                 format!(
                     "the leader's snapshot has failed repeatedly; check the network and the disk space of \
-                     {path}, where old member.old-* archives can be deleted"
+                     {path}, where old member.old-* archives can be deleted (see \"Delete an archive\" in \
+                     docs/operations.md)"
                 ),
             );
         }

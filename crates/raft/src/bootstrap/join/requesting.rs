@@ -38,7 +38,8 @@ impl JoinProcedure<'_> {
         if space.missing_bytes(disk.free_bytes, disk.redundant_bytes) > 0 {
             return Ok(RoundOutcome::after(format!(
                 "not enough disk space in {} for the data of cluster {cluster:x}; enlarge the disk, or \
-                 move old data (member, member.old-*) elsewhere",
+                 move old data (member, member.old-*) elsewhere; with a mount or link at or in member, see \
+                 \"Separate disks\" in docs/operations.md first",
                 directory.path().display()
             )));
         }
