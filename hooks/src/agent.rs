@@ -384,7 +384,8 @@ impl Agent {
     ///
     /// When the member still runs, or its directory cannot be renamed.
     pub fn archive(&self, data_dir: &Path) -> Result<(), AgentError> {
-        if data_dir.join("member").exists() {
+        // A mount or link at `member` outlasts the archiving. The member's start reports data without an identity.
+        if !matches!(data_dir.join("member/identity").try_exists(), Ok(false)) {
             let mut command = Command::new(&self.program);
             command.env_clear().args(["archive", "--data-dir"]).arg(data_dir);
             command::run_checked(command, MAINTENANCE_TIMEOUT)?;
@@ -456,6 +457,15 @@ mod tests {
         let (_dir, agent) = agent("echo 'quorate: nobody listens' >&2; exit 3");
         assert_eq!(agent.status().unwrap(), None);
         assert!(matches!(agent.leave(), Err(AgentError::NotResponding(_))));
+    }
+
+    #[test]
+    fn only_a_member_with_an_identity_is_archived() {
+        let (dir, agent) = agent("exit 1");
+        std::fs::create_dir(dir.path().join("member")).unwrap();
+        agent.archive(dir.path()).unwrap();
+        std::fs::write(dir.path().join("member/identity"), "damaged").unwrap();
+        assert!(agent.archive(dir.path()).is_err());
     }
 
     #[test]

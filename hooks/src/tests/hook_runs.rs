@@ -237,6 +237,7 @@ fn last_member_waits_for_joining_members_before_it_leaves() {
 fn data_of_a_member_that_left_is_archived_when_its_unit_stays() {
     let machine = Machine::running();
     fs::create_dir_all(machine.path("var/lib/quorate/etcd-0/member")).unwrap();
+    machine.write("var/lib/quorate/etcd-0/member/identity", "");
     machine.write("agent", LEFT);
     machine.hook("update-status");
     let names: Vec<String> = fs::read_dir(machine.path("var/lib/quorate/etcd-0"))
