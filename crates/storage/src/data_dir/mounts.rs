@@ -9,7 +9,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use super::layout::PARTS;
-use super::{DataDirError, foreign, log_location, sealed};
+use super::{DataDirError, IDENTITY, MEMBER, foreign, log_location, sealed};
 
 /// The file with the list, beside `member`.
 pub(super) const LIST: &str = "quorate-mounts";
@@ -51,7 +51,19 @@ pub(super) fn record(path: &Path) {
 /// Refuses a dangling link, and an empty directory that used to be a mount point. Changes nothing.
 pub(super) fn check(path: &Path) -> Result<(), DataDirError> {
     let list = path.join(LIST);
-    let listed = sealed::read(&list)?.unwrap_or_default();
+    let listed = match sealed::read(&list) {
+        // This is no new member, and the start checks its log and database and writes the list again.
+        Err(_) if foreign::is_there(&path.join(MEMBER).join(IDENTITY))? => String::new(),
+        Err(DataDirError::Damaged { .. }) => {
+            let what = format!(
+                "has no identity file and a damaged list of its mounts; check that all its disks are mounted, \
+                 then delete {}",
+                list.display()
+            );
+            return Err(DataDirError::Foreign { path: path.to_owned(), what });
+        }
+        listed => listed?.unwrap_or_default(),
+    };
     for place in PLACES {
         let directory = path.join(place);
         // Opening the log reports a missing `--wal-dir`.

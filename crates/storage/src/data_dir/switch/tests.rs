@@ -288,6 +288,17 @@ fn missing_disk_is_refused_by_the_start_and_the_check() {
 }
 
 #[test]
+fn damaged_list_of_mounts_stops_only_a_directory_without_an_identity() {
+    let machine = Machine::new(&[]);
+    drop(machine.run_member(1));
+    fs::write(machine.data.join(mounts::LIST), "damaged").unwrap();
+    machine.assert_member_of(7);
+    machine.open().archive(9).unwrap();
+    let refusal = DataDir::open(&machine.data).err().unwrap().to_string();
+    assert!(refusal.contains("damaged list of its mounts"), "{refusal}");
+}
+
+#[test]
 fn wal_dir_may_be_inside_the_data_directory() {
     for wal_dir in ["member/wal", "wal"] {
         let machine = Machine::new(&[]);
