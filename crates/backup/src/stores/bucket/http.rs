@@ -20,7 +20,7 @@ use object_store::client::{
 use object_store::{ClientConfigKey, ClientOptions};
 use tokio::time::{Instant, Sleep, sleep, timeout_at};
 
-use super::page::{is_bucket_listing, without_illegal_names};
+use super::page::{is_bucket_listing, is_cut_short, without_illegal_names};
 use super::retry::{Retries, SendOnce, Transient};
 use super::{Access, variable};
 use crate::stores::note;
@@ -194,6 +194,10 @@ impl Service {
         } else if !is_bucket_listing(&document) {
             // `object_store` would read any other document as an empty bucket.
             let text = "the response is not the listing of a bucket: the endpoint or its addressing style is wrong";
+            return Err(permanent(text.to_owned()));
+        } else if is_cut_short(&text) {
+            // `object_store` would end the listing here, without the newest backups.
+            let text = "the listing is truncated and has no continuation token: the server must support ListObjectsV2";
             return Err(permanent(text.to_owned()));
         }
         Ok(HttpResponse::from_parts(head, Bytes::from(without_illegal_names(&text)).into()))

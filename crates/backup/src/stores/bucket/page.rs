@@ -15,6 +15,13 @@ pub fn is_bucket_listing(document: &[u8]) -> bool {
     ["ListBucket", "EnumerationResults"].iter().any(|root| start.contains(root))
 }
 
+/// Whether an S3 listing has more pages but no token for the next one, as from a server without `ListObjectsV2`.
+pub fn is_cut_short(document: &str) -> bool {
+    let content = |element: &str| split_at_element(document, element).map(|(_, it, _)| it.trim());
+    content("IsTruncated") == Some("true")
+        && content("NextContinuationToken").is_none_or(str::is_empty)
+}
+
 /// Removes the items whose names `object_store` cannot represent. Keeps an item if in doubt: it may be a backup.
 pub fn without_illegal_names(document: &str) -> String {
     let mut page = document.to_owned();
@@ -61,6 +68,17 @@ fn unescape(escaped: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn truncated_page_needs_a_token() {
+        let page = |is_truncated: bool, element: &str, token: &str| {
+            format!("<IsTruncated>{is_truncated}</IsTruncated><{element}>{token}</{element}>")
+        };
+        assert!(is_cut_short(&page(true, "NextMarker", "a")));
+        assert!(is_cut_short(&page(true, "NextContinuationToken", "")));
+        assert!(!is_cut_short(&page(true, "NextContinuationToken", "a")));
+        assert!(!is_cut_short(&page(false, "NextContinuationToken", "")));
+    }
 
     #[test]
     fn only_items_with_illegal_names_are_removed() {
