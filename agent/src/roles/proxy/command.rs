@@ -55,7 +55,8 @@ pub(super) fn read<L: Parser>(
 }
 
 /// Rewrites the arguments for clap as etcd reads them: flags may precede `start`, the argument after a flag that needs a
-/// value is its value whatever it looks like, and other words are ignored. Returns the arguments, and warnings.
+/// value is its value whatever it looks like, and other words are ignored where that is safe. Returns the arguments, and
+/// warnings.
 fn arrange(args: &[String], command: &Command) -> Result<(Vec<String>, Vec<String>), ConfigError> {
     let needs_value = |name: &str| {
         let mut flags = command.find_subcommand(START).into_iter().flat_map(Command::get_arguments);
@@ -71,10 +72,7 @@ fn arrange(args: &[String], command: &Command) -> Result<(Vec<String>, Vec<Strin
             flags.push(arg.clone());
         } else if verb.is_none() {
             verb = Some(arg.clone());
-        } else if let Some(flag) = flags.last().filter(|flag| is_unsafe_switch(flag))
-            && boolean(arg) == Ok(false)
-        {
-            let line = format!("{flag} {arg} would turn that flag on; write {flag}={arg}");
+        } else if let Some(line) = flags.last().and_then(|flag| detached_value(flag, arg)) {
             return Err(ConfigError::Usage(line));
         } else {
             warnings
@@ -84,9 +82,18 @@ fn arrange(args: &[String], command: &Command) -> Result<(Vec<String>, Vec<Strin
     Ok((verb.into_iter().chain(flags).collect(), warnings))
 }
 
-/// Whether the argument is a flag without a value that turns off TLS or its verification.
-fn is_unsafe_switch(arg: &str) -> bool {
-    arg.starts_with("--insecure-") && !arg.contains('=')
+/// The error for a `word` that may be meant as the value of `flag`. Ignoring such a word could turn off client
+/// authentication, a namespace or TLS verification.
+fn detached_value(flag: &str, word: &str) -> Option<String> {
+    match flag.split_once('=') {
+        Some((name, "")) => {
+            Some(format!("{name} is empty and {word:?} follows it; write {name}={word}"))
+        }
+        None if flag.starts_with("--insecure-") && boolean(word) != Ok(true) => {
+            Some(format!("{flag} {word} would turn that flag on; write {flag}=false"))
+        }
+        _ => None,
+    }
 }
 
 /// The error for a flag whose value is not right.

@@ -144,6 +144,14 @@ mod tests {
         for (line, expected) in [
             ("start --endpoints=foo", "flag --endpoints: expected host:port or a URL, not \"foo\""),
             ("start --endpoints=", "flag --endpoints: expected at least one member"),
+            (
+                "start --trusted-ca-file= /ca",
+                "--trusted-ca-file is empty and \"/ca\" follows it; write --trusted-ca-file=/ca",
+            ),
+            (
+                "start --insecure-discovery never",
+                "--insecure-discovery never would turn that flag on; write --insecure-discovery=false",
+            ),
             ("start --bogus", "unexpected argument '--bogus' found; quorate gateway --help"),
             (
                 "strat",
