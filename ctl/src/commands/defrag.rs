@@ -37,6 +37,7 @@ impl Defrag {
         if program::name() == ETCDUTL {
             return Err(wrong("--data-dir is empty (pass the data directory of a stopped member)"));
         }
+        self.nothing.check_detached("--data-dir", self.data_dir.is_some())?;
         if self.data_dir.is_some() {
             warn("--data-dir is empty; defragmenting the endpoints");
         }

@@ -230,6 +230,19 @@ impl NoArgs {
     pub fn checked(&self, text: &str) -> Result<(), Failure> {
         if self.words.is_empty() { Ok(()) } else { Err(wrong(text)) }
     }
+
+    /// Rejects an argument that may be meant as the value of `flag`, as in `--force false` or `--prefix= /a/`.
+    ///
+    /// # Errors
+    /// When there is an argument, and the flag's actual value `is_risky`.
+    pub fn check_detached(&self, flag: &str, is_risky: bool) -> Result<(), Failure> {
+        match self.words.first().filter(|_| is_risky) {
+            None => Ok(()),
+            Some(word) => Err(wrong(format!(
+                "unexpected argument {word:?} (remove it, or write {flag}=VALUE without a space)"
+            ))),
+        }
+    }
 }
 
 /// An error for invalid arguments.

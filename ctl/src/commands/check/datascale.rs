@@ -40,6 +40,8 @@ pub struct Datascale {
 impl Datascale {
     /// Writes the keys and reports the memory that they use.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
+        self.nothing.check_detached("--prefix", self.prefix.is_empty())?;
+        self.nothing.check_detached("--auto-compact", self.after.auto_compact)?;
         let (keys, clients) = SIZES[size(&self.load)?];
         let target = context.target().await?;
         let session = target.open().await?;

@@ -44,6 +44,8 @@ pub struct Perf {
 impl Perf {
     /// Runs the load and reports whether throughput and latency pass.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
+        self.nothing.check_detached("--prefix", self.prefix.is_empty())?;
+        self.nothing.check_detached("--auto-compact", self.after.auto_compact)?;
         let (rate, clients) = SIZES[size(&self.load)?];
         let target = context.target().await?;
         let session = target.open().await?;

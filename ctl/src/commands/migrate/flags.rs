@@ -22,7 +22,7 @@ const CALL_MAX: Duration = Duration::from_secs(60);
 #[command(override_usage = usage("migrate --from <endpoints> --to <endpoints> [flags]"))]
 pub struct Migrate {
     #[command(flatten)]
-    nothing: NoArgs,
+    pub(super) nothing: NoArgs,
     /// Endpoints of the source cluster, separated by commas
     #[arg(long, value_delimiter = ',', value_name = "HOST:PORT")]
     from: Vec<String>,

@@ -35,6 +35,7 @@ impl Migrate {
     /// Runs until the migration finishes, another run takes over, a signal arrives, or a fatal error occurs.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         if let (Some(version), Some(directory)) = (&self.target_version, &self.data_dir) {
+            self.nothing.check_detached("--force", self.force)?;
             return say(&storage_version::set(directory, version, self.force)?);
         }
         let (from, to) = self.clusters(context).await?;
