@@ -82,6 +82,8 @@ pub struct Boot {
     is_requested: bool,
     has_policy: bool,
     given: Vec<&'static str>,
+    /// A flag for advertised URLs that was given with an empty value.
+    empty_advertised: Option<&'static str>,
 }
 
 /// The location of a witness.
@@ -112,6 +114,7 @@ impl Config {
         self.boot.is_on = true;
         self.falls_back_to_proxy = false;
         self.join.get_or_insert(JoinSeeds { urls: Vec::new(), file: None });
+        self.check_empty_advertised()?;
         let has_registry = matches!(self.discovery, Some(super::Discovery::Registry { .. }));
         let has_witness = has_registry || self.boot.witness.is_some();
         if has_witness && !self.boot.has_policy {
@@ -165,8 +168,10 @@ impl Config {
     /// Completes the settings for a member that is started without `boot`.
     ///
     /// # Errors
-    /// If the bootstrap policy needs a witness, which only `boot` consults.
+    /// If the bootstrap policy needs a witness, which only `boot` consults, or a member with seeds has an empty
+    /// advertised URL.
     pub fn without_boot(&mut self) -> Result<(), ConfigError> {
+        self.check_empty_advertised()?;
         if self.needs_witness() {
             let line = "--bootstrap-policy witness and force need self-healing mode: run quorate boot or set \
              --self-healing";
@@ -187,12 +192,26 @@ impl Config {
         Ok(())
     }
 
+    /// An empty value means localhost, as in etcd. A member with seeds would announce that as its new address.
+    fn check_empty_advertised(&self) -> Result<(), ConfigError> {
+        match self.boot.empty_advertised.filter(|_| self.join.is_some()) {
+            None => Ok(()),
+            Some(flag) => Err(ConfigError::Rule(format!(
+                "--{flag} is empty, so this member would announce localhost to its cluster; set \
+                 the flag to this member's URLs"
+            ))),
+        }
+    }
+
     fn needs_witness(&self) -> bool {
         matches!(self.bootstrap_policy, BootstrapPolicy::Witness | BootstrapPolicy::Force)
     }
 }
 
-pub(super) fn boot(get: &FlagReader<'_>) -> Result<Boot, ConfigError> {
+pub(super) fn boot(
+    get: &FlagReader<'_>,
+    empty_advertised: Option<&'static str>,
+) -> Result<Boot, ConfigError> {
     let given = |flag| get.settings.text(flag).filter(|it| !it.is_empty()).map(str::to_owned);
     let dead_after = get.duration("agent-dead-after")?;
     if dead_after < DEAD_AFTER_MIN {
@@ -225,6 +244,7 @@ pub(super) fn boot(get: &FlagReader<'_>) -> Result<Boot, ConfigError> {
         is_requested: get.bool("self-healing")?,
         has_policy: given("bootstrap-policy").is_some(),
         given: BOOT_ONLY_FLAGS.into_iter().filter(|flag| given(flag).is_some()).collect(),
+        empty_advertised,
     })
 }
 

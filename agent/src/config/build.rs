@@ -41,6 +41,7 @@ pub(super) fn build(
     read_file: ReadFile<'_>,
 ) -> Result<Config, ConfigError> {
     let gates = feature_gates::spread(&mut settings)?;
+    let empty_advertised = substitutes::empty_advertised(&settings);
     substitutes::make_parsable(&mut settings);
     settings.settle()?;
     substitutes::apply(&mut settings)?;
@@ -83,7 +84,7 @@ pub(super) fn build(
         },
         cluster_token: get.text("initial-cluster-token")?,
         join: join_seeds(&get)?,
-        boot: boot(&get)?,
+        boot: boot(&get, empty_advertised)?,
         admin_socket: get.path("admin-socket")?.map(paths::of_socket),
         strict_reconfig_check: get.bool("strict-reconfig-check")?,
         timing: timing(&get)?,
@@ -115,7 +116,12 @@ pub(super) fn build(
 fn data_dir(get: &FlagReader<'_>, name: &str) -> PathBuf {
     match get.settings.text("data-dir") {
         Some(path) if !path.is_empty() => PathBuf::from(path),
-        _ => PathBuf::from(format!("{name}.etcd")),
+        given => {
+            if given.is_some() {
+                get.warn("data-dir", &format!("empty, so the data directory is {name}.etcd"));
+            }
+            PathBuf::from(format!("{name}.etcd"))
+        }
     }
 }
 

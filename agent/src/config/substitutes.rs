@@ -60,6 +60,12 @@ const SIGNED_COUNTS: [&str; 4] = [
 /// Choices for which etcd takes any unknown word as the default, without the prefix `experimental-`.
 const OPEN_CHOICES: [&str; 2] = ["backend-bbolt-freelist-type", "metrics"];
 
+/// The first flag for advertised URLs that is empty. [`make_parsable`] replaces such a value with localhost.
+pub(super) fn empty_advertised(settings: &Settings) -> Option<&'static str> {
+    let is_empty = |flag: &&str| settings.text(flag).is_some_and(|text| text.trim().is_empty());
+    ["initial-advertise-peer-urls", "advertise-client-urls"].into_iter().find(is_empty)
+}
+
 /// Replaces the values that etcd accepts but that do not parse as their flag's kind.
 pub(super) fn make_parsable(settings: &mut Settings) {
     let of_etcd = GROUPS.into_iter().filter(|(group, _)| *group != Group::Quorate);

@@ -126,6 +126,7 @@ fn settings_without_effect_cause_a_warning() {
         ("--log-level=warning", "using warn"),
         ("--metrics=all", "using basic"),
         ("--listen-peer-urls=", "using http://localhost:2380"),
+        ("--data-dir=", "the data directory is default.etcd"),
         ("--enable-log-rotation --log-outputs=stdout,stderr", "nothing is rotated"),
         ("--auto-compaction-retention=-1h", "auto compaction is off"),
         ("--auto-compaction-retention=10000000", "auto compaction is off"),
@@ -139,6 +140,16 @@ fn settings_without_effect_cause_a_warning() {
     ] {
         let warnings = of_line(line).warnings;
         assert!(warnings.len() == 1 && warnings[0].contains(expected), "{line}: {warnings:?}");
+    }
+}
+
+#[test]
+fn empty_advertised_urls_are_refused_for_a_member_that_announces_them() {
+    for flag in ["--initial-advertise-peer-urls", "--advertise-client-urls"] {
+        for joining in ["--join-seeds=http://127.0.0.1:1", "--self-healing"] {
+            let (line, _) = refused(&[format!("{flag}=").as_str(), joining], &[], &[]);
+            assert!(line.starts_with(&format!("{flag} is empty")), "{line}");
+        }
     }
 }
 
