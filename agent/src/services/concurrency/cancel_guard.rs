@@ -18,7 +18,7 @@ use crate::member::proposal::Submit;
 use crate::member::request::RequestRecorder;
 use crate::services::kv;
 
-/// Removes the key when dropped, unless [`Self::disarm`] was called.
+/// Removes the key when dropped, unless [`Self::disarm`] was called or the key has become the first of its queue.
 pub(super) struct CancelGuard {
     node: Node,
     recorder: Arc<RequestRecorder>,
@@ -39,6 +39,8 @@ enum KeyState {
     Creating(JoinHandle<Outcome>),
     /// The key was created at this revision.
     Created(i64),
+    /// As `Created`, but the client has lost its permissions, so it can neither acquire nor release the lock.
+    Denied(i64),
     /// It is unknown whether the key was created.
     Unknown,
 }
@@ -53,6 +55,11 @@ impl CancelGuard {
     /// The key was created at this revision, now or by an earlier call with the same lease.
     pub fn created(&mut self, revision: i64) {
         self.key_state = KeyState::Created(revision);
+    }
+
+    /// The client has lost its permissions for the key that was created at this revision.
+    pub fn denied(&mut self, revision: i64) {
+        self.key_state = KeyState::Denied(revision);
     }
 
     /// The key is kept.
@@ -121,19 +128,17 @@ async fn remove(
     own_lease: Option<i64>,
     mut key_state: KeyState,
 ) {
-    let is_late =
-        matches!(key_state, KeyState::Creating(_)) || node.leadership().borrow().leader.is_none();
     if let KeyState::Creating(task) = key_state {
         key_state = after(&task.await.unwrap_or(Err(Error::Stopped)));
     }
     let removal = match (own_lease, key_state) {
         (Some(lease), _) => Op::LeaseRevoke(vec![LeaseId(lease)]),
-        // A retry with the same lease, on any member, may be committed right behind the creation, or while this member
-        // waits for a leader. It has then found this key, and reported that the client holds the lock if the key is first.
-        (None, KeyState::Created(revision)) if is_late => {
+        // A retry with the same lease, on any member, may be committed before this deletion, which a partition can delay.
+        // The retry has then found this key, and reported that the client holds the lock if the key is first.
+        (None, KeyState::Created(revision)) => {
             Op::Txn(deletion_unless_first(&queue, key.clone(), revision))
         }
-        (None, KeyState::Created(revision)) => Op::Txn(deletion(key.clone(), revision)),
+        (None, KeyState::Denied(revision)) => Op::Txn(deletion(key.clone(), revision)),
         (None, _) => return,
     };
     let mut outcome = node.propose_op(removal.clone()).await;

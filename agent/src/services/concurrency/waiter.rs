@@ -19,7 +19,7 @@ use crate::member::auth::Access;
 use crate::member::fault;
 use transport::rpc::status::Failure;
 
-/// A key in a queue. Dropping it removes the key, unless [`Self::keep`] was called or the key was already first.
+/// A key in a queue. Dropping it removes the key, unless [`Self::keep`] was called or the key is first.
 pub struct Waiter {
     /// The key.
     pub key: Bytes,
@@ -32,6 +32,7 @@ pub struct Waiter {
     /// The existing key, if an earlier request with the same lease created it.
     pub found: Option<KeyValue>,
     queue: Queue,
+    value: Bytes,
     is_first: bool,
     cancel_guard: CancelGuard,
 }
@@ -55,7 +56,7 @@ impl Waiter {
         let key = queue.key_of(lease);
         let mut cancel_guard =
             CancelGuard::new(member, queue.clone(), key.clone(), is_own.then_some(lease));
-        let request = creation(&queue, &key, lease, value);
+        let request = creation(&queue, &key, lease, value.clone());
         let response =
             create(member, access, request, &mut cancel_guard).await.map_err(unmapped)?;
         let taken = response.header.unwrap_or_default();
@@ -67,16 +68,37 @@ impl Waiter {
         if found.is_none() || !is_first {
             cancel_guard.created(revision);
         }
-        Ok(Self { key, lease, revision, taken, found, queue, is_first, cancel_guard })
+        Ok(Self { key, lease, revision, taken, found, queue, value, is_first, cancel_guard })
     }
 
     /// Waits until this key is first in the queue and returns the header of the read that showed it. `None`
     /// if the key was deleted or its lease expired.
     ///
+    /// A key that an earlier request created may be deleted by that request's cleanup, so it is created once more.
+    ///
     /// # Errors
     /// Those of a transaction, with code `Unknown`; `Stopped`.
     pub async fn acquire(
-        &self,
+        &mut self,
+        member: &Member,
+        access: &Access,
+    ) -> Result<Option<ResponseHeader>, Failure> {
+        let turn = self.await_turn(member, access).await?;
+        if turn.is_some() || self.found.is_none() {
+            return Ok(turn);
+        }
+        self.cancel_guard.disarm();
+        let (access, queue) = (access.clone().waiting(), self.queue.clone());
+        let enqueuing = Self::enqueue(member, &access, queue, self.lease, self.value.clone());
+        *self = match Box::pin(enqueuing).await {
+            Err(failure) if failure.text == Error::LeaseNotFound.text() => return Ok(None),
+            outcome => outcome?,
+        };
+        self.await_turn(member, &access).await
+    }
+
+    async fn await_turn(
+        &mut self,
         member: &Member,
         access: &Access,
     ) -> Result<Option<ResponseHeader>, Failure> {
@@ -85,7 +107,11 @@ impl Waiter {
         }
         let access = access.clone().waiting();
         loop {
-            let response = txn(member, &access, &self.lookup()).await?;
+            let outcome = txn(member, &access, &self.lookup()).await;
+            if outcome.as_ref().is_err_and(|it| it.text == Error::PermissionDenied.text()) {
+                self.cancel_guard.denied(self.revision);
+            }
+            let response = outcome?;
             let own = range_at(&response, 0)?.kvs.first();
             if own.is_none_or(|own| own.create_revision != self.revision) {
                 return Ok(None);

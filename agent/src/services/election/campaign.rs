@@ -20,7 +20,7 @@ use transport::rpc::status::Failure;
 pub async fn campaign(member: &Member, access: &Access, raw: Bytes) -> Result<Frame, Failure> {
     let CampaignRequest { name, lease, value } = decode(raw)?;
     let queue = Queue::named(&name);
-    let waiter = Waiter::enqueue(member, access, queue, lease, value.clone()).await?;
+    let mut waiter = Waiter::enqueue(member, access, queue, lease, value.clone()).await?;
     if waiter.found.as_ref().is_some_and(|found| found.value != value) {
         let put = PutRequest {
             key: waiter.key.clone(),

@@ -18,7 +18,8 @@ use transport::rpc::status::Failure;
 /// away while waiting.
 pub async fn lock(member: &Member, access: &Access, raw: Bytes) -> Result<Frame, Failure> {
     let LockRequest { name, lease } = decode(raw)?;
-    let waiter = Waiter::enqueue(member, access, Queue::named(&name), lease, Bytes::new()).await?;
+    let mut waiter =
+        Waiter::enqueue(member, access, Queue::named(&name), lease, Bytes::new()).await?;
     let Some(header) = waiter.acquire(member, access).await? else {
         return Err(Failure::new(Code::Unknown, SESSION_EXPIRED));
     };

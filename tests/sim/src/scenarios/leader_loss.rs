@@ -22,6 +22,8 @@ pub const ALL: &[Scenario] = &[
     ("lease_survives_on_a_cut_off_leader", || lease_survives(Script::leader)),
     ("lease_survives_on_a_cut_off_follower", || lease_survives(follower)),
     ("cut_off_member_spares_the_lock_of_a_retry", cut_off_member_spares_the_lock_of_a_retry),
+    ("cancellation_early_in_a_partition_spares_a_retry", early_cancellation_spares_a_retry),
+    ("waiting_retry_survives_the_cleanup_of_a_cut_off_member", waiting_retry_survives_the_cleanup),
 ];
 
 const KEEP_ALIVE: &str = "Lease/LeaseKeepAlive";
@@ -95,6 +97,38 @@ fn cut_off_member_spares_the_lock_of_a_retry() -> Script {
     script.call::<()>(leader, "Lease/LeaseRevoke", revoke).expect("there is a quorum");
     script.call::<()>(leader, LOCK, request(2)).expect("the lock is free");
     assert_eq!(queue(&mut script), ["l/2"]);
+    script
+}
+
+/// The member still believes in its leader when it proposes the deletion.
+fn early_cancellation_spares_a_retry() -> Script {
+    let mut script = with_leases();
+    let (server, leader) = (follower(&script), script.leader());
+    script.call::<()>(leader, LOCK, request(1)).expect("the lock is free");
+    let waiting = script.clients.call::<()>(server, LOCK, request(2));
+    script.wait(1);
+    cut_off(&mut script, server);
+    waiting.abort();
+    let revoke = LeaseRevokeRequest { id: 1 };
+    script.call::<()>(leader, "Lease/LeaseRevoke", revoke).expect("there is a quorum");
+    script.call::<()>(leader, LOCK, request(2)).expect("the lock is free");
+    assert_eq!(queue(&mut script), ["l/2"]);
+    script
+}
+
+/// The member deletes the abandoned key while the retry waits with that key.
+fn waiting_retry_survives_the_cleanup() -> Script {
+    let mut script = with_leases();
+    let (server, leader) = (follower(&script), script.leader());
+    script.call::<()>(leader, LOCK, request(1)).expect("the lock is free");
+    let waiting = script.clients.call_until_error(server, LOCK, request(2), true);
+    script.wait(1);
+    cut_off(&mut script, server);
+    script.expect(4, "the call ends", |_| waiting.is_finished());
+    let retry = script.clients.call_until_error(leader, LOCK, request(2), false);
+    script.wait(1);
+    assert_eq!(queue(&mut script), ["l/1", "l/2"]);
+    assert!(!retry.is_finished(), "the retry has failed");
     script
 }
 
