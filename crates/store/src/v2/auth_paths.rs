@@ -24,6 +24,8 @@ pub fn place(parts: &[&str]) -> Path {
 /// Whether `write` changes a user, a role or the switch.
 pub fn is_changed_by(write: &Write) -> bool {
     match write {
+        // The hidden first write creates only the empty directory.
+        Write::Create(path, _) if *path == place(&[]) => false,
         Write::Set(path, _)
         | Write::Create(path, _)
         | Write::CompareAndSwap(path, ..)
@@ -31,5 +33,18 @@ pub fn is_changed_by(write: &Write) -> bool {
             path.as_str().strip_prefix('/').is_some_and(|name| name.starts_with(DIRECTORY))
         }
         _ => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::v2::New;
+
+    #[test]
+    fn creating_the_directory_changes_no_user() {
+        let creates = |parts: &[&str]| is_changed_by(&Write::Create(place(parts), New::default()));
+        assert!(!creates(&[]));
+        assert!(creates(&[USERS, "root"]) && creates(&[ENABLED]));
     }
 }
