@@ -5,7 +5,8 @@
 //! no earlier release can read.
 //!
 //! For a member that does not respond, its last handshakes with the others decide. All of them are consulted, because
-//! this member may have joined later, or may have been down while that member was rolled back.
+//! this member may have joined later, or may have been down while that member was rolled back. A silent member that has
+//! never started is skipped: it is no different from a member that is added after the command.
 
 use std::time::Duration;
 
@@ -41,7 +42,7 @@ impl Shared {
     ///
     /// # Errors
     /// `NotCapable` if there is such a member, or a downgrade in progress may introduce one. `Unavailable` while a
-    /// member that is not known to support the command does not respond.
+    /// started member that is not known to support the command does not respond.
     pub(crate) async fn check_command_support(&self, command: &Command) -> Result<(), Error> {
         if !matches!(command.op(), Op::V2(_)) {
             return Ok(());
@@ -60,11 +61,16 @@ impl Shared {
 
     async fn confirm_v2_support(&self) -> Result<(), Error> {
         let kind = [CommandKind::V2 as u8];
-        let members: Vec<u64> = self.members().iter().map(|member| member.id.0).collect();
+        let listed = self.members();
+        let members: Vec<u64> = listed.iter().map(|member| member.id.0).collect();
         let answers = self.ask_about_support(&members, &kind).await;
         let (mut reachable, mut silent) = (Vec::new(), Vec::new());
-        for (member, answer) in members.into_iter().zip(answers) {
-            if is_confirmation(answer)? { reachable.push(member) } else { silent.push(member) }
+        for (member, answer) in listed.iter().zip(answers) {
+            if is_confirmation(answer)? {
+                reachable.push(member.id.0);
+            } else if member.is_started() {
+                silent.push(member.id.0);
+            }
         }
         for member in silent {
             let question = [kind.as_slice(), member.to_le_bytes().as_slice()].concat();

@@ -79,6 +79,18 @@ async fn first_v2_key_is_written_without_a_known_member_after_a_restart() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn member_that_has_never_started_does_not_prevent_the_first_v2_key() {
+    // Without `introduce`, no member has published its name.
+    let (_, mut members) = cluster(3, 100_000, 100_000).await;
+    let absent = members.remove((leader(&members).await + 1) % 3);
+    absent.node.kill().await;
+    put(&members[0].node, "k", "v").await;
+    // Rules out that a remembered handshake lets the write pass.
+    members[0].node.shared().local.releases.record(absent.node.member_id().0, Release::First);
+    assert_eq!(write_v2(&members[0]).await, Ok(Index(1)));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn rollback_that_another_member_has_seen_prevents_the_first_v2_key() {
     let (_, mut members) = cluster(3, 100_000, 100_000).await;
     introduce(&members).await;
