@@ -204,12 +204,42 @@ fn is_listed(peer_urls: &[String], answers: &[SeedResponse]) -> bool {
     members.flat_map(|member| &member.peer_urls).any(|url| peer_urls.contains(url))
 }
 
-/// The peer URLs of the listed members, except those of voters with another name than `name`. The DNS record of a
-/// voter that is down may still hold an address that has been reassigned to this member.
+/// The peer URLs of the members that are known to have this `name` or have never started. The DNS record of any other
+/// member that is down may still hold an address that has been reassigned to this member.
 fn possibly_own_urls(name: &str, answers: &[SeedResponse]) -> Vec<Vec<String>> {
+    let members = || answers.iter().flat_map(|answer| &answer.found.members);
+    let unstarted =
+        members().filter(|it| !members().any(|seen| seen.id == it.id && seen.is_pinned));
     let voters = answers.iter().filter_map(SeedResponse::running).flat_map(|it| &it.voters);
-    let others: Vec<_> = voters.filter(|it| !it.name.is_empty() && it.name != name).collect();
-    let members = answers.iter().flat_map(|answer| &answer.found.members);
-    let members = members.filter(|it| !others.iter().any(|other| other.is_at(&it.peer_urls)));
-    members.map(|it| it.peer_urls.clone()).collect()
+    let named = voters.filter(|it| it.name == name).map(|it| it.peer_urls.clone());
+    unstarted.map(|it| it.peer_urls.clone()).chain(named).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::url::PeerAddress;
+    use crate::peer::{Discovered, DiscoveredMember, DiskState, Presence, Running};
+    use crate::state_machine::Lineage;
+
+    #[test]
+    fn started_member_with_an_unknown_or_other_name_is_not_matched_by_dns() {
+        let urls = |host: &str| vec![format!("http://{host}:1")];
+        let identity =
+            |name: &str| ProcessIdentity { name: name.to_owned(), peer_urls: urls(name) };
+        let members =
+            [(1, "own", true), (2, "voter", true), (3, "learner", true), (4, "added", false)].map(
+                |(id, host, is_pinned)| DiscoveredMember { id, peer_urls: urls(host), is_pinned },
+            );
+        let (members, lineage) = (members.to_vec(), Lineage::default());
+        let running =
+            Running { voters: vec![identity("own"), identity("voter")], ..Running::default() };
+        let holding = DiskState::Running(running);
+        let answer = SeedResponse {
+            address: PeerAddress::parse("http://voter:1").expect("a URL"),
+            found: Discovered { cluster: 7, members, removed: vec![], responder: None, lineage },
+            presence: Some(Presence { agent: identity("voter"), token: None, holding }),
+        };
+        assert_eq!(possibly_own_urls("own", &[answer]), [urls("added"), urls("own")]);
+    }
 }
