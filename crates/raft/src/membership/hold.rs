@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::io;
+use std::net::IpAddr;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -64,6 +65,9 @@ impl MoveHold {
     /// While `--initial-cluster` still has the listed URLs, DNS gets [`DNS_WAIT`] to catch up: the record of a
     /// restarted pod is missing or stale at first.
     pub(super) async fn urls_to_list(&self, listed: &[String]) -> Vec<String> {
+        if self.is_renamed_from(listed) {
+            return self.advertised.clone();
+        }
         let wait = if self.initial == listed { DNS_WAIT } else { Duration::ZERO };
         let (candidates, deadline) = ([listed.to_vec()], Instant::now() + wait);
         let mut is_logged = false;
@@ -85,6 +89,22 @@ impl MoveHold {
             tokio::time::sleep(DNS_PAUSE).await;
         }
     }
+
+    /// Whether both flags give this member a new host name, so that the listed name may soon leave DNS. An address or
+    /// a short form of the listed name is no new name: the peers may be unable to resolve it or find it in the SANs.
+    fn is_renamed_from(&self, listed: &[String]) -> bool {
+        let is_new_name = |host: &String| {
+            let prefix = format!("{host}.");
+            host.parse::<IpAddr>().is_err()
+                && !hosts(listed).iter().any(|it| it.starts_with(&prefix))
+        };
+        self.initial == self.advertised && hosts(&self.advertised).iter().all(is_new_name)
+    }
+}
+
+fn hosts(urls: &[String]) -> Vec<String> {
+    let addresses = urls.iter().filter_map(|url| PeerAddress::parse(url));
+    addresses.map(|address| address.host().to_ascii_lowercase()).collect()
 }
 
 /// Why [`crate::Node::confirm_move`] leaves the member out of raft, with the remedy.
@@ -399,6 +419,17 @@ mod tests {
         let moved = "http://127.0.0.2:1";
         assert_eq!(advertising(moved).urls_to_list(&listed).await, [moved]);
         assert_eq!(began.elapsed(), Duration::ZERO);
+    }
+
+    #[test]
+    fn new_name_in_both_flags_is_a_move_but_an_address_or_short_name_is_not() {
+        let urls = |host: &str| vec![format!("http://{host}:1")];
+        let is_renamed = |advertised: &str, initial: &str| {
+            MoveHold::new(urls(advertised), urls(initial), None).is_renamed_from(&urls("kv-2.kv"))
+        };
+        assert!(is_renamed("db-2.kv", "db-2.kv"));
+        assert!(!is_renamed("db-2.kv", "kv-2.kv"));
+        assert!(!is_renamed("kv-2", "kv-2") && !is_renamed("127.0.0.2", "127.0.0.2"));
     }
 
     #[test]
