@@ -159,7 +159,10 @@ impl JoinProcedure<'_> {
             return Ok(RoundOutcome::after(reason));
         }
         fail_point("recovery:fenced");
-        blocking(|| recovery::placeholder(self.config, directory, parent, boot.has_backup))?;
+        let peer_urls = self.initial_spelling().await;
+        blocking(|| {
+            recovery::placeholder(self.config, directory, peer_urls, parent, boot.has_backup)
+        })?;
         fail_point("recovery:prepared");
         let survivor = blocking(|| Survivor::open(self.config))?;
         self.rebuild(survivor, marker.revision, marker.members.len()).await?;

@@ -29,10 +29,12 @@ pub(super) fn settings(config: &Config) -> JoinSettings {
 /// This member's ID as listed by the peer at `at`. After rejoining a recovered cluster, it differs from the ID that
 /// it had as an initial member.
 pub(super) async fn own_id(config: &Config, at: &PeerAddress) -> MemberId {
-    let own = &config.advertise_peer_urls;
-    let found = discover_at(&config.dialer(), at).await.ok();
-    let mut members = found.into_iter().flat_map(|found| found.members);
-    let listed = members.find(|member| member.peer_urls.iter().any(|url| own.contains(url)));
+    let found = discover_at(&config.dialer(), at).await;
+    let members = found.map(|found| found.members).unwrap_or_default();
+    let candidates: Vec<Vec<String>> = members.iter().map(|it| it.peer_urls.clone()).collect();
+    let own = find_own_urls(config, &candidates, Duration::ZERO).await;
+    let own = own.unwrap_or_else(|_| config.advertise_peer_urls.clone());
+    let listed = members.iter().find(|member| member.peer_urls.iter().any(|url| own.contains(url)));
     listed.map_or_else(|| initial_member_identity(config).1, |member| MemberId(member.id))
 }
 

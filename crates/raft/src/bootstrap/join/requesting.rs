@@ -110,6 +110,12 @@ impl JoinProcedure<'_> {
         if let Ok(listed) = listed {
             return listed;
         }
+        self.initial_spelling().await
+    }
+
+    /// This member's URLs in `--initial-cluster` if they are another spelling of the advertised ones, else the latter.
+    pub(super) async fn initial_spelling(&self) -> Vec<String> {
+        let advertised = &self.config.advertise_peer_urls;
         let initial = [self.config.initial_peer_urls().to_vec()];
         let initial = match_urls(advertised, &initial, Duration::ZERO).await;
         initial.unwrap_or_else(|_| advertised.clone())

@@ -12,17 +12,17 @@ use crate::model::types::Peer;
 use crate::state_machine::restored::restored_position;
 
 /// Turns the empty directory into that of the only member of `parent`, with the restored database or an empty one.
-/// A boot record prevents it from ever running as that member.
+/// A boot record prevents it from ever running as that member. The other members will connect to `peer_urls`.
 ///
 /// # Errors
 /// When it cannot be written.
 pub(crate) fn placeholder(
     config: &Config,
     directory: DataDir,
+    peer_urls: Vec<String>,
     parent: u64,
     is_restored: bool,
 ) -> Result<(), StartError> {
-    let peer_urls = config.advertise_peer_urls.clone();
     let member = joining_member_id(&peer_urls, parent);
     directory.set_boot_record(BootRecord::Reseed, Some(&member.to_string()))?;
     directory.create_identity(parent, member)?;
