@@ -366,18 +366,26 @@ pub(crate) async fn find_own_urls(
     }
 }
 
-/// Gives a renamed member its advertised URLs in `members` if they are another spelling of the listed ones, so that
-/// [`check_name`] does not take the member for one at a new address.
+/// If this member was renamed, gives its advertised URLs to the member that is listed with another spelling of them.
+/// [`check_name`] can then tell by text whether this member is at its own address, another member's, or a new one.
 async fn respell_if_renamed(
     config: &Config,
     own: MemberId,
     mut members: Vec<MemberInfo>,
 ) -> Vec<MemberInfo> {
-    let renamed = members.iter().position(|it| it.id == own && it.name != config.name);
-    if let Some(at) = renamed {
-        let listed = [members[at].peer_urls.clone()];
-        if match_urls(&config.advertise_peer_urls, &listed, Duration::ZERO).await.is_ok() {
-            members[at].peer_urls.clone_from(&config.advertise_peer_urls);
+    if !members.iter().any(|it| it.id == own && it.name != config.name) {
+        return members;
+    }
+    let advertised = &config.advertise_peer_urls;
+    // A member at its own address is not affected by another member's stale DNS record.
+    for is_own in [true, false] {
+        let listed = members.iter().filter(|it| (it.id == own) == is_own);
+        let listed: Vec<Vec<String>> = listed.map(|it| it.peer_urls.clone()).collect();
+        if let Ok(found) = match_urls(advertised, &listed, Duration::ZERO).await {
+            for member in members.iter_mut().filter(|it| it.peer_urls == found) {
+                member.peer_urls.clone_from(advertised);
+            }
+            break;
         }
     }
     members
@@ -550,5 +558,9 @@ mod tests {
         config.name = "d".to_owned();
         let owner = recorded_owner(&config, MemberId(1), &members);
         assert_eq!(owner, Some("a"), "it would serve at another member's address");
+        config.advertise_peer_urls = vec!["http://localhost:2".to_owned()];
+        let members = respell_if_renamed(&config, MemberId(1), members.to_vec()).await;
+        let owner = recorded_owner(&config, MemberId(1), &members);
+        assert_eq!(owner, Some("a"), "the same address in another spelling");
     }
 }
