@@ -76,6 +76,9 @@ struct Options {
 
 const SEEDS_DEFAULT: u64 = 200;
 
+/// Without `--seed`, a script is tried with this many seeds until one leads to its situation.
+const SCRIPT_SEEDS_MAX: u64 = 8;
+
 fn main() -> Result<ExitCode> {
     let options = Options::parse();
     let seed = options.seed.unwrap_or_default();
@@ -116,6 +119,10 @@ fn run_one(seed: u64, options: &Options) -> Result<bool> {
     let replay = args.join(" ");
     args.extend(options.verbose.then(|| "--verbose".to_owned()));
     let report = batch::run_child(&args)?;
+    let is_missed = report.failure.as_ref().is_some_and(|it| it.contains(scenarios::NOT_REACHED));
+    if is_missed && options.seed.is_none() && seed + 1 < SCRIPT_SEEDS_MAX {
+        return run_one(seed + 1, options);
+    }
     batch::print_failure(&format!("seed {seed}"), &replay, &report);
     println!("{} simulated seconds, trace hash {:016x}", report.simulated_s, report.trace_hash);
     Ok(report.failure.is_none())

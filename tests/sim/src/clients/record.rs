@@ -18,7 +18,9 @@ pub struct Record {
     operations: Vec<Option<(Option<u64>, Operation)>>,
     /// The time of the first operation.
     start: Option<Instant>,
-    /// The puts that watchers have seen, by cluster ID and revision.
+    /// The keys of `operations`' writes. Each put of such a key has a unique value and its own revision.
+    written_keys: BTreeSet<String>,
+    /// The puts of `written_keys` that watchers have seen, by cluster ID and revision.
     events: BTreeMap<(u64, i64), BTreeSet<(String, String)>>,
     /// By the lease's key: until when a grant or renewal has promised it, and when it was first seen to be gone.
     leases: BTreeMap<String, (Option<Instant>, Option<Instant>)>,
@@ -39,6 +41,7 @@ impl Record {
     pub fn begin_write(&mut self, client: usize, key: &str) -> (usize, String) {
         let number = self.operations.len();
         let value = value_of(number);
+        self.written_keys.insert(key.to_owned());
         self.add(
             client,
             Instant::now(),
@@ -121,7 +124,9 @@ impl Record {
     }
 
     pub fn event(&mut self, cluster: u64, revision: i64, key: String, value: String) {
-        self.events.entry((cluster, revision)).or_default().insert((key, value));
+        if self.written_keys.contains(&key) {
+            self.events.entry((cluster, revision)).or_default().insert((key, value));
+        }
     }
 
     pub fn lease_is_valid(&mut self, key: String, until: Instant) {

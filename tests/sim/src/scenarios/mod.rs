@@ -12,6 +12,7 @@ mod propagation;
 mod regressions;
 mod script;
 
+pub use self::script::NOT_REACHED;
 use self::script::Script;
 use crate::simulation::Ending;
 

@@ -71,7 +71,7 @@ fn two_members_lead_one_term(separate: fn(Vec<usize>, Vec<usize>) -> Fault) -> S
     script.damage.lose(rolled_back, LossKind::Silent);
     script.cluster.servers[rolled_back].cut_power();
     script.cluster.servers[rolled_back].replace_disk(&images[rolled_back]);
-    script.expect(30, "a second member leads that term", |it| {
+    script.assume(30, "a second member leads that term", |it| {
         let led_term = |id: usize| {
             let status = it.cluster.servers[id].with_member(|member| member.node.status())?;
             status.is_leader.then_some(status.term)
@@ -219,6 +219,9 @@ fn cluster_has_pinned_an_earlier_disk() -> Script {
     script.cluster.servers.iter_mut().for_each(|server| server.replace_disk(&Image::default()));
     script.expect(30, "all members have bootstrapped again", |it| {
         it.cluster.servers.iter().all(|server| server.with_member(|_| ()).is_some())
+    });
+    script.expect(30, "the membership has every incarnation", |it| {
+        it.cluster.servers[0].with_member(|it| it.node.incarnations_recorded()) == Some(3)
     });
     script.begin(Fault::Kill(vec![2]));
     script.expect_writes();

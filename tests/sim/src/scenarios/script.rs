@@ -17,6 +17,9 @@ use crate::simulation::Simulation;
 /// How long a cluster may take to form.
 const BOOTSTRAP_MAX_S: u64 = 30;
 
+/// Marks the failure of a script whose seed has not produced the situation that it tests.
+pub const NOT_REACHED: &str = "this seed does not lead to the script's situation";
+
 pub struct Script(&'static mut Simulation);
 
 impl Script {
@@ -67,6 +70,12 @@ impl Script {
             self.run_until(Duration::from_secs(seconds), holds),
             "not within {seconds} s: {what}"
         );
+    }
+
+    /// As [`Self::expect`], for a condition that depends on the timing and that no member promises.
+    #[track_caller]
+    pub fn assume(&mut self, seconds: u64, what: &str, holds: impl Fn(&Simulation) -> bool) {
+        assert!(self.run_until(Duration::from_secs(seconds), holds), "{NOT_REACHED}: {what}");
     }
 
     #[track_caller]
