@@ -265,10 +265,11 @@ fn listener_tls(
     let suites = flags.listen_cipher_suites.iter().filter(|name| !name.is_empty());
     let suites: Vec<String> = suites.cloned().collect();
     let client_ca = flags.trusted_ca_file.clone();
-    let crl = flags.client_crl_file.clone().filter(|_| client_ca.is_some());
-    if crl != flags.client_crl_file {
-        let warning = "--client-crl-file has no effect without --trusted-ca-file: clients need no certificate";
-        warnings.push(warning.to_owned());
+    let crl = flags.client_crl_file.clone();
+    // Ignoring the CRL would admit the clients that it revokes.
+    if crl.is_some() && client_ca.is_none() {
+        let remedy = "has no effect without --trusted-ca-file; add that flag";
+        return Err(invalid("client-crl-file", remedy.to_owned()));
     }
     let Some(shown) = shown else {
         // Ignoring the CA would admit every client.
@@ -412,11 +413,9 @@ mod tests {
         for line in [
             "start --tls-min-version=TLS1.3",
             "--listen-cipher-suites TLS_AES_128_GCM_SHA256 start",
-            "start --auto-tls --client-crl-file=/crl",
         ] {
             let Ok(Parsed::Start(options)) = parsed(line) else { panic!("{line}") };
             assert!(options.warnings[0].contains(" has no effect without "), "{line}");
-            assert!(options.tls.is_none_or(|tls| tls.crl.is_none()), "{line}");
         }
     }
 
@@ -424,6 +423,10 @@ mod tests {
     fn each_usage_error_is_one_line() {
         for (line, expected) in [
             ("start --endpoints=foo", "flag --endpoints: expected host:port or a URL, not \"foo\""),
+            (
+                "start --auto-tls --client-crl-file=/crl",
+                "flag --client-crl-file: has no effect without --trusted-ca-file; add that flag",
+            ),
             (
                 "start --trusted-ca-file=/ca",
                 "flag --trusted-ca-file: has no effect without --cert-file; add that flag",
