@@ -12,11 +12,13 @@ pub mod net;
 pub mod simulation;
 pub mod task;
 pub mod thread;
+mod variation;
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use rustix::time::{ClockId, clock_gettime};
 pub use tokio::time::Instant;
+pub use variation::{StepDelay, limit, step};
 
 /// The wall clock. It may jump in either direction.
 pub fn wall_clock() -> SystemTime {

@@ -3,6 +3,7 @@
 use std::cell::{Cell, RefCell};
 use std::io;
 use std::net::SocketAddr;
+use std::ops::RangeInclusive;
 use std::pin::Pin;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -39,6 +40,10 @@ pub trait Host {
     fn wait(&self, event: EventId, deadline: Option<Instant>);
     /// Wakes all threads that wait for `event`.
     fn notify(&self, event: EventId);
+    /// See [`crate::limit`]. `None` keeps the default.
+    fn limit(&self, name: &'static str, safe: RangeInclusive<u32>) -> Option<u32>;
+    /// See [`crate::step`]. Returns the delay of a task; a thread has waited already.
+    fn step(&self, name: &'static str) -> Option<Pending<()>>;
 }
 
 /// Identifies a condition variable while a thread waits on it.

@@ -75,6 +75,14 @@ pub fn note(text: impl Into<String>) {
     TRACE.with_borrow_mut(|trace| trace.add(SIMULATOR.to_owned(), text.into(), true));
 }
 
+/// Adds a line that holds for the whole run. It has the time 0, so the timeline of a failure always shows it.
+pub fn note_setting(text: String) {
+    TRACE.with_borrow_mut(|trace| {
+        trace.add(SIMULATOR.to_owned(), text, true);
+        trace.lines.last_mut().expect("just added").at = Duration::ZERO;
+    });
+}
+
 pub fn count(what: impl Into<String>) {
     TRACE.with_borrow_mut(|trace| *trace.counts.entry(what.into()).or_default() += 1);
 }

@@ -3,7 +3,9 @@
 pub mod clock;
 pub mod disk;
 pub mod image;
+pub mod limits;
 pub mod network;
 pub mod process;
 mod socket;
+pub mod steps;
 mod threads;

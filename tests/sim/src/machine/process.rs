@@ -4,6 +4,7 @@ use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
+use std::ops::RangeInclusive;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -19,7 +20,8 @@ use tokio::time::Instant;
 use super::clock::{self, TICK};
 use super::disk::Disk;
 use super::network::{MachineId, Network};
-use super::threads::Threads;
+use super::threads::{self, Threads};
+use super::{limits, steps};
 
 /// The wall clock at the start of every simulation, in seconds since 1970.
 const START_S: i64 = 1_800_000_000;
@@ -161,5 +163,17 @@ impl Host for ProcessHost {
 
     fn notify(&self, event: EventId) {
         self.threads.notify(event);
+    }
+
+    fn limit(&self, name: &'static str, safe: RangeInclusive<u32>) -> Option<u32> {
+        limits::value(name, safe)
+    }
+
+    fn step(&self, name: &'static str) -> Option<Pending<()>> {
+        let delay = steps::reach(self.hardware.id, name)?;
+        if threads::delay(delay) {
+            return None;
+        }
+        Some(Box::pin(tokio::time::sleep(delay)))
     }
 }

@@ -27,7 +27,7 @@ thread_local! {
 enum Wait {
     Nothing,
     Event(EventId, Option<Instant>),
-    Disk(Instant),
+    Delay(Instant),
 }
 
 impl Wait {
@@ -35,7 +35,7 @@ impl Wait {
         match self {
             Self::Nothing => None,
             Self::Event(_, deadline) => deadline,
-            Self::Disk(done) => Some(done),
+            Self::Delay(done) => Some(done),
         }
     }
 }
@@ -164,7 +164,13 @@ impl Threads {
 
 /// Lets the calling thread wait for its disk. A task that blocks on the disk loses no time.
 pub fn wait_for_disk(latency: Duration) {
-    suspend(Wait::Disk(Instant::now() + latency));
+    delay(latency);
+}
+
+/// Suspends the calling thread for `duration`, or until a task blocks on the threads. Returns false at once if the
+/// caller is a task.
+pub fn delay(duration: Duration) -> bool {
+    suspend(Wait::Delay(Instant::now() + duration))
 }
 
 /// Suspends the running coroutine. Returns false at once if the caller is a task.

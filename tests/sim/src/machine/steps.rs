@@ -1,0 +1,98 @@
+//! What happens when a member reaches a step in its code ([`host::step`]): a delay, or a report to the fault schedule.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::clock::{self, TICK};
+use super::network::MachineId;
+use crate::trace;
+
+/// The prefix under which the summary counts the steps.
+pub const REACHED: &str = "reached";
+
+/// An aimed step waits this long, so that the fault finds the member still there when the tick has ended.
+const AIMED_DELAY: Duration = TICK.saturating_mul(2);
+
+/// Before an aim is due, the `n`th occurrence of its step is hit with a probability of this number divided by `n`. So a
+/// rare step is hit as soon as it occurs, and a frequent one usually when the aim is due.
+const EARLY_HITS: f64 = 3.0;
+const EARLY_PROBABILITY_MAX: f64 = 0.5;
+
+thread_local! {
+    static STEPS: RefCell<Steps> = RefCell::default();
+}
+
+/// How a run delays one step.
+#[derive(Clone, Copy)]
+pub struct Delay {
+    pub probability: f64,
+    /// At least 1.
+    pub ms_max: u64,
+}
+
+#[derive(Default)]
+struct Steps {
+    delays: BTreeMap<&'static str, Delay>,
+    /// After a delay, a machine passes the step freely for as long again. So no loop falls behind for good.
+    free_until: BTreeMap<(MachineId, &'static str), Duration>,
+    occurrences: BTreeMap<&'static str, u32>,
+    /// The step that the next fault waits for, and the time from which every occurrence is a hit.
+    aim: Option<(&'static str, Duration)>,
+    hit: Option<MachineId>,
+}
+
+/// Replaces the delays of all steps. Without this call, no step is delayed.
+pub fn set_delays(delays: BTreeMap<&'static str, Delay>) {
+    STEPS.with_borrow_mut(|steps| steps.delays = delays);
+}
+
+/// Waits for one machine to reach the step `name`: for certain from the time `due` on, and sometimes earlier.
+pub fn aim(name: &'static str, due: Duration) {
+    STEPS.with_borrow_mut(|steps| (steps.aim, steps.hit) = (Some((name, due)), None));
+}
+
+/// The machine that has reached the aimed step.
+pub fn hit() -> Option<MachineId> {
+    STEPS.with_borrow(|steps| steps.hit)
+}
+
+/// Ends the aim, and returns the machine that has reached its step.
+pub fn end_aim() -> Option<MachineId> {
+    STEPS.with_borrow_mut(|steps| {
+        steps.aim = None;
+        steps.hit.take()
+    })
+}
+
+/// Records that `machine` has reached a step, and returns how long it must wait there.
+pub(super) fn reach(machine: MachineId, name: &'static str) -> Option<Duration> {
+    trace::count(format!("{REACHED} {name}"));
+    STEPS.with_borrow_mut(|steps| {
+        *steps.occurrences.entry(name).or_default() += 1;
+        if steps.is_hit(name) {
+            (steps.aim, steps.hit) = (None, Some(machine));
+            return Some(AIMED_DELAY);
+        }
+        steps.delay(machine, name)
+    })
+}
+
+impl Steps {
+    fn is_hit(&self, name: &'static str) -> bool {
+        let Some((_, due)) = self.aim.filter(|(aimed, _)| *aimed == name) else { return false };
+        let early = EARLY_HITS / f64::from(self.occurrences[name]);
+        clock::now() >= due || rand::random_bool(early.min(EARLY_PROBABILITY_MAX))
+    }
+
+    fn delay(&mut self, machine: MachineId, name: &'static str) -> Option<Duration> {
+        let Delay { probability, ms_max } = *self.delays.get(name)?;
+        let free_until = self.free_until.entry((machine, name)).or_default();
+        if clock::now() < *free_until || !rand::random_bool(probability) {
+            return None;
+        }
+        let delay = Duration::from_millis(rand::random_range(1..=ms_max));
+        *free_until = clock::now() + 2 * (delay + TICK);
+        Some(delay)
+    }
+}
