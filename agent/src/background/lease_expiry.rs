@@ -84,9 +84,10 @@ fn leads_in(member: &Member, term: u64) -> bool {
 /// leases nothing ever wakes it.
 pub async fn run(member: Arc<Member>) {
     let (mut is_failing, mut was_held) = (false, false);
+    let batch_max = host::limit("expired leases per entry", BATCH_MAX, 2..=4);
     loop {
         member.lessor.next_deadline().await;
-        while let Some((term, expired)) = member.lessor.take_expired(BATCH_MAX) {
+        while let Some((term, expired)) = member.lessor.take_expired(batch_max) {
             let is_held = member.is_migrating();
             if !std::mem::replace(&mut was_held, is_held) && is_held {
                 tracing::warn!(

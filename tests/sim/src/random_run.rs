@@ -5,6 +5,7 @@ use std::time::Duration;
 use crate::faults::schedule::Schedule;
 use crate::faults::{Fault, HARMLESS_SYNC_MAX};
 use crate::machine::clock::{self, seconds_between};
+use crate::machine::limits;
 use crate::setup::{Setup, pick};
 use crate::simulation::{Ending, Simulation};
 use crate::trace;
@@ -23,9 +24,13 @@ const SLOW_DISKS_PROBABILITY: f64 = 0.08;
 
 const LATE_RETURN_MAX_S: f64 = 50.0;
 
+/// The share of the limits that a run changes. One small limit can keep the members from reaching another.
+const VARIED_SHARES: [f64; 4] = [0.0, 0.2, 0.4, 0.7];
+
 pub fn run() -> Result<Ending, String> {
     let setup = Setup::random();
     let schedule = Schedule::random(&setup);
+    limits::vary(pick(&VARIED_SHARES));
     let simulation = Simulation::start(setup);
     trace::note(format!("faults: {schedule}"));
     if rand::random_bool(SLOW_DISKS_PROBABILITY) {

@@ -53,7 +53,7 @@ impl Inbox {
                 queue.rows.push(row.clone());
             }
         }
-        if queue.bytes > BYTES_MAX {
+        if queue.bytes > host::limit("watch inbox bytes", BYTES_MAX, 256..=16_384) {
             queue.lose();
         }
         let news = queue.lost || queue.rows.len() > before;

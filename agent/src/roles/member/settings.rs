@@ -37,10 +37,32 @@ pub fn web(config: &Config) -> http_rules::HttpRules {
 /// The watch hub's options.
 pub fn watching(config: &Config) -> watch::Options {
     let limits = limits(config);
+    let usual = store::watch::Limits::default();
     watch::Options {
         limits: store::watch::Limits {
             fragment_bytes_max: limits.message_bytes_max(),
-            ..Default::default()
+            stream_bytes_max: host::limit(
+                "watch outbox bytes",
+                usual.stream_bytes_max,
+                512..=16_384,
+            ),
+            recent_bytes_max: host::limit("watch cache bytes", usual.recent_bytes_max, 64..=16_384),
+            response_bytes_max: host::limit(
+                "watch response bytes",
+                usual.response_bytes_max,
+                16..=4096,
+            ),
+            catch_up_revisions_max: host::limit(
+                "watch catch-up revisions",
+                usual.catch_up_revisions_max,
+                1..=8,
+            ),
+            catch_up_bytes_max: host::limit(
+                "watch catch-up bytes",
+                usual.catch_up_bytes_max,
+                16..=16_384,
+            ),
+            ..usual
         },
         progress_interval: config.watch_progress_interval,
         request_bytes_max: limits.message_bytes_max(),
@@ -98,7 +120,11 @@ pub fn raft(
             waits: raft::OperatorWaits::default(),
         },
         store: store::Options {
-            value_bytes_max: config.tuning.value_cache_bytes,
+            value_bytes_max: host::limit(
+                "value cache bytes",
+                config.tuning.value_cache_bytes,
+                64..=65_536,
+            ),
             max_txn_ops: config.limits.txn_ops_max,
             ..store::Options::default()
         },

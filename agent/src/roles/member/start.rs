@@ -181,7 +181,7 @@ async fn back_off(config: &Config, lifecycle: &Lifecycle) {
 
 fn spawn_background_tasks(tasks: &mut JoinSet<()>, member: &Arc<Member>, config: &Config) {
     let steps = compaction::Steps {
-        rows_max: config.tuning.compaction_rows_max,
+        rows_max: host::limit("compaction step rows", config.tuning.compaction_rows_max, 2..=32),
         pause: config.tuning.compaction_pause,
     };
     tasks.spawn_boxed(compaction::run_physical(member.clone(), steps));

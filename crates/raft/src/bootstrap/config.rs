@@ -115,7 +115,7 @@ impl Config {
             // to need.
             max_in_snapshot_log_to_keep: u64::MAX,
             install_snapshot_timeout: INSTALL_TIMEOUT_MS,
-            max_payload_entries: ENTRIES_PER_APPEND_MAX,
+            max_payload_entries: host::limit("append entries", ENTRIES_PER_APPEND_MAX, 4..=32),
             // Resend entries that a follower has acknowledged and then lost. Otherwise it would never catch up.
             allow_log_reversion: Some(true),
             backoff: "20ms 50ms 100ms ..500ms".to_owned(),

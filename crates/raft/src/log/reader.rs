@@ -45,7 +45,7 @@ impl LogReader {
         if from >= to {
             return Ok(Vec::new());
         }
-        let entries = self.read(from, to, READ_BYTES_MAX)?;
+        let entries = self.read(from, to, read_bytes_max())?;
         match entries.first() {
             Some(first) if first.log_id.index == from => Ok(entries),
             _ => Err(io::Error::other(format!("entry {from} was purged before it was applied"))),
@@ -60,13 +60,17 @@ impl LogReader {
         let mut entries = Vec::new();
         let mut next = from;
         while next < to {
-            let step = self.read(next, to, READ_BYTES_MAX)?;
+            let step = self.read(next, to, read_bytes_max())?;
             let Some(last) = step.last() else { break };
             next = last.log_id.index + 1;
             entries.extend(step);
         }
         Ok(entries)
     }
+}
+
+fn read_bytes_max() -> u64 {
+    host::limit("log read bytes", READ_BYTES_MAX, 256..=16_384)
 }
 
 /// Decodes a log record into a raft entry.
@@ -104,7 +108,8 @@ impl RaftLogReader<TypeConfig> for LogReader {
         start: u64,
         end: u64,
     ) -> Result<Vec<Entry>, io::Error> {
-        let entries = self.read(start, end, REPLICATION_BYTES_MAX)?;
+        let bytes_max = host::limit("append bytes", REPLICATION_BYTES_MAX, 1024..=32_768);
+        let entries = self.read(start, end, bytes_max)?;
         // A cancelled replication may still read entries that are being purged. Never return entries after a gap:
         // openraft would send the entry before the gap as their predecessor. After an empty result it sends a
         // heartbeat and retries.

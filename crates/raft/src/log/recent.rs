@@ -26,7 +26,8 @@ impl RecentEntries {
         }
         self.bytes += payload_bytes(&entry);
         self.entries.push_back(entry);
-        while self.bytes > RECENT_BYTES_MAX && self.entries.len() > 1 {
+        let bytes_max = host::limit("entry cache bytes", RECENT_BYTES_MAX, 64..=16_384);
+        while self.bytes > bytes_max && self.entries.len() > 1 {
             self.pop_front();
         }
     }

@@ -293,8 +293,9 @@ impl Network {
             machine.open_for_transfer().await.map_err(|error| NetworkError::new(&error))?;
         let begin = wire::put_snapshot_begin(&vote, &meta, bytes_expected);
         let mut pending = VecDeque::from([snapshot_chunk(link, Kind::SnapshotBegin, begin).await?]);
+        let chunk_bytes = host::limit("snapshot chunk bytes", SNAPSHOT_CHUNK_BYTES, 4096..=65_536);
         loop {
-            let chunk = host::task::blocking(|| reader.next_chunk(SNAPSHOT_CHUNK_BYTES))
+            let chunk = host::task::blocking(|| reader.next_chunk(chunk_bytes))
                 .map_err(|error| NetworkError::new(&io::Error::other(error)))?;
             let Some(chunk) = chunk else { break };
             transfer.advance(chunk.len());

@@ -50,7 +50,8 @@ struct ApplyBatch {
 
 impl ApplyBatch {
     fn is_full(&self) -> bool {
-        self.commands.len() >= COMMANDS_PER_LOCK || self.bytes >= COMMAND_BYTES_PER_LOCK
+        let commands_max = host::limit("apply batch commands", COMMANDS_PER_LOCK, 1..=4);
+        self.commands.len() >= commands_max || self.bytes >= COMMAND_BYTES_PER_LOCK
     }
 }
 

@@ -63,7 +63,7 @@ impl Backend {
     fn step(&self, after: Revision, to: i64) -> Result<Vec<StoredRow>, HistoryError> {
         let (pending, newest, generation) = {
             let view = self.0.shared.view.read();
-            let pending = view.overlay.rows_after(after, to, STEP_ROWS);
+            let pending = view.overlay.rows_after(after, to, step_rows());
             (pending, view.revisions.newest().unwrap_or_default(), view.generation.clone())
         };
         let (stored, complete) = generation
@@ -117,6 +117,10 @@ fn load_row(connection: &Connection, revision: Revision) -> rusqlite::Result<Opt
     Ok(row.filter(|(found, ..)| *found == revision).map(|(.., record)| record))
 }
 
+fn step_rows() -> usize {
+    host::limit("history step rows", STEP_ROWS, 2..=16)
+}
+
 /// Reads one step of rows and returns whether it reached the end.
 fn rows_after(
     connection: &Connection,
@@ -129,13 +133,13 @@ fn rows_after(
     )?;
     let mut found = statement.query(params![after.main, after.sub, to])?;
     let mut rows: Vec<StoredRow> = Vec::new();
-    let mut bytes = 0;
+    let (mut bytes, rows_max) = (0, step_rows());
     while let Some(row) = found.next()? {
         let row = read_row(row)?;
         in_order(rows.last().map_or(after, |(last, ..)| *last), row.0)?;
         bytes += row.2.as_bytes().len();
         rows.push(row);
-        if rows.len() == STEP_ROWS || bytes >= STEP_BYTES {
+        if rows.len() == rows_max || bytes >= STEP_BYTES {
             return Ok((rows, false));
         }
     }

@@ -206,7 +206,7 @@ pub(super) enum Work {
 
 impl Queue {
     pub fn new(batching: Batching) -> Self {
-        let rows = batching.rows.clamp(1, COMMIT_ROWS);
+        let rows = host::limit("database commit rows", batching.rows.clamp(1, COMMIT_ROWS), 2..=32);
         Self { batching: Batching { rows, ..batching }, ..Self::default() }
     }
 

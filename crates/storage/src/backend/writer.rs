@@ -319,7 +319,9 @@ impl Writer {
     }
 
     fn sync_and_checkpoint(&mut self) -> Result<(), BackendError> {
-        if self.pages_to_checkpoint() * PAGE_BYTES >= CHECKPOINT_BYTES {
+        let bytes_max =
+            host::limit("database checkpoint bytes", CHECKPOINT_BYTES, 131_072..=524_288);
+        if self.pages_to_checkpoint() * PAGE_BYTES >= bytes_max {
             self.sync()?;
             self.checkpoint()?;
         }

@@ -90,8 +90,16 @@ impl LogOptions {
     pub fn new(directory: impl Into<PathBuf>) -> Self {
         Self {
             directory: directory.into(),
-            segment_bytes: SEGMENT_BYTES_DEFAULT,
-            tail_cache_bytes_max: TAIL_CACHE_BYTES_DEFAULT,
+            segment_bytes: host::limit(
+                "log segment bytes",
+                SEGMENT_BYTES_DEFAULT,
+                65_536..=262_144,
+            ),
+            tail_cache_bytes_max: host::limit(
+                "log cache bytes",
+                TAIL_CACHE_BYTES_DEFAULT,
+                64..=16_384,
+            ),
             must_exist: false,
             sync_observer: None,
             on_short: None,

@@ -323,7 +323,8 @@ impl Writer {
         self.summary.last = Some(record.position);
         self.active.index_max = self.active.index_max.max(Some(index));
         let last_mark = self.active.last_mark;
-        if last_mark == 0 || offset >= last_mark + MARK_DISTANCE_BYTES {
+        let distance: u64 = host::limit("log mark distance", MARK_DISTANCE_BYTES, 64..=4096);
+        if last_mark == 0 || offset >= last_mark + distance {
             self.active.last_mark = offset;
             let mark = Mark { index, sequence: self.active.sequence, offset };
             self.mark_changes.push(MarkChange::Add(mark));
