@@ -34,6 +34,7 @@ pub async fn run_takeover(member: Arc<Member>, checkpoints: Option<CheckpointSet
                 while member.node.read_index().await.is_err() {
                     tokio::time::sleep(RETRY).await;
                 }
+                host::step("leader caught up").await;
                 // Whatever earlier leaders committed has been applied: their leases count.
                 take_over(&member, current.term, checkpoints);
             }
@@ -99,6 +100,7 @@ pub async fn run(member: Arc<Member>) {
                 member.lessor.reset_ttl(&expired, &member.store);
                 continue;
             }
+            host::step("leases expired").await;
             let count = expired.len();
             let revoked = revoke(&member, term, expired).await;
             let was_failing = std::mem::replace(&mut is_failing, revoked.is_err());

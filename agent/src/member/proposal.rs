@@ -82,6 +82,7 @@ impl Member {
                     {
                         trail.applied(command.op(), reply);
                     }
+                    host::step("write completed").await;
                     return outcome;
                 }
             }

@@ -1,11 +1,12 @@
 //! A run in which the seed chooses the setup and all faults.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::faults::schedule::Schedule;
+use crate::faults::schedule::{Schedule, random_delays};
 use crate::faults::{Fault, HARMLESS_SYNC_MAX};
 use crate::machine::clock::{self, seconds_between};
-use crate::machine::limits;
+use crate::machine::{limits, steps};
 use crate::setup::{Setup, pick};
 use crate::simulation::{Ending, Simulation};
 use crate::trace;
@@ -24,7 +25,8 @@ const SLOW_DISKS_PROBABILITY: f64 = 0.08;
 
 const LATE_RETURN_MAX_S: f64 = 50.0;
 
-/// The share of the limits that a run changes. One small limit can keep the members from reaching another.
+/// The share of the limits that a run changes, and of the steps that it delays. One small limit can keep the members
+/// from reaching another.
 const VARIED_SHARES: [f64; 4] = [0.0, 0.2, 0.4, 0.7];
 
 pub fn run() -> Result<Ending, String> {
@@ -33,6 +35,7 @@ pub fn run() -> Result<Ending, String> {
     limits::vary(pick(&VARIED_SHARES));
     let simulation = Simulation::start(setup);
     trace::note(format!("faults: {schedule}"));
+    steps::set_delays(random_delays(pick(&VARIED_SHARES)));
     if rand::random_bool(SLOW_DISKS_PROBABILITY) {
         let slowness = seconds_between(0.0, HARMLESS_SYNC_MAX.as_secs_f64());
         simulation.inject(Fault::SlowDisk(simulation.cluster.members(), slowness), Duration::MAX);
@@ -68,6 +71,7 @@ pub fn run() -> Result<Ending, String> {
             }
         }
     }
+    steps::set_delays(BTreeMap::new());
     let ending = simulation.finish();
     let damage = &simulation.damage;
     trace::count(match (damage.may_fork, damage.may_lose_writes) {

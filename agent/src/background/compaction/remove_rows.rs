@@ -71,6 +71,7 @@ async fn remove(member: &Arc<Member>, revision: i64, steps: Steps) -> bool {
         });
         let (more, took, are_held) = step.await.unwrap_or_default();
         member.metrics.compaction.step_took(took);
+        host::step("compaction step done").await;
         if !more {
             let trimmed = member.store.read(|store| store.trimmed_revision());
             // A physical compaction does not wait for a snapshot: no other reader can find the rows that it holds.

@@ -166,6 +166,9 @@ impl Hub {
                 return Ok(());
             }
             let mut busy = !applied.rows.is_empty();
+            if busy {
+                host::step("watch rows taken").await;
+            }
             if let Some(current) = applied.lost_up_to {
                 self.state.lock().resync(current);
             }
@@ -186,7 +189,9 @@ impl Hub {
     async fn catch_up(&self, source: &Arc<dyn WatchSource>) -> Result<bool, HistoryError> {
         let compacted = source.past().compact_revision();
         let Some(turn) = self.state.lock().plan(compacted) else { return Ok(false) };
+        host::step("watch catch-up planned").await;
         let replay = read(turn, source).await?;
+        host::step("watch history read").await;
         let compacted = source.past().compact_revision();
         self.state.lock().replay(replay, compacted);
         Ok(true)

@@ -212,6 +212,7 @@ fn for_client(member: &Member, error: Error) -> Error {
 }
 
 fn answers(member: &Member, ids: &[i64], ttls: Vec<i64>) -> BytesMut {
+    host::step("lease renewed");
     let header = member.header();
     let mut buffer = BytesMut::new();
     for (id, ttl) in ids.iter().zip(ttls) {

@@ -26,6 +26,7 @@ const CATCH_UP_MAX: Duration = Duration::from_millis(500);
 /// # Errors
 /// `NotPrimaryLessor` when this member does not lead; `Internal` for a malformed request; those of a proposal.
 pub async fn renew(member: &Member, payload: &[u8]) -> Result<Bytes, Error> {
+    host::step("leadership confirmed").await;
     let ids: Vec<LeaseId> = read_numbers(payload)?.map(LeaseId).collect();
     let is_revoking = member.node.is_revoking(ids.iter().copied());
     let mut renewed = member.lessor.renew(ids.iter().copied())?;

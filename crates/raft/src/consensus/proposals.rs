@@ -125,6 +125,7 @@ impl Shared {
             (_, Ok(Ok(false))) | (ProposalRoute::To(_), Err(_)) => return Ok(None),
             (_, Err(_)) => return Ok(Some(WaiterSignal::TimedOut)),
         }
+        host::step("proposal sent");
         (&mut waiting.receiver).await.map(Some).map_err(|_| Error::Stopped)
     }
 

@@ -62,6 +62,7 @@ impl ReadIndexTask {
         let mut batch = Vec::new();
         while self.waiting.recv_many(&mut batch, READS_QUEUED_MAX).await > 0 {
             let result = shared.linearize().await;
+            host::step("read index applied").await;
             for waiting in batch.drain(..) {
                 // The client may have given up.
                 let _ = waiting.send(result.clone());
@@ -102,6 +103,7 @@ impl Shared {
     async fn catch_up(&self) -> Result<(), Error> {
         let deadline = Instant::now() + self.request_timeout;
         let index = ask_until(deadline, || self.ask_read_index()).await?;
+        host::step("read index obtained").await;
         let machine = &self.local.machine;
         if machine.applied_index() >= Some(index) {
             return Ok(());

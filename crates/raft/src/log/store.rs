@@ -173,6 +173,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         let took = Some(began.elapsed());
         self.write_progress.vote_write.send_replace(VoteWrite { took, ..write });
         *self.reader.vote.lock() = Some(*vote);
+        host::step("vote saved");
         Ok(())
     }
 
@@ -233,6 +234,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         self.history.lock().truncate_after(last.map(|id| id.index));
         let (done, wait) = self.done();
         self.reader.log.truncate_after(last.map(to_position), done);
+        host::step("log truncation queued");
         wait.await
     }
 
@@ -241,6 +243,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         self.history.lock().purge(to_position(upto));
         let (done, wait) = self.done();
         self.reader.log.purge(to_position(upto), done);
+        host::step("log purge queued");
         wait.await
     }
 }

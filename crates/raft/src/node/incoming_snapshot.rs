@@ -89,6 +89,7 @@ impl IncomingSnapshot {
     pub async fn install(mut self) -> io::Result<Vote> {
         self.transfer.installing();
         blocking(|| self.writer.finish()).map_err(|error| self.failed(error))?;
+        host::step("snapshot received").await;
         let Self { shared, vote, meta, writer, transfer, .. } = self;
         let snapshot = Snapshot { meta, snapshot: SnapshotData::Incoming(Box::new(writer)) };
         let installing = host::task::spawn(async move {
@@ -100,6 +101,7 @@ impl IncomingSnapshot {
         });
         let vote = installing.await.map_err(io::Error::other)??;
         transfer.done();
+        host::step("snapshot installed");
         Ok(vote)
     }
 }

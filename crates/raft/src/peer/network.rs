@@ -291,6 +291,7 @@ impl Network {
         link.connect().await.map_err(rpc_error)?;
         let (meta, mut reader) =
             machine.open_for_transfer().await.map_err(|error| NetworkError::new(&error))?;
+        host::step("snapshot opened").await;
         let begin = wire::put_snapshot_begin(&vote, &meta, bytes_expected);
         let mut pending = VecDeque::from([snapshot_chunk(link, Kind::SnapshotBegin, begin).await?]);
         let chunk_bytes = host::limit("snapshot chunk bytes", SNAPSHOT_CHUNK_BYTES, 4096..=65_536);
@@ -300,6 +301,7 @@ impl Network {
             let Some(chunk) = chunk else { break };
             transfer.advance(chunk.len());
             pending.push_back(snapshot_chunk(link, Kind::SnapshotChunk, chunk).await?);
+            host::step("snapshot chunk sent");
             if pending.len() >= SNAPSHOT_CHUNKS_IN_FLIGHT {
                 snapshot_stored(link, &mut pending).await?;
             }

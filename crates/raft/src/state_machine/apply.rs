@@ -71,6 +71,7 @@ impl MachineState {
     where
         S: Stream<Item = Result<EntryResponder<TypeConfig>, io::Error>> + Unpin,
     {
+        host::step("entries committed").await;
         let mut pending = ApplyBatch::default();
         let mut term = self.applied().map(|id| id.leader_id.term);
         while let Some((entry, responder)) = entries.try_next().await? {
@@ -105,6 +106,7 @@ impl MachineState {
             }
             if pending.is_full() {
                 self.apply_commands(&mut pending, None)?;
+                host::step("full batch applied").await;
             }
         }
         self.apply_commands(&mut pending, None)

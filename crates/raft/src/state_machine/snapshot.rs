@@ -35,6 +35,7 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
 
     async fn build_snapshot(&mut self) -> Result<Snapshot, io::Error> {
         let (meta, reader) = self.0.frozen_view(None).await?;
+        host::step("snapshot built").await;
         Ok(Snapshot { meta, snapshot: SnapshotData::Outgoing(Box::new(reader)) })
     }
 }

@@ -210,6 +210,7 @@ impl Writer {
             let begin = Instant::now();
             match self.transaction(&batches[..count]) {
                 Ok(()) => {
+                    host::step("database committed");
                     self.after_commit(&batches[..count], begin)?;
                     batches = &batches[count..];
                     is_log_short = false;

@@ -234,7 +234,9 @@ impl Writer {
 
     fn write_batch(&mut self, taken: &JobBatch) -> io::Result<()> {
         let last_job = self.put_batch(taken)?;
+        host::step("log batch buffered");
         self.retry_while_full(Self::write_and_sync)?;
+        host::step("log synced");
         self.publish(last_job);
         Ok(())
     }

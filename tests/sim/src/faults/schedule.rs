@@ -1,5 +1,6 @@
 //! Chooses faults at random. Each run uses only a few kinds, so that rare combinations of them occur often.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use rand::seq::{IndexedRandom, SliceRandom};
@@ -9,8 +10,10 @@ use crate::cluster::Cluster;
 use crate::damage::Damage;
 use crate::machine::clock::seconds_between;
 use crate::machine::network::MachineId;
+use crate::machine::steps::Delay;
 use crate::server::Role;
 use crate::setup::{Platform, Setup, pick, quorum};
+use crate::trace;
 
 /// The most members of a cluster, and the most machines of a run.
 const MEMBERS_MAX: usize = 7;
@@ -23,6 +26,36 @@ const BRIEF_MAX_S: f64 = 0.5;
 /// Some faults that the cluster must tolerate last until all faults end, so that every later fault meets them. These
 /// are the harmless ones, such as a slow disk, and the outage of one member.
 const LASTING_PROBABILITY: f64 = 0.3;
+
+/// The steps in the members' code, each with its longest delay in milliseconds. No rule knows of these delays, so those
+/// on the path of a write, an election or a lease's expiry must add up to well below an election timeout.
+pub const STEPS: &[(&str, u64)] = &[
+    ("log batch buffered", 10),
+    ("log synced", 10),
+    ("log truncation queued", 0),
+    ("log purge queued", 0),
+    ("vote saved", 0),
+    ("leader caught up", 100),
+    ("proposal sent", 0),
+    ("entries committed", 50),
+    ("full batch applied", 20),
+    ("write completed", 100),
+    ("database committed", 100),
+    ("read index obtained", 50),
+    ("read index applied", 50),
+    ("leadership confirmed", 100),
+    ("lease renewed", 0),
+    ("leases expired", 100),
+    ("watch rows taken", 400),
+    ("watch catch-up planned", 200),
+    ("watch history read", 200),
+    ("snapshot built", 100),
+    ("snapshot opened", 100),
+    ("snapshot chunk sent", 0),
+    ("snapshot received", 100),
+    ("snapshot installed", 0),
+    ("compaction step done", 50),
+];
 
 /// The state of the cluster from which a fault takes its targets.
 pub struct Targets<'a> {
@@ -194,6 +227,19 @@ impl Schedule {
             seconds_between(0.0, if is_brief { BRIEF_MAX_S } else { self.duration_max_s }),
         ))
     }
+}
+
+/// Chooses delays for a `share` of the steps, and lists them in the timeline.
+pub fn random_delays(share: f64) -> BTreeMap<&'static str, Delay> {
+    let mut delays = BTreeMap::new();
+    for &(name, ms_max) in STEPS {
+        if ms_max > 0 && rand::random_bool(share) {
+            let probability = pick(&[0.05, 0.3, 1.0]);
+            trace::note(format!("delay: {name}, up to {ms_max} ms, probability {probability}"));
+            delays.insert(name, Delay { probability, ms_max });
+        }
+    }
+    delays
 }
 
 impl std::fmt::Display for Schedule {
