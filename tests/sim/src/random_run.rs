@@ -6,6 +6,7 @@ use std::time::Duration;
 use crate::faults::schedule::{Schedule, random_delays};
 use crate::faults::{Fault, HARMLESS_SYNC_MAX};
 use crate::machine::clock::{self, seconds_between};
+use crate::machine::network::MachineId;
 use crate::machine::{limits, steps};
 use crate::setup::{Setup, pick};
 use crate::simulation::{Ending, Simulation};
@@ -19,6 +20,10 @@ const BOOTSTRAP_MAX: Duration = Duration::from_secs(60);
 
 /// The most faults of a run that follow a member's decision at once.
 const AIMED_FAULTS_MAX: usize = 6;
+
+/// The most faults of a run that hit a step, and how long a fault that is due waits for its step.
+const STEP_FAULTS_MAX: usize = 12;
+const STEP_WAIT_MAX: Duration = Duration::from_secs(1);
 
 /// Some clusters are built on slow disks, and have them from the start.
 const SLOW_DISKS_PROBABILITY: f64 = 0.08;
@@ -44,20 +49,14 @@ pub fn run() -> Result<Ending, String> {
         return Err(format!("the cluster has not formed within {BOOTSTRAP_MAX:?}"));
     }
     let (end, mut aimed_left) = (clock::now() + FAULTS_FOR, pick(&[0, AIMED_FAULTS_MAX]));
+    let mut steps_left = STEP_FAULTS_MAX;
     while clock::now() < end {
         // Faults do the most harm between two steps, which a random moment rarely hits.
-        let mut actor = None;
-        trace::take_last_actor();
-        simulation.run_until(schedule.pause().min(end - clock::now()), |_| {
-            actor = trace::take_last_actor().filter(|_| aimed_left > 0 && rand::random_bool(0.3));
-            actor.is_some()
-        });
-        if actor.is_some() {
-            aimed_left -= 1;
-            simulation.run_for(seconds_between(0.0, 0.1));
-        }
-        let first =
-            simulation.cluster.servers.iter().position(|it| Some(&it.label) == actor.as_ref());
+        let pause = schedule.pause().min(end - clock::now());
+        let first = match schedule.aim().filter(|_| steps_left > 0 && rand::random_bool(0.7)) {
+            Some(step) => await_step(simulation, step, pause).inspect(|_| steps_left -= 1),
+            None => await_decision(simulation, pause, &mut aimed_left),
+        };
         if let Some((fault, duration)) =
             schedule.next(&simulation.cluster, &simulation.damage, first)
             && simulation.admits(&fault)
@@ -80,4 +79,36 @@ pub fn run() -> Result<Ending, String> {
         (false, false) => "run that must keep every write",
     });
     ending
+}
+
+/// Runs for about `pause`, until a member is at `step`. Returns that member or the leader; `None` if no member came.
+fn await_step(
+    simulation: &mut Simulation,
+    step: &'static str,
+    pause: Duration,
+) -> Option<MachineId> {
+    steps::aim(step, clock::now() + pause);
+    simulation.run_until(pause + STEP_WAIT_MAX, |_| steps::hit().is_some());
+    let machine = steps::end_aim()?;
+    trace::count(format!("aimed at {step}"));
+    trace::note(format!("{} is at the step: {step}", simulation.cluster.servers[machine].label));
+    Some(simulation.cluster.leader().filter(|_| rand::random_bool(0.3)).unwrap_or(machine))
+}
+
+/// Runs for `pause`, or until shortly after a startup decision or membership step. Returns the member that took it.
+fn await_decision(
+    simulation: &mut Simulation,
+    pause: Duration,
+    aimed_left: &mut usize,
+) -> Option<MachineId> {
+    let mut actor = None;
+    trace::take_last_actor();
+    simulation.run_until(pause, |_| {
+        actor = trace::take_last_actor().filter(|_| *aimed_left > 0 && rand::random_bool(0.3));
+        actor.is_some()
+    });
+    let actor = actor?;
+    *aimed_left -= 1;
+    simulation.run_for(seconds_between(0.0, 0.1));
+    simulation.cluster.servers.iter().position(|it| it.label == actor)
 }

@@ -170,6 +170,8 @@ pub struct Schedule {
     may_destroy_quorum: bool,
     pause_max_s: f64,
     duration_max_s: f64,
+    /// The steps at which faults are aimed.
+    aims: Vec<&'static str>,
 }
 
 impl Schedule {
@@ -189,7 +191,13 @@ impl Schedule {
             may_destroy_quorum: rand::random_bool(0.25),
             pause_max_s: pick(&[4.0, 12.0, 30.0]),
             duration_max_s: pick(&[5.0, 20.0, 50.0]),
+            aims: random_steps(pick(&[0, 0, 2, 4])),
         }
+    }
+
+    /// The step at which the next fault is aimed, if any.
+    pub fn aim(&self) -> Option<&'static str> {
+        self.aims.choose(&mut rand::rng()).copied()
     }
 
     /// The time until the next fault.
@@ -229,6 +237,10 @@ impl Schedule {
     }
 }
 
+fn random_steps(count: usize) -> Vec<&'static str> {
+    STEPS.sample(&mut rand::rng(), count).map(|(name, _)| *name).collect()
+}
+
 /// Chooses delays for a `share` of the steps, and lists them in the timeline.
 pub fn random_delays(share: f64) -> BTreeMap<&'static str, Delay> {
     let mut delays = BTreeMap::new();
@@ -245,7 +257,8 @@ pub fn random_delays(share: f64) -> BTreeMap<&'static str, Delay> {
 impl std::fmt::Display for Schedule {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let names: Vec<&str> = self.kinds.iter().map(|(name, ..)| *name).collect();
-        f.write_str(&names.join(", "))
+        f.write_str(&names.join(", "))?;
+        self.aims.iter().try_for_each(|step| write!(f, "; at {step}"))
     }
 }
 
