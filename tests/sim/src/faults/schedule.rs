@@ -27,6 +27,16 @@ const BRIEF_MAX_S: f64 = 0.5;
 /// are the harmless ones, such as a slow disk, and the outage of one member.
 const LASTING_PROBABILITY: f64 = 0.3;
 
+/// Some runs test consensus instead of self-healing. They destroy no data, so every promise holds. Their faults mostly
+/// hit the leader, and last about as long as an election or a request's timeout.
+const CONSENSUS_PROBABILITY: f64 = 0.3;
+const CONSENSUS_DURATIONS_S: [(f64, f64); 4] = [(0.0, 2.0), (1.5, 5.0), (1.5, 5.0), (6.0, 14.0)];
+
+/// The faults of such runs. An isolated member keeps its clients, but does not learn in time that it was deposed or that
+/// its proposals were committed.
+const ISOLATIONS: [&str; 4] = ["Partition", "OneWayPartition", "Pause", "Suspend"];
+const INTERRUPTIONS: [&str; 5] = ["Kill", "PowerCut", "MoveLeader", "ResetConnections", "Delay"];
+
 /// The steps in the members' code, each with its longest delay in milliseconds. No rule knows of these delays, so those
 /// on the path of a write, an election or a lease's expiry must add up to well below an election timeout.
 pub const STEPS: &[(&str, u64)] = &[
@@ -169,13 +179,19 @@ pub struct Schedule {
     /// The run may destroy more copies than the cluster can spare.
     may_destroy_quorum: bool,
     pause_max_s: f64,
+    /// Unused if the run tests consensus.
     duration_max_s: f64,
     /// The steps at which faults are aimed.
     aims: Vec<&'static str>,
+    /// See [`CONSENSUS_PROBABILITY`].
+    tests_consensus: bool,
 }
 
 impl Schedule {
     pub fn random(setup: &Setup) -> Self {
+        if setup.size > 1 && rand::random_bool(CONSENSUS_PROBABILITY) {
+            return Self::for_consensus();
+        }
         let possible: Vec<&Kind> = KINDS.iter().filter(|(_, applies, _)| applies(setup)).collect();
         let count = pick(&[1, 2, 3, 4, 6, 10]);
         let mut kinds: Vec<&Kind> = possible.sample(&mut rand::rng(), count).copied().collect();
@@ -192,6 +208,21 @@ impl Schedule {
             pause_max_s: pick(&[4.0, 12.0, 30.0]),
             duration_max_s: pick(&[5.0, 20.0, 50.0]),
             aims: random_steps(pick(&[0, 0, 2, 4])),
+            tests_consensus: false,
+        }
+    }
+
+    fn for_consensus() -> Self {
+        let mut names: Vec<&str> =
+            ISOLATIONS.sample(&mut rand::rng(), pick(&[1, 2, 4])).copied().collect();
+        names.extend(INTERRUPTIONS.sample(&mut rand::rng(), pick(&[0, 1, 2])).copied());
+        Self {
+            kinds: KINDS.iter().filter(|(name, ..)| names.contains(name)).collect(),
+            may_destroy_quorum: false,
+            pause_max_s: pick(&[8.0, 16.0]),
+            duration_max_s: 0.0,
+            aims: random_steps(pick(&[0, 2, 4, 8])),
+            tests_consensus: true,
         }
     }
 
@@ -214,7 +245,8 @@ impl Schedule {
     ) -> Option<(Fault, Duration)> {
         let mut members = cluster.members();
         members.shuffle(&mut rand::rng());
-        let first = first.or_else(|| cluster.leader().filter(|_| rand::random_bool(0.4)));
+        let leader_share = if self.tests_consensus { 0.7 } else { 0.4 };
+        let first = first.or_else(|| cluster.leader().filter(|_| rand::random_bool(leader_share)));
         members.sort_by_key(|id| Some(*id) != first);
         let can_spare_one = members.len() > quorum(members.len())
             && members.iter().all(|id| cluster.servers[*id].is_up());
@@ -225,6 +257,10 @@ impl Schedule {
             members,
             may_destroy_quorum: self.may_destroy_quorum,
         })?;
+        if self.tests_consensus {
+            let (from_s, to_s) = pick(&CONSENSUS_DURATIONS_S);
+            return Some((fault, seconds_between(from_s, to_s)));
+        }
         let is_tolerable = fault.is_harmless() || can_spare_one && fault.is_single_outage();
         if is_tolerable && rand::random_bool(LASTING_PROBABILITY) {
             return Some((fault, Duration::MAX));
