@@ -10,7 +10,8 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result};
 use parking_lot::Mutex;
 
-use crate::faults::schedule::KINDS;
+use crate::faults::schedule::{KINDS, STEPS};
+use crate::machine::steps::REACHED;
 use crate::report::Report;
 use crate::rules;
 
@@ -140,6 +141,7 @@ impl Summary {
         self.counts.iter().for_each(|(what, count)| println!("{count:>10}  {what}"));
         let faults = KINDS.iter().map(|(name, ..)| (*name, "fault"));
         let expected = faults
+            .chain(STEPS.iter().map(|(name, _)| (*name, REACHED)))
             .chain(STARTUP_ACTIONS.split_whitespace().map(|name| (name, "startup")))
             .chain(MEMBERSHIP_STEPS.split_whitespace().map(|name| (name, "step")))
             .chain(CLIENT_OPERATIONS.map(|name| (name, "client")))
