@@ -16,7 +16,7 @@ use crate::machine::network::{MachineId, Network};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// How long a client waits for a response.
+/// How long a client waits for a response by default. A member gives up later, after 7 s or more.
 pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// The length of the flag and the size that precede each message.
@@ -25,6 +25,8 @@ const PREFIX_BYTES: usize = 5;
 pub struct Connection {
     /// The server at the other end.
     pub server: MachineId,
+    /// How long [`Self::unary`] waits for the response.
+    pub request_timeout: Duration,
     requests: SendRequest<Bytes>,
     /// Dropping it closes the connection.
     _task: JoinSet<Result<(), h2::Error>>,
@@ -48,7 +50,7 @@ impl Connection {
         let (requests, connection) = h2::client::handshake(stream).await?;
         let mut task = JoinSet::new();
         task.spawn(connection);
-        Ok(Self { server, requests, _task: task })
+        Ok(Self { server, request_timeout: REQUEST_TIMEOUT, requests, _task: task })
     }
 
     /// Sends one request to a method such as `KV/Put` or `v3lockpb.Lock/Lock`, and returns the first response.
@@ -57,7 +59,7 @@ impl Connection {
         method: &str,
         request: &impl Message,
     ) -> Result<R> {
-        timeout(REQUEST_TIMEOUT, async {
+        timeout(self.request_timeout, async {
             self.begin(method, request, true, false).await?.next().await
         })
         .await?

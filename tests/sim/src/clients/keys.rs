@@ -1,6 +1,7 @@
 //! A client that writes, reads and compacts a few keys.
 
 use std::rc::Rc;
+use std::time::Duration;
 
 use anyhow::{Context, Result};
 use api::etcdserverpb::compare::{CompareTarget, TargetUnion};
@@ -14,7 +15,7 @@ use quorate_tests::Outcome;
 use tokio::time::{Instant, sleep};
 
 use super::Shared;
-use super::grpc::Connection;
+use super::grpc::{Connection, REQUEST_TIMEOUT};
 use super::record::text;
 use crate::machine::clock::seconds_between;
 use crate::machine::network::MachineId;
@@ -42,8 +43,14 @@ pub struct Session<'a> {
 }
 
 pub async fn run(shared: Rc<Shared>, client: usize) {
+    run_with_timeout(shared, client, REQUEST_TIMEOUT).await;
+}
+
+pub async fn run_with_timeout(shared: Rc<Shared>, client: usize, request_timeout: Duration) {
     loop {
-        let session = Session { shared: &shared, client, connection: shared.connect().await };
+        let mut connection = shared.connect().await;
+        connection.request_timeout = request_timeout;
+        let session = Session { shared: &shared, client, connection };
         while session.request().await.is_ok() && !rand::random_bool(RECONNECT_PROBABILITY) {
             sleep(seconds_between(0.0, PAUSE_MAX_S)).await;
         }

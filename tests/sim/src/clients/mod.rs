@@ -32,6 +32,12 @@ const KEY_CLIENTS: usize = 3;
 const LEASE_CLIENTS: usize = 2;
 const WATCHERS: usize = 2;
 
+/// The number of the key client whose timeout the seed chooses.
+const PATIENT_CLIENT: usize = 100;
+
+/// The request timeouts from which the seed chooses, in seconds. Most outlast a member's own timeouts.
+const REQUEST_TIMEOUTS_S: [u64; 4] = [4, 12, 30, 60];
+
 const RECONNECT_PAUSE: Duration = Duration::from_millis(200);
 
 pub struct Clients {
@@ -72,6 +78,14 @@ impl Clients {
         (0..WATCHERS)
             .for_each(|number| drop(clients.process.spawn(watcher::run(shared(), number))));
         clients
+    }
+
+    /// Adds the clients that the seed configures. The others keep their short timeout, because the availability rule
+    /// needs clients that leave a silent member.
+    pub fn add_random_clients(&self) {
+        let shared = || self.shared.clone();
+        let timeout = || Duration::from_secs(pick(&REQUEST_TIMEOUTS_S));
+        drop(self.process.spawn(keys::run_with_timeout(shared(), PATIENT_CLIENT, timeout())));
     }
 
     /// Learns which servers exist. Like a load balancer, the clients do not know which of them are copies.

@@ -7,6 +7,7 @@ use api::etcdserverpb::ResponseHeader;
 use quorate_tests::{History, Operation, Outcome};
 use tokio::time::Instant;
 
+use super::grpc::REQUEST_TIMEOUT;
 use crate::damage::Damage;
 use crate::late_leases::LateLeases;
 use crate::machine::clock::{self, TICK};
@@ -62,8 +63,11 @@ impl Record {
         operation.ended = Instant::now().into_std();
         operation.outcome = Outcome::Written { key, value, revision: header.revision };
         self.revision_max = self.revision_max.max(header.revision);
-        self.gap_max = self.gap_max.max(clock::now() - self.last_acknowledged_at);
-        self.last_acknowledged_at = clock::now();
+        // A late response does not show that the cluster has had a quorum lately.
+        if operation.ended - operation.began <= REQUEST_TIMEOUT {
+            self.gap_max = self.gap_max.max(clock::now() - self.last_acknowledged_at);
+            self.last_acknowledged_at = clock::now();
+        }
     }
 
     /// The cluster ID, key and revision of each acknowledged write under `prefix`.
