@@ -173,7 +173,10 @@ impl Session<'_> {
         let (_, current) = self.read(key, true).await?;
         let request =
             CompactionRequest { revision: current - pick(&[0, 5, 50]), physical: rand::random() };
-        let _: CompactionResponse = self.connection.unary("KV/Compact", &request).await?;
+        self.shared.record.borrow_mut().journal.compaction_sent(request.revision);
+        let response: CompactionResponse = self.connection.unary("KV/Compact", &request).await?;
+        let header = header(response.header)?;
+        self.shared.record.borrow_mut().journal.compaction_acknowledged(request.revision, &header);
         trace::count("client compaction");
         Ok(())
     }

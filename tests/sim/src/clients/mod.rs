@@ -6,6 +6,7 @@ mod final_state;
 mod grpc;
 mod keys;
 mod leases;
+mod model;
 pub mod record;
 mod watcher;
 
@@ -37,6 +38,9 @@ const PATIENT_CLIENT: usize = 100;
 
 /// The request timeouts from which the seed chooses, in seconds. Most outlast a member's own timeouts.
 const REQUEST_TIMEOUTS_S: [u64; 4] = [4, 12, 30, 60];
+
+/// The numbers of the model's clients from which the seed chooses.
+const MODEL_KV_CLIENTS: [usize; 3] = [1, 2, 2];
 
 const RECONNECT_PAUSE: Duration = Duration::from_millis(200);
 
@@ -86,6 +90,9 @@ impl Clients {
         let shared = || self.shared.clone();
         let timeout = || Duration::from_secs(pick(&REQUEST_TIMEOUTS_S));
         drop(self.process.spawn(keys::run_with_timeout(shared(), PATIENT_CLIENT, timeout())));
+        for _ in 0..pick(&MODEL_KV_CLIENTS) {
+            drop(self.process.spawn(model::kv_client::run(shared(), timeout())));
+        }
     }
 
     /// Learns which servers exist. Like a load balancer, the clients do not know which of them are copies.

@@ -8,6 +8,7 @@ use quorate_tests::{History, Operation, Outcome};
 use tokio::time::Instant;
 
 use super::grpc::REQUEST_TIMEOUT;
+use super::model::{self, Journal};
 use crate::damage::Damage;
 use crate::late_leases::LateLeases;
 use crate::machine::clock::{self, TICK};
@@ -30,6 +31,7 @@ pub struct Record {
     /// The first response from a member that had not caught up.
     stale_response: Option<String>,
     violation: Option<String>,
+    pub(super) journal: Journal,
     pub late_leases: LateLeases,
     pub revision_max: i64,
     pub last_acknowledged_at: Duration,
@@ -168,6 +170,7 @@ impl Record {
             return Ok(());
         }
         self.check_revisions()?;
+        model::check(&self.journal)?;
         if damage.may_lose_writes {
             let clusters: BTreeSet<u64> =
                 self.operations.iter().flatten().filter_map(|(cluster, _)| *cluster).collect();

@@ -68,6 +68,7 @@ async fn follow(shared: &Shared, position: &Position) -> Result<()> {
             bail!("compacted");
         }
         let (mut record, mut last) = (shared.record.borrow_mut(), None);
+        record.journal.all_events(connection.server, cluster, &response.events);
         for event in &response.events {
             let changed = event.kv.as_ref().context("no key")?;
             let (key, revision) = (text(&changed.key), changed.mod_revision);
