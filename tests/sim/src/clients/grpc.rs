@@ -19,6 +19,9 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a client waits for a response by default. A member gives up later, after 7 s or more.
 pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(4);
 
+/// HTTP/2's initial flow control window.
+pub const DEFAULT_WINDOW_BYTES: u32 = 65_535;
+
 /// The length of the flag and the size that precede each message.
 const PREFIX_BYTES: usize = 5;
 
@@ -46,8 +49,24 @@ impl Connection {
         server: MachineId,
         address: SocketAddr,
     ) -> Result<Self> {
+        Self::open_with_window(network, from, server, address, DEFAULT_WINDOW_BYTES).await
+    }
+
+    /// The server can send `window_bytes` on each stream ahead of what the client has read.
+    pub async fn open_with_window(
+        network: Network,
+        from: MachineId,
+        server: MachineId,
+        address: SocketAddr,
+        window_bytes: u32,
+    ) -> Result<Self> {
         let stream = timeout(CONNECT_TIMEOUT, network.connect(from, address)).await??;
-        let (requests, connection) = h2::client::handshake(stream).await?;
+        let mut builder = h2::client::Builder::new();
+        // Announcing the default would only lengthen the handshake.
+        if window_bytes != DEFAULT_WINDOW_BYTES {
+            builder.initial_window_size(window_bytes);
+        }
+        let (requests, connection) = builder.handshake::<_, Bytes>(stream).await?;
         let mut task = JoinSet::new();
         task.spawn(connection);
         Ok(Self { server, request_timeout: REQUEST_TIMEOUT, requests, _task: task })

@@ -41,6 +41,7 @@ const REQUEST_TIMEOUTS_S: [u64; 4] = [4, 12, 30, 60];
 
 /// The numbers of the model's clients from which the seed chooses.
 const MODEL_KV_CLIENTS: [usize; 3] = [1, 2, 2];
+const MODEL_WATCH_CLIENTS: [usize; 3] = [1, 1, 2];
 
 const RECONNECT_PAUSE: Duration = Duration::from_millis(200);
 
@@ -92,6 +93,9 @@ impl Clients {
         drop(self.process.spawn(keys::run_with_timeout(shared(), PATIENT_CLIENT, timeout())));
         for _ in 0..pick(&MODEL_KV_CLIENTS) {
             drop(self.process.spawn(model::kv_client::run(shared(), timeout())));
+        }
+        for _ in 0..pick(&MODEL_WATCH_CLIENTS) {
+            drop(self.process.spawn(model::watch_client::run(shared())));
         }
     }
 
@@ -194,7 +198,11 @@ impl Shared {
     }
 
     async fn connect_to(&self, server: MachineId) -> anyhow::Result<Connection> {
-        let address = SocketAddr::new(self.network.lock().interface(server).ip, CLIENT_PORT);
+        let address = self.address_of(server);
         Connection::open(self.network.clone(), MACHINE, server, address).await
+    }
+
+    fn address_of(&self, server: MachineId) -> SocketAddr {
+        SocketAddr::new(self.network.lock().interface(server).ip, CLIENT_PORT)
     }
 }

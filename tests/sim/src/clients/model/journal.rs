@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
-use api::etcdserverpb::ResponseHeader;
 use api::etcdserverpb::request_op::Request;
 use api::etcdserverpb::response_op::Response;
+use api::etcdserverpb::{ResponseHeader, WatchCreateRequest, WatchResponse};
 use api::mvccpb::Event;
 
 use super::state::{by_revision, without_previous};
@@ -17,6 +17,7 @@ use crate::machine::network::MachineId;
 pub struct Journal {
     pub(super) clusters: BTreeMap<u64, ClusterFacts>,
     pub(super) exchanges: Vec<Exchange>,
+    pub(super) streams: Vec<WatchStream>,
     /// The newest known revision of the cluster that has responded last. Clients choose revisions near it.
     pub(super) recent_revision: i64,
     /// The highest revision that any client has asked any cluster to compact.
@@ -60,6 +61,22 @@ pub struct Outcome {
     /// The response without its headers, or an error that proves that the request has changed nothing.
     pub result: Result<Response, api::Error>,
     /// The cluster cannot have been compacted beyond this revision when the response arrived.
+    pub compacted_max: i64,
+}
+
+/// The transcript of one watch stream. All its responses have the same cluster ID.
+pub struct WatchStream {
+    pub server: MachineId,
+    /// By watch ID.
+    pub requests: BTreeMap<i64, WatchCreateRequest>,
+    pub responses: Vec<Notification>,
+}
+
+pub struct Notification {
+    pub header: ResponseHeader,
+    pub response: WatchResponse,
+    pub received_at: Duration,
+    /// See [`Outcome::compacted_max`].
     pub compacted_max: i64,
 }
 
@@ -113,6 +130,23 @@ impl Journal {
     pub(super) fn lease_has_ended(&mut self, lease: i64, header: &ResponseHeader) {
         let facts = self.clusters.entry(header.cluster_id).or_default();
         facts.ended_leases.entry(lease).or_insert(header.revision);
+    }
+
+    /// Returns the number of the stream.
+    pub(super) fn open_stream(&mut self, server: MachineId) -> usize {
+        self.streams.push(WatchStream { server, requests: BTreeMap::new(), responses: Vec::new() });
+        self.streams.len() - 1
+    }
+
+    pub(super) fn notified(
+        &mut self,
+        stream: usize,
+        header: ResponseHeader,
+        response: WatchResponse,
+    ) {
+        let compacted_max = self.compacted_max(header.cluster_id);
+        let received = Notification { header, response, received_at: clock::now(), compacted_max };
+        self.streams[stream].responses.push(received);
     }
 
     fn reached(&mut self, cluster: u64, revision: i64) {

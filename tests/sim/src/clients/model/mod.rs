@@ -1,4 +1,4 @@
-//! Clients that use the whole key-value API on the keys under [`PREFIX`], and a model that checks their responses.
+//! Clients that use the whole key-value and watch APIs on the keys under [`PREFIX`], and a model that checks their responses.
 //!
 //! The clients only write a [`Journal`]. At the end of a run, the events that watchers have seen give the state of the keys
 //! at each revision of each cluster ID, and every response must match the state at its revision. Where no watcher saw a
@@ -11,6 +11,8 @@ pub mod kv_client;
 mod requests;
 mod responses;
 mod state;
+pub mod watch_client;
+mod watches;
 
 use self::history::History;
 pub use self::journal::Journal;
@@ -35,5 +37,6 @@ pub fn check(journal: &Journal) -> Result<(), String> {
 fn check_cluster(journal: &Journal, history: &History<'_>) -> Result<(), String> {
     history.facts.conflict.clone().map_or(Ok(()), Err)?;
     causes::check(journal, history)?;
+    watches::check(journal, history)?;
     responses::check(journal, history)
 }
