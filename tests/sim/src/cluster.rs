@@ -198,6 +198,7 @@ impl Cluster {
             format!("snapshot-catchup-entries={}", setup.snapshot_catchup_entries),
             format!("backend-batch-interval={}ms", setup.batch_interval_ms),
             format!("lease-checkpoint-interval={}s", setup.lease_checkpoint_interval_s),
+            "watch-progress-notify-interval=500ms".to_owned(),
             "value-cache-bytes=1048576".to_owned(),
         ];
         let optional = [

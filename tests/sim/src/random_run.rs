@@ -39,6 +39,7 @@ pub fn run() -> Result<Ending, String> {
     let schedule = Schedule::random(&setup);
     limits::vary(pick(&VARIED_SHARES));
     let simulation = Simulation::start(setup);
+    simulation.clients.add_random_clients();
     trace::note(format!("faults: {schedule}"));
     steps::set_delays(random_delays(pick(&VARIED_SHARES)));
     if rand::random_bool(SLOW_DISKS_PROBABILITY) {
