@@ -32,11 +32,11 @@ const ABANDON_EVERY: Duration = Duration::from_secs(20);
 /// How long etcd's Go client waits before it opens another keep-alive stream.
 const REOPEN_PAUSE: Duration = Duration::from_millis(500);
 
-struct Lease {
-    id: i64,
-    ttl_s: i64,
+pub struct Lease {
+    pub id: i64,
+    pub ttl_s: i64,
     /// The attached key. It differs for each grant of the ID.
-    key: String,
+    pub key: String,
 }
 
 pub async fn run(shared: Rc<Shared>, client: usize) {
@@ -93,7 +93,8 @@ async fn renew_until_error(shared: &Shared, server: MachineId, id: i64) -> Resul
     }
 }
 
-async fn grant(session: &Session<'_>, lease: &Lease) -> Result<()> {
+/// Grants the lease and attaches its key.
+pub async fn grant(session: &Session<'_>, lease: &Lease) -> Result<()> {
     session.shared.record.borrow_mut().late_leases.used(LeaseId(lease.id));
     let (sent, request) = (Instant::now(), LeaseGrantRequest { ttl: lease.ttl_s, id: lease.id });
     let granted: LeaseGrantResponse =
