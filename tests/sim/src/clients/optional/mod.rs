@@ -1,17 +1,22 @@
 //! Clients that only some random runs have. Each brings its own checks.
 
 mod lease_holders;
+mod locks;
 
 use super::Clients;
 use crate::trace;
 
 const LEASE_HOLDERS_PROBABILITY: f64 = 0.6;
+const LOCKS_PROBABILITY: f64 = 0.2;
 
 impl Clients {
     /// Starts the clients that the seed chooses, for a cluster of `size` initial members.
     pub fn start_optional(&self, size: usize) {
         if is_chosen("lease holders", LEASE_HOLDERS_PROBABILITY) {
             lease_holders::start(self, size);
+        }
+        if is_chosen("locks", LOCKS_PROBABILITY) {
+            locks::start(self);
         }
     }
 }
@@ -23,4 +28,14 @@ fn is_chosen(name: &str, probability: f64) -> bool {
         trace::count(format!("run with {name}"));
     }
     is_chosen
+}
+
+/// A value that no other write has.
+fn unique_value() -> String {
+    format!("u{:x}", rand::random::<u64>())
+}
+
+/// Whether a failed gRPC call has `text` in its message, which may be percent-encoded.
+fn has_text(error: &anyhow::Error, text: &str) -> bool {
+    error.to_string().replace("%20", " ").replace("%3A", ":").contains(text)
 }
