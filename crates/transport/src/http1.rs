@@ -31,6 +31,8 @@ where
     let connection = http1::Builder::new()
         // See `http1_timeouts`.
         .header_read_timeout(None)
+        // hyper reads the real clock for this header, so a simulated run could not be replayed.
+        .auto_date_header(!host::simulation::is_active())
         .max_buf_size(BUFFER_BYTES_MAX)
         .serve_connection(stream, service)
         .with_upgrades();

@@ -2,12 +2,14 @@
 
 mod lease_holders;
 mod locks;
+mod v2;
 
 use super::Clients;
 use crate::trace;
 
 const LEASE_HOLDERS_PROBABILITY: f64 = 0.6;
 const LOCKS_PROBABILITY: f64 = 0.2;
+const V2_PROBABILITY: f64 = 0.2;
 
 impl Clients {
     /// Starts the clients that the seed chooses, for a cluster of `size` initial members.
@@ -17,6 +19,9 @@ impl Clients {
         }
         if is_chosen("locks", LOCKS_PROBABILITY) {
             locks::start(self);
+        }
+        if is_chosen("the v2 API", V2_PROBABILITY) {
+            v2::start(self);
         }
     }
 }
