@@ -1,5 +1,6 @@
 //! Clients that only some random runs have. Each brings its own checks.
 
+pub mod auth;
 mod lease_holders;
 mod locks;
 mod v2;
@@ -10,6 +11,7 @@ use crate::trace;
 const LEASE_HOLDERS_PROBABILITY: f64 = 0.6;
 const LOCKS_PROBABILITY: f64 = 0.2;
 const V2_PROBABILITY: f64 = 0.2;
+const AUTH_PROBABILITY: f64 = 0.12;
 
 impl Clients {
     /// Starts the clients that the seed chooses, for a cluster of `size` initial members.
@@ -20,7 +22,10 @@ impl Clients {
         if is_chosen("locks", LOCKS_PROBABILITY) {
             locks::start(self);
         }
-        if is_chosen("the v2 API", V2_PROBABILITY) {
+        // The v2 clients do not log in.
+        if is_chosen("authentication", AUTH_PROBABILITY) {
+            auth::start(self);
+        } else if is_chosen("the v2 API", V2_PROBABILITY) {
             v2::start(self);
         }
     }
