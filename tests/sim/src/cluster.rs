@@ -200,6 +200,7 @@ impl Cluster {
             format!("lease-checkpoint-interval={}s", setup.lease_checkpoint_interval_s),
             "watch-progress-notify-interval=500ms".to_owned(),
             "value-cache-bytes=1048576".to_owned(),
+            "bcrypt-cost=4".to_owned(),
         ];
         let optional = [
             (setup.is_self_healing, "self-healing".to_owned()),

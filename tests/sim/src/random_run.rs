@@ -46,6 +46,7 @@ pub fn run() -> Result<Ending, String> {
         let slowness = seconds_between(0.0, HARMLESS_SYNC_MAX.as_secs_f64());
         simulation.inject(Fault::SlowDisk(simulation.cluster.members(), slowness), Duration::MAX);
     }
+    simulation.clients.start_optional(simulation.cluster.setup.size);
     if rand::random_bool(0.8) && !simulation.run_until(BOOTSTRAP_MAX, Simulation::is_healthy) {
         return Err(format!("the cluster has not formed within {BOOTSTRAP_MAX:?}"));
     }

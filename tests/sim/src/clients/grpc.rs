@@ -12,6 +12,7 @@ use prost::Message;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
+use super::optional::auth;
 use crate::machine::network::{MachineId, Network};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
@@ -30,6 +31,8 @@ pub struct Connection {
     pub server: MachineId,
     /// How long [`Self::unary`] waits for the response.
     pub request_timeout: Duration,
+    /// The auth token that every request carries.
+    pub token: Option<String>,
     requests: SendRequest<Bytes>,
     /// Dropping it closes the connection.
     _task: JoinSet<Result<(), h2::Error>>,
@@ -69,7 +72,15 @@ impl Connection {
         let (requests, connection) = builder.handshake::<_, Bytes>(stream).await?;
         let mut task = JoinSet::new();
         task.spawn(connection);
-        Ok(Self { server, request_timeout: REQUEST_TIMEOUT, requests, _task: task })
+        let token = None;
+        auth::log_in(Self {
+            server,
+            request_timeout: REQUEST_TIMEOUT,
+            token,
+            requests,
+            _task: task,
+        })
+        .await
     }
 
     /// Sends one request to a method such as `KV/Put` or `v3lockpb.Lock/Lock`, and returns the first response.
@@ -99,6 +110,9 @@ impl Connection {
     ) -> Result<Call> {
         let package = if method.contains('.') { "" } else { "etcdserverpb." };
         let mut head = http::Request::post(format!("http://member/{package}{method}"));
+        if let Some(token) = &self.token {
+            head = head.header("token", token.as_str());
+        }
         if requires_leader {
             head = head.header("hasleader", "true");
         }

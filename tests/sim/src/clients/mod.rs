@@ -7,6 +7,7 @@ mod grpc;
 mod keys;
 mod leases;
 mod model;
+mod optional;
 pub mod record;
 mod watcher;
 

@@ -28,7 +28,7 @@ pub struct Record {
     leases: BTreeMap<String, (Option<Instant>, Option<Instant>)>,
     /// By server: the highest acknowledged revision when it got its empty disk.
     floors: BTreeMap<MachineId, i64>,
-    /// The first response from a member that had not caught up.
+    /// The first wrong response that the loss of writes would explain.
     stale_response: Option<String>,
     violation: Option<String>,
     pub(super) journal: Journal,
@@ -156,6 +156,11 @@ impl Record {
         let now = clock::now();
         self.stale_response
             .get_or_insert(format!("at {now:.2?}, {key} was renewed after its revocation"));
+    }
+
+    /// Records a broken promise that the loss of acknowledged writes excuses.
+    pub fn violation_unless_writes_are_lost(&mut self, text: String) {
+        self.stale_response.get_or_insert(format!("at {:.2?}, {text}", clock::now()));
     }
 
     /// Records a broken promise that no fault excuses.
