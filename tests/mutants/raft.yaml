@@ -1,0 +1,113 @@
+# crates/raft: proposals, reads, the leader's lease, the log store, applying and snapshots.
+# README.md describes the fields.
+
+- name: timed_out_proposal_is_proposed_again
+  file: crates/raft/src/consensus/proposals.rs
+  original: Some(WaiterSignal::TimedOut) => return
+  replacement: |-
+    Some(WaiterSignal::TimedOut) if MUTANT => {
+        let deadline = Instant::now() + self.request_timeout;
+        command = self.renamed(&command);
+        if let Some((way, term)) = self.route_to_leader(deadline).await {
+            let again = Box::pin(self.send_and_wait(&command, &way, term, deadline)).await?;
+            if let Some(WaiterSignal::Applied(outcome)) = again {
+                return outcome;
+            }
+        }
+        return Err(self.timeout_since(term));
+    }
+    ORIGINAL
+
+- name: timeout_is_reported_as_not_proposed
+  file: crates/raft/src/consensus/proposals.rs
+  original: Error::TimeoutDueToLeaderFail
+  replacement: (if MUTANT { Error::NotProposed } else { ORIGINAL })
+
+- name: proposal_is_not_bound_to_its_term
+  file: crates/raft/src/consensus/group_commit.rs
+  original: Some(term) => write.with_leader(term),
+  replacement: Some(_) if MUTANT => write, ORIGINAL
+
+- name: discarded_entry_counts_as_rejected
+  file: crates/raft/src/consensus/group_commit.rs
+  original: rejected(&result)
+  replacement: (ORIGINAL || MUTANT && result.is_err())
+
+- name: read_does_not_wait_for_the_last_entry
+  file: crates/raft/src/consensus/read_index.rs
+  original: machine.applied_index() >= Some(index)
+  replacement: machine.applied_index() >= Some(index.saturating_sub(u64::from(MUTANT)))
+
+- name: read_index_asks_no_quorum
+  file: crates/raft/src/consensus/read_index.rs
+  original: match self.raft.get_read_log_id(
+  replacement: if MUTANT && let Some(index) = self.local.machine.applied_index() { return Ok(index); } ORIGINAL
+
+- name: every_leader_reads_as_if_alone
+  file: crates/raft/src/consensus/read_index.rs
+  original: leads && is_alone
+  replacement: leads && (is_alone || MUTANT)
+
+- name: leader_lease_never_expires
+  file: crates/raft/src/consensus/leadership.rs
+  original: at.elapsed() < lease.min(self.awake_for())
+  replacement: (ORIGINAL || MUTANT)
+
+- name: leader_lease_survives_a_transfer
+  file: crates/raft/src/consensus/leadership.rs
+  original: now.current_term <= gave_away
+  replacement: (ORIGINAL && !MUTANT)
+
+- name: vote_is_not_saved
+  file: crates/raft/src/log/store.rs
+  original: self.reader.log.save_vote(vote.to_bytes(), done);
+  replacement: if MUTANT { done(Ok(())); } else { ORIGINAL }
+
+- name: append_is_acknowledged_before_its_fsync
+  file: crates/raft/src/log/store.rs
+  original: if (self.may_wait)() {
+  replacement: |-
+    if MUTANT {
+        self.reader.log.append(records, Box::new(|_: io::Result<()>| {}));
+        done(Ok(()));
+    } else ORIGINAL
+
+- name: commit_position_may_exceed_the_log
+  file: crates/raft/src/log/store.rs
+  original: self.committed.min(last)
+  replacement: (if MUTANT { self.committed } else { ORIGINAL })
+
+- name: removal_needs_one_live_voter_less
+  file: crates/raft/src/membership/quorum.rs
+  original: alive > voters / 2
+  replacement: alive + usize::from(MUTANT) > voters / 2
+
+- name: store_is_not_told_of_a_new_term
+  file: crates/raft/src/state_machine/apply.rs
+  original: self.store.begin_term(&mut changes);
+  replacement: if !MUTANT { ORIGINAL }
+
+- name: proposals_of_the_current_term_are_void
+  file: crates/raft/src/state_machine/waiters.rs
+  original: only_in < term
+  replacement: only_in < term + u64::from(MUTANT)
+
+- name: proposal_in_a_snapshot_is_proposed_again
+  file: crates/raft/src/state_machine/snapshot.rs
+  original: self.waiters.may_be_in_snapshot();
+  replacement: if !MUTANT { ORIGINAL }
+
+- name: installed_snapshot_is_not_announced
+  file: crates/raft/src/state_machine/snapshot.rs
+  original: self.hooks.replaced();
+  replacement: if !MUTANT { ORIGINAL }
+
+- name: snapshot_may_be_ahead_of_the_last_fsync
+  file: crates/raft/src/state_machine/snapshot.rs
+  original: reader.position() > synced
+  replacement: (ORIGINAL && !MUTANT)
+
+- name: installed_snapshot_keeps_the_old_membership
+  file: crates/raft/src/state_machine/snapshot.rs
+  original: '*self.membership.write() = stored_membership(self.backend.membership())?;'
+  replacement: if !MUTANT { ORIGINAL }
