@@ -10,6 +10,7 @@ mod image;
 mod layers;
 mod lint;
 mod model;
+mod mutants;
 mod notices;
 mod pgo;
 mod proto;
@@ -67,6 +68,13 @@ enum Command {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true, value_name = "ARGS")]
         args: Vec<String>,
     },
+    /// Measure which of the deliberate faults in tests/mutants the simulator and the in-process tests find.
+    ///
+    /// Builds a mutated copy of the tracked files once, in target/mutants. A mutant that no seed finds takes minutes.
+    #[command(
+        after_help = "Examples:\n  cargo xtask mutants\n  cargo xtask mutants watch --seeds 50 --no-tests"
+    )]
+    Mutants(mutants::Options),
     /// Fuzz the parsers with libFuzzer. Needs cargo-fuzz and a C++ compiler.
     ///
     /// Inputs that reach new code collect in fuzz/corpus, and a failing one is saved in fuzz/artifacts.
@@ -129,6 +137,7 @@ fn main() -> ExitCode {
         Command::Check(options) => check::run(&options),
         Command::Scenarios(options) => scenarios::run(&options),
         Command::Sim { args } => sim::run(&args),
+        Command::Mutants(options) => mutants::run(&options),
         Command::Fuzz(options) => fuzz::run(&options),
         Command::Lint => lint::run(),
         Command::Bench { args } => bench::run(&args),
