@@ -46,6 +46,8 @@ const CLIENT_OPERATIONS: [&str; 8] = [
 pub struct Summary {
     pub runs: u64,
     pub failures: Vec<u64>,
+    /// The seeds that have shown each known fault, by its name.
+    known: BTreeMap<&'static str, Vec<u64>>,
     simulated_s: u64,
     counts: BTreeMap<String, u64>,
 }
@@ -84,6 +86,7 @@ pub fn run_seeds(
     jobs: usize,
     limit: Option<Duration>,
     failures_max: usize,
+    fails_known: bool,
 ) -> Result<Summary> {
     let began = Instant::now();
     let state = Mutex::new((seeds, Summary::default(), began));
@@ -95,7 +98,10 @@ pub fn run_seeds(
     };
     let work = || -> Result<()> {
         while let Some(seed) = next() {
-            let report = run_child(&[format!("--seed={seed}")])?;
+            let mut report = run_child(&[format!("--seed={seed}")])?;
+            if fails_known {
+                report.fail_if_known();
+            }
             let (_, summary, shown_at) = &mut *state.lock();
             summary.add(seed, report);
             if shown_at.elapsed() >= PROGRESS_EVERY {
@@ -124,6 +130,9 @@ impl Summary {
     fn add(&mut self, seed: u64, mut report: Report) {
         self.runs += 1;
         self.simulated_s += report.simulated_s;
+        for fault in report.known.keys() {
+            self.known.entry(fault.name()).or_default().push(seed);
+        }
         if report.failure.is_some() {
             self.failures.push(seed);
             if self.failures.len() > TIMELINES_MAX {
@@ -157,6 +166,10 @@ impl Summary {
             .collect();
         if !missed.is_empty() {
             println!("never reached: {}", missed.join(", "));
+        }
+        for (name, seeds) in &self.known {
+            let first = seeds.iter().min().expect("an entry has a seed");
+            println!("known fault {name}: {} seeds, the first is {first}", seeds.len());
         }
         let (runs, minutes) = (self.runs, self.simulated_s / 60);
         let rate = runs as f64 * 60.0 / took.as_secs_f64();

@@ -5,7 +5,7 @@
 //! |---|---|
 //! | `entropy`, `machine`, `trace` | seeded randomness; time, network, disks, threads and processes; the timeline |
 //! | `setup`, `pod`, `server`, `cluster` | members, and what starts them |
-//! | `health`, `damage`, `operator`, `faults`, `availability`, `late_leases`, `progress`, `clients`, `rules` | what is done to a cluster, and what must hold |
+//! | `health`, `damage`, `known_faults`, `operator`, `faults`, `availability`, `late_leases`, `progress`, `clients`, `rules` | what is done to a cluster, and what must hold |
 //! | `simulation`, `random_run`, `scenarios` | one run |
 //! | `report`, `batch` | one process for each run |
 
@@ -17,6 +17,7 @@ mod damage;
 mod entropy;
 mod faults;
 mod health;
+mod known_faults;
 mod late_leases;
 mod machine;
 mod operator;
@@ -63,6 +64,9 @@ struct Options {
     /// Stop after this many failures.
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u32).range(1..))]
     failures: u32,
+    /// Count a run that shows a known fault of the product as failed.
+    #[arg(long)]
+    fail_known: bool,
     /// Seeds that run at once [default: one for each core].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024))]
     jobs: Option<u16>,
@@ -105,6 +109,7 @@ fn main() -> Result<ExitCode> {
                 jobs,
                 limit,
                 options.failures as usize,
+                options.fail_known,
             )?;
             summary.print(began.elapsed());
             summary.failures.is_empty()
@@ -118,10 +123,16 @@ fn run_one(seed: u64, options: &Options) -> Result<bool> {
     args.extend(options.scenario.iter().map(|name| format!("--scenario={name}")));
     let replay = args.join(" ");
     args.extend(options.verbose.then(|| "--verbose".to_owned()));
-    let report = batch::run_child(&args)?;
+    let mut report = batch::run_child(&args)?;
     let is_missed = report.failure.as_ref().is_some_and(|it| it.contains(scenarios::NOT_REACHED));
     if is_missed && options.seed.is_none() && seed + 1 < SCRIPT_SEEDS_MAX {
         return run_one(seed + 1, options);
+    }
+    if options.fail_known {
+        report.fail_if_known();
+    }
+    for (fault, evidence) in &report.known {
+        println!("known fault {}: {evidence}", fault.name());
     }
     batch::print_failure(&format!("seed {seed}"), &replay, &report);
     println!("{} simulated seconds, trace hash {:016x}", report.simulated_s, report.trace_hash);

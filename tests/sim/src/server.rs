@@ -54,7 +54,7 @@ pub struct Server {
     /// The orchestrator's facts, for a pod.
     pub facts: Option<watch::Sender<raft::Platform>>,
     /// The error with which the last process has exited, until another has run for a while.
-    pub exit_error: Option<String>,
+    pub exit_error: Option<anyhow::Error>,
     running: Option<Running>,
     variables: BTreeMap<&'static str, String>,
     start_at: Duration,
@@ -71,7 +71,7 @@ struct Running {
 
 enum Exit {
     Success,
-    Failure(String),
+    Failure(anyhow::Error),
     /// The process executes itself again, with these variables.
     Exec([(&'static str, Option<String>); 2]),
 }
@@ -134,7 +134,7 @@ impl Server {
             match life.await.map_err(anyhow::Error::downcast::<Restart>) {
                 Ok(()) => Exit::Success,
                 Err(Ok(restart)) => Exit::Exec(restart.variables(began.elapsed(), timers)),
-                Err(Err(error)) => Exit::Failure(format!("{error:#}")),
+                Err(Err(error)) => Exit::Failure(error),
             }
         });
         self.running =
@@ -189,7 +189,7 @@ impl Server {
             Exit::Success => trace::note(format!("{} exits", self.label)),
             Exit::Failure(error) => {
                 trace::count("process exits with an error");
-                trace::note(format!("{} exits: {error}", self.label));
+                trace::note(format!("{} exits: {error:#}", self.label));
                 self.exit_error = Some(error);
                 self.restart_pause = (2 * self.restart_pause).min(RESTART_PAUSE_MAX);
             }

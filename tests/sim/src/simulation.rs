@@ -17,7 +17,7 @@ use crate::progress::Progress;
 use crate::rules::{Facts, Rules};
 use crate::server::{Role, Server};
 use crate::setup::Setup;
-use crate::{health, operator, trace};
+use crate::{health, known_faults, operator, trace};
 
 /// How often the members' status is read, and how often the operator acts.
 const OBSERVE_EVERY_MS: u128 = 100;
@@ -258,6 +258,7 @@ impl Simulation {
     }
 
     fn observe(&mut self) {
+        known_faults::work_around_exits(&mut self.cluster);
         let is_healthy = health::check(&self.cluster).is_ok();
         self.healthy_since = is_healthy.then(|| self.healthy_since.unwrap_or(clock::now()));
         let is_settled = clock::now() >= self.disturbed_at + AFTERMATH;

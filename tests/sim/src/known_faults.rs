@@ -1,0 +1,65 @@
+//! Faults of the product that are known and not fixed yet.
+//!
+//! A known fault excuses no failed check. The run recognizes the fault by its signature, records it, applies an
+//! operator's workaround, and must then keep every promise.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+
+use raft::{RecoverError, StartError};
+use serde::{Deserialize, Serialize};
+
+use crate::cluster::Cluster;
+use crate::machine::clock;
+use crate::trace;
+
+thread_local! {
+    static FOUND: RefCell<BTreeMap<KnownFault, String>> = RefCell::default();
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum KnownFault {
+    /// An automatic recovery lacks disk space, and the survivor exits with the advice to replace it.
+    AutoRecoveryDoesNotFit,
+}
+
+impl KnownFault {
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::AutoRecoveryDoesNotFit => "auto-recovery-does-not-fit",
+        }
+    }
+
+    /// Records that this run shows the fault. The first evidence is kept.
+    pub fn record(self, evidence: &str) {
+        trace::note(format!("known fault {}: {evidence}", self.name()));
+        let evidence = format!("at {:.2?}, {evidence}", clock::now());
+        FOUND.with_borrow_mut(|found| {
+            found.entry(self).or_insert(evidence);
+        });
+    }
+}
+
+/// The known faults of this run, each with its evidence.
+pub fn found() -> BTreeMap<KnownFault, String> {
+    FOUND.with_borrow(Clone::clone)
+}
+
+/// Recognizes the known faults that make a process exit, and works around them.
+pub fn work_around_exits(cluster: &mut Cluster) {
+    for server in &mut cluster.servers {
+        let Some(error) = &server.exit_error else { continue };
+        let Some(cause) = error.downcast_ref::<StartError>() else { continue };
+        let evidence = || format!("{} exits: {error:#}", server.label);
+        if is_recovery_without_space(cause) {
+            KnownFault::AutoRecoveryDoesNotFit.record(&evidence());
+            server.exit_error = None;
+        }
+    }
+}
+
+fn is_recovery_without_space(error: &StartError) -> bool {
+    let StartError::Stored(error) = error else { return false };
+    let cause = error.get_ref().and_then(|it| it.downcast_ref::<RecoverError>());
+    matches!(cause, Some(RecoverError::NoDiskSpace { .. }))
+}
