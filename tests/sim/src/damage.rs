@@ -88,6 +88,11 @@ impl Damage {
         self.recent.losses.contains_key(&id)
     }
 
+    /// Whether a member has moved since the cluster was last healthy, and a lost member is not replaced yet.
+    pub fn has_move_and_loss(&self) -> bool {
+        self.recent.has_moved && !self.recent.losses.is_empty()
+    }
+
     pub fn lose(&mut self, id: MachineId, kind: LossKind) {
         let kind = self.recent.losses.get(&id).map_or(kind, |earlier| earlier.kind.max(kind));
         self.recent.losses.insert(id, Loss { kind, earlier_ids: self.known_ids.clone() });
@@ -154,9 +159,6 @@ impl Damage {
         if cluster.setup.has_witness && !self.was_healthy && lost > 0 {
             self.allow_operator("a disk is lost while a bare majority may be all the members");
         }
-        if self.recent.has_moved && lost > 0 {
-            self.allow_operator("a member has moved while another is missing");
-        }
         let are_all_lost = (0..cluster.setup.size).all(|id| self.ever_destroyed.contains(&id));
         if are_all_lost && self.may_lose_writes && !cluster.setup.has_witness {
             self.allow_fork("without a witness, the loss of all disks looks like a first start");
@@ -200,7 +202,7 @@ impl Damage {
         self.recent.wanted_min.unwrap_or(usize::MAX).min(cluster.members().len())
     }
 
-    fn allow_operator(&mut self, reason: &str) {
+    pub fn allow_operator(&mut self, reason: &str) {
         lift(&mut self.may_need_operator, &format!("{reason}: an operator may be needed"));
     }
 

@@ -10,8 +10,9 @@ use raft::{RecoverError, StartError};
 use serde::{Deserialize, Serialize};
 
 use crate::cluster::Cluster;
+use crate::damage::Damage;
 use crate::machine::clock;
-use crate::trace;
+use crate::{health, trace};
 
 thread_local! {
     static FOUND: RefCell<BTreeMap<KnownFault, String>> = RefCell::default();
@@ -21,12 +22,15 @@ thread_local! {
 pub enum KnownFault {
     /// An automatic recovery lacks disk space, and the survivor exits with the advice to replace it.
     AutoRecoveryDoesNotFit,
+    /// A moved member waits for a lost member to confirm its move, although a quorum has the data.
+    MovedMemberAndLostDisk,
 }
 
 impl KnownFault {
     pub fn name(self) -> &'static str {
         match self {
             Self::AutoRecoveryDoesNotFit => "auto-recovery-does-not-fit",
+            Self::MovedMemberAndLostDisk => "moved-member-and-lost-disk",
         }
     }
 
@@ -56,6 +60,15 @@ pub fn work_around_exits(cluster: &mut Cluster) {
             server.exit_error = None;
         }
     }
+}
+
+/// The signature of [`KnownFault::MovedMemberAndLostDisk`], if it lasts: the message of the member that waits.
+pub fn move_blocked_by_loss(cluster: &Cluster, damage: &Damage) -> Option<String> {
+    if !damage.has_move_and_loss() {
+        return None;
+    }
+    let wait = health::waits(cluster).into_iter().find(|(kind, _)| *kind == "address_change");
+    wait.map(|(_, message)| message)
 }
 
 fn is_recovery_without_space(error: &StartError) -> bool {

@@ -11,6 +11,7 @@ use crate::clients::Clients;
 use crate::cluster::Cluster;
 use crate::damage::{Conditions, Damage};
 use crate::faults::{Fault, Repair};
+use crate::known_faults::KnownFault;
 use crate::machine::clock::{self, TICK};
 use crate::machine::network::MachineId;
 use crate::progress::Progress;
@@ -196,6 +197,13 @@ impl Simulation {
         };
         while !self.run_until(OPERATOR_PAUSE, is_healed) {
             let elapsed = clock::now() - began;
+            if !self.damage.may_need_operator
+                && elapsed >= OPERATOR_DELAY
+                && let Some(wait) = known_faults::move_blocked_by_loss(&self.cluster, &self.damage)
+            {
+                KnownFault::MovedMemberAndLostDisk.record(&wait);
+                self.damage.allow_operator("a known fault blocks a move");
+            }
             let waits = health::waits(&self.cluster);
             let has_refusal = self
                 .cluster
@@ -320,7 +328,8 @@ impl Simulation {
             damage: &self.damage,
             last_acknowledged_at: record.last_acknowledged_at,
             is_undisturbed: clock::now() >= self.faulty_at + AFTERMATH
-                && !self.damage.may_need_operator,
+                && !self.damage.may_need_operator
+                && known_faults::move_blocked_by_loss(&self.cluster, &self.damage).is_none(),
         };
         self.rules.check(&facts).unwrap_or_else(|violation| record.violation(violation));
     }
