@@ -172,6 +172,11 @@ impl Summary {
             println!("known fault {name}: {} seeds, the first is {first}", seeds.len());
         }
         let (runs, minutes) = (self.runs, self.simulated_s / 60);
+        let excused = self.counts.get(crate::damage::EXCUSED_RUN).copied().unwrap_or_default();
+        let share = 100.0 * excused as f64 / runs.max(1) as f64;
+        println!(
+            "{share:.1}% of the runs excuse a lost write, a fork or a cluster that has not healed"
+        );
         let rate = runs as f64 * 60.0 / took.as_secs_f64();
         println!(
             "{runs} seeds and {minutes} simulated minutes in {took:.0?} ({rate:.0} seeds a minute); {} failed",

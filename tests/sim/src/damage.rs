@@ -1,6 +1,6 @@
 //! Keeps count of what the faults have destroyed, and so decides which promises must hold in this run.
 //!
-//! The counts start again whenever the cluster is healthy. A promise that was lifted once stays lifted.
+//! The counts start again whenever the cluster is healthy. Lost writes and a fork stay excused; the need for an operator does not.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,6 +11,9 @@ use crate::machine::network::MachineId;
 use crate::server::{Role, Server};
 use crate::setup::quorum;
 use crate::{health, trace};
+
+/// The name under which the summary counts the runs that excuse a lost write, a fork or a cluster that has not healed.
+pub const EXCUSED_RUN: &str = "run with an excuse";
 
 #[derive(Default)]
 pub struct Damage {
@@ -74,8 +77,20 @@ pub struct Conditions {
 impl Damage {
     /// Whether one more server can lose its copy with a quorum left.
     pub fn can_spare(&self, cluster: &Cluster, id: MachineId) -> bool {
+        self.can_spare_all(cluster, &[id])
+    }
+
+    pub fn can_spare_all(&self, cluster: &Cluster, ids: &[MachineId]) -> bool {
         let (wanted, losses) = (self.wanted(cluster), &self.recent.losses);
-        losses.len() + usize::from(!losses.contains_key(&id)) <= wanted - quorum(wanted)
+        let more = ids.iter().filter(|id| !losses.contains_key(*id)).count();
+        losses.len() + more <= wanted - quorum(wanted)
+    }
+
+    /// Whether an outdated disk or a copy may still pass for a valid one. Any further fault may then fork the history.
+    pub fn has_undetected_disk(&self) -> bool {
+        self.recent.has_lying_disk
+            || self.recent.losses.values().any(|loss| loss.kind == LossKind::Silent)
+            || !self.new_copies.is_empty()
     }
 
     /// Whether the cluster has formed, and has replaced every member that was lost since.
@@ -132,6 +147,7 @@ impl Damage {
         });
         if is_healthy {
             self.latent.append(&mut self.recent.losses);
+            self.may_need_operator &= self.may_fork || !self.latent.is_empty();
             // Recorded now, because a scale-out may begin before the next observation.
             let wanted_min = Some(cluster.members().len());
             (self.recent, self.was_healthy) = (Recent { wanted_min, ..Recent::default() }, true);

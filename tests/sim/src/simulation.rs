@@ -1,15 +1,18 @@
 //! A cluster with its clients and the faults in effect, advanced tick by tick.
 
+mod plan;
+
 use std::time::Duration;
 
 use anyhow::Context;
 use futures::FutureExt;
 use tokio::task::JoinHandle;
 
+use self::plan::Plan;
 use crate::availability::Availability;
 use crate::clients::Clients;
 use crate::cluster::Cluster;
-use crate::damage::{Conditions, Damage};
+use crate::damage::{Conditions, Damage, EXCUSED_RUN};
 use crate::faults::{Fault, Repair};
 use crate::known_faults::KnownFault;
 use crate::machine::clock::{self, TICK};
@@ -17,7 +20,7 @@ use crate::machine::network::MachineId;
 use crate::progress::Progress;
 use crate::rules::{Facts, Rules};
 use crate::server::{Role, Server};
-use crate::setup::Setup;
+use crate::setup::{Platform, Setup};
 use crate::{health, known_faults, operator, trace};
 
 /// How often the members' status is read, and how often the operator acts.
@@ -47,6 +50,7 @@ pub struct Simulation {
     pub cluster: Cluster,
     pub clients: Clients,
     pub damage: Damage,
+    plan: Plan,
     availability: Availability,
     rules: Rules,
     progress: Progress,
@@ -82,6 +86,7 @@ impl Simulation {
             cluster,
             clients,
             damage: Damage::default(),
+            plan: Plan::default(),
             availability: Availability::default(),
             rules: Rules::default(),
             progress: Progress::default(),
@@ -92,10 +97,22 @@ impl Simulation {
         }))
     }
 
+    /// As [`Self::start`], with a random [`Plan`].
+    pub fn start_random(setup: Setup) -> &'static mut Self {
+        let plan = Plan::random();
+        let simulation = Self::start(setup);
+        trace::note(format!("{plan:?}"));
+        simulation.plan = plan;
+        simulation
+    }
+
     /// Starts a fault that ends after `duration`, or with [`Self::end_faults`].
     pub fn inject(&mut self, fault: Fault, duration: Duration) {
         trace::count(format!("fault {}", fault.kind()));
         trace::note(format!("fault begins: {fault:?}"));
+        if self.plan.may_excuse && changes_disks(&fault) {
+            self.check_before_excuse();
+        }
         let known = self.cluster.servers.len();
         let repair = fault.clone().inject(&mut self.cluster, &mut self.damage);
         let mut record = self.clients.record();
@@ -118,23 +135,54 @@ impl Simulation {
 
     /// Whether `fault` can begin now. A swap is undone by swapping again, so its disks must stay as they are.
     pub fn admits(&self, fault: &Fault) -> bool {
-        let changes_disks = |fault: &Fault| {
-            use Fault::*;
-            matches!(
-                fault,
-                WipeDisk(_)
-                    | RollBackDisk(_)
-                    | CopyDisk(_)
-                    | SwapDisks(..)
-                    | FlipBit(_)
-                    | RemoveMember { .. }
-                    | ScaleIn(_)
-            )
-        };
+        if !self.plan.may_excuse && !self.needs_no_excuse(fault) {
+            return false;
+        }
         let conflict = |one: &Fault, other: &Fault| {
             matches!(one, Fault::SwapDisks(..)) && changes_disks(other)
         };
         !self.active.iter().any(|it| conflict(&it.fault, fault) || conflict(fault, &it.fault))
+    }
+
+    /// Whether every promise is expected to hold if `fault` begins now. [`Damage`] still judges what really happens.
+    fn needs_no_excuse(&self, fault: &Fault) -> bool {
+        let is_rolling_back =
+            self.active.iter().any(|it| matches!(it.fault, Fault::RollBackDisk(_)));
+        if is_rolling_back || self.damage.has_undetected_disk() {
+            return false;
+        }
+        let (setup, conditions) = (&self.cluster.setup, self.conditions());
+        let can_lose = |ids: &[MachineId]| {
+            (self.damage.was_healthy || !setup.has_witness)
+                && self.damage.can_spare_all(&self.cluster, ids)
+        };
+        match fault {
+            Fault::RollBackDisk(id) | Fault::FlipBit(id) => {
+                self.is_healthy() && conditions.is_calm && can_lose(&[*id])
+            }
+            Fault::CopyDisk(_) => {
+                self.is_healthy()
+                    && conditions.is_network_prompt
+                    && self.cluster.members().len() > 1
+            }
+            Fault::WipeDisk(ids) => can_lose(ids),
+            Fault::RemoveMember { whom, .. } => can_lose(&[*whom]),
+            Fault::SwapDisks(one, other) => *one < setup.size && *other < setup.size,
+            // A pod that cannot leave is deleted with its data.
+            Fault::ScaleIn(ids) if setup.platform == Platform::Pods => {
+                self.is_healthy() || can_lose(ids)
+            }
+            _ => true,
+        }
+    }
+
+    /// A fault cannot affect the responses that clients have already had, so its excuse must not cover them.
+    fn check_before_excuse(&self) {
+        if self.damage.is_whole() && !self.damage.may_fork {
+            let mut record = self.clients.record();
+            let outcome = record.check(&self.damage);
+            outcome.unwrap_or_else(|violation| record.violation(violation));
+        }
     }
 
     pub fn end_faults(&mut self) {
@@ -163,6 +211,14 @@ impl Simulation {
 
     /// Ends all faults, lets the cluster heal, and checks every promise.
     pub fn finish(&mut self) -> Result<Ending, String> {
+        let ending = self.heal_and_check();
+        if self.damage.may_lose_writes || ending == Ok(Ending::WaitsForOperator) {
+            trace::count(EXCUSED_RUN);
+        }
+        ending
+    }
+
+    fn heal_and_check(&mut self) -> Result<Ending, String> {
         self.end_faults();
         let ending = self.heal();
         if ending == Ok(Ending::Healed) {
@@ -269,13 +325,7 @@ impl Simulation {
         known_faults::work_around_exits(&mut self.cluster);
         let is_healthy = health::check(&self.cluster).is_ok();
         self.healthy_since = is_healthy.then(|| self.healthy_since.unwrap_or(clock::now()));
-        let is_settled = clock::now() >= self.disturbed_at + AFTERMATH;
-        let mut faults = self.active.iter().map(|it| &it.fault);
-        let conditions = Conditions {
-            is_calm: is_settled && faults.clone().all(is_silent),
-            is_network_prompt: !faults.any(|it| matches!(it, Fault::Delay(..) | Fault::DnsDown)),
-        };
-        let is_healthy = self.is_healthy();
+        let (conditions, is_healthy) = (self.conditions(), self.is_healthy());
         self.damage.observe(&self.cluster, conditions, is_healthy);
         for fault in &self.active {
             if let Fault::SwapDisks(one, other) = fault.fault {
@@ -287,6 +337,15 @@ impl Simulation {
         self.check_rules();
         self.check_late_leases();
         self.check_progress();
+    }
+
+    fn conditions(&self) -> Conditions {
+        let is_settled = clock::now() >= self.disturbed_at + AFTERMATH;
+        let mut faults = self.active.iter().map(|it| &it.fault);
+        Conditions {
+            is_calm: is_settled && faults.clone().all(is_silent),
+            is_network_prompt: !faults.any(|it| matches!(it, Fault::Delay(..) | Fault::DnsDown)),
+        }
     }
 
     fn check_progress(&mut self) {
@@ -383,6 +442,12 @@ impl Simulation {
             self.disturbed_at = clock::now();
         }
     }
+}
+
+fn changes_disks(fault: &Fault) -> bool {
+    use Fault::*;
+    is_silent(fault)
+        || matches!(fault, WipeDisk(_) | SwapDisks(..) | RemoveMember { .. } | ScaleIn(_))
 }
 
 /// The faults that give a member a disk which looks valid and is not the current one.

@@ -1,0 +1,17 @@
+//! What a random run may do besides the faults of its schedule.
+
+/// About a fifth of these runs do excuse something. All excuses together must stay below 5% of the runs.
+const MAY_EXCUSE_PROBABILITY: f64 = 0.06;
+
+/// The default is that of a scripted scenario.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Plan {
+    /// The run admits combinations of faults that excuse lost writes or a fork.
+    pub may_excuse: bool,
+}
+
+impl Plan {
+    pub fn random() -> Self {
+        Self { may_excuse: rand::random_bool(MAY_EXCUSE_PROBABILITY) }
+    }
+}
