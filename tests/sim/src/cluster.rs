@@ -9,6 +9,7 @@ use agent::member::lifecycle::State;
 use tokio::sync::watch;
 
 use crate::machine::clock;
+use crate::machine::image::log_disk;
 use crate::machine::network::{Interface, MachineId, Network};
 use crate::machine::process::Hardware;
 use crate::server::{Role, Server};
@@ -34,6 +35,8 @@ pub struct Cluster {
     pub servers: Vec<Server>,
     /// While true, pods learn nothing from the orchestrator.
     pub is_orchestrator_down: bool,
+    /// Every server has a second disk, for `--wal-dir`.
+    pub has_log_disks: bool,
     initial_cluster: String,
     addresses_used: u32,
 }
@@ -47,6 +50,7 @@ impl Cluster {
             network,
             servers,
             is_orchestrator_down: false,
+            has_log_disks: false,
             initial_cluster,
             addresses_used: 0,
         };
@@ -203,6 +207,7 @@ impl Cluster {
             "bcrypt-cost=4".to_owned(),
         ];
         let optional = [
+            (self.has_log_disks, format!("wal-dir={}", log_disk(&server.data_dir()).display())),
             (setup.is_self_healing, "self-healing".to_owned()),
             (setup.is_self_healing, format!("join-seeds-file={SEEDS_FILE}")),
             (setup.is_self_healing, "agent-dead-after=1m".to_owned()),

@@ -6,12 +6,13 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
-use raft::{RecoverError, StartError};
+use raft::{RecoverError, StartError, StartFault};
 use serde::{Deserialize, Serialize};
 
 use crate::cluster::Cluster;
 use crate::damage::Damage;
 use crate::machine::clock;
+use crate::machine::image::Image;
 use crate::{health, trace};
 
 thread_local! {
@@ -22,6 +23,8 @@ thread_local! {
 pub enum KnownFault {
     /// An automatic recovery lacks disk space, and the survivor exits with the advice to replace it.
     AutoRecoveryDoesNotFit,
+    /// A member that has lost its `--wal-dir` disk exits at every start.
+    LostWalDisk,
     /// A moved member waits for a lost member to confirm its move, although a quorum has the data.
     MovedMemberAndLostDisk,
 }
@@ -30,6 +33,7 @@ impl KnownFault {
     pub fn name(self) -> &'static str {
         match self {
             Self::AutoRecoveryDoesNotFit => "auto-recovery-does-not-fit",
+            Self::LostWalDisk => "lost-wal-disk",
             Self::MovedMemberAndLostDisk => "moved-member-and-lost-disk",
         }
     }
@@ -58,6 +62,14 @@ pub fn work_around_exits(cluster: &mut Cluster) {
         if is_recovery_without_space(cause) {
             KnownFault::AutoRecoveryDoesNotFit.record(&evidence());
             server.exit_error = None;
+        } else if matches!(cause, StartError::DataDir(_))
+            && cause.fault() == Some(StartFault::Io)
+            && server.exit_count > 1
+            && server.has_lost_log_disk()
+        {
+            KnownFault::LostWalDisk.record(&evidence());
+            server.exit_error = None;
+            server.replace_disk(&Image::default());
         }
     }
 }

@@ -19,6 +19,7 @@ use crate::machine::clock;
 use crate::machine::image::Image;
 use crate::machine::process::{Hardware, Process};
 use crate::pod::Pod;
+use crate::setup::pick;
 use crate::trace;
 
 /// How long a process may take to exit after SIGTERM.
@@ -55,6 +56,8 @@ pub struct Server {
     pub facts: Option<watch::Sender<raft::Platform>>,
     /// The error with which the last process has exited, until another has run for a while.
     pub exit_error: Option<anyhow::Error>,
+    /// The exits with an error since a process last ran for a while, or a disk was wiped.
+    pub exit_count: usize,
     running: Option<Running>,
     variables: BTreeMap<&'static str, String>,
     start_at: Duration,
@@ -88,6 +91,7 @@ impl Server {
             suspensions: 0,
             facts: None,
             exit_error: None,
+            exit_count: 0,
             running: None,
             variables: BTreeMap::new(),
             start_at: clock::now() + clock::seconds_between(0.0, 2.0),
@@ -167,7 +171,7 @@ impl Server {
         trace::set_source(&self.label);
         running.process.tick();
         if clock::now() - running.started_at > RESTART_PAUSE_MAX {
-            (self.restart_pause, self.exit_error) = (RESTART_PAUSE_MIN, None);
+            (self.restart_pause, self.exit_error, self.exit_count) = (RESTART_PAUSE_MIN, None, 0);
         }
         if running.main.is_finished() {
             let exit = (&mut running.main).now_or_never().and_then(Result::ok);
@@ -191,6 +195,7 @@ impl Server {
                 trace::count("process exits with an error");
                 trace::note(format!("{} exits: {error:#}", self.label));
                 self.exit_error = Some(error);
+                self.exit_count += 1;
                 self.restart_pause = (2 * self.restart_pause).min(RESTART_PAUSE_MAX);
             }
         }
@@ -234,6 +239,32 @@ impl Server {
     pub fn replace_disk(&mut self, image: &Image) {
         self.kill();
         image.write_to(&self.data_dir());
+    }
+
+    /// Kills the process and empties its disk. With `--wal-dir`, that is either disk or both.
+    pub fn wipe_a_disk(&mut self) {
+        self.kill();
+        self.exit_count = 0;
+        if !self.log_link().is_symlink() {
+            return self.replace_disk(&Image::default());
+        }
+        let (lost, image) = match pick(&[0, 1, 2]) {
+            0 => ("its data disk", self.image().without_data_disk()),
+            1 => ("its log disk", self.image().without_log_disk()),
+            _ => ("both disks", Image::default()),
+        };
+        trace::count(format!("server loses {lost}"));
+        trace::note(format!("{} loses {lost}", self.label));
+        self.replace_disk(&image);
+    }
+
+    /// Whether the data directory names a raft log that the log disk does not have.
+    pub fn has_lost_log_disk(&self) -> bool {
+        self.log_link().is_symlink() && !self.log_link().exists()
+    }
+
+    fn log_link(&self) -> PathBuf {
+        self.data_dir().join("member/wal")
     }
 
     /// Looks at the process, as `quorate admin status` does.

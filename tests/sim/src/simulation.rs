@@ -103,6 +103,7 @@ impl Simulation {
         let simulation = Self::start(setup);
         trace::note(format!("{plan:?}"));
         simulation.plan = plan;
+        simulation.cluster.has_log_disks = plan.has_log_disks;
         simulation
     }
 

@@ -22,7 +22,8 @@ pub fn flip(server: &mut Server) -> LossKind {
         pick(&[("member/wal", LossKind::Silent), ("member/snap", LossKind::Destroyed)]);
     let written = |bytes: &[u8]| bytes.iter().rposition(|byte| *byte != 0);
     let mut files: Vec<_> = image
-        .files_mut()
+        .files_mut(Path::new("member/wal"))
+        .into_iter()
         .filter(|(path, bytes)| path.starts_with(directory) && written(bytes).is_some())
         .collect();
     if files.is_empty() {

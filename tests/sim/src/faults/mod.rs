@@ -47,6 +47,7 @@ pub enum Fault {
     FullDisk(Machines),
     /// Every fsync fails.
     FailingDisk(MachineId),
+    /// With `--wal-dir`, each machine loses either disk or both.
     WipeDisk(Machines),
     /// When the fault ends, the disk is reverted to its state at the beginning.
     RollBackDisk(MachineId),
@@ -165,7 +166,7 @@ impl Fault {
             }
             Self::WipeDisk(ids) => {
                 ids.iter().for_each(|id| damage.lose(*id, LossKind::Destroyed));
-                outage(cluster, ids, |server| server.replace_disk(&Image::default()))
+                outage(cluster, ids, Server::wipe_a_disk)
             }
             Self::RollBackDisk(id) => {
                 let image = cluster.servers[id].image();

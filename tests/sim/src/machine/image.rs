@@ -1,37 +1,69 @@
-//! A copy of a directory tree in memory: what a disk holds at one moment.
+//! A copy of directory trees in memory: what a machine's disks hold at one moment.
 
 use std::fs::{self, DirBuilder};
 use std::io::{self, Write};
-use std::os::unix::fs::DirBuilderExt;
+use std::os::unix::fs::{DirBuilderExt, symlink};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-/// The directories and files below a root, in the order of their names. The default is an empty disk.
+/// The tree at a root, and the one on its [`log_disk`]. The default is empty disks.
 #[derive(Clone, Default)]
 pub struct Image {
+    data: Tree,
+    log: Tree,
+}
+
+/// The entries below a root, in the order of their names.
+#[derive(Clone, Default)]
+struct Tree {
     directories: Vec<PathBuf>,
     files: Vec<(PathBuf, Vec<u8>, SystemTime)>,
+    /// Symlinks to the log disk, each with the name of its target there. On another machine they lead to that machine's
+    /// log disk.
+    links: Vec<(PathBuf, PathBuf)>,
+}
+
+/// Where the second disk of the machine with the data at `root` is mounted.
+pub fn log_disk(root: &Path) -> PathBuf {
+    root.with_extension("wal")
 }
 
 impl Image {
-    /// Reads the tree at `root`, which may be missing.
+    /// Reads the trees, which may be missing.
     pub fn of(root: &Path) -> Self {
-        let mut image = Self::default();
-        if root.exists() {
-            image.add(root, Path::new("")).expect("the simulator's files are readable");
-        }
-        image
+        Self { data: Tree::of(root), log: Tree::of(&log_disk(root)) }
     }
 
-    /// Replaces the tree at `root`. The files are new ones, so the handles and locks that a killed process has
+    /// Replaces the trees. The files are new ones, so the handles and locks that a killed process has
     /// leaked do not affect them.
     pub fn write_to(&self, root: &Path) {
-        self.try_write_to(root).expect("the simulator's directory is writable");
+        let written = self.data.write_to(root).and_then(|()| self.log.write_to(&log_disk(root)));
+        written.expect("the simulator's directory is writable");
     }
 
-    /// The paths below the root and the contents of the files.
-    pub fn files_mut(&mut self) -> impl Iterator<Item = (&Path, &mut Vec<u8>)> {
-        self.files.iter_mut().map(|(path, bytes, _)| (path.as_path(), bytes))
+    /// The paths below the root and the contents of the files. Those of the log disk appear below `log_mount`.
+    pub fn files_mut(&mut self, log_mount: &Path) -> Vec<(PathBuf, &mut Vec<u8>)> {
+        let data = self.data.files.iter_mut().map(|(path, bytes, _)| (path.clone(), bytes));
+        let log = self.log.files.iter_mut().map(|(path, bytes, _)| (log_mount.join(path), bytes));
+        data.chain(log).collect()
+    }
+
+    pub fn without_data_disk(self) -> Self {
+        Self { data: Tree::default(), log: self.log }
+    }
+
+    pub fn without_log_disk(self) -> Self {
+        Self { data: self.data, log: Tree::default() }
+    }
+}
+
+impl Tree {
+    fn of(root: &Path) -> Self {
+        let mut tree = Self::default();
+        if root.exists() {
+            tree.add(root, Path::new("")).expect("the simulator's files are readable");
+        }
+        tree
     }
 
     fn add(&mut self, root: &Path, directory: &Path) -> io::Result<()> {
@@ -42,6 +74,9 @@ impl Image {
             let (path, metadata) = (directory.join(entry.file_name()), entry.metadata()?);
             if metadata.is_dir() {
                 self.add(root, &path)?;
+            } else if metadata.is_symlink() {
+                let target = fs::read_link(entry.path())?;
+                self.links.push((path, PathBuf::from(target.file_name().unwrap_or_default())));
             // SQLite rebuilds its shared-memory file, which holds the locks of the process that has died.
             } else if !path.to_string_lossy().ends_with("-shm") {
                 self.files.push((path, fs::read(entry.path())?, metadata.modified()?));
@@ -50,7 +85,7 @@ impl Image {
         Ok(())
     }
 
-    fn try_write_to(&self, root: &Path) -> io::Result<()> {
+    fn write_to(&self, root: &Path) -> io::Result<()> {
         if root.exists() {
             fs::remove_dir_all(root)?;
         }
@@ -62,6 +97,9 @@ impl Image {
             file.write_all(without_trailing_zeros(bytes))?;
             file.set_len(bytes.len() as u64)?;
             file.set_modified(*modified)?;
+        }
+        for (path, name) in &self.links {
+            symlink(std::path::absolute(log_disk(root))?.join(name), root.join(path))?;
         }
         Ok(())
     }

@@ -3,15 +3,22 @@
 /// About a fifth of these runs do excuse something. All excuses together must stay below 5% of the runs.
 const MAY_EXCUSE_PROBABILITY: f64 = 0.06;
 
+const LOG_DISKS_PROBABILITY: f64 = 0.2;
+
 /// The default is that of a scripted scenario.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Plan {
     /// The run admits combinations of faults that excuse lost writes or a fork.
     pub may_excuse: bool,
+    /// `--wal-dir`.
+    pub has_log_disks: bool,
 }
 
 impl Plan {
     pub fn random() -> Self {
-        Self { may_excuse: rand::random_bool(MAY_EXCUSE_PROBABILITY) }
+        Self {
+            may_excuse: rand::random_bool(MAY_EXCUSE_PROBABILITY),
+            has_log_disks: rand::random_bool(LOG_DISKS_PROBABILITY),
+        }
     }
 }
