@@ -207,6 +207,7 @@ impl Cluster {
             "bcrypt-cost=4".to_owned(),
         ];
         let optional = [
+            (server.forces_new_cluster, "force-new-cluster".to_owned()),
             (self.has_log_disks, format!("wal-dir={}", log_disk(&server.data_dir()).display())),
             (setup.is_self_healing, "self-healing".to_owned()),
             (setup.is_self_healing, format!("join-seeds-file={SEEDS_FILE}")),

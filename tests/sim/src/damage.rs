@@ -98,6 +98,11 @@ impl Damage {
         self.was_healthy && self.recent.losses.is_empty()
     }
 
+    /// Whether no write is excused, and no member may have damage that it has not noticed.
+    pub fn is_sound(&self) -> bool {
+        self.is_whole() && self.latent.is_empty() && !self.may_lose_writes
+    }
+
     /// Whether the server has lost its member, and no new one serves there yet.
     pub fn has_lost(&self, id: MachineId) -> bool {
         self.recent.losses.contains_key(&id)

@@ -61,6 +61,7 @@ pub fn work_around_exits(cluster: &mut Cluster) {
         let evidence = || format!("{} exits: {error:#}", server.label);
         if is_recovery_without_space(cause) {
             KnownFault::AutoRecoveryDoesNotFit.record(&evidence());
+            server.hardware.disk.enlarge();
             server.exit_error = None;
         } else if matches!(cause, StartError::DataDir(_))
             && cause.fault() == Some(StartFault::Io)

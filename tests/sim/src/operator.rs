@@ -117,7 +117,7 @@ pub fn continue_scale_in(cluster: &mut Cluster, damage: &mut Damage) {
 
 /// Does what the members' messages advise, once every server is back: removes members that are gone, confirms
 /// moves, and recovers from quorum loss on the member that the recovery plan names.
-pub fn follow_advice(cluster: &mut Cluster) {
+pub fn follow_advice(cluster: &mut Cluster, is_retry: bool) {
     // A wanted member that stays idle comes back with an empty directory.
     let is_idle = |it: &&mut Server| it.role == Role::Member && it.state() == Some(State::Left);
     cluster.servers.iter_mut().filter(is_idle).for_each(|it| it.replace_disk(&Image::default()));
@@ -133,7 +133,8 @@ pub fn follow_advice(cluster: &mut Cluster) {
     let has_chosen_side = Rc::new(Cell::new(false));
     for server in present() {
         let (running, has_chosen_side) = (running.clone(), has_chosen_side.clone());
-        server.command(|lifecycle| async move {
+        let disk = server.hardware.disk.clone();
+        server.command(move |lifecycle| async move {
             let Some(member) = lifecycle.member() else { return };
             if lifecycle.waits().list().iter().any(|wait| wait.kind == "address_change")
                 && member.node.confirm_move().await.is_ok_and(|was_held| was_held)
@@ -152,7 +153,13 @@ pub fn follow_advice(cluster: &mut Cluster) {
                 if is_forked && has_chosen_side.replace(true) {
                     return;
                 }
+                let lacks_space = member.node.data_dir().missing_space_bytes(0) > 0;
                 drop(member);
+                // The first attempt fails for lack of disk space, and must leave the data as it is.
+                if lacks_space && is_retry {
+                    disk.enlarge();
+                    report::<_, String>("enlarge-disk", Ok(()));
+                }
                 report("recover", lifecycle.recover(REVISIONS_SKIPPED).await);
             }
         });

@@ -54,6 +54,8 @@ pub struct Server {
     pub suspensions: usize,
     /// The orchestrator's facts, for a pod.
     pub facts: Option<watch::Sender<raft::Platform>>,
+    /// The next start has `--force-new-cluster`.
+    pub forces_new_cluster: bool,
     /// The error with which the last process has exited, until another has run for a while.
     pub exit_error: Option<anyhow::Error>,
     /// The exits with an error since a process last ran for a while, or a disk was wiped.
@@ -90,6 +92,7 @@ impl Server {
             pauses: 0,
             suspensions: 0,
             facts: None,
+            forces_new_cluster: false,
             exit_error: None,
             exit_count: 0,
             running: None,

@@ -1,5 +1,6 @@
 //! A cluster with its clients and the faults in effect, advanced tick by tick.
 
+mod disaster;
 mod plan;
 
 use std::time::Duration;
@@ -8,6 +9,7 @@ use anyhow::Context;
 use futures::FutureExt;
 use tokio::task::JoinHandle;
 
+use self::disaster::SMALL_DISK_FREE_BYTES;
 use self::plan::Plan;
 use crate::availability::Availability;
 use crate::clients::Clients;
@@ -99,11 +101,14 @@ impl Simulation {
 
     /// As [`Self::start`], with a random [`Plan`].
     pub fn start_random(setup: Setup) -> &'static mut Self {
-        let plan = Plan::random();
+        let plan = Plan::random(&setup);
         let simulation = Self::start(setup);
         trace::note(format!("{plan:?}"));
         simulation.plan = plan;
         simulation.cluster.has_log_disks = plan.has_log_disks;
+        for server in simulation.cluster.servers.iter().filter(|_| plan.has_small_disks) {
+            server.hardware.disk.shrink(&server.data_dir(), SMALL_DISK_FREE_BYTES);
+        }
         simulation
     }
 
@@ -221,7 +226,16 @@ impl Simulation {
 
     fn heal_and_check(&mut self) -> Result<Ending, String> {
         self.end_faults();
-        let ending = self.heal();
+        let mut ending = self.heal();
+        if ending == Ok(Ending::Healed)
+            && self.damage.is_sound()
+            && let Some(disaster) = self.plan.disaster
+        {
+            self.clients.record().check(&self.damage)?;
+            disaster.strike(self)?;
+            self.end_faults();
+            ending = self.heal();
+        }
         if ending == Ok(Ending::Healed) {
             self.cluster.members().into_iter().try_for_each(|id| self.read_all(id))?;
         }
@@ -289,7 +303,7 @@ impl Simulation {
                 ));
             }
             if self.damage.may_need_operator && elapsed >= OPERATOR_DELAY {
-                operator::follow_advice(&mut self.cluster);
+                operator::follow_advice(&mut self.cluster, elapsed > OPERATOR_DELAY);
             }
         }
         Ok(Ending::Healed)

@@ -38,6 +38,8 @@ struct State {
     /// Added to every fsync.
     slowness: Duration,
     is_full: bool,
+    /// The directory where the disk is mounted, and its size in bytes. The size only limits the reported free space.
+    size: Option<(PathBuf, u64)>,
     /// Every fsync fails with an I/O error.
     is_failing: bool,
     open: Vec<Weak<OpenFile>>,
@@ -50,6 +52,15 @@ impl Disk {
 
     pub fn set_failing(&self, is_failing: bool) {
         self.0.lock().is_failing = is_failing;
+    }
+
+    /// Sizes the disk at `root` so that it has `free_bytes` left now.
+    pub fn shrink(&self, root: &Path, free_bytes: u64) {
+        self.0.lock().size = Some((root.to_owned(), used_bytes(root) + free_bytes));
+    }
+
+    pub fn enlarge(&self) {
+        self.0.lock().size = None;
     }
 
     /// Returns whether the disk was full.
@@ -113,9 +124,26 @@ impl Fs for Disk {
         self.sync()
     }
 
-    fn free_bytes(&self, _: &Path) -> u64 {
-        if self.0.lock().is_full { 0 } else { FREE_BYTES }
+    fn free_bytes(&self, directory: &Path) -> u64 {
+        let state = self.0.lock();
+        match &state.size {
+            _ if state.is_full => 0,
+            // A symlink leads to the log disk.
+            Some((root, bytes)) if !directory.is_symlink() => {
+                bytes.saturating_sub(used_bytes(root))
+            }
+            _ => FREE_BYTES,
+        }
     }
+}
+
+fn used_bytes(directory: &Path) -> u64 {
+    let bytes = |entry: fs::DirEntry| match entry.metadata() {
+        Ok(found) if found.is_dir() => used_bytes(&entry.path()),
+        Ok(found) if found.is_file() => found.len(),
+        _ => 0,
+    };
+    fs::read_dir(directory).into_iter().flatten().flatten().map(bytes).sum()
 }
 
 struct OpenFile {

@@ -1,9 +1,13 @@
 //! What a random run may do besides the faults of its schedule.
 
+use super::disaster::Disaster;
+use crate::setup::Setup;
+
 /// About a fifth of these runs do excuse something. All excuses together must stay below 5% of the runs.
 const MAY_EXCUSE_PROBABILITY: f64 = 0.06;
 
 const LOG_DISKS_PROBABILITY: f64 = 0.2;
+const SMALL_DISKS_PROBABILITY: f64 = 0.05;
 
 /// The default is that of a scripted scenario.
 #[derive(Clone, Copy, Debug, Default)]
@@ -12,13 +16,18 @@ pub struct Plan {
     pub may_excuse: bool,
     /// `--wal-dir`.
     pub has_log_disks: bool,
+    /// The initial members' data disks are too small for a recovery.
+    pub has_small_disks: bool,
+    pub disaster: Option<Disaster>,
 }
 
 impl Plan {
-    pub fn random() -> Self {
+    pub fn random(setup: &Setup) -> Self {
         Self {
             may_excuse: rand::random_bool(MAY_EXCUSE_PROBABILITY),
             has_log_disks: rand::random_bool(LOG_DISKS_PROBABILITY),
+            has_small_disks: rand::random_bool(SMALL_DISKS_PROBABILITY),
+            disaster: Disaster::random(setup),
         }
     }
 }
