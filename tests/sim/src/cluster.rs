@@ -56,11 +56,19 @@ impl Cluster {
         };
         cluster.network.lock().link_bytes_per_s = cluster.setup.link_bytes_per_s;
         cluster.network.lock().is_overloaded = cluster.setup.is_overloaded;
-        let members: Vec<_> = (0..cluster.setup.size).map(|_| cluster.add_member()).collect();
-        let entry =
-            |id: &MachineId| format!("{}={}", cluster.servers[*id].name, cluster.peer_url(*id));
-        cluster.initial_cluster = members.iter().map(entry).collect::<Vec<_>>().join(",");
+        (0..cluster.setup.size).for_each(|_| _ = cluster.add_member());
+        cluster.list_initial_members();
         cluster
+    }
+
+    /// Sets `--initial-cluster` to the wanted members at their current addresses.
+    pub fn list_initial_members(&mut self) {
+        let entry = |id: MachineId| format!("{}={}", self.servers[id].name, self.peer_url(id));
+        self.initial_cluster = self.members().into_iter().map(entry).collect::<Vec<_>>().join(",");
+    }
+
+    pub fn initial_cluster(&self) -> &str {
+        &self.initial_cluster
     }
 
     /// Adds a server with an empty disk.
@@ -206,7 +214,9 @@ impl Cluster {
             "value-cache-bytes=1048576".to_owned(),
             "bcrypt-cost=4".to_owned(),
         ];
+        let restore_file = server.restore_file();
         let optional = [
+            (restore_file.exists(), format!("restore-file={}", restore_file.display())),
             (server.forces_new_cluster, "force-new-cluster".to_owned()),
             (self.has_log_disks, format!("wal-dir={}", log_disk(&server.data_dir()).display())),
             (setup.is_self_healing, "self-healing".to_owned()),

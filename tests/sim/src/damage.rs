@@ -27,6 +27,8 @@ pub struct Damage {
     /// The copies that have not recognized themselves yet, each with the server of its original.
     new_copies: Vec<(MachineId, MachineId)>,
     pub was_healthy: bool,
+    /// An operator has begun a new cluster from a snapshot.
+    pub is_restored: bool,
     /// Acknowledged writes may be lost. A recovery then continues under a new cluster ID.
     pub may_lose_writes: bool,
     /// Two histories may exist under one cluster ID.
@@ -124,6 +126,11 @@ impl Damage {
         self.recent.has_moved = true;
     }
 
+    pub fn restored(&mut self) {
+        self.is_restored = true;
+        lift(&mut self.may_lose_writes, "a snapshot is restored: later writes are lost");
+    }
+
     pub fn copied(&mut self, copy: MachineId, original: MachineId) {
         self.new_copies.push((copy, original));
     }
@@ -181,7 +188,7 @@ impl Damage {
             self.allow_operator("a disk is lost while a bare majority may be all the members");
         }
         let are_all_lost = (0..cluster.setup.size).all(|id| self.ever_destroyed.contains(&id));
-        if are_all_lost && self.may_lose_writes && !cluster.setup.has_witness {
+        if are_all_lost && self.may_lose_writes && !cluster.setup.has_witness && !self.is_restored {
             self.allow_fork("without a witness, the loss of all disks looks like a first start");
         }
         let is_alone = wanted == 1 || self.recent.voters_min == Some(1);

@@ -1,7 +1,7 @@
 //! Faults of the product that are known and not fixed yet.
 //!
 //! A known fault excuses no failed check. The run recognizes the fault by its signature, records it, applies an
-//! operator's workaround, and must then keep every promise.
+//! operator's workaround, and must then keep every promise. A split cluster has no workaround, so that run ends.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -27,6 +27,10 @@ pub enum KnownFault {
     LostWalDisk,
     /// A moved member waits for a lost member to confirm its move, although a quorum has the data.
     MovedMemberAndLostDisk,
+    /// Members that find the same snapshot at `--restore-file` each begin a cluster.
+    RestoreOnEveryMember,
+    /// A restored cluster acknowledges writes before a majority of its desired size votes.
+    RestoredMemberServesAlone,
 }
 
 impl KnownFault {
@@ -35,6 +39,8 @@ impl KnownFault {
             Self::AutoRecoveryDoesNotFit => "auto-recovery-does-not-fit",
             Self::LostWalDisk => "lost-wal-disk",
             Self::MovedMemberAndLostDisk => "moved-member-and-lost-disk",
+            Self::RestoreOnEveryMember => "restore-on-every-member",
+            Self::RestoredMemberServesAlone => "restored-member-serves-alone",
         }
     }
 

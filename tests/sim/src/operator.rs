@@ -1,5 +1,7 @@
 //! The operator's commands. Each makes the calls of the admin socket's handler.
 
+pub mod restore;
+
 use std::cell::Cell;
 use std::rc::Rc;
 use std::time::Duration;

@@ -59,6 +59,7 @@ pub fn run_and_exit(
     trace::count(match outcome {
         Ok(Ending::Healed) => "end: healed",
         Ok(Ending::WaitsForOperator) => "end: waits for an operator",
+        Ok(Ending::KnownFault) => "end: known fault",
         Err(_) => "end: failed",
     });
     exit_with(outcome.err())

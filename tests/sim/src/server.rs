@@ -107,6 +107,11 @@ impl Server {
         PathBuf::from(&self.label)
     }
 
+    /// `--restore-file`, outside the data directory.
+    pub fn restore_file(&self) -> PathBuf {
+        self.data_dir().with_extension("restore")
+    }
+
     /// Whether the service manager would start the process now.
     pub fn is_due(&self) -> bool {
         self.running.is_none()

@@ -76,6 +76,8 @@ pub enum Ending {
     Healed,
     /// The faults exceeded what the cluster can repair, and it says so.
     WaitsForOperator,
+    /// A known fault has left nothing to check.
+    KnownFault,
 }
 
 impl Simulation {
@@ -232,7 +234,9 @@ impl Simulation {
             && let Some(disaster) = self.plan.disaster
         {
             self.clients.record().check(&self.damage)?;
-            disaster.strike(self)?;
+            if let Some(ending) = disaster.strike(self)? {
+                return Ok(ending);
+            }
             self.end_faults();
             ending = self.heal();
         }
