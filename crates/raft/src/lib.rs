@@ -59,6 +59,7 @@ pub use model::fail_point::fail_point;
 pub use model::hooks::{CallFuture, Hooks};
 pub use model::ids::{cluster_id, initial_member_id};
 pub use model::member_info::MemberInfo;
+pub use model::milestone::Milestone;
 pub use model::observers::{Observer, Observers};
 pub use model::operation::{Operation, OperationKind, RemovalReason, Tombstone};
 pub use model::seeds::SeedSource;

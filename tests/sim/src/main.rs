@@ -3,7 +3,7 @@
 //!
 //! | Layer | Holds |
 //! |---|---|
-//! | `entropy`, `machine`, `trace` | seeded randomness; time, network, disks, threads and processes; the timeline |
+//! | `entropy`, `machine`, `trace`, `events` | seeded randomness; time, network, disks, threads and processes; the timeline |
 //! | `setup`, `pod`, `server`, `cluster` | members, and what starts them |
 //! | `health`, `damage`, `known_faults`, `operator`, `faults`, `availability`, `late_leases`, `progress`, `clients`, `rules` | what is done to a cluster, and what must hold |
 //! | `simulation`, `random_run`, `scenarios` | one run |
@@ -15,6 +15,7 @@ mod clients;
 mod cluster;
 mod damage;
 mod entropy;
+mod events;
 mod faults;
 mod health;
 mod known_faults;

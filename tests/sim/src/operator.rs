@@ -6,13 +6,17 @@ use std::cell::Cell;
 use std::rc::Rc;
 use std::time::Duration;
 
+use agent::member::Member;
 use agent::member::lifecycle::State;
-use raft::{MemberCondition, REVISIONS_SKIPPED, RecoveryVerdict, RemovalReason};
+use raft::{
+    MemberCondition, REVISIONS_SKIPPED, RecoveryVerdict, RemovalReason, RemoveError, VotingStatus,
+};
 use store::MemberId;
 use tokio::time::sleep;
 
 use crate::cluster::Cluster;
 use crate::damage::{Damage, LossKind};
+use crate::events::{self, Event};
 use crate::machine::clock::TICK;
 use crate::machine::image::Image;
 use crate::machine::network::MachineId;
@@ -20,12 +24,8 @@ use crate::server::{Role, Server};
 use crate::setup::Platform;
 use crate::{health, trace};
 
-/// The timeline's lines about a member that was asked to remove itself, and knows that it has been removed.
-pub const OWN_REMOVAL_CONFIRMED: &str = "a member confirms its own removal";
-pub const OWN_REMOVAL_UNCONFIRMED: &str =
-    "a member knows of its own removal and does not confirm the request";
-
-/// How long that member may take to respond. It exits soon afterwards, so the operator cannot ask again.
+/// How long a member that knows of its own removal may take to respond. It exits soon afterwards, so the operator
+/// cannot ask again.
 const CONFIRMATION_MAX: Duration = Duration::from_millis(500);
 
 /// Asks the leader to hand over to `to`.
@@ -46,37 +46,57 @@ pub fn remove(at: &Server, whom: &Server) {
         let node = &member.node;
         let removing = async {
             match rand::random() {
-                true => node
-                    .remove_member(id, RemovalReason::Operator)
+                true => {
+                    node.remove_member(id, RemovalReason::Operator).await.map_err(|it| Rejection {
+                        is_timeout: matches!(it, RemoveError::NoQuorum(_)),
+                        text: it.to_string(),
+                    })
+                }
+                false => node
+                    .member_remove(id)
                     .await
-                    .map_err(|it| it.to_string()),
-                false => node.member_remove(id).await.map_err(|it| it.to_string()),
+                    .map_err(|it| Rejection { is_timeout: is_timeout(&it), text: it.to_string() }),
             }
         };
         if id != node.member_id() {
             let outcome = removing.await;
             // The leader hangs up on a member that it has removed meanwhile, and the notice may arrive later.
             sleep(CONFIRMATION_MAX).await;
-            let is_asked_removed = node.was_removed(node.member_id());
-            return report(if is_asked_removed { "remove-at-removed" } else { "remove" }, outcome);
+            if node.was_removed(node.member_id()) {
+                return report("remove-at-removed", outcome.map_err(|it| it.text));
+            }
+            return report_removal(outcome);
         }
         let overdue = async {
             while !node.was_removed(id) {
                 sleep(TICK).await;
             }
             sleep(CONFIRMATION_MAX).await;
-            Err("no response".to_owned())
+            Err(Rejection { is_timeout: false, text: "no response".to_owned() })
         };
         let outcome = tokio::select! { biased; it = removing => it, it = overdue => it };
         if node.was_removed(id) {
-            trace::note(if outcome.is_ok() {
-                OWN_REMOVAL_CONFIRMED
-            } else {
-                OWN_REMOVAL_UNCONFIRMED
-            });
+            events::add(Event::OwnRemoval { is_confirmed: outcome.is_ok() });
         }
-        report("remove", outcome);
+        report_removal(outcome);
     });
+}
+
+/// Why a removal has failed.
+struct Rejection {
+    is_timeout: bool,
+    text: String,
+}
+
+fn is_timeout(error: &api::Error) -> bool {
+    use api::Error::{Timeout, TimeoutDueToConnectionLost, TimeoutDueToLeaderFail};
+    matches!(error, Timeout | TimeoutDueToLeaderFail | TimeoutDueToConnectionLost)
+}
+
+fn report_removal<T>(outcome: Result<T, Rejection>) {
+    let timeout = outcome.as_ref().err().filter(|it| it.is_timeout).map(|it| it.text.clone());
+    events::add(Event::Removal { timeout });
+    report("remove", outcome.map_err(|it| it.text));
 }
 
 /// Begins to take a server out of the cluster; [`continue_scale_in`] completes that.
@@ -132,10 +152,19 @@ pub fn follow_advice(cluster: &mut Cluster, is_retry: bool) {
     let present = || cluster.servers.iter().filter(|server| server.role != Role::Retired);
     let running: Vec<MemberId> =
         present().filter_map(|it| it.with_member(|member| member.node.member_id())).collect();
+    let position = |member: &Member| {
+        let is_voter = member.voting_status() == VotingStatus::Voter;
+        let node = &member.node;
+        is_voter.then(|| (node.member_id(), node.cluster_id(), member.store.current_revision()))
+    };
+    let voters: Vec<(MemberId, u64, i64)> = present()
+        .filter(|server| server.role == Role::Member)
+        .filter_map(|server| server.with_member(position)?)
+        .collect();
     let has_chosen_side = Rc::new(Cell::new(false));
     for server in present() {
         let (running, has_chosen_side) = (running.clone(), has_chosen_side.clone());
-        let disk = server.hardware.disk.clone();
+        let (disk, voters) = (server.hardware.disk.clone(), voters.clone());
         server.command(move |lifecycle| async move {
             let Some(member) = lifecycle.member() else { return };
             if lifecycle.waits().list().iter().any(|wait| wait.kind == "address_change")
@@ -148,7 +177,15 @@ pub fn follow_advice(cluster: &mut Cluster, is_retry: bool) {
             let is_missed = |(member, it): &(raft::MemberInfo, _)| {
                 matches!(it, MemberCondition::Unreachable(_)) && running.contains(&member.id)
             };
-            if plan.verdict() == RecoveryVerdict::RecoverHere && !plan.members.iter().any(is_missed)
+            // A survivor that has missed a join does not know of the member with the newest data.
+            let is_newer = |(id, cluster, revision): &(MemberId, u64, i64)| {
+                *cluster == plan.cluster
+                    && *revision > member.store.current_revision()
+                    && plan.members.iter().all(|(listed, _)| listed.id != *id)
+            };
+            if plan.verdict() == RecoveryVerdict::RecoverHere
+                && !plan.members.iter().any(is_missed)
+                && !voters.iter().any(is_newer)
             {
                 // Every side of a fork offers a recovery, and the operator keeps one.
                 let is_forked = plan.members.iter().any(|(_, it)| *it == MemberCondition::Forked);

@@ -6,14 +6,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use raft::Milestone;
 use store::MemberId;
 
 use crate::cluster::{Cluster, QUORUM_LOSS_AFTER};
 use crate::damage::Damage;
+use crate::events::{self, Event};
 use crate::machine::clock;
 use crate::machine::network::MachineId;
 use crate::server::Role;
-use crate::{availability, clients, health, late_leases, operator, progress, trace};
+use crate::{availability, clients, health, late_leases, progress, trace};
 
 /// The names under which the summary counts how often each rule was applied.
 pub const NAMES: [&str; 11] = [
@@ -38,8 +40,6 @@ const OWN_REMOVAL: &str = "own-removal";
 
 #[derive(Default)]
 pub struct Rules {
-    /// The lines of the timeline that have been checked.
-    lines_checked: usize,
     /// The member that each server last served as.
     served_as: BTreeMap<MachineId, MemberId>,
     /// The voters according to the latest leader.
@@ -67,14 +67,7 @@ impl Rules {
         self.observe(facts.cluster);
         let holders = self.holders(facts);
         self.survivors.retain(|id, member| holders.contains(&(*id, *member)));
-        let lines: Vec<(String, String)> = trace::with(|trace| {
-            trace.lines[self.lines_checked..]
-                .iter()
-                .map(|line| (line.source.clone(), line.text.clone()))
-                .collect()
-        });
-        self.lines_checked += lines.len();
-        lines.iter().try_for_each(|(source, line)| self.check_line(source, line, facts))
+        events::take().into_iter().try_for_each(|event| self.check_event(event, facts))
     }
 
     fn observe(&mut self, cluster: &Cluster) {
@@ -95,42 +88,55 @@ impl Rules {
         }
     }
 
-    fn check_line(&mut self, source: &str, line: &str, facts: &Facts<'_>) -> Result<(), String> {
-        let is_source = |id: &MachineId| facts.cluster.servers[*id].label == source;
-        let is_survivor = self.survivors.keys().any(is_source);
-        let (name, outcome) = if line.starts_with("fault ") {
-            self.refusals.clear();
-            return Ok(());
-        } else if line == operator::OWN_REMOVAL_CONFIRMED {
-            (OWN_REMOVAL, Ok(()))
-        } else if line == operator::OWN_REMOVAL_UNCONFIRMED {
-            (OWN_REMOVAL, Err(line.to_owned()))
-        } else if facts.damage.may_fork {
-            return Ok(());
-        } else if line.starts_with("recovered from quorum loss") {
-            self.survivors =
-                self.holders(facts).into_iter().filter(|(id, _)| !is_source(id)).collect();
-            (RECOVERY, self.check_recovery(facts))
-        } else if is_survivor && line.starts_with("join request accepted") {
-            self.survivors.retain(|id, _| !is_source(id));
-            (SURVIVOR, Ok(()))
-        } else if is_survivor && line.starts_with("archived the data") {
-            (
-                SURVIVOR,
-                Err(format!(
-                    "{source} has archived its data before the recovered cluster admitted it"
-                )),
-            )
-        } else if line.ends_with("action=Recreate") {
-            (EMPTY_CLUSTER, self.check_empty_cluster(facts))
-        } else if line.contains(" exits: ") && line.contains("belongs to") {
-            let is_first = self.refusals.insert(line.to_owned());
-            (WRONG_DISK, require(is_first, || format!("restart loop: {line}")))
-        } else if line.starts_with("operator: remove ") && facts.is_undisturbed {
-            let is_known = !line.contains("timed out") && !line.contains("in time");
-            (REMOVAL, require(is_known, || format!("without any fault, {line}")))
-        } else {
-            return Ok(());
+    fn check_event(&mut self, event: Event, facts: &Facts<'_>) -> Result<(), String> {
+        let (name, outcome) = match event {
+            Event::FaultChanged => {
+                self.refusals.clear();
+                return Ok(());
+            }
+            Event::OwnRemoval { is_confirmed } => {
+                let violation =
+                    "a member knows of its own removal and does not confirm the request";
+                (OWN_REMOVAL, require(is_confirmed, || violation.to_owned()))
+            }
+            _ if facts.damage.may_fork => return Ok(()),
+            Event::Milestone(source, Milestone::Recovered { parent, last_revision }) => {
+                self.survivors =
+                    self.holders(facts).into_iter().filter(|(id, _)| *id != source).collect();
+                let outcome = self.check_recovery(facts);
+                (
+                    RECOVERY,
+                    outcome.and_then(|()| self.check_newest_copy(facts, parent, last_revision)),
+                )
+            }
+            Event::Milestone(source, Milestone::Admitted)
+                if self.survivors.contains_key(&source) =>
+            {
+                self.survivors.remove(&source);
+                (SURVIVOR, Ok(()))
+            }
+            Event::Milestone(source, Milestone::Archived)
+                if self.survivors.contains_key(&source) =>
+            {
+                let label = &facts.cluster.servers[source].label;
+                let violation = format!(
+                    "{label} has archived its data before the recovered cluster admitted it"
+                );
+                (SURVIVOR, Err(violation))
+            }
+            Event::Milestone(_, Milestone::Recreating) => {
+                (EMPTY_CLUSTER, self.check_empty_cluster(facts))
+            }
+            Event::WrongDiskExit(line) => {
+                let is_first = self.refusals.insert(line.clone());
+                (WRONG_DISK, require(is_first, || format!("restart loop: {line}")))
+            }
+            Event::Removal { timeout } if facts.is_undisturbed => {
+                let violation =
+                    timeout.map(|it| format!("without any fault, a removal fails: {it}"));
+                (REMOVAL, violation.map_or(Ok(()), Err))
+            }
+            Event::Milestone(..) | Event::Removal { .. } => return Ok(()),
         };
         trace::count(format!("rule {name}"));
         outcome
@@ -159,6 +165,29 @@ impl Rules {
             let label = &facts.cluster.servers[id].label;
             Err(format!("the cluster was recovered while {label} was switched off with its data"))
         })
+    }
+
+    /// The loss of a quorum excuses only the writes that no intact member has.
+    fn check_newest_copy(
+        &self,
+        facts: &Facts<'_>,
+        parent: u64,
+        last_revision: i64,
+    ) -> Result<(), String> {
+        for (id, member) in self.holders(facts) {
+            let server = &facts.cluster.servers[id];
+            let held = server.with_member(|it| {
+                let is_of_parent = it.node.member_id() == member && it.node.cluster_id() == parent;
+                is_of_parent.then(|| it.store.current_revision())
+            });
+            if let Some(held) = held.flatten().filter(|held| *held > last_revision) {
+                return Err(format!(
+                    "the recovery keeps revisions up to {last_revision}, although {} runs with revision {held}",
+                    server.label
+                ));
+            }
+        }
+        Ok(())
     }
 
     fn check_empty_cluster(&self, facts: &Facts<'_>) -> Result<(), String> {

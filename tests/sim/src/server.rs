@@ -11,10 +11,12 @@ use agent::member::lifecycle::{Lifecycle, State};
 use agent::roles::boot::Boot;
 use agent::roles::member::{self, Restart, Supervisor, settings};
 use futures::FutureExt;
+use raft::StartError;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
+use crate::events::{self, Event};
 use crate::machine::clock;
 use crate::machine::image::Image;
 use crate::machine::process::{Hardware, Process};
@@ -177,6 +179,7 @@ impl Server {
             return;
         }
         trace::set_source(&self.label);
+        events::set_machine(self.hardware.id);
         running.process.tick();
         if clock::now() - running.started_at > RESTART_PAUSE_MAX {
             (self.restart_pause, self.exit_error, self.exit_count) = (RESTART_PAUSE_MIN, None, 0);
@@ -201,7 +204,11 @@ impl Server {
             Exit::Success => trace::note(format!("{} exits", self.label)),
             Exit::Failure(error) => {
                 trace::count("process exits with an error");
-                trace::note(format!("{} exits: {error:#}", self.label));
+                let line = format!("{} exits: {error:#}", self.label);
+                trace::note(&line);
+                if error.downcast_ref::<StartError>().is_some_and(is_other_members_disk) {
+                    events::add(Event::WrongDiskExit(line));
+                }
                 self.exit_error = Some(error);
                 self.exit_count += 1;
                 self.restart_pause = (2 * self.restart_pause).min(RESTART_PAUSE_MAX);
@@ -301,4 +308,9 @@ impl Server {
     ) -> bool {
         self.running.as_ref().map(|it| it.process.spawn(command(it.lifecycle.clone()))).is_some()
     }
+}
+
+fn is_other_members_disk(error: &StartError) -> bool {
+    error.is_wrong_directory()
+        && matches!(error, StartError::OtherMember { .. } | StartError::DataDir(_))
 }

@@ -15,6 +15,7 @@ use crate::availability::Availability;
 use crate::clients::Clients;
 use crate::cluster::Cluster;
 use crate::damage::{Conditions, Damage, EXCUSED_RUN};
+use crate::events::{self, Event};
 use crate::faults::{Fault, Repair};
 use crate::known_faults::KnownFault;
 use crate::machine::clock::{self, TICK};
@@ -84,6 +85,7 @@ impl Simulation {
     /// The simulation lasts as long as its process: a simulated process cannot simply be dropped.
     pub fn start(setup: Setup) -> &'static mut Self {
         trace::note(setup.to_string());
+        events::start();
         let cluster = Cluster::new(setup);
         let clients = Clients::start(&cluster);
         Box::leak(Box::new(Self {
@@ -452,6 +454,7 @@ impl Simulation {
     }
 
     fn note_change(&mut self, fault: &Fault) {
+        events::add(Event::FaultChanged);
         self.healthy_since = None;
         self.availability.note_change(fault);
         if !matches!(fault, Fault::RemoveMember { .. }) {

@@ -51,6 +51,7 @@ use crate::bootstrap::start::{StartError, check_may_bootstrap};
 use crate::bootstrap::start_fault::StartFault;
 use crate::model::fail_point::fail_point;
 use crate::model::join_request::STANDBY;
+use crate::model::milestone::Milestone;
 use crate::model::seeds::SeedSource;
 use crate::peer::{Dialer, DiscoveryServer};
 
@@ -328,6 +329,9 @@ impl JoinProcedure<'_> {
         let inputs = facts.situation(self.config);
         let action = decide(&inputs);
         tracing::debug!(directory = ?inputs.state, ?action, "startup decision");
+        if action == JoinAction::Recreate {
+            Milestone::Recreating.announce();
+        }
         if !matches!(action, JoinAction::AwaitRecoveredCluster { .. } | JoinAction::Foreign(_)) {
             superseded::note_recovered_cluster(&directory, false)?;
         }
@@ -445,6 +449,7 @@ impl JoinProcedure<'_> {
         let archive = blocking(|| directory.archive(host::unix_time_s()))?;
         let archive = archive.display();
         tracing::warn!(%archive, "archived the data of the former member");
+        Milestone::Archived.announce();
         fail_point("claimant:archived");
         Ok(RoundOutcome::AtOnce)
     }

@@ -9,6 +9,7 @@ pub(crate) mod ids;
 pub(crate) mod join_request;
 pub(crate) mod marker;
 pub(crate) mod member_info;
+pub(crate) mod milestone;
 pub(crate) mod observers;
 pub(crate) mod operation;
 pub(crate) mod owner;

@@ -15,6 +15,7 @@ use crate::membership::INCARNATION_TAKEN;
 use crate::model::fail_point::fail_point;
 use crate::model::join_request::{JoinRequest, JoinRequestKind, JoinResponse};
 use crate::model::marker::ProcessIdentity;
+use crate::model::milestone::Milestone;
 use crate::model::url_match::{DNS_WAIT, match_urls};
 
 /// Election timeouts after which `boot` treats a rejection as final. A member that has just died counts as alive
@@ -68,6 +69,7 @@ impl JoinProcedure<'_> {
                     }
                     if granted == cluster {
                         tracing::info!(members = members.len(), "join request accepted");
+                        Milestone::Admitted.announce();
                         return self
                             .granted(directory, &join_request, cluster, MemberId(member), space)
                             .await;

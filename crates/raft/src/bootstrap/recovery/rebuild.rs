@@ -20,6 +20,7 @@ use crate::log::snapshot_trigger::SnapshotTrigger;
 use crate::log::{decode, to_position};
 use crate::model::codec::{Wire, log_id};
 use crate::model::hooks::{CallFuture, Hooks};
+use crate::model::milestone::Milestone;
 use crate::model::types::{Entry, LogId, Membership, Peer, Vote};
 use crate::state_machine::waiters::Waiters;
 use crate::state_machine::{Machine, MachineState, stored_membership};
@@ -92,7 +93,9 @@ impl Survivor {
         if let Some(voters) = self.quarantine {
             made.set_boot_record(BootRecord::Quarantine, &voters.to_string())?;
         }
+        let parent = self.identity.cluster_id;
         let kept = self.directory.replace(made, now_s)?;
+        Milestone::Recovered { parent, last_revision }.announce();
         Ok(Recovered { cluster, last_revision, revision, kept })
     }
 
