@@ -67,7 +67,7 @@ pub use model::stop_reason::StopReason;
 pub use model::timers::Timers;
 pub use model::url::each_address;
 pub use model::url_match::{DNS_WAIT, UrlMismatch, match_urls, match_urls_blocking};
-pub use model::waits::{OperatorWait, OperatorWaits};
+pub use model::waits::{Advice, OperatorWait, OperatorWaits};
 pub use model::witness::{Witness, WitnessReading};
 pub use node::{Node, Status};
 pub use peer::{ForkStatus, PeerStats, TransferProgress, TransferStats};

@@ -27,7 +27,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
 use futures::future::LocalBoxFuture;
-use raft::{StartError, StartFault, StopReason};
+use raft::{Advice, StartError, StartFault, StopReason};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
@@ -239,7 +239,8 @@ async fn refuse(
     };
     if config.boot.is_on && (!config.boot.exits_on_refusal || is_repeated()) {
         tracing::error!("{error:#}");
-        lifecycle.waits().report("refused", format!("{error:#}"));
+        let advice = error.downcast_ref().map_or(Advice::Investigate, StartError::advice);
+        lifecycle.waits().advise("refused", advice, format!("{error:#}"));
         let _probes = Probes::reopen(config, lifecycle).await;
         signals.next().await;
     }

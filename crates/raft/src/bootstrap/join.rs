@@ -41,7 +41,7 @@ use tokio::time::Instant;
 
 pub use self::boot::{Backup, BackupOwner, Backups, BootSettings, RestartCause};
 use self::debounce::Debounce;
-use self::decide::{JoinAction, decide};
+use self::decide::{JoinAction, advice, decide};
 use self::long_wait::{DEFERRED_FOR, LongWait, STUCK_AFTER};
 pub(crate) use self::monitor::BootMonitor;
 use crate::bootstrap::config::Config;
@@ -53,6 +53,7 @@ use crate::model::fail_point::fail_point;
 use crate::model::join_request::STANDBY;
 use crate::model::milestone::Milestone;
 use crate::model::seeds::SeedSource;
+use crate::model::waits::Advice;
 use crate::peer::{Dialer, DiscoveryServer};
 
 /// The first pause between two rounds; it doubles up to [`PAUSE_MAX`].
@@ -181,6 +182,7 @@ async fn join_by(
         debounce: Debounce::default(),
         successor: None,
         started: Instant::now(),
+        advice: Advice::Investigate,
     }
     .join()
     .await
@@ -262,6 +264,8 @@ struct JoinProcedure<'a> {
     /// The new incarnation that replaces a corrupt data directory.
     successor: Option<Incarnation>,
     started: Instant,
+    /// The remedy if the last round has ended in a wait.
+    advice: Advice,
 }
 
 impl JoinProcedure<'_> {
@@ -281,7 +285,9 @@ impl JoinProcedure<'_> {
                 return Err(StartError::Outdated);
             }
             self.debounce.next_round();
-            match self.round(&mut new_cluster).await? {
+            let outcome = self.round(&mut new_cluster).await?;
+            long_wait.advice = self.advice;
+            match outcome {
                 RoundOutcome::Done => return Ok(()),
                 RoundOutcome::AtOnce => pause = first,
                 RoundOutcome::Idle => {
@@ -328,6 +334,7 @@ impl JoinProcedure<'_> {
         let listens = facts.boot.is_some() && self.started.elapsed() < self.config.election_timeout;
         let inputs = facts.situation(self.config);
         let action = decide(&inputs);
+        self.advice = advice(&inputs);
         tracing::debug!(directory = ?inputs.state, ?action, "startup decision");
         if action == JoinAction::Recreate {
             Milestone::Recreating.announce();

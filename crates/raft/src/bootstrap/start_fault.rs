@@ -3,6 +3,7 @@
 use storage::{BackendError, DataDirError, LogError};
 
 use crate::bootstrap::start::StartError;
+use crate::model::waits::Advice;
 
 /// Why a member does not start, classified by remedy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,6 +37,20 @@ impl StartError {
             Self::Bootstrap(_) | Self::QuorumNotLost(_) | Self::Settings(_) => StartFault::Settings,
             _ => return None,
         })
+    }
+
+    /// The remedy that this error's text gives.
+    pub fn advice(&self) -> Advice {
+        match self {
+            Self::Stored(_)
+            | Self::DataDir(
+                DataDirError::Damaged { .. }
+                | DataDirError::DatabaseBehind { .. }
+                | DataDirError::Log(LogError::Corrupt { .. } | LogError::Missing { .. }),
+            ) => Advice::ReplaceMember,
+            Self::Refused { fault: StartFault::Corrupt, .. } => Advice::RestoreBackup,
+            _ => Advice::Investigate,
+        }
     }
 
     /// Whether the data directory is sound, and belongs to another member, token or cluster.

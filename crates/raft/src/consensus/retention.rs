@@ -118,8 +118,9 @@ fn beyond_limits(
     }
     catch_ups.give_up(slowest.member);
     let member = slowest.member;
-    shared.waits.report(
+    shared.waits.advise(
         DISK_SPACE_WAIT,
+        crate::model::waits::Advice::FreeDiskSpace,
         format!(
             "not enough disk space to keep the raft log that member {member} needs to catch up; \
              free disk space in {} or reduce the write rate",

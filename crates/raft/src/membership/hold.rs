@@ -22,6 +22,7 @@ use crate::model::seeds::SeedSource;
 use crate::model::types::StoredMembership;
 use crate::model::url::PeerAddress;
 use crate::model::url_match::{DNS_PAUSE, DNS_WAIT, UrlMismatch, match_urls};
+use crate::model::waits::Advice;
 use crate::peer::PeerListener;
 use crate::peer::{Discovered, DiskState, Presence, Running, survey};
 
@@ -177,7 +178,11 @@ impl Controller {
             }
             if *is_copy || began.elapsed() >= REPORTED_AFTER * self.shared.election_timeout {
                 let listed = self.listed_urls(self.shared.local.member);
-                self.config.waits.set(WAIT, self.explain(&decision, &listed));
+                let advice = match decision {
+                    MoveDecision::Unconfirmed(_) => Advice::ConfirmMove,
+                    _ => Advice::Investigate,
+                };
+                self.config.waits.set_advised(WAIT, advice, self.explain(&decision, &listed));
             }
             let pause = self.shared.election_timeout / if *is_copy { 1 } else { 4 };
             drop(is_copy);

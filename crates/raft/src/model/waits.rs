@@ -8,6 +8,23 @@ use parking_lot::Mutex;
 /// Longer messages are cut: they may quote a peer, and they travel in status responses.
 const MESSAGE_BYTES_MAX: usize = 600;
 
+/// The remedy that a message gives, for programs that follow it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Advice {
+    /// Start the other members, or check the network or the settings. Only the message has the details.
+    Investigate,
+    /// Run `quorate admin confirm-move` on this member, if its original no longer runs.
+    ConfirmMove,
+    /// Free disk space, or enlarge the disk.
+    FreeDiskSpace,
+    /// Give this member an empty data directory, so that it joins as a new member.
+    ReplaceMember,
+    /// Recover from a survivor, if the other members are permanently lost.
+    Recover,
+    /// Restore a backup, if no member has the data.
+    RestoreBackup,
+}
+
 /// One condition that needs an operator.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OperatorWait {
@@ -15,21 +32,29 @@ pub struct OperatorWait {
     pub kind: &'static str,
     /// One line: the fact, the object and the remedy.
     pub message: String,
+    /// The remedy in `message`.
+    pub advice: Advice,
 }
 
 /// The conditions of one process, at most one of each kind. Clones share them.
 #[derive(Clone, Debug, Default)]
-pub struct OperatorWaits(Arc<Mutex<BTreeMap<&'static str, String>>>);
+pub struct OperatorWaits(Arc<Mutex<BTreeMap<&'static str, OperatorWait>>>);
 
 impl OperatorWaits {
     /// Shows `message` until [`Self::clear`]. May be called in every round of a loop: only a new message is
     /// logged, so a message must not contain a counter or an elapsed time.
     pub fn report(&self, kind: &'static str, message: impl Into<String>) {
+        self.advise(kind, Advice::Investigate, message);
+    }
+
+    /// As [`Self::report`], for a message with a specific remedy.
+    pub fn advise(&self, kind: &'static str, advice: Advice, message: impl Into<String>) {
         let mut message = message.into();
         let end = (0..=MESSAGE_BYTES_MAX).rfind(|at| message.is_char_boundary(*at));
         message.truncate(end.unwrap_or_default());
-        let before = self.0.lock().insert(kind, message.clone());
-        if before.as_ref() != Some(&message) {
+        let before =
+            self.0.lock().insert(kind, OperatorWait { kind, message: message.clone(), advice });
+        if before.is_none_or(|before| before.message != message) {
             tracing::warn!(kind, "operator needed: {message}");
         }
     }
@@ -43,21 +68,25 @@ impl OperatorWaits {
 
     /// Reports `message`, or clears the condition when there is none.
     pub fn set(&self, kind: &'static str, message: Option<String>) {
+        self.set_advised(kind, Advice::Investigate, message);
+    }
+
+    /// As [`Self::set`], for a message with a specific remedy.
+    pub fn set_advised(&self, kind: &'static str, advice: Advice, message: Option<String>) {
         match message {
-            Some(message) => self.report(kind, message),
+            Some(message) => self.advise(kind, advice, message),
             None => self.clear(kind),
         }
     }
 
     /// The current conditions, ordered by kind.
     pub fn list(&self) -> Vec<OperatorWait> {
-        let all = self.0.lock();
-        all.iter().map(|(kind, message)| OperatorWait { kind, message: message.clone() }).collect()
+        self.0.lock().values().cloned().collect()
     }
 
     /// The messages of [`Self::list`].
     pub fn messages(&self) -> Vec<String> {
-        self.0.lock().values().cloned().collect()
+        self.0.lock().values().map(|wait| wait.message.clone()).collect()
     }
 }
 
@@ -69,10 +98,11 @@ mod tests {
     fn each_kind_has_one_bounded_message_until_it_is_cleared() {
         let waits = OperatorWaits::default();
         waits.clone().report("disk_space", "first");
-        waits.report("disk_space", "second");
+        waits.advise("disk_space", Advice::FreeDiskSpace, "second");
         waits.report("join", "é".repeat(MESSAGE_BYTES_MAX));
         assert_eq!(waits.messages(), ["second".to_owned(), "é".repeat(MESSAGE_BYTES_MAX / 2)]);
         waits.set("join", None);
-        assert_eq!(waits.list(), [OperatorWait { kind: "disk_space", message: "second".into() }]);
+        let (kind, advice) = ("disk_space", Advice::FreeDiskSpace);
+        assert_eq!(waits.list(), [OperatorWait { kind, message: "second".into(), advice }]);
     }
 }

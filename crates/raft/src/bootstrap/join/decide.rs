@@ -26,6 +26,7 @@ use crate::model::controller_config::Platform;
 use crate::model::marker::{Marker, ProcessIdentity};
 use crate::model::owner::Owner;
 use crate::model::url::PeerAddress;
+use crate::model::waits::Advice;
 use crate::peer::DiskState;
 
 /// The inputs of the decision.
@@ -189,6 +190,18 @@ pub(super) fn decide(now: &JoinInputs<'_>) -> JoinAction {
             used::of_superseded(now, successor_cluster)
         }
         DirectoryState::New => begin(now),
+    }
+}
+
+/// The remedy if the directory has to wait for long.
+pub(super) fn advice(now: &JoinInputs<'_>) -> Advice {
+    match now.state {
+        _ if now.answers.iter().any(SeedResponse::has_quorum) => Advice::Investigate,
+        DirectoryState::Corrupt => Advice::RestoreBackup,
+        DirectoryState::RolledBack { .. } | DirectoryState::Superseded { .. } => Advice::Recover,
+        DirectoryState::New if now.answers.iter().any(SeedResponse::has_data) => Advice::Recover,
+        DirectoryState::New if now.marker().is_some() => Advice::RestoreBackup,
+        _ => Advice::Investigate,
     }
 }
 

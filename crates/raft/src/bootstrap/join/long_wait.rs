@@ -5,6 +5,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use crate::model::controller_config::ControllerConfig;
+use crate::model::waits::Advice;
 
 const KIND: &str = "join";
 
@@ -21,18 +22,24 @@ const REPORTED_AFTER_MIN: Duration = Duration::from_secs(3);
 pub(super) struct LongWait<'a> {
     controller_config: &'a ControllerConfig,
     since: Option<Instant>,
+    /// The remedy of the reasons that are noted next.
+    pub(super) advice: Advice,
 }
 
 impl<'a> LongWait<'a> {
     pub(super) fn new(controller_config: &'a ControllerConfig) -> Self {
-        Self { controller_config, since: None }
+        Self { controller_config, since: None, advice: Advice::Investigate }
     }
 
     /// Notes a round that ended in a wait, and reports `reason` once waits have lasted `limit`, unscaled.
     pub(super) fn note(&mut self, reason: &str, limit: Duration) {
         let waited = self.since.get_or_insert_with(Instant::now).elapsed();
         let is_long = waited >= self.controller_config.timers.scaled(limit).max(REPORTED_AFTER_MIN);
-        self.controller_config.waits.set(KIND, is_long.then(|| reason.to_owned()));
+        self.controller_config.waits.set_advised(
+            KIND,
+            self.advice,
+            is_long.then(|| reason.to_owned()),
+        );
     }
 
     /// Records a round that did not end in a wait, and clears the report.

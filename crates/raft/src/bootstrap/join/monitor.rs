@@ -20,6 +20,7 @@ use crate::model::marker::{self, HexId, Marker, ProcessIdentity, WITNESS_TIMEOUT
 use crate::model::owner::tokens_differ;
 use crate::model::seeds::SeedSource;
 use crate::model::stop_reason::StopReason;
+use crate::model::waits::Advice;
 use crate::model::witness::{Witness, WitnessReading};
 use crate::peer::{DiskState, Presence};
 
@@ -215,7 +216,7 @@ impl BootMonitor {
                 }
                 _ => None,
             };
-            self.controller_config.waits.set("quorum_loss", wait);
+            self.controller_config.waits.set_advised("quorum_loss", Advice::Recover, wait);
         }
     }
 

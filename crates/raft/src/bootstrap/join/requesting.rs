@@ -17,6 +17,7 @@ use crate::model::join_request::{JoinRequest, JoinRequestKind, JoinResponse};
 use crate::model::marker::ProcessIdentity;
 use crate::model::milestone::Milestone;
 use crate::model::url_match::{DNS_WAIT, match_urls};
+use crate::model::waits::Advice;
 
 /// Election timeouts after which `boot` treats a rejection as final. A member that has just died counts as alive
 /// for two.
@@ -37,6 +38,7 @@ impl JoinProcedure<'_> {
         let own = ProcessIdentity { name: self.settings.name.clone(), peer_urls };
         let space = SpaceNeeded::of(cluster, &own, answers, disk.former_bytes);
         if space.missing_bytes(disk.free_bytes, disk.redundant_bytes) > 0 {
+            self.advice = Advice::FreeDiskSpace;
             return Ok(RoundOutcome::after(format!(
                 "not enough disk space in {} for the data of cluster {cluster:x}; enlarge the disk, or \
                  move old data (member, member.old-*) elsewhere; with a mount or link at or in member, see \
