@@ -6,14 +6,14 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
-use raft::{RecoverError, StartError, StartFault};
+use raft::{Advice, RecoverError, StartError, StartFault};
 use serde::{Deserialize, Serialize};
 
 use crate::cluster::Cluster;
 use crate::damage::Damage;
 use crate::machine::clock;
 use crate::machine::image::Image;
-use crate::{health, trace};
+use crate::trace;
 
 thread_local! {
     static FOUND: RefCell<BTreeMap<KnownFault, String>> = RefCell::default();
@@ -86,8 +86,11 @@ pub fn move_blocked_by_loss(cluster: &Cluster, damage: &Damage) -> Option<String
     if !damage.has_move_and_loss() {
         return None;
     }
-    let wait = health::waits(cluster).into_iter().find(|(kind, _)| *kind == "address_change");
-    wait.map(|(_, message)| message)
+    cluster.members().into_iter().map(|id| &cluster.servers[id]).find_map(|server| {
+        let (_, message) =
+            server.advice().into_iter().find(|(advice, _)| *advice == Advice::ConfirmMove)?;
+        Some(format!("{}: {message}", server.label))
+    })
 }
 
 fn is_recovery_without_space(error: &StartError) -> bool {

@@ -9,7 +9,8 @@ use std::time::Duration;
 use agent::member::Member;
 use agent::member::lifecycle::State;
 use raft::{
-    MemberCondition, REVISIONS_SKIPPED, RecoveryVerdict, RemovalReason, RemoveError, VotingStatus,
+    Advice, MemberCondition, REVISIONS_SKIPPED, RecoveryVerdict, RemovalReason, RemoveError,
+    VotingStatus,
 };
 use store::MemberId;
 use tokio::time::sleep;
@@ -137,6 +138,57 @@ pub fn continue_scale_in(cluster: &mut Cluster, damage: &mut Damage) {
     }
 }
 
+/// Follows the advice that changes disks. `holders` are the servers with an intact copy.
+///
+/// # Errors
+/// If the advice would destroy the last copy.
+pub fn repair_disks(
+    cluster: &mut Cluster,
+    damage: &mut Damage,
+    holders: &[MachineId],
+) -> Result<(), String> {
+    let is_self_healing = cluster.setup.is_self_healing;
+    for id in cluster.members() {
+        let server = &mut cluster.servers[id];
+        for (advice, message) in server.advice() {
+            match advice {
+                Advice::FreeDiskSpace => {
+                    server.hardware.disk.enlarge();
+                    report::<_, String>("enlarge-disk", Ok(()));
+                }
+                // A plain member would also need `member remove` and `member add`.
+                Advice::ReplaceMember if is_self_healing => {
+                    let is_last = holders.iter().all(|it| *it == id || damage.has_lost(*it));
+                    if holders.contains(&id) && is_last && !damage.may_fork {
+                        let label = &server.label;
+                        return Err(format!(
+                            "{label} has the last intact copy, and advises to replace it: {message}"
+                        ));
+                    }
+                    damage.lose(id, LossKind::Destroyed);
+                    server.replace_disk(&Image::default());
+                    server.exit_error = None;
+                    report::<_, String>("replace-member", Ok(()));
+                }
+                _ => {}
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Restores the snapshot if a member advises that, or advises a recovery although no intact copy is left.
+pub fn restore_if_advised(cluster: &mut Cluster, damage: &mut Damage) {
+    let is_advised = cluster.members().into_iter().any(|id| {
+        let server = &cluster.servers[id];
+        server.advises(Advice::RestoreBackup) || server.advises(Advice::Recover)
+    });
+    if is_advised && !health::has_serving_leader(cluster) {
+        restore::discard_cluster(cluster, damage);
+        restore::place_restore_file(&cluster.servers[cluster.members()[0]]);
+    }
+}
+
 /// Does what the members' messages advise, once every server is back: removes members that are gone, confirms
 /// moves, and recovers from quorum loss on the member that the recovery plan names.
 pub fn follow_advice(cluster: &mut Cluster, is_retry: bool) {
@@ -144,8 +196,7 @@ pub fn follow_advice(cluster: &mut Cluster, is_retry: bool) {
     let is_idle = |it: &&mut Server| it.role == Role::Member && it.state() == Some(State::Left);
     cluster.servers.iter_mut().filter(is_idle).for_each(|it| it.replace_disk(&Image::default()));
     remove_retired(cluster);
-    let waits = health::waits(cluster);
-    let is_held = waits.iter().any(|(kind, _)| *kind == "address_change");
+    let is_held = cluster.servers.iter().any(|server| server.advises(Advice::ConfirmMove));
     if cluster.leader().is_some_and(|id| health::serves(&cluster.servers[id])) && !is_held {
         return;
     }
@@ -167,7 +218,7 @@ pub fn follow_advice(cluster: &mut Cluster, is_retry: bool) {
         let (disk, voters) = (server.hardware.disk.clone(), voters.clone());
         server.command(move |lifecycle| async move {
             let Some(member) = lifecycle.member() else { return };
-            if lifecycle.waits().list().iter().any(|wait| wait.kind == "address_change")
+            if lifecycle.waits().list().iter().any(|wait| wait.advice == Advice::ConfirmMove)
                 && member.node.confirm_move().await.is_ok_and(|was_held| was_held)
             {
                 return report::<_, String>("confirm-move", Ok(()));

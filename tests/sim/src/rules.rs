@@ -144,9 +144,12 @@ impl Rules {
 
     /// The servers that are wanted and have data that no fault has touched.
     fn holders(&self, facts: &Facts<'_>) -> Vec<(MachineId, MemberId)> {
-        let is_intact = |id: MachineId| {
-            facts.cluster.servers[id].role == Role::Member && !facts.damage.has_lost(id)
-        };
+        self.intact_members(facts.cluster, facts.damage)
+    }
+
+    pub fn intact_members(&self, cluster: &Cluster, damage: &Damage) -> Vec<(MachineId, MemberId)> {
+        let is_intact =
+            |id: MachineId| cluster.servers[id].role == Role::Member && !damage.has_lost(id);
         self.served_as
             .iter()
             .map(|(id, member)| (*id, *member))

@@ -11,7 +11,7 @@ use agent::member::lifecycle::{Lifecycle, State};
 use agent::roles::boot::Boot;
 use agent::roles::member::{self, Restart, Supervisor, settings};
 use futures::FutureExt;
-use raft::StartError;
+use raft::{Advice, StartError};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
@@ -295,6 +295,21 @@ impl Server {
     /// Whether the process has restarted itself because it has found corrupt data.
     pub fn has_found_corruption(&self) -> bool {
         matches!(self.inspect(|_| member::finding()), Some(Some(raft::RestartCause::Corrupt(_))))
+    }
+
+    /// The remedies that the process reports, or has exited with, each with its message.
+    pub fn advice(&self) -> Vec<(Advice, String)> {
+        if let Some(waits) = self.inspect(|lifecycle| lifecycle.waits().list()) {
+            return waits.into_iter().map(|wait| (wait.advice, wait.message)).collect();
+        }
+        let of_error = |error: &anyhow::Error| {
+            Some((error.downcast_ref::<StartError>()?.advice(), format!("{error:#}")))
+        };
+        self.exit_error.iter().filter_map(of_error).collect()
+    }
+
+    pub fn advises(&self, wanted: Advice) -> bool {
+        self.advice().iter().any(|(advice, _)| *advice == wanted)
     }
 
     pub fn state(&self) -> Option<State> {

@@ -20,6 +20,7 @@ use crate::faults::{Fault, Repair};
 use crate::known_faults::KnownFault;
 use crate::machine::clock::{self, TICK};
 use crate::machine::network::MachineId;
+use crate::operator::restore;
 use crate::progress::Progress;
 use crate::rules::{Facts, Rules};
 use crate::server::{Role, Server};
@@ -42,6 +43,9 @@ const HEALING_MAX: Duration = Duration::from_secs(400);
 /// Where an operator may be needed: how long the cluster is left alone first, and the pause between attempts.
 const OPERATOR_DELAY: Duration = Duration::from_secs(60);
 const OPERATOR_PAUSE: Duration = Duration::from_secs(20);
+
+/// A restore is the operator's last resort, after several attempts to recover.
+const RESTORE_DELAY: Duration = Duration::from_secs(120);
 
 /// After this long, a cluster that asks for an operator is no longer expected to heal.
 const WAITING_MAX: Duration = Duration::from_secs(160);
@@ -309,10 +313,53 @@ impl Simulation {
                 ));
             }
             if self.damage.may_need_operator && elapsed >= OPERATOR_DELAY {
-                operator::follow_advice(&mut self.cluster, elapsed > OPERATOR_DELAY);
+                self.follow_advice(elapsed)?;
             }
         }
         Ok(Ending::Healed)
+    }
+
+    fn follow_advice(&mut self, elapsed: Duration) -> Result<(), String> {
+        let holders = self.holders();
+        operator::repair_disks(&mut self.cluster, &mut self.damage, &holders)?;
+        if elapsed >= RESTORE_DELAY && self.may_restore() {
+            operator::restore_if_advised(&mut self.cluster, &mut self.damage);
+        }
+        operator::follow_advice(&mut self.cluster, elapsed > OPERATOR_DELAY);
+        Ok(())
+    }
+
+    /// The servers with an intact copy.
+    fn holders(&self) -> Vec<MachineId> {
+        self.rules
+            .intact_members(&self.cluster, &self.damage)
+            .into_iter()
+            .map(|(id, _)| id)
+            .collect()
+    }
+
+    /// Whether a snapshot is all that is left of the cluster.
+    fn may_restore(&self) -> bool {
+        self.damage.may_lose_writes
+            && !self.damage.is_restored
+            && self.holders().is_empty()
+            && restore::has_snapshot()
+    }
+
+    /// In a run that may lose every copy, the operator saves one snapshot at the first quiet moment.
+    fn back_up(&self) {
+        let is_due = self.plan.may_excuse
+            && self.cluster.setup.is_self_healing
+            && self.active.is_empty()
+            && self.is_healthy()
+            && self.damage.is_sound()
+            && !restore::has_snapshot();
+        if is_due
+            && let Some(leader) = self.cluster.leader()
+            && let Err(error) = restore::save_snapshot(&self.cluster.servers[leader])
+        {
+            self.clients.record().violation(format!("cannot save a snapshot: {error:#}"));
+        }
     }
 
     /// Reads every key from one server.
@@ -353,6 +400,7 @@ impl Simulation {
                 self.damage.judge_swap(&self.cluster, [one, other]);
             }
         }
+        self.back_up();
         self.check_availability();
         self.check_copies();
         self.check_rules();

@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::io::Cursor;
+use std::path::Path;
 
 use anyhow::{Context, Result, anyhow};
 use backup::{InitialCluster, Restore};
@@ -31,6 +32,10 @@ pub fn save_snapshot(server: &Server) -> Result<()> {
     bytes.extend_from_slice(&checksum);
     trace::note(format!("operator: saves a snapshot of {}", server.label));
     Ok(fs::write(SNAPSHOT_FILE, bytes)?)
+}
+
+pub fn has_snapshot() -> bool {
+    Path::new(SNAPSHOT_FILE).exists()
 }
 
 /// Stops all servers and empties their disks. The wanted members become the initial members of the next cluster.
