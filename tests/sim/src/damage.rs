@@ -29,6 +29,8 @@ pub struct Damage {
     pub was_healthy: bool,
     /// An operator has begun a new cluster from a snapshot.
     pub is_restored: bool,
+    /// A member has run on another member's disk and taken it for its own.
+    pub has_renamed_disk: bool,
     /// Acknowledged writes may be lost. A recovery then continues under a new cluster ID.
     pub may_lose_writes: bool,
     /// Two histories may exist under one cluster ID.
@@ -202,6 +204,7 @@ impl Damage {
         let is_renamed =
             |id: MachineId| id >= cluster.setup.size && member_id(&cluster.servers[id]).is_some();
         if swapped.into_iter().any(is_renamed) {
+            self.has_renamed_disk = true;
             self.allow_operator("a later member has started on another member's disk");
         }
     }

@@ -300,6 +300,7 @@ impl Simulation {
                     .any(|it| it.with_member(|it| it.applied.is_corrupt()) == Some(true));
             if self.damage.may_need_operator
                 && elapsed >= WAITING_MAX
+                && !self.must_heal()
                 && (has_refusal || has_alarm || !waits.is_empty())
             {
                 waits.iter().for_each(|(kind, _)| trace::count(format!("wait {kind}")));
@@ -309,7 +310,9 @@ impl Simulation {
                 let cause =
                     health::check(&self.cluster).err().unwrap_or("no write succeeds".to_owned());
                 return Err(format!(
-                    "the cluster has not healed {HEALING_MAX:?} after the last fault: {cause}"
+                    "the cluster has not healed {HEALING_MAX:?} after the last fault: {cause}; intact copies on the \
+                     servers {:?}; waits: {waits:?}",
+                    self.holders()
                 ));
             }
             if self.damage.may_need_operator && elapsed >= OPERATOR_DELAY {
@@ -327,6 +330,18 @@ impl Simulation {
         }
         operator::follow_advice(&mut self.cluster, elapsed > OPERATOR_DELAY);
         Ok(())
+    }
+
+    /// Whether the operator has the means to heal the cluster: a running survivor, or a snapshot. `quorate recover` on a
+    /// stopped member and the resolution of a fork are not simulated.
+    fn must_heal(&self) -> bool {
+        let runs = |id: MachineId| self.cluster.servers[id].with_member(|_| ()).is_some();
+        let has_means =
+            self.holders().into_iter().any(runs) || self.may_restore() || self.damage.is_restored;
+        self.plan.demands_healing
+            && has_means
+            && !self.damage.may_fork
+            && !self.damage.has_renamed_disk
     }
 
     /// The servers with an intact copy.

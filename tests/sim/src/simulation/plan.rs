@@ -12,6 +12,8 @@ const SMALL_DISKS_PROBABILITY: f64 = 0.05;
 /// The default is that of a scripted scenario.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Plan {
+    /// The cluster must heal wherever the operator can follow the advice.
+    pub demands_healing: bool,
     /// The run admits combinations of faults that excuse lost writes or a fork.
     pub may_excuse: bool,
     /// `--wal-dir`.
@@ -24,6 +26,7 @@ pub struct Plan {
 impl Plan {
     pub fn random(setup: &Setup) -> Self {
         Self {
+            demands_healing: setup.is_self_healing,
             may_excuse: rand::random_bool(MAY_EXCUSE_PROBABILITY),
             has_log_disks: rand::random_bool(LOG_DISKS_PROBABILITY),
             has_small_disks: rand::random_bool(SMALL_DISKS_PROBABILITY),
