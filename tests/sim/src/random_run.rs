@@ -38,7 +38,7 @@ pub fn run() -> Result<Ending, String> {
     let setup = Setup::random();
     let schedule = Schedule::random(&setup);
     limits::vary(pick(&VARIED_SHARES));
-    let simulation = Simulation::start(setup);
+    let simulation = Simulation::start_random(setup);
     simulation.clients.add_random_clients();
     trace::note(format!("faults: {schedule}"));
     steps::set_delays(random_delays(pick(&VARIED_SHARES)));
