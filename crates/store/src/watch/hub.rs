@@ -18,7 +18,7 @@ use super::span::Span;
 use super::watcher::{Progress, Watcher};
 
 /// The watch ID of responses that belong to no watcher: rejections, and bookmarks for a whole stream.
-const NO_WATCHER: i64 = -1;
+pub(super) const NO_WATCHER: i64 = -1;
 const EMPTY_RANGE: &str = "mvcc: watcher range is empty";
 const DUPLICATE_ID: &str = "mvcc: duplicate watch ID provided on the WatchStream";
 

@@ -9,6 +9,7 @@ use prost::encoding::{WireType, encode_key, encode_varint, message};
 
 use super::Limits;
 use super::event::Event;
+use super::hub::NO_WATCHER;
 use super::outbox::{Item, Outbox};
 
 /// gRPC's prefix of a message: one byte "not compressed", four bytes length, big-endian.
@@ -127,7 +128,7 @@ impl Delivery {
         self.muted.extend(revoked);
     }
 
-    /// Removes the events of muted watchers and releases their outbox space.
+    /// Removes the events and progress notifications of muted watchers, and releases their outbox space.
     fn drop_muted(&mut self) -> Encoded {
         // A revision that has begun is completed: its length is already announced.
         if self.muted.is_empty() || self.large.is_some() {
@@ -135,20 +136,26 @@ impl Delivery {
         }
         let (muted, mut items, mut bytes) = (&mut self.muted, 0, 0);
         let kept: Vec<Item> = std::mem::take(&mut self.items)
-            .filter(|item| match item {
-                Item::Event { watch_id, .. } if muted.contains(watch_id) => {
+            .filter(|item| {
+                let is_dropped = match item {
+                    Item::Event { watch_id, .. } => muted.contains(watch_id),
+                    Item::Control(response) if response.created || response.canceled => {
+                        // Only a cancellation for lack of permission has both a reason and a watch ID.
+                        if response.canceled && !response.cancel_reason.is_empty() {
+                            muted.retain(|id| *id != response.watch_id);
+                        }
+                        false
+                    }
+                    // A client resumes after the revision of a progress notification, and would skip the dropped events.
+                    Item::Control(progress) => {
+                        muted.iter().any(|id| [*id, NO_WATCHER].contains(&progress.watch_id))
+                    }
+                };
+                if is_dropped {
                     items += 1;
                     bytes += item.cost();
-                    false
                 }
-                Item::Event { .. } => true,
-                Item::Control(response) => {
-                    // Only a cancellation for lack of permission has both a reason and a watch ID.
-                    if response.canceled && !response.cancel_reason.is_empty() {
-                        muted.retain(|id| *id != response.watch_id);
-                    }
-                    true
-                }
+                !is_dropped
             })
             .collect();
         self.items = kept.into_iter();

@@ -25,7 +25,7 @@ pub(super) struct Watched {
 /// One stream with its watchers.
 pub(super) struct Client {
     pub(super) stream: StreamId,
-    delivery: Delivery,
+    pub(super) delivery: Delivery,
     /// Create requests not yet answered.
     asked: std::collections::VecDeque<WatchCreateRequest>,
     pub(super) watched: HashMap<i64, Watched>,

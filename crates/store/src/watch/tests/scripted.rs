@@ -350,6 +350,21 @@ fn progress_is_notified_only_after_a_quiet_interval() {
 }
 
 #[test]
+fn revoked_watcher_gets_no_progress_beyond_its_dropped_events() {
+    let mut scene = Scene::new(Limits::default());
+    scene.create(WatchCreateRequest { progress_notify: true, ..all_keys() });
+    assert_eq!(scene.sent(), ["0 @1 created"]);
+    let stream = scene.client.stream;
+    scene.put(b'a', b"");
+    scene.bookmark();
+    (0..2).for_each(|_| scene.hub.tick(stream));
+    let revoked = scene.hub.revoke(stream, |_, _| Some("denied".to_owned()), 2);
+    scene.client.delivery.mute(revoked);
+    let sent = scene.sent();
+    assert!(matches!(sent.as_slice(), [only] if only.contains("canceled")), "{sent:?}");
+}
+
+#[test]
 fn large_revision_is_split_for_watchers_that_request_fragments() {
     let limits = Limits { fragment_bytes_max: 100, response_bytes_max: 10, ..Limits::default() };
     let mut scene = Scene::new(limits);
