@@ -25,6 +25,7 @@ use super::frame::Kind;
 use super::link::Link;
 use super::message as wire;
 use super::pool::LinkPool;
+use super::stale_acks::UnansweredAppends;
 use crate::model::codec::DecodeError;
 use crate::model::runtime::with_own_deadline;
 use crate::model::types::{Peer, TypeConfig, Vote};
@@ -129,7 +130,7 @@ impl RaftNetworkV2<TypeConfig> for Network {
     fn stream_append<'s, S>(
         &'s mut self,
         input: S,
-        _option: RPCOption,
+        option: RPCOption,
     ) -> BoxFuture<'s, RpcResult<BoxStream<'s, RpcResult<StreamAppendResult<TypeConfig>>>>>
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
@@ -143,9 +144,13 @@ impl RaftNetworkV2<TypeConfig> for Network {
                 return Err(rpc_error(LinkError::NotSent(io::ErrorKind::NotConnected.into())));
             }
             let (sender, replies) = mpsc::channel(APPENDS_IN_FLIGHT_MAX);
+            // For appends, openraft passes the heartbeat interval.
+            let unanswered = Arc::new(UnansweredAppends::new(option.hard_ttl() / 4));
+            let noting = unanswered.clone();
+            let input = input.inspect(move |request| noting.push(!request.entries.is_empty()));
             let sending =
                 AbortOnDrop(host::task::spawn(in_turn(send_appends(link.clone(), input, sender))));
-            Ok(append_results(link, replies, sending, resolve).boxed())
+            Ok(append_results(link, replies, unanswered, sending, resolve).boxed())
         })
     }
 
@@ -239,18 +244,25 @@ where
     }
 }
 
-/// The replies in the order of the requests, up to and including the first that is not a success.
+/// The replies in the order of the requests, up to and including the first that is not a success. Stale
+/// acknowledgements are left out.
 fn append_results(
     link: Arc<Link>,
     replies: mpsc::Receiver<PendingAppend>,
+    unanswered: Arc<UnansweredAppends>,
     sending: AbortOnDrop,
     resolve: impl Fn(Vote, Vote) -> Vote + Send + Sync,
 ) -> impl Stream<Item = RpcResult<StreamAppendResult<TypeConfig>>> + Send {
-    stream::unfold(Some((link, replies, sending, resolve)), |state| async move {
-        let (link, mut replies, sending, resolve) = state?;
-        let result = append_result(&link, replies.recv().await?, &resolve).await;
-        let goes_on = matches!(result, Ok(Ok(_)));
-        Some((result, goes_on.then_some((link, replies, sending, resolve))))
+    stream::unfold(Some((link, replies, unanswered, sending, resolve)), |state| async move {
+        let (link, mut replies, unanswered, sending, resolve) = state?;
+        loop {
+            let result = append_result(&link, replies.recv().await?, &resolve).await;
+            let goes_on = matches!(result, Ok(Ok(_)));
+            if !(unanswered.pop_is_stale() && goes_on) {
+                let state = (link, replies, unanswered, sending, resolve);
+                return Some((result, goes_on.then_some(state)));
+            }
+        }
     })
 }
 
