@@ -450,7 +450,9 @@ impl Simulation {
         let is_slow = self.active.iter().any(|it| {
             matches!(it.fault, Fault::SlowDisk(..) | Fault::FullDisk(_) | Fault::Delay(..))
         });
-        if is_slow || self.damage.may_fork {
+        // This recovery keeps the cluster ID, by which the others are recognized.
+        let is_forced = self.cluster.servers.iter().any(|it| it.forces_new_cluster);
+        if is_slow || is_forced || self.damage.may_fork {
             record.late_leases.restart();
         } else if !health::has_serving_leader(&self.cluster) {
             record.late_leases.interrupt();
