@@ -69,7 +69,7 @@ enum Change {
     RevokeRole,
     DeleteRole,
     DeleteUser,
-    ChangePassword,
+    NewPassword,
 }
 
 /// What happens to a user who has the permission. The last change revokes it.
@@ -78,7 +78,7 @@ const SEQUENCES: [&[Change]; 7] = [
     &[Change::RevokeRole],
     &[Change::DeleteRole],
     &[Change::DeleteUser],
-    &[Change::ChangePassword],
+    &[Change::NewPassword],
     &[Change::RevokePermission, Change::GrantPermission, Change::RevokeRole],
     &[Change::RevokeRole, Change::GrantRole, Change::RevokePermission],
 ];
@@ -250,7 +250,7 @@ impl Change {
             Self::DeleteUser => {
                 connection.unary("Auth/UserDelete", &AuthUserDeleteRequest { name }).await
             }
-            Self::ChangePassword => {
+            Self::NewPassword => {
                 let (password, hashed_password) = (unique_value(), String::new());
                 let request = AuthUserChangePasswordRequest { name, password, hashed_password };
                 connection.unary("Auth/UserChangePassword", &request).await
