@@ -500,7 +500,10 @@ mod tests {
         let leading = members.remove(leader(&members).await);
         let local = &leading.node.shared().local;
         let [removed, kept] = [0, 1].map(|at| &members[at].node.shared().local);
-        leading.node.controller().remove_from_membership(removed.member).await.expect("a quorum");
+        let controller = leading.node.controller();
+        // The leader may still be recording the incarnations.
+        let _alone = controller.changing.lock().await;
+        controller.remove_from_membership(removed.member).await.expect("a quorum");
         until("the removal is applied", || local.machine.is_removed(removed.member)).await;
         let is_told_of_removal = |peer: &LocalMember| {
             let hello = Hello::parse(&mut peer.hello(local.member ^ 1)).expect("a handshake");
