@@ -86,7 +86,7 @@ pub async fn filled_by_the_member(server: Server) {
         );
         let revision = deleted.header.unwrap().revision;
         let compact = pb::CompactionRequest { revision, physical: true };
-        client.compact(compact).await.expect("a compaction fits");
+        client.with_timeout(WITHIN).compact(compact).await.expect("a compaction fits");
         eventually_within(WITHIN, "the database is small", async || {
             let size = super::sizes::file_bytes(&cluster, 0).await?;
             (size < SMALL_BYTES).then_some(())
