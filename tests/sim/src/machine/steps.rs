@@ -34,7 +34,7 @@ pub struct Delay {
 #[derive(Default)]
 struct Steps {
     delays: BTreeMap<&'static str, Delay>,
-    /// After a delay, a machine passes the step freely for as long again. So no loop falls behind for good.
+    /// After a delay, a machine is not delayed at that step for the same duration, so a delayed loop can catch up.
     free_until: BTreeMap<(MachineId, &'static str), Duration>,
     occurrences: BTreeMap<&'static str, u32>,
     /// The step that the next fault waits for, and the time from which every occurrence is a hit.
