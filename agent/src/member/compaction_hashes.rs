@@ -52,21 +52,25 @@ impl CompactionHashes {
         self.made.lock().clear();
     }
 
-    /// Hashes the queued compactions, after which their rows may be removed. Sleeps for `pause` after every
-    /// `rows_max` rows, and stops early if `goes_on` returns false. Blocks.
+    /// Hashes the queued compactions up to the revision `upto`, after which their rows may be removed. Sleeps for `pause`
+    /// after every `rows_max` rows, and stops early if `goes_on` returns false. Blocks.
+    ///
+    /// Compactions may come faster than their hashes. So after a hash that had to pause, only the last one is hashed.
     pub fn make(
         &self,
         store: &SharedStore,
+        upto: i64,
         rows_max: usize,
         pause: Duration,
         goes_on: impl Fn() -> bool,
     ) {
-        loop {
-            let Some(Compaction { before, revision }) = self.due.lock().pop_front() else { return };
+        let mut has_paused = false;
+        while let Some(Compaction { before, revision }) = self.take_due(upto, has_paused) {
             let mut rows = 0;
             let mut row_taken = || {
                 rows += 1;
                 if rows % rows_max.max(1) == 0 {
+                    has_paused = true;
                     host::thread::sleep(pause);
                     return goes_on();
                 }
@@ -80,6 +84,13 @@ impl CompactionHashes {
                 }
             }
         }
+    }
+
+    /// The first queued compaction up to `upto`; with `skips` the last one, and the earlier ones are dropped.
+    fn take_due(&self, upto: i64, skips: bool) -> Option<Compaction> {
+        let mut due = self.due.lock();
+        let count = due.iter().take_while(|it| it.revision <= upto).count();
+        due.drain(..if skips { count } else { count.min(1) }).next_back()
     }
 
     /// The hash at the revision of a compaction.
@@ -107,5 +118,15 @@ mod tests {
         hashes.compacted(5, 9, STORE_BYTES_MAX + 1);
         let due: Vec<_> = hashes.due.lock().iter().map(|it| (it.before, it.revision)).collect();
         assert_eq!(due, [(NONE, 5)]);
+    }
+
+    #[test]
+    fn later_compactions_wait_for_the_next_round_and_slow_hashes_are_skipped() {
+        let hashes = CompactionHashes::default();
+        (1..=6).for_each(|revision| hashes.compacted(revision - 1, revision, 0));
+        let take = |upto, skips| hashes.take_due(upto, skips).map(|it| it.revision);
+        let round = [false, false, true, true].map(|skips| take(5, skips));
+        assert_eq!(round, [Some(1), Some(2), Some(5), None]);
+        assert_eq!(take(6, false), Some(6));
     }
 }

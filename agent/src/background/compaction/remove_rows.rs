@@ -28,7 +28,7 @@ pub async fn run(member: Arc<Member>, steps: Steps) {
     loop {
         let revision = *compacted.borrow_and_update();
         if revision > 0 {
-            hash(&member, steps).await;
+            hash(&member, revision, steps).await;
             let begin = Instant::now();
             // A later compaction takes over. It also voids the pins of readers that have stalled.
             while !remove(&member, revision, steps).await
@@ -46,11 +46,11 @@ pub async fn run(member: Arc<Member>, steps: Steps) {
 
 /// Hashes pending compactions first, because HashKV at a compacted revision covers the rows about to be
 /// removed.
-async fn hash(member: &Arc<Member>, steps: Steps) {
+async fn hash(member: &Arc<Member>, upto: i64, steps: Steps) {
     let member = member.clone();
     let hashing = host::task::spawn_blocking(move || {
         let goes_on = || !*member.stop.borrow();
-        member.applied.hashes.make(&member.store, steps.rows_max, steps.pause, goes_on);
+        member.applied.hashes.make(&member.store, upto, steps.rows_max, steps.pause, goes_on);
     });
     // Fails only when the process is exiting.
     let _ = hashing.await;
