@@ -96,7 +96,7 @@ impl DatabaseBuilder {
             self.run(|connection| commit_merged(connection).and_then(|()| connection.begin()))?;
             let path = &self.unfinished.0;
             let went_on = self.writing_back.wrote(path, bytes);
-            went_on.map_err(|error| BackendError::io("syncing", path, error))?;
+            went_on.map_err(|error| BackendError::syncing(path, &error))?;
         }
         Ok(())
     }
@@ -185,7 +185,7 @@ impl DatabaseBuilder {
         })?;
         let Self { directory, connection, mut writing_back, unfinished, .. } = self;
         let path = &unfinished.0;
-        writing_back.wait().map_err(|error| BackendError::io("syncing", path, error))?;
+        writing_back.wait().map_err(|error| BackendError::syncing(path, &error))?;
         connection.close().map_err(|error| BackendError::sqlite("closing", path, &error))?;
         files::make_current(&directory, path, NUMBER).map(drop)
     }

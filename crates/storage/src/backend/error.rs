@@ -55,6 +55,14 @@ impl BackendError {
         Self::Io { doing, path: path.to_owned(), reason: reason.to_string() }
     }
 
+    /// Classifies a failed fsync of a new database. NFS reports a full disk only then.
+    pub(crate) fn syncing(path: &Path, error: &io::Error) -> Self {
+        match host::files::is_full(error) {
+            true => Self::DiskFull { path: path.to_owned() },
+            false => Self::io("syncing", path, error),
+        }
+    }
+
     /// Classifies an error of SQLite. Must be called on the thread that got the error, before any
     /// other call that can set `errno`.
     pub(crate) fn sqlite(doing: &'static str, path: &Path, error: &rusqlite::Error) -> Self {
@@ -143,5 +151,12 @@ mod tests {
             let error = rusqlite::Error::SqliteFailure(ffi::Error::new(code), None);
             assert_eq!(is_write_without_space(&error, &errno.into()), expected, "{code} {errno}");
         }
+    }
+
+    #[test]
+    fn fsync_of_a_new_database_reports_a_full_disk() {
+        let failed = |errno: Errno| BackendError::syncing(Path::new("1.db"), &errno.into());
+        assert!(matches!(failed(Errno::NOSPC), BackendError::DiskFull { .. }));
+        assert!(matches!(failed(Errno::IO), BackendError::Io { .. }));
     }
 }

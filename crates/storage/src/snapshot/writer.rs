@@ -104,7 +104,7 @@ impl SnapshotWriter {
             commit_merged(tables).and_then(|()| tables.begin())
         })?;
         let wrote = self.writing_back.wrote(&self.path, chunk.len());
-        wrote.map_err(|error| BackendError::io("syncing", &self.path, error))
+        wrote.map_err(|error| BackendError::syncing(&self.path, &error))
     }
 
     fn run<R>(&self, run: impl FnOnce(&Tables) -> rusqlite::Result<R>) -> Result<R, BackendError> {
@@ -279,7 +279,7 @@ impl SnapshotWriter {
             .wait()
             .and_then(|()| std::fs::File::open(&self.path))
             .and_then(|file| file.sync_all())
-            .map_err(|error| BackendError::io("syncing", &self.path, error))
+            .map_err(|error| BackendError::syncing(&self.path, &error))
     }
 
     pub(crate) fn into_received(mut self) -> Result<(Received, IndexedVersions), BackendError> {
