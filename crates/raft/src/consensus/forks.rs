@@ -9,6 +9,7 @@ use storage::{BootRecord, Note};
 
 use crate::consensus::Shared;
 use crate::model::types::TypeConfig;
+use crate::model::waits::Advice;
 use crate::peer::forks::{ForkStatus, QuorumRole, SavedState};
 
 /// The kinds under which a fork, and an election that would cause one, are reported as operator waits.
@@ -30,8 +31,8 @@ impl Shared {
             let message = "this member lacks committed entries and does not become the leader; if this persists, a \
                 voter's disk was probably rolled back, so start the other members. If they are permanently lost, restart this \
                 member to continue without those writes";
-            self.waits
-                .set(MISSING_ENTRIES_WAIT, (role == QuorumRole::None).then(|| message.to_owned()));
+            let message = (role == QuorumRole::None).then(|| message.to_owned());
+            self.waits.set_advised(MISSING_ENTRIES_WAIT, Advice::Restart, message);
         }
         if role == QuorumRole::Leader {
             forks.update(|status| status.fenced_at = None);
@@ -64,7 +65,8 @@ pub(crate) async fn track_forks(shared: Arc<Shared>) {
     loop {
         let now = status.borrow_and_update().clone();
         log_changes(&reported, &now);
-        shared.waits.set(WAIT_KIND, now.advice());
+        let advice = now.fenced_at.map_or(Advice::ResolveFork, |_| Advice::RemoveMember);
+        shared.waits.set_advised(WAIT_KIND, advice, now.advice());
         let due = (checkpoint.borrow_and_update().clone(), now.fenced_at);
         reported = now;
         // Nothing is written before there is something to remember.

@@ -19,6 +19,12 @@ pub enum Advice {
     FreeDiskSpace,
     /// Give this member an empty data directory, so that it joins as a new member.
     ReplaceMember,
+    /// Save this member's data, remove the member, and let it rejoin.
+    RemoveMember,
+    /// Choose the side of a forked history that continues.
+    ResolveFork,
+    /// Restart this member, if the other members are permanently lost.
+    Restart,
     /// Recover from a survivor, if the other members are permanently lost.
     Recover,
     /// Restore a backup, if no member has the data.

@@ -251,7 +251,7 @@ impl BootMonitor {
                     local.cluster
                 )
             });
-            self.controller_config.waits.set(UNLISTED_WAIT, message);
+            self.controller_config.waits.set_advised(UNLISTED_WAIT, Advice::ReplaceMember, message);
         }
     }
 
