@@ -1,4 +1,4 @@
-//! What a member takes from the machine it runs on: clocks, network, files, threads and its environment.
+//! What a member takes from the machine it runs on: clocks, network, files, threads, other programs and its environment.
 //!
 //! Every function here calls the operating system, unless the calling thread has [entered](simulation::enter) a
 //! simulated host. The simulator in `tests/sim` runs whole clusters on one thread that way, with the code that is
@@ -14,6 +14,8 @@ pub mod task;
 pub mod thread;
 mod variation;
 
+use std::io;
+use std::process::{Command, Output};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use rustix::time::{ClockId, clock_gettime};
@@ -44,6 +46,17 @@ pub fn variable(name: &str) -> Option<String> {
     match simulation::current() {
         Some(host) => host.variable(name),
         None => std::env::var(name).ok(),
+    }
+}
+
+/// Runs another program to its end, as [`Command::output`] does. Blocks.
+///
+/// # Errors
+/// If the program cannot be started.
+pub fn run_program(command: &mut Command) -> io::Result<Output> {
+    match simulation::current() {
+        Some(host) => host.run_program(command),
+        None => command.output(),
     }
 }
 

@@ -4,7 +4,9 @@ use std::cell::{Cell, RefCell};
 use std::io;
 use std::net::SocketAddr;
 use std::ops::RangeInclusive;
+use std::path::Path;
 use std::pin::Pin;
+use std::process::{Command, Output};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
@@ -26,6 +28,10 @@ pub trait Host {
     fn variable(&self, name: &str) -> Option<String>;
     /// See [`crate::files::current`].
     fn files(&self) -> Arc<dyn Fs>;
+    /// See [`crate::files::check_fits`].
+    fn check_fits(&self, file: &Path) -> io::Result<()>;
+    /// See [`crate::run_program`].
+    fn run_program(&self, command: &Command) -> io::Result<Output>;
     /// Opens a listening TCP socket.
     fn listen(&self, address: SocketAddr) -> io::Result<Box<dyn SimulatedListener>>;
     /// Opens a TCP connection.

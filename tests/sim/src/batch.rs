@@ -52,6 +52,11 @@ pub struct Summary {
     counts: BTreeMap<String, u64>,
 }
 
+/// The arguments that select a random run.
+pub fn arguments(seed: u64, is_harsh: bool) -> Vec<String> {
+    [format!("--seed={seed}")].into_iter().chain(is_harsh.then(|| "--harsh".to_owned())).collect()
+}
+
 /// Runs this program with the hidden command `run` and these arguments.
 pub fn run_child(args: &[String]) -> Result<Report> {
     let parent = Some(Path::new(MEMORY_DIRECTORY)).filter(|path| path.is_dir());
@@ -87,6 +92,7 @@ pub fn run_seeds(
     limit: Option<Duration>,
     failures_max: usize,
     fails_known: bool,
+    is_harsh: bool,
 ) -> Result<Summary> {
     let began = Instant::now();
     let state = Mutex::new((seeds, Summary::default(), began));
@@ -98,12 +104,13 @@ pub fn run_seeds(
     };
     let work = || -> Result<()> {
         while let Some(seed) = next() {
-            let mut report = run_child(&[format!("--seed={seed}")])?;
+            let args = arguments(seed, is_harsh);
+            let mut report = run_child(&args)?;
             if fails_known {
                 report.fail_if_known();
             }
             let (_, summary, shown_at) = &mut *state.lock();
-            summary.add(seed, report);
+            summary.add(seed, &args.join(" "), report);
             if shown_at.elapsed() >= PROGRESS_EVERY {
                 *shown_at = Instant::now();
                 eprintln!("{} seeds, {} failed", summary.runs, summary.failures.len());
@@ -127,7 +134,7 @@ pub fn print_failure(name: &str, replay: &str, report: &Report) {
 }
 
 impl Summary {
-    fn add(&mut self, seed: u64, mut report: Report) {
+    fn add(&mut self, seed: u64, replay: &str, mut report: Report) {
         self.runs += 1;
         self.simulated_s += report.simulated_s;
         for fault in report.known.keys() {
@@ -138,7 +145,7 @@ impl Summary {
             if self.failures.len() > TIMELINES_MAX {
                 report.timeline.clear();
             }
-            print_failure(&format!("seed {seed}"), &format!("--seed {seed}"), &report);
+            print_failure(&format!("seed {seed}"), replay, &report);
         }
         report
             .counts

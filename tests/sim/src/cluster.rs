@@ -3,8 +3,11 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::net::{IpAddr, Ipv4Addr};
+use std::path::PathBuf;
 use std::time::Duration;
 
+use agent::cli::Request;
+use agent::config::Config;
 use agent::member::lifecycle::State;
 use tokio::sync::watch;
 
@@ -14,7 +17,7 @@ use crate::machine::network::{Interface, MachineId, Network};
 use crate::machine::process::Hardware;
 use crate::server::{Role, Server};
 use crate::setup::{Platform, Setup};
-use crate::trace;
+use crate::{backup_store, trace};
 
 pub const CLIENT_PORT: u16 = 2379;
 const PEER_PORT: u16 = 2380;
@@ -28,6 +31,15 @@ pub const QUORUM_LOSS_AFTER: Duration = Duration::from_secs(15);
 /// How often a pod polls the orchestrator.
 const POLL_EVERY_MS: u128 = 5000;
 
+/// What the members restore instead of bootstrapping an empty cluster.
+#[derive(PartialEq, Eq)]
+pub enum InitialData {
+    /// `ETCD_START_FROM_SNAPSHOT`, with this file.
+    Snapshot(PathBuf),
+    /// `--initial-backup`.
+    Backup,
+}
+
 pub struct Cluster {
     pub setup: Setup,
     pub network: Network,
@@ -37,6 +49,7 @@ pub struct Cluster {
     pub is_orchestrator_down: bool,
     /// Every server has a second disk, for `--wal-dir`.
     pub has_log_disks: bool,
+    pub initial_data: Option<InitialData>,
     initial_cluster: String,
     addresses_used: u32,
 }
@@ -51,6 +64,7 @@ impl Cluster {
             servers,
             is_orchestrator_down: false,
             has_log_disks: false,
+            initial_data: None,
             initial_cluster,
             addresses_used: 0,
         };
@@ -84,6 +98,7 @@ impl Cluster {
             .interfaces
             .insert(id, Interface { ip, is_up: true, delay: Duration::ZERO });
         let mut server = Server::new(label, name, role, Hardware::new(id, self.network.clone()));
+        server.hardware.run_program = backup_store::run_program;
         server.facts = (self.setup.platform == Platform::Pods).then(watch::Sender::default);
         self.servers.push(server);
         self.publish_addresses();
@@ -149,8 +164,8 @@ impl Cluster {
                 self.poll_orchestrator(id);
             }
             if is_due {
-                let args = self.arguments(id);
-                self.servers[id].start(&args);
+                let config = self.config(id);
+                self.servers[id].start(config);
             }
             self.servers[id].tick();
         }
@@ -193,10 +208,29 @@ impl Cluster {
         }
     }
 
+    /// The settings of a server, parsed from its command line and environment.
+    pub fn config(&self, id: MachineId) -> Config {
+        let (args, mut environment) = (self.arguments(id), Vec::new());
+        if let Some(InitialData::Snapshot(file)) = &self.initial_data {
+            let variables = [
+                ("ETCD_START_FROM_SNAPSHOT", "yes"),
+                ("ETCD_INIT_SNAPSHOTS_DIR", "."),
+                ("ETCD_INIT_SNAPSHOT_FILENAME", &file.to_string_lossy()),
+            ];
+            environment.extend(variables.map(|(name, value)| (name.to_owned(), value.to_owned())));
+        }
+        let no_file = |_: &_| Err(std::io::ErrorKind::NotFound.into());
+        match agent::cli::parse(&args, &environment, &no_file) {
+            Ok(Request::Start(config)) => *config,
+            Ok(_) => unreachable!("the arguments start a member"),
+            Err(error) => panic!("{error}: {args:?}"),
+        }
+    }
+
     /// The command line of a server. Timers have their default length, except for those that take many minutes.
     fn arguments(&self, id: MachineId) -> Vec<String> {
         let (setup, server, ip) = (&self.setup, &self.servers[id], self.ip(id));
-        let is_initial = self.servers[..setup.size].iter().any(|it| it.name == server.name);
+        let is_initial = self.initial_cluster.contains(&format!("{}=", server.name));
         let mut flags = vec![
             format!("name={}", server.name),
             format!("data-dir={}", server.data_dir().display()),
@@ -220,7 +254,12 @@ impl Cluster {
             (server.forces_new_cluster, "force-new-cluster".to_owned()),
             (self.has_log_disks, format!("wal-dir={}", log_disk(&server.data_dir()).display())),
             (setup.is_self_healing, "self-healing".to_owned()),
-            (setup.is_self_healing, format!("join-seeds-file={SEEDS_FILE}")),
+            (setup.has_backup_store, format!("restore-from={}", backup_store::LOCATION)),
+            (
+                self.initial_data == Some(InitialData::Backup),
+                format!("initial-backup={}", backup_store::LOCATION),
+            ),
+            (setup.is_self_healing || server.has_seeds, format!("join-seeds-file={SEEDS_FILE}")),
             (setup.is_self_healing, "agent-dead-after=1m".to_owned()),
             (setup.platform == Platform::FixedSize, format!("cluster-size={}", setup.size)),
             (setup.has_witness, format!("witness=file:{WITNESS_VOLUME}/cluster")),

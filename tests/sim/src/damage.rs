@@ -1,12 +1,13 @@
 //! Keeps count of what the faults have destroyed, and so decides which promises must hold in this run.
 //!
-//! The counts start again whenever the cluster is healthy. Lost writes and a fork stay excused; the need for an operator does not.
+//! The counts start again, and every excuse ends, whenever the cluster is healthy.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use store::MemberId;
 
 use crate::cluster::Cluster;
+use crate::excuse::{DurableRevisions, Excuse};
 use crate::machine::network::MachineId;
 use crate::server::{Role, Server};
 use crate::setup::quorum;
@@ -27,14 +28,12 @@ pub struct Damage {
     /// The copies that have not recognized themselves yet, each with the server of its original.
     new_copies: Vec<(MachineId, MachineId)>,
     pub was_healthy: bool,
-    /// An operator has begun a new cluster from a snapshot.
-    pub is_restored: bool,
-    /// A member has run on another member's disk and taken it for its own.
-    pub has_renamed_disk: bool,
-    /// Acknowledged writes may be lost. A recovery then continues under a new cluster ID.
-    pub may_lose_writes: bool,
-    /// Two histories may exist under one cluster ID.
-    pub may_fork: bool,
+    /// The revision of the backup from which a new cluster begins, until that cluster is healthy.
+    pub restored_revision: Option<i64>,
+    pub durable: DurableRevisions,
+    pub excuse: Option<Excuse>,
+    /// The last excuse that has ended. A disk or a backup may still hold the history that was lost then.
+    past_excuse: Option<Excuse>,
     /// The cluster need not heal by itself.
     pub may_need_operator: bool,
 }
@@ -60,7 +59,7 @@ struct Loss {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum LossKind {
-    /// The member was removed, and the others have its data.
+    /// The member is gone, and another member or a backup has all its data.
     Removed,
     /// The data is gone, or damaged in a way that the member must notice.
     Destroyed,
@@ -104,7 +103,7 @@ impl Damage {
 
     /// Whether no write is excused, and no member may have damage that it has not noticed.
     pub fn is_sound(&self) -> bool {
-        self.is_whole() && self.latent.is_empty() && !self.may_lose_writes
+        self.is_whole() && self.latent.is_empty() && self.excuse.is_none()
     }
 
     /// Whether the server has lost its member, and no new one serves there yet.
@@ -120,6 +119,7 @@ impl Damage {
     pub fn lose(&mut self, id: MachineId, kind: LossKind) {
         let kind = self.recent.losses.get(&id).map_or(kind, |earlier| earlier.kind.max(kind));
         self.recent.losses.insert(id, Loss { kind, earlier_ids: self.known_ids.clone() });
+        self.durable.set(id, (kind == LossKind::Silent).then_some(0));
         self.ever_destroyed.extend((kind >= LossKind::Destroyed).then_some(id));
     }
 
@@ -128,13 +128,30 @@ impl Damage {
         self.recent.has_moved = true;
     }
 
-    pub fn restored(&mut self) {
-        self.is_restored = true;
-        lift(&mut self.may_lose_writes, "a snapshot is restored: later writes are lost");
+    pub fn is_restored(&self) -> bool {
+        self.restored_revision.is_some()
+    }
+
+    pub fn may_fork(&self) -> bool {
+        self.excuse.is_some_and(|it| it.may_fork)
+    }
+
+    /// Whether this run has excused any write.
+    pub fn has_excused(&self) -> bool {
+        self.excuse.or(self.past_excuse).is_some()
+    }
+
+    /// For a cluster that is healthy again.
+    pub fn end_excuse(&mut self) {
+        if let Some(Excuse { kept_revision, .. }) = self.excuse {
+            trace::note(format!("the excuse for the writes after revision {kept_revision} ends"));
+            self.past_excuse = self.excuse.take();
+        }
     }
 
     pub fn copied(&mut self, copy: MachineId, original: MachineId) {
         self.new_copies.push((copy, original));
+        self.durable.set(copy, Some(self.durable.of(original)));
     }
 
     pub fn observe(&mut self, cluster: &Cluster, conditions: Conditions, is_healthy: bool) {
@@ -149,10 +166,12 @@ impl Damage {
             .partition(|(id, _)| cluster.servers[*id].has_found_corruption());
         self.latent = latent;
         for (id, loss) in noticed {
+            self.durable.set(id, None);
             self.recent.losses.entry(id).or_insert(Loss { kind: LossKind::Destroyed, ..loss });
         }
         self.judge_losses(cluster, conditions);
         self.judge_copies(cluster, conditions);
+        self.narrow_kept_revision(cluster);
         self.known_ids.extend(cluster.servers.iter().filter_map(member_id));
         self.recent.losses.retain(|id, loss| {
             let server = &cluster.servers[*id];
@@ -161,7 +180,8 @@ impl Damage {
         });
         if is_healthy {
             self.latent.append(&mut self.recent.losses);
-            self.may_need_operator &= self.may_fork || !self.latent.is_empty();
+            self.may_need_operator &= !self.latent.is_empty();
+            self.restored_revision = None;
             // Recorded now, because a scale-out may begin before the next observation.
             let wanted_min = Some(cluster.members().len());
             (self.recent, self.was_healthy) = (Recent { wanted_min, ..Recent::default() }, true);
@@ -178,10 +198,7 @@ impl Damage {
         let destroyed =
             recent.losses.values().filter(|loss| loss.kind >= LossKind::Destroyed).count();
         if destroyed >= quorum(recent.voters_min.unwrap_or(wanted)) {
-            lift(
-                &mut self.may_lose_writes,
-                "the copies of a quorum are destroyed: writes may be lost",
-            );
+            self.allow_loss("the copies of a quorum are destroyed", false);
         }
         if lost > wanted - quorum(wanted) {
             self.allow_operator("too few members are left for a quorum");
@@ -190,8 +207,13 @@ impl Damage {
             self.allow_operator("a disk is lost while a bare majority may be all the members");
         }
         let are_all_lost = (0..cluster.setup.size).all(|id| self.ever_destroyed.contains(&id));
-        if are_all_lost && self.may_lose_writes && !cluster.setup.has_witness && !self.is_restored {
+        if are_all_lost
+            && self.excuse.is_some()
+            && !cluster.setup.has_witness
+            && !self.is_restored()
+        {
             self.allow_fork("without a witness, the loss of all disks looks like a first start");
+            self.durable = DurableRevisions::default();
         }
         let is_alone = wanted == 1 || self.recent.voters_min == Some(1);
         if self.recent.has_lying_disk && (!conditions.is_calm || lost > 1 || is_alone) {
@@ -204,7 +226,6 @@ impl Damage {
         let is_renamed =
             |id: MachineId| id >= cluster.setup.size && member_id(&cluster.servers[id]).is_some();
         if swapped.into_iter().any(is_renamed) {
-            self.has_renamed_disk = true;
             self.allow_operator("a later member has started on another member's disk");
         }
     }
@@ -234,24 +255,43 @@ impl Damage {
     }
 
     pub fn allow_operator(&mut self, reason: &str) {
-        lift(&mut self.may_need_operator, &format!("{reason}: an operator may be needed"));
+        if !std::mem::replace(&mut self.may_need_operator, true) {
+            trace::note(format!("{reason}: an operator may be needed"));
+        }
     }
 
     fn allow_fork(&mut self, reason: &str) {
-        if !self.may_fork {
-            trace::count(format!("may fork: {reason}"));
+        self.allow_loss(reason, true);
+        self.may_need_operator = true;
+    }
+
+    fn allow_loss(&mut self, reason: &str, may_fork: bool) {
+        if self.excuse.is_some_and(|it| it.may_fork || !may_fork) {
+            return;
         }
-        lift(&mut self.may_fork, &format!("{reason}: the history may fork"));
-        (self.may_lose_writes, self.may_need_operator) = (true, true);
+        let result = if may_fork { "the history may fork" } else { "writes may be lost" };
+        trace::count(format!("excuse: {reason}"));
+        trace::note(format!("{reason}: {result}"));
+        let earlier = self.excuse.or(self.past_excuse);
+        let kept_revision = earlier.map_or(i64::MAX, |it| it.kept_revision);
+        self.excuse = Some(Excuse { may_fork, kept_revision });
+    }
+
+    /// Without an intact copy, the cluster continues from the backup that is being restored, or may start empty.
+    fn narrow_kept_revision(&mut self, cluster: &Cluster) {
+        let has_intact_copy = || {
+            cluster.members().iter().any(|id| {
+                self.durable.of(*id) > 0 && !self.has_lost(*id) && !self.latent.contains_key(id)
+            })
+        };
+        let Some(excuse) = self.excuse else { return };
+        let oldest = self.durable.oldest().filter(|_| has_intact_copy());
+        let kept_revision =
+            self.restored_revision.or(oldest).unwrap_or(0).min(excuse.kept_revision);
+        self.excuse = Some(Excuse { kept_revision, ..excuse });
     }
 }
 
 fn member_id(server: &Server) -> Option<MemberId> {
     server.with_member(|member| member.node.member_id())
-}
-
-fn lift(promise: &mut bool, note: &str) {
-    if !std::mem::replace(promise, true) {
-        trace::note(note);
-    }
 }

@@ -6,6 +6,7 @@ use agent::member::lifecycle::State;
 use raft::VotingStatus;
 
 use crate::cluster::Cluster;
+use crate::machine::network::MachineId;
 use crate::server::{Role, Server};
 
 /// How many committed entries a healthy member may not have applied yet.
@@ -71,11 +72,18 @@ pub fn serves(server: &Server) -> bool {
     server.pauses == 0 && server.state() == Some(State::Member) && is_voter == Some(true)
 }
 
-/// Whether the leader serves clients, and a quorum has just acknowledged it.
 pub fn has_serving_leader(cluster: &Cluster) -> bool {
-    cluster.leader().map(|id| &cluster.servers[id]).is_some_and(|leader| {
-        serves(leader) && leader.with_member(|it| it.node.leads_undisputed()) == Some(true)
-    })
+    serving_leader(cluster).is_some()
+}
+
+/// The leader in the highest term that serves clients, and that a quorum has just acknowledged.
+pub fn serving_leader(cluster: &Cluster) -> Option<MachineId> {
+    let term = |server: &Server| {
+        let term =
+            server.with_member(|it| it.node.leads_undisputed().then(|| it.node.status().term));
+        Some((term.flatten().filter(|_| serves(server))?, server.hardware.id))
+    };
+    cluster.servers.iter().filter_map(term).max().map(|(_, id)| id)
 }
 
 /// The kinds and messages of the conditions for which members ask for an operator.

@@ -31,6 +31,8 @@ pub enum KnownFault {
     RestoreOnEveryMember,
     /// A restored cluster acknowledges writes before a majority of its desired size votes.
     RestoredMemberServesAlone,
+    /// A follower lacks the disk space for a snapshot, and reports no wait.
+    SnapshotDoesNotFit,
 }
 
 impl KnownFault {
@@ -41,6 +43,7 @@ impl KnownFault {
             Self::MovedMemberAndLostDisk => "moved-member-and-lost-disk",
             Self::RestoreOnEveryMember => "restore-on-every-member",
             Self::RestoredMemberServesAlone => "restored-member-serves-alone",
+            Self::SnapshotDoesNotFit => "snapshot-does-not-fit",
         }
     }
 
@@ -77,6 +80,18 @@ pub fn work_around_exits(cluster: &mut Cluster) {
             KnownFault::LostWalDisk.record(&evidence());
             server.exit_error = None;
             server.replace_disk(&Image::default());
+        }
+    }
+}
+
+/// Recognizes [`KnownFault::SnapshotDoesNotFit`] in a cluster that has had time to heal, and works around it.
+pub fn work_around_rejected_snapshots(cluster: &Cluster) {
+    for server in cluster.members().into_iter().map(|id| &cluster.servers[id]) {
+        let disk = &server.hardware.disk;
+        let is_silent = server.revision().is_some() && server.advice().is_empty();
+        if is_silent && disk.has_rejected_database() && disk.enlarge() {
+            let evidence = format!("{} cannot store a snapshot, and reports nothing", server.label);
+            KnownFault::SnapshotDoesNotFit.record(&evidence);
         }
     }
 }

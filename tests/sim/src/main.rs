@@ -4,18 +4,20 @@
 //! | Layer | Holds |
 //! |---|---|
 //! | `entropy`, `machine`, `trace`, `events` | seeded randomness; time, network, disks, threads and processes; the timeline |
-//! | `setup`, `pod`, `server`, `cluster` | members, and what starts them |
-//! | `health`, `damage`, `known_faults`, `operator`, `faults`, `availability`, `late_leases`, `progress`, `clients`, `rules` | what is done to a cluster, and what must hold |
+//! | `setup`, `backup_store`, `pod`, `server`, `cluster` | members, and what starts them |
+//! | `health`, `excuse`, `damage`, `known_faults`, `operator`, `faults`, `availability`, `late_leases`, `progress`, `clients`, `rules` | what is done to a cluster, and what must hold |
 //! | `simulation`, `random_run`, `scenarios` | one run |
 //! | `report`, `batch` | one process for each run |
 
 mod availability;
+mod backup_store;
 mod batch;
 mod clients;
 mod cluster;
 mod damage;
 mod entropy;
 mod events;
+mod excuse;
 mod faults;
 mod health;
 mod known_faults;
@@ -68,6 +70,9 @@ struct Options {
     /// Count a run that shows a known fault of the product as failed.
     #[arg(long)]
     fail_known: bool,
+    /// Make the rare runs the rule: lost quorums, forks, recoveries and restores.
+    #[arg(long, conflicts_with = "scenario")]
+    harsh: bool,
     /// Seeds that run at once [default: one for each core].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024))]
     jobs: Option<u16>,
@@ -90,7 +95,7 @@ fn main() -> Result<ExitCode> {
     if let Some(directory) = &options.run_in {
         report::run_and_exit(seed, directory, options.verbose, || match &options.scenario {
             Some(name) => scenarios::run(name),
-            None => random_run::run(),
+            None => random_run::run(options.harsh),
         });
     }
     if options.list {
@@ -111,6 +116,7 @@ fn main() -> Result<ExitCode> {
                 limit,
                 options.failures as usize,
                 options.fail_known,
+                options.harsh,
             )?;
             summary.print(began.elapsed());
             summary.failures.is_empty()
@@ -120,7 +126,7 @@ fn main() -> Result<ExitCode> {
 }
 
 fn run_one(seed: u64, options: &Options) -> Result<bool> {
-    let mut args = vec![format!("--seed={seed}")];
+    let mut args = batch::arguments(seed, options.harsh);
     args.extend(options.scenario.iter().map(|name| format!("--scenario={name}")));
     let replay = args.join(" ");
     args.extend(options.verbose.then(|| "--verbose".to_owned()));

@@ -34,11 +34,12 @@ const LATE_RETURN_MAX_S: f64 = 50.0;
 /// from reaching another.
 const VARIED_SHARES: [f64; 4] = [0.0, 0.2, 0.4, 0.7];
 
-pub fn run() -> Result<Ending, String> {
+/// With `is_harsh`, the run admits every fault that needs an excuse, and ends with a disaster.
+pub fn run(is_harsh: bool) -> Result<Ending, String> {
     let setup = Setup::random();
-    let schedule = Schedule::random(&setup);
+    let schedule = Schedule::random(&setup, is_harsh);
     limits::vary(pick(&VARIED_SHARES));
-    let simulation = Simulation::start_random(setup);
+    let simulation = Simulation::start_random(setup, is_harsh);
     simulation.clients.add_random_clients();
     trace::note(format!("faults: {schedule}"));
     steps::set_delays(random_delays(pick(&VARIED_SHARES)));
@@ -53,6 +54,7 @@ pub fn run() -> Result<Ending, String> {
     let (end, mut aimed_left) = (clock::now() + FAULTS_FOR, pick(&[0, AIMED_FAULTS_MAX]));
     let mut steps_left = STEP_FAULTS_MAX;
     while clock::now() < end {
+        simulation.clients.record().first_violation()?;
         // Faults do the most harm between two steps, which a random moment rarely hits.
         let pause = schedule.pause().min(end - clock::now());
         let first = match schedule.aim().filter(|_| steps_left > 0 && rand::random_bool(0.7)) {
@@ -73,14 +75,7 @@ pub fn run() -> Result<Ending, String> {
         }
     }
     steps::set_delays(BTreeMap::new());
-    let ending = simulation.finish();
-    let damage = &simulation.damage;
-    trace::count(match (damage.may_fork, damage.may_lose_writes) {
-        (true, _) => "run that may fork",
-        (false, true) => "run that may lose writes",
-        (false, false) => "run that must keep every write",
-    });
-    ending
+    simulation.finish()
 }
 
 /// Runs for about `pause`, until a member is at `step`. Returns that member or the leader; `None` if no member came.

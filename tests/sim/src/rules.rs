@@ -15,7 +15,7 @@ use crate::events::{self, Event};
 use crate::machine::clock;
 use crate::machine::network::MachineId;
 use crate::server::Role;
-use crate::{availability, clients, health, late_leases, progress, trace};
+use crate::{availability, backup_store, clients, health, late_leases, progress, trace};
 
 /// The names under which the summary counts how often each rule was applied.
 pub const NAMES: [&str; 11] = [
@@ -42,6 +42,8 @@ const OWN_REMOVAL: &str = "own-removal";
 pub struct Rules {
     /// The member that each server last served as.
     served_as: BTreeMap<MachineId, MemberId>,
+    /// The revision that each server had when it last ran a member.
+    revisions: BTreeMap<MachineId, i64>,
     /// The voters according to the latest leader.
     voters: BTreeSet<MemberId>,
     /// Since when a server has had no process that runs.
@@ -77,6 +79,7 @@ impl Rules {
             } else {
                 self.absent_since.entry(id).or_insert_with(clock::now);
             }
+            self.revisions.extend(server.revision().map(|revision| (id, revision)));
             if health::serves(server) {
                 self.served_as.extend(server.with_member(|it| (id, it.node.member_id())));
             }
@@ -99,7 +102,7 @@ impl Rules {
                     "a member knows of its own removal and does not confirm the request";
                 (OWN_REMOVAL, require(is_confirmed, || violation.to_owned()))
             }
-            _ if facts.damage.may_fork => return Ok(()),
+            _ if facts.damage.may_fork() => return Ok(()),
             Event::Milestone(source, Milestone::Recovered { parent, last_revision }) => {
                 self.survivors =
                     self.holders(facts).into_iter().filter(|(id, _)| *id != source).collect();
@@ -193,8 +196,13 @@ impl Rules {
         Ok(())
     }
 
+    /// A survivor may give way to a backup that has all its revisions.
     fn check_empty_cluster(&self, facts: &Facts<'_>) -> Result<(), String> {
-        self.holders(facts).first().map_or(Ok(()), |(id, _)| {
+        let backup = backup_store::newest_intact().filter(|_| facts.cluster.setup.has_backup_store);
+        let is_newer =
+            |id: &MachineId| backup.as_ref().is_none_or(|it| it.revision < self.revisions[id]);
+        let holders = self.holders(facts);
+        holders.iter().find(|(id, _)| is_newer(id)).map_or(Ok(()), |(id, _)| {
             let label = &facts.cluster.servers[*id].label;
             Err(format!("the cluster is about to start empty, although no fault has touched the data of {label}"))
         })

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use agent::cli::Request;
+use agent::config::Config;
 use agent::member::Member;
 use agent::member::lifecycle::{Lifecycle, State};
 use agent::roles::boot::Boot;
@@ -30,6 +30,9 @@ const GRACE_PERIOD: Duration = Duration::from_secs(30);
 /// The pause before a restart. It doubles while the process exits sooner than the longest pause.
 const RESTART_PAUSE_MIN: Duration = Duration::from_secs(1);
 const RESTART_PAUSE_MAX: Duration = Duration::from_secs(16);
+
+/// How long a command may work on a stopped member's disk.
+const OFFLINE_TICKS_MAX: usize = 60_000;
 
 /// What the operator wants of a server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -58,6 +61,8 @@ pub struct Server {
     pub facts: Option<watch::Sender<raft::Platform>>,
     /// The next start has `--force-new-cluster`.
     pub forces_new_cluster: bool,
+    /// A plain member starts with `--join-seeds-file`, as one that an operator has replaced.
+    pub has_seeds: bool,
     /// The error with which the last process has exited, until another has run for a while.
     pub exit_error: Option<anyhow::Error>,
     /// The exits with an error since a process last ran for a while, or a disk was wiped.
@@ -95,6 +100,7 @@ impl Server {
             suspensions: 0,
             facts: None,
             forces_new_cluster: false,
+            has_seeds: false,
             exit_error: None,
             exit_count: 0,
             running: None,
@@ -127,16 +133,10 @@ impl Server {
         self.outages == 0 && self.pauses == 0
     }
 
-    /// Starts `quorate` with these arguments.
-    pub fn start(&mut self, args: &[String]) {
+    /// Starts `quorate`.
+    pub fn start(&mut self, config: Config) {
         trace::set_source(&self.label);
         self.hardware.network.lock().interface(self.hardware.id).is_up = true;
-        let no_file = |_: &_| Err(std::io::ErrorKind::NotFound.into());
-        let config = match agent::cli::parse(args, &[], &no_file) {
-            Ok(Request::Start(config)) => *config,
-            Ok(_) => unreachable!("the arguments start a member"),
-            Err(error) => panic!("{error}: {args:?}"),
-        };
         let process = Process::new(self.hardware.clone(), std::mem::take(&mut self.variables));
         let timers = settings::timers(&config);
         let (lifecycle, life) = process.enter(|| {
@@ -155,7 +155,7 @@ impl Server {
             Some(Running { process, lifecycle, main, started_at: clock::now(), kill_at: None });
     }
 
-    fn supervisor(&self, config: &agent::config::Config) -> Arc<dyn Supervisor> {
+    fn supervisor(&self, config: &Config) -> Arc<dyn Supervisor> {
         let boot = Boot::open(config).expect("the settings name no external source");
         match &self.facts {
             Some(facts) => {
@@ -163,6 +163,21 @@ impl Server {
             }
             None => Arc::new(boot),
         }
+    }
+
+    /// Runs a command that needs no network, while the member is stopped. No time passes for the other machines.
+    pub fn run_offline<T: 'static>(&self, command: impl Future<Output = T> + 'static) -> T {
+        assert!(self.running.is_none(), "{} is not stopped", self.label);
+        trace::set_source(&self.label);
+        events::set_machine(self.hardware.id);
+        let mut process = Process::new(self.hardware.clone(), BTreeMap::new());
+        let task = process.spawn(command);
+        (0..OFFLINE_TICKS_MAX).take_while(|_| !task.is_finished()).for_each(|_| process.tick());
+        let outcome = task.now_or_never().and_then(Result::ok).expect("the command ends");
+        process.kill(());
+        self.hardware.disk.close_all(false);
+        self.image().write_to(&self.data_dir());
+        outcome
     }
 
     /// Runs the process for one tick, and handles its exit.
@@ -300,7 +315,10 @@ impl Server {
     /// The remedies that the process reports, or has exited with, each with its message.
     pub fn advice(&self) -> Vec<(Advice, String)> {
         if let Some(waits) = self.inspect(|lifecycle| lifecycle.waits().list()) {
-            return waits.into_iter().map(|wait| (wait.advice, wait.message)).collect();
+            // Status reports a full disk apart from the waits.
+            let is_full = self.with_member(Member::disk_has_space) == Some(false);
+            let full = is_full.then(|| (Advice::FreeDiskSpace, "the disk is full".to_owned()));
+            return waits.into_iter().map(|wait| (wait.advice, wait.message)).chain(full).collect();
         }
         let of_error = |error: &anyhow::Error| {
             Some((error.downcast_ref::<StartError>()?.advice(), format!("{error:#}")))
@@ -310,6 +328,10 @@ impl Server {
 
     pub fn advises(&self, wanted: Advice) -> bool {
         self.advice().iter().any(|(advice, _)| *advice == wanted)
+    }
+
+    pub fn revision(&self) -> Option<i64> {
+        self.with_member(|member| member.store.current_revision())
     }
 
     pub fn state(&self) -> Option<State> {

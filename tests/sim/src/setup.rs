@@ -19,10 +19,12 @@ pub enum Platform {
 pub struct Setup {
     /// The number of initial members.
     pub size: usize,
-    /// `quorate boot` instead of etcd's flags alone. The next three settings need it.
+    /// `quorate boot` instead of etcd's flags alone. The next four settings need it.
     pub is_self_healing: bool,
     pub platform: Platform,
     pub has_witness: bool,
+    /// `--restore-from`.
+    pub has_backup_store: bool,
     /// `--quorum-loss-policy auto`.
     pub recovers_automatically: bool,
     /// Peer URLs have host names instead of IP addresses.
@@ -47,6 +49,7 @@ impl Setup {
             is_self_healing: true,
             platform: Platform::FixedSize,
             has_witness: false,
+            has_backup_store: false,
             recovers_automatically: false,
             uses_names: true,
             seeds_max: usize::MAX,
@@ -68,6 +71,7 @@ impl Setup {
             is_self_healing,
             platform,
             has_witness: is_self_healing && rand::random_bool(0.5),
+            has_backup_store: is_self_healing && rand::random_bool(0.3),
             recovers_automatically: is_self_healing && rand::random_bool(0.4),
             uses_names: platform == Platform::Pods || rand::random_bool(0.3),
             seeds_max: usize::MAX,
@@ -88,6 +92,7 @@ impl fmt::Display for Setup {
         write!(f, "{} {mode} members on {:?}", self.size, self.platform)?;
         let options = [
             (self.has_witness, "a witness"),
+            (self.has_backup_store, "a backup store"),
             (self.recovers_automatically, "automatic recovery"),
             (self.uses_names, "host names"),
             (self.link_bytes_per_s.is_some(), "slow links"),

@@ -1,23 +1,20 @@
 //! A cluster with its clients and the faults in effect, advanced tick by tick.
 
 mod disaster;
+mod healing;
 mod plan;
 
 use std::time::Duration;
 
-use anyhow::Context;
-use futures::FutureExt;
-use tokio::task::JoinHandle;
-
 use self::disaster::SMALL_DISK_FREE_BYTES;
+pub use self::healing::Ending;
 use self::plan::Plan;
 use crate::availability::Availability;
 use crate::clients::Clients;
 use crate::cluster::Cluster;
-use crate::damage::{Conditions, Damage, EXCUSED_RUN};
+use crate::damage::{Conditions, Damage};
 use crate::events::{self, Event};
 use crate::faults::{Fault, Repair};
-use crate::known_faults::KnownFault;
 use crate::machine::clock::{self, TICK};
 use crate::machine::network::MachineId;
 use crate::operator::restore;
@@ -37,21 +34,8 @@ const STEADY: Duration = Duration::from_secs(3);
 /// The effects of a fault, such as a member that lags, last this long after its end.
 const AFTERMATH: Duration = Duration::from_secs(10);
 
-/// How long the cluster may take to heal once no fault is in effect.
-const HEALING_MAX: Duration = Duration::from_secs(400);
-
-/// Where an operator may be needed: how long the cluster is left alone first, and the pause between attempts.
-const OPERATOR_DELAY: Duration = Duration::from_secs(60);
-const OPERATOR_PAUSE: Duration = Duration::from_secs(20);
-
-/// A restore is the operator's last resort, after several attempts to recover.
-const RESTORE_DELAY: Duration = Duration::from_secs(120);
-
-/// After this long, a cluster that asks for an operator is no longer expected to heal.
-const WAITING_MAX: Duration = Duration::from_secs(160);
-
-/// How long the last leases take to expire and the members to apply the last entries.
-const SETTLING_MAX: Duration = Duration::from_secs(40);
+/// The shortest time between two backups.
+const BACKUP_EVERY: Duration = Duration::from_secs(25);
 
 pub struct Simulation {
     pub cluster: Cluster,
@@ -67,22 +51,13 @@ pub struct Simulation {
     /// When a fault other than the removal of a member was last in effect.
     faulty_at: Duration,
     healthy_since: Option<Duration>,
+    next_backup_at: Duration,
 }
 
 struct ActiveFault {
     fault: Fault,
     until: Duration,
     repair: Repair,
-}
-
-/// How a run ends without a failure.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Ending {
-    Healed,
-    /// The faults exceeded what the cluster can repair, and it says so.
-    WaitsForOperator,
-    /// A known fault has left nothing to check.
-    KnownFault,
 }
 
 impl Simulation {
@@ -104,12 +79,13 @@ impl Simulation {
             disturbed_at: Duration::ZERO,
             faulty_at: Duration::ZERO,
             healthy_since: None,
+            next_backup_at: Duration::ZERO,
         }))
     }
 
     /// As [`Self::start`], with a random [`Plan`].
-    pub fn start_random(setup: Setup) -> &'static mut Self {
-        let plan = Plan::random(&setup);
+    pub fn start_random(setup: Setup, is_harsh: bool) -> &'static mut Self {
+        let plan = Plan::random(&setup, is_harsh);
         let simulation = Self::start(setup);
         trace::note(format!("{plan:?}"));
         simulation.plan = plan;
@@ -124,9 +100,7 @@ impl Simulation {
     pub fn inject(&mut self, fault: Fault, duration: Duration) {
         trace::count(format!("fault {}", fault.kind()));
         trace::note(format!("fault begins: {fault:?}"));
-        if self.plan.may_excuse && changes_disks(&fault) {
-            self.check_before_excuse();
-        }
+        self.check_before_excuse(&fault);
         let known = self.cluster.servers.len();
         let repair = fault.clone().inject(&mut self.cluster, &mut self.damage);
         let mut record = self.clients.record();
@@ -191,11 +165,10 @@ impl Simulation {
     }
 
     /// A fault cannot affect the responses that clients have already had, so its excuse must not cover them.
-    fn check_before_excuse(&self) {
-        if self.damage.is_whole() && !self.damage.may_fork {
-            let mut record = self.clients.record();
-            let outcome = record.check(&self.damage);
-            outcome.unwrap_or_else(|violation| record.violation(violation));
+    fn check_before_excuse(&self, fault: &Fault) {
+        let is_trusted = self.damage.excuse.is_none() && !self.damage.has_undetected_disk();
+        if self.plan.may_excuse && changes_disks(fault) && is_trusted {
+            self.require(self.check_record());
         }
     }
 
@@ -223,171 +196,33 @@ impl Simulation {
         self.healthy_since.is_some_and(|since| clock::now() - since >= STEADY)
     }
 
-    /// Ends all faults, lets the cluster heal, and checks every promise.
-    pub fn finish(&mut self) -> Result<Ending, String> {
-        let ending = self.heal_and_check();
-        if self.damage.may_lose_writes || ending == Ok(Ending::WaitsForOperator) {
-            trace::count(EXCUSED_RUN);
-        }
-        ending
-    }
-
-    fn heal_and_check(&mut self) -> Result<Ending, String> {
-        self.end_faults();
-        let mut ending = self.heal();
-        if ending == Ok(Ending::Healed)
-            && self.damage.is_sound()
-            && let Some(disaster) = self.plan.disaster
-        {
-            self.clients.record().check(&self.damage)?;
-            if let Some(ending) = disaster.strike(self)? {
-                return Ok(ending);
-            }
-            self.end_faults();
-            ending = self.heal();
-        }
-        if ending == Ok(Ending::Healed) {
-            self.cluster.members().into_iter().try_for_each(|id| self.read_all(id))?;
-        }
-        self.clients.set_read_only(true);
-        self.run_for(STEADY);
-        self.run_until(SETTLING_MAX, |it| {
-            is_multiple(OBSERVE_EVERY_MS) && health::compare_data(&it.cluster).is_ok()
-        });
-        self.clients.record().check(&self.damage)?;
-        health::compare_data(&self.cluster)?;
-        if self.is_healthy() && !self.damage.may_fork {
-            self.check_final_state()?;
-        }
-        ending
-    }
-
-    fn check_final_state(&mut self) -> Result<(), String> {
-        for server in self.cluster.members() {
-            let checking = self.clients.check_final_state(server, self.damage.may_lose_writes);
-            self.complete(checking)
-                .map_err(|error| format!("at the end, on server {server}: {error:#}"))?;
-        }
-        self.clients.record().check(&self.damage)
-    }
-
-    fn heal(&mut self) -> Result<Ending, String> {
-        let began = clock::now();
-        let is_healed = |it: &Self| {
-            it.is_healthy() && it.clients.record().last_acknowledged_at + STEADY > clock::now()
-        };
-        while !self.run_until(OPERATOR_PAUSE, is_healed) {
-            let elapsed = clock::now() - began;
-            if !self.damage.may_need_operator
-                && elapsed >= OPERATOR_DELAY
-                && let Some(wait) = known_faults::move_blocked_by_loss(&self.cluster, &self.damage)
-            {
-                KnownFault::MovedMemberAndLostDisk.record(&wait);
-                self.damage.allow_operator("a known fault blocks a move");
-            }
-            let waits = health::waits(&self.cluster);
-            let has_refusal = self
-                .cluster
-                .servers
-                .iter()
-                .any(|it| it.role == Role::Member && it.exit_error.is_some());
-            // The alarm for a fork stays until an operator clears it.
-            let has_alarm = self.damage.may_fork
-                && self
-                    .cluster
-                    .servers
-                    .iter()
-                    .any(|it| it.with_member(|it| it.applied.is_corrupt()) == Some(true));
-            if self.damage.may_need_operator
-                && elapsed >= WAITING_MAX
-                && !self.must_heal()
-                && (has_refusal || has_alarm || !waits.is_empty())
-            {
-                waits.iter().for_each(|(kind, _)| trace::count(format!("wait {kind}")));
-                return Ok(Ending::WaitsForOperator);
-            }
-            if elapsed >= HEALING_MAX {
-                let cause =
-                    health::check(&self.cluster).err().unwrap_or("no write succeeds".to_owned());
-                return Err(format!(
-                    "the cluster has not healed {HEALING_MAX:?} after the last fault: {cause}; intact copies on the \
-                     servers {:?}; waits: {waits:?}",
-                    self.holders()
-                ));
-            }
-            if self.damage.may_need_operator && elapsed >= OPERATOR_DELAY {
-                self.follow_advice(elapsed)?;
-            }
-        }
-        Ok(Ending::Healed)
-    }
-
-    fn follow_advice(&mut self, elapsed: Duration) -> Result<(), String> {
-        let holders = self.holders();
-        operator::repair_disks(&mut self.cluster, &mut self.damage, &holders)?;
-        if elapsed >= RESTORE_DELAY && self.may_restore() {
-            operator::restore_if_advised(&mut self.cluster, &mut self.damage);
-        }
-        operator::follow_advice(&mut self.cluster, elapsed > OPERATOR_DELAY);
-        Ok(())
-    }
-
-    /// Whether the operator has the means to heal the cluster: a running survivor, or a snapshot. `quorate recover` on a
-    /// stopped member and the resolution of a fork are not simulated.
-    fn must_heal(&self) -> bool {
-        let runs = |id: MachineId| self.cluster.servers[id].with_member(|_| ()).is_some();
-        let has_means =
-            self.holders().into_iter().any(runs) || self.may_restore() || self.damage.is_restored;
-        self.plan.demands_healing
-            && has_means
-            && !self.damage.may_fork
-            && !self.damage.has_renamed_disk
-    }
-
-    /// The servers with an intact copy.
-    fn holders(&self) -> Vec<MachineId> {
-        self.rules
-            .intact_members(&self.cluster, &self.damage)
-            .into_iter()
-            .map(|(id, _)| id)
-            .collect()
-    }
-
-    /// Whether a snapshot is all that is left of the cluster.
-    fn may_restore(&self) -> bool {
-        self.damage.may_lose_writes
-            && !self.damage.is_restored
-            && self.holders().is_empty()
-            && restore::has_snapshot()
-    }
-
-    /// In a run that may lose every copy, the operator saves one snapshot at the first quiet moment.
-    fn back_up(&self) {
-        let is_due = self.plan.may_excuse
-            && self.cluster.setup.is_self_healing
-            && self.active.is_empty()
+    /// The operator backs up a healthy cluster, if the run may need that.
+    fn back_up(&mut self) {
+        let is_due = (self.plan.may_excuse || self.cluster.setup.has_backup_store)
+            && clock::now() >= self.next_backup_at
+            && self.active.iter().all(|it| it.fault.is_harmless() || is_silent(&it.fault))
             && self.is_healthy()
-            && self.damage.is_sound()
-            && !restore::has_snapshot();
-        if is_due
-            && let Some(leader) = self.cluster.leader()
-            && let Err(error) = restore::save_snapshot(&self.cluster.servers[leader])
-        {
-            self.clients.record().violation(format!("cannot save a snapshot: {error:#}"));
+            && self.damage.is_sound();
+        if is_due && let Some(leader) = self.cluster.leader() {
+            self.next_backup_at = clock::now() + BACKUP_EVERY;
+            self.require(restore::back_up(&self.cluster.servers[leader]));
         }
     }
 
-    /// Reads every key from one server.
-    pub fn read_all(&mut self, server: MachineId) -> Result<(), String> {
-        self.complete(self.clients.read_all(server)).map_err(|error| {
-            format!("the healed member on server {server} cannot be read: {error:#}")
-        })
+    /// Checks the clients' record, without the responses that are excused.
+    fn check_record(&self) -> Result<(), String> {
+        let mut record = self.clients.record();
+        if let Some(excuse) = self.damage.excuse {
+            let leader = self.cluster.leader().filter(|_| self.is_healthy());
+            let surviving = leader
+                .and_then(|id| self.cluster.servers[id].with_member(|it| it.node.cluster_id()));
+            record.apply_excuse(excuse, surviving)?;
+        }
+        record.check()
     }
 
-    /// Runs the simulation until a task of the clients has ended, and returns its result.
-    fn complete(&mut self, task: JoinHandle<anyhow::Result<()>>) -> anyhow::Result<()> {
-        self.run_until(SETTLING_MAX, |_| task.is_finished());
-        task.now_or_never().context("timed out")??
+    fn require(&self, outcome: Result<(), String>) {
+        outcome.unwrap_or_else(|violation| self.clients.record().violation(violation));
     }
 
     fn tick(&mut self) {
@@ -415,12 +250,25 @@ impl Simulation {
                 self.damage.judge_swap(&self.cluster, [one, other]);
             }
         }
+        self.settle_excuse();
         self.back_up();
         self.check_availability();
         self.check_copies();
         self.check_rules();
         self.check_late_leases();
         self.check_progress();
+    }
+
+    /// While the cluster is healthy, its writes become certain, and no new one is excused.
+    fn settle_excuse(&mut self) {
+        let Some(since) = self.healthy_since else { return self.damage.durable.interrupt() };
+        if (clock::now() - since).as_millis().is_multiple_of(STEADY.as_millis()) {
+            self.damage.durable.sample(&self.cluster);
+        }
+        if self.is_healthy() && self.damage.excuse.is_some() {
+            self.require(self.check_record());
+            self.damage.end_excuse();
+        }
     }
 
     fn conditions(&self) -> Conditions {
@@ -452,7 +300,7 @@ impl Simulation {
         });
         // This recovery keeps the cluster ID, by which the others are recognized.
         let is_forced = self.cluster.servers.iter().any(|it| it.forces_new_cluster);
-        if is_slow || is_forced || self.damage.may_fork {
+        if is_slow || is_forced || self.damage.may_fork() {
             record.late_leases.restart();
         } else if !health::has_serving_leader(&self.cluster) {
             record.late_leases.interrupt();
@@ -487,7 +335,7 @@ impl Simulation {
                 }) == Some(true)
         };
         if let Some(copy) =
-            self.cluster.servers.iter().find(takes_part).filter(|_| !self.damage.may_fork)
+            self.cluster.servers.iter().find(takes_part).filter(|_| !self.damage.may_fork())
         {
             self.clients.record().violation(format!("the copy {} takes part in raft", copy.label));
         }
@@ -509,6 +357,7 @@ impl Simulation {
         while let Some(at) = self.active.iter().position(|fault| fault.until <= now) {
             let ActiveFault { fault, repair, .. } = self.active.remove(at);
             trace::note(format!("fault ends: {fault:?}"));
+            self.check_before_excuse(&fault);
             repair(&mut self.cluster, &mut self.damage);
             if let Fault::RollBackDisk(id) = fault {
                 self.clients.record().clear_floor(id);
@@ -521,6 +370,7 @@ impl Simulation {
     fn note_change(&mut self, fault: &Fault) {
         events::add(Event::FaultChanged);
         self.healthy_since = None;
+        self.damage.durable.interrupt();
         self.availability.note_change(fault);
         if !matches!(fault, Fault::RemoveMember { .. }) {
             self.faulty_at = clock::now();

@@ -162,7 +162,8 @@ fn parsed<T: DeserializeOwned>(command: &mut Command) -> Result<T, String> {
 }
 
 fn output(command: &mut Command) -> Result<Vec<u8>, String> {
-    let output = command.output().map_err(|error| format!("cannot run {PROGRAM}: {error}"))?;
+    let output =
+        host::run_program(command).map_err(|error| format!("cannot run {PROGRAM}: {error}"))?;
     if output.status.success() {
         return Ok(output.stdout);
     }

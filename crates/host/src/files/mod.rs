@@ -27,6 +27,14 @@ pub fn free_bytes(directory: &Path) -> u64 {
     }
 }
 
+/// Lets a simulated disk reject a `file` that SQLite has grown. A real disk has failed the write itself.
+///
+/// # Errors
+/// `StorageFull`, only in the simulator.
+pub fn check_fits(file: &Path) -> io::Result<()> {
+    simulation::current().map_or(Ok(()), |host| host.check_fits(file))
+}
+
 /// A directory tree. Names are durable only after [`Fs::sync_dir`].
 pub trait Fs: Send + Sync {
     /// Makes the directory and its parents; fine when it exists.

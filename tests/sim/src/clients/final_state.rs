@@ -23,19 +23,16 @@ pub const WATCH_RULE: &str = "complete-watch";
 /// How long a watcher may take to leave a silent connection and to catch up.
 const WATCH_DELAY_MAX: Duration = Duration::from_secs(20);
 
-/// Checks the keys on `server`, and that the watchers reach its revision. With `may_lose_writes`, only the writes that
-/// the server's own cluster ID has acknowledged must exist.
-pub async fn check(shared: Rc<Shared>, server: MachineId, may_lose_writes: bool) -> Result<()> {
+/// Checks the keys on `server`, and that the watchers reach its revision.
+pub async fn check(shared: Rc<Shared>, server: MachineId) -> Result<()> {
     let written = shared.record.borrow().acknowledged(WRITTEN_ONCE);
     let (header, found) = list(&shared, server).await.context("cannot list the keys")?;
-    for (cluster, key, revision) in written {
-        if !may_lose_writes || cluster == header.cluster_id {
-            ensure!(
-                found.get(&key) == Some(&revision),
-                "the acknowledged write of {key} at revision {revision} is lost"
-            );
-            trace::count(format!("rule {KEY_RULE}"));
-        }
+    for (key, revision) in written {
+        ensure!(
+            found.get(&key) == Some(&revision),
+            "the acknowledged write of {key} at revision {revision} is lost"
+        );
+        trace::count(format!("rule {KEY_RULE}"));
     }
     await_watchers(&shared, &header).await
 }

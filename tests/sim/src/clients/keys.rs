@@ -69,8 +69,8 @@ pub async fn read_all(shared: Rc<Shared>, server: MachineId) -> Result<()> {
 pub async fn write_megabytes(shared: Rc<Shared>, server: MachineId, count: usize) -> Result<()> {
     let connection = shared.connect_to(server).await?;
     let session = Session { shared: &shared, client: usize::MAX, connection };
-    for _ in 0..count {
-        session.put_padded("large", 0, 1 << 20).await?;
+    for number in 0..count {
+        session.put_padded(&format!("large/{number}"), 0, 1 << 20).await?;
     }
     Ok(())
 }

@@ -114,7 +114,8 @@ async fn revoke(session: &Session<'_>, lease: &Lease) -> Result<()> {
     let _: LeaseRevokeResponse = session.connection.unary("Lease/LeaseRevoke", &request).await?;
     trace::count("client lease revocation");
     if rand::random() && renew(session, &mut None, lease.id).await? > 0 {
-        session.shared.record.borrow_mut().revoked_lease_was_renewed(&lease.key);
+        let text = format!("{} was renewed after its revocation", lease.key);
+        session.shared.record.borrow_mut().lease_violation(&lease.key, text);
     }
     Ok(())
 }

@@ -172,9 +172,8 @@ impl Clients {
     pub fn check_final_state(
         &self,
         server: MachineId,
-        may_lose_writes: bool,
     ) -> tokio::task::JoinHandle<anyhow::Result<()>> {
-        self.process.spawn(final_state::check(self.shared.clone(), server, may_lose_writes))
+        self.process.spawn(final_state::check(self.shared.clone(), server))
     }
 
     pub fn write_megabytes(

@@ -9,14 +9,14 @@ use tokio::time::Instant;
 
 use super::grpc::REQUEST_TIMEOUT;
 use super::model::{self, Journal};
-use crate::damage::Damage;
+use crate::excuse::Excuse;
 use crate::late_leases::LateLeases;
 use crate::machine::clock::{self, TICK};
 use crate::machine::network::MachineId;
 
 #[derive(Default)]
 pub struct Record {
-    /// The operations, each with the ID of the cluster that has responded. A rejected write is `None`.
+    /// The operations, each with the ID of the cluster that has responded. A rejected write and an excused read are `None`.
     operations: Vec<Option<(Option<u64>, Operation)>>,
     /// The time of the first operation.
     start: Option<Instant>,
@@ -30,6 +30,10 @@ pub struct Record {
     floors: BTreeMap<MachineId, i64>,
     /// The first wrong response that the loss of writes would explain.
     stale_response: Option<String>,
+    /// The keys of the leases that have existed during an excuse.
+    excused_leases: BTreeSet<String>,
+    /// Whether an excuse has been applied.
+    has_excused: bool,
     violation: Option<String>,
     pub(super) journal: Journal,
     pub late_leases: LateLeases,
@@ -72,11 +76,11 @@ impl Record {
         }
     }
 
-    /// The cluster ID, key and revision of each acknowledged write under `prefix`.
-    pub fn acknowledged(&self, prefix: &str) -> Vec<(u64, String, i64)> {
-        let write = |(cluster, operation): &(Option<u64>, Operation)| match &operation.outcome {
+    /// The key and revision of each acknowledged write under `prefix` that is not excused.
+    pub fn acknowledged(&self, prefix: &str) -> Vec<(String, i64)> {
+        let write = |(_, operation): &(_, Operation)| match &operation.outcome {
             Outcome::Written { key, revision, .. } if key.starts_with(prefix) => {
-                Some(((*cluster)?, key.clone(), *revision))
+                Some((key.clone(), *revision))
             }
             _ => None,
         };
@@ -152,15 +156,18 @@ impl Record {
         *promised = Some(Instant::now()).min(*promised);
     }
 
-    pub fn revoked_lease_was_renewed(&mut self, key: &str) {
-        let now = clock::now();
-        self.stale_response
-            .get_or_insert(format!("at {now:.2?}, {key} was renewed after its revocation"));
+    /// Records a broken promise about the lease with this key.
+    pub fn lease_violation(&mut self, key: &str, text: String) {
+        if !self.excused_leases.contains(key) {
+            self.stale_response.get_or_insert(format!("at {:.2?}, {text}", clock::now()));
+        }
     }
 
-    /// Records a broken promise that the loss of acknowledged writes excuses.
+    /// Records a broken promise, for a client whose expectations build on all its earlier writes.
     pub fn violation_unless_writes_are_lost(&mut self, text: String) {
-        self.stale_response.get_or_insert(format!("at {:.2?}, {text}", clock::now()));
+        if !self.has_excused {
+            self.stale_response.get_or_insert(format!("at {:.2?}, {text}", clock::now()));
+        }
     }
 
     /// Records a broken promise that no fault excuses.
@@ -168,22 +175,49 @@ impl Record {
         self.violation.get_or_insert(format!("at {:.2?}, {text}", clock::now()));
     }
 
-    /// Checks every promise that the damage has not lifted.
-    pub fn check(&self, damage: &Damage) -> Result<(), String> {
-        self.violation.clone().map_or(Ok(()), Err)?;
-        if damage.may_fork {
-            return Ok(());
-        }
+    /// The first broken promise that no fault excuses.
+    pub fn first_violation(&self) -> Result<(), String> {
+        self.violation.clone().map_or(Ok(()), Err)
+    }
+
+    /// Checks every promise.
+    pub fn check(&self) -> Result<(), String> {
+        self.first_violation()?;
         self.check_revisions()?;
         model::check(&self.journal)?;
-        if damage.may_lose_writes {
-            let clusters: BTreeSet<u64> =
-                self.operations.iter().flatten().filter_map(|(cluster, _)| *cluster).collect();
-            return clusters.into_iter().try_for_each(|cluster| self.check_history(Some(cluster)));
-        }
         self.check_history(None)?;
         self.stale_response.clone().map_or(Ok(()), Err)?;
         self.check_leases()
+    }
+
+    /// Drops the responses that `excuse` covers. Their writes then have an unknown outcome.
+    ///
+    /// # Errors
+    /// If the responses of one cluster ID contradict each other, although its history cannot have forked.
+    pub fn apply_excuse(&mut self, excuse: Excuse, surviving: Option<u64>) -> Result<(), String> {
+        self.first_violation()?;
+        if excuse.may_fork {
+            self.journal.forget_responses();
+            self.events.retain(|(_, revision), _| *revision <= excuse.kept_revision);
+        } else {
+            self.check_revisions()?;
+            let clusters: BTreeSet<u64> =
+                self.operations.iter().flatten().filter_map(|(cluster, _)| *cluster).collect();
+            clusters.into_iter().try_for_each(|cluster| self.check_history(Some(cluster)))?;
+        }
+        for entry in &mut self.operations {
+            if let Some((Some(cluster), operation)) = entry
+                && let Outcome::Written { revision, .. } | Outcome::Read { revision, .. } =
+                    operation.outcome
+                && excuse.covers(*cluster, revision, surviving)
+            {
+                *entry = without_response(operation).map(|write| (None, write));
+            }
+        }
+        self.excused_leases.extend(self.leases.keys().cloned());
+        self.floors.clear();
+        (self.stale_response, self.revision_max, self.has_excused) = (None, 0, true);
+        Ok(())
     }
 
     /// No revision has two meanings and no write has two revisions, for writers and watchers, in all clusters that a
@@ -229,15 +263,11 @@ impl Record {
 
     /// With `only`, checks one cluster, which may or may not have inherited the writes of the others.
     fn check_history(&self, only: Option<u64>) -> Result<(), String> {
-        let in_view = |(cluster, operation): &(Option<u64>, Operation)| match operation
-            .outcome
-            .clone()
+        let in_view = |(cluster, operation): &(Option<u64>, Operation)| match only.is_none()
+            || *cluster == only
         {
-            _ if only.is_none() || *cluster == only => Some(operation.clone()),
-            Outcome::Written { key, value, .. } | Outcome::Unknown { key, value } => {
-                Some(Operation { outcome: Outcome::Unknown { key, value }, ..operation.clone() })
-            }
-            Outcome::Read { .. } => None,
+            true => Some(operation.clone()),
+            false => without_response(operation),
         };
         let mut history = History::default();
         history.extend(self.operations.iter().flatten().filter_map(in_view));
@@ -246,7 +276,8 @@ impl Record {
     }
 
     fn check_leases(&self) -> Result<(), String> {
-        for (key, (promised, gone)) in &self.leases {
+        let leases = self.leases.iter().filter(|(key, _)| !self.excused_leases.contains(*key));
+        for (key, (promised, gone)) in leases {
             // Within a tick, processes do not agree on the time.
             let early =
                 promised.zip(*gone).map(|(until, gone)| until.saturating_duration_since(gone));
@@ -271,6 +302,16 @@ impl Record {
             outcome,
         };
         self.operations.push(Some((cluster, operation)));
+    }
+}
+
+/// A write as one with an unknown outcome; `None` for a read.
+fn without_response(operation: &Operation) -> Option<Operation> {
+    match operation.outcome.clone() {
+        Outcome::Written { key, value, .. } | Outcome::Unknown { key, value } => {
+            Some(Operation { outcome: Outcome::Unknown { key, value }, ..operation.clone() })
+        }
+        Outcome::Read { .. } => None,
     }
 }
 

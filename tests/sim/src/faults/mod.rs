@@ -10,8 +10,8 @@ use crate::cluster::{Cluster, WITNESS_VOLUME};
 use crate::damage::{Damage, LossKind};
 use crate::machine::image::Image;
 use crate::machine::network::MachineId;
-use crate::operator;
 use crate::server::{Role, Server};
+use crate::{backup_store, operator};
 
 const UNMOUNTED_VOLUME: &str = "unmounted";
 
@@ -33,6 +33,9 @@ pub enum Fault {
     /// The witness's file is deleted.
     WitnessWiped,
     OrchestratorDown,
+    BackupStoreDown,
+    /// The newest backup is damaged.
+    DamageBackup,
     Kill(Machines),
     /// SIGTERM.
     Stop(Machines),
@@ -94,7 +97,7 @@ impl Fault {
         match self {
             SlowDisk(_, by) => *by <= HARMLESS_SYNC_MAX,
             ClockJump(..) | WitnessDown | OrchestratorDown | ResetConnections(_)
-            | MoveLeader(_) => true,
+            | MoveLeader(_) | BackupStoreDown | DamageBackup => true,
             _ => false,
         }
     }
@@ -147,6 +150,13 @@ impl Fault {
             Self::OrchestratorDown => {
                 set(cluster, true, |it, is_down| it.is_orchestrator_down = is_down)
             }
+            Self::BackupStoreDown => {
+                set(cluster, true, |_, is_down| backup_store::set_down(is_down))
+            }
+            Self::DamageBackup => {
+                backup_store::damage_newest();
+                nothing()
+            }
             Self::Kill(ids) => outage(cluster, ids, Server::kill),
             Self::Stop(ids) => outage(cluster, ids, Server::terminate),
             Self::PowerCut(ids) => outage(cluster, ids, Server::cut_power),
@@ -169,9 +179,10 @@ impl Fault {
                 outage(cluster, ids, Server::wipe_a_disk)
             }
             Self::RollBackDisk(id) => {
-                let image = cluster.servers[id].image();
+                let (image, revision) = (cluster.servers[id].image(), damage.durable.of(id));
                 Box::new(move |cluster, damage| {
                     damage.lose(id, LossKind::Silent);
+                    damage.durable.set(id, Some(revision));
                     cluster.servers[id].replace_disk(&image);
                 })
             }
@@ -180,7 +191,10 @@ impl Fault {
                 set(cluster, (), move |it, ()| swap_disks(it, one, other))
             }
             Self::FlipBit(id) => {
-                damage.lose(id, bit_flip::flip(&mut cluster.servers[id]));
+                let (revision, loss) =
+                    (damage.durable.of(id), bit_flip::flip(&mut cluster.servers[id]));
+                damage.lose(id, loss);
+                damage.durable.set(id, (loss == LossKind::Silent).then_some(revision));
                 outage(cluster, vec![id], Server::kill)
             }
             Self::NewAddress(ids) => {

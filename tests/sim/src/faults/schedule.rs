@@ -37,6 +37,9 @@ const CONSENSUS_DURATIONS_S: [(f64, f64); 4] = [(0.0, 2.0), (1.5, 5.0), (1.5, 5.
 const ISOLATIONS: [&str; 4] = ["Partition", "OneWayPartition", "Pause", "Suspend"];
 const INTERRUPTIONS: [&str; 5] = ["Kill", "PowerCut", "MoveLeader", "ResetConnections", "Delay"];
 
+/// The faults that may need an excuse.
+const DISK_LOSSES: [&str; 4] = ["WipeDisk", "RollBackDisk", "FlipBit", "CopyDisk"];
+
 /// The steps in the members' code, each with its longest delay in milliseconds. No rule knows of these delays, so those
 /// on the path of a write, an election or a lease's expiry must add up to well below an election timeout.
 pub const STEPS: &[(&str, u64)] = &[
@@ -110,6 +113,8 @@ pub const KINDS: &[Kind] = &[
         |setup| setup.platform == Platform::Pods,
         |_| Some(Fault::OrchestratorDown),
     ),
+    ("BackupStoreDown", |setup| setup.has_backup_store, |_| Some(Fault::BackupStoreDown)),
+    ("DamageBackup", |setup| setup.has_backup_store, |_| Some(Fault::DamageBackup)),
     ("Kill", always, |it| Some(Fault::Kill(it.some()))),
     ("Stop", always, |it| Some(Fault::Stop(it.some()))),
     ("PowerCut", always, |it| Some(Fault::PowerCut(it.some()))),
@@ -188,8 +193,9 @@ pub struct Schedule {
 }
 
 impl Schedule {
-    pub fn random(setup: &Setup) -> Self {
-        if setup.size > 1 && rand::random_bool(CONSENSUS_PROBABILITY) {
+    /// With `is_harsh`, the faults include the loss or rollback of disks, also of a quorum's.
+    pub fn random(setup: &Setup, is_harsh: bool) -> Self {
+        if setup.size > 1 && !is_harsh && rand::random_bool(CONSENSUS_PROBABILITY) {
             return Self::for_consensus();
         }
         let possible: Vec<&Kind> = KINDS.iter().filter(|(_, applies, _)| applies(setup)).collect();
@@ -202,9 +208,11 @@ impl Schedule {
                 .find(|(name, ..)| *name == "WipeDisk")
                 .filter(|_| rand::random_bool(0.3)),
         );
+        let harsh = pick(&DISK_LOSSES);
+        kinds.extend(possible.iter().find(|(name, ..)| is_harsh && *name == harsh));
         Self {
             kinds,
-            may_destroy_quorum: rand::random_bool(0.25),
+            may_destroy_quorum: is_harsh || rand::random_bool(0.25),
             pause_max_s: pick(&[4.0, 12.0, 30.0]),
             duration_max_s: pick(&[5.0, 20.0, 50.0]),
             aims: random_steps(pick(&[0, 0, 2, 4])),

@@ -38,8 +38,9 @@ struct State {
     /// Added to every fsync.
     slowness: Duration,
     is_full: bool,
-    /// The directory where the disk is mounted, and its size in bytes. The size only limits the reported free space.
+    /// The directory where the disk is mounted, and its size in bytes.
     size: Option<(PathBuf, u64)>,
+    has_rejected_database: bool,
     /// Every fsync fails with an I/O error.
     is_failing: bool,
     open: Vec<Weak<OpenFile>>,
@@ -59,8 +60,30 @@ impl Disk {
         self.0.lock().size = Some((root.to_owned(), used_bytes(root) + free_bytes));
     }
 
-    pub fn enlarge(&self) {
-        self.0.lock().size = None;
+    /// Returns whether the disk had a size.
+    pub fn enlarge(&self) -> bool {
+        let mut state = self.0.lock();
+        state.has_rejected_database = false;
+        state.size.take().is_some()
+    }
+
+    /// Fails if a new database, which SQLite has written itself, leaves no free space.
+    pub fn check_fits(&self, database: &Path) -> io::Result<()> {
+        let outcome = self.check_growth(database, 1);
+        self.0.lock().has_rejected_database = outcome.is_err();
+        outcome
+    }
+
+    /// Whether the last write to a new database did not fit.
+    pub fn has_rejected_database(&self) -> bool {
+        self.0.lock().has_rejected_database
+    }
+
+    fn check_growth(&self, file: &Path, bytes: u64) -> io::Result<()> {
+        match bytes == 0 || self.free_bytes(file.parent().unwrap_or(file)) >= bytes {
+            true => Ok(()),
+            false => Err(io::ErrorKind::StorageFull.into()),
+        }
     }
 
     /// Returns whether the disk was full.
@@ -199,9 +222,7 @@ impl File for OpenFile {
 
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
         let (end, length) = (offset + bytes.len() as u64, self.len()?);
-        if end > length && self.disk.0.lock().is_full {
-            return Err(io::ErrorKind::StorageFull.into());
-        }
+        self.disk.check_growth(&self.path, end.saturating_sub(length))?;
         let first = offset - offset % SECTOR_BYTES;
         let mut before =
             vec![0; end.next_multiple_of(SECTOR_BYTES).min(length).saturating_sub(first) as usize];

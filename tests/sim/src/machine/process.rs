@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
 use std::ops::RangeInclusive;
+use std::path::Path;
+use std::process::{Command, Output};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -34,11 +36,14 @@ pub struct Hardware {
     pub disk: Disk,
     /// By how many seconds the wall clock is ahead.
     pub clock_error_s: Rc<Cell<i64>>,
+    /// Stands in for the programs that are installed.
+    pub run_program: fn(&Command) -> io::Result<Output>,
 }
 
 impl Hardware {
     pub fn new(id: MachineId, network: Network) -> Self {
-        Self { id, network, disk: Disk::default(), clock_error_s: Rc::default() }
+        let run_program = |_: &Command| Err(io::ErrorKind::NotFound.into());
+        Self { id, network, disk: Disk::default(), clock_error_s: Rc::default(), run_program }
     }
 }
 
@@ -135,6 +140,14 @@ impl Host for ProcessHost {
         Arc::new(self.hardware.disk.clone())
     }
 
+    fn check_fits(&self, file: &Path) -> io::Result<()> {
+        self.hardware.disk.check_fits(file)
+    }
+
+    fn run_program(&self, command: &Command) -> io::Result<Output> {
+        (self.hardware.run_program)(command)
+    }
+
     fn listen(&self, address: SocketAddr) -> io::Result<Box<dyn SimulatedListener>> {
         self.hardware.network.listen(self.hardware.id, address)
     }
@@ -158,7 +171,8 @@ impl Host for ProcessHost {
 
     /// No time can pass while a task blocks, so a full disk that it waits for gets space at once.
     fn wait(&self, event: EventId, deadline: Option<Instant>) {
-        self.threads.wait(event, deadline, || self.hardware.disk.set_full(false));
+        let disk = &self.hardware.disk;
+        self.threads.wait(event, deadline, || disk.set_full(false) || disk.enlarge());
     }
 
     fn notify(&self, event: EventId) {

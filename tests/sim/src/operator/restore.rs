@@ -1,14 +1,12 @@
-//! Saves a snapshot file, and begins a new cluster from it.
+//! Takes backups, and begins a new cluster from the newest one.
 
 use std::fs;
-use std::io::Cursor;
-use std::path::Path;
 
-use anyhow::{Context, Result, anyhow};
+use anyhow::{Context, Result};
 use backup::{InitialCluster, Restore};
 use raft::REVISIONS_SKIPPED;
-use sha2::{Digest, Sha256};
 
+use crate::backup_store::{self, Backup};
 use crate::cluster::Cluster;
 use crate::damage::{Damage, LossKind};
 use crate::machine::image::{Image, log_disk};
@@ -16,52 +14,42 @@ use crate::machine::network::MachineId;
 use crate::server::{Role, Server};
 use crate::trace;
 
-/// On the operator's machine, which no fault reaches.
-const SNAPSHOT_FILE: &str = "snapshot.db";
-
-/// Writes the file of `snapshot save`. The gRPC handler does the same on threads that cannot be simulated.
-pub fn save_snapshot(server: &Server) -> Result<()> {
+pub fn back_up(server: &Server) -> Result<(), String> {
     trace::set_source(&server.label);
-    let written = server.with_member(|member| -> Result<Vec<u8>> {
-        let frozen = member.node.freeze()?;
-        let file = backup::write(&frozen, Cursor::new(Vec::<u8>::new()));
-        Ok(file.map_err(|error| anyhow!("{error}"))?.sink.into_inner())
-    });
-    let mut bytes = written.context("no member runs")??;
-    let checksum = Sha256::digest(&bytes);
-    bytes.extend_from_slice(&checksum);
-    trace::note(format!("operator: saves a snapshot of {}", server.label));
-    Ok(fs::write(SNAPSHOT_FILE, bytes)?)
+    let saved = server.with_member(backup_store::save).context("no member runs");
+    saved.and_then(|it| it).map_err(|error| format!("cannot back up {}: {error:#}", server.label))
 }
 
-pub fn has_snapshot() -> bool {
-    Path::new(SNAPSHOT_FILE).exists()
-}
-
-/// Stops all servers and empties their disks. The wanted members become the initial members of the next cluster.
-pub fn discard_cluster(cluster: &mut Cluster, damage: &mut Damage) {
-    damage.restored();
+/// Stops all servers and empties their disks.
+pub fn discard_cluster(cluster: &mut Cluster, damage: &mut Damage, loss: LossKind) {
+    damage.restored_revision = Some(newest().revision);
     cluster.with_role(Role::Leaving).into_iter().for_each(|id| cluster.retire(id));
     for id in cluster.members() {
-        damage.lose(id, LossKind::Destroyed);
+        damage.lose(id, loss);
         cluster.servers[id].replace_disk(&Image::default());
         cluster.servers[id].exit_error = None;
     }
-    cluster.list_initial_members();
 }
 
-/// Puts the snapshot at the server's `--restore-file`.
+/// Puts the backup at the server's `--restore-file`.
 pub fn place_restore_file(server: &Server) {
     trace::count("operator restore-file");
     trace::note(format!("operator: puts the snapshot at the --restore-file of {}", server.label));
-    fs::copy(SNAPSHOT_FILE, server.restore_file()).expect("a snapshot was saved");
+    fs::copy(newest().file, server.restore_file()).expect("the simulator's directory is writable");
 }
 
-/// `quorate snapshot restore` for one member of the cluster.
-pub fn restore_offline(cluster: &Cluster, id: MachineId) -> Result<()> {
+/// `quorate snapshot restore` for every member.
+pub fn restore_offline(cluster: &Cluster) -> Result<(), String> {
+    cluster.members().into_iter().try_for_each(|id| {
+        restore_member(cluster, id)
+            .map_err(|error| format!("snapshot restore fails on server {id}: {error:#}"))
+    })
+}
+
+fn restore_member(cluster: &Cluster, id: MachineId) -> Result<()> {
     let (server, url) = (&cluster.servers[id], cluster.peer_url(id));
     let restore = Restore {
-        file: SNAPSHOT_FILE.into(),
+        file: newest().file,
         data_dir: server.data_dir(),
         wal_dir: cluster.has_log_disks.then(|| log_disk(&server.data_dir())),
         initial_members: InitialCluster::parse(
@@ -76,4 +64,8 @@ pub fn restore_offline(cluster: &Cluster, id: MachineId) -> Result<()> {
     restore.run()?;
     trace::count("operator snapshot-restore");
     Ok(())
+}
+
+pub fn newest() -> Backup {
+    backup_store::newest_intact().expect("a backup was saved")
 }

@@ -43,7 +43,7 @@ fn disk_is_reverted() -> Script {
     script.suffer(Fault::RollBackDisk(victim), 15);
     script.expect_healthy(60);
     assert_eq!(script.replaced_since(&before), 1);
-    assert!(!script.damage.may_lose_writes);
+    assert!(!script.damage.has_excused());
     script
 }
 

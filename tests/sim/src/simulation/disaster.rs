@@ -1,20 +1,23 @@
-//! The loss of a quorum's disks or of all disks, and the operator's ways out of it.
+//! The loss of a quorum's disks or of all disks, data that outgrows a disk, and the operator's ways out of each.
 //!
-//! A disaster strikes after the cluster has healed from the schedule's faults and its history has been checked. So its
-//! excuse covers none of those faults.
+//! A disaster strikes after the cluster has healed from the schedule's faults and its history has been checked. Most leave a
+//! survivor or a backup with every acknowledged write, and so need no excuse.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::time::Duration;
 
 use rand::seq::SliceRandom;
 
 use super::{Ending, Simulation};
+use crate::cluster::InitialData;
 use crate::damage::LossKind;
 use crate::faults::Fault;
 use crate::known_faults::KnownFault;
 use crate::machine::clock::{self, seconds_between};
 use crate::machine::image::Image;
-use crate::operator::restore;
+use crate::machine::network::MachineId;
+use crate::operator::{recovery, restore};
 use crate::server::Server;
 use crate::setup::{Platform, Setup, pick, quorum};
 use crate::{health, trace};
@@ -32,34 +35,60 @@ const RESTORING_FOR: Duration = Duration::from_secs(20);
 /// Responses of the former cluster may arrive for this long. No process restarts sooner.
 const LAST_RESPONSES_FOR: Duration = Duration::from_secs(1);
 
+/// The share of the recoveries and restores that may lose writes. All excuses together must stay below 5% of the runs.
+const LOSSY_PROBABILITY: f64 = 0.12;
+
+/// By how many megabytes the data grows, and how many bytes are free on the smallest disk. A member reserves 4 MiB.
+const GROWTH_MEGABYTES: Range<usize> = 6..10;
+const TIGHT_DISK_FREE_BYTES: Range<u64> = 5 << 20..10 << 20;
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Disaster {
     /// Just too many disks are lost, and the others may be too small for a recovery.
     QuorumLoss,
-    /// Only the leader is left. It has every acknowledged write, so nothing is excused.
+    /// Only the leader is left.
     ForceNewCluster,
-    /// All disks are lost, and one member gets a snapshot at `--restore-file`.
-    RestoreFileOnOne,
-    RestoreFileOnAll,
-    /// All disks are lost, and `snapshot restore` fills each.
-    SnapshotRestore,
+    /// The data grows while a member with little disk space is down.
+    Growth,
+    /// All disks are lost.
+    Restore(RestoreMethod),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RestoreMethod {
+    /// `--restore-file`.
+    FileOnOne,
+    FileOnAll,
+    /// `snapshot restore` fills each disk.
+    Offline,
+    /// `ETCD_START_FROM_SNAPSHOT`, with a new witness.
+    InitialSnapshot,
+    /// `--initial-backup`, with a new witness.
+    InitialBackup,
+    /// `--restore-from` and `--quorum-loss-policy auto`.
+    Automatic,
 }
 
 impl Disaster {
-    /// The disasters that excuse lost writes are rare: all excuses together must stay below 5% of the runs.
-    pub fn random(setup: &Setup) -> Option<Self> {
-        let if_self_healing = |probability| if setup.is_self_healing { probability } else { 0.0 };
-        let quorum_loss = if setup.recovers_automatically { 0.025 } else { 0.008 };
-        let choices = [
-            (Self::QuorumLoss, if_self_healing(quorum_loss)),
-            (Self::RestoreFileOnOne, if_self_healing(0.007)),
-            (Self::RestoreFileOnAll, if_self_healing(0.012)),
-            (Self::SnapshotRestore, 0.005),
-            (Self::ForceNewCluster, if_self_healing(0.04)),
+    pub fn random(setup: &Setup) -> Self {
+        use RestoreMethod::*;
+        let Setup { is_self_healing, has_witness, has_backup_store, .. } = *setup;
+        let restores_itself = has_backup_store
+            && setup.recovers_automatically
+            && (has_witness || setup.platform == Platform::FixedSize);
+        let weighted = [
+            (Self::QuorumLoss, 4, is_self_healing),
+            (Self::ForceNewCluster, 2, is_self_healing),
+            (Self::Growth, 1, setup.size > 2),
+            (Self::Restore(FileOnOne), 1, is_self_healing),
+            (Self::Restore(FileOnAll), 1, is_self_healing),
+            (Self::Restore(Offline), 1, true),
+            (Self::Restore(InitialSnapshot), 2, has_witness && !has_backup_store),
+            (Self::Restore(InitialBackup), 2, has_witness),
+            (Self::Restore(Automatic), 12, restores_itself),
         ];
-        let mut drawn =
-            choices.into_iter().filter(|(_, probability)| rand::random_bool(*probability));
-        drawn.next().map(|(disaster, _)| disaster)
+        let possible = weighted.into_iter().filter(|(.., is_possible)| *is_possible);
+        pick(&possible.flat_map(|(disaster, weight, _)| vec![disaster; weight]).collect::<Vec<_>>())
     }
 
     /// The cluster must be healthy. It must heal again once the faults that this leaves in effect have ended, unless this
@@ -70,9 +99,11 @@ impl Disaster {
         match self {
             Self::QuorumLoss => lose_quorum(simulation),
             Self::ForceNewCluster => force_new_cluster(simulation)?,
-            Self::RestoreFileOnOne => return restore_file(simulation, 1),
-            Self::RestoreFileOnAll => return restore_file(simulation, usize::MAX),
-            Self::SnapshotRestore => restore_offline(simulation)?,
+            Self::Growth => outgrow_a_disk(simulation),
+            Self::Restore(method) => {
+                begin_restore(simulation, method)?;
+                return Ok(watch_restore(simulation, method));
+            }
         }
         Ok(None)
     }
@@ -80,18 +111,54 @@ impl Disaster {
 
 fn lose_quorum(simulation: &mut Simulation) {
     let mut lost = simulation.cluster.members();
+    let spared = simulation.cluster.leader().filter(|_| !rand::random_bool(LOSSY_PROBABILITY));
     lost.shuffle(&mut rand::rng());
+    lost.sort_by_key(|id| Some(*id) == spared);
     let survivors = lost.split_off(lost.len() + 1 - quorum(lost.len()));
+    if survivors.is_empty() {
+        return;
+    }
     if rand::random_bool(SMALL_DISKS_PROBABILITY) {
         trace::note("the survivors' disks are small");
         for server in survivors.iter().map(|id| &simulation.cluster.servers[*id]) {
             server.hardware.disk.shrink(&server.data_dir(), SMALL_DISK_FREE_BYTES);
         }
     }
-    if !survivors.is_empty() {
-        simulation.inject(Fault::WipeDisk(lost), Duration::MAX);
-        simulation.run_for(seconds_between(0.0, 10.0));
+    match spared {
+        Some(_) => lose_followers(simulation, lost),
+        None => simulation.inject(Fault::WipeDisk(lost), Duration::MAX),
     }
+    simulation.run_for(seconds_between(0.0, 10.0));
+    if !simulation.cluster.setup.recovers_automatically && rand::random() {
+        recovery::recover_stopped(&mut simulation.cluster);
+    }
+}
+
+/// The leader has every acknowledged write, so nothing is excused.
+fn lose_followers(simulation: &mut Simulation, lost: Vec<MachineId>) {
+    simulation.inject(Fault::PowerCut(lost.clone()), Duration::MAX);
+    for id in lost {
+        simulation.cluster.servers[id].replace_disk(&Image::default());
+        simulation.damage.lose(id, LossKind::Removed);
+    }
+    // A leader may commit an entry before its own fsync.
+    simulation.run_for(seconds_between(2.0, 8.0));
+}
+
+fn outgrow_a_disk(simulation: &mut Simulation) {
+    let mut followers = simulation.cluster.members();
+    let Some(leader) = simulation.cluster.leader().filter(|_| followers.len() > 2) else { return };
+    followers.retain(|id| *id != leader);
+    let id = pick(&followers);
+    simulation.cluster.network.lock().link_bytes_per_s = None;
+    simulation.inject(Fault::Kill(vec![id]), Duration::MAX);
+    let server = &simulation.cluster.servers[id];
+    server.hardware.disk.shrink(&server.data_dir(), rand::random_range(TIGHT_DISK_FREE_BYTES));
+    simulation.damage.allow_operator("a disk may be too small for the data");
+    let writing = simulation.clients.write_megabytes(leader, rand::random_range(GROWTH_MEGABYTES));
+    // A write that times out only makes the data smaller.
+    let _ = simulation.complete(writing);
+    simulation.run_for(seconds_between(5.0, 30.0));
 }
 
 fn force_new_cluster(simulation: &mut Simulation) -> Result<(), String> {
@@ -100,13 +167,7 @@ fn force_new_cluster(simulation: &mut Simulation) -> Result<(), String> {
         return Ok(());
     };
     lost.retain(|id| *id != survivor);
-    simulation.inject(Fault::PowerCut(lost.clone()), Duration::MAX);
-    for id in lost {
-        simulation.cluster.servers[id].replace_disk(&Image::default());
-        simulation.damage.lose(id, LossKind::Removed);
-    }
-    // A leader may commit an entry before its own fsync.
-    simulation.run_for(seconds_between(2.0, 8.0));
+    lose_followers(simulation, lost);
     let stops: [fn(&mut Server); 3] = [Server::terminate, Server::kill, Server::cut_power];
     let server = &mut simulation.cluster.servers[survivor];
     server.forces_new_cluster = true;
@@ -126,59 +187,74 @@ fn force_new_cluster(simulation: &mut Simulation) -> Result<(), String> {
     Ok(())
 }
 
-/// The first `count` members get the snapshot. The others may return later.
-fn restore_file(simulation: &mut Simulation, count: usize) -> Result<Option<Ending>, String> {
-    save_and_lose_all(simulation)?;
+/// Takes a backup, loses all disks, and lets the machines return one by one.
+fn begin_restore(simulation: &mut Simulation, method: RestoreMethod) -> Result<(), String> {
     let members = simulation.cluster.members();
-    let (restoring, joining) = members.split_at(count.min(members.len()));
-    restoring.iter().for_each(|id| restore::place_restore_file(&simulation.cluster.servers[*id]));
-    simulation.inject(Fault::PowerCut(joining.to_vec()), seconds_between(0.0, 15.0));
-    let (began, size) = (clock::now(), members.len());
-    let has_desired_size = simulation.cluster.setup.platform != Platform::Hosts;
+    let servers = members.iter().map(|id| &simulation.cluster.servers[*id]);
+    let newest = servers.max_by_key(|it| it.with_member(|it| it.node.status().applied_index));
+    restore::back_up(newest.expect("a cluster has members"))?;
+    let mut loss = LossKind::Removed;
+    if rand::random_bool(LOSSY_PROBABILITY) {
+        loss = LossKind::Destroyed;
+        simulation.run_for(seconds_between(0.0, 5.0));
+        if rand::random() {
+            simulation.inject(Fault::DamageBackup, Duration::ZERO);
+        }
+    }
+    for id in &members {
+        simulation.inject(Fault::PowerCut(vec![*id]), seconds_between(0.0, pick(&[0.0, 12.0])));
+    }
+    let cluster = &mut simulation.cluster;
+    restore::discard_cluster(cluster, &mut simulation.damage, loss);
+    cluster.list_initial_members();
+    let place_file = |id: &MachineId| restore::place_restore_file(&cluster.servers[*id]);
+    match method {
+        RestoreMethod::FileOnOne => place_file(&members[0]),
+        RestoreMethod::FileOnAll => members.iter().for_each(place_file),
+        RestoreMethod::Offline => restore::restore_offline(cluster)?,
+        RestoreMethod::InitialSnapshot => {
+            cluster.initial_data = Some(InitialData::Snapshot(restore::newest().file))
+        }
+        RestoreMethod::InitialBackup => cluster.initial_data = Some(InitialData::Backup),
+        RestoreMethod::Automatic => {}
+    }
+    if cluster.initial_data.is_some() {
+        simulation.inject(Fault::WitnessWiped, Duration::ZERO);
+    }
+    Ok(())
+}
+
+/// Looks for the signatures of the known faults, and then cuts the power of one machine.
+fn watch_restore(simulation: &mut Simulation, method: RestoreMethod) -> Option<Ending> {
+    let (began, members) = (clock::now(), simulation.cluster.members());
+    let (size, platform) = (members.len(), simulation.cluster.setup.platform);
     let writes_without_majority = |it: &Simulation| {
         let voters = |server: &Server| server.with_member(|member| member.node.voters());
         let voters_max = it.cluster.servers.iter().filter_map(voters).max();
-        has_desired_size
+        platform != Platform::Hosts
             && voters_max.is_some_and(|voters| voters < quorum(size))
             && it.clients.record().last_acknowledged_at > began + LAST_RESPONSES_FOR
     };
     if simulation.run_until(RESTORING_FOR, writes_without_majority) {
         let evidence =
             format!("a write is acknowledged before {} of {size} members vote", quorum(size));
-        KnownFault::RestoredMemberServesAlone.record(&evidence);
+        match method {
+            RestoreMethod::Automatic | RestoreMethod::Offline => simulation.require(Err(evidence)),
+            _ => KnownFault::RestoredMemberServesAlone.record(&evidence),
+        }
     }
-    simulation.run_for((began + RESTORING_FOR).saturating_sub(clock::now()));
-    let servers = restoring.iter().map(|id| &simulation.cluster.servers[*id]);
-    let clusters: BTreeSet<u64> = servers
-        .filter(|server| health::serves(server))
-        .filter_map(|server| server.with_member(|member| member.node.cluster_id()))
-        .collect();
-    if clusters.len() < 2 {
-        return Ok(None);
+    if method == RestoreMethod::FileOnAll {
+        simulation.run_for((began + RESTORING_FOR).saturating_sub(clock::now()));
+        let serving = simulation.cluster.servers.iter().filter(|server| health::serves(server));
+        let clusters: BTreeSet<u64> =
+            serving.filter_map(|server| server.with_member(|it| it.node.cluster_id())).collect();
+        if clusters.len() > 1 {
+            let evidence = format!("the clusters {clusters:x?} all serve");
+            KnownFault::RestoreOnEveryMember.record(&evidence);
+            return Some(Ending::KnownFault);
+        }
     }
-    KnownFault::RestoreOnEveryMember.record(&format!("the clusters {clusters:x?} all serve"));
-    Ok(Some(Ending::KnownFault))
-}
-
-fn restore_offline(simulation: &mut Simulation) -> Result<(), String> {
-    save_and_lose_all(simulation)?;
-    for id in simulation.cluster.members() {
-        restore::restore_offline(&simulation.cluster, id)
-            .map_err(|error| format!("snapshot restore fails on server {id}: {error:#}"))?;
-        simulation.inject(Fault::PowerCut(vec![id]), seconds_between(0.0, 10.0));
-    }
-    simulation.run_for(Duration::from_secs(10));
-    Ok(())
-}
-
-/// No process runs afterwards, until the simulation continues.
-fn save_and_lose_all(simulation: &mut Simulation) -> Result<(), String> {
-    let members = simulation.cluster.members();
-    let server = &simulation.cluster.servers[pick(&members)];
-    restore::save_snapshot(server)
-        .map_err(|error| format!("cannot save a snapshot of {}: {error:#}", server.label))?;
+    simulation.inject(Fault::PowerCut(vec![pick(&members)]), Duration::MAX);
     simulation.run_for(seconds_between(0.0, 5.0));
-    simulation.inject(Fault::WipeDisk(members), Duration::ZERO);
-    restore::discard_cluster(&mut simulation.cluster, &mut simulation.damage);
-    Ok(())
+    None
 }

@@ -6,14 +6,13 @@ use crate::setup::Setup;
 /// About a fifth of these runs do excuse something. All excuses together must stay below 5% of the runs.
 const MAY_EXCUSE_PROBABILITY: f64 = 0.06;
 
+const DISASTER_PROBABILITY: f64 = 0.2;
 const LOG_DISKS_PROBABILITY: f64 = 0.2;
 const SMALL_DISKS_PROBABILITY: f64 = 0.05;
 
 /// The default is that of a scripted scenario.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Plan {
-    /// The cluster must heal wherever the operator can follow the advice.
-    pub demands_healing: bool,
     /// The run admits combinations of faults that excuse lost writes or a fork.
     pub may_excuse: bool,
     /// `--wal-dir`.
@@ -24,13 +23,13 @@ pub struct Plan {
 }
 
 impl Plan {
-    pub fn random(setup: &Setup) -> Self {
+    pub fn random(setup: &Setup, is_harsh: bool) -> Self {
         Self {
-            demands_healing: setup.is_self_healing,
-            may_excuse: rand::random_bool(MAY_EXCUSE_PROBABILITY),
+            may_excuse: is_harsh || rand::random_bool(MAY_EXCUSE_PROBABILITY),
             has_log_disks: rand::random_bool(LOG_DISKS_PROBABILITY),
             has_small_disks: rand::random_bool(SMALL_DISKS_PROBABILITY),
-            disaster: Disaster::random(setup),
+            disaster: (is_harsh || rand::random_bool(DISASTER_PROBABILITY))
+                .then(|| Disaster::random(setup)),
         }
     }
 }

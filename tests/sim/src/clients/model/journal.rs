@@ -18,11 +18,13 @@ pub struct Journal {
     pub(super) clusters: BTreeMap<u64, ClusterFacts>,
     pub(super) exchanges: Vec<Exchange>,
     pub(super) streams: Vec<WatchStream>,
+    /// The streams with a lower number record no more responses.
+    pub(super) streams_forgotten: usize,
     /// The newest known revision of the cluster that has responded last. Clients choose revisions near it.
     pub(super) recent_revision: i64,
     /// The highest revision that any client has asked any cluster to compact.
     pub(super) compaction_requested_max: i64,
-    /// The cluster ID and revision of the first key-value response.
+    /// The cluster ID and revision of the first key-value response; zeros after a fork.
     first_response: Option<(u64, i64)>,
 }
 
@@ -94,6 +96,15 @@ impl Journal {
                 ));
             }
         }
+    }
+
+    /// After a fork no response can be trusted. The requests stay, because each may have been applied.
+    pub fn forget_responses(&mut self) {
+        self.clusters.clear();
+        self.exchanges.iter_mut().for_each(|it| (it.known, it.outcome) = Default::default());
+        self.streams.iter_mut().for_each(|it| it.responses.clear());
+        self.streams_forgotten = self.streams.len();
+        self.first_response = Some(Default::default());
     }
 
     /// Every client must call this before it sends a compaction.

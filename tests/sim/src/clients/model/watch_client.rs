@@ -78,6 +78,7 @@ async fn read(shared: &Shared, stream: usize, call: &mut Call) -> Result<()> {
 fn record(shared: &Shared, stream: usize, response: WatchResponse) -> Result<()> {
     let header = response.header.context("the response has no header")?;
     let mut record = shared.record.borrow_mut();
+    ensure!(stream >= record.journal.streams_forgotten, "the history may have forked");
     let transcript = &record.journal.streams[stream];
     ensure!(
         transcript.responses.first().is_none_or(|it| it.header.cluster_id == header.cluster_id),

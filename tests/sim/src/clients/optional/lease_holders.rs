@@ -168,7 +168,7 @@ impl Holder {
         if ttl_s <= 0 {
             record.lease_is_gone(key);
         } else if let Some(other) = renewal.gone_on {
-            record.violation_unless_writes_are_lost(format!(
+            record.lease_violation(key, format!(
                 "server {server} acknowledged a renewal of {key} that was sent {:.2?} ago, after server {other} had \
                  reported the lease as revoked",
                 renewal.sent.elapsed()
@@ -238,12 +238,12 @@ impl Holder {
             record.lease_is_gone(key);
             held.gone_on.set(Some(server));
         } else if let Some(other) = gone_on {
-            record.violation_unless_writes_are_lost(format!(
+            record.lease_violation(key, format!(
                 "server {server} reports a TTL of {ttl_s} s for {key}, after server {other} has reported the lease as \
                  revoked"
             ));
         } else if is_short && !held.is_given_up.get() {
-            record.violation_unless_writes_are_lost(format!(
+            record.lease_violation(key, format!(
                 "server {server} reports a TTL of {ttl_s} s for {key}, which is promised for another {left:.2?}"
             ));
         }

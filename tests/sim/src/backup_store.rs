@@ -1,0 +1,166 @@
+//! The operator's backups, and a stand-in for the `quoratectl backup` commands through which members read them.
+//!
+//! Each backup is a real snapshot file, and the shipped code restores it. The store has only one cluster's backups, so the
+//! choice of a timeline is never doubtful.
+
+use std::cell::RefCell;
+use std::io::{self, Cursor};
+use std::os::unix::process::ExitStatusExt;
+use std::path::PathBuf;
+use std::process::{Command, ExitStatus, Output};
+use std::{fs, iter};
+
+use agent::member::Member;
+use anyhow::{Context, Result, anyhow, ensure};
+use backup::command::MemberFlags;
+use clap::{Parser, ValueEnum};
+use serde_json::{Value, json};
+use sha2::{Digest, Sha256};
+
+use crate::trace;
+
+/// The value of `--restore-from` and `--initial-backup`.
+pub const LOCATION: &str = "backups";
+
+/// The wait status of a process that has exited with code 1.
+const FAILED: i32 = 1 << 8;
+
+thread_local! {
+    static STORE: RefCell<Store> = RefCell::default();
+}
+
+#[derive(Default)]
+struct Store {
+    /// Oldest first.
+    backups: Vec<Backup>,
+    reserved_revision: i64,
+    is_down: bool,
+}
+
+#[derive(Clone)]
+pub struct Backup {
+    pub file: PathBuf,
+    pub revision: i64,
+    timeline: u64,
+    cluster: u64,
+    /// The backup is listed, and a restore falls back on an earlier one.
+    is_damaged: bool,
+}
+
+/// The fields with an underscore change nothing in this store.
+#[derive(Parser)]
+struct CommandLine {
+    verb: Verb,
+    #[arg(long, default_value_t)]
+    revision: i64,
+    #[arg(long, default_value_t)]
+    skip: i64,
+    #[arg(long)]
+    line: Option<u64>,
+    #[command(flatten)]
+    member: MemberFlags,
+    #[arg(long = "from", value_parser = [LOCATION])]
+    _from: String,
+    #[arg(short = 'w', value_parser = ["json"])]
+    _format: Option<String>,
+    #[arg(long = "retry-for")]
+    _retry_for: Option<String>,
+    #[arg(long = "spool-dir")]
+    _spool_dir: Option<String>,
+    #[arg(long = "cluster-id")]
+    _cluster_id: Option<String>,
+}
+
+#[derive(Clone, Copy, ValueEnum)]
+enum Verb {
+    List,
+    Choose,
+    Reserve,
+    Restore,
+}
+
+/// Adds what `snapshot save` would write. The gRPC handler does the same on threads that cannot be simulated.
+pub fn save(member: &Member) -> Result<()> {
+    let written = backup::write(&member.node.freeze()?, Cursor::new(Vec::<u8>::new()));
+    let mut bytes = written.map_err(|error| anyhow!("{error}"))?.sink.into_inner();
+    bytes.extend_from_slice(&Sha256::digest(&bytes));
+    let (cluster, revision) = (member.node.cluster_id(), member.store.current_revision());
+    trace::count("operator backup");
+    trace::note(format!("operator: saves a backup at revision {revision}"));
+    STORE.with_borrow_mut(|Store { backups, .. }| {
+        let file = PathBuf::from(format!("backup-{}.db", backups.len()));
+        fs::write(&file, bytes)?;
+        let timeline =
+            backups.last().map_or(1, |it| it.timeline + u64::from(it.cluster != cluster));
+        backups.push(Backup { file, revision, timeline, cluster, is_damaged: false });
+        Ok(())
+    })
+}
+
+/// The backup that a restore takes.
+pub fn newest_intact() -> Option<Backup> {
+    STORE.with_borrow(|store| store.newest_intact(None).cloned())
+}
+
+/// Does nothing if the newest backup is the first of its timeline.
+pub fn damage_newest() {
+    STORE.with_borrow_mut(|store| {
+        if let [.., earlier, newest] = &mut store.backups[..] {
+            newest.is_damaged = earlier.timeline == newest.timeline;
+        }
+    });
+}
+
+pub fn set_down(is_down: bool) {
+    STORE.with_borrow_mut(|store| store.is_down = is_down);
+}
+
+/// # Panics
+/// If the command is not one of the `quoratectl backup` commands that members run.
+pub fn run_program(command: &Command) -> io::Result<Output> {
+    let parsed = CommandLine::try_parse_from(command.get_args());
+    let parsed = parsed.unwrap_or_else(|error| panic!("cannot simulate {command:?}: {error}"));
+    let (status, printed) = match STORE.with_borrow_mut(|store| store.run(parsed)) {
+        Ok(printed) => (0, printed),
+        Err(error) => {
+            let text = format!("{error:#}");
+            (FAILED, json!({ "error": { "kind": "other", "cause": text, "message": text } }))
+        }
+    };
+    let stdout = printed.to_string().into_bytes();
+    Ok(Output { status: ExitStatus::from_raw(status), stdout, stderr: Vec::new() })
+}
+
+impl Store {
+    fn run(&mut self, command: CommandLine) -> Result<Value> {
+        let CommandLine { verb, revision, skip, line, member, .. } = command;
+        ensure!(!self.is_down, "the backup store is unreachable");
+        Ok(match verb {
+            Verb::List => self.backups.iter().map(Backup::json).collect(),
+            Verb::Choose => self.backups.last().map_or(json!({}), Backup::json),
+            Verb::Reserve => {
+                let known = self.backups.iter().map(|it| it.revision).chain(iter::once(revision));
+                self.reserved_revision = known.fold(self.reserved_revision, i64::max).max(1) + skip;
+                self.reserved_revision.into()
+            }
+            Verb::Restore => {
+                let backup = self.newest_intact(line).context("there is no intact backup")?;
+                member.restore(backup.file.clone())?.run()?;
+                trace::count("member restores a backup");
+                backup.json()
+            }
+        })
+    }
+
+    fn newest_intact(&self, timeline: Option<u64>) -> Option<&Backup> {
+        let is_chosen = |backup: &Backup| timeline.is_none_or(|it| it == backup.timeline);
+        self.backups.iter().rfind(|it| !it.is_damaged && is_chosen(it))
+    }
+}
+
+impl Backup {
+    fn json(&self) -> Value {
+        let cluster_id = format!("{:x}", self.cluster);
+        json!({ "line": self.timeline, "cluster_id": cluster_id, "revision": self.revision })
+    }
+}

@@ -1,0 +1,159 @@
+//! The end of a run: all faults end, the cluster heals by itself or with the operator's help, and every promise is checked.
+
+use std::time::Duration;
+
+use anyhow::Context;
+use futures::FutureExt;
+use tokio::task::JoinHandle;
+
+use super::{OBSERVE_EVERY_MS, STEADY, Simulation, is_multiple};
+use crate::damage::EXCUSED_RUN;
+use crate::known_faults::{self, KnownFault};
+use crate::machine::clock;
+use crate::machine::network::MachineId;
+use crate::operator::advice::Visit;
+use crate::server::{Role, Server};
+use crate::{backup_store, health, trace};
+
+/// How long the cluster may take to heal once no fault is in effect.
+const HEALING_MAX: Duration = Duration::from_secs(400);
+
+/// Where an operator may be needed: how long the cluster is left alone first, and the pause between attempts.
+const OPERATOR_DELAY: Duration = Duration::from_secs(60);
+const OPERATOR_PAUSE: Duration = Duration::from_secs(20);
+
+/// After this long, a cluster that the operator has no means to heal is given up.
+const WAITING_MAX: Duration = Duration::from_secs(160);
+
+/// How long the last leases take to expire and the members to apply the last entries.
+const SETTLING_MAX: Duration = Duration::from_secs(40);
+
+/// How a run ends without a failure.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Ending {
+    Healed,
+    /// Neither an intact copy nor a backup is left, and the cluster says so.
+    WaitsForOperator,
+    /// A known fault has left nothing to check.
+    KnownFault,
+}
+
+impl Simulation {
+    /// Ends all faults, lets the cluster heal, and checks every promise.
+    pub fn finish(&mut self) -> Result<Ending, String> {
+        let ending = self.heal_and_check();
+        if self.damage.has_excused() || ending == Ok(Ending::WaitsForOperator) {
+            trace::count(EXCUSED_RUN);
+        }
+        ending
+    }
+
+    fn heal_and_check(&mut self) -> Result<Ending, String> {
+        let mut ending = self.heal();
+        if ending == Ok(Ending::Healed)
+            && self.damage.is_sound()
+            && let Some(disaster) = self.plan.disaster
+        {
+            self.check_record()?;
+            if let Some(ending) = disaster.strike(self)? {
+                return Ok(ending);
+            }
+            ending = self.heal();
+        }
+        if ending == Ok(Ending::Healed) {
+            self.cluster.servers.iter().for_each(|server| _ = server.hardware.disk.enlarge());
+            self.cluster.members().into_iter().try_for_each(|id| self.read_all(id))?;
+        }
+        self.clients.set_read_only(true);
+        self.run_for(STEADY);
+        self.run_until(SETTLING_MAX, |it| {
+            is_multiple(OBSERVE_EVERY_MS) && health::compare_data(&it.cluster).is_ok()
+        });
+        let data = health::compare_data(&self.cluster).and_then(|()| self.check_final_state());
+        self.check_record().and(data).and(ending)
+    }
+
+    fn check_final_state(&mut self) -> Result<(), String> {
+        let members = if self.is_healthy() { self.cluster.members() } else { Vec::new() };
+        members.into_iter().try_for_each(|server| {
+            self.complete(self.clients.check_final_state(server))
+                .map_err(|error| format!("at the end, on server {server}: {error:#}"))
+        })
+    }
+
+    fn heal(&mut self) -> Result<Ending, String> {
+        self.end_faults();
+        let began = clock::now();
+        let is_healed = |it: &Self| {
+            it.is_healthy() && it.clients.record().last_acknowledged_at + STEADY > clock::now()
+        };
+        while !self.run_until(OPERATOR_PAUSE, is_healed) {
+            self.clients.record().first_violation()?;
+            let elapsed = clock::now() - began;
+            if elapsed >= WAITING_MAX && self.is_beyond_repair() {
+                let waits = health::waits(&self.cluster);
+                waits.iter().for_each(|(kind, _)| trace::count(format!("wait {kind}")));
+                return Ok(Ending::WaitsForOperator);
+            }
+            if elapsed >= HEALING_MAX {
+                return Err(self.explain_failure());
+            }
+            if let Some(elapsed) = elapsed.checked_sub(OPERATOR_DELAY) {
+                self.visit(elapsed)?;
+            }
+        }
+        Ok(Ending::Healed)
+    }
+
+    fn visit(&mut self, elapsed: Duration) -> Result<(), String> {
+        known_faults::work_around_rejected_snapshots(&self.cluster);
+        if !self.damage.may_need_operator {
+            let Some(wait) = known_faults::move_blocked_by_loss(&self.cluster, &self.damage) else {
+                return Ok(());
+            };
+            KnownFault::MovedMemberAndLostDisk.record(&wait);
+            self.damage.allow_operator("a known fault blocks a move");
+        }
+        let holders = self.holders();
+        let (cluster, damage) = (&mut self.cluster, &mut self.damage);
+        Visit { cluster, damage, holders, elapsed }.follow_advice()
+    }
+
+    /// Whether no data is left, and a member reports that.
+    fn is_beyond_repair(&self) -> bool {
+        let has_exited = |it: &Server| it.role == Role::Member && it.exit_error.is_some();
+        let is_reported =
+            self.cluster.servers.iter().any(has_exited) || !health::waits(&self.cluster).is_empty();
+        let has_data = !self.holders().is_empty() || backup_store::newest_intact().is_some();
+        self.damage.may_need_operator && is_reported && !has_data
+    }
+
+    fn explain_failure(&self) -> String {
+        let cause = health::check(&self.cluster).err().unwrap_or("no write succeeds".to_owned());
+        format!(
+            "the cluster has not healed {HEALING_MAX:?} after the last fault: {cause}; intact copies on the \
+             servers {:?}; waits: {:?}",
+            self.holders(),
+            health::waits(&self.cluster)
+        )
+    }
+
+    /// The servers with an intact copy.
+    fn holders(&self) -> Vec<MachineId> {
+        let members = self.rules.intact_members(&self.cluster, &self.damage);
+        members.into_iter().map(|(id, _)| id).collect()
+    }
+
+    /// Reads every key from one server.
+    pub fn read_all(&mut self, server: MachineId) -> Result<(), String> {
+        self.complete(self.clients.read_all(server)).map_err(|error| {
+            format!("the healed member on server {server} cannot be read: {error:#}")
+        })
+    }
+
+    /// Runs the simulation until a task of the clients has ended, and returns its result.
+    pub(super) fn complete(&mut self, task: JoinHandle<anyhow::Result<()>>) -> anyhow::Result<()> {
+        self.run_until(SETTLING_MAX, |_| task.is_finished());
+        task.now_or_never().context("timed out")??
+    }
+}
