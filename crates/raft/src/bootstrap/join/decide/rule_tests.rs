@@ -141,6 +141,21 @@ fn rule_2_a_disk_of_another_member_token_or_cluster_is_foreign() {
     assert_eq!(plainly(Valid, &[other, leaderless()]), JoinAction::Resume);
 }
 
+/// The other cluster may be the one that this member was just recovered from.
+#[test]
+fn rule_2_peers_that_cannot_vote_give_another_cluster_no_quorum() {
+    let next_to = |holding| {
+        let mut answers = [leaderless(), holder("c", holding)];
+        answers.iter_mut().for_each(|it| it.found.cluster = 9);
+        plainly(Valid, &answers)
+    };
+    for holding in [DiskState::RolledBack { last: (1, 1) }, DiskState::Corrupt, DiskState::Retired]
+    {
+        assert_eq!(next_to(holding), JoinAction::Resume);
+    }
+    assert!(matches!(next_to(DiskState::Starting), JoinAction::Foreign(_)));
+}
+
 #[test]
 fn rule_3_member_that_left_rejoins_only_when_named() {
     assert_eq!(plainly(Left, &[quorate()]), JoinAction::StayOut);

@@ -10,6 +10,7 @@ use crate::bootstrap::join::loss::{absent_seed, absentee};
 use crate::bootstrap::join::probe::SeedResponse;
 use crate::model::marker::ProcessIdentity;
 use crate::model::owner::tokens_differ;
+use crate::peer::DiskState;
 
 pub(super) fn of_member(now: &JoinInputs<'_>) -> JoinAction {
     let Some((cluster, member)) = now.own else { return JoinAction::Resume };
@@ -155,11 +156,13 @@ fn misplaced(now: &JoinInputs<'_>, cluster: u64) -> Option<JoinAction> {
             || it.agent().is_some_and(|agent| !now.is_lone && is_initial_member(boot, &agent.name))
     };
     // Count the responses instead of trusting the reported quorum: a member left over after a restore briefly
-    // believes that it still has a leader.
+    // believes that it still has a leader. A damaged or removed member reports its cluster too, but cannot vote.
+    let may_vote =
+        |it: &&SeedResponse| !it.is_damaged() && it.holding() != Some(&DiskState::Retired);
     let lives = |one: &&SeedResponse| {
         let fellows = now.answers.iter().filter(|it| it.found.cluster == one.found.cluster);
         let fellows: BTreeSet<_> =
-            fellows.map(|it| it.found.responder.map(|it| it.member)).collect();
+            fellows.filter(may_vote).map(|it| it.found.responder.map(|it| it.member)).collect();
         fellows.len() > one.found.members.len() / 2 && !one.found.members.is_empty()
     };
     let other = now.answers.iter().filter(lives).find(expects_this)?;
