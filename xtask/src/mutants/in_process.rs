@@ -38,16 +38,17 @@ impl<'a> InProcessTests<'a> {
         Ok(tests)
     }
 
-    /// A test of the mutant's crate that fails with the mutant and passes without it.
+    /// A test of the mutant's crate that fails twice with the mutant and passes without it.
     pub(super) fn failing_test(&self, mutant: &Mutant) -> Result<Option<String>> {
         let package = &self.packages[mutant.crate_directory()];
         let mut filter = format!("package(={package})");
         for _ in 0..=IGNORED_MAX {
             let Some(test) = self.run(&mutant.name, &filter)? else { return Ok(None) };
-            if self.run(NO_MUTANT, &format!("{filter} & test(={test})"))?.is_none() {
+            let alone = format!("{filter} & test(={test})");
+            if self.run(NO_MUTANT, &alone)?.is_none() && self.run(&mutant.name, &alone)?.is_some() {
                 return Ok(Some(test));
             }
-            eprintln!("  ignored: test {test} also fails without a mutant");
+            eprintln!("  ignored: test {test} is flaky, or also fails without a mutant");
             filter = format!("{filter} & !test(={test})");
         }
         bail!("tests of {package} fail without a mutant; see `cargo xtask test -p {package}`")
@@ -56,7 +57,13 @@ impl<'a> InProcessTests<'a> {
     /// Returns the first test that failed.
     fn run(&self, mutant: &str, filter: &str) -> Result<Option<String>> {
         let mut command = self.nextest();
-        command.args(["--fail-fast", "--color=never", "--failure-output=never", "-E", filter]);
+        command.args([
+            "--max-fail=1:immediate",
+            "--color=never",
+            "--failure-output=never",
+            "-E",
+            filter,
+        ]);
         let ran = command.env(VARIABLE, mutant).output().context("cannot run cargo nextest")?;
         if ran.status.success() {
             return Ok(None);

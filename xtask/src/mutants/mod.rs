@@ -8,6 +8,7 @@ mod simulator;
 
 use std::fmt;
 use std::process::ExitCode;
+use std::sync::Mutex;
 use std::time::Instant;
 
 use anyhow::{Result, ensure};
@@ -57,22 +58,29 @@ pub(crate) fn run(options: &Options) -> Result<ExitCode> {
     );
     // The copy always has every mutant, so that another selection needs no new build.
     let copy = MutatedCopy::update(&list::mutated_files(&mutants)?)?;
-    let simulator = Simulator(copy.build_simulator()?);
+    let simulator = Simulator::new(copy.build_simulator()?);
     eprintln!("checking the simulator without a mutant");
     simulator.check()?;
-    let tests = (!options.no_tests).then(|| InProcessTests::build(&copy, &mutants)).transpose()?;
-    let mut verdicts = Vec::new();
-    for (index, &mutant) in selected.iter().enumerate() {
-        eprintln!("[{}/{}] {}", index + 1, selected.len(), mutant.name);
-        let began = Instant::now();
-        let verdict = match &mutant.harmless {
-            Some(reason) if !options.names.contains(&mutant.name) => {
-                Verdict::Harmless(reason.clone())
-            }
-            _ => judge(mutant, options.seeds, &simulator, tests.as_ref())?,
-        };
-        eprintln!("  {verdict} ({} s)", began.elapsed().as_secs());
-        verdicts.push((mutant, verdict));
+    let initial = |mutant: &Mutant| match &mutant.harmless {
+        Some(reason) if !options.names.contains(&mutant.name) => Verdict::Harmless(reason.clone()),
+        _ => Verdict::Survived,
+    };
+    let mut verdicts: Vec<_> = selected.into_iter().map(|it| (it, initial(it))).collect();
+    let cores = std::thread::available_parallelism().map_or(1, usize::from);
+    judge_survivors(&mut verdicts, "seeds", cores, |mutant| {
+        let found = simulator.failing_seed(&mutant.name, options.seeds)?;
+        let shortened = |failure: String| failure.chars().take(FAILURE_CHARS_MAX).collect();
+        Ok(found.map(|(seed, failure)| Verdict::Seed(seed, shortened(failure))))
+    })?;
+    if !options.no_tests {
+        let tests = InProcessTests::build(&copy, &mutants)?;
+        // nextest uses every core itself.
+        judge_survivors(&mut verdicts, "tests", 1, |mutant| {
+            Ok(tests.failing_test(mutant)?.map(Verdict::Test))
+        })?;
+        judge_survivors(&mut verdicts, "scripts", cores, |mutant| {
+            Ok(simulator.failing_script(&mutant.name)?.map(Verdict::Script))
+        })?;
     }
     Ok(report(&verdicts, options))
 }
@@ -91,20 +99,30 @@ fn select<'a>(mutants: &'a [Mutant], names: &[String]) -> Result<Vec<&'a Mutant>
     Ok(selected.collect())
 }
 
-fn judge(
-    mutant: &Mutant,
-    seeds: u64,
-    simulator: &Simulator,
-    tests: Option<&InProcessTests<'_>>,
-) -> Result<Verdict> {
-    if let Some((seed, failure)) = simulator.failing_seed(&mutant.name, seeds)? {
-        return Ok(Verdict::Seed(seed, failure.chars().take(FAILURE_CHARS_MAX).collect()));
-    }
-    let Some(tests) = tests else { return Ok(Verdict::Survived) };
-    if let Some(script) = simulator.failing_script(&mutant.name)? {
-        return Ok(Verdict::Script(script));
-    }
-    Ok(tests.failing_test(mutant)?.map_or(Verdict::Survived, Verdict::Test))
+/// Passes each mutant that has survived so far to `judge`, on `jobs` threads.
+fn judge_survivors(
+    verdicts: &mut [(&Mutant, Verdict)],
+    stage: &str,
+    jobs: usize,
+    judge: impl Fn(&Mutant) -> Result<Option<Verdict>> + Sync,
+) -> Result<()> {
+    let survivors: Vec<_> =
+        verdicts.iter_mut().filter(|(_, verdict)| matches!(verdict, Verdict::Survived)).collect();
+    let (count, queue) = (survivors.len(), Mutex::new(survivors.into_iter().zip(1..)));
+    let next = || queue.lock().expect("no worker panics").next();
+    let work = || -> Result<()> {
+        while let Some(((mutant, verdict), number)) = next() {
+            let began = Instant::now();
+            *verdict = judge(mutant)?.unwrap_or(Verdict::Survived);
+            let (name, seconds) = (&mutant.name, began.elapsed().as_secs());
+            eprintln!("[{stage} {number}/{count}] {name}: {verdict} ({seconds} s)");
+        }
+        Ok(())
+    };
+    std::thread::scope(|scope| {
+        let workers: Vec<_> = (0..jobs).map(|_| scope.spawn(work)).collect();
+        workers.into_iter().try_for_each(|worker| worker.join().expect("no worker panics"))
+    })
 }
 
 /// Prints the table and the shares. Fails if a mutant that changes behaviour has survived.
