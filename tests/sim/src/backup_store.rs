@@ -1,7 +1,7 @@
 //! The operator's backups, and a stand-in for the `quoratectl backup` commands through which members read them.
 //!
-//! Each backup is a real snapshot file, and the shipped code restores it. The store has only one cluster's backups, so the
-//! choice of a timeline is never doubtful.
+//! Each backup is a real snapshot file, and the shipped code restores it. The newest timeline is chosen, unless a witness
+//! knows only other clusters.
 
 use std::cell::RefCell;
 use std::io::{self, Cursor};
@@ -14,6 +14,7 @@ use agent::member::Member;
 use anyhow::{Context, Result, anyhow, ensure};
 use backup::command::MemberFlags;
 use clap::{Parser, ValueEnum};
+use raft::BackupOwner;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
@@ -43,6 +44,7 @@ pub struct Backup {
     pub revision: i64,
     timeline: u64,
     cluster: u64,
+    v2_index: u64,
     /// The backup is listed, and a restore falls back on an earlier one.
     is_damaged: bool,
 }
@@ -57,6 +59,8 @@ struct CommandLine {
     skip: i64,
     #[arg(long)]
     line: Option<u64>,
+    #[arg(long)]
+    cluster_id: Option<String>,
     #[command(flatten)]
     member: MemberFlags,
     #[arg(long = "from", value_parser = [LOCATION])]
@@ -67,8 +71,6 @@ struct CommandLine {
     _retry_for: Option<String>,
     #[arg(long = "spool-dir")]
     _spool_dir: Option<String>,
-    #[arg(long = "cluster-id")]
-    _cluster_id: Option<String>,
 }
 
 #[derive(Clone, Copy, ValueEnum)]
@@ -85,6 +87,7 @@ pub fn save(member: &Member) -> Result<()> {
     let mut bytes = written.map_err(|error| anyhow!("{error}"))?.sink.into_inner();
     bytes.extend_from_slice(&Sha256::digest(&bytes));
     let (cluster, revision) = (member.node.cluster_id(), member.store.current_revision());
+    let v2_index = member.store.read(|store| store.v2().index().0);
     trace::count("operator backup");
     trace::note(format!("operator: saves a backup at revision {revision}"));
     STORE.with_borrow_mut(|Store { backups, .. }| {
@@ -92,7 +95,7 @@ pub fn save(member: &Member) -> Result<()> {
         fs::write(&file, bytes)?;
         let timeline =
             backups.last().map_or(1, |it| it.timeline + u64::from(it.cluster != cluster));
-        backups.push(Backup { file, revision, timeline, cluster, is_damaged: false });
+        backups.push(Backup { file, revision, timeline, cluster, v2_index, is_damaged: false });
         Ok(())
     })
 }
@@ -120,7 +123,7 @@ pub fn set_down(is_down: bool) {
 pub fn run_program(command: &Command) -> io::Result<Output> {
     let parsed = CommandLine::try_parse_from(command.get_args());
     let parsed = parsed.unwrap_or_else(|error| panic!("cannot simulate {command:?}: {error}"));
-    let (status, printed) = match STORE.with_borrow_mut(|store| store.run(parsed)) {
+    let (status, printed) = match STORE.with_borrow_mut(|store| store.run(parsed, command)) {
         Ok(printed) => (0, printed),
         Err(error) => {
             let text = format!("{error:#}");
@@ -131,13 +134,19 @@ pub fn run_program(command: &Command) -> io::Result<Output> {
     Ok(Output { status: ExitStatus::from_raw(status), stdout, stderr: Vec::new() })
 }
 
+fn owner_of(command: &Command) -> BackupOwner {
+    let variable = command.get_envs().find(|(name, _)| *name == "QUORATE_BACKUP_OWNER");
+    let owner = variable.and_then(|(_, text)| serde_json::from_str(text?.to_str()?).ok());
+    owner.expect("the member describes its cluster")
+}
+
 impl Store {
-    fn run(&mut self, command: CommandLine) -> Result<Value> {
-        let CommandLine { verb, revision, skip, line, member, .. } = command;
+    fn run(&mut self, parsed: CommandLine, command: &Command) -> Result<Value> {
+        let CommandLine { verb, revision, skip, line, cluster_id, member, .. } = parsed;
         ensure!(!self.is_down, "the backup store is unreachable");
         Ok(match verb {
             Verb::List => self.backups.iter().map(Backup::json).collect(),
-            Verb::Choose => self.backups.last().map_or(json!({}), Backup::json),
+            Verb::Choose => self.choose(&owner_of(command)),
             Verb::Reserve => {
                 let known = self.backups.iter().map(|it| it.revision).chain(iter::once(revision));
                 self.reserved_revision = known.fold(self.reserved_revision, i64::max).max(1) + skip;
@@ -145,11 +154,22 @@ impl Store {
             }
             Verb::Restore => {
                 let backup = self.newest_intact(line).context("there is no intact backup")?;
+                ensure!(cluster_id.is_none_or(|it| it == backup.cluster_id()), "wrong cluster ID");
                 member.restore(backup.file.clone())?.run()?;
                 trace::count("member restores a backup");
-                backup.json()
+                let mut printed = backup.json();
+                printed["v2_index"] = json!(Some(backup.v2_index).filter(|index| *index > 0));
+                printed
             }
         })
+    }
+
+    fn choose(&self, BackupOwner { witnessed, .. }: &BackupOwner) -> Value {
+        match self.backups.last() {
+            None => json!({}),
+            Some(it) if witnessed.is_empty() || witnessed.contains(&it.cluster) => it.json(),
+            Some(_) => json!({ "doubt": "the witness does not know the newest timeline" }),
+        }
     }
 
     fn newest_intact(&self, timeline: Option<u64>) -> Option<&Backup> {
@@ -159,8 +179,12 @@ impl Store {
 }
 
 impl Backup {
+    fn cluster_id(&self) -> String {
+        format!("{:x}", self.cluster)
+    }
+
     fn json(&self) -> Value {
-        let cluster_id = format!("{:x}", self.cluster);
+        let cluster_id = self.cluster_id();
         json!({ "line": self.timeline, "cluster_id": cluster_id, "revision": self.revision })
     }
 }

@@ -11,7 +11,7 @@ use crate::excuse::{DurableRevisions, Excuse};
 use crate::machine::network::MachineId;
 use crate::server::{Role, Server};
 use crate::setup::quorum;
-use crate::{health, trace};
+use crate::{backup_store, health, trace};
 
 /// The name under which the summary counts the runs that excuse a lost write, a fork or a cluster that has not healed.
 pub const EXCUSED_RUN: &str = "run with an excuse";
@@ -32,8 +32,7 @@ pub struct Damage {
     pub restored_revision: Option<i64>,
     pub durable: DurableRevisions,
     pub excuse: Option<Excuse>,
-    /// The last excuse that has ended. A disk or a backup may still hold the history that was lost then.
-    past_excuse: Option<Excuse>,
+    past_excuses: Vec<Excuse>,
     /// The cluster need not heal by itself.
     pub may_need_operator: bool,
 }
@@ -138,14 +137,24 @@ impl Damage {
 
     /// Whether this run has excused any write.
     pub fn has_excused(&self) -> bool {
-        self.excuse.or(self.past_excuse).is_some()
+        self.excuse.is_some() || !self.past_excuses.is_empty()
+    }
+
+    pub fn may_have_forked(&self) -> bool {
+        self.excuse.iter().chain(&self.past_excuses).any(|it| it.may_fork)
+    }
+
+    /// A disk or a backup may still hold the lost side of an earlier fork, which has other writes above this revision.
+    fn unforked_revision(&self) -> i64 {
+        let forks = self.past_excuses.iter().filter(|it| it.may_fork);
+        forks.map(|it| it.kept_revision).fold(i64::MAX, i64::min)
     }
 
     /// For a cluster that is healthy again.
     pub fn end_excuse(&mut self) {
         if let Some(Excuse { kept_revision, .. }) = self.excuse {
             trace::note(format!("the excuse for the writes after revision {kept_revision} ends"));
-            self.past_excuse = self.excuse.take();
+            self.past_excuses.extend(self.excuse.take());
         }
     }
 
@@ -206,12 +215,10 @@ impl Damage {
         if cluster.setup.has_witness && !self.was_healthy && lost > 0 {
             self.allow_operator("a disk is lost while a bare majority may be all the members");
         }
+        let is_recorded = cluster.setup.has_witness
+            || cluster.setup.has_backup_store && backup_store::newest_intact().is_some();
         let are_all_lost = (0..cluster.setup.size).all(|id| self.ever_destroyed.contains(&id));
-        if are_all_lost
-            && self.excuse.is_some()
-            && !cluster.setup.has_witness
-            && !self.is_restored()
-        {
+        if are_all_lost && self.excuse.is_some() && !is_recorded && !self.is_restored() {
             self.allow_fork("without a witness, the loss of all disks looks like a first start");
             self.durable = DurableRevisions::default();
         }
@@ -272,8 +279,7 @@ impl Damage {
         let result = if may_fork { "the history may fork" } else { "writes may be lost" };
         trace::count(format!("excuse: {reason}"));
         trace::note(format!("{reason}: {result}"));
-        let earlier = self.excuse.or(self.past_excuse);
-        let kept_revision = earlier.map_or(i64::MAX, |it| it.kept_revision);
+        let kept_revision = self.excuse.map_or(self.unforked_revision(), |it| it.kept_revision);
         self.excuse = Some(Excuse { may_fork, kept_revision });
     }
 
@@ -286,8 +292,10 @@ impl Damage {
         };
         let Some(excuse) = self.excuse else { return };
         let oldest = self.durable.oldest().filter(|_| has_intact_copy());
-        let kept_revision =
-            self.restored_revision.or(oldest).unwrap_or(0).min(excuse.kept_revision);
+        let kept_revision = match self.restored_revision {
+            Some(restored) if !excuse.may_fork => restored.min(self.unforked_revision()),
+            restored => restored.or(oldest).unwrap_or(0).min(excuse.kept_revision),
+        };
         self.excuse = Some(Excuse { kept_revision, ..excuse });
     }
 }

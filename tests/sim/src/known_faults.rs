@@ -4,8 +4,9 @@
 //! operator's workaround, and must then keep every promise. A split cluster has no workaround, so that run ends.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use agent::member::lifecycle::State;
 use raft::{Advice, RecoverError, StartError, StartFault};
 use serde::{Deserialize, Serialize};
 
@@ -13,7 +14,7 @@ use crate::cluster::Cluster;
 use crate::damage::Damage;
 use crate::machine::clock;
 use crate::machine::image::Image;
-use crate::trace;
+use crate::{health, trace};
 
 thread_local! {
     static FOUND: RefCell<BTreeMap<KnownFault, String>> = RefCell::default();
@@ -106,6 +107,19 @@ pub fn move_blocked_by_loss(cluster: &Cluster, damage: &Damage) -> Option<String
             server.advice().into_iter().find(|(advice, _)| *advice == Advice::ConfirmMove)?;
         Some(format!("{}: {message}", server.label))
     })
+}
+
+/// The signature of [`KnownFault::RestoreOnEveryMember`]. A member that starts late finds another's cluster, and refuses.
+pub fn split_by_restore(cluster: &Cluster) -> Option<String> {
+    let servers = || cluster.members().into_iter().map(|id| &cluster.servers[id]);
+    let serving = servers().filter(|server| health::serves(server));
+    let clusters: BTreeSet<u64> =
+        serving.filter_map(|server| server.with_member(|it| it.node.cluster_id())).collect();
+    if clusters.len() > 1 {
+        return Some(format!("the clusters {clusters:x?} all serve"));
+    }
+    let refused = servers().find(|server| server.state() == Some(State::Refused))?;
+    Some(format!("{} refuses to start next to the cluster {:x}", refused.label, clusters.first()?))
 }
 
 fn is_recovery_without_space(error: &StartError) -> bool {

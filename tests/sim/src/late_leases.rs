@@ -1,4 +1,5 @@
-//! Checks that a lease expires at most one checkpoint interval late, also across elections and restarts.
+//! Checks that a lease expires at most one checkpoint interval late, also across elections and restarts, and on time
+//! under one leader.
 //!
 //! Only time in which a leader serves with a quorum counts. The count starts again wherever docs/leases.md allows a lease its
 //! whole TTL again.
@@ -27,6 +28,8 @@ pub struct LateLeases {
     /// The cluster ID and term when a leader last served.
     last_term: (u64, u64),
     was_interrupted: bool,
+    /// For how long the leader has served without an interruption.
+    served_for: Duration,
 }
 
 impl LateLeases {
@@ -51,6 +54,7 @@ impl LateLeases {
     /// The leader may be unable to write checkpoints in time.
     pub fn restart(&mut self) {
         self.idle.clear();
+        self.served_for = Duration::ZERO;
     }
 
     /// Counts `period` as time in which a leader has served.
@@ -74,6 +78,7 @@ impl LateLeases {
         }
         let has_taken_over = std::mem::take(&mut self.was_interrupted) || term != last;
         let grace = if has_taken_over { GRACE } else { Duration::ZERO };
+        self.served_for = if has_taken_over { Duration::ZERO } else { self.served_for + period };
         let interval = Duration::from_secs(cluster.setup.lease_checkpoint_interval_s.into());
         let before = std::mem::take(&mut self.idle);
         for (id, ttl_s) in leases {
@@ -82,7 +87,8 @@ impl LateLeases {
             }
             let idle =
                 before.get(&id).map_or(Duration::ZERO, |it| it.saturating_sub(grace) + period);
-            if idle > Duration::from_secs(ttl_s.unsigned_abs()) + interval {
+            let ttl = Duration::from_secs(ttl_s.unsigned_abs());
+            if idle > ttl + interval || idle.min(self.served_for) > ttl + GRACE {
                 return Err(format!(
                     "lease {} with a TTL of {ttl_s} s still exists after {idle:?}",
                     id.0

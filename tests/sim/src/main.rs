@@ -3,9 +3,9 @@
 //!
 //! | Layer | Holds |
 //! |---|---|
-//! | `entropy`, `machine`, `trace`, `events` | seeded randomness; time, network, disks, threads and processes; the timeline |
+//! | `entropy`, `huge_pages`, `machine`, `trace`, `events` | seeded randomness; time, network, disks, threads and processes; the timeline |
 //! | `setup`, `backup_store`, `pod`, `server`, `cluster` | members, and what starts them |
-//! | `health`, `excuse`, `damage`, `known_faults`, `operator`, `faults`, `availability`, `late_leases`, `progress`, `clients`, `rules` | what is done to a cluster, and what must hold |
+//! | `health`, `excuse`, `damage`, `known_faults`, `operator`, `faults`, `availability`, `intact_disks`, `late_leases`, `progress`, `clients`, `rules` | what is done to a cluster, and what must hold |
 //! | `simulation`, `random_run`, `scenarios` | one run |
 //! | `report`, `batch` | one process for each run |
 
@@ -20,6 +20,8 @@ mod events;
 mod excuse;
 mod faults;
 mod health;
+mod huge_pages;
+mod intact_disks;
 mod known_faults;
 mod late_leases;
 mod machine;
@@ -93,6 +95,7 @@ fn main() -> Result<ExitCode> {
     let options = Options::parse();
     let seed = options.seed.unwrap_or_default();
     if let Some(directory) = &options.run_in {
+        huge_pages::enable();
         report::run_and_exit(seed, directory, options.verbose, || match &options.scenario {
             Some(name) => scenarios::run(name),
             None => random_run::run(options.harsh),

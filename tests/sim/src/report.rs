@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::entropy;
 use crate::known_faults::{self, KnownFault};
-use crate::machine::clock;
+use crate::machine::{clock, steps};
 use crate::simulation::Ending;
 use crate::trace::{self, SIMULATOR};
 
@@ -74,7 +74,7 @@ fn exit_with(failure: Option<String>) -> ! {
         known,
         trace_hash: trace.hash(),
         simulated_s: clock::now().as_secs(),
-        counts: trace.counts.clone(),
+        counts: trace.counts.clone().into_iter().chain(steps::counts()).collect(),
     });
     // Fails only if the parent has been interrupted.
     let _ = writeln!(std::io::stdout(), "{}", serde_json::to_string(&report).expect("plain data"));

@@ -42,8 +42,9 @@ const OWN_REMOVAL: &str = "own-removal";
 pub struct Rules {
     /// The member that each server last served as.
     served_as: BTreeMap<MachineId, MemberId>,
-    /// The revision that each server had when it last ran a member.
-    revisions: BTreeMap<MachineId, i64>,
+    last_states: BTreeMap<MachineId, LastState>,
+    /// The servers that have found all disks lost, and have run no member since.
+    recreating: BTreeSet<MachineId>,
     /// The voters according to the latest leader.
     voters: BTreeSet<MemberId>,
     /// Since when a server has had no process that runs.
@@ -52,6 +53,14 @@ pub struct Rules {
     survivors: BTreeMap<MachineId, MemberId>,
     /// The exits because of another member's disk since a fault last began or ended.
     refusals: BTreeSet<String>,
+}
+
+/// The member that a server has run last.
+#[derive(Clone, Copy)]
+struct LastState {
+    member: MemberId,
+    cluster: u64,
+    revision: i64,
 }
 
 /// What the rules need to know about the run.
@@ -69,7 +78,9 @@ impl Rules {
         self.observe(facts.cluster);
         let holders = self.holders(facts);
         self.survivors.retain(|id, member| holders.contains(&(*id, *member)));
-        events::take().into_iter().try_for_each(|event| self.check_event(event, facts))
+        events::take().into_iter().try_for_each(|event| self.check_event(event, facts))?;
+        self.recreating.retain(|id| facts.cluster.servers[*id].revision().is_none());
+        Ok(())
     }
 
     fn observe(&mut self, cluster: &Cluster) {
@@ -79,7 +90,12 @@ impl Rules {
             } else {
                 self.absent_since.entry(id).or_insert_with(clock::now);
             }
-            self.revisions.extend(server.revision().map(|revision| (id, revision)));
+            let state = server.with_member(|it| LastState {
+                member: it.node.member_id(),
+                cluster: it.node.cluster_id(),
+                revision: it.store.current_revision(),
+            });
+            self.last_states.extend(state.map(|state| (id, state)));
             if health::serves(server) {
                 self.served_as.extend(server.with_member(|it| (id, it.node.member_id())));
             }
@@ -106,7 +122,14 @@ impl Rules {
             Event::Milestone(source, Milestone::Recovered { parent, last_revision }) => {
                 self.survivors =
                     self.holders(facts).into_iter().filter(|(id, _)| *id != source).collect();
-                let outcome = self.check_recovery(facts);
+                let was_empty = std::mem::take(&mut self.recreating).contains(&source);
+                let backup = backup_revision(facts.cluster).filter(|_| was_empty).unwrap_or(0);
+                let outcome = require(last_revision >= backup, || {
+                    format!(
+                        "the recreated cluster has revision {last_revision}, and its backup has {backup}"
+                    )
+                });
+                let outcome = outcome.and_then(|()| self.check_recovery(facts));
                 (
                     RECOVERY,
                     outcome.and_then(|()| self.check_newest_copy(facts, parent, last_revision)),
@@ -127,8 +150,9 @@ impl Rules {
                 );
                 (SURVIVOR, Err(violation))
             }
-            Event::Milestone(_, Milestone::Recreating) => {
-                (EMPTY_CLUSTER, self.check_empty_cluster(facts))
+            Event::Milestone(source, Milestone::Recreating) => {
+                self.recreating.insert(source);
+                (EMPTY_CLUSTER, self.check_empty_cluster(source, facts))
             }
             Event::WrongDiskExit(line) => {
                 let is_first = self.refusals.insert(line.clone());
@@ -160,11 +184,22 @@ impl Rules {
             .collect()
     }
 
+    /// The revision of a server that has run a member.
+    pub fn last_revision(&self, id: MachineId) -> i64 {
+        self.last_states[&id].revision
+    }
+
+    /// The operator stops all members for `quorate recover`.
+    fn is_just_stopped(&self, id: MachineId) -> bool {
+        self.absent_since.get(&id) == Some(&clock::now())
+    }
+
     /// A recovery compares the logs of all voters, so each has run at some time after the last write.
     fn check_recovery(&self, facts: &Facts<'_>) -> Result<(), String> {
         let compared_after = facts.last_acknowledged_at + QUORUM_LOSS_AFTER / 2;
         let is_ignored = |(id, member): &(MachineId, MemberId)| {
             self.voters.contains(member)
+                && !self.is_just_stopped(*id)
                 && self.absent_since.get(id).is_some_and(|since| *since < compared_after)
         };
         self.holders(facts).into_iter().find(is_ignored).map_or(Ok(()), |(id, _)| {
@@ -182,13 +217,14 @@ impl Rules {
     ) -> Result<(), String> {
         for (id, member) in self.holders(facts) {
             let server = &facts.cluster.servers[id];
-            let held = server.with_member(|it| {
-                let is_of_parent = it.node.member_id() == member && it.node.cluster_id() == parent;
-                is_of_parent.then(|| it.store.current_revision())
-            });
-            if let Some(held) = held.flatten().filter(|held| *held > last_revision) {
+            let LastState { member: last_member, cluster, revision: held } = self.last_states[&id];
+            let is_of_parent = last_member == member && cluster == parent;
+            if is_of_parent
+                && held > last_revision
+                && (server.revision().is_some() || self.is_just_stopped(id))
+            {
                 return Err(format!(
-                    "the recovery keeps revisions up to {last_revision}, although {} runs with revision {held}",
+                    "the recovery keeps revisions up to {last_revision}, although {} has revision {held}",
                     server.label
                 ));
             }
@@ -197,16 +233,22 @@ impl Rules {
     }
 
     /// A survivor may give way to a backup that has all its revisions.
-    fn check_empty_cluster(&self, facts: &Facts<'_>) -> Result<(), String> {
-        let backup = backup_store::newest_intact().filter(|_| facts.cluster.setup.has_backup_store);
+    fn check_empty_cluster(&self, source: MachineId, facts: &Facts<'_>) -> Result<(), String> {
+        // A sole member may serve its new cluster before its event is checked.
+        let is_new = |id: MachineId| id == source && health::serves(&facts.cluster.servers[id]);
         let is_newer =
-            |id: &MachineId| backup.as_ref().is_none_or(|it| it.revision < self.revisions[id]);
+            |id: MachineId| backup_revision(facts.cluster) < Some(self.last_revision(id));
         let holders = self.holders(facts);
-        holders.iter().find(|(id, _)| is_newer(id)).map_or(Ok(()), |(id, _)| {
+        holders.iter().find(|(id, _)| !is_new(*id) && is_newer(*id)).map_or(Ok(()), |(id, _)| {
             let label = &facts.cluster.servers[*id].label;
             Err(format!("the cluster is about to start empty, although no fault has touched the data of {label}"))
         })
     }
+}
+
+/// The revision of the backup that the members can restore by themselves.
+fn backup_revision(cluster: &Cluster) -> Option<i64> {
+    backup_store::newest_intact().filter(|_| cluster.setup.has_backup_store).map(|it| it.revision)
 }
 
 fn require(holds: bool, violation: impl FnOnce() -> String) -> Result<(), String> {

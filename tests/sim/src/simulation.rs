@@ -15,6 +15,7 @@ use crate::cluster::Cluster;
 use crate::damage::{Conditions, Damage};
 use crate::events::{self, Event};
 use crate::faults::{Fault, Repair};
+use crate::intact_disks::IntactDisks;
 use crate::machine::clock::{self, TICK};
 use crate::machine::network::MachineId;
 use crate::operator::restore;
@@ -43,6 +44,8 @@ pub struct Simulation {
     pub damage: Damage,
     plan: Plan,
     availability: Availability,
+    /// `None` in a script, which may damage disks without a fault.
+    intact_disks: Option<IntactDisks>,
     rules: Rules,
     progress: Progress,
     active: Vec<ActiveFault>,
@@ -73,6 +76,7 @@ impl Simulation {
             damage: Damage::default(),
             plan: Plan::default(),
             availability: Availability::default(),
+            intact_disks: None,
             rules: Rules::default(),
             progress: Progress::default(),
             active: Vec::new(),
@@ -89,7 +93,11 @@ impl Simulation {
         let simulation = Self::start(setup);
         trace::note(format!("{plan:?}"));
         simulation.plan = plan;
+        simulation.intact_disks = Some(IntactDisks::default());
         simulation.cluster.has_log_disks = plan.has_log_disks;
+        for server in simulation.cluster.servers.iter().filter(|_| plan.lacks_direct_io) {
+            server.hardware.disk.refuse_direct_io();
+        }
         for server in simulation.cluster.servers.iter().filter(|_| plan.has_small_disks) {
             server.hardware.disk.shrink(&server.data_dir(), SMALL_DISK_FREE_BYTES);
         }
@@ -101,6 +109,7 @@ impl Simulation {
         trace::count(format!("fault {}", fault.kind()));
         trace::note(format!("fault begins: {fault:?}"));
         self.check_before_excuse(&fault);
+        self.intact_disks.iter_mut().for_each(|it| it.note_fault(&fault));
         let known = self.cluster.servers.len();
         let repair = fault.clone().inject(&mut self.cluster, &mut self.damage);
         let mut record = self.clients.record();
@@ -254,6 +263,9 @@ impl Simulation {
         self.back_up();
         self.check_availability();
         self.check_copies();
+        if let Some(disks) = self.intact_disks.as_ref().filter(|_| !self.damage.may_have_forked()) {
+            self.require(disks.check(&self.cluster));
+        }
         self.check_rules();
         self.check_late_leases();
         self.check_progress();

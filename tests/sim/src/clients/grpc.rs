@@ -134,6 +134,11 @@ impl Call {
         Ok(self.requests.send_data(encode(request), false)?)
     }
 
+    /// Whether a part of the next response has arrived.
+    pub fn is_within_response(&self) -> bool {
+        !self.unread.is_empty()
+    }
+
     /// The next response. Cancel safe. The end of the stream is an error.
     pub async fn next<R: Message + Default>(&mut self) -> Result<R> {
         loop {

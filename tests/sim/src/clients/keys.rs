@@ -14,9 +14,10 @@ use api::etcdserverpb::{
 use quorate_tests::Outcome;
 use tokio::time::{Instant, sleep};
 
-use super::Shared;
 use super::grpc::{Connection, REQUEST_TIMEOUT};
+use super::optional::has_text;
 use super::record::text;
+use super::{PATIENT_CLIENT, Shared};
 use crate::machine::clock::seconds_between;
 use crate::machine::network::MachineId;
 use crate::setup::pick;
@@ -52,7 +53,8 @@ pub async fn run_with_timeout(shared: Rc<Shared>, client: usize, request_timeout
         connection.request_timeout = request_timeout;
         let session = Session { shared: &shared, client, connection };
         while session.request().await.is_ok() && !rand::random_bool(RECONNECT_PROBABILITY) {
-            sleep(seconds_between(0.0, PAUSE_MAX_S)).await;
+            let lull = if client == PATIENT_CLIENT { shared.lull_left() } else { Duration::ZERO };
+            sleep(lull + seconds_between(0.0, PAUSE_MAX_S)).await;
         }
     }
 }
@@ -95,7 +97,12 @@ impl Session<'_> {
 
     async fn put_padded(&self, key: &str, lease: i64, filler_bytes: usize) -> Result<()> {
         let (request, write) = self.begin_write(key, lease, filler_bytes);
-        let response: PutResponse = self.connection.unary("KV/Put", &request).await?;
+        let outcome = self.connection.unary("KV/Put", &request).await;
+        if outcome.as_ref().is_err_and(|error| has_text(error, api::Error::NotProposed.text())) {
+            self.shared.record.borrow_mut().reject(write);
+            trace::count("client put that was not proposed");
+        }
+        let response: PutResponse = outcome?;
         self.shared.record.borrow_mut().acknowledge(write, &header(response.header)?);
         trace::count("client put");
         Ok(())

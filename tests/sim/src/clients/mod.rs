@@ -22,6 +22,7 @@ pub use self::final_state::{KEY_RULE, WATCH_RULE};
 use self::grpc::Connection;
 use self::record::Record;
 use crate::cluster::{CLIENT_PORT, Cluster};
+use crate::machine::clock::{self, seconds_between};
 use crate::machine::network::{Interface, MachineId, Network};
 use crate::machine::process::{Hardware, Process};
 use crate::server::Role;
@@ -44,6 +45,10 @@ const REQUEST_TIMEOUTS_S: [u64; 4] = [4, 12, 30, 60];
 const MODEL_KV_CLIENTS: [usize; 3] = [1, 2, 2];
 const MODEL_WATCH_CLIENTS: [usize; 3] = [1, 1, 2];
 
+/// The clients that the seed adds work in bursts, with lulls of the same length between them. A steady load would
+/// hide a missed wakeup, and cost more CPU time.
+const BURST_MAX_S: f64 = 20.0;
+
 const RECONNECT_PAUSE: Duration = Duration::from_millis(200);
 
 pub struct Clients {
@@ -59,6 +64,8 @@ struct Shared {
     watchers: [watcher::Position; WATCHERS],
     /// While true, no client sends a write.
     is_read_only: Cell<bool>,
+    /// The end of the last lull.
+    lull_until: Cell<Duration>,
 }
 
 impl Clients {
@@ -68,10 +75,17 @@ impl Clients {
             Interface { ip: Ipv4Addr::new(10, 1, 0, 1).into(), is_up: true, delay: Duration::ZERO };
         network.lock().interfaces.insert(MACHINE, interface);
         let process = Process::new(Hardware::new(MACHINE, network.clone()), Default::default());
-        let (servers, record, watchers, is_read_only) = Default::default();
+        let (servers, record, watchers, is_read_only, lull_until) = Default::default();
         let clients = Self {
             process,
-            shared: Rc::new(Shared { network, servers, record, watchers, is_read_only }),
+            shared: Rc::new(Shared {
+                network,
+                servers,
+                record,
+                watchers,
+                is_read_only,
+                lull_until,
+            }),
         };
         clients.follow(cluster);
         let shared = || clients.shared.clone();
@@ -92,6 +106,7 @@ impl Clients {
         let shared = || self.shared.clone();
         let timeout = || Duration::from_secs(pick(&REQUEST_TIMEOUTS_S));
         drop(self.process.spawn(keys::run_with_timeout(shared(), PATIENT_CLIENT, timeout())));
+        drop(self.process.spawn(shared().alternate_load()));
         for _ in 0..pick(&MODEL_KV_CLIENTS) {
             drop(self.process.spawn(model::kv_client::run(shared(), timeout())));
         }
@@ -186,6 +201,28 @@ impl Clients {
 }
 
 impl Shared {
+    async fn alternate_load(self: Rc<Self>) {
+        while !self.is_read_only.get() {
+            sleep(seconds_between(1.0, BURST_MAX_S)).await;
+            self.lull_until.set(clock::now() + seconds_between(1.0, BURST_MAX_S));
+            self.pause(Duration::ZERO).await;
+        }
+    }
+
+    /// Sleeps for `duration`, after the end of a lull.
+    async fn pause(&self, duration: Duration) {
+        sleep(self.lull_left() + duration).await;
+    }
+
+    /// See [`Record::epoch`].
+    fn epoch(&self) -> usize {
+        self.record.borrow().epoch
+    }
+
+    fn lull_left(&self) -> Duration {
+        self.lull_until.get().saturating_sub(clock::now())
+    }
+
     /// Connects to any server.
     async fn connect(&self) -> Connection {
         loop {

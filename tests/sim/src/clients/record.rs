@@ -32,8 +32,8 @@ pub struct Record {
     stale_response: Option<String>,
     /// The keys of the leases that have existed during an excuse.
     excused_leases: BTreeSet<String>,
-    /// Whether an excuse has been applied.
-    has_excused: bool,
+    /// The number of excuses so far. A client must drop the expectations of an earlier epoch.
+    pub epoch: usize,
     violation: Option<String>,
     pub(super) journal: Journal,
     pub late_leases: LateLeases,
@@ -163,9 +163,9 @@ impl Record {
         }
     }
 
-    /// Records a broken promise, for a client whose expectations build on all its earlier writes.
-    pub fn violation_unless_writes_are_lost(&mut self, text: String) {
-        if !self.has_excused {
+    /// Records a broken promise, which builds on the writes of `epoch`.
+    pub fn violation_unless_writes_are_lost(&mut self, epoch: usize, text: String) {
+        if epoch == self.epoch {
             self.stale_response.get_or_insert(format!("at {:.2?}, {text}", clock::now()));
         }
     }
@@ -211,12 +211,18 @@ impl Record {
                     operation.outcome
                 && excuse.covers(*cluster, revision, surviving)
             {
+                // Without a fork, no later write may have a lost write's revision.
+                if !excuse.may_fork
+                    && let Outcome::Written { key, value, .. } = operation.outcome.clone()
+                {
+                    self.events.entry((*cluster, revision)).or_default().insert((key, value));
+                }
                 *entry = without_response(operation).map(|write| (None, write));
             }
         }
         self.excused_leases.extend(self.leases.keys().cloned());
         self.floors.clear();
-        (self.stale_response, self.revision_max, self.has_excused) = (None, 0, true);
+        (self.stale_response, self.revision_max, self.epoch) = (None, 0, self.epoch + 1);
         Ok(())
     }
 
@@ -247,7 +253,7 @@ impl Record {
             }
             if rejected.contains(value) {
                 return Err(format!(
-                    "{key}={value} was applied at revision {revision}, although its transaction failed"
+                    "{key}={value} was applied at revision {revision}, although it was rejected"
                 ));
             }
             let first = *seen.entry(revision).or_insert((key, value));

@@ -4,18 +4,25 @@ use std::cell::Cell;
 use std::rc::Rc;
 use std::time::Duration;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use api::etcdserverpb::watch_request::RequestUnion;
-use api::etcdserverpb::{ResponseHeader, WatchCreateRequest, WatchRequest, WatchResponse};
+use api::etcdserverpb::{
+    RangeRequest, RangeResponse, ResponseHeader, WatchCreateRequest, WatchRequest, WatchResponse,
+};
 use api::mvccpb::event::EventType;
-use tokio::time::timeout;
+use tokio::time::sleep;
 
 use super::Shared;
+use super::grpc::Connection;
 use super::record::text;
 use crate::trace;
 
-/// After this long without an event the watcher tries another server.
+/// After this long without an event the watcher tries another server, unless its own has a newer revision.
 const SILENCE_MAX: Duration = Duration::from_secs(4);
+
+/// A watch has stalled if its member responds to this many reads in a row with a revision that the watch lacks.
+const STALL_READS: usize = 10;
+const STALL_READ_PAUSE: Duration = Duration::from_secs(1);
 
 /// The first revision of a cluster that has an event.
 const FIRST_REVISION: i64 = 2;
@@ -57,7 +64,16 @@ async fn follow(shared: &Shared, position: &Position) -> Result<()> {
     let request = WatchRequest { request_union: Some(RequestUnion::CreateRequest(create)) };
     let mut call = connection.stream("Watch/Watch", &request).await?;
     loop {
-        let response: WatchResponse = timeout(SILENCE_MAX, call.next()).await??;
+        let response: WatchResponse = tokio::select! {
+            biased;
+            response = call.next() => response?,
+            stalled = detect_stall(&connection, position) => {
+                let violation = stalled?;
+                ensure!(!call.is_within_response(), "the link is slow");
+                shared.record.borrow_mut().violation(violation);
+                bail!("the watch has stalled");
+            }
+        };
         let cluster = response.header.context("no header")?.cluster_id;
         if position.cluster.replace(Some(cluster)).is_some_and(|known| known != cluster) {
             position.next_revision.set(FIRST_REVISION);
@@ -88,4 +104,21 @@ async fn follow(shared: &Shared, position: &Position) -> Result<()> {
             trace::count("client watch event");
         }
     }
+}
+
+/// Runs while the watch is silent. Fails if the member is silent too, or has nothing to send.
+async fn detect_stall(connection: &Connection, position: &Position) -> Result<String> {
+    sleep(SILENCE_MAX).await;
+    let request =
+        RangeRequest { key: "none".into(), serializable: true, ..RangeRequest::default() };
+    let next = position.next_revision.get();
+    for _ in 0..STALL_READS {
+        let response: RangeResponse = connection.unary("KV/Range", &request).await?;
+        ensure!(response.header.context("no header")?.revision >= next, "there is no new event");
+        sleep(STALL_READ_PAUSE).await;
+    }
+    Ok(format!(
+        "server {} has revision {next}, and does not send it to a watcher",
+        connection.server
+    ))
 }

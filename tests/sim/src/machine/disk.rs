@@ -41,6 +41,7 @@ struct State {
     /// The directory where the disk is mounted, and its size in bytes.
     size: Option<(PathBuf, u64)>,
     has_rejected_database: bool,
+    lacks_direct_io: bool,
     /// Every fsync fails with an I/O error.
     is_failing: bool,
     open: Vec<Weak<OpenFile>>,
@@ -58,6 +59,14 @@ impl Disk {
     /// Sizes the disk at `root` so that it has `free_bytes` left now.
     pub fn shrink(&self, root: &Path, free_bytes: u64) {
         self.0.lock().size = Some((root.to_owned(), used_bytes(root) + free_bytes));
+    }
+
+    pub fn refuse_direct_io(&self) {
+        self.0.lock().lacks_direct_io = true;
+    }
+
+    pub fn has_size(&self) -> bool {
+        self.0.lock().size.is_some()
     }
 
     /// Returns whether the disk had a size.
@@ -236,6 +245,9 @@ impl File for OpenFile {
     }
 
     fn write_durably(&self, blocks: &[u8], offset: u64) -> io::Result<bool> {
+        if self.disk.0.lock().lacks_direct_io {
+            return Ok(false);
+        }
         self.write_at(blocks, offset)?;
         self.disk.sync()?;
         self.unsynced.lock().retain(|at, _| !(offset..offset + blocks.len() as u64).contains(at));

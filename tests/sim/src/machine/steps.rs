@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use super::clock::{self, TICK};
 use super::network::MachineId;
-use crate::trace;
 
 /// The prefix under which the summary counts the steps.
 pub const REACHED: &str = "reached";
@@ -65,9 +64,14 @@ pub fn end_aim() -> Option<MachineId> {
     })
 }
 
+/// How often each step has occurred, by its name in the summary.
+pub fn counts() -> Vec<(String, u64)> {
+    let named = |(name, count): (&&str, &u32)| (format!("{REACHED} {name}"), u64::from(*count));
+    STEPS.with_borrow(|steps| steps.occurrences.iter().map(named).collect())
+}
+
 /// Records that `machine` has reached a step, and returns how long it must wait there.
 pub(super) fn reach(machine: MachineId, name: &'static str) -> Option<Duration> {
-    trace::count(format!("{REACHED} {name}"));
     STEPS.with_borrow_mut(|steps| {
         *steps.occurrences.entry(name).or_default() += 1;
         if steps.is_hit(name) {

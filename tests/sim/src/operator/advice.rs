@@ -1,5 +1,6 @@
 //! Does what the members' waits and exit errors advise ([`Advice`]), once every server is back.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use agent::member::lifecycle::State;
@@ -21,15 +22,15 @@ const RESTORE_DELAY: Duration = Duration::from_secs(100);
 pub struct Visit<'a> {
     pub cluster: &'a mut Cluster,
     pub damage: &'a mut Damage,
-    /// The servers with an intact copy.
-    pub holders: Vec<MachineId>,
+    /// The servers with an intact copy, each with its revision.
+    pub holders: BTreeMap<MachineId, i64>,
     /// The time since the first visit.
     pub elapsed: Duration,
 }
 
 impl Visit<'_> {
     /// # Errors
-    /// If the advice would destroy the last copy.
+    /// If the advice would destroy the last copy of a write.
     pub fn follow_advice(mut self) -> Result<(), String> {
         for id in self.cluster.members() {
             // A wanted member that stays idle comes back with an empty directory.
@@ -97,14 +98,14 @@ impl Visit<'_> {
 
     /// After a fork, the messages tell the operator to save the member's data first.
     fn give_up_copy(&mut self, id: MachineId, message: &str) -> Result<(), String> {
-        if self.holders == [id] && !self.damage.may_fork() {
+        let held = self.holders.remove(&id).filter(|_| !self.damage.may_fork());
+        if held > self.holders.values().copied().max() {
             let label = &self.cluster.servers[id].label;
             return Err(format!(
-                "{label} has the last intact copy, and advises to replace it: {message}"
+                "{label} has the last copy of some writes, and advises to replace it: {message}"
             ));
         }
-        self.holders.retain(|it| *it != id);
-        self.damage.lose(id, LossKind::Destroyed);
+        self.damage.lose(id, held.map_or(LossKind::Destroyed, |_| LossKind::Removed));
         Ok(())
     }
 
@@ -123,7 +124,9 @@ impl Visit<'_> {
             recovery::recover_stopped(self.cluster);
             return Ok(true);
         }
-        let is_due = is_advised && self.elapsed >= RESTORE_DELAY && self.holders.is_empty();
+        // Without a witness, members cannot know that all data is lost. The operator finds that out by investigating.
+        let is_reported = is_advised || self.is_advised(Advice::Investigate);
+        let is_due = is_reported && self.elapsed >= RESTORE_DELAY && self.holders.is_empty();
         if !is_due || self.damage.is_restored() || backup_store::newest_intact().is_none() {
             return Ok(false);
         }

@@ -2,7 +2,7 @@
 
 use super::{Scenario, Script};
 use crate::faults::Fault;
-use crate::setup::Setup;
+use crate::setup::{Platform, Setup};
 
 pub const ALL: &[Scenario] = &[
     ("row_10_leaders_disk_is_lost", leaders_disk_is_lost),
@@ -14,7 +14,35 @@ pub const ALL: &[Scenario] = &[
     ("row_24_leaders_disk_is_slow", leaders_disk_is_slow),
     ("row_30_all_disks_are_lost", all_disks_are_lost),
     ("row_31_two_of_five_disks_are_lost", two_of_five_disks_are_lost),
+    ("operator_resolves_a_fork", || history_forks(Setup::of_size(3))),
+    ("operator_resolves_a_fork_of_plain_members", || {
+        history_forks(Setup {
+            is_self_healing: false,
+            platform: Platform::Hosts,
+            ..Setup::of_size(3)
+        })
+    }),
 ];
+
+/// A rolled-back disk elects a lagging member. The end of the run demands that following the advice heals the cluster.
+fn history_forks(setup: Setup) -> Script {
+    let mut script = Script::running(setup);
+    let (leader, [lagging, rolled_back]) =
+        (script.leader(), script.followers().try_into().expect("two"));
+    script.begin(Fault::PowerCut(vec![lagging]));
+    script.begin(Fault::RollBackDisk(rolled_back));
+    script.wait(5);
+    script.expect_writes();
+    script.cluster.servers[leader].cut_power();
+    script.end_faults();
+    script.begin(Fault::PowerCut(vec![leader]));
+    script.expect_writes();
+    script.end_faults();
+    script.expect_wait(30, "this member is fenced");
+    let excuse = script.damage.excuse.expect("writes are lost");
+    assert!(excuse.kept_revision > 1, "the writes before the faults are excused");
+    script
+}
 
 fn leaders_disk_is_lost() -> Script {
     let mut script = Script::running(Setup::of_size(3));

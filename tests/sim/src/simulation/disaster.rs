@@ -3,7 +3,6 @@
 //! A disaster strikes after the cluster has healed from the schedule's faults and its history has been checked. Most leave a
 //! survivor or a backup with every acknowledged write, and so need no excuse.
 
-use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
 
@@ -20,7 +19,7 @@ use crate::machine::network::MachineId;
 use crate::operator::{recovery, restore};
 use crate::server::Server;
 use crate::setup::{Platform, Setup, pick, quorum};
-use crate::{health, trace};
+use crate::{known_faults, trace};
 
 /// The free space of a small disk: plenty for a run's writes, and less than a recovery demands.
 pub const SMALL_DISK_FREE_BYTES: u64 = 48 << 20;
@@ -36,7 +35,7 @@ const RESTORING_FOR: Duration = Duration::from_secs(20);
 const LAST_RESPONSES_FOR: Duration = Duration::from_secs(1);
 
 /// The share of the recoveries and restores that may lose writes. All excuses together must stay below 5% of the runs.
-const LOSSY_PROBABILITY: f64 = 0.12;
+const LOSSY_PROBABILITY: f64 = 0.08;
 
 /// By how many megabytes the data grows, and how many bytes are free on the smallest disk. A member reserves 4 MiB.
 const GROWTH_MEGABYTES: Range<usize> = 6..10;
@@ -245,11 +244,7 @@ fn watch_restore(simulation: &mut Simulation, method: RestoreMethod) -> Option<E
     }
     if method == RestoreMethod::FileOnAll {
         simulation.run_for((began + RESTORING_FOR).saturating_sub(clock::now()));
-        let serving = simulation.cluster.servers.iter().filter(|server| health::serves(server));
-        let clusters: BTreeSet<u64> =
-            serving.filter_map(|server| server.with_member(|it| it.node.cluster_id())).collect();
-        if clusters.len() > 1 {
-            let evidence = format!("the clusters {clusters:x?} all serve");
+        if let Some(evidence) = known_faults::split_by_restore(&simulation.cluster) {
             KnownFault::RestoreOnEveryMember.record(&evidence);
             return Some(Ending::KnownFault);
         }

@@ -1,5 +1,6 @@
 //! The end of a run: all faults end, the cluster heals by itself or with the operator's help, and every promise is checked.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::Context;
@@ -133,15 +134,15 @@ impl Simulation {
         format!(
             "the cluster has not healed {HEALING_MAX:?} after the last fault: {cause}; intact copies on the \
              servers {:?}; waits: {:?}",
-            self.holders(),
+            self.holders().keys(),
             health::waits(&self.cluster)
         )
     }
 
-    /// The servers with an intact copy.
-    fn holders(&self) -> Vec<MachineId> {
+    /// The servers with an intact copy, each with its revision.
+    fn holders(&self) -> BTreeMap<MachineId, i64> {
         let members = self.rules.intact_members(&self.cluster, &self.damage);
-        members.into_iter().map(|(id, _)| id).collect()
+        members.into_iter().map(|(id, _)| (id, self.rules.last_revision(id))).collect()
     }
 
     /// Reads every key from one server.

@@ -8,6 +8,7 @@ const MAY_EXCUSE_PROBABILITY: f64 = 0.06;
 
 const DISASTER_PROBABILITY: f64 = 0.2;
 const LOG_DISKS_PROBABILITY: f64 = 0.2;
+const NO_DIRECT_IO_PROBABILITY: f64 = 0.4;
 const SMALL_DISKS_PROBABILITY: f64 = 0.05;
 
 /// The default is that of a scripted scenario.
@@ -19,6 +20,8 @@ pub struct Plan {
     pub has_log_disks: bool,
     /// The initial members' data disks are too small for a recovery.
     pub has_small_disks: bool,
+    /// The initial members' file systems have no direct I/O, so the raft log writes and then syncs.
+    pub lacks_direct_io: bool,
     pub disaster: Option<Disaster>,
 }
 
@@ -28,6 +31,7 @@ impl Plan {
             may_excuse: is_harsh || rand::random_bool(MAY_EXCUSE_PROBABILITY),
             has_log_disks: rand::random_bool(LOG_DISKS_PROBABILITY),
             has_small_disks: rand::random_bool(SMALL_DISKS_PROBABILITY),
+            lacks_direct_io: rand::random_bool(NO_DIRECT_IO_PROBABILITY),
             disaster: (is_harsh || rand::random_bool(DISASTER_PROBABILITY))
                 .then(|| Disaster::random(setup)),
         }

@@ -12,7 +12,6 @@ use api::etcdserverpb::{
     LeaseGrantRequest, LeaseGrantResponse, LeaseRevokeRequest, LeaseRevokeResponse, RangeRequest,
     ResponseHeader,
 };
-use tokio::time::sleep;
 
 use super::journal::Journal;
 use super::requests::{Generator, read_all};
@@ -65,7 +64,7 @@ impl Session<'_> {
                     self.exchange(request).await?;
                 }
             }
-            sleep(seconds_between(0.0, PAUSE_MAX_S)).await;
+            self.shared.pause(seconds_between(0.0, PAUSE_MAX_S)).await;
         }
         Ok(())
     }

@@ -35,7 +35,7 @@ const ALL_KEYS: &[u8] = &[0];
 
 pub async fn run(shared: Rc<Shared>) {
     while !shared.is_read_only.get() {
-        sleep(RECONNECT_PAUSE).await;
+        shared.pause(RECONNECT_PAUSE).await;
         let _ended = use_stream(&shared, rand::random_bool(SLOW_PROBABILITY)).await;
     }
 }
@@ -48,7 +48,9 @@ async fn use_stream(shared: &Shared, is_slow: bool) -> Result<()> {
         Connection::open_with_window(network, MACHINE, server, address, window_bytes).await?;
     let stream = shared.record.borrow_mut().journal.open_stream(server);
     let mut call = connection.stream("Watch/Watch", &create(shared, stream, 1)).await?;
-    for id in 2..=rand::random_range(2..=WATCHERS_MAX) {
+    for id in
+        (2..=rand::random_range(2..=WATCHERS_MAX)).take_while(|_| shared.lull_left().is_zero())
+    {
         if is_slow && rand::random_bool(STALL_PROBABILITY) {
             sleep(seconds_between(0.0, STALL_MAX_S)).await;
         }

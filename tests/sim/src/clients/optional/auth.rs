@@ -50,6 +50,8 @@ thread_local! {
 struct User {
     name: String,
     token: String,
+    /// The epoch in which the user was created.
+    epoch: usize,
     /// `None` while a change has no response.
     phase: Cell<Option<Phase>>,
 }
@@ -119,7 +121,7 @@ async fn administer(shared: Rc<Shared>, newest: Rc<NewestUser>) {
             return;
         }
         if connection.token.is_some() {
-            let _abandoned = manage_user(&connection, &newest).await;
+            let _abandoned = manage_user(&connection, &newest, shared.epoch()).await;
         } else {
             let _unknown = enable(&connection).await;
         }
@@ -146,13 +148,13 @@ async fn add_user(connection: &Connection, name: &str) -> Result<()> {
 }
 
 /// Creates a user, hands it to the clients, and changes its rights.
-async fn manage_user(connection: &Connection, newest: &NewestUser) -> Result<()> {
+async fn manage_user(connection: &Connection, newest: &NewestUser, epoch: usize) -> Result<()> {
     let name = unique_value();
     add_user(connection, &name).await?;
     connection.unary::<()>("Auth/RoleAdd", &AuthRoleAddRequest { name: name.clone() }).await?;
     Change::GrantPermission.send(connection, &name).await?;
     let token = authenticate(connection, &name).await?;
-    let user = Rc::new(User { name, token, phase: Cell::new(None) });
+    let user = Rc::new(User { epoch, name, token, phase: Cell::new(None) });
     user.change(connection, Change::GrantRole).await?;
     *newest.borrow_mut() = Some(user.clone());
     for change in pick(&SEQUENCES) {
@@ -212,7 +214,7 @@ impl User {
         if let Some(Phase { change, since }) = phase.filter(|_| phase == self.phase.get())
             && is_permitted != matches!(change, Change::GrantPermission | Change::GrantRole)
         {
-            shared.record.borrow_mut().violation_unless_writes_are_lost(format!(
+            shared.record.borrow_mut().violation_unless_writes_are_lost(self.epoch, format!(
                 "server {} {verdict} a {method} that user {} sent at {sent:.2?}, although {change:?} was acknowledged \
                  at {since:.2?}",
                 connection.server, self.name

@@ -16,7 +16,7 @@ use api::etcdserverpb::{
 use store::LeaseId;
 use tokio::sync::Notify;
 use tokio::task::spawn_local;
-use tokio::time::{Instant, sleep, sleep_until, timeout};
+use tokio::time::{Instant, sleep_until, timeout};
 
 use crate::clients::grpc::Connection;
 use crate::clients::keys::Session;
@@ -89,7 +89,7 @@ impl Holder {
     async fn run(self) {
         while !self.shared.is_read_only.get() {
             let _ended = self.hold().await;
-            sleep(seconds_between(0.2, 1.0)).await;
+            self.shared.pause(seconds_between(0.2, 1.0)).await;
         }
     }
 

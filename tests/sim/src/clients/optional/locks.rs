@@ -42,8 +42,8 @@ const PATIENCES_MAX_S: [f64; 4] = [0.15, 1.0, 12.0, 12.0];
 const PAUSE_MAX_S: f64 = 6.0;
 const HOLD_MAX_S: f64 = 2.0;
 
-/// The holder of each acknowledged write, by the write's revision.
-type Writes = RefCell<BTreeMap<i64, LeaderKey>>;
+/// The holder of each acknowledged write, by the epoch and the write's revision.
+type Writes = RefCell<BTreeMap<usize, BTreeMap<i64, LeaderKey>>>;
 
 /// One client's use of the lock, with one lease.
 struct Turn<'a> {
@@ -51,6 +51,7 @@ struct Turn<'a> {
     writes: &'a Writes,
     connection: Connection,
     lease: i64,
+    epoch: usize,
     /// Until when the key must exist. `None` after a failed call, whose cleanup may delete the key at any time.
     kept_until: Option<Instant>,
 }
@@ -77,7 +78,14 @@ async fn run(shared: Rc<Shared>, writes: Rc<Writes>) {
         if shared.is_read_only.get() {
             return;
         }
-        let turn = Turn { shared: &shared, writes: &writes, connection, lease, kept_until: None };
+        let turn = Turn {
+            shared: &shared,
+            writes: &writes,
+            connection,
+            lease,
+            epoch: shared.epoch(),
+            kept_until: None,
+        };
         let _ended = turn.take().await;
     }
 }
@@ -176,7 +184,8 @@ impl Turn<'_> {
             }
             bail!("the lock is lost");
         };
-        let mut writes = self.writes.borrow_mut();
+        let mut epochs = self.writes.borrow_mut();
+        let writes = epochs.entry(self.epoch).or_default();
         let before = writes.range(..revision).next_back().filter(|(_, it)| it.rev > holder.rev);
         let after = writes.range(revision..).next().filter(|(_, it)| it.rev < holder.rev);
         if let Some((other_revision, other)) = before.or(after) {
@@ -222,7 +231,7 @@ impl Turn<'_> {
 
     fn report(&self, violation: String) {
         let text = format!("on server {}, {violation}", self.connection.server);
-        self.shared.record.borrow_mut().violation_unless_writes_are_lost(text);
+        self.shared.record.borrow_mut().violation_unless_writes_are_lost(self.epoch, text);
     }
 }
 

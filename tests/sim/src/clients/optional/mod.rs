@@ -46,6 +46,6 @@ fn unique_value() -> String {
 }
 
 /// Whether a failed gRPC call has `text` in its message, which may be percent-encoded.
-fn has_text(error: &anyhow::Error, text: &str) -> bool {
+pub fn has_text(error: &anyhow::Error, text: &str) -> bool {
     error.to_string().replace("%20", " ").replace("%3A", ":").contains(text)
 }

@@ -35,9 +35,15 @@ pub struct History {
     rejected: BTreeSet<String>,
     /// The highest index in any response.
     pub index_max: u64,
+    /// The epoch of all these responses.
+    pub epoch: usize,
 }
 
 impl History {
+    pub fn new(epoch: usize) -> Self {
+        Self { epoch, ..Self::default() }
+    }
+
     /// Records the state of `key` at `index`. A value has been there since its modified index.
     pub fn state(
         &mut self,

@@ -57,6 +57,9 @@ pub fn start(clients: &Clients) {
 impl Client {
     async fn run(self, is_watcher: bool) {
         while !self.shared.is_read_only.get() {
+            if self.history.borrow().epoch != self.shared.epoch() {
+                self.history.replace(History::new(self.shared.epoch()));
+            }
             let (server, key) = (pick(&self.shared.servers.borrow()), pick(&KEYS));
             let _unknown = match rand::random_range(0..10) {
                 _ if is_watcher => self.watch(server).await,
@@ -135,7 +138,9 @@ impl Client {
     /// Fails unless the response has a node, or an error that describes the key.
     async fn send(&self, server: MachineId, method: &str, target: String) -> Result<Exchange> {
         let floor = self.history.borrow().index_max;
+        let epoch = self.history.borrow().epoch;
         let response = request::send(&self.shared, server, method, &target).await?;
+        ensure!(epoch == self.shared.epoch(), "writes may have been lost meanwhile");
         let is_rejected = matches!(response.error_code, Some(KEY_NOT_FOUND | COMPARE_FAILED));
         ensure!(response.node.is_some() || is_rejected, "the outcome is unknown");
         let modified = response.node.as_ref().map_or(0, |node| node.modified_index);
@@ -148,7 +153,10 @@ impl Client {
         let outcome = check(&mut self.history.borrow_mut());
         if let Err(violation) = outcome {
             let mut record = self.shared.record.borrow_mut();
-            record.violation_unless_writes_are_lost(format!("in the v2 API, {violation}"));
+            record.violation_unless_writes_are_lost(
+                self.history.borrow().epoch,
+                format!("in the v2 API, {violation}"),
+            );
         }
     }
 }
