@@ -61,6 +61,12 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "member {{ $labels.instance }} is down or cannot be scraped: start it, or remove it"
+      - alert: OperatorNeeded
+        expr: quorate_operator_waits > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "member {{ $labels.instance }} waits for an operator: quorate admin status has the remedy"
       - alert: BackupLate
         expr: time() > max by (job) (quorate_backup_deadline_timestamp_seconds > 0)
         for: 5m

@@ -7,7 +7,7 @@ use anyhow::{Result, ensure};
 use crate::step::{cargo, must, output};
 
 /// The package, its cargo target flag, and the tests that write its pages.
-const PAGES: [(&str, &str, &[&str]); 2] = [
+const PAGES: [(&str, &str, &[&str]); 3] = [
     (
         "quorate",
         "--lib",
@@ -18,6 +18,7 @@ const PAGES: [(&str, &str, &[&str]); 2] = [
             "metrics_doc_matches_the_exported_metrics",
         ],
     ),
+    ("quorate-raft", "--lib", &["manual_has_the_participation_table"]),
     ("quorate-ctl", "--lib", &["checked_in_man_page_is_up_to_date"]),
 ];
 

@@ -1,5 +1,4 @@
-//! Acts on a forked history: the fenced member rejects client requests, and the leader raises a CORRUPT alarm
-//! that names it.
+//! Raises a CORRUPT alarm, on the leader, for each member whose history has forked from the leader's.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,7 +17,6 @@ pub async fn run(member: Arc<Member>) {
     let mut forks = member.node.forks();
     loop {
         let status = forks.borrow_and_update().clone();
-        member.applied.set_forked(status.fenced_at.is_some());
         for peer in status.peers.keys() {
             raise(&member, *peer).await;
         }

@@ -27,10 +27,10 @@ pub async fn admit(member: &Member, method: Method, requires_leader: bool) -> Re
 /// # Errors
 /// `Corrupt`.
 pub async fn check_not_corrupt(member: &Member) -> Result<(), Error> {
-    if member.applied.is_corrupt() {
+    if member.is_corrupt() {
         member.catch_up().await;
     }
-    if member.applied.is_corrupt() { Err(Error::Corrupt) } else { Ok(()) }
+    if member.is_corrupt() { Err(Error::Corrupt) } else { Ok(()) }
 }
 
 /// Whether the method is a single command or read. Other methods may have had an effect before one of their

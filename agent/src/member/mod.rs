@@ -34,7 +34,7 @@ use std::time::Duration;
 use api::Error;
 use api::etcdserverpb::ResponseHeader;
 use futures::future::BoxFuture;
-use raft::{Leadership, Node, VotingStatus};
+use raft::{Action, Leadership, Node, Restriction, VotingStatus};
 use store::{Command, CommandKind, Op, Outcome, SharedStore};
 use tokio::sync::{Semaphore, watch as channel};
 use tonic::Code;
@@ -112,8 +112,6 @@ pub struct Member {
     pub cluster_token: Option<String>,
     /// The client ports stay closed until authentication is enabled, and health checks fail meanwhile.
     pub awaits_authentication: AtomicBool,
-    /// Turns true when the client ports open. Health checks on the metrics port fail until then.
-    pub is_open: AtomicBool,
     /// Turns true when the member stops: no new requests, streams end.
     pub stop: channel::Sender<bool>,
     busy_poll: BusyPoll,
@@ -174,7 +172,6 @@ impl Member {
             watch,
             last_backup: last_backup::LastBackup::default(),
             awaits_authentication: AtomicBool::new(false),
-            is_open: AtomicBool::new(false),
             cluster_token: None,
             stop: channel::Sender::new(false),
         }
@@ -199,13 +196,13 @@ impl Member {
     pub async fn read_index(&self) -> Result<(), Error> {
         request_stages::passed(Stage::Checks);
         let wait = self.metrics.consensus.read_index_begun();
-        let was_corrupt = self.applied.is_corrupt();
+        let was_corrupt = self.is_corrupt();
         let outcome = self.node.read_index().await;
         wait.ended();
         request_stages::passed(Stage::ReadIndex);
         let outcome = outcome.inspect_err(|error| self.metrics.consensus.read_index_failed(error));
         outcome.map_err(|error| self.unprocessed(error))?;
-        if self.applied.is_corrupt() && !was_corrupt { Err(Error::Corrupt) } else { Ok(()) }
+        if self.is_corrupt() && !was_corrupt { Err(Error::Corrupt) } else { Ok(()) }
     }
 
     /// As [`Self::read_index`], for a response that falls back on local state after [`CATCH_UP_MAX`]. Call it before a
@@ -233,7 +230,12 @@ impl Member {
 
     /// Whether the client ports are open.
     pub fn is_open(&self) -> bool {
-        self.is_open.load(Ordering::Relaxed)
+        self.node.may(Action::AcceptClients)
+    }
+
+    /// Whether requests for keys and leases fail with `Corrupt`, after an alarm or a fork.
+    pub fn is_corrupt(&self) -> bool {
+        !self.node.may(Action::ServeKeys)
     }
 
     /// Whether the cluster is the target of an unfinished migration.
@@ -254,6 +256,17 @@ impl Member {
     /// Whether there is disk space for the WAL and the database to grow.
     pub fn disk_has_space(&self) -> bool {
         self.node.log().has_room() && self.node.backend().health() == storage::Health::Good
+    }
+
+    /// Records the result of [`Self::disk_has_space`], and logs a change.
+    pub fn note_disk_space(&self, has_space: bool) {
+        match self.node.restrict(Restriction::DiskFull, !has_space) {
+            false => {}
+            true if has_space => tracing::info!("disk space is available again"),
+            true => tracing::error!(
+                "the disk is full: this member refuses writes; free disk space or enlarge the disk"
+            ),
+        }
     }
 
     /// A response header with this member's ID and the current revision and term.

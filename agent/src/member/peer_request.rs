@@ -1,6 +1,7 @@
 //! Requests between members other than raft messages.
 
 /// A request type and its wire number (docs/formats/peer.md). Each handler lives with its feature.
+/// The crate `raft` answers number 18.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum PeerRequest {
@@ -12,8 +13,6 @@ pub enum PeerRequest {
     HashKv = 16,
     /// Get the etcd version that the member is compatible with.
     Version = 17,
-    /// Ask whether the member has free disk space.
-    HasRoom = 18,
     /// Get the member's status report.
     Report = 19,
     /// Get the hash of the v2 keys at an index.
@@ -23,12 +22,11 @@ pub enum PeerRequest {
 }
 
 impl PeerRequest {
-    const ALL: [Self; 8] = [
+    const ALL: [Self; 7] = [
         Self::RenewLeases,
         Self::LeaseTimeToLive,
         Self::HashKv,
         Self::Version,
-        Self::HasRoom,
         Self::Report,
         Self::HashV2,
         Self::LastBackup,

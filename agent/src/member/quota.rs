@@ -26,6 +26,11 @@ const WARN_RESET_PERCENT: u64 = 75;
 /// while it applies the request.
 const COPIED_BYTES_MAX: u64 = 256 << 20;
 
+/// Compacted rows no longer count towards the quota, and stay in the database until they are deleted. Writes wait for that
+/// deletion while the database uses more than this many times the quota, or than [`DATABASE_BYTES_UNBOUNDED`] if greater.
+const DATABASE_IN_QUOTAS_MAX: u64 = 3;
+const DATABASE_BYTES_UNBOUNDED: u64 = 192 << 20;
+
 /// Up to this size of new v2 directories the tree is not consulted, which keeps the lock off the path of usual writes.
 const DIRECTORY_BYTES_UNCOUNTED: usize = 4 << 10;
 
@@ -101,6 +106,13 @@ impl Quota {
         self.full.load(Ordering::Acquire)
     }
 
+    /// Whether a database that uses `used_bytes` of its file is too large to take more before compacted rows are deleted.
+    fn is_overgrown(&self, used_bytes: u64) -> bool {
+        let limit =
+            |quota: u64| quota.saturating_mul(DATABASE_IN_QUOTAS_MAX).max(DATABASE_BYTES_UNBOUNDED);
+        self.bytes.is_some_and(|quota| used_bytes > limit(quota))
+    }
+
     /// Whether adding `cost` bytes would exceed the quota.
     pub fn would_overflow(&self, in_use: u64, cost: u64) -> bool {
         self.bytes.is_some_and(|quota| in_use.saturating_add(cost) > quota)
@@ -111,7 +123,7 @@ impl Quota {
 ///
 /// # Errors
 /// `RequestTooLarge` beyond [`COPIED_BYTES_MAX`]. `NoSpace` while the alarm is on, when the disk is full, and when the write would cross the
-/// quota; the last raises the alarm for the whole cluster.
+/// quota; the last raises the alarm for the whole cluster. `TooManyRequests` while the deletion of compacted rows is far behind.
 pub async fn admit(member: &Member, op: &Op) -> Result<(), Error> {
     let cost = cost(member, op)?;
     if cost == 0 {
@@ -119,8 +131,13 @@ pub async fn admit(member: &Member, op: &Op) -> Result<(), Error> {
     }
     if !member.disk_has_space() {
         // Log now, not at the next periodic check: the operator will look for the cause of this error.
-        member.applied.note_disk_space(false);
+        member.note_disk_space(false);
         return Err(Error::NoSpace);
+    }
+    let backend = member.node.backend();
+    let used_bytes = backend.size_bytes().saturating_sub(backend.free_page_bytes());
+    if member.quota.is_overgrown(used_bytes) && member.applied.has_rows_to_remove() {
+        return Err(Error::TooManyRequests);
     }
     // Another member may have acknowledged the deletion, the compaction or the clearing of the alarm.
     if member.applied.is_out_of_space()
@@ -253,6 +270,17 @@ mod tests {
         );
         drop(raising);
         assert!(RaiseGuard::begin(&quota.raising).is_some());
+    }
+
+    #[test]
+    fn database_is_bounded_by_a_multiple_of_the_quota() {
+        let is_overgrown = |quota, used_bytes| Quota::new(quota).is_overgrown(used_bytes);
+        assert_eq!(
+            [3 << 30, (3 << 30) + 1].map(|it| is_overgrown(Some(1 << 30), it)),
+            [false, true]
+        );
+        assert!(!is_overgrown(Some(1000), DATABASE_BYTES_UNBOUNDED));
+        assert!(!is_overgrown(None, u64::MAX));
     }
 
     #[test]

@@ -2,9 +2,9 @@
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-use api::etcdserverpb::{AlarmMember, AlarmType};
+use api::etcdserverpb::AlarmType;
 use parking_lot::Mutex;
-use store::{MemberId, SharedStore, WHOLE_CLUSTER};
+use store::SharedStore;
 use tokio::sync::{Notify, watch};
 
 use super::compaction_hashes::CompactionHashes;
@@ -13,10 +13,6 @@ use super::compaction_hashes::CompactionHashes;
 #[derive(Debug)]
 pub struct AppliedState {
     out_of_space: AtomicBool,
-    corrupt: AtomicBool,
-    /// This member's history has forked from the cluster's, so the alarm that names it never reaches it.
-    forked: AtomicBool,
-    disk_has_space: AtomicBool,
     /// The number of active alarms; notifies on every alarm change.
     pub alarms: watch::Sender<usize>,
     /// Cluster version or downgrade have changed; wakes the task that decides the next step.
@@ -38,9 +34,6 @@ impl Default for AppliedState {
     fn default() -> Self {
         Self {
             out_of_space: AtomicBool::new(false),
-            corrupt: AtomicBool::new(false),
-            forked: AtomicBool::new(false),
-            disk_has_space: AtomicBool::new(true),
             alarms: watch::Sender::new(0),
             version: Notify::new(),
             bytes_in_use: AtomicU64::new(0),
@@ -59,35 +52,6 @@ impl AppliedState {
         self.out_of_space.load(Ordering::Relaxed)
     }
 
-    /// The alarm CORRUPT is on for this member or for the whole cluster.
-    pub fn is_corrupt(&self) -> bool {
-        self.corrupt.load(Ordering::Relaxed) || self.forked.load(Ordering::Relaxed)
-    }
-
-    /// Fences this member after a fork, with the same effect as a CORRUPT alarm, or lifts the fence.
-    pub fn set_forked(&self, is_forked: bool) {
-        self.forked.store(is_forked, Ordering::Relaxed);
-    }
-
-    /// Whether the last disk check found enough free space for the WAL and the database.
-    pub fn disk_has_space(&self) -> bool {
-        self.disk_has_space.load(Ordering::Relaxed)
-    }
-
-    /// Records the result of a disk space check, and logs if it changed.
-    pub fn note_disk_space(&self, has_room: bool) {
-        if self.disk_has_space.swap(has_room, Ordering::Relaxed) == has_room {
-            return;
-        }
-        if has_room {
-            tracing::info!("disk space is available again");
-        } else {
-            tracing::error!(
-                "the disk is full: this member refuses writes; free disk space or enlarge the disk"
-            );
-        }
-    }
-
     /// Bytes of all reachable rows, as of the last applied batch.
     pub fn bytes_in_use(&self) -> u64 {
         self.bytes_in_use.load(Ordering::Relaxed)
@@ -102,6 +66,11 @@ impl AppliedState {
         });
     }
 
+    /// Whether a compaction has rows that are not deleted yet.
+    pub fn has_rows_to_remove(&self) -> bool {
+        *self.compacted.borrow() > *self.removed.borrow()
+    }
+
     /// Waits for [`Self::rows_removed`] with at least this revision.
     pub async fn removed_up_to(&self, revision: i64) {
         // The sender lives as long as this value.
@@ -113,14 +82,12 @@ impl AppliedState {
         self.compacted.send_modify(|compacted| *compacted = (*compacted).max(revision));
     }
 
-    /// Rereads the active alarms and the bytes in use. `own` is this member's ID.
-    pub fn refresh(&self, store: &SharedStore, own: MemberId) {
+    /// Rereads the active alarms and the bytes in use.
+    pub fn refresh(&self, store: &SharedStore) {
         let _alone = self.refreshing.lock();
         let alarms = store.read(|store| store.alarms());
         let is_full = alarms.iter().any(|alarm| alarm.alarm == AlarmType::Nospace as i32);
         self.out_of_space.store(is_full, Ordering::Relaxed);
-        let is_corrupt = alarms.iter().any(|alarm| concerns(alarm, own));
-        self.corrupt.store(is_corrupt, Ordering::Relaxed);
         self.alarms.send_replace(alarms.len());
         self.version.notify_one();
         self.refresh_size(store);
@@ -133,9 +100,4 @@ impl AppliedState {
             self.room.notify_one();
         }
     }
-}
-
-/// Whether `alarm` is a CORRUPT alarm for this member or for the whole cluster.
-fn concerns(alarm: &AlarmMember, own: MemberId) -> bool {
-    alarm.alarm == AlarmType::Corrupt as i32 && [own.0, WHOLE_CLUSTER].contains(&alarm.member_id)
 }

@@ -12,7 +12,6 @@ use store::{Change, CheckpointChange, MemberId, Op, Outcome, RowKind, SharedStor
 use tokio::sync::watch;
 
 use crate::background::corruption::PeerHasher;
-use crate::background::disk_full;
 use crate::member::certificates::now;
 use crate::member::peer_request::PeerRequest;
 use crate::member::report::Report;
@@ -25,7 +24,7 @@ pub struct AgentHooks {
     hashing: PeerHasher,
     /// Weak: the store's database holds these hooks, and a process that has left its cluster must
     /// not keep the files open for ever.
-    store: OnceLock<(Weak<SharedStore>, MemberId)>,
+    store: OnceLock<Weak<SharedStore>>,
     /// Weak for the same reason as `store`: the member holds the node.
     member: OnceLock<Weak<Member>>,
     fatal: watch::Sender<Option<StopReason>>,
@@ -43,13 +42,13 @@ impl AgentHooks {
         }
     }
 
-    /// Connects the hooks to the store of the node that was started with them, the member `own`.
-    pub fn attach(&self, store: Arc<SharedStore>, own: MemberId) {
+    /// Connects the hooks to the store of the node that was started with them.
+    pub fn attach(&self, store: Arc<SharedStore>) {
         // Set the store first, because the node is already applying entries: the hooks handle later
         // changes, and the reads below pick up earlier ones. A second call would be for the same node.
-        let _ = self.store.set((Arc::downgrade(&store), own));
+        let _ = self.store.set(Arc::downgrade(&store));
         self.parts.authenticator.loaded(store.auth_revision());
-        self.parts.applied.refresh(&store, own);
+        self.parts.applied.refresh(&store);
         self.parts.applied.compacted_up_to(store.compact_revision());
         self.parts.watchers.replaced(store.current_revision());
     }
@@ -82,9 +81,8 @@ impl AgentHooks {
         }
     }
 
-    fn attached(&self) -> Option<(Arc<SharedStore>, MemberId)> {
-        let (store, own) = self.store.get()?;
-        Some((store.upgrade()?, *own))
+    fn attached(&self) -> Option<Arc<SharedStore>> {
+        self.store.get()?.upgrade()
     }
 }
 
@@ -131,8 +129,8 @@ impl Hooks for AgentHooks {
             self.parts.lessor.applied(&leases);
         }
         match self.attached() {
-            Some((store, own)) if alarms_changed => self.parts.applied.refresh(&store, own),
-            Some((store, _)) => self.parts.applied.refresh_size(&store),
+            Some(store) if alarms_changed => self.parts.applied.refresh(&store),
+            Some(store) => self.parts.applied.refresh_size(&store),
             None => {}
         }
     }
@@ -161,18 +159,18 @@ impl Hooks for AgentHooks {
 
     fn replaced(&self) {
         let attached = self.attached();
-        let revision = attached.as_ref().map(|(store, _)| store.auth_revision());
+        let revision = attached.as_ref().map(|store| store.auth_revision());
         self.parts.authenticator.replaced(revision);
         self.parts.applied.hashes.forget();
-        let Some((store, own)) = attached else { return };
-        self.parts.applied.refresh(&store, own);
+        let Some(store) = attached else { return };
+        self.parts.applied.refresh(&store);
         self.parts.applied.compacted_up_to(store.compact_revision());
         self.parts.watchers.replaced(store.current_revision());
         self.parts.v2.replaced(&store);
     }
 
     fn call(&self, _from: MemberId, method: u8, payload: Bytes) -> CallFuture<'_> {
-        let store = self.attached().map(|(store, _)| store);
+        let store = self.attached();
         Box::pin(async move {
             let unknown = || {
                 Error::Internal(format!("peer request {method} is not supported by this release"))
@@ -181,11 +179,6 @@ impl Hooks for AgentHooks {
                 PeerRequest::HashKv => self.hashing.answer(store, payload).await,
                 PeerRequest::HashV2 => PeerHasher::answer_v2(store, payload).await,
                 PeerRequest::Version => Ok(version::answer()),
-                // Report no space when fenced: a fenced member would transfer leadership again at once.
-                PeerRequest::HasRoom => {
-                    let applied = &self.parts.applied;
-                    Ok(disk_full::answer(applied.disk_has_space() && !applied.is_corrupt()))
-                }
                 PeerRequest::Report => {
                     let member = self.member.get().and_then(Weak::upgrade).ok_or(Error::Stopped)?;
                     Ok(Report::of(&member).encode())
@@ -264,7 +257,7 @@ mod tests {
     }
 
     /// Regression: the node applies entries before the hooks know its store. An alarm raised between
-    /// reading the alarms and attaching the store was missed, so a corrupt member kept serving.
+    /// reading the alarms and attaching the store was missed.
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn alarm_raised_while_attaching_the_store_is_seen() {
         let test = TestMember::start(&[]).await;
@@ -275,7 +268,7 @@ mod tests {
         thread::scope(|scope| {
             // Holding this borrow blocks `attach` right after it has read the alarms.
             let held = applied.alarms.borrow();
-            scope.spawn(|| hooks.attach(member.store.clone(), member.node.member_id()));
+            scope.spawn(|| hooks.attach(member.store.clone()));
             assert!(
                 until(DEADLINE, || applied.is_out_of_space()),
                 "the alarms have not been read yet"
@@ -284,7 +277,7 @@ mod tests {
             until(Duration::from_millis(300), || applied.is_finished());
             drop(held);
         });
-        assert!(applied.is_corrupt());
+        assert_eq!(*applied.alarms.borrow(), 2);
         drop(member);
         test.running.stop().await;
     }
@@ -295,7 +288,7 @@ mod tests {
         let member = test.lifecycle.member().expect("the member is serving");
         let hooks = starting(&member);
         hooks.applied(&[Change::Compacted(7)], 9);
-        hooks.attach(member.store.clone(), member.node.member_id());
+        hooks.attach(member.store.clone());
         assert_eq!(*hooks.parts.applied.compacted.borrow(), 7);
         drop(member);
         test.running.stop().await;

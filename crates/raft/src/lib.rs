@@ -42,12 +42,14 @@ mod state_machine;
 pub use bootstrap::check::check;
 pub use bootstrap::config::{Config, DiskSettings};
 pub use bootstrap::join::{
-    Backup, BackupOwner, Backups, BootSettings, JoinProgress, JoinSettings, RestartCause, join,
+    Backup, BackupOwner, Backups, BootSettings, JoinProgress, JoinSettings, RestartCause,
+    RestoreKind, RestoreSource, join,
 };
 pub use bootstrap::new_cluster::BootstrapPolicy;
 pub use bootstrap::recovery::{
-    MemberCondition, PeerStatus, QuorumAssessment, REVISIONS_SKIPPED, RecoverError, Recovered,
-    RecoveryPlan, RecoveryVerdict, SurveyedMember, Survivor, SurvivorSummary, finish_interrupted,
+    ClusterOrigin, MemberCondition, PeerStatus, QuorumAssessment, REVISIONS_SKIPPED, RecoverError,
+    Recovered, RecoveryPlan, RecoveryVerdict, SurveyedMember, Survivor, SurvivorSummary,
+    finish_interrupted,
 };
 pub use bootstrap::start::{StartError, check_name};
 pub use bootstrap::start_fault::StartFault;
@@ -62,6 +64,7 @@ pub use model::member_info::MemberInfo;
 pub use model::milestone::Milestone;
 pub use model::observers::{Observer, Observers};
 pub use model::operation::{Operation, OperationKind, RemovalReason, Tombstone};
+pub use model::participation::{Action, Restriction};
 pub use model::seeds::SeedSource;
 pub use model::stop_reason::StopReason;
 pub use model::timers::Timers;

@@ -14,6 +14,10 @@
 
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests run on the real host"))]
 
+/// The remedy for data that cannot be used. An error cannot know whether the data is the last copy.
+const REPLACE_IF_QUORUM: &str = "if the other members have a quorum, replace this member (remove it, then add it again with \
+    an empty data directory); otherwise keep its files and see docs/recovery.md";
+
 mod backend;
 #[cfg(test)]
 mod bit_flips;

@@ -46,8 +46,6 @@ const CLIENT_OPERATIONS: [&str; 8] = [
 pub struct Summary {
     pub runs: u64,
     pub failures: Vec<u64>,
-    /// The seeds that have shown each known fault, by its name.
-    known: BTreeMap<&'static str, Vec<u64>>,
     simulated_s: u64,
     counts: BTreeMap<String, u64>,
 }
@@ -91,7 +89,6 @@ pub fn run_seeds(
     jobs: usize,
     limit: Option<Duration>,
     failures_max: usize,
-    fails_known: bool,
     is_harsh: bool,
 ) -> Result<Summary> {
     let began = Instant::now();
@@ -105,10 +102,7 @@ pub fn run_seeds(
     let work = || -> Result<()> {
         while let Some(seed) = next() {
             let args = arguments(seed, is_harsh);
-            let mut report = run_child(&args)?;
-            if fails_known {
-                report.fail_if_known();
-            }
+            let report = run_child(&args)?;
             let (_, summary, shown_at) = &mut *state.lock();
             summary.add(seed, &args.join(" "), report);
             if shown_at.elapsed() >= PROGRESS_EVERY {
@@ -137,9 +131,6 @@ impl Summary {
     fn add(&mut self, seed: u64, replay: &str, mut report: Report) {
         self.runs += 1;
         self.simulated_s += report.simulated_s;
-        for fault in report.known.keys() {
-            self.known.entry(fault.name()).or_default().push(seed);
-        }
         if report.failure.is_some() {
             self.failures.push(seed);
             if self.failures.len() > TIMELINES_MAX {
@@ -173,10 +164,6 @@ impl Summary {
             .collect();
         if !missed.is_empty() {
             println!("never reached: {}", missed.join(", "));
-        }
-        for (name, seeds) in &self.known {
-            let first = seeds.iter().min().expect("an entry has a seed");
-            println!("known fault {name}: {} seeds, the first is {first}", seeds.len());
         }
         let (runs, minutes) = (self.runs, self.simulated_s / 60);
         let excused = self.counts.get(crate::damage::EXCUSED_RUN).copied().unwrap_or_default();

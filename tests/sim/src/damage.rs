@@ -110,11 +110,6 @@ impl Damage {
         self.recent.losses.contains_key(&id)
     }
 
-    /// Whether a member has moved since the cluster was last healthy, and a lost member is not replaced yet.
-    pub fn has_move_and_loss(&self) -> bool {
-        self.recent.has_moved && !self.recent.losses.is_empty()
-    }
-
     pub fn lose(&mut self, id: MachineId, kind: LossKind) {
         let kind = self.recent.losses.get(&id).map_or(kind, |earlier| earlier.kind.max(kind));
         self.recent.losses.insert(id, Loss { kind, earlier_ids: self.known_ids.clone() });

@@ -41,7 +41,7 @@ pub fn check(cluster: &Cluster) -> Result<(), String> {
                 it.node.cluster_id(),
                 it.node.status(),
                 it.node.member_id(),
-                it.applied.is_corrupt() || it.applied.is_out_of_space(),
+                it.is_corrupt() || it.applied.is_out_of_space(),
             )
         });
         let (own_cluster, own, id, has_alarm) = own.expect("it serves");
@@ -107,8 +107,7 @@ pub fn compare_data(cluster: &Cluster) -> Result<(), String> {
     };
     // If both sides of a fork have a quorum, neither is fenced, and they only report it.
     let is_fenced = |server: &Server| {
-        server
-            .with_member(|it| it.applied.is_corrupt() || !it.node.forks().borrow().peers.is_empty())
+        server.with_member(|it| it.is_corrupt() || !it.node.forks().borrow().peers.is_empty())
             == Some(true)
     };
     let serving = cluster.servers.iter().filter(|server| serves(server) && !is_fenced(server));

@@ -5,7 +5,7 @@
 //! |---|---|
 //! | `entropy`, `huge_pages`, `machine`, `trace`, `events` | seeded randomness; time, network, disks, threads and processes; the timeline |
 //! | `setup`, `backup_store`, `pod`, `server`, `cluster` | members, and what starts them |
-//! | `health`, `excuse`, `damage`, `known_faults`, `operator`, `faults`, `availability`, `intact_disks`, `late_leases`, `progress`, `clients`, `rules` | what is done to a cluster, and what must hold |
+//! | `health`, `excuse`, `damage`, `operator`, `faults`, `availability`, `intact_disks`, `late_leases`, `progress`, `restrictions`, `clients`, `rules` | what is done to a cluster, and what must hold |
 //! | `simulation`, `random_run`, `scenarios` | one run |
 //! | `report`, `batch` | one process for each run |
 
@@ -22,7 +22,6 @@ mod faults;
 mod health;
 mod huge_pages;
 mod intact_disks;
-mod known_faults;
 mod late_leases;
 mod machine;
 mod operator;
@@ -30,6 +29,7 @@ mod pod;
 mod progress;
 mod random_run;
 mod report;
+mod restrictions;
 mod rules;
 mod scenarios;
 mod server;
@@ -69,9 +69,6 @@ struct Options {
     /// Stop after this many failures.
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u32).range(1..))]
     failures: u32,
-    /// Count a run that shows a known fault of the product as failed.
-    #[arg(long)]
-    fail_known: bool,
     /// Make the rare runs the rule: lost quorums, forks, recoveries and restores.
     #[arg(long, conflicts_with = "scenario")]
     harsh: bool,
@@ -118,7 +115,6 @@ fn main() -> Result<ExitCode> {
                 jobs,
                 limit,
                 options.failures as usize,
-                options.fail_known,
                 options.harsh,
             )?;
             summary.print(began.elapsed());
@@ -133,16 +129,10 @@ fn run_one(seed: u64, options: &Options) -> Result<bool> {
     args.extend(options.scenario.iter().map(|name| format!("--scenario={name}")));
     let replay = args.join(" ");
     args.extend(options.verbose.then(|| "--verbose".to_owned()));
-    let mut report = batch::run_child(&args)?;
+    let report = batch::run_child(&args)?;
     let is_missed = report.failure.as_ref().is_some_and(|it| it.contains(scenarios::NOT_REACHED));
     if is_missed && options.seed.is_none() && seed + 1 < SCRIPT_SEEDS_MAX {
         return run_one(seed + 1, options);
-    }
-    if options.fail_known {
-        report.fail_if_known();
-    }
-    for (fault, evidence) in &report.known {
-        println!("known fault {}: {evidence}", fault.name());
     }
     batch::print_failure(&format!("seed {seed}"), &replay, &report);
     println!("{} simulated seconds, trace hash {:016x}", report.simulated_s, report.trace_hash);

@@ -78,7 +78,7 @@ fn applied_index(server: &Server, cluster_id: u64) -> Option<(MemberId, u64)> {
         return None;
     }
     server.with_member(|it| {
-        (it.node.cluster_id() == cluster_id && !it.applied.is_corrupt())
+        (it.node.cluster_id() == cluster_id && !it.is_corrupt())
             .then(|| (it.node.member_id(), it.node.status().applied_index))
     })?
 }

@@ -7,7 +7,6 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 
 use crate::entropy;
-use crate::known_faults::{self, KnownFault};
 use crate::machine::{clock, steps};
 use crate::simulation::Ending;
 use crate::trace::{self, SIMULATOR};
@@ -20,22 +19,11 @@ const LINE_CHARS_MAX: usize = 220;
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct Report {
     pub failure: Option<String>,
-    /// The known faults that the run has shown, each with its evidence.
-    pub known: BTreeMap<KnownFault, String>,
-    /// Only for a failure or a known fault.
+    /// Only for a failure.
     pub timeline: Vec<String>,
     pub trace_hash: u64,
     pub simulated_s: u64,
     pub counts: BTreeMap<String, u64>,
-}
-
-impl Report {
-    /// Makes a known fault the run's failure, unless the run has failed anyway.
-    pub fn fail_if_known(&mut self) {
-        if let Some((fault, evidence)) = self.known.first_key_value() {
-            self.failure.get_or_insert(format!("known fault {}: {evidence}", fault.name()));
-        }
-    }
 }
 
 /// Calls `run` in `directory`, prints its report as JSON, and exits. Must be the first user of random numbers in
@@ -59,19 +47,15 @@ pub fn run_and_exit(
     trace::count(match outcome {
         Ok(Ending::Healed) => "end: healed",
         Ok(Ending::WaitsForOperator) => "end: waits for an operator",
-        Ok(Ending::KnownFault) => "end: known fault",
         Err(_) => "end: failed",
     });
     exit_with(outcome.err())
 }
 
 fn exit_with(failure: Option<String>) -> ! {
-    let known = known_faults::found();
-    let has_timeline = failure.is_some() || !known.is_empty();
     let report = trace::with(|trace| Report {
-        timeline: if has_timeline { timeline(trace) } else { Vec::new() },
+        timeline: if failure.is_some() { timeline(trace) } else { Vec::new() },
         failure,
-        known,
         trace_hash: trace.hash(),
         simulated_s: clock::now().as_secs(),
         counts: trace.counts.clone().into_iter().chain(steps::counts()).collect(),

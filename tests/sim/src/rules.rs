@@ -15,15 +15,18 @@ use crate::events::{self, Event};
 use crate::machine::clock;
 use crate::machine::network::MachineId;
 use crate::server::Role;
-use crate::{availability, backup_store, clients, health, late_leases, progress, trace};
+use crate::{
+    availability, backup_store, clients, health, late_leases, progress, restrictions, trace,
+};
 
 /// The names under which the summary counts how often each rule was applied.
-pub const NAMES: [&str; 11] = [
+pub const NAMES: [&str; 12] = [
     availability::RULE,
     clients::KEY_RULE,
     clients::WATCH_RULE,
     late_leases::RULE,
     progress::RULE,
+    restrictions::RULE,
     SURVIVOR,
     RECOVERY,
     EMPTY_CLUSTER,

@@ -65,8 +65,6 @@ pub struct Server {
     pub has_seeds: bool,
     /// The error with which the last process has exited, until another has run for a while.
     pub exit_error: Option<anyhow::Error>,
-    /// The exits with an error since a process last ran for a while, or a disk was wiped.
-    pub exit_count: usize,
     running: Option<Running>,
     variables: BTreeMap<&'static str, String>,
     start_at: Duration,
@@ -102,7 +100,6 @@ impl Server {
             forces_new_cluster: false,
             has_seeds: false,
             exit_error: None,
-            exit_count: 0,
             running: None,
             variables: BTreeMap::new(),
             start_at: clock::now() + clock::seconds_between(0.0, 2.0),
@@ -197,7 +194,7 @@ impl Server {
         events::set_machine(self.hardware.id);
         running.process.tick();
         if clock::now() - running.started_at > RESTART_PAUSE_MAX {
-            (self.restart_pause, self.exit_error, self.exit_count) = (RESTART_PAUSE_MIN, None, 0);
+            (self.restart_pause, self.exit_error) = (RESTART_PAUSE_MIN, None);
         }
         if running.main.is_finished() {
             let exit = (&mut running.main).now_or_never().and_then(Result::ok);
@@ -225,7 +222,6 @@ impl Server {
                     events::add(Event::WrongDiskExit(line));
                 }
                 self.exit_error = Some(error);
-                self.exit_count += 1;
                 self.restart_pause = (2 * self.restart_pause).min(RESTART_PAUSE_MAX);
             }
         }
@@ -274,7 +270,6 @@ impl Server {
     /// Kills the process and empties its disk. With `--wal-dir`, that is either disk or both.
     pub fn wipe_a_disk(&mut self) {
         self.kill();
-        self.exit_count = 0;
         if !self.log_link().is_symlink() {
             return self.replace_disk(&Image::default());
         }
@@ -286,11 +281,6 @@ impl Server {
         trace::count(format!("server loses {lost}"));
         trace::note(format!("{} loses {lost}", self.label));
         self.replace_disk(&image);
-    }
-
-    /// Whether the data directory names a raft log that the log disk does not have.
-    pub fn has_lost_log_disk(&self) -> bool {
-        self.log_link().is_symlink() && !self.log_link().exists()
     }
 
     fn log_link(&self) -> PathBuf {

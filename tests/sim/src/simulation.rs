@@ -6,7 +6,7 @@ mod plan;
 
 use std::time::Duration;
 
-use self::disaster::SMALL_DISK_FREE_BYTES;
+pub use self::disaster::{Disaster, RestoreMethod, SMALL_DISK_FREE_BYTES};
 pub use self::healing::Ending;
 use self::plan::Plan;
 use crate::availability::Availability;
@@ -20,10 +20,11 @@ use crate::machine::clock::{self, TICK};
 use crate::machine::network::MachineId;
 use crate::operator::restore;
 use crate::progress::Progress;
+use crate::restrictions::Restrictions;
 use crate::rules::{Facts, Rules};
 use crate::server::{Role, Server};
 use crate::setup::{Platform, Setup};
-use crate::{health, known_faults, operator, trace};
+use crate::{health, operator, trace};
 
 /// How often the members' status is read, and how often the operator acts.
 const OBSERVE_EVERY_MS: u128 = 100;
@@ -48,6 +49,7 @@ pub struct Simulation {
     intact_disks: Option<IntactDisks>,
     rules: Rules,
     progress: Progress,
+    restrictions: Restrictions,
     active: Vec<ActiveFault>,
     /// When a fault other than a lying disk last began or ended.
     disturbed_at: Duration,
@@ -79,6 +81,7 @@ impl Simulation {
             intact_disks: None,
             rules: Rules::default(),
             progress: Progress::default(),
+            restrictions: Restrictions::default(),
             active: Vec::new(),
             disturbed_at: Duration::ZERO,
             faulty_at: Duration::ZERO,
@@ -249,7 +252,6 @@ impl Simulation {
     }
 
     fn observe(&mut self) {
-        known_faults::work_around_exits(&mut self.cluster);
         let is_healthy = health::check(&self.cluster).is_ok();
         self.healthy_since = is_healthy.then(|| self.healthy_since.unwrap_or(clock::now()));
         let (conditions, is_healthy) = (self.conditions(), self.is_healthy());
@@ -266,6 +268,8 @@ impl Simulation {
         if let Some(disks) = self.intact_disks.as_ref().filter(|_| !self.damage.may_have_forked()) {
             self.require(disks.check(&self.cluster));
         }
+        let restricted = self.restrictions.check(&self.cluster);
+        self.require(restricted);
         self.check_rules();
         self.check_late_leases();
         self.check_progress();
@@ -333,8 +337,7 @@ impl Simulation {
             damage: &self.damage,
             last_acknowledged_at: record.last_acknowledged_at,
             is_undisturbed: clock::now() >= self.faulty_at + AFTERMATH
-                && !self.damage.may_need_operator
-                && known_faults::move_blocked_by_loss(&self.cluster, &self.damage).is_none(),
+                && !self.damage.may_need_operator,
         };
         self.rules.check(&facts).unwrap_or_else(|violation| record.violation(violation));
     }

@@ -99,6 +99,8 @@ async fn initial_snapshot(server: Server) {
 
     let mut cluster = Cluster::prepare(&server, ClusterConfig::of(1).flag("--bcrypt-cost=4"));
     let member = &mut cluster.members[0];
+    let audit_log = source.directory().join("audit.log");
+    member.set_env("ETCD_AUDIT_LOG", audit_log.to_str().unwrap());
     member.set_env("ETCD_START_FROM_SNAPSHOT", "yes");
     member.set_env("ETCD_INIT_SNAPSHOTS_DIR", source.directory().to_str().unwrap());
     member.set_env("ETCD_INIT_SNAPSHOT_FILENAME", "db");
@@ -116,6 +118,9 @@ async fn initial_snapshot(server: Server) {
         let page = post(member, "/v3/kv/put", Some(&token), json!({"key": "aw=="})).await;
         let response: Value = serde_json::from_str(&page.body).unwrap();
         assert_eq!(response["header"]["revision"], revision, "{page:?}");
-        member.kill();
+        member.terminate();
+        member.exits_within(LIMIT).await;
     }
+    let audited = fs::read_to_string(audit_log).unwrap();
+    assert_eq!(audited.matches("ClusterRestored").count(), 1, "{audited}");
 }

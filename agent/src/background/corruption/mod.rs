@@ -13,19 +13,16 @@
 //! - [`peer_hash`]: how members ask each other for a hash
 //! - [`comparison`]: one comparison with all members
 //! - [`periodic`], [`after_compaction`], [`before_serving`]: when a comparison runs
-//! - [`corrupt_member`]: what the alarm means for the member that it names
 
 mod after_compaction;
 mod ask_all;
 mod before_serving;
 mod comparison;
-mod corrupt_member;
 mod majority;
 mod peer_hash;
 mod periodic;
 
 pub use after_compaction::run as run_at_compactions;
 pub use before_serving::{HashMismatch, check as check_before_serving};
-pub use corrupt_member::run as run_fence;
 pub use peer_hash::PeerHasher;
 pub use periodic::run as run_periodic;

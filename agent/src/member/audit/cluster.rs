@@ -3,6 +3,7 @@
 
 use bytes::Bytes;
 use client::audit::KeyAction;
+use raft::{ClusterOrigin, Node};
 use store::v2::Action;
 use store::{AuthOp, Change, Op, Outcome, Reply};
 
@@ -57,6 +58,21 @@ impl AuditLog {
             event.add_auth_change(change);
             self.write(&ClientIdentity::cluster(), "RootPasswordBootstrap", event, result);
         }
+    }
+
+    /// Logs that `node` has started for the first time on restored, recovered or imported data. The line concerns every
+    /// key, so a search for a key that has vanished shows it.
+    pub fn data_replaced(&self, node: &Node, is_imported: bool) {
+        let operation = match node.origin() {
+            _ if is_imported => "ClusterImported",
+            Some(ClusterOrigin::Restored) => "ClusterRestored",
+            Some(ClusterOrigin::Recovered) => "ClusterRecovered",
+            None => return,
+        };
+        let mut event = event(AuditClass::Administration, Some(node.store().current_revision()));
+        event.add_target("cluster", format_args!("{:x}", node.cluster_id()));
+        event.add_keys(KeyAction::Put, Bytes::from_static(&[0]), Bytes::from_static(&[0]));
+        self.write_own(operation, event);
     }
 
     /// Logs an expired v2 node, a raised or cleared alarm, and a member that has started or was removed. Ignores other

@@ -10,6 +10,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
 use crate::config::{Config, StoreAccess};
+use crate::roles::member::settings::texts;
 
 const PROGRAM: &str = "quoratectl";
 
@@ -29,10 +30,29 @@ pub struct BackupStore {
     /// `--restore-line`.
     line: Option<u64>,
     access: StoreAccess,
+    member: OnlyMember,
     /// Where downloads go.
     data_dir: PathBuf,
     /// The last choice. A waiting member asks every round, and choosing may download full backups.
     last_choice: Mutex<Option<(ChoiceInputs, Choice)>>,
+}
+
+/// The flags that make this member the only one of a restored cluster.
+pub struct OnlyMember {
+    pub name: String,
+    /// `--initial-cluster`.
+    pub list: String,
+    pub token: String,
+    /// Separated by commas.
+    pub peer_urls: String,
+}
+
+impl OnlyMember {
+    pub fn of(config: &Config) -> Self {
+        let (name, urls) = (config.name.clone(), texts(&config.urls.advertise_peer));
+        let list = Vec::from_iter(urls.iter().map(|url| format!("{name}={url}"))).join(",");
+        Self { name, list, token: config.cluster_token.clone(), peer_urls: urls.join(",") }
+    }
 }
 
 /// A choice is made again when the owner or the set of timelines changes.
@@ -119,12 +139,20 @@ impl BackupStore {
     pub fn new(location: String, config: &Config) -> Self {
         let (line, data_dir) = (config.boot.restore_line, config.data_dir.clone());
         let access = config.boot.restore_access.clone();
-        Self { location, line, access, data_dir, last_choice: Mutex::default() }
+        let member = OnlyMember::of(config);
+        Self { location, line, access, member, data_dir, last_choice: Mutex::default() }
     }
 
     /// Runs `backup restore` with these flags. Blocks.
     pub fn restore_with(&self, flags: &[String], data_dir: &Path) -> Result<Backup, String> {
+        let OnlyMember { name, list, token, peer_urls } = &self.member;
         let mut command = self.command("restore");
+        command.args([
+            format!("--name={name}"),
+            format!("--initial-cluster={list}"),
+            format!("--initial-cluster-token={token}"),
+            format!("--initial-advertise-peer-urls={peer_urls}"),
+        ]);
         let report = output(command.args(flags).args(["-w", "json", "--data-dir"]).arg(data_dir))?;
         tracing::warn!(report = String::from_utf8_lossy(&report).trim(), "restored a backup");
         serde_json::from_slice::<ListedBackup>(&report).map_err(|error| error.to_string())?.backup()

@@ -62,7 +62,7 @@ fn exit_code(error: &anyhow::Error, config: &Config) -> u8 {
     };
     match error.downcast_ref().map_or_else(|| Some(of_directory()), StartError::fault) {
         Some(StartFault::Foreign | StartFault::Corrupt) => EXIT_DATA,
-        Some(StartFault::Io) => EXIT_IO,
+        Some(StartFault::Io | StartFault::MissingDisk | StartFault::NoSpace) => EXIT_IO,
         Some(StartFault::Locked) => EXIT_LOCKED,
         Some(StartFault::Settings) => EXIT_SETTINGS,
         None => 1,

@@ -1,207 +1,182 @@
-//! Restores a snapshot or a backup as a new cluster of this member alone. The other members then join it.
+//! The snapshot or backup that a member was told to restore. `raft::join` decides whether this member restores it.
 
-use std::fs;
+use std::fs::{self, File};
+use std::io;
+use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::sync::Arc;
 
-use anyhow::{Context, ensure};
-use backup::{BackupFile, InitialCluster, Restore};
-use host::task::spawn_blocking;
-use raft::{Backups, Witness};
-use serde::Deserialize;
-use storage::{DataDir, StagedDir};
+use anyhow::Context;
+use backup::{InitialCluster, Restore};
+use raft::{RestoreKind, RestoreSource};
+use sha1::{Digest, Sha1};
 
-use super::backups::BackupStore;
+use super::backups::{BackupStore, OnlyMember};
 use crate::config::Config;
-use crate::member::lifecycle::{Lifecycle, State};
 use crate::roles::member::initial_snapshot::{has_had_member, restore_logged};
-use crate::roles::member::settings::texts;
 
-/// How long a restore waits for the revision that the witness has recorded.
-const WITNESS_TIMEOUT: Duration = Duration::from_secs(60);
-/// The timeout of one attempt, and the pause before the next.
-const WITNESS_ATTEMPT: Duration = Duration::from_secs(10);
-const WITNESS_PAUSE: Duration = Duration::from_secs(1);
+/// A file's fingerprint covers this much of its start and of its end. A snapshot or archive ends with a checksum of all
+/// its content.
+const FINGERPRINT_BYTES: u64 = 64 << 10;
 
-/// The data that a new cluster starts with.
-#[derive(Clone)]
-pub enum RestoreSource {
-    /// A snapshot file.
-    Snapshot(PathBuf),
-    /// The location of a backup store.
-    Backup(String),
-}
+/// `--restore-file`, while it waits to be restored.
+pub struct RestoreFile(Arc<Snapshot>);
 
-impl RestoreSource {
-    /// The source that `ETCD_START_FROM_SNAPSHOT` or `--initial-backup` names, unless the data directory has or had a
-    /// member. Removes the leftovers of an interrupted restore, which would fail the join. Blocks.
-    pub fn pending(config: &Config) -> anyhow::Result<Option<Self>> {
-        let backup = || config.boot.initial_backup.clone().map(Self::Backup);
-        let source = config.initial_snapshot.clone().map(Self::Snapshot).or_else(backup);
-        if source.is_none() || has_had_member(&config.data_dir)? {
-            return Ok(None);
-        }
-        remove_interrupted_restore(&config.data_dir)?;
-        Ok(source)
-    }
-
-    /// Fills the data directory atomically. The former cluster is known to have reached revision `reached`.
+impl RestoreFile {
+    /// The file, if it exists and the data directory has never had a member. Blocks.
     ///
     /// # Errors
-    /// If the directory has or had a member, or the source cannot be restored.
-    pub async fn restore(
-        self,
-        reached: i64,
-        config: &Config,
-        lifecycle: &Lifecycle,
-    ) -> anyhow::Result<()> {
-        let what = match &self {
-            Self::Snapshot(file) => format!("the snapshot {}", file.display()),
-            Self::Backup(_) => "the initial backup".to_owned(),
-        };
-        lifecycle.enter(State::Starting, format!("restoring {what}"));
-        let mut config = config.clone();
-        // The other members connect to the listed spelling. Without a match, the advertised URLs are used.
-        let _ = config.adopt_listed_peer_urls(raft::DNS_WAIT).await;
-        let restored = spawn_blocking(move || self.restore_blocking(reached, &config)).await?;
-        restored.with_context(|| format!("cannot start from {what}"))
-    }
-
-    fn restore_blocking(self, reached: i64, config: &Config) -> anyhow::Result<()> {
-        clear(&config.data_dir)?;
-        let (name, urls) = (&config.name, texts(&config.urls.advertise_peer));
-        let members = Vec::from_iter(urls.iter().map(|url| format!("{name}={url}"))).join(",");
-        let (token, urls) = (&config.cluster_token, urls.join(","));
-        let reached = reached.max(revision_of_backups(config));
-        // Clients have seen later revisions than the source has. The bump also changes the cluster ID at each restore.
-        let bump = host::unix_time_s() + self.revisions_below(reached);
-        match self {
-            Self::Snapshot(file) => restore_logged(&Restore {
-                file,
-                data_dir: config.data_dir.clone(),
-                wal_dir: config.wal_dir.clone(),
-                initial_members: InitialCluster::parse(name, &members, token, &urls)?,
-                skip_hash_check: false,
-                bump_revision: Some(bump),
-            }),
-            Self::Backup(location) => {
-                let mut flags = vec![
-                    format!("--name={name}"),
-                    format!("--initial-cluster={members}"),
-                    format!("--initial-cluster-token={token}"),
-                    format!("--initial-advertise-peer-urls={urls}"),
-                    format!("--bump-revision={bump}"),
-                    "--mark-compacted".to_owned(),
-                ];
-                flags.extend(config.wal_dir.iter().map(|it| format!("--wal-dir={}", it.display())));
-                flags.extend(config.boot.initial_backup_flags.iter().cloned());
-                let store = BackupStore::new(location, config);
-                store.restore_with(&flags, &config.data_dir).map(drop).map_err(anyhow::Error::msg)
-            }
+    /// If the file or the directory cannot be read.
+    pub fn find(config: &Config) -> anyhow::Result<Option<Self>> {
+        let Some(path) = config.boot.restore_file.clone() else { return Ok(None) };
+        if !path.try_exists().with_context(|| failure("read", &path))? {
+            return Ok(None);
         }
-    }
-
-    /// At least the distance from the source's revision up to `reached`. The restore reports an unreadable file.
-    fn revisions_below(&self, reached: i64) -> u64 {
-        let own = match self {
-            Self::Snapshot(file) if reached > 0 => last_revision(file),
-            _ => None,
-        };
-        reached.saturating_sub(own.unwrap_or(0)).try_into().unwrap_or(0)
-    }
-}
-
-/// Restores and deletes `--restore-file`, if it exists. A file that cannot be restored is renamed instead of failing
-/// the start: an operator can reach the volume of a pod only while its container runs.
-///
-/// # Errors
-/// If the file can be neither deleted nor renamed. A later start would restore it again.
-pub async fn restore_if_requested(
-    config: &Config,
-    witness: Option<&dyn Witness>,
-    lifecycle: &Lifecycle,
-) -> anyhow::Result<()> {
-    let Some(file) = &config.boot.restore_file else { return Ok(()) };
-    let context = |verb| format!("cannot {verb} {}; check --restore-file", file.display());
-    if !file.try_exists().with_context(|| context("read"))? {
-        return Ok(());
-    }
-    host::task::blocking(|| remove_interrupted_restore(&config.data_dir))?;
-    let deadline = tokio::time::Instant::now() + WITNESS_TIMEOUT;
-    let reached = loop {
-        match witnessed_revision(witness).await {
-            Ok(reached) => break reached,
-            Err(error) if tokio::time::Instant::now() < deadline => {
-                let wait = format!("reading the witness before the restore: {error:#}");
-                lifecycle.enter(State::Starting, wait);
-                tokio::time::sleep(WITNESS_PAUSE).await;
-            }
-            Err(error) => {
-                tracing::warn!(
-                    "cannot read the witness, so the restore may repeat revisions: {error:#}"
-                );
-                break 0;
-            }
+        let member = OnlyMember::of(config);
+        let file = Self(Arc::new(Snapshot { path, kind: RestoreKind::Requested, member }));
+        if !has_had_member(&config.data_dir)? {
+            return Ok(Some(file));
         }
-    };
-    let source = RestoreSource::Snapshot(file.clone());
-    let Err(error) = source.restore(reached, config, lifecycle).await else {
-        return fs::remove_file(file).with_context(|| context("delete"));
-    };
-    let mut refused = file.clone().into_os_string();
-    refused.push(".refused");
-    tracing::error!(renamed_to = %refused.display(), "{error:#}");
-    fs::rename(file, refused).with_context(|| context("rename"))
-}
-
-/// A revision that the witness's cluster has reached; 0 if it knows no cluster.
-async fn witnessed_revision(witness: Option<&dyn Witness>) -> anyhow::Result<i64> {
-    /// See docs/formats/boot.md.
-    #[derive(Deserialize)]
-    struct Marker {
-        #[serde(default)]
-        revision: i64,
+        let reason = format!(
+            "cannot start from {}: {} has the data of a member; restore on an empty volume",
+            file.0.describe(),
+            config.data_dir.display()
+        );
+        file.refuse(&reason).map(|()| None)
     }
-    let Some(witness) = witness else { return Ok(0) };
-    let reading = tokio::time::timeout(WITNESS_ATTEMPT, witness.read()).await?;
-    let Some(text) = reading.map_err(anyhow::Error::msg)?.text else { return Ok(0) };
-    Ok(serde_json::from_str::<Marker>(&text)?.revision)
-}
 
-/// The highest revision that the store of `--restore-from` knows; 0 without one. Blocks.
-fn revision_of_backups(config: &Config) -> i64 {
-    let Some(location) = config.boot.restore_from.clone() else { return 0 };
-    BackupStore::new(location, config).reserve(0, 0).unwrap_or_else(|error| {
-        tracing::warn!(error, "cannot read the backup store, so the restore may repeat revisions");
-        0
-    })
-}
-
-/// The leftovers would take the disk space of the next attempt, and fail a join. Blocks.
-fn remove_interrupted_restore(data_dir: &Path) -> anyhow::Result<()> {
-    let is_empty = || fs::read_dir(data_dir).map_or(true, |mut entries| entries.next().is_none());
-    if !is_empty() && StagedDir::check_is_free(data_dir).is_ok() {
-        drop(StagedDir::begin(data_dir)?);
+    pub fn source(&self) -> Arc<dyn RestoreSource> {
+        self.0.clone()
     }
-    Ok(())
-}
 
-fn last_revision(snapshot: &Path) -> Option<i64> {
-    let file = BackupFile::open(snapshot).ok()?;
-    let written = file.rows().ok()?.map_while(Result::ok).map(|row| row.main_revision()).max();
-    written.max(file.compacted_revision().ok()?)
-}
-
-/// Removes the files that a waiting member has written, because a restore needs an empty directory.
-fn clear(data_dir: &Path) -> anyhow::Result<()> {
-    ensure!(
-        !has_had_member(data_dir)?,
-        "{} has the data of a member; restore on an empty volume",
-        data_dir.display()
-    );
-    if data_dir.join("member").exists() {
-        // Opening fails if another process uses the directory, or if it has data without an identity.
-        DataDir::open(data_dir)?.clear()?;
+    /// Deletes the file once its cluster exists. A later start on an empty disk would restore it again. Blocks.
+    pub fn delete(self) -> anyhow::Result<()> {
+        unless_missing(fs::remove_file(&self.0.path))
+            .with_context(|| failure("delete", &self.0.path))
     }
-    Ok(())
+
+    /// Renames a file that cannot be restored, instead of failing the start: an operator can reach the volume of a pod
+    /// only while its container runs. Blocks.
+    pub fn refuse(self, reason: &str) -> anyhow::Result<()> {
+        let path = &self.0.path;
+        if !path.try_exists().with_context(|| failure("read", path))? {
+            tracing::info!(file = %path.display(), "the restore file was deleted; starting as usual");
+            return Ok(());
+        }
+        let mut refused = path.clone().into_os_string();
+        refused.push(".refused");
+        tracing::error!(renamed_to = %refused.display(), "{reason}");
+        fs::rename(path, refused).with_context(|| failure("rename", path))
+    }
+}
+
+fn failure(verb: &str, file: &Path) -> String {
+    format!("cannot {verb} {}; check --restore-file", file.display())
+}
+
+fn unless_missing(outcome: io::Result<()>) -> io::Result<()> {
+    outcome
+        .or_else(|error| if error.kind() == io::ErrorKind::NotFound { Ok(()) } else { Err(error) })
+}
+
+/// The source that `ETCD_START_FROM_SNAPSHOT` or `--initial-backup` names.
+pub fn initial_data(config: &Config) -> Option<Arc<dyn RestoreSource>> {
+    if let Some(path) = config.initial_snapshot.clone() {
+        let member = OnlyMember::of(config);
+        return Some(Arc::new(Snapshot { path, kind: RestoreKind::Initial, member }));
+    }
+    let boot = &config.boot;
+    let location = boot.initial_backup.clone()?;
+    let selection = [std::slice::from_ref(&location), &boot.initial_backup_flags].concat();
+    Some(Arc::new(InitialBackup {
+        kind: match boot.initial_backup == boot.restore_from {
+            true => RestoreKind::InitialFromBackups,
+            false => RestoreKind::Initial,
+        },
+        fingerprint: fingerprint(selection.join("\n").as_bytes()),
+        flags: boot.initial_backup_flags.clone(),
+        store: BackupStore::new(location, config),
+    }))
+}
+
+struct Snapshot {
+    path: PathBuf,
+    kind: RestoreKind,
+    member: OnlyMember,
+}
+
+impl RestoreSource for Snapshot {
+    fn describe(&self) -> String {
+        format!("the snapshot {}", self.path.display())
+    }
+
+    fn kind(&self) -> RestoreKind {
+        self.kind
+    }
+
+    fn fingerprint(&self) -> Result<u32, String> {
+        read_ends(&self.path).map(|ends| fingerprint(&ends)).map_err(|error| error.to_string())
+    }
+
+    fn restore(&self, data_dir: &Path) -> Result<(), String> {
+        let OnlyMember { name, list, token, peer_urls } = &self.member;
+        let members = InitialCluster::parse(name, list, token, peer_urls);
+        let restore = Restore {
+            file: self.path.clone(),
+            data_dir: data_dir.to_owned(),
+            wal_dir: None,
+            initial_members: members.map_err(|error| error.to_string())?,
+            skip_hash_check: false,
+            bump_revision: Some(bump()),
+        };
+        restore_logged(&restore).map_err(|error| format!("{error:#}"))
+    }
+}
+
+struct InitialBackup {
+    store: BackupStore,
+    /// The flags of `quoratectl backup restore` that select the backup.
+    flags: Vec<String>,
+    kind: RestoreKind,
+    fingerprint: u32,
+}
+
+impl RestoreSource for InitialBackup {
+    fn describe(&self) -> String {
+        "the initial backup".to_owned()
+    }
+
+    fn kind(&self) -> RestoreKind {
+        self.kind
+    }
+
+    fn fingerprint(&self) -> Result<u32, String> {
+        Ok(self.fingerprint)
+    }
+
+    fn restore(&self, data_dir: &Path) -> Result<(), String> {
+        let raise = [format!("--bump-revision={}", bump()), "--mark-compacted".to_owned()];
+        self.store.restore_with(&[&raise[..], &self.flags].concat(), data_dir).map(drop)
+    }
+}
+
+/// Raises the v2 index, which no witness or backup store reserves, along with the revision.
+fn bump() -> u64 {
+    host::unix_time_s()
+}
+
+fn read_ends(path: &Path) -> io::Result<Vec<u8>> {
+    let file = File::open(path)?;
+    let length = file.metadata()?.len();
+    let part = length.min(FINGERPRINT_BYTES);
+    let mut ends = vec![0; 2 * part as usize];
+    let (start, end) = ends.split_at_mut(part as usize);
+    file.read_exact_at(start, 0)?;
+    file.read_exact_at(end, length - part)?;
+    ends.extend(length.to_be_bytes());
+    Ok(ends)
+}
+
+fn fingerprint(bytes: &[u8]) -> u32 {
+    u32::from_be_bytes(*Sha1::digest(bytes).first_chunk().expect("a digest has 20 bytes"))
 }

@@ -8,14 +8,13 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use host::task::blocking;
 use parking_lot::Mutex;
-use raft::{Backups, BootSettings, RestartCause, StartError, UrlMismatch};
-use tokio::sync::{Notify, watch};
+use raft::{Backups, BootSettings, StartError, UrlMismatch};
+use tokio::sync::watch;
 
 use super::backups::BackupStore;
 use super::client_seeds::ClientSeeds;
 use super::platform::Platform;
-use super::restore::{RestoreSource, restore_if_requested};
-use super::witness::{BootstrapGate, GatedBackups};
+use super::restore::{self, RestoreFile};
 use crate::config::{Config, Discovery};
 use crate::member::lifecycle::Lifecycle;
 use crate::roles::discovery::{self, CompleteCluster};
@@ -119,70 +118,30 @@ impl Boot {
                 .restore_from
                 .clone()
                 .map(|at| Arc::new(BackupStore::new(at, &self.config)) as Arc<dyn Backups>),
+            restore: None,
             recovers_after: boot.recovers_after.filter(|_| !boot.is_paused),
             is_outdated: self.is_outdated.clone(),
         });
     }
 
+    /// Joins with `--restore-file` if there is one that can be restored, and otherwise with the initial data, if any.
     async fn restore_and_join(
         &self,
         raft: &mut raft::Config,
         lifecycle: &Lifecycle,
     ) -> anyhow::Result<Joined> {
-        let Some(source) = blocking(|| RestoreSource::pending(&self.config))? else {
-            return self.join_with_latest(raft, lifecycle).await;
-        };
-        if let Some(joined) = self.join_existing_cluster(raft, lifecycle).await? {
-            return Ok(joined);
-        }
-        source.restore(0, &self.config, lifecycle).await?;
-        self.join_with_latest(raft, lifecycle).await
-    }
-
-    /// Joins without ever bootstrapping an empty cluster. Returns `None` on the first initial member once it is certain
-    /// that no cluster exists. The other members keep waiting for its cluster.
-    async fn join_existing_cluster(
-        &self,
-        raft: &mut raft::Config,
-        lifecycle: &Lifecycle,
-    ) -> anyhow::Result<Option<Joined>> {
-        let settings = boot_settings(raft).clone();
-        let witness = settings.witness.clone().expect("the flags' check demands a witness");
-        let gate = Arc::new(BootstrapGate { witness, attempted: Notify::new() });
-        let boot = &self.config.boot;
-        let backups = settings.backups.clone().map(|store| {
-            let is_source = boot.initial_backup == boot.restore_from;
-            Arc::new(GatedBackups { store, is_source, recovers: settings.recovers_after.is_some() })
-                as Arc<dyn Backups>
-        });
-        // Without backups, an automatic recovery would recreate the cluster empty.
-        let recovers_after = settings.recovers_after.filter(|_| backups.is_some());
-        *boot_settings(raft) = BootSettings {
-            witness: Some(gate.clone()),
-            backups,
-            recovers_after,
-            ..settings.clone()
-        };
-        let may_restore = async {
-            gate.attempted.notified().await;
-            while !self.is_first_initial_member() {
-                gate.attempted.notified().await;
+        if let Some(file) = blocking(|| RestoreFile::find(&self.config))? {
+            boot_settings(raft).restore = Some(file.source());
+            match self.join_with_latest(raft, lifecycle).await {
+                Ok(joined) => return blocking(|| file.delete()).map(|()| joined),
+                Err(error) => match error.downcast_ref() {
+                    Some(StartError::Restore(reason)) => blocking(|| file.refuse(reason))?,
+                    _ => return Err(error),
+                },
             }
-        };
-        let joined = tokio::select! {
-            biased;
-            () = may_restore => Ok(None),
-            joined = self.join_with_latest(raft, lifecycle) => joined.map(Some),
-        };
-        // The running member must be able to write the first marker.
-        *boot_settings(raft) = settings;
-        joined
-    }
-
-    /// By name, because members may list each other in any order.
-    fn is_first_initial_member(&self) -> bool {
-        let initial = self.initial_members.lock();
-        initial.members.iter().map(|(name, _)| name).min() == Some(&self.config.name)
+        }
+        boot_settings(raft).restore = restore::initial_data(&self.config);
+        self.join_with_latest(raft, lifecycle).await
     }
 
     async fn join_with_latest(
@@ -202,10 +161,6 @@ impl Boot {
             match joining::join(raft, lifecycle).await {
                 Err(error) if matches!(error.downcast_ref(), Some(StartError::Outdated)) => {}
                 outcome => return outcome,
-            }
-            // A recovery from quorum loss runs before the first join round, so it must not be repeated.
-            if let Some(join) = &mut raft.join {
-                join.finding.take_if(|finding| *finding == RestartCause::QuorumLost);
             }
         }
     }
@@ -306,8 +261,6 @@ impl Supervisor for Boot {
     ) -> BoxFuture<'a, anyhow::Result<Joined>> {
         self.complete(raft);
         Box::pin(async move {
-            restore_if_requested(&self.config, self.platform.witness().as_deref(), lifecycle)
-                .await?;
             // If the data directory cannot be inspected, the join reports the error.
             let has_data = discovery::has_data(&self.config).unwrap_or(true);
             self.has_data.store(has_data, Ordering::Release);

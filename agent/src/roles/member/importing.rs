@@ -7,19 +7,20 @@ use super::settings::{self, texts};
 use crate::config::Config;
 use crate::member::lifecycle::{Lifecycle, State};
 
-/// Imports the data directory if it is etcd's. If the future is dropped, the next start does the import.
+/// Imports the data directory if it is etcd's, and returns whether it was. If the future is dropped,
+/// the next start does the import.
 ///
 /// # Errors
 /// If etcd's data cannot be imported; the directory is then unchanged.
-pub async fn import(config: &Config, lifecycle: &Lifecycle) -> anyhow::Result<()> {
+pub async fn import(config: &Config, lifecycle: &Lifecycle) -> anyhow::Result<bool> {
     let path = config.data_dir.clone();
     let is_resumed = host::task::spawn_blocking(move || EtcdDir::resume(&path)).await?;
     if is_resumed.context(START_CONTEXT)? {
         let data_dir = config.data_dir.display();
         tracing::info!(%data_dir, "finished an interrupted import of an etcd data directory");
-        return Ok(());
+        return Ok(true);
     }
-    let Some(found) = find(config)? else { return Ok(()) };
+    let Some(found) = find(config)? else { return Ok(false) };
     let found_text = found.to_string();
     tracing::info!(found = found_text, "found an etcd data directory; importing it");
     lifecycle.enter(State::Starting, format!("importing the data of {found_text}"));
@@ -39,7 +40,7 @@ pub async fn import(config: &Config, lifecycle: &Lifecycle) -> anyhow::Result<()
     for warning in imported.warnings {
         tracing::warn!("{warning}");
     }
-    Ok(())
+    Ok(true)
 }
 
 /// Describes what a start would do with etcd data in the data directory; `None` if there is none.

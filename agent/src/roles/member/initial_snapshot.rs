@@ -11,8 +11,8 @@ use crate::config::{ClusterState, Config};
 use crate::member::lifecycle::{Lifecycle, State};
 
 /// Restores the configured snapshot, unless the directory has or had a member, or the member is to join an existing
-/// cluster. The restore is atomic, so the next start repeats an interrupted one. In self-healing mode the supervisor
-/// restores instead, once it has ruled out an existing cluster.
+/// cluster. The restore is atomic, so the next start repeats an interrupted one. In self-healing mode
+/// `raft::join` restores instead, once it has ruled out an existing cluster.
 ///
 /// # Errors
 /// If the snapshot is needed and cannot be restored. Starting empty instead would hide the loss of the data.
@@ -50,7 +50,10 @@ pub fn has_had_member(data_dir: &Path) -> anyhow::Result<bool> {
             entries => entries.with_context(context)?,
         };
         for entry in entries {
-            if entry.with_context(context)?.file_name().to_string_lossy().starts_with("member.") {
+            let name = entry.with_context(context)?.file_name();
+            // Without `member`, a start puts the unfinished directory in place. Next to it, a start deletes it.
+            let is_leftover = name == "member.recovering" && data_dir.join("member").exists();
+            if name.to_string_lossy().starts_with("member.") && !is_leftover {
                 return Ok(true);
             }
         }

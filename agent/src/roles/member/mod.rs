@@ -262,7 +262,8 @@ fn end_with(reason: &StopReason, config: &Config) -> anyhow::Result<()> {
         StopReason::Superseded | StopReason::RolledBack => bail!("{reason}"),
         _ => {
             let reason = format!(
-                "fatal error: {reason}; restart the member, or replace it if the error recurs"
+                "fatal error: {reason}; restart the member. If the error recurs and the other members have a \
+                 quorum, replace it"
             );
             Err(StartError::Refused { fault: StartFault::Io, reason }.into())
         }

@@ -3,12 +3,11 @@
 use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use anyhow::Context;
 use host::task::SpawnBoxed;
-use raft::{Hooks, LeaveError, Node, StopReason};
+use raft::{Hooks, LeaveError, Node, Restriction, StopReason};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
@@ -85,7 +84,7 @@ pub async fn start(
     let clients = startup_page::serve(clients, &config, &lifecycle)?;
     let recorder = RequestRecorder::open(&config)?;
     back_off(&config, &lifecycle).await;
-    importing::import(&config, &lifecycle).await?;
+    let is_imported = importing::import(&config, &lifecycle).await?;
     if supervisor.is_none() {
         peer_urls::reconcile(&mut config).await?;
     }
@@ -123,7 +122,7 @@ pub async fn start(
     }
     lifecycle.enter(State::Starting, "");
     let node = Node::start(raft, hooks.clone()).await.context("cannot start")?;
-    hooks.attach(node.store().clone(), node.member_id());
+    hooks.attach(node.store().clone());
     if config.checks.initial
         && let Err(differs) = corruption::check_before_serving(&node).await
     {
@@ -143,6 +142,9 @@ pub async fn start(
     member.awaits_authentication = config.auth.root_password.is_some().into();
     let member = Arc::new(member);
     hooks.introduce(&member);
+    if let Some(audit) = &member.recorder.audit {
+        audit.data_replaced(&member.node, is_imported);
+    }
     tracing::info!(
         name = config.name,
         member = %member.node.member_id(),
@@ -193,7 +195,6 @@ fn spawn_background_tasks(tasks: &mut JoinSet<()>, member: &Arc<Member>, config:
     tasks.spawn_boxed(quota_alarm::run(member.clone()));
     tasks.spawn_boxed(corruption::run_periodic(member.clone(), config.checks.periodic));
     tasks.spawn_boxed(corruption::run_at_compactions(member.clone(), config.checks.at_compactions));
-    tasks.spawn_boxed(corruption::run_fence(member.clone()));
     tasks.spawn_boxed(backup_record::run(member.clone()));
     tasks.spawn_boxed(fork_alarm::run(member.clone()));
     tasks.spawn_boxed(stale_alarms::run(member.clone()));
@@ -252,10 +253,14 @@ async fn announce(
     let client_urls = settings::texts(&config.urls.advertise_client);
     let mut publishing = pin!(publish::publish(member.clone(), config.name, client_urls));
     let readiness = async {
-        member.node.leave_quarantine().await;
-        drop(probes);
-        opens.send_replace(OpenPorts::Metrics);
-        let mut is_ready = readiness::wait(&member, publishing.as_mut()).await;
+        let quarantine = async {
+            member.node.leave_quarantine().await;
+            drop(probes);
+            opens.send_replace(OpenPorts::Metrics);
+        };
+        // The member publishes its name meanwhile: the leader adds no voter beside members that seem unstarted.
+        let ((), mut is_ready) =
+            tokio::join!(quarantine, readiness::wait(&member, publishing.as_mut()));
         if let Some(password) = &config.auth.root_password {
             let mut enabling = pin!(root_password::enable_authentication(&member, password));
             tokio::select! {
@@ -276,7 +281,7 @@ async fn announce(
     });
     let Some(is_ready) = is_ready.await else { return };
     drop(stop);
-    member.is_open.store(true, Ordering::Relaxed);
+    member.node.restrict(Restriction::NotCaughtUp, false);
     opens.send_replace(OpenPorts::All);
     if !is_ready {
         // No start timeout: a restart would not bring the other members back.

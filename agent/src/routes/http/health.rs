@@ -51,7 +51,7 @@ fn alarm(member: &Member, query: &Query<'_>) -> Option<String> {
     let mut alarms = member.store.read(|store| store.alarms());
     // A corrupt member is fenced alone: the others serve (decision 0010).
     let is_corruption = |alarm: &AlarmMember| alarm.alarm == AlarmType::Corrupt as i32;
-    alarms.retain(|alarm| !is_corruption(alarm) || member.applied.is_corrupt());
+    alarms.retain(|alarm| !is_corruption(alarm) || member.is_corrupt());
     first_alarm(&alarms, query).map(|alarm| format!("ALARM {alarm}"))
 }
 

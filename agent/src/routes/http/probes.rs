@@ -67,7 +67,7 @@ impl Check {
 
     async fn run(self, member: &Member) -> Result<(), String> {
         let outcome = match self {
-            Self::DataCorruption if member.applied.is_corrupt() => Err("alarm activated: CORRUPT"),
+            Self::DataCorruption if member.is_corrupt() => Err("alarm activated: CORRUPT"),
             Self::NonLearner if member.voting_status() != VotingStatus::Voter => {
                 Err("not supported for learner")
             }

@@ -36,7 +36,7 @@ impl Watching {
         keys: RequestedKeys,
         since: Option<Index>,
     ) -> Result<Self, Error> {
-        if member.applied.is_corrupt() {
+        if member.is_corrupt() {
             return Err(api::Error::Corrupt.into());
         }
         let waiters = &member.v2.waiters;

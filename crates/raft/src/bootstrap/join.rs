@@ -7,7 +7,8 @@
 //! - [`mod@decide`]: the next action, a pure function of that state and the peers' responses.
 //! - [`mod@probe`]: querying the seeds and sending the join request.
 //! - [`mod@facts`]: gathering the inputs of the decision.
-//! - [`mod@requesting`], [`mod@witnessed`], [`mod@recovering`], [`mod@superseded`]: carrying decisions out.
+//! - [`mod@requesting`], [`mod@witnessed`], [`mod@recovering`], [`mod@restoring`], [`mod@superseded`]: carrying
+//!   decisions out; [`mod@quarantine`]: the end of a restore or recovery, on the running member.
 //! - [`mod@space`]: whether the data fit on the disk; [`mod@long_wait`]: reporting a join that is stuck.
 //! - [`mod@monitor`], [`mod@loss`]: conditions that make a running member stop and join again.
 
@@ -20,9 +21,11 @@ mod long_wait;
 mod loss;
 mod monitor;
 mod probe;
+mod quarantine;
 mod recovering;
 mod rejoin;
 mod requesting;
+mod restoring;
 mod space;
 mod superseded;
 mod witnessed;
@@ -34,12 +37,14 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use host::task::blocking;
 use rand::RngExt;
-use storage::{BootRecord, DataDir, DataDirError, Incarnation, KnownCluster, MembershipStatus};
+use storage::{DataDir, DataDirError, Incarnation, KnownCluster, MembershipStatus};
 use store::MemberId;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-pub use self::boot::{Backup, BackupOwner, Backups, BootSettings, RestartCause};
+pub use self::boot::{
+    Backup, BackupOwner, Backups, BootSettings, RestartCause, RestoreKind, RestoreSource,
+};
 use self::debounce::Debounce;
 use self::decide::{JoinAction, advice, decide};
 use self::long_wait::{DEFERRED_FOR, LongWait, STUCK_AFTER};
@@ -50,7 +55,6 @@ use crate::bootstrap::recovery;
 use crate::bootstrap::start::{StartError, check_may_bootstrap};
 use crate::bootstrap::start_fault::StartFault;
 use crate::model::fail_point::fail_point;
-use crate::model::join_request::STANDBY;
 use crate::model::milestone::Milestone;
 use crate::model::seeds::SeedSource;
 use crate::model::waits::Advice;
@@ -245,6 +249,11 @@ enum RoundOutcome {
         reason: String,
         pause: Duration,
     },
+    /// The cluster has no vacancy, which needs no operator.
+    Standby {
+        reason: String,
+        pause: Duration,
+    },
 }
 
 impl RoundOutcome {
@@ -270,7 +279,6 @@ struct JoinProcedure<'a> {
 
 impl JoinProcedure<'_> {
     async fn join(&mut self) -> Result<(), StartError> {
-        self.recover_if_due().await?;
         let mut new_cluster = InitialClusterBootstrap::new(self.config);
         let (first, longest) = match self.settings.boot {
             Some(_) => (
@@ -287,30 +295,29 @@ impl JoinProcedure<'_> {
             self.debounce.next_round();
             let outcome = self.round(&mut new_cluster).await?;
             long_wait.advice = self.advice;
-            match outcome {
-                RoundOutcome::Done => return Ok(()),
-                RoundOutcome::AtOnce => pause = first,
-                RoundOutcome::Idle => {
-                    long_wait.end();
-                    tokio::time::sleep(about(longest)).await;
-                }
-                RoundOutcome::Deferred { reason, pause: asked } => {
-                    match reason.starts_with(STANDBY) {
-                        true => long_wait.end(),
-                        false => long_wait.note(&reason, DEFERRED_FOR),
-                    }
-                    self.wait(reason);
-                    tokio::time::sleep(about(asked.clamp(PAUSE_MIN, PAUSE_MAX))).await;
-                    pause = first;
-                }
-                RoundOutcome::After { reason, hint } => {
-                    long_wait.note(&reason, STUCK_AFTER);
-                    self.wait(reason);
-                    let wait = hint.unwrap_or(pause).clamp(PAUSE_MIN, PAUSE_MAX);
-                    tokio::time::sleep(about(wait)).await;
-                    pause = if hint.is_some() { first } else { (2 * pause).min(longest) };
-                }
+            match &outcome {
+                RoundOutcome::Done | RoundOutcome::AtOnce => {}
+                RoundOutcome::Idle | RoundOutcome::Standby { .. } => long_wait.end(),
+                RoundOutcome::Deferred { reason, .. } => long_wait.note(reason, DEFERRED_FOR),
+                RoundOutcome::After { reason, .. } => long_wait.note(reason, STUCK_AFTER),
             }
+            let (reason, hint) = match outcome {
+                RoundOutcome::Done => return Ok(()),
+                RoundOutcome::AtOnce => {
+                    pause = first;
+                    continue;
+                }
+                RoundOutcome::Idle => {
+                    tokio::time::sleep(about(longest)).await;
+                    continue;
+                }
+                RoundOutcome::Deferred { reason, pause }
+                | RoundOutcome::Standby { reason, pause } => (reason, Some(pause)),
+                RoundOutcome::After { reason, hint } => (reason, hint),
+            };
+            self.wait(reason);
+            tokio::time::sleep(about(hint.unwrap_or(pause).clamp(PAUSE_MIN, PAUSE_MAX))).await;
+            pause = if hint.is_some() { first } else { (2 * pause).min(longest) };
         }
     }
 
@@ -329,9 +336,11 @@ impl JoinProcedure<'_> {
             blocking(|| directory.restore_archive(&archive))?;
             return Ok(RoundOutcome::AtOnce);
         }
-        let facts = self.gather(&directory).await?;
-        // A cluster that no seed points to can be detected only by its incoming connections.
-        let listens = facts.boot.is_some() && self.started.elapsed() < self.config.election_timeout;
+        if directory.identity().is_none() {
+            // What an interrupted restore has left would take the disk space of the data.
+            blocking(|| directory.clear_scratch())?;
+        }
+        let facts = self.gather(&directory, false).await?;
         let inputs = facts.situation(self.config);
         let action = decide(&inputs);
         self.advice = advice(&inputs);
@@ -342,18 +351,9 @@ impl JoinProcedure<'_> {
         if !matches!(action, JoinAction::AwaitRecoveredCluster { .. } | JoinAction::Foreign(_)) {
             superseded::note_recovered_cluster(&directory, false)?;
         }
-        if matches!(action, JoinAction::Archive | JoinAction::JoinRequest { .. })
-            && blocking(|| directory.boot_record(BootRecord::Copy))?.is_some()
-        {
-            return Ok(RoundOutcome::after(
-                "this data directory is a copy of another member's, so it does not join in that member's name; \
-                 stop this process, or empty the directory if it should join"
-                    .to_owned(),
-            ));
-        }
         match action {
             JoinAction::Resume => Ok(RoundOutcome::Done),
-            JoinAction::Bootstrap | JoinAction::Recreate if listens => {
+            JoinAction::Listen => {
                 let reason =
                     "waiting to see whether an existing cluster contacts this address".to_owned();
                 Ok(RoundOutcome::After { reason, hint: Some(PAUSE_MIN) })
@@ -364,7 +364,10 @@ impl JoinProcedure<'_> {
             }
             JoinAction::Propose(ready) => Ok(self.propose(&facts, ready).await),
             JoinAction::Begin(member) => self.begin_as(&directory, &facts, member),
+            JoinAction::Recover => self.recover(directory).await,
             JoinAction::Recreate => self.recreate_cluster(directory, &facts).await,
+            JoinAction::Restore => self.begin_cluster(directory, &facts, action).await,
+            JoinAction::RefuseRestore(reason) => Err(StartError::Restore(reason)),
             JoinAction::StayOut => {
                 self.tell(JoinProgress::Left);
                 Ok(if facts.boot.is_some() { RoundOutcome::Idle } else { RoundOutcome::Done })

@@ -14,7 +14,7 @@ use thiserror::Error;
 
 use crate::bootstrap::config::Config;
 use crate::bootstrap::new_cluster::BootstrapPolicy;
-use crate::bootstrap::recovery;
+use crate::bootstrap::recovery::{self, ClusterOrigin, RecoverError};
 use crate::bootstrap::start_fault::StartFault;
 use crate::log::snapshot_trigger::SnapshotTrigger;
 use crate::log::{LogStore, WriteProgress};
@@ -41,9 +41,16 @@ pub enum StartError {
     Backend(#[from] storage::BackendError),
     /// Something stored does not have its documented form.
     #[error(
-        "the stored raft state cannot be read: {0}; replace this member (its data is left untouched)"
+        "the stored raft state cannot be read: {0}; the data is left untouched; if the other members have a quorum, \
+         replace this member"
     )]
     Stored(#[from] io::Error),
+    /// A recovery cannot use the data directory.
+    #[error(transparent)]
+    Recover(RecoverError),
+    /// The data of [`crate::BootSettings::restore`] cannot be restored. The data directory is unchanged.
+    #[error("{0}")]
+    Restore(String),
     /// The existing cluster does not answer.
     #[error(transparent)]
     Discover(#[from] DiscoverError),
@@ -170,6 +177,7 @@ pub(crate) struct OpenedStorage {
     pub(crate) machine: Arc<MachineState>,
     pub(crate) raft_config: Arc<openraft::Config>,
     pub(crate) snapshot_trigger: Arc<SnapshotTrigger>,
+    pub(crate) origin: Option<ClusterOrigin>,
     /// The initial membership, if this member is bootstrapping a cluster.
     pub(crate) initial_members: Option<BTreeMap<u64, Peer>>,
 }
@@ -223,6 +231,10 @@ impl OpenedStorage {
         if let Some(boot) = config.join.as_ref().and_then(|join| join.boot.as_ref()) {
             Owner::record(&data_dir, &config.name, boot.token.as_ref());
         }
+        let origin = match config.force_new_cluster {
+            true => Some(ClusterOrigin::Recovered),
+            false => ClusterOrigin::of_first_start(&log_state, backend.position(), &membership),
+        };
         let log_state = match config.force_new_cluster {
             true => recovery::become_only_member(config, &identity, &log, log_state, &membership)?,
             false => log_state,
@@ -269,6 +281,7 @@ impl OpenedStorage {
             machine,
             raft_config: Arc::new(raft_config),
             snapshot_trigger,
+            origin,
             initial_members,
         })
     }

@@ -2,6 +2,7 @@
 
 use storage::{BackendError, DataDirError, LogError};
 
+use crate::bootstrap::recovery::RecoverError;
 use crate::bootstrap::start::StartError;
 use crate::model::waits::Advice;
 
@@ -12,6 +13,10 @@ pub enum StartFault {
     Locked,
     /// An I/O error occurred; the data may be intact.
     Io,
+    /// The disk of the raft log is empty or not mounted.
+    MissingDisk,
+    /// There is not enough disk space. The data is intact.
+    NoSpace,
     /// The data or the token belongs to another member or cluster, or its owner cannot be determined.
     Foreign,
     /// The data belongs to this member and is readable, but is corrupt.
@@ -26,7 +31,8 @@ impl StartError {
         Some(match self {
             Self::DataDir(error) => error.into(),
             Self::Backend(error) => of_database(error),
-            Self::Stored(_) => StartFault::Io,
+            Self::Recover(RecoverError::NoDiskSpace { .. }) => StartFault::NoSpace,
+            Self::Stored(_) | Self::Recover(_) => StartFault::Io,
             Self::Refused { fault, .. } => *fault,
             Self::OtherMember { .. }
             | Self::OtherCluster { .. }
@@ -34,21 +40,21 @@ impl StartError {
             | Self::PreviouslyUsed { .. }
             | Self::NotAnInitialMember { .. }
             | Self::OriginalClusterRunning { .. } => StartFault::Foreign,
-            Self::Bootstrap(_) | Self::QuorumNotLost(_) | Self::Settings(_) => StartFault::Settings,
+            Self::Bootstrap(_) | Self::QuorumNotLost(_) | Self::Restore(_) | Self::Settings(_) => {
+                StartFault::Settings
+            }
             _ => return None,
         })
     }
 
-    /// The remedy that this error's text gives.
+    /// The remedy that this error's text gives. [`Advice::ReplaceMember`] holds only if the other members have a quorum.
     pub fn advice(&self) -> Advice {
-        match self {
-            Self::Stored(_)
-            | Self::DataDir(
-                DataDirError::Damaged { .. }
-                | DataDirError::DatabaseBehind { .. }
-                | DataDirError::Log(LogError::Corrupt { .. } | LogError::Missing { .. }),
-            ) => Advice::ReplaceMember,
-            Self::Refused { fault: StartFault::Corrupt, .. } => Advice::RestoreBackup,
+        match (self, self.fault()) {
+            // A self-managing member gives up on corrupt data only if it has no other member.
+            (Self::Refused { .. }, Some(StartFault::Corrupt)) => Advice::RestoreBackup,
+            (Self::Stored(_) | Self::DataDir(DataDirError::Damaged { .. }), _)
+            | (_, Some(StartFault::Corrupt | StartFault::MissingDisk)) => Advice::ReplaceMember,
+            (_, Some(StartFault::NoSpace)) => Advice::FreeDiskSpace,
             _ => Advice::Investigate,
         }
     }
@@ -69,9 +75,10 @@ impl From<&DataDirError> for StartFault {
     fn from(error: &DataDirError) -> Self {
         match error {
             DataDirError::InUse { .. } => Self::Locked,
-            // The log's own disk may not be mounted.
+            DataDirError::LogDiskMissing { .. } => Self::MissingDisk,
+            // An operator's link may lead to a disk that is not mounted.
             DataDirError::Log(LogError::Missing { directory }) if directory.is_symlink() => {
-                Self::Io
+                Self::MissingDisk
             }
             DataDirError::Log(LogError::Corrupt { .. } | LogError::Missing { .. })
             | DataDirError::DatabaseBehind { .. } => Self::Corrupt,
@@ -88,6 +95,7 @@ fn of_database(error: &BackendError) -> StartFault {
     match error {
         BackendError::Corrupt { .. } => StartFault::Corrupt,
         BackendError::Version { .. } => StartFault::Foreign,
+        BackendError::DiskFull { .. } => StartFault::NoSpace,
         _ => StartFault::Io,
     }
 }
@@ -116,7 +124,12 @@ mod tests {
                 StartFault::Corrupt,
             ),
             (BackendError::Io { doing, path: path(), reason: reason() }.into(), StartFault::Io),
-            (BackendError::DiskFull { path: path() }.into(), StartFault::Io),
+            (BackendError::DiskFull { path: path() }.into(), StartFault::NoSpace),
+            (
+                RecoverError::NoDiskSpace { path: path(), missing_bytes: 1 }.into(),
+                StartFault::NoSpace,
+            ),
+            (DataDirError::LogDiskMissing { path: path() }.into(), StartFault::MissingDisk),
             (log(LogError::Io { doing, path: path(), source }), StartFault::Io),
             (log(LogError::Poisoned(reason())), StartFault::Io),
             (BackendError::Version { path: path(), version: 9 }.into(), StartFault::Foreign),

@@ -13,7 +13,8 @@ use tokio::time::{Instant, timeout_at};
 use crate::consensus::Shared;
 use crate::consensus::command_support;
 use crate::model::codec::Wire;
-use crate::peer::{KNOWS_COMMAND, Kind, LinkError, TRUSTS_FOR};
+use crate::model::participation::Action;
+use crate::peer::{CAN_LEAD, KNOWS_COMMAND, Kind, LinkError, TRUSTS_FOR};
 
 /// Pause before retrying on the next leader. Same as etcd's pause for lease renewals.
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
@@ -44,8 +45,8 @@ impl Shared {
             let Ok(leader) = timeout_at(deadline, self.wait_for_leader()).await else {
                 return Err(if is_change { Error::NotProposed } else { Error::Timeout });
             };
-            // An excluded member forwards nothing, because its leader may have been removed too.
-            if self.local.is_excluded() {
+            // The leader of a removed member may have been removed too.
+            if !self.local.may(Action::CallMembers) {
                 return Err(Error::Stopped);
             }
             match send(leader).await {
@@ -66,6 +67,7 @@ impl Shared {
     ) -> Result<Bytes, Error> {
         match method {
             KNOWS_COMMAND => return Ok(command_support::answer(&self.local.releases, &payload)),
+            CAN_LEAD => return Ok(self.can_lead().to_bytes()),
             TRUSTS_FOR => return Ok(self.trusts_for_ms().to_bytes()),
             _ => {}
         }

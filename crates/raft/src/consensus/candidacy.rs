@@ -39,7 +39,9 @@ pub(crate) struct Candidacy(Mutex<Reasons>);
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 struct Reasons {
+    /// Set by tests that choose the leader themselves.
     abstains: bool,
+    is_restricted: bool,
     is_paused: bool,
 }
 
@@ -90,7 +92,13 @@ impl Shared {
         is_election_pending(write, Instant::now(), self.election_timeout)
     }
 
+    /// Applies the guard's decision on whether this member starts elections. It votes either way.
+    pub(super) fn allow_campaign(&self, is_allowed: bool) {
+        self.change_candidacy(|reasons| reasons.is_restricted = !is_allowed);
+    }
+
     /// Sets whether this member starts elections. It votes either way.
+    #[cfg(test)]
     pub(crate) fn stand_for_election(&self, stands: bool) {
         self.change_candidacy(|reasons| reasons.abstains = !stands);
     }

@@ -7,7 +7,6 @@
 
 use std::collections::HashSet;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use host::task::SpawnBoxed;
@@ -20,6 +19,7 @@ use tokio::time::Instant;
 use crate::consensus::Shared;
 use crate::consensus::peer_progress::LagTracker;
 use crate::model::codec::Wire;
+use crate::model::participation::Restriction;
 use crate::peer::high_water::HighWaterMark;
 
 /// Echo requests per election timeout, so that a dead connection is replaced before the followers that wait on it
@@ -60,6 +60,7 @@ async fn monitor_peer(shared: Arc<Shared>, id: u64) -> u64 {
     while shared.is_member(id) {
         shared.note_high_water();
         shared.refresh_fork_detector();
+        shared.clear_snapshot_shortage();
         lags.requested(Instant::now(), shared.write_progress.committed());
         let response = shared.pool.requests(id).echo(pause).await;
         let answers = response.is_some();
@@ -72,7 +73,7 @@ async fn monitor_peer(shared: Arc<Shared>, id: u64) -> u64 {
             shared.local.traffic(id).answered();
             shared.pool.proposals(id).recover().await;
         }
-        shared.local.is_cut_off.store(shared.is_cut_off(), Ordering::Relaxed);
+        shared.local.restrict(Restriction::CutOff, shared.is_cut_off());
         match contact.note(Instant::now(), answers) {
             Some(ContactChange::Away) => report_unreachable(&shared, id),
             Some(ContactChange::Back) => {

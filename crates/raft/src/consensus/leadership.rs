@@ -12,6 +12,7 @@ use tokio::time::Instant;
 
 use crate::consensus::Shared;
 use crate::consensus::failover::trusted_for;
+use crate::model::participation::Action;
 use crate::model::stop_reason::StopReason;
 
 /// Election timeouts without contact after which [`Leadership`] no longer names the leader.
@@ -87,7 +88,7 @@ impl Shared {
         let gave_away = self.stall_until_transfer.load(Ordering::Acquire);
         if now.current_leader != Some(own)
             || now.current_term <= gave_away
-            || self.local.is_excluded()
+            || !self.local.may(Action::Lead)
         {
             return false;
         }

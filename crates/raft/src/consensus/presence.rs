@@ -38,11 +38,14 @@ impl Shared {
             voters: voters
                 .map(|it| ProcessIdentity { name: it.name, peer_urls: it.peer_urls })
                 .collect(),
+            voters_needed: self.voters_needed(),
         });
         Presence {
             agent: ProcessIdentity { name, peer_urls: listed.peer_urls },
             token: owner.token,
             holding,
+            restores: None,
+            lacks_log_disk: false,
         }
     }
 
@@ -61,6 +64,12 @@ impl Shared {
     /// record counts as a mark.
     pub(crate) fn is_known_copy(&self) -> bool {
         !matches!(blocking(|| self.local.data_dir.boot_record(BootRecord::Copy)), Ok(None))
+    }
+
+    /// How many voters the cluster needs before it serves clients, while it is in quarantine.
+    pub(crate) fn voters_needed(&self) -> Option<usize> {
+        let record = blocking(|| self.local.data_dir.boot_record(BootRecord::Quarantine));
+        record.ok().flatten()?.parse().ok()
     }
 
     /// Whether this member has no data yet but has an archive of the cluster's data from before a recovery.

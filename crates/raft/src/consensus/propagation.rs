@@ -11,6 +11,7 @@ use futures::future::join_all;
 use store::{AuthOp, Op};
 
 use crate::consensus::Shared;
+use crate::model::participation::Action;
 
 /// How long a response waits for the other members.
 const WAIT_MAX: Duration = Duration::from_secs(1);
@@ -32,7 +33,7 @@ impl Shared {
     /// Waits until the other members that run have applied all that this member has, for at most [`WAIT_MAX`].
     pub(crate) async fn propagate(&self) {
         // The others no longer respond to a member that was removed.
-        if self.local.is_excluded() {
+        if !self.local.may(Action::CallMembers) {
             return;
         }
         let index = self.local.machine.applied_index().unwrap_or_default();

@@ -15,6 +15,7 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::consensus::Shared;
 use crate::consensus::group_commit::Proposal;
+use crate::model::participation::Action;
 use crate::peer::{Frame, Kind, LeaderConnection};
 use crate::state_machine::waiters::WaiterSignal;
 
@@ -109,7 +110,7 @@ impl Shared {
         deadline: Instant,
     ) -> Result<Option<WaiterSignal>, Error> {
         // An only voter would commit without asking a peer.
-        if self.local.is_excluded() {
+        if !self.local.may(Action::Propose) {
             return Err(Error::HasLeft);
         }
         let only_in = way.keeps_to_term().then_some(term);

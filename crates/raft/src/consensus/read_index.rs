@@ -17,6 +17,7 @@ use tokio::time::Instant;
 
 use crate::consensus::Shared;
 use crate::model::codec::Wire;
+use crate::model::participation::Action;
 use crate::peer::Kind;
 
 /// Maximum number of queued reads.
@@ -76,7 +77,7 @@ impl Shared {
     /// after applying them, and it has caught up with all writes from before it became the only member.
     pub(crate) fn has_everything_acknowledged(&self) -> bool {
         let caught_up = self.caught_up_alone.load(Ordering::Acquire);
-        caught_up > 0 && self.alone_since() == Some(caught_up) && !self.local.is_excluded()
+        caught_up > 0 && self.alone_since() == Some(caught_up) && self.local.may(Action::ReadIndex)
     }
 
     /// The index after the entry that made this member the only member. `None` unless it is alone and the leader.
@@ -151,7 +152,7 @@ impl Shared {
     /// The index a read has to wait for, after making sure that this member still leads.
     pub(crate) async fn leader_read_index(&self) -> Result<u64, Error> {
         // An only voter confirms its leadership without asking a peer.
-        if self.local.is_excluded() {
+        if !self.local.may(Action::ReadIndex) {
             return Err(Error::NotLeader);
         }
         match self.raft.get_read_log_id(ReadPolicy::ReadIndex).await {

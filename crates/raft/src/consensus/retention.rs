@@ -29,6 +29,10 @@ const SNAPSHOT_LIMIT: Duration = Duration::from_secs(4);
 /// members that do not report their position.
 const FOLLOWER_ENTRIES: u64 = 5_000;
 
+/// The margin of [`FOLLOWER_ENTRIES`] shrinks while the log takes more than this on disk, including its spare
+/// segments.
+const FOLLOWER_BYTES: u64 = 80 << 20;
+
 /// From this size of the database, a snapshot takes so long that the limits do not apply to a log below a quarter of it.
 const LARGE_DATABASE_BYTES: u64 = 1 << 30;
 
@@ -174,5 +178,6 @@ fn needed_by_nobody(shared: &Shared) -> Option<u64> {
     let are_all_there = metrics.membership_config.nodes().all(|(id, _)| is_there(*id));
     let own = metrics.snapshot.filter(|_| are_all_there)?.index;
     // A new leader that lacked the other survivor's entries would have no quorum until a snapshot is installed.
-    own.min(shared.peer_progress.lowest_applied().unwrap_or(own)).checked_sub(FOLLOWER_ENTRIES)
+    let lowest = own.min(shared.peer_progress.lowest_applied().unwrap_or(own));
+    lowest.checked_sub(FOLLOWER_ENTRIES).max(by_bytes(shared, FOLLOWER_BYTES).min(Some(lowest)))
 }

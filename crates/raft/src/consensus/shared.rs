@@ -63,8 +63,8 @@ impl Shared {
     /// Handles a stop of raft. Unless it was requested, the stop is fatal: openraft cannot resume.
     pub(crate) fn stopped(&self, reason: StopReason) {
         self.local.machine.waiters.give_up();
-        let is_meant =
-            self.stopping.load(Ordering::Acquire) || self.local.leaving.load(Ordering::Acquire);
+        let is_meant = self.stopping.load(Ordering::Acquire)
+            || self.local.expects_removal.load(Ordering::Acquire);
         if !is_meant {
             self.local.hooks.fatal(reason);
         }

@@ -16,11 +16,6 @@ pub(super) mod tests;
 /// recommends at most seven.
 pub(crate) const VOTERS_MAX: usize = 7;
 
-/// Refuses a copy of a joining member's directory. A joining member recognizes this text and draws a new
-/// incarnation, so it is part of the peer protocol.
-pub(crate) const INCARNATION_TAKEN: &str =
-    "this data directory has already joined from another address; start with an empty one";
-
 /// A member's liveness as the leader sees it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Liveness {
@@ -116,6 +111,8 @@ pub(crate) enum AdmissionDecision {
     Wait(String),
     /// The request is rejected.
     Refuse(String),
+    /// The requester runs on a copy of a joining member's directory.
+    IncarnationTaken,
 }
 
 /// Returns the decision on a join request, or the member that must be probed first.
@@ -134,7 +131,7 @@ pub(crate) fn decide(
     if let Some(own) = now.members.iter().find(|member| member.incarnation == claimant) {
         return Ok(match join_request.is_at(&own.peer_urls) {
             true => AdmissionDecision::Granted(own.id),
-            false => AdmissionDecision::Refuse(INCARNATION_TAKEN.to_owned()),
+            false => AdmissionDecision::IncarnationTaken,
         });
     }
     if let Some(joining_member) = silent_predecessor(join_request, now)
@@ -202,7 +199,7 @@ fn busy(join_request: &JoinRequest, now: &ClusterView) -> Option<AdmissionDecisi
         Some(open) if open.incarnation == Some(join_request.incarnation.0) => {
             return Some(match join_request.is_at(&open.peer_urls) {
                 true => AdmissionDecision::Resume,
-                false => AdmissionDecision::Refuse(INCARNATION_TAKEN.to_owned()),
+                false => AdmissionDecision::IncarnationTaken,
             });
         }
         Some(open) => {

@@ -246,7 +246,7 @@ async fn record_from_a_deposed_leader_changes_nothing() {
     assert!(controller.record(Some(second.id), None).await.is_err(), "not the open one");
     assert_eq!(controller.shared.open_operation(), Some(first));
     member.node.shutdown().await;
-    assert!(!controller.shared.local.leaving.load(Ordering::Acquire));
+    assert!(!controller.shared.local.expects_removal.load(Ordering::Acquire));
 }
 
 /// With three live members, records an operation that removes a follower. The leader that judged it safe then stops

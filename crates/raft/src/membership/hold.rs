@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::io;
 use std::net::IpAddr;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures::future::join_all;
@@ -18,6 +17,9 @@ use super::moves::{
     ADDRESSES_MAX, AddressAnnouncement, AnnounceReply, SURVEY_TIMEOUT, WAIT, seed_addresses,
 };
 use super::relocation::{MoveDecision, MoveFacts, OldAddress, decide};
+use crate::model::member_info::MemberInfo;
+use crate::model::owner::{Owner, tokens_differ};
+use crate::model::participation::Restriction;
 use crate::model::seeds::SeedSource;
 use crate::model::types::StoredMembership;
 use crate::model::url::PeerAddress;
@@ -35,6 +37,14 @@ struct ObservedMember {
     member: u64,
     found: Discovered,
     running: Running,
+}
+
+/// What one round has found of the other members.
+#[derive(Default)]
+struct Sightings {
+    peers: Vec<ObservedMember>,
+    /// The members in whose place a process without usable data responds.
+    lost: BTreeSet<u64>,
 }
 
 /// What the search for this member's original needs.
@@ -117,7 +127,7 @@ impl Controller {
     /// See [`crate::Node::confirm_move`].
     pub(crate) async fn confirm_move(&self) -> Result<bool, MoveRefused> {
         let mut is_copy = self.hold.is_copy.lock().await;
-        if !self.shared.local.is_held.load(Ordering::Acquire) {
+        if !self.is_held() {
             return Ok(false);
         }
         let listed = self.listed_urls(self.shared.local.member);
@@ -156,6 +166,10 @@ impl Controller {
         }
     }
 
+    fn is_held(&self) -> bool {
+        self.shared.local.machine.participation.is_set(Restriction::Held)
+    }
+
     fn release(&self) {
         if self.shared.is_known_copy()
             && let Err(error) =
@@ -163,7 +177,7 @@ impl Controller {
         {
             tracing::warn!(%error, "cannot clear the mark that this data directory is a copy");
         }
-        self.shared.local.is_held.store(false, Ordering::Release);
+        self.shared.local.restrict(Restriction::Held, false);
         self.config.waits.clear(WAIT);
     }
 
@@ -193,7 +207,7 @@ impl Controller {
     /// Looks for the original once, and releases this member or marks it as a copy if the facts say so.
     /// `is_copy` is the locked [`MoveHold::is_copy`].
     async fn check_move(&self, is_copy: &mut bool, is_operator_confirmed: bool) -> MoveDecision {
-        if !self.shared.local.is_held.load(Ordering::Acquire) {
+        if !self.is_held() {
             return MoveDecision::Release;
         }
         *is_copy |= self.shared.is_known_copy();
@@ -208,6 +222,7 @@ impl Controller {
                 .probe_old_address(self.shared.local.member, Some(self.shared.local.process))
                 .await,
             confirmed: BTreeSet::new(),
+            lost: BTreeSet::new(),
             listed_by_peers: BTreeSet::new(),
             removed: BTreeSet::new(),
             is_known_copy: *is_copy,
@@ -301,7 +316,8 @@ impl Controller {
     async fn ask_peers(&self, facts: &mut MoveFacts, advertised: &[String], seeds: &SeedSource) {
         let seeds = seed_addresses(seeds).await;
         self.shared.local.held_hints.lock().insert(facts.member, advertised.to_vec());
-        let peers = self.find_peers(&seeds).await;
+        let Sightings { peers, lost } = self.find_peers(&seeds).await;
+        facts.lost = lost;
         let at_seeds = || peers.iter().filter(|it| seeds.contains(&it.address));
         facts.is_among_copies =
             at_seeds().any(|it| it.running.is_copy) && !at_seeds().any(|it| it.running.has_quorum);
@@ -333,28 +349,64 @@ impl Controller {
         seeds: &SeedSource,
         announcement: &AddressAnnouncement,
     ) {
-        let peers = self.find_peers(&seed_addresses(seeds).await).await;
+        let peers = self.find_peers(&seed_addresses(seeds).await).await.peers;
         let peers = peers.iter().filter(|it| it.running.process.is_some() && !it.running.is_copy);
         join_all(peers.map(|it| self.announce_at(&it.address, announcement))).await;
     }
 
-    /// Finds the other running members at the seeds, at known addresses, and at the new addresses that those relay.
-    async fn find_peers(&self, seeds: &BTreeSet<PeerAddress>) -> Vec<ObservedMember> {
-        let known = self.with_members(seeds);
-        let mut sightings = join_all(known.iter().map(|at| self.sight(at.clone()))).await;
+    /// Finds the other members at the seeds, at known addresses, and at the new addresses that those relay.
+    async fn find_peers(&self, seeds: &BTreeSet<PeerAddress>) -> Sightings {
+        let (known, mut sightings) = (self.with_members(seeds), Sightings::default());
+        self.sight(known.iter(), &mut sightings).await;
         // A member that was down has missed the others' moves, which their memberships already have.
-        let listed = sightings.iter().flatten().flat_map(|it| &it.found.members);
+        let listed = sightings.peers.iter().flat_map(|it| &it.found.members);
         let listed =
             listed.filter(|it| it.id != self.shared.local.member).flat_map(|it| &it.peer_urls);
-        let relayed = sightings.iter().flatten().flat_map(|it| &it.running.announced).chain(listed);
+        let relayed = sightings.peers.iter().flat_map(|it| &it.running.announced).chain(listed);
         let relayed: BTreeSet<_> = relayed.filter_map(|url| PeerAddress::parse(url)).collect();
-        let more = relayed.difference(&known).take(ADDRESSES_MAX).map(|at| self.sight(at.clone()));
-        sightings.extend(join_all(more).await);
-        sightings.into_iter().flatten().filter(|it| it.member != self.shared.local.member).collect()
+        self.sight(relayed.difference(&known).take(ADDRESSES_MAX), &mut sightings).await;
+        sightings.peers.retain(|it| it.member != self.shared.local.member);
+        sightings
     }
 
-    async fn sight(&self, address: PeerAddress) -> Option<ObservedMember> {
-        let (found, presence) = self.survey(&address).await.ok()?;
+    async fn sight(&self, addresses: impl Iterator<Item = &PeerAddress>, into: &mut Sightings) {
+        let addresses: Vec<PeerAddress> = addresses.cloned().collect();
+        let responses = join_all(addresses.iter().map(|at| self.survey(at))).await;
+        for (address, response) in addresses.into_iter().zip(responses) {
+            let Ok((found, presence)) = response else { continue };
+            into.lost.extend(presence.as_ref().and_then(|it| self.lost_member(&found, it)));
+            into.peers.extend(self.running_member(address, found, presence));
+        }
+    }
+
+    /// The member whose process this is, if that process has no usable data. Addresses are reused, so only a member
+    /// that has never published its name is matched by address.
+    fn lost_member(&self, found: &Discovered, presence: &Presence) -> Option<u64> {
+        let is_lost = match presence.holding {
+            DiskState::Empty { .. } => true,
+            DiskState::Corrupt | DiskState::RolledBack { .. } | DiskState::Retired => {
+                found.cluster == self.shared.local.cluster
+            }
+            DiskState::Starting | DiskState::Running(_) => false,
+        };
+        let own_token = blocking(|| Owner::of(&self.shared.local.data_dir)).token;
+        if !is_lost || tokens_differ(presence.token.as_ref(), own_token.as_ref()) {
+            return None;
+        }
+        let agent = &presence.agent;
+        let is_it = |member: &MemberInfo| match member.name.is_empty() {
+            true => agent.is_at(&member.peer_urls),
+            false => member.name == agent.name,
+        };
+        self.shared.members().into_iter().find(is_it).map(|member| member.id.0)
+    }
+
+    fn running_member(
+        &self,
+        address: PeerAddress,
+        found: Discovered,
+        presence: Option<Presence>,
+    ) -> Option<ObservedMember> {
         let running = match presence.map(|it| it.holding) {
             Some(DiskState::Running(running)) => running,
             Some(_) => return None,

@@ -10,7 +10,7 @@ use super::Controller;
 use super::admission::{AdmissionDecision, ClusterView, Liveness, MemberView, ProbeNeeded, decide};
 use super::drive::new_operation;
 use super::step::Step;
-use crate::model::join_request::{JoinRequest, JoinResponse, STANDBY, known_members};
+use crate::model::join_request::{JoinRequest, JoinResponse, known_members};
 use crate::model::operation::{OpenOperation, OperationKind};
 use crate::model::types::{Peer, StoredMembership};
 
@@ -28,12 +28,13 @@ impl Controller {
             AdmissionDecision::Join => self.admit(None, join_request).await,
             AdmissionDecision::Replace(old) => self.admit(Some(old), join_request).await,
             AdmissionDecision::Evict(joining_member) => return self.evict(joining_member).await,
-            AdmissionDecision::Standby(why) => {
+            AdmissionDecision::Standby(reason) => {
                 let after_ms = self.config.timers.standby_pause().as_millis() as u64;
-                return JoinResponse::Wait { reason: format!("{STANDBY}{why}"), after_ms };
+                return JoinResponse::Standby { reason, after_ms };
             }
             AdmissionDecision::Wait(reason) => return wait(reason),
             AdmissionDecision::Refuse(reason) => return JoinResponse::Refuse { reason },
+            AdmissionDecision::IncarnationTaken => return JoinResponse::IncarnationTaken,
         };
         match granted {
             Ok(member) => JoinResponse::Granted {

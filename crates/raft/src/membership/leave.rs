@@ -305,7 +305,7 @@ impl Controller {
     /// Removes this member from the cluster at its own request. Meanwhile, learning of the removal does not
     /// terminate the process.
     pub(crate) async fn leave(&self) -> Result<(), LeaveError> {
-        self.shared.local.leaving.store(true, Ordering::Release);
+        self.shared.local.expects_removal.store(true, Ordering::Release);
         let left = self.ask_to_leave().await;
         match &left {
             Ok(()) => {
@@ -316,13 +316,13 @@ impl Controller {
                 marking.map_err(|error| {
                     // The member is removed regardless, and nothing else will stop it.
                     let reason = format!("this member has left the cluster but cannot record that in its data directory: {error}");
-                    self.shared.local.leaving.store(false, Ordering::Release);
+                    self.shared.local.expects_removal.store(false, Ordering::Release);
                     self.shared.stopped(crate::model::stop_reason::StopReason::Failed(reason.clone()));
                     LeaveError::Failed(reason)
                 })
             }
             Err(_) => {
-                self.shared.local.leaving.store(false, Ordering::Release);
+                self.shared.local.expects_removal.store(false, Ordering::Release);
                 self.shared.report_if_ended();
                 left
             }

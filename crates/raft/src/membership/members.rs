@@ -25,6 +25,7 @@ use super::pinning::UnrecordedIncarnations;
 use super::quorum::is_majority_alive;
 use crate::model::codec::Wire;
 use crate::model::ids::joining_member_id;
+use crate::model::participation::Action;
 use crate::model::types::{Peer, StoredMembership, TypeConfig};
 use crate::peer::{LinkError, Method, REACHES, REPORT};
 
@@ -74,7 +75,7 @@ impl Controller {
     }
 
     async fn answer_change(&self, method: Method, payload: Bytes) -> Result<Bytes, Error> {
-        if !self.shared.leadership.borrow().is_self || self.shared.local.is_excluded() {
+        if !self.shared.leadership.borrow().is_self || !self.shared.local.may(Action::Lead) {
             // Nothing has started yet, so the forwarding member can retry on the next leader.
             return Err(Error::NotLeader);
         }

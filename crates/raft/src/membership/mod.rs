@@ -43,7 +43,6 @@ mod voting;
 #[cfg(test)]
 mod voting_tests;
 
-pub(crate) use admission::INCARNATION_TAKEN;
 pub(crate) use first_sync::watch_first_sync;
 pub(crate) use hold::MoveHold;
 pub use hold::MoveRefused;

@@ -31,6 +31,9 @@ pub(super) struct MoveFacts {
     pub(super) old_address: OldAddress,
     /// The members that received the announcement and did not find the original.
     pub(super) confirmed: BTreeSet<u64>,
+    /// The members whose process responds without usable data, and which therefore cannot be in a quorum with the
+    /// original.
+    pub(super) lost: BTreeSet<u64>,
     /// The members that those peers list, and that they know to be removed. This member may have missed changes.
     pub(super) listed_by_peers: BTreeSet<u64>,
     pub(super) removed: BTreeSet<u64>,
@@ -43,6 +46,13 @@ pub(super) struct MoveFacts {
     /// The operator states that the original no longer runs. This stands in for voters that do not answer, and
     /// never overrides evidence of a copy.
     pub(super) is_operator_confirmed: bool,
+}
+
+impl MoveFacts {
+    /// Whether `member` is known not to work with the original.
+    fn is_apart(&self, member: u64) -> bool {
+        self.confirmed.contains(&member) || self.lost.contains(&member)
+    }
 }
 
 /// Whether a member at a new address may take part in raft.
@@ -70,7 +80,7 @@ pub(super) fn decide(facts: &MoveFacts) -> MoveDecision {
         OldAddress::Silent if facts.is_decided || is_confirmed(facts) => MoveDecision::Release,
         OldAddress::Silent if facts.is_operator_confirmed => MoveDecision::Release,
         OldAddress::Silent | OldAddress::Starting => {
-            let is_missing = |id: &u64| *id != facts.member && !facts.confirmed.contains(id);
+            let is_missing = |id: &u64| *id != facts.member && !facts.is_apart(*id);
             MoveDecision::Unconfirmed(
                 awaited_voters(facts).into_iter().flatten().filter(is_missing).collect(),
             )
@@ -98,7 +108,7 @@ fn awaited_voters(facts: &MoveFacts) -> Vec<BTreeSet<u64>> {
 fn is_confirmed(facts: &MoveFacts) -> bool {
     awaited_voters(facts).iter().all(|voters| {
         let others = || voters.iter().filter(|id| **id != facts.member);
-        let confirmed = others().filter(|id| facts.confirmed.contains(id)).count();
+        let confirmed = others().filter(|id| facts.is_apart(**id)).count();
         confirmed > voters.len() / 2 || confirmed == others().count()
     })
 }
@@ -114,6 +124,7 @@ mod tests {
             voters: vec![(1..=voters).collect()],
             old_address,
             confirmed: confirmed.iter().copied().collect(),
+            lost: BTreeSet::new(),
             listed_by_peers: BTreeSet::new(),
             removed: BTreeSet::new(),
             is_known_copy: false,
@@ -136,6 +147,21 @@ mod tests {
         joint.voters.push([1, 2, 4].into());
         assert_eq!(decide(&joint), Unconfirmed([4].into()));
         assert_eq!(decide(&MoveFacts { is_decided: true, ..joint }), Release);
+    }
+
+    #[test]
+    fn a_voter_that_has_lost_its_disk_is_not_awaited() {
+        let without_3 = |voters, confirmed| {
+            decide(&MoveFacts { lost: [3].into(), ..facts(voters, OldAddress::Silent, confirmed) })
+        };
+        assert_eq!(without_3(3, &[2]), Release);
+        assert_eq!(
+            without_3(3, &[]),
+            Unconfirmed([2].into()),
+            "the original and 2 may be a quorum"
+        );
+        assert_eq!(without_3(5, &[2, 4]), Release);
+        assert_eq!(without_3(5, &[2]), Unconfirmed([4, 5].into()));
     }
 
     #[test]

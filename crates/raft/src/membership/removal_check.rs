@@ -8,6 +8,7 @@ use std::time::Duration;
 use futures::future::join_all;
 
 use crate::consensus::Shared;
+use crate::model::participation::Restriction;
 use crate::model::seeds::SeedSource;
 use crate::model::stop_reason::StopReason;
 use crate::model::url::PeerAddress;
@@ -53,7 +54,7 @@ pub(crate) async fn ask_seeds_when_forgotten(shared: Arc<Shared>, seeds: SeedSou
             );
         }
         if is_rejected || answers.iter().any(|(_, found)| has_tombstone(&shared, found)) {
-            shared.local.exclude();
+            shared.local.restrict(Restriction::Removed, true);
             if shared.local.learn_of_removal() {
                 shared.stopped(StopReason::Removed);
             }

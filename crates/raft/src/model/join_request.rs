@@ -11,8 +11,12 @@ const NAME_BYTES_MAX: usize = 256;
 pub(crate) const URLS_MAX: usize = 32;
 pub(crate) const URL_BYTES_MAX: usize = 1024;
 
-/// Starts the reason of a [`JoinResponse::Wait`] to a member for which the cluster has no vacancy.
-pub(crate) const STANDBY: &str = "standby: ";
+/// On the wire, a [`JoinResponse::Standby`] is a wait whose reason starts with this text.
+const STANDBY: &str = "standby: ";
+
+/// On the wire, [`JoinResponse::IncarnationTaken`] is a rejection with this reason.
+const INCARNATION_TAKEN: &str =
+    "this data directory has already joined from another address; start with an empty one";
 
 /// The requester's own view of its request. Informational only: the leader decides from its own state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -60,8 +64,12 @@ pub(crate) enum JoinResponse {
     Granted { cluster: u64, member: u64, members: Vec<KnownMember> },
     /// The requester should retry after `after_ms`.
     Wait { reason: String, after_ms: u64 },
+    /// The cluster has no vacancy. The requester should retry after `after_ms`.
+    Standby { reason: String, after_ms: u64 },
     /// The request is rejected.
     Refuse { reason: String },
+    /// The request comes from a copy of a joining member's directory, which must draw a new incarnation.
+    IncarnationTaken,
 }
 
 /// A member as listed in the response to a join request.
@@ -140,6 +148,12 @@ impl Wire for JoinResponse {
                 2u8.put(buffer);
                 reason.put(buffer);
             }
+            Self::Standby { reason, after_ms } => {
+                Self::Wait { reason: format!("{STANDBY}{reason}"), after_ms: *after_ms }.put(buffer)
+            }
+            Self::IncarnationTaken => {
+                Self::Refuse { reason: INCARNATION_TAKEN.to_owned() }.put(buffer)
+            }
         }
     }
     fn parse(bytes: &mut Bytes) -> Result<Self, DecodeError> {
@@ -149,8 +163,17 @@ impl Wire for JoinResponse {
                 member: u64::parse(bytes)?,
                 members: Vec::parse(bytes)?,
             },
-            1 => Self::Wait { reason: String::parse(bytes)?, after_ms: u64::parse(bytes)? },
-            2 => Self::Refuse { reason: String::parse(bytes)? },
+            1 => {
+                let (reason, after_ms) = (String::parse(bytes)?, u64::parse(bytes)?);
+                match reason.strip_prefix(STANDBY) {
+                    Some(reason) => Self::Standby { reason: reason.to_owned(), after_ms },
+                    None => Self::Wait { reason, after_ms },
+                }
+            }
+            2 => match String::parse(bytes)? {
+                reason if reason == INCARNATION_TAKEN => Self::IncarnationTaken,
+                reason => Self::Refuse { reason },
+            },
             _ => return Err(DecodeError::Undefined("the join response")),
         })
     }
@@ -181,6 +204,8 @@ pub(crate) mod tests {
             JoinResponse::Granted { cluster: 1, member: 2, members: vec![known] },
             JoinResponse::Wait { reason: "a".to_owned(), after_ms: 3 },
             JoinResponse::Refuse { reason: "b".to_owned() },
+            JoinResponse::Standby { reason: "c".to_owned(), after_ms: 4 },
+            JoinResponse::IncarnationTaken,
         ] {
             assert_eq!(JoinResponse::parse(&mut answer.to_bytes()), Ok(answer));
         }

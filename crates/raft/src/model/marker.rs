@@ -77,6 +77,9 @@ pub(crate) struct Marker {
     /// A leader has run with `--bootstrap-policy force`, which takes effect only once.
     #[serde(default)]
     pub(crate) is_forced: bool,
+    /// The cluster was begun from old data, and has not served clients yet.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_quarantined: bool,
 }
 
 impl Marker {

@@ -13,6 +13,7 @@ pub(crate) mod milestone;
 pub(crate) mod observers;
 pub(crate) mod operation;
 pub(crate) mod owner;
+pub(crate) mod participation;
 pub(crate) mod proposal;
 pub(crate) mod runtime;
 pub(crate) mod seeds;

@@ -41,6 +41,7 @@ impl IncomingSnapshot {
         let directory = shared.local.machine.backend.directory();
         let free_bytes = blocking(|| host::files::free_bytes(directory));
         if !shared.snapshot_space.admits(bytes_expected, free_bytes, Instant::now()) {
+            shared.report_snapshot_shortage();
             return Err(io::Error::other("not enough disk space for the snapshot"));
         }
         let later = shared.gate.begin_transfer(vote.leader_id().term);
@@ -81,6 +82,9 @@ impl IncomingSnapshot {
                 path = %path.display(), bytes, bytes_expected, retry_after_s = RETRY_AFTER.as_secs(),
                 "not enough disk space for the leader's snapshot; free disk space or enlarge the volume"
             );
+        }
+        if matches!(error, BackendError::DiskFull { .. }) {
+            self.shared.report_snapshot_shortage();
         }
         io::Error::other(error)
     }

@@ -25,6 +25,7 @@ use crate::consensus::departure::Departure;
 use crate::consensus::failover::{Failover, replace_exited_leaders};
 use crate::consensus::forks::track_forks;
 use crate::consensus::group_commit::GroupCommit;
+use crate::consensus::guard::guard;
 use crate::consensus::leader_transfer::LEADER_TRANSFER_TIMEOUT;
 use crate::consensus::leadership::{Leadership, observe};
 use crate::consensus::peer_urls::note_peers;
@@ -38,6 +39,7 @@ use crate::membership::{
     watch_first_sync,
 };
 use crate::model::hooks::Hooks;
+use crate::model::participation::Restriction;
 use crate::model::types::Peer;
 use crate::peer::PeerListener;
 use crate::peer::releases::keep_releases;
@@ -76,7 +78,8 @@ impl Node {
             config.dialer(),
         ));
         // Before raft can open a connection.
-        local.is_held.store(true, Ordering::Release);
+        local.restrict(Restriction::Held, true);
+        local.restrict(Restriction::NotCaughtUp, true);
         let pause = config.controller_config.timers.note_pause();
         let notes = config.join.is_some().then(|| keep_notes(local.clone(), pause));
         let releases = keep_releases(local.clone(), config.election_timeout / 4);
@@ -165,7 +168,14 @@ impl Node {
             bootstrap(&shared, initial_members).await?;
         }
         let tasks = Arc::new(Mutex::new(tasks));
-        Ok(Self { shared, controller, read_index, leadership: leadership_seen, tasks })
+        Ok(Self {
+            shared,
+            controller,
+            read_index,
+            leadership: leadership_seen,
+            tasks,
+            origin: opened.origin,
+        })
     }
 
     /// Transfers leadership, stops, and makes everything applied durable. Further calls do nothing.
@@ -223,6 +233,7 @@ fn spawn_tasks(
 ) -> JoinSet<()> {
     let (shared, mut tasks) = (&controller.shared, JoinSet::new());
     tasks.spawn_boxed(observe(shared.clone(), leadership));
+    tasks.spawn_boxed(guard(shared.clone()));
     tasks.spawn_boxed(replace_exited_leaders(shared.clone()));
     tasks.spawn_boxed(pause_after_votes(shared.clone()));
     tasks.spawn_boxed(reads.run(shared.clone()));

@@ -28,7 +28,7 @@ use store::{AuthInfo, Command, CommandId, CommandKind, MemberId, Op, Outcome, Sh
 use tokio::sync::{Mutex, watch};
 use tokio::task::JoinSet;
 
-use crate::bootstrap::recovery::{RecoverError, Recovered, RecoveryPlan, Survivor};
+use crate::bootstrap::recovery::{ClusterOrigin, RecoverError, Recovered, RecoveryPlan, Survivor};
 use crate::consensus::leadership::Leadership;
 use crate::consensus::read_index::ReadIndex;
 use crate::consensus::{Shared, propagation};
@@ -36,6 +36,7 @@ use crate::membership::{Controller, LeaveError, MoveRefused, RemovalRequest, Rem
 use crate::model::codec::Wire;
 use crate::model::member_info::MemberInfo;
 use crate::model::operation::{Operation, RemovalReason, Tombstone};
+use crate::model::participation::{Action, Restriction};
 use crate::model::waits::OperatorWaits;
 use crate::peer::{ForkStatus, LinkError, Method, PeerStats};
 use crate::state_machine::FrozenState;
@@ -73,6 +74,7 @@ pub struct Node {
     read_index: ReadIndex,
     leadership: watch::Receiver<Leadership>,
     tasks: Arc<Mutex<JoinSet<()>>>,
+    origin: Option<ClusterOrigin>,
 }
 
 impl Node {
@@ -335,14 +337,20 @@ impl Node {
         self.shared.transfer(target, limit).await
     }
 
-    /// Transfers leadership to the voter with the longest log that is alive, not corrupt and not in `avoid`. Waits
-    /// until that voter is the leader.
-    ///
-    /// # Errors
-    /// As [`Self::move_leader`]; [`Error::BadLeaderTransferee`] if no voter qualifies.
-    pub async fn resign(&self, avoid: &[MemberId]) -> Result<(), Error> {
-        let successor = self.shared.best_successor(avoid).ok_or(Error::BadLeaderTransferee)?;
-        self.move_leader(successor).await
+    /// Whether this member's restrictions allow `action` now.
+    pub fn may(&self, action: Action) -> bool {
+        self.shared.local.may(action)
+    }
+
+    /// The current restrictions, for reports. A decision asks [`Self::may`].
+    pub fn restrictions(&self) -> Vec<Restriction> {
+        self.shared.local.machine.participation.restrictions()
+    }
+
+    /// Records or lifts a restriction that the agent detects: [`Restriction::DiskFull`] or
+    /// [`Restriction::NotCaughtUp`]. Returns whether that was a change.
+    pub fn restrict(&self, restriction: Restriction, applies: bool) -> bool {
+        self.shared.local.restrict(restriction, applies)
     }
 
     /// Whether this member is self-managing, that is, joins its cluster automatically.
@@ -353,11 +361,6 @@ impl Node {
     /// The conditions of this member that need an operator.
     pub fn waits(&self) -> &OperatorWaits {
         &self.shared.waits
-    }
-
-    /// Sets whether this member starts elections. It votes either way.
-    pub fn stand_for_election(&self, stands: bool) {
-        self.shared.stand_for_election(stands);
     }
 
     /// Number of times that a stalled log disk triggered a leadership transfer.
@@ -485,7 +488,12 @@ impl Node {
         membership.stored.nodes().filter(|(_, peer)| peer.incarnation.is_some()).count()
     }
 
-    /// After an automatic recovery by this member, waits until the cluster has enough voters to serve clients.
+    /// Where the data comes from, if this is the member's first start after a restore or recovery.
+    pub fn origin(&self) -> Option<ClusterOrigin> {
+        self.origin
+    }
+
+    /// In a cluster that was restored or recovered automatically, waits until it has enough voters to serve clients.
     /// Otherwise returns immediately.
     pub async fn leave_quarantine(&self) {
         self.controller.leave_quarantine().await;
@@ -525,6 +533,11 @@ impl Node {
 
 #[cfg(test)]
 impl Node {
+    /// Sets whether this member starts elections. It votes either way.
+    pub(crate) fn stand_for_election(&self, stands: bool) {
+        self.shared.stand_for_election(stands);
+    }
+
     /// The node's shared state.
     pub(crate) fn shared(&self) -> &Arc<Shared> {
         &self.shared

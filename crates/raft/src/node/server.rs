@@ -22,6 +22,7 @@ use crate::membership::AddressAnnouncement;
 use crate::membership::Controller;
 use crate::model::codec::{DecodeError, Wire};
 use crate::model::join_request::{JoinRequest, JoinResponse};
+use crate::model::participation::Action;
 use crate::model::types::TypeConfig;
 use crate::node::discovery;
 use crate::peer::PeerListener;
@@ -238,7 +239,7 @@ async fn accept_handshake(
     mut payload: Bytes,
 ) -> io::Result<Hello> {
     let hello = Hello::parse(&mut payload).map_err(io::Error::other)?;
-    shared.local.check_released()?;
+    shared.local.check(Action::Connect)?;
     // Pinning a peer seen for the first time writes a file.
     let checked = host::task::blocking(|| shared.local.check_peer(&hello));
     match checked.and_then(|()| shared.local.hear_log_summary(hello.from, payload)) {
@@ -346,9 +347,7 @@ impl Session {
                     "the peer was removed from the cluster",
                 ));
             }
-            if self.shared.local.is_rolled_back()
-                || self.shared.local.forks.is_forked_from(self.from)
-            {
+            if self.shared.local.forks.is_forked_from(self.from) {
                 return Err(io::ErrorKind::ConnectionAborted.into());
             }
             self.handle(frame).await?;
@@ -357,9 +356,7 @@ impl Session {
     }
 
     async fn handle(&mut self, frame: Frame) -> io::Result<()> {
-        if frame.kind.is_for_quorum() && self.shared.local.is_excluded() {
-            return Err(io::Error::other("this member was removed"));
-        }
+        self.shared.local.check(frame.kind.action())?;
         match frame.kind {
             Kind::Append => self.append(frame).await,
             Kind::SnapshotBegin | Kind::SnapshotChunk | Kind::SnapshotEnd => {

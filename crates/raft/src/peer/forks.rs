@@ -25,6 +25,7 @@ use super::message::HandshakeRejection;
 use super::pool::LocalMember;
 use crate::log::{LogHistory, scan_history, to_position};
 use crate::model::codec::{DecodeError, Wire};
+use crate::model::participation::{Participation, Restriction};
 use crate::model::types::{LogId, TypeConfig, Vote};
 
 /// Peers that are tracked: far more than a cluster has members.
@@ -148,9 +149,14 @@ pub(crate) struct ForkDetector {
     pub(crate) has_declined: AtomicBool,
     /// The last term in which this member has warned of a second leader.
     contested_term: AtomicU64,
+    participation: Arc<Participation>,
 }
 
 impl ForkDetector {
+    pub(crate) fn new(participation: Arc<Participation>) -> Self {
+        Self { participation, ..Self::default() }
+    }
+
     pub(crate) fn report(&self) -> HistoryReport {
         let leads = *self.role.lock() == QuorumRole::Leader;
         HistoryReport { leads, history: self.history.lock().clone() }
@@ -208,6 +214,7 @@ impl ForkDetector {
             let before = status.clone();
             change(status);
             self.has_forked_peers.store(!status.peers.is_empty(), Ordering::Release);
+            self.participation.set(Restriction::Forked, status.fenced_at.is_some());
             *status != before
         });
     }

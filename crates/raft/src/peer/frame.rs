@@ -14,6 +14,8 @@ use std::io;
 use bytes::{BufMut, Bytes, BytesMut};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
+use crate::model::participation::Action;
+
 /// The first bytes of a connection: the protocol's name and version.
 pub(crate) const PREFACE: &[u8; 8] = b"QUORATE\x01";
 
@@ -65,9 +67,14 @@ impl Kind {
         matches!(self, Self::Propose | Self::ProposeInTerm)
     }
 
-    /// Whether a frame of this kind asks a member for its part in a quorum, or for a quorum's confirmation.
-    pub(crate) fn is_for_quorum(self) -> bool {
-        matches!(self, Self::Append | Self::Vote | Self::PreVote | Self::ReadIndex)
+    /// What a member must be allowed to do in order to send or answer a frame of this kind.
+    pub(crate) fn action(self) -> Action {
+        match self {
+            Self::Append => Action::Replicate,
+            Self::Vote | Self::PreVote => Action::Vote,
+            Self::ReadIndex => Action::ReadIndex,
+            _ => Action::Connect,
+        }
     }
 
     fn from_byte(byte: u8) -> io::Result<Self> {

@@ -19,6 +19,7 @@ use super::message::HandshakeRejection;
 use super::pool::LocalMember;
 use crate::log::to_position;
 use crate::model::codec::{DecodeError, Wire};
+use crate::model::participation::{Action, Restriction};
 
 /// Marks kept: far more than a cluster has members.
 const MARKS_MAX: usize = 64;
@@ -67,7 +68,6 @@ pub(crate) struct HighWaterMarks {
     is_enforced: AtomicBool,
     /// A rollback that is not enforced has been logged.
     is_loss_logged: AtomicBool,
-    is_rolled_back: AtomicBool,
 }
 
 impl HighWaterMarks {
@@ -141,15 +141,12 @@ impl LocalMember {
         }
         marks.retain(|mark| !self.machine.is_removed(mark.member));
         self.high_water.raise(marks);
-        if !self.is_rolled_back() {
-            return Ok(());
-        }
-        let text = format!("the disk of member {:x} was rolled back", self.member);
-        Err(HandshakeRejection { removed: false, text, successor_cluster: None })
-    }
-
-    pub(crate) fn is_rolled_back(&self) -> bool {
-        self.high_water.is_rolled_back.load(Ordering::Acquire)
+        let rejection = |error: std::io::Error| HandshakeRejection {
+            removed: false,
+            text: format!("member {:x}: {error}", self.member),
+            successor_cluster: None,
+        };
+        self.check(Action::Connect).map_err(rejection)
     }
 
     fn compare_log_with(&self, mark: HighWaterMark, term: Option<u64>) {
@@ -171,10 +168,9 @@ impl LocalMember {
             }
             return;
         }
-        if marks.is_rolled_back.swap(true, Ordering::AcqRel) {
+        if !self.restrict(Restriction::RolledBack, true) {
             return;
         }
-        self.exclude();
         tracing::error!(held, acknowledged, "this member's disk was rolled back");
         let last = format!("{} {held}", last.term);
         let noted = blocking(|| {

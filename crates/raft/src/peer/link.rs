@@ -183,10 +183,8 @@ impl Link {
         payload: Bytes,
     ) -> Result<oneshot::Receiver<Result<Bytes, LinkError>>, LinkError> {
         let connection = self.connection().await?;
-        // After connecting, because the handshake may be what excludes this member.
-        if kind.is_for_quorum() && self.opener.local().is_excluded() {
-            return Err(LinkError::NotSent(io::Error::other("this member was removed")));
-        }
+        // After connecting, because the handshake may be what restricts this member.
+        self.opener.local().check(kind.action()).map_err(LinkError::NotSent)?;
         self.counted(connection.send(kind, payload).await)
     }
 

@@ -43,6 +43,10 @@ impl Method {
 /// [release](super::releases::Release) as the receiver last saw it, or 0.
 pub(crate) const KNOWS_COMMAND: u8 = 206;
 
+/// Asks whether a member has the disk space and the sound data that a leader needs. The response is 1 or 0. The number
+/// is among the agent's methods, which must not use it.
+pub(crate) const CAN_LEAD: u8 = 18;
+
 /// Asks whether a member can reach another. The request is the target's ID in 8 bytes; the response is 1 or 0.
 pub(crate) const REACHES: u8 = 207;
 

@@ -27,6 +27,7 @@ use super::message as wire;
 use super::pool::LinkPool;
 use super::stale_acks::UnansweredAppends;
 use crate::model::codec::DecodeError;
+use crate::model::participation::Action;
 use crate::model::runtime::with_own_deadline;
 use crate::model::types::{Peer, TypeConfig, Vote};
 use crate::state_machine::Snapshot;
@@ -138,7 +139,7 @@ impl RaftNetworkV2<TypeConfig> for Network {
         let link = self.bulk.clone();
         let (pool, target) = (self.pool.clone(), self.target);
         let resolve = move |own, other| pool.resolve_rejection(target, own, other);
-        let is_muted = self.is_for_heartbeats && self.pool.is_cut_off();
+        let is_muted = self.is_for_heartbeats && self.pool.check(Action::Heartbeat).is_err();
         Box::pin(async move {
             if is_muted {
                 return Err(rpc_error(LinkError::NotSent(io::ErrorKind::NotConnected.into())));
@@ -188,10 +189,7 @@ impl RaftNetworkV2<TypeConfig> for Network {
         cancel: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
         _option: RPCOption,
     ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
-        if self.pool.is_fenced() {
-            let error = io::Error::other("this member's data is corrupt, so it sends no snapshot");
-            return Err(Unreachable::new(&error).into());
-        }
+        self.pool.check(Action::SendSnapshot).map_err(|error| Unreachable::new(&error))?;
         tokio::select! {
             closed = cancel => Err(closed.into()),
             sent = self.send_snapshot(vote, snapshot) => sent,

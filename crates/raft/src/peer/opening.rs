@@ -15,6 +15,7 @@ use super::path::Path;
 use super::pool::LocalMember;
 use super::socket::Stream;
 use crate::model::codec::Wire;
+use crate::model::participation::Action;
 use crate::model::url::PeerAddress;
 
 /// How long opening a connection may take, hand-shake included.
@@ -93,7 +94,7 @@ impl Opener {
         first: Kind,
         number: impl Fn() -> u64,
     ) -> io::Result<OpenedConnection> {
-        self.local.check_released()?;
+        self.local.check(Action::Connect)?;
         let mut last = io::Error::new(io::ErrorKind::NotFound, "the peer has no known address");
         for address in self.local.addresses(self.target) {
             let attempt = self.open_at(&address, first, number());

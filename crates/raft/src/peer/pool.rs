@@ -24,6 +24,7 @@ use super::releases::PeerReleases;
 use super::traffic::{PeerStats, Traffic};
 use crate::model::codec::Wire;
 use crate::model::hooks::Hooks;
+use crate::model::participation::{Action, Restriction};
 use crate::model::stop_reason::StopReason;
 use crate::model::types::{LogId, Peer, StoredMembership, Vote};
 use crate::model::url::PeerAddress;
@@ -57,18 +58,10 @@ pub(crate) struct LocalMember {
     /// Like `hints`, for members that are held out of raft. Raft never dials these URLs; they let members that all
     /// moved at once find each other.
     pub(crate) held_hints: Mutex<HashMap<u64, Vec<String>>>,
-    /// This member is leaving at its own request, so its removal is expected.
-    pub(crate) leaving: AtomicBool,
+    /// This member has asked for its own removal, which is therefore no reason to stop.
+    pub(crate) expects_removal: AtomicBool,
     /// Tells this process from another one that runs on a copy of its data directory.
     pub(crate) process: u64,
-    /// This process may be such a copy, and neither opens nor accepts raft connections.
-    pub(crate) is_held: AtomicBool,
-    /// This member is the leader but has no quorum, so it sends no heartbeats.
-    pub(crate) is_cut_off: AtomicBool,
-    /// A peer has reported that this member was removed.
-    is_dismissed: AtomicBool,
-    /// See [`Self::is_excluded`].
-    is_excluded: AtomicBool,
     /// A peer, or the log, says that this member has been removed.
     pub(crate) removal_learnt: watch::Sender<bool>,
     /// When a leader sent something last.
@@ -95,7 +88,7 @@ impl LocalMember {
         dialer: Dialer,
     ) -> Self {
         let (complained, members, hints) = (Mutex::default(), Mutex::default(), Mutex::default());
-        let (leaving, is_dismissed) = (AtomicBool::new(false), AtomicBool::new(false));
+        let forks = ForkDetector::new(machine.participation.clone());
         let removal_learnt = watch::Sender::new(false);
         let (heard, traffic) = (Mutex::new(Instant::now()), Mutex::default());
         let paths = Mutex::default();
@@ -111,29 +104,34 @@ impl LocalMember {
             members,
             hints,
             held_hints: Mutex::default(),
-            leaving,
+            expects_removal: AtomicBool::new(false),
             process: rand::random(),
-            is_held: AtomicBool::new(false),
-            is_cut_off: AtomicBool::new(false),
-            is_dismissed,
-            is_excluded: AtomicBool::new(false),
             removal_learnt,
             heard,
             traffic,
             paths,
             high_water: HighWaterMarks::default(),
-            forks: ForkDetector::default(),
+            forks,
             releases: PeerReleases::default(),
             superseded: Once::new(),
         }
     }
 
-    /// Fails while this member [is held](Self::is_held).
-    pub(crate) fn check_released(&self) -> std::io::Result<()> {
-        match self.is_held.load(Ordering::Acquire) {
-            true => Err(std::io::Error::other("this member's new address is not confirmed")),
-            false => Ok(()),
-        }
+    /// Whether this member's restrictions allow `action`.
+    pub(crate) fn may(&self, action: Action) -> bool {
+        self.machine.participation.may(action)
+    }
+
+    /// As [`Self::may`], with an error that names the restriction.
+    pub(crate) fn check(&self, action: Action) -> std::io::Result<()> {
+        self.machine.participation.objection(action).map_or(Ok(()), |restriction| {
+            Err(std::io::Error::other(format!("{action:?} is not allowed while {restriction:?}")))
+        })
+    }
+
+    /// Records or lifts a restriction, and returns whether that was a change.
+    pub(crate) fn restrict(&self, restriction: Restriction, applies: bool) -> bool {
+        self.machine.participation.set(restriction, applies)
     }
 
     /// Records a message from a member that claims to be the leader.
@@ -319,36 +317,22 @@ impl LocalMember {
         Ok(())
     }
 
-    /// Whether a peer has reported this member's removal, the rollback of its disk, or a recovery without it. Such a
-    /// member neither sends nor answers [quorum requests](super::frame::Kind::is_for_quorum) until it exits. Otherwise
-    /// it could form a quorum with other outdated members, and acknowledge writes that the cluster never gets.
-    ///
-    /// Applying its own removal does not exclude a leader, which has yet to tell its followers of that commit.
-    pub(crate) fn is_excluded(&self) -> bool {
-        self.is_excluded.load(Ordering::Acquire)
-    }
-
-    /// Call this before recording the reason on disk, because an fsync can take longer than an election.
-    pub(crate) fn exclude(&self) {
-        self.is_excluded.store(true, Ordering::Release);
-    }
-
     /// Handles a removal notice from a peer, with the same effect as applying the removal from the log.
     pub(crate) fn handle_removal_notice(&self) {
-        self.is_dismissed.store(true, Ordering::Release);
-        self.exclude();
+        self.restrict(Restriction::Removed, true);
         self.machine.membership_applied.notify_one();
     }
 
     /// Whether this member was removed, according to its applied state or a peer's notice.
     pub(crate) fn is_removed(&self) -> bool {
-        self.is_dismissed.load(Ordering::Acquire) || self.machine.is_removed(self.member)
+        self.machine.participation.is_set(Restriction::Removed)
+            || self.machine.is_removed(self.member)
     }
 
     /// Records this member's removal on disk and notifies waiters. Returns false if the member is leaving and
     /// requested the removal.
     pub(crate) fn learn_of_removal(&self) -> bool {
-        let is_surprise = !self.leaving.load(Ordering::Acquire);
+        let is_surprise = !self.expects_removal.load(Ordering::Acquire);
         if is_surprise
             && let Err(error) = blocking(|| self.data_dir.retire(MembershipStatus::Removed))
         {
@@ -363,7 +347,7 @@ impl LocalMember {
     /// Every connection to the recovered cluster reports this at the same moment. Only the first caller writes, and
     /// the others wait for it, so that the process cannot exit in the middle of the write.
     pub(crate) fn record_successor(&self, successor_cluster: KnownCluster) {
-        self.exclude();
+        self.restrict(Restriction::Superseded, true);
         let record = || {
             let cluster = format!("{:x}", successor_cluster.cluster);
             tracing::warn!(cluster, "the cluster was recovered without this member");
@@ -445,14 +429,9 @@ impl LinkPool {
         self.local.learn(member, peer);
     }
 
-    /// Whether this member has a CORRUPT alarm.
-    pub(crate) fn is_fenced(&self) -> bool {
-        self.local.machine.fenced().contains(&MemberId(self.local.member))
-    }
-
-    /// See [`LocalMember::is_cut_off`].
-    pub(crate) fn is_cut_off(&self) -> bool {
-        self.local.is_cut_off.load(Ordering::Relaxed)
+    /// See [`LocalMember::check`].
+    pub(crate) fn check(&self, action: Action) -> std::io::Result<()> {
+        self.local.check(action)
     }
 
     /// The size of this member's database, from which a receiver estimates the size of a snapshot.

@@ -18,6 +18,21 @@ pub(crate) struct Presence {
     pub(crate) agent: ProcessIdentity,
     pub(crate) token: Option<String>,
     pub(crate) holding: DiskState,
+    /// Set by a process with an empty disk that is going to begin a cluster from a snapshot or backup.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) restores: Option<RestoreOffer>,
+    /// The data counts as corrupt only because the disk of the raft log is missing, and that disk may come back.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) lacks_log_disk: bool,
+}
+
+/// The data that a process was told to restore.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct RestoreOffer {
+    /// The same for the same data; `None` if the process cannot read the data.
+    pub(crate) fingerprint: Option<u32>,
+    /// An operator has asked for the restore, which therefore takes precedence over a cluster's initial data.
+    pub(crate) is_requested: bool,
 }
 
 /// The state of a data directory.
@@ -63,6 +78,9 @@ pub(crate) struct Running {
     pub(crate) in_use_bytes: u64,
     /// The voters of its membership. Released versions report none.
     pub(crate) voters: Vec<ProcessIdentity>,
+    /// The cluster serves no clients until this many members vote.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) voters_needed: Option<usize>,
 }
 
 impl Presence {

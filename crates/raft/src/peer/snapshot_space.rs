@@ -13,7 +13,11 @@ pub(crate) const RETRY_AFTER: Duration = Duration::from_secs(10 * 60);
 
 /// The last snapshot that did not fit.
 #[derive(Default)]
-pub(crate) struct SnapshotSpace(Mutex<Option<Shortage>>);
+pub(crate) struct SnapshotSpace {
+    last: Mutex<Option<Shortage>>,
+    /// The applied index at the last rejection, while that rejection is reported.
+    pub(crate) stuck_at: Mutex<Option<Option<u64>>>,
+}
 
 #[derive(Clone, Copy)]
 struct Shortage {
@@ -24,7 +28,7 @@ struct Shortage {
 impl SnapshotSpace {
     /// Records that the disk was full after `bytes_received`. Returns `false` if a shortage is already known.
     pub(crate) fn ran_out(&self, bytes_received: u64, now: Instant) -> bool {
-        let mut last = self.0.lock();
+        let mut last = self.last.lock();
         let known = last.map(|last| last.retry_at).filter(|retry_at| now < *retry_at);
         *last = Some(Shortage { retry_at: known.unwrap_or(now + RETRY_AFTER), bytes_received });
         known.is_none()
@@ -32,7 +36,7 @@ impl SnapshotSpace {
 
     /// Whether to receive a snapshot. Earlier releases announce no size, so twice what did not fit is assumed.
     pub(crate) fn admits(&self, announced: Option<u64>, free_bytes: u64, now: Instant) -> bool {
-        self.0.lock().is_none_or(|Shortage { retry_at, bytes_received }| {
+        self.last.lock().is_none_or(|Shortage { retry_at, bytes_received }| {
             now >= retry_at || free_bytes > announced.unwrap_or(2 * bytes_received)
         })
     }

@@ -156,6 +156,12 @@ impl MachineState {
             // The store keeps the rows of this slice in memory until they are with the database.
             let position = to_position(last);
             self.hand_over(Batch { position, membership, changes: changes.clone() });
+            if changes
+                .iter()
+                .any(|it| matches!(it, Change::AlarmRaised(_) | Change::AlarmCleared(_)))
+            {
+                self.restrict_by_alarms();
+            }
             if !changes.is_empty() {
                 self.hooks.applied(&changes, self.store.current_revision());
             }

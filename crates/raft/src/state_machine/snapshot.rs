@@ -139,6 +139,7 @@ impl MachineState {
         self.waiters.may_be_in_snapshot();
         self.store.replace(loaded);
         drop(replacement);
+        self.restrict_by_alarms();
         self.hooks.replaced();
         if let Some(last) = meta.last_log_id {
             self.advance(last);

@@ -10,7 +10,7 @@ use openraft::OptionalSend;
 use openraft::storage::{EntryResponder, RaftStateMachine};
 use parking_lot::{Mutex, RwLock};
 use storage::Backend;
-use store::{MemberId, SharedStore};
+use store::{MemberId, SharedStore, WHOLE_CLUSTER};
 use tokio::sync::Notify;
 
 use super::compact::PendingRowDeletions;
@@ -19,6 +19,7 @@ use super::snapshot::{SnapshotBuilder, SnapshotData};
 use crate::log::from_position;
 use crate::log::snapshot_trigger::SnapshotTrigger;
 use crate::model::hooks::Hooks;
+use crate::model::participation::{Participation, Restriction};
 use crate::model::types::{LogId, SnapshotMeta, StoredMembership, TypeConfig};
 use crate::state_machine::waiters::Waiters;
 
@@ -29,6 +30,7 @@ pub(crate) struct MachineState {
     pub(crate) waiters: Waiters,
     pub(crate) hooks: Arc<dyn Hooks>,
     pub(crate) membership: RwLock<ClusterMembership>,
+    pub(crate) participation: Arc<Participation>,
     /// Signals that a membership was applied. Holds at most one permit.
     pub(crate) membership_applied: Notify,
     /// Signals that the leader may have membership tasks pending.
@@ -56,12 +58,13 @@ impl MachineState {
         snapshot_trigger: Arc<SnapshotTrigger>,
     ) -> Self {
         let applied = backend.position().map(from_position);
-        Self {
+        let machine = Self {
             store,
             backend,
             waiters,
             hooks,
             membership: RwLock::new(membership),
+            participation: Arc::default(),
             membership_applied: Notify::new(),
             members_to_tend: Notify::new(),
             store_options,
@@ -70,7 +73,18 @@ impl MachineState {
             applied_next: AtomicU64::new(applied.map_or(0, |log_id| log_id.index + 1)),
             progress: Notify::new(),
             snapshot_trigger,
-        }
+        };
+        machine.restrict_by_alarms();
+        machine
+    }
+
+    /// Derives the restrictions from the CORRUPT alarms. Called before a change of the alarms becomes visible as
+    /// applied, so that no read passes its read index and misses the alarm.
+    pub(super) fn restrict_by_alarms(&self) {
+        let fenced = self.fenced();
+        self.participation.set(Restriction::Corrupt, fenced.contains(&self.waiters.member));
+        self.participation
+            .set(Restriction::ClusterCorrupt, fenced.contains(&MemberId(WHOLE_CLUSTER)));
     }
 
     /// Whether `member` was removed, according to the applied log.

@@ -56,7 +56,7 @@ type Shard = Mutex<HashMap<u64, Waiter>>;
 
 /// The waiting clients, keyed by their command's sequence number.
 pub(crate) struct Waiters {
-    member: MemberId,
+    pub(super) member: MemberId,
     next: AtomicU64,
     in_flight: AtomicUsize,
     bytes_in_flight: AtomicUsize,

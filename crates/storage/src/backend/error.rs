@@ -7,6 +7,8 @@ use host::files::is_full;
 use rusqlite::ffi::{SQLITE_IOERR_SHMSIZE, SQLITE_IOERR_TRUNCATE, SQLITE_IOERR_WRITE};
 use thiserror::Error;
 
+use crate::REPLACE_IF_QUORUM;
+
 /// The database cannot be opened, read or written.
 #[derive(Clone, Debug, Error)]
 pub enum BackendError {
@@ -27,7 +29,7 @@ pub enum BackendError {
         path: PathBuf,
     },
     /// The file is not a database of this product, or damaged. It was left untouched.
-    #[error("{} is not usable: {reason}; replace this member", path.display())]
+    #[error("{} is not usable: {reason}; {REPLACE_IF_QUORUM}", path.display())]
     Corrupt {
         /// The file.
         path: PathBuf,

@@ -162,7 +162,8 @@ impl DataDir {
         }
     }
 
-    /// Deletes all archives but the newest [`ARCHIVES_KEPT`]. Call this only once the current member is a voter.
+    /// Deletes all archives but the newest [`ARCHIVES_KEPT`], and all members that a recovery has replaced but the
+    /// newest. Call this only once the current member is a voter.
     ///
     /// # Errors
     /// When one cannot be deleted.
@@ -171,7 +172,7 @@ impl DataDir {
         for archive in &archives[..archives.len().saturating_sub(ARCHIVES_KEPT)] {
             layout::remove(&self.path, &name_of(archive))?;
         }
-        Ok(())
+        self.prune_replaced()
     }
 }
 

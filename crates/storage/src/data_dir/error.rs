@@ -7,6 +7,7 @@ use store::MemberId;
 use thiserror::Error;
 
 use super::identity::Incarnation;
+use crate::REPLACE_IF_QUORUM;
 use crate::backend::BackendError;
 use crate::log::LogError;
 use crate::position::LogPosition;
@@ -40,7 +41,7 @@ pub enum DataDirError {
     },
     /// The identity or the pins are damaged.
     #[error(
-        "{} is damaged: {reason}; it was left untouched: restore this file, or replace this member",
+        "{} is damaged: {reason}; it was left untouched: restore this file; or, {REPLACE_IF_QUORUM}",
         path.display()
     )]
     Damaged {
@@ -70,7 +71,7 @@ pub enum DataDirError {
     /// The database lacks entries that were purged from the log.
     #[error(
         "database in {} ends at {} but the raft log begins after {purged}: the database was lost or replaced \
-         by an older copy; replace this member",
+         by an older copy; {REPLACE_IF_QUORUM}",
         path.display(),
         held.map_or("nothing".to_owned(), |held| held.to_string())
     )]
@@ -81,6 +82,15 @@ pub enum DataDirError {
         purged: LogPosition,
         /// The database's applied position.
         held: Option<LogPosition>,
+    },
+    /// The disk of `--wal-dir` is empty or not mounted.
+    #[error(
+        "raft log is missing from {}: mount the disk of --wal-dir. When that disk is lost: {REPLACE_IF_QUORUM}",
+        path.display()
+    )]
+    LogDiskMissing {
+        /// The log's directory.
+        path: PathBuf,
     },
     /// The log exists in a different directory than the configured one.
     #[error(

@@ -57,8 +57,8 @@ pub(super) fn check(path: &Path) -> Result<(), DataDirError> {
     if has_files(LOG)? || has_files(DATABASE)? {
         return foreign(
             "holds a log or a database but no identity file, so part of it was lost or it belongs \
-             to another product; restore member/identity, or move the directory away and replace \
-             this member",
+             to another product; restore member/identity, or, if the other members have a quorum, move the \
+             directory away and replace this member",
         );
     }
     if !is_there(&member)? && is_there(&path.join(replacement::UNFINISHED))? {

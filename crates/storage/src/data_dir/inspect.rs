@@ -49,6 +49,7 @@ impl DataDir {
     /// Those of [`DataDir::open_log`].
     pub fn check_log(&self) -> Result<(), DataDirError> {
         match self.identity().is_some_and(|identity| identity.has_log) {
+            true if self.has_lost_log_disk() => Err(self.missing_log_disk()),
             true => Ok(Log::check(self.log_directory())?),
             false => Ok(()),
         }

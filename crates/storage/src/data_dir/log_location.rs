@@ -9,7 +9,7 @@ use std::io;
 use std::os::unix::fs::{DirBuilderExt, symlink};
 use std::path::{Path, PathBuf};
 
-use super::{DataDirError, Identity, Incarnation, LOG, MEMBER, PRIVATE, sealed};
+use super::{DataDirError, Identity, Incarnation, LOCK, LOG, MEMBER, PRIVATE, sealed};
 
 /// Whether `log` is a symlink made by [`settle`], which belongs to one member. An operator's symlink belongs to the
 /// data directory.
@@ -45,11 +45,11 @@ pub(super) fn settle(link: &Path, root: &Path, identity: &Identity) -> Result<()
     match fs::symlink_metadata(link) {
         Ok(found) => {
             let is = if found.is_symlink() { target(link)? } else { link.to_owned() };
-            if resolved(&is) == resolved(&place) {
-                Ok(())
-            } else {
-                Err(DataDirError::LogElsewhere { is, wanted: place })
+            if resolved(&is) != resolved(&place) {
+                return Err(DataDirError::LogElsewhere { is, wanted: place });
             }
+            // The log's disk may have been replaced before the log was created.
+            if identity.has_log { Ok(()) } else { make_durably(&place) }
         }
         // The log was created and is now missing. Opening the log reports that.
         Err(error) if error.kind() == io::ErrorKind::NotFound && identity.has_log => Ok(()),
@@ -63,6 +63,16 @@ pub(super) fn settle(link: &Path, root: &Path, identity: &Identity) -> Result<()
         }
         Err(error) => Err(DataDirError::io("reading", link, &error)),
     }
+}
+
+/// Whether `link` leads to a member's folder that is missing or has no log: its disk was replaced, or is not mounted.
+/// A folder that cannot be read is not lost.
+pub(super) fn is_lost(link: &Path) -> bool {
+    is_dedicated(link)
+        && match fs::read_dir(link) {
+            Ok(mut entries) => entries.all(|it| it.is_ok_and(|it| it.file_name() == LOCK)),
+            Err(error) => error.kind() == io::ErrorKind::NotFound,
+        }
 }
 
 /// The operator's directory for logs, if this log is outside the data directory.

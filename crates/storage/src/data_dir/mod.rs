@@ -271,6 +271,9 @@ impl DataDir {
         if let Some(root) = log_location::unless_default(&self.path, dedicated) {
             log_location::settle(&log, root, identity)?;
         }
+        if identity.has_log && log_location::is_lost(&log) {
+            return Err(self.missing_log_disk());
+        }
         if log.is_symlink() && self.log_lock.lock().is_none() {
             // A copy of this directory leads to the same log.
             *self.log_lock.lock() = Some(lock(&log, &log.join(LOCK))?);
@@ -285,6 +288,16 @@ impl DataDir {
             *identity = begun;
         }
         Ok((log, state))
+    }
+
+    /// Whether the member's raft log was on a disk of its own, which is now empty or not mounted.
+    pub fn has_lost_log_disk(&self) -> bool {
+        self.identity().is_some_and(|it| it.has_log) && log_location::is_lost(&self.log_directory())
+    }
+
+    fn missing_log_disk(&self) -> DataDirError {
+        let link = self.log_directory();
+        DataDirError::LogDiskMissing { path: fs::read_link(&link).unwrap_or(link) }
     }
 
     /// Checks that the database contains every entry that was purged from the log.

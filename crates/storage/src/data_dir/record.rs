@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use super::claim::{self, IncarnationPurpose};
-use super::{DATABASE, DataDir, DataDirError, Incarnation, MEMBER, layout, sealed, switch};
+use super::{DATABASE, DataDir, DataDirError, Incarnation, MEMBER, layout, replacement, sealed};
 
 /// Where a backup is unpacked. Because of its suffix, the data directory still counts as empty.
 pub(super) const SCRATCH: &str = "backup.new";
@@ -16,9 +16,9 @@ pub enum BootRecord {
     Owner,
     /// The initial members that were agreed through a witness.
     Genesis,
-    /// The directory is being made into the first member of a cluster that lost all disks.
+    /// Release 0.3 or older was making the directory into the first member of a cluster that lost all disks.
     Reseed,
-    /// How many voters a recovered cluster needs before it serves clients.
+    /// How many voters a recovered or restored cluster needs before it serves clients.
     Quarantine,
     /// The member is marked as removed only because its disk is an older copy.
     RolledBack,
@@ -32,7 +32,7 @@ pub enum BootRecord {
 
 impl BootRecord {
     /// The records that are written before the identity.
-    pub(super) const EARLY: [Self; 2] = [Self::Genesis, Self::Reseed];
+    pub(super) const EARLY: [Self; 3] = [Self::Genesis, Self::Reseed, Self::Quarantine];
 
     pub(super) fn write(self, member: &Path, line: &str) -> Result<(), DataDirError> {
         sealed::write(&member.join(self.file()), &format!("{line}\n"))
@@ -88,11 +88,12 @@ impl DataDir {
         claim::write(&self.path.join(MEMBER), IncarnationPurpose::Claim, incarnation)
     }
 
-    /// A free path to restore a backup to; what an earlier attempt left there is removed.
+    /// A free path to restore a backup to; what an interrupted restore or recovery has left is removed.
     ///
     /// # Errors
     /// When that cannot be removed.
     pub fn clear_scratch(&self) -> Result<PathBuf, DataDirError> {
+        layout::remove(&self.path, replacement::UNFINISHED)?;
         let path = self.scratch();
         layout::remove_tree(&path).map(|()| path)
     }
@@ -104,20 +105,8 @@ impl DataDir {
         parent.join(SCRATCH)
     }
 
-    /// Makes the database that was restored to [`Self::clear_scratch`] this directory's.
-    ///
-    /// # Errors
-    /// When it has one already, or that cannot be moved.
-    pub fn adopt_scratch(&self) -> Result<(), DataDirError> {
-        let (restored, database) =
-            (self.scratch().join(MEMBER).join(DATABASE), self.database_directory());
-        let failed = |error| DataDirError::io("moving", &restored, &error);
-        if layout::is_fixed(&database) {
-            fs::metadata(&restored).map_err(failed)?;
-            switch::move_contents(&restored, &database)?;
-        } else {
-            fs::rename(&restored, &database).map_err(failed)?;
-        }
-        self.clear_scratch().map(drop)
+    /// Where the database is after a restore to [`Self::clear_scratch`].
+    pub fn scratch_database_directory(&self) -> PathBuf {
+        self.scratch().join(MEMBER).join(DATABASE)
     }
 }

@@ -1,9 +1,8 @@
-//! Replaces the `member` directory for a recovery. The new one is built next to it from a copy of its database, and
-//! swapped in as a whole.
+//! Builds the `member` directory of a recovered or restored cluster next to the current one, and swaps it in as a whole.
 //!
 //! ```text
 //! member.recovering                  while it is made; complete when there is no member
-//! member.before-recovery-<seconds>   what was there before, kept for ever
+//! member.before-recovery-<seconds>   the member that a recovery has replaced
 //! ```
 //!
 //! In a plain layout (layout.rs), an interruption leaves either the old directory unchanged, or both directories complete under other names, which
@@ -23,7 +22,7 @@ use super::identity::{Identity, Incarnation, MembershipStatus};
 use super::related_clusters::{self, KnownCluster};
 use super::{
     BootRecord, DATABASE, DataDir, DataDirError, IDENTITY, LOCK, LOG, MEMBER, PRIVATE, Switch,
-    foreign, layout, lock, log_location, sealed,
+    foreign, layout, lock, log_location, sealed, switch,
 };
 use crate::backend::{Backend, BackendError};
 use crate::log::LogOptions;
@@ -98,6 +97,43 @@ impl DataDir {
         let Some(own) = self.identity() else {
             return Err(DataDirError::NoIdentity { path: self.path.clone() });
         };
+        let log_root = log_location::root(&self.log_directory())?;
+        let made = self.stage(cluster_id, own.member_id, log_root.as_deref())?;
+        let parent = KnownCluster { cluster: own.cluster_id, peer_urls };
+        related_clusters::write(&made.path, related_clusters::PARENT, &parent)?;
+        Backend::copy(&self.database_directory(), &made.database_directory())?;
+        Ok(made)
+    }
+
+    /// Starts the first member of a cluster in this directory, which has none. The member gets the database that was
+    /// restored to [`Self::clear_scratch`], if any, and no log. `dedicated` is the directory for a log on its own disk.
+    ///
+    /// # Errors
+    /// When this directory belongs to a member, or cannot be written.
+    pub fn begin_first_member(
+        &self,
+        cluster_id: u64,
+        member_id: MemberId,
+        dedicated: Option<&Path>,
+    ) -> Result<Replacement, DataDirError> {
+        if self.identity().is_some() {
+            return Err(DataDirError::HasIdentity { path: self.path.clone() });
+        }
+        let log_root = log_location::unless_default(&self.path, dedicated);
+        let made = self.stage(cluster_id, member_id, log_root)?;
+        let restored = self.scratch_database_directory();
+        if foreign::is_there(&restored)? {
+            switch::move_contents(&restored, &made.database_directory())?;
+        }
+        Ok(made)
+    }
+
+    fn stage(
+        &self,
+        cluster_id: u64,
+        member_id: MemberId,
+        log_root: Option<&Path>,
+    ) -> Result<Replacement, DataDirError> {
         layout::remove(&self.path, UNFINISHED)?;
         let path = layout::make(&self.path, UNFINISHED, &layout::PARTS)?;
         let database = path.join(DATABASE);
@@ -107,18 +143,34 @@ impl DataDir {
             .create(&database)
             .map_err(|error| DataDirError::io("making", &database, &error))?;
         let lock = lock(&self.path, &path.join(LOCK))?;
-        let identity = identity(cluster_id, own.member_id, self.draw()?);
+        let identity = identity(cluster_id, member_id, self.draw()?);
         // Write the identity before creating an external log directory, because cleanup finds that through it.
         sealed::write(&path.join(IDENTITY), &identity.to_text())?;
-        let parent = KnownCluster { cluster: own.cluster_id, peer_urls };
-        related_clusters::write(&path, related_clusters::PARENT, &parent)?;
-        if let Some(root) = log_location::root(&self.log_directory())? {
+        if let Some(root) = log_root {
             // The symlink is missing because the log has not been created yet.
             let begins = Identity { has_log: false, ..identity };
-            log_location::settle(&path.join(LOG), &root, &begins)?;
+            log_location::settle(&path.join(LOG), root, &begins)?;
         }
-        Backend::copy(&self.database_directory(), &database)?;
         Ok(Replacement { path, identity, lock })
+    }
+
+    /// Puts the result of [`Self::begin_first_member`] in place, and releases the directory. The log and the database
+    /// must be closed.
+    ///
+    /// # Errors
+    /// When something cannot be written or renamed; see [`Self::finish_replacement`].
+    pub fn install(self, made: Replacement) -> Result<(), DataDirError> {
+        let path = self.path.clone();
+        self.settle(&made)?;
+        self.clear()?;
+        Switch { archive: None, install: Some(UNFINISHED.to_owned()) }.run(&path, false)
+    }
+
+    fn settle(&self, made: &Replacement) -> Result<(), DataDirError> {
+        let member = self.path.join(MEMBER);
+        let owner =
+            fs::metadata(&member).map_err(|error| DataDirError::io("reading", &member, &error))?;
+        settle(&made.path, (owner.uid(), owner.gid()))
     }
 
     /// Swaps in the replacement, whose log and database must be closed, and returns the path of the old directory.
@@ -128,14 +180,10 @@ impl DataDir {
     /// # Errors
     /// When something cannot be written or renamed; see [`Self::finish_replacement`].
     pub fn replace(&self, made: Replacement, now_s: u64) -> Result<PathBuf, DataDirError> {
-        let member = self.path.join(MEMBER);
-        let owner =
-            fs::metadata(&member).map_err(|error| DataDirError::io("reading", &member, &error))?;
-        settle(&made.path, (owner.uid(), owner.gid()))?;
+        self.settle(&made)?;
         // The newest name stays the highest, also within one second and after the clock was set back.
-        let names = [foreign::names(&self.path)?, foreign::names(&member)?].concat();
-        let taken = names.iter().filter_map(|name| kept_at(name));
-        let time_s = taken.map(|taken_s| taken_s.saturating_add(1)).fold(now_s, u64::max);
+        let newest_s = self.replaced_at()?.pop();
+        let time_s = newest_s.map_or(now_s, |newest_s| now_s.max(newest_s.saturating_add(1)));
         let kept = format!("{KEPT_PREFIX}{time_s}");
         let install = Some(UNFINISHED.to_owned());
         Switch { archive: Some(kept.clone()), install }.run(&self.path, true)?;
@@ -143,7 +191,25 @@ impl DataDir {
         Ok(layout::locate(&self.path, &kept))
     }
 
-    /// Ends a [`Self::replace`] that was interrupted after its first rename; false when none was.
+    /// Deletes the members that recoveries have replaced, except for the newest, with which the last recovery can be
+    /// undone.
+    pub(super) fn prune_replaced(&self) -> Result<(), DataDirError> {
+        let mut times_s = self.replaced_at()?;
+        times_s.pop();
+        times_s.iter().try_for_each(|it| layout::remove(&self.path, &format!("{KEPT_PREFIX}{it}")))
+    }
+
+    /// The times in the names of the replaced members, oldest first.
+    fn replaced_at(&self) -> Result<Vec<u64>, DataDirError> {
+        let names = [foreign::names(&self.path)?, foreign::names(&self.path.join(MEMBER))?];
+        let mut times_s: Vec<u64> = names.iter().flatten().filter_map(|it| kept_at(it)).collect();
+        times_s.sort_unstable();
+        // If `member` is a link, the data directory has a link to each archive in it.
+        times_s.dedup();
+        Ok(times_s)
+    }
+
+    /// Ends a [`Self::replace`] or [`Self::install`] that was interrupted after its first rename; false when none was.
     ///
     /// # Errors
     /// When the folder is in use, or cannot be renamed.
@@ -232,6 +298,36 @@ mod tests {
             let kept = data.replace(replacement(&data), now_s).unwrap();
             assert_eq!(kept, place.path().join(format!("member.before-recovery-{named_s}")));
         }
+        DataDir::open(place.path()).unwrap().prune_archives().unwrap();
+        assert_eq!(names(place.path()), ["member", "member.before-recovery-300"]);
+    }
+
+    #[test]
+    fn interrupted_first_member_leaves_an_empty_directory() {
+        let (place, disk) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let begin = || {
+            let data = DataDir::open(place.path()).unwrap();
+            let made = data.begin_first_member(8, OWN, Some(disk.path())).unwrap();
+            Log::open(made.log_options()).unwrap().0.close();
+            (data, made)
+        };
+        drop(begin());
+        assert!(!DataDir::finish_replacement(place.path()).unwrap());
+        let data = DataDir::open(place.path()).unwrap();
+        data.clear_scratch().unwrap();
+        assert_eq!((data.identity(), data.past().unwrap()), (None, None));
+        assert_eq!((names(place.path()), names(disk.path())), (vec!["member".to_owned()], vec![]));
+        drop(data);
+
+        let (data, made) = begin();
+        data.install(made).unwrap();
+        let data = DataDir::open(place.path()).unwrap();
+        assert_eq!(data.identity().map(|it| it.cluster_id), Some(8));
+        data.open_log(Some(disk.path()), LogOptions::new("")).unwrap().0.close();
+        assert!(!data.has_lost_log_disk());
+        fs::remove_dir_all(disk.path()).unwrap();
+        assert!(data.has_lost_log_disk());
+        assert!(matches!(data.check_log(), Err(DataDirError::LogDiskMissing { .. })));
     }
 
     #[test]

@@ -5,6 +5,8 @@ use std::path::PathBuf;
 
 use thiserror::Error;
 
+use crate::REPLACE_IF_QUORUM;
+
 /// The log cannot be opened or read.
 #[derive(Debug, Error)]
 pub enum LogError {
@@ -20,8 +22,7 @@ pub enum LogError {
     },
     /// A record that had been synced is damaged or gone. Nothing was changed on disk.
     #[error(
-        "raft log is damaged: {} at byte {offset}: {reason}; the files were left untouched: replace \
-         this member (remove it, then add it again with an empty data directory)",
+        "raft log is damaged: {} at byte {offset}: {reason}; the files were left untouched; {REPLACE_IF_QUORUM}",
         path.display()
     )]
     Corrupt {
@@ -34,8 +35,7 @@ pub enum LogError {
     },
     /// The directory was expected to hold a log and holds none.
     #[error(
-        "raft log is missing from {}: this member had one, so its disk lost data; replace this \
-         member (remove it, then add it again with an empty data directory)",
+        "raft log is missing from {}: this member had one, so its disk lost data; {REPLACE_IF_QUORUM}",
         directory.display()
     )]
     Missing {

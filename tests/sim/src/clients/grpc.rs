@@ -13,7 +13,9 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use super::optional::auth;
+use crate::machine::clock;
 use crate::machine::network::{MachineId, Network};
+use crate::restrictions;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -89,10 +91,11 @@ impl Connection {
         method: &str,
         request: &impl Message,
     ) -> Result<R> {
-        timeout(self.request_timeout, async {
-            self.begin(method, request, true, false).await?.next().await
-        })
-        .await?
+        let sent_at = clock::now();
+        let call = async { self.begin(method, request, true, false).await?.next().await };
+        let response = timeout(self.request_timeout, call).await??;
+        restrictions::note_success(self.server, method, sent_at);
+        Ok(response)
     }
 
     /// Opens a stream. Half of them require a leader.

@@ -111,6 +111,8 @@ impl Record {
         header: &ResponseHeader,
         outcome: Outcome,
     ) {
+        // An excuse that has ended since the request was sent has cleared the floor.
+        let floor = floor.min(self.floor_of(server));
         if header.revision < floor {
             let revision = header.revision;
             self.stale_response.get_or_insert(format!("server {server} has joined after revision {floor} and served a read at revision {revision}"));

@@ -40,7 +40,6 @@ struct State {
     is_full: bool,
     /// The directory where the disk is mounted, and its size in bytes.
     size: Option<(PathBuf, u64)>,
-    has_rejected_database: bool,
     lacks_direct_io: bool,
     /// Every fsync fails with an I/O error.
     is_failing: bool,
@@ -71,21 +70,12 @@ impl Disk {
 
     /// Returns whether the disk had a size.
     pub fn enlarge(&self) -> bool {
-        let mut state = self.0.lock();
-        state.has_rejected_database = false;
-        state.size.take().is_some()
+        self.0.lock().size.take().is_some()
     }
 
     /// Fails if a new database, which SQLite has written itself, leaves no free space.
     pub fn check_fits(&self, database: &Path) -> io::Result<()> {
-        let outcome = self.check_growth(database, 1);
-        self.0.lock().has_rejected_database = outcome.is_err();
-        outcome
-    }
-
-    /// Whether the last write to a new database did not fit.
-    pub fn has_rejected_database(&self) -> bool {
-        self.0.lock().has_rejected_database
+        self.check_growth(database, 1)
     }
 
     fn check_growth(&self, file: &Path, bytes: u64) -> io::Result<()> {

@@ -10,6 +10,7 @@ mod network;
 mod processes;
 mod propagation;
 mod regressions;
+mod restores;
 mod script;
 
 pub use self::script::NOT_REACHED;
@@ -18,7 +19,7 @@ use crate::simulation::Ending;
 
 type Scenario = (&'static str, fn() -> Script);
 
-const ALL: [&[Scenario]; 10] = [
+const ALL: [&[Scenario]; 11] = [
     processes::ALL,
     disks::ALL,
     membership::ALL,
@@ -29,6 +30,7 @@ const ALL: [&[Scenario]; 10] = [
     elections::ALL,
     propagation::ALL,
     regressions::ALL,
+    restores::ALL,
 ];
 
 pub fn names() -> impl Iterator<Item = &'static str> {

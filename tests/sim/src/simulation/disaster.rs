@@ -8,18 +8,17 @@ use std::time::Duration;
 
 use rand::seq::SliceRandom;
 
-use super::{Ending, Simulation};
+use super::Simulation;
 use crate::cluster::InitialData;
 use crate::damage::LossKind;
 use crate::faults::Fault;
-use crate::known_faults::KnownFault;
 use crate::machine::clock::{self, seconds_between};
 use crate::machine::image::Image;
 use crate::machine::network::MachineId;
 use crate::operator::{recovery, restore};
 use crate::server::Server;
 use crate::setup::{Platform, Setup, pick, quorum};
-use crate::{known_faults, trace};
+use crate::trace;
 
 /// The free space of a small disk: plenty for a run's writes, and less than a recovery demands.
 pub const SMALL_DISK_FREE_BYTES: u64 = 48 << 20;
@@ -28,8 +27,8 @@ const SMALL_DISKS_PROBABILITY: f64 = 0.7;
 /// How long a survivor may take to stop and to start as the only member.
 const FORCING_MAX: Duration = Duration::from_secs(90);
 
-/// How long restored members are watched, which is long enough for them to find each other.
-const RESTORING_FOR: Duration = Duration::from_secs(20);
+/// How long a restore is left undisturbed at most, which is long enough for the members to find each other.
+const RESTORING_FOR_S_MAX: f64 = 20.0;
 
 /// Responses of the former cluster may arrive for this long. No process restarts sooner.
 const LAST_RESPONSES_FOR: Duration = Duration::from_secs(1);
@@ -90,9 +89,8 @@ impl Disaster {
         pick(&possible.flat_map(|(disaster, weight, _)| vec![disaster; weight]).collect::<Vec<_>>())
     }
 
-    /// The cluster must be healthy. It must heal again once the faults that this leaves in effect have ended, unless this
-    /// returns an ending.
-    pub fn strike(self, simulation: &mut Simulation) -> Result<Option<Ending>, String> {
+    /// The cluster must be healthy. It must heal again once the faults that this leaves in effect have ended.
+    pub fn strike(self, simulation: &mut Simulation) -> Result<(), String> {
         trace::count(format!("disaster {self:?}"));
         trace::note(format!("disaster: {self:?}"));
         match self {
@@ -101,10 +99,10 @@ impl Disaster {
             Self::Growth => outgrow_a_disk(simulation),
             Self::Restore(method) => {
                 begin_restore(simulation, method)?;
-                return Ok(watch_restore(simulation, method));
+                watch_restore(simulation);
             }
         }
-        Ok(None)
+        Ok(())
     }
 }
 
@@ -223,8 +221,8 @@ fn begin_restore(simulation: &mut Simulation, method: RestoreMethod) -> Result<(
     Ok(())
 }
 
-/// Looks for the signatures of the known faults, and then cuts the power of one machine.
-fn watch_restore(simulation: &mut Simulation, method: RestoreMethod) -> Option<Ending> {
+/// Checks that no write is acknowledged too early, and then cuts the power of one machine.
+fn watch_restore(simulation: &mut Simulation) {
     let (began, members) = (clock::now(), simulation.cluster.members());
     let (size, platform) = (members.len(), simulation.cluster.setup.platform);
     let writes_without_majority = |it: &Simulation| {
@@ -234,22 +232,12 @@ fn watch_restore(simulation: &mut Simulation, method: RestoreMethod) -> Option<E
             && voters_max.is_some_and(|voters| voters < quorum(size))
             && it.clients.record().last_acknowledged_at > began + LAST_RESPONSES_FOR
     };
-    if simulation.run_until(RESTORING_FOR, writes_without_majority) {
-        let evidence =
-            format!("a write is acknowledged before {} of {size} members vote", quorum(size));
-        match method {
-            RestoreMethod::Automatic | RestoreMethod::Offline => simulation.require(Err(evidence)),
-            _ => KnownFault::RestoredMemberServesAlone.record(&evidence),
-        }
-    }
-    if method == RestoreMethod::FileOnAll {
-        simulation.run_for((began + RESTORING_FOR).saturating_sub(clock::now()));
-        if let Some(evidence) = known_faults::split_by_restore(&simulation.cluster) {
-            KnownFault::RestoreOnEveryMember.record(&evidence);
-            return Some(Ending::KnownFault);
-        }
+    if simulation.run_until(seconds_between(0.0, RESTORING_FOR_S_MAX), writes_without_majority) {
+        let needed = quorum(size);
+        simulation.require(Err(format!(
+            "a write is acknowledged before {needed} of {size} members vote"
+        )));
     }
     simulation.inject(Fault::PowerCut(vec![pick(&members)]), Duration::MAX);
     simulation.run_for(seconds_between(0.0, 5.0));
-    None
 }

@@ -9,7 +9,6 @@ use tokio::task::JoinHandle;
 
 use super::{OBSERVE_EVERY_MS, STEADY, Simulation, is_multiple};
 use crate::damage::EXCUSED_RUN;
-use crate::known_faults::{self, KnownFault};
 use crate::machine::clock;
 use crate::machine::network::MachineId;
 use crate::operator::advice::Visit;
@@ -35,8 +34,6 @@ pub enum Ending {
     Healed,
     /// Neither an intact copy nor a backup is left, and the cluster says so.
     WaitsForOperator,
-    /// A known fault has left nothing to check.
-    KnownFault,
 }
 
 impl Simulation {
@@ -56,9 +53,7 @@ impl Simulation {
             && let Some(disaster) = self.plan.disaster
         {
             self.check_record()?;
-            if let Some(ending) = disaster.strike(self)? {
-                return Ok(ending);
-            }
+            disaster.strike(self)?;
             ending = self.heal();
         }
         if ending == Ok(Ending::Healed) {
@@ -107,13 +102,8 @@ impl Simulation {
     }
 
     fn visit(&mut self, elapsed: Duration) -> Result<(), String> {
-        known_faults::work_around_rejected_snapshots(&self.cluster);
         if !self.damage.may_need_operator {
-            let Some(wait) = known_faults::move_blocked_by_loss(&self.cluster, &self.damage) else {
-                return Ok(());
-            };
-            KnownFault::MovedMemberAndLostDisk.record(&wait);
-            self.damage.allow_operator("a known fault blocks a move");
+            return Ok(());
         }
         let holders = self.holders();
         let (cluster, damage) = (&mut self.cluster, &mut self.damage);

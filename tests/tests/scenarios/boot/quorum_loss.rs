@@ -182,7 +182,7 @@ pub async fn all_with_auto(kubelet: Kubelet) {
     with_auto(&pods);
     let lost = wipe(&pods);
     pods[0].kill();
-    for point in ["recovery:fenced", "recovery:prepared", "recovery:replaced"] {
+    for point in ["recovery:fenced", "recovery:replaced"] {
         pods[0].set_env("QUORATE_FAILPOINT", point);
         pods[0].start();
         assert!(pods[0].exits().await > 128, "{}", pods[0].log());

@@ -3,9 +3,7 @@
 mod config_map;
 mod discovery;
 mod file;
-mod gate;
 
 pub use self::config_map::ConfigMapWitness;
 pub use self::discovery::{DiscoveryWitness, start_uptime};
 pub use self::file::FileWitness;
-pub use self::gate::{BootstrapGate, GatedBackups};

@@ -30,6 +30,8 @@ pub struct BootSettings {
     pub witness: Option<Arc<dyn Witness>>,
     /// The cluster's backup store.
     pub backups: Option<Arc<dyn Backups>>,
+    /// The data from which an empty directory begins the cluster.
+    pub restore: Option<Arc<dyn RestoreSource>>,
     /// Delay, before scaling, until automatic recovery from quorum loss. `None` leaves recovery to an operator.
     pub recovers_after: Option<Duration>,
     /// Set when the initial members no longer match the configuration. Joining then stops between two rounds with
@@ -96,6 +98,39 @@ pub enum RestartCause {
     Corrupt(String),
     /// A majority has lost its data, and this member has the best copy.
     QuorumLost,
+}
+
+/// A snapshot or backup that a member was told to restore. All calls block.
+pub trait RestoreSource: Send + Sync {
+    /// Names the source in a sentence, such as "the snapshot /backup.db".
+    fn describe(&self) -> String;
+
+    /// When the source is restored.
+    fn kind(&self) -> RestoreKind;
+
+    /// A checksum that is the same on all members that have the same data. Called in every round, so it must be quick.
+    ///
+    /// # Errors
+    /// A one-line message, if the source cannot be read.
+    fn fingerprint(&self) -> Result<u32, String>;
+
+    /// Restores the data into `data_dir`, with this member as the only one.
+    ///
+    /// # Errors
+    /// A one-line message.
+    fn restore(&self, data_dir: &Path) -> Result<(), String>;
+}
+
+/// When a [`RestoreSource`] is restored.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum RestoreKind {
+    /// Now, in place of any cluster that does not respond.
+    #[default]
+    Requested,
+    /// In place of the first bootstrap.
+    Initial,
+    /// As `Initial`, from [`BootSettings::backups`], whose backups then do not prove that the cluster has existed.
+    InitialFromBackups,
 }
 
 /// A store of backups. All calls block.

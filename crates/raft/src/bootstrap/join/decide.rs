@@ -1,13 +1,17 @@
 //! The next action for a data directory: a pure function of its state and of the peers, witness and platform.
 //!
-//! The first matching rule applies; the numbers are those in docs/self-healing.md. A missing response never counts
-//! as proof that a member does not exist.
+//! The first matching rule applies; the numbers are those in docs/self-healing-reference.md. A missing response
+//! never counts as proof that a member does not exist.
 //!
 //! - [`mod@used`]: a directory that has or had a member, rules 2 to 11.
 //! - here: an empty one and a cluster that answers, rules 12 to 15.
 //! - [`mod@empty_directory`]: an empty one and no such cluster, rules 16 to 20.
+//! - [`mod@restore`]: an empty one, when this member or a peer was told to restore a snapshot or backup.
 
 mod empty_directory;
+mod restore;
+#[cfg(test)]
+mod restore_tests;
 #[cfg(test)]
 mod rule_tests;
 #[cfg(test)]
@@ -19,6 +23,7 @@ use std::collections::BTreeSet;
 use storage::{KnownCluster, PriorMembership};
 use store::MemberId;
 
+pub(super) use self::restore::{RestoreInputs, restored_cluster_id};
 use super::directory::DirectoryState;
 use super::probe::SeedResponse;
 use crate::bootstrap::new_cluster::BootstrapPolicy;
@@ -32,6 +37,7 @@ use crate::peer::DiskState;
 /// The inputs of the decision.
 pub(super) struct JoinInputs<'a> {
     pub(super) state: DirectoryState,
+    pub(super) marks: DirectoryMarks,
     /// `--initial-cluster-state new`.
     pub(super) may_bootstrap: bool,
     /// The cluster ID and member ID that this member would have as an initial member.
@@ -45,6 +51,17 @@ pub(super) struct JoinInputs<'a> {
     pub(super) own: Option<(u64, MemberId)>,
     pub(super) answers: &'a [SeedResponse],
     pub(super) boot: Option<&'a BootInputs>,
+}
+
+/// What is known about a member's directory besides its state.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct DirectoryMarks {
+    /// The member was found running at another address.
+    pub(super) is_copy: bool,
+    /// The disk of `--wal-dir` is empty or not mounted, which is why the directory counts as corrupt.
+    pub(super) has_lost_log_disk: bool,
+    /// The member has stopped in order to recover its cluster from quorum loss.
+    pub(super) is_recovery_due: bool,
 }
 
 /// The additional inputs under `quorate boot`.
@@ -74,6 +91,10 @@ pub(super) struct BootInputs {
     pub(super) is_backup_only: bool,
     /// The clusters that are trying to reach a member at this address.
     pub(super) callers: Vec<u64>,
+    /// The process has run for less than an election timeout, so `callers` may be incomplete.
+    pub(super) is_listening: bool,
+    /// The data that this member was told to restore.
+    pub(super) restore: Option<RestoreInputs>,
     /// A seed that the operator has given and that has not responded.
     pub(super) silent_seed: Option<PeerAddress>,
 }
@@ -154,6 +175,14 @@ pub(super) enum JoinAction {
     Begin(MemberId),
     /// Recreate, as its only member, a cluster that has lost all its disks.
     Recreate,
+    /// Begin a cluster from the data that this member was told to restore.
+    Restore,
+    /// Give up the requested restore, because another cluster has a quorum. Holds the reason.
+    RefuseRestore(String),
+    /// Recover the cluster from this member's data, if its quorum is still lost.
+    Recover,
+    /// A cluster that no seed points to shows only by its incoming connections: wait for those.
+    Listen,
     /// Record that the member was removed, then decide again.
     Retire,
     /// Record that this cluster supersedes the member's own, then decide again.
@@ -181,6 +210,22 @@ pub(super) enum JoinAction {
 
 /// Returns the next action for the data directory.
 pub(super) fn decide(now: &JoinInputs<'_>) -> JoinAction {
+    let is_listening = now.boot.is_some_and(|boot| boot.is_listening);
+    match by_state(now) {
+        JoinAction::Bootstrap | JoinAction::Recreate | JoinAction::Restore if is_listening => {
+            JoinAction::Listen
+        }
+        JoinAction::Archive | JoinAction::JoinRequest { .. } if now.marks.is_copy => JoinAction::Wait(
+            "this data directory is a copy of another member's, so it does not join in that member's name; \
+             stop this process, or empty the directory if it should join"
+                .to_owned(),
+        ),
+        JoinAction::Resume if now.marks.is_recovery_due => JoinAction::Recover,
+        action => action,
+    }
+}
+
+fn by_state(now: &JoinInputs<'_>) -> JoinAction {
     match now.state {
         DirectoryState::Valid | DirectoryState::Corrupt | DirectoryState::RolledBack { .. } => {
             used::of_member(now)
@@ -189,7 +234,7 @@ pub(super) fn decide(now: &JoinInputs<'_>) -> JoinAction {
         DirectoryState::Superseded { successor_cluster } => {
             used::of_superseded(now, successor_cluster)
         }
-        DirectoryState::New => begin(now),
+        DirectoryState::New => restore::decide(now).unwrap_or_else(|| begin(now)),
     }
 }
 

@@ -7,10 +7,10 @@ use storage::{
     BootRecord, DataDir, Identity, LogError, MembershipStatus, Note, PriorMembership, StoredLog,
 };
 
-use super::decide::{BootInputs, ClusterRecord, JoinInputs};
+use super::decide::{BootInputs, ClusterRecord, DirectoryMarks, JoinInputs, RestoreInputs};
 use super::directory::{DirectoryState, state_of};
 use super::probe::{PROBE_TIMEOUT, SeedResponse, probe_all};
-use super::{BootSettings, JoinProcedure, RestartCause};
+use super::{BootSettings, JoinProcedure, RestartCause, RestoreKind};
 use crate::bootstrap::config::Config;
 use crate::bootstrap::new_cluster::BootstrapPolicy;
 use crate::bootstrap::start::{StartError, initial_member_identity, initial_members_of, peers};
@@ -18,7 +18,7 @@ use crate::model::marker::{self, HexId, Marker, ProcessIdentity};
 use crate::model::owner::{Owner, tokens_differ};
 use crate::model::url::PeerAddress;
 use crate::model::witness::WitnessReading;
-use crate::peer::{DiskState, InitialMemberIdentity, Presence};
+use crate::peer::{DiskState, InitialMemberIdentity, Presence, RestoreOffer};
 
 /// How long a valid directory waits for the witness, and then for its peers. The running member learns anything
 /// that this misses.
@@ -34,6 +34,7 @@ const CONTACT_VALID_FOR: u32 = 5;
 /// The facts gathered in one round.
 pub(super) struct JoinFacts {
     pub(super) state: DirectoryState,
+    marks: DirectoryMarks,
     identity: Option<Identity>,
     may_bootstrap: bool,
     has_seeds: bool,
@@ -48,6 +49,7 @@ impl JoinFacts {
     pub(super) fn situation(&self, config: &Config) -> JoinInputs<'_> {
         JoinInputs {
             state: self.state,
+            marks: self.marks,
             may_bootstrap: self.may_bootstrap,
             initial_member: initial_member_identity(config),
             is_lone: config.initial_cluster.len() == 1,
@@ -76,10 +78,21 @@ impl JoinFacts {
 }
 
 impl JoinProcedure<'_> {
-    pub(super) async fn gather(&self, directory: &DataDir) -> Result<JoinFacts, StartError> {
+    /// With `is_beginning`, the peers are told from now on that this member is starting with data.
+    pub(super) async fn gather(
+        &self,
+        directory: &DataDir,
+        is_beginning: bool,
+    ) -> Result<JoinFacts, StartError> {
         let config = self.config;
         let identity = directory.identity();
-        let is_corrupt = matches!(self.settings.finding, Some(RestartCause::Corrupt(_)));
+        let marks = DirectoryMarks {
+            is_copy: blocking(|| directory.boot_record(BootRecord::Copy))?.is_some(),
+            has_lost_log_disk: blocking(|| directory.has_lost_log_disk()),
+            is_recovery_due: self.settings.finding == Some(RestartCause::QuorumLost),
+        };
+        let is_corrupt = marks.has_lost_log_disk
+            || matches!(self.settings.finding, Some(RestartCause::Corrupt(_)));
         let successor_cluster = blocking(|| directory.successor_cluster())?;
         let rollback = blocking(|| directory.boot_record(BootRecord::RolledBack))?;
         let mut facts = JoinFacts {
@@ -89,6 +102,7 @@ impl JoinProcedure<'_> {
                 successor_cluster.as_ref().map(|it| it.cluster),
                 is_corrupt,
             ),
+            marks,
             identity,
             may_bootstrap: self.may_bootstrap() && successor_cluster.is_none(),
             has_seeds: false,
@@ -97,13 +111,26 @@ impl JoinProcedure<'_> {
             boot: None,
             reading: WitnessReading::default(),
         };
-        let own = self.as_initial_member(directory, &facts)?;
+        let restore = self.restore_inputs(facts.state)?;
+        // A member that is to restore data takes no part in the bootstrap of an empty cluster.
+        let own = if restore.is_some() { None } else { self.as_initial_member(directory, &facts)? };
         let limit =
             if facts.state == DirectoryState::Valid { RESUME_PROBE_TIMEOUT } else { PROBE_TIMEOUT };
         if let Some(settings) = &self.settings.boot {
             let mut boot = self.boot_inputs(settings, directory, own);
-            self.show(&facts, &boot);
+            // Only the witness tells whether a restore is due.
+            if restore.is_none() {
+                self.show(&facts, &boot, is_beginning);
+            }
             (facts.reading, boot.memory) = self.ask_witness(settings, limit).await;
+            if let Some(restore) = restore {
+                let may_bootstrap =
+                    facts.may_bootstrap && facts.past.is_none() && boot.fault.is_none();
+                let is_due = restore.applies_to(&boot.memory)
+                    && (restore.offer.is_requested || may_bootstrap);
+                boot.restore = Some(RestoreInputs { is_due, ..restore });
+                self.show(&facts, &boot, is_beginning);
+            }
             facts.boot = Some(boot);
         }
         let mut seeds = blocking(|| (self.settings.seeds)());
@@ -130,7 +157,8 @@ impl JoinProcedure<'_> {
         }
         if let Some((settings, boot)) = self.settings.boot.as_ref().zip(facts.boot.as_mut()) {
             drop_foreign_peers(&mut facts.answers, boot);
-            if needs_member_id && !facts.answers.iter().any(SeedResponse::has_data) {
+            let has_holder = facts.answers.iter().any(SeedResponse::has_data);
+            if needs_member_id && !has_holder && !outranks_backups(settings, boot) {
                 ask_backups(settings, config, boot).await;
             }
             boot.callers =
@@ -141,6 +169,24 @@ impl JoinProcedure<'_> {
 
     pub(super) fn may_bootstrap(&self) -> bool {
         !self.config.join_existing && self.config.bootstrap_policy != BootstrapPolicy::Never
+    }
+
+    /// What an empty directory was told to restore.
+    ///
+    /// # Errors
+    /// If a requested source cannot be read, for example because the operator has withdrawn it.
+    fn restore_inputs(&self, state: DirectoryState) -> Result<Option<RestoreInputs>, StartError> {
+        let source = self.settings.boot.as_ref().and_then(|boot| boot.restore.as_ref());
+        let Some(source) = source.filter(|_| state == DirectoryState::New) else { return Ok(None) };
+        let (name, is_requested) = (source.describe(), source.kind() == RestoreKind::Requested);
+        let fingerprint = match blocking(|| source.fingerprint()) {
+            Err(error) if is_requested => {
+                return Err(StartError::Restore(format!("cannot start from {name}: {error}")));
+            }
+            read => read.ok(),
+        };
+        let offer = RestoreOffer { fingerprint, is_requested };
+        Ok(Some(RestoreInputs { name, offer, is_due: false }))
     }
 
     /// This member's identity as an initial member, for peers that may have bootstrapped the cluster without it.
@@ -186,12 +232,14 @@ impl JoinProcedure<'_> {
             witness_may_be_new: settings.witness.iter().any(|it| it.is_deleted_on_uninstall()),
             platform: config.controller_config.platform.borrow().clone(),
             recovers: settings.recovers_after.is_some(),
+            is_listening: self.started.elapsed() < config.election_timeout,
             ..BootInputs::default()
         }
     }
 
-    fn show(&self, facts: &JoinFacts, boot: &BootInputs) {
+    fn show(&self, facts: &JoinFacts, boot: &BootInputs, is_beginning: bool) {
         let holding = match facts.state {
+            DirectoryState::New if is_beginning => DiskState::Starting,
             DirectoryState::New => {
                 DiskState::Empty { offer: boot.offer.filter(|_| boot.fault.is_none()) }
             }
@@ -201,7 +249,10 @@ impl JoinProcedure<'_> {
             DirectoryState::RolledBack { last } => DiskState::RolledBack { last },
             DirectoryState::Removed | DirectoryState::Left => DiskState::Retired,
         };
-        let presence = Presence { agent: boot.agent.clone(), token: boot.token.clone(), holding };
+        let restores = boot.restore.as_ref().filter(|it| it.is_due).map(|it| it.offer);
+        let (agent, token) = (boot.agent.clone(), boot.token.clone());
+        let lacks_log_disk = facts.marks.has_lost_log_disk;
+        let presence = Presence { agent, token, holding, restores, lacks_log_disk };
         self.discovery_server.show(facts.identity.map_or(0, |it| it.cluster_id), presence);
     }
 
@@ -252,6 +303,13 @@ fn drop_foreign_peers(answers: &mut Vec<SeedResponse>, boot: &mut BootInputs) {
         }
         !is_stranger
     });
+}
+
+/// Whether a restore goes ahead whatever the backup store holds.
+fn outranks_backups(settings: &BootSettings, boot: &BootInputs) -> bool {
+    let kind = settings.restore.as_ref().map(|source| source.kind());
+    boot.restore.as_ref().is_some_and(|it| it.is_due)
+        && (kind != Some(RestoreKind::Initial) || boot.memory.marker().is_some())
 }
 
 /// Like a marker, a backup proves that a cluster has existed.

@@ -133,6 +133,10 @@ impl LeaderlessMember {
         if !self.voters.iter().any(is_lost) {
             return LossVerdict::Stay;
         }
+        let mut presences = answers.iter().filter_map(|it| it.presence.as_ref());
+        if let Some(peer) = presences.find(|it| it.lacks_log_disk) {
+            return LossVerdict::Await(format!("the --wal-dir disk of {}", peer.agent.name));
+        }
         let running = answers.iter().filter(|it| it.running().is_some());
         let running: Vec<&ProcessIdentity> =
             running.filter_map(SeedResponse::agent).chain([&self.agent]).collect();

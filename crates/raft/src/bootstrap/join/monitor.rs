@@ -4,20 +4,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use host::task::blocking;
-use storage::{BootRecord, KnownCluster};
+use storage::KnownCluster;
 
 use super::debounce::Debounce;
-use super::long_wait::{LongWait, STUCK_AFTER};
+use super::long_wait::STUCK_AFTER;
 use super::loss::{self, LeaderlessMember, LossVerdict};
 use super::probe::{PROBE_TIMEOUT, SeedResponse, probe, probe_all};
 use super::{BootSettings, PAUSE_MIN};
 use crate::bootstrap::config::Config;
 use crate::bootstrap::new_cluster::BootstrapPolicy;
 use crate::consensus::Shared;
-use crate::membership::Controller;
 use crate::model::controller_config::ControllerConfig;
 use crate::model::marker::{self, HexId, Marker, ProcessIdentity, WITNESS_TIMEOUT};
 use crate::model::owner::tokens_differ;
+use crate::model::participation::Action;
 use crate::model::seeds::SeedSource;
 use crate::model::stop_reason::StopReason;
 use crate::model::waits::Advice;
@@ -87,20 +87,21 @@ impl BootMonitor {
         members.map(|it| ProcessIdentity { name: it.name, peer_urls: it.peer_urls }).collect()
     }
 
-    /// Checks the witness periodically, and whenever the members or this member's leadership change.
+    /// Checks the witness periodically, and whenever the members, the leadership or the quarantine change.
     async fn update_witness(&self) {
         let Some(witness) = self.boot.witness.as_deref() else { return };
-        let (mut shown, mut complaint, mut missing_since) = (None, None, None);
+        let (mut shown, mut complaint, mut missing_since) = ((None, false), None, None);
         let mut due = tokio::time::Instant::now();
         loop {
             let members = self.shared.leads_undisputed().then(|| self.members());
             let now = tokio::time::Instant::now();
-            if members != shown || now >= due {
-                let error = self.visit(witness, members.clone(), &mut missing_since).await.err();
+            let current = (members.clone(), self.shared.local.may(Action::AcceptClients));
+            if current != shown || now >= due {
+                let error = self.visit(witness, members, &mut missing_since).await.err();
                 if let Some(error) = error.as_ref().filter(|_| error != complaint) {
                     tracing::warn!(error, "cannot update the witness; the cluster keeps running");
                 }
-                (shown, complaint) = (members, error);
+                (shown, complaint) = (current, error);
                 due = now + self.controller_config.timers.scaled(PUBLISH_EVERY);
             }
             self.pause().await;
@@ -164,6 +165,7 @@ impl BootMonitor {
             revision: local.machine.store.current_revision() / REVISION_STEP * REVISION_STEP,
             superseded: parents.into_iter().map(HexId).collect(),
             is_forced: self.is_forced,
+            is_quarantined: self.shared.voters_needed().is_some(),
         };
         let next = renewed(own, known.as_ref())?;
         if known.as_ref() != Some(&next) {
@@ -270,7 +272,8 @@ impl BootMonitor {
         seeds.extend(members.iter().chain(&witnessed).flat_map(|member| member.peer_urls.clone()));
         let (mut answers, silent) =
             probe_all(&shared.local.dialer, &seeds, &[], None, PROBE_TIMEOUT).await;
-        let Presence { agent, token, holding: DiskState::Running(own) } = shared.presence() else {
+        let Presence { agent, token, holding: DiskState::Running(own), .. } = shared.presence()
+        else {
             return None;
         };
         answers.retain(|it| {
@@ -318,32 +321,6 @@ fn renewed(mut own: Marker, known: Option<&Marker>) -> Result<Marker, String> {
     // A member other than the leader may still have the flag.
     own.is_forced |= known.is_forced;
     Ok(own)
-}
-
-impl Controller {
-    /// See [`crate::Node::leave_quarantine`].
-    pub(crate) async fn leave_quarantine(&self) {
-        let directory = &self.shared.local.data_dir;
-        let record = blocking(|| directory.boot_record(BootRecord::Quarantine)).ok().flatten();
-        let Some(voters) = record.and_then(|line| line.parse::<usize>().ok()) else { return };
-        tracing::info!(voters, "not serving clients until the recovered cluster has enough voters");
-        let mut long_wait = LongWait::new(&self.config);
-        let reason = format!(
-            "the recovered cluster serves no clients until it has {voters} voters; start more members"
-        );
-        while self.shared.local.machine.membership.read().stored.voter_ids().count() < voters {
-            if self.shared.open_operation().is_some() {
-                long_wait.end();
-            } else {
-                long_wait.note(&reason, STUCK_AFTER);
-            }
-            tokio::time::sleep(PAUSE_MIN).await;
-        }
-        if let Err(error) = blocking(|| directory.set_boot_record(BootRecord::Quarantine, None)) {
-            tracing::warn!(%error, "cannot clear the recovery quarantine on disk; the next start will wait for the same number of \
-             voters");
-        }
-    }
 }
 
 #[cfg(test)]

@@ -1,45 +1,38 @@
 //! `--quorum-loss-policy auto`: the member performs the equivalent of `quorate recover` by itself.
 
-use std::time::Duration;
-
 use host::task::blocking;
 use storage::DataDir;
 
-use super::decide::{JoinAction, decide};
-use super::facts::JoinFacts;
-use super::probe::{PROBE_TIMEOUT, SeedResponse, probe};
-use super::{Backup, BootSettings, JoinProcedure, RestartCause, RoundOutcome};
-use crate::bootstrap::new_cluster::BootstrapPolicy;
+use super::probe::{PROBE_TIMEOUT, probe};
+use super::{Backup, BootSettings, JoinProcedure, PAUSE_MAX, RoundOutcome};
 use crate::bootstrap::recovery::{
-    self, QuorumAssessment, REVISIONS_SKIPPED, Survivor, SurvivorSummary,
+    self, QuorumAssessment, REVISIONS_SKIPPED, RecoverError, Survivor, SurvivorSummary,
 };
 use crate::bootstrap::start::StartError;
 use crate::model::fail_point::fail_point;
 use crate::model::marker::{self, Marker, WITNESS_TIMEOUT};
-
-/// More revisions than any cluster writes in a second. Multiplied by the Unix time, it stays exact in JSON.
-const REVISIONS_PER_S_MAX: i64 = 1_000_000;
+use crate::model::waits::Advice;
 
 impl JoinProcedure<'_> {
-    /// Recovers the cluster from this member's data, if the member stopped for that and the quorum is still lost.
-    pub(super) async fn recover_if_due(&self) -> Result<(), StartError> {
-        if self.settings.finding != Some(RestartCause::QuorumLost) {
-            return Ok(());
-        }
+    /// Recovers the cluster from this member's data if the quorum is still lost, and otherwise lets the member resume.
+    pub(super) async fn recover(&mut self, directory: DataDir) -> Result<RoundOutcome, StartError> {
+        drop(directory);
         // Any other problem with the directory is reported when the node starts.
         let open = || blocking(|| Survivor::open(self.config));
-        let Ok(found) = open().map(|survivor| survivor.findings()) else { return Ok(()) };
+        let Ok(survivor) = open() else { return Ok(RoundOutcome::Done) };
+        let (found, has_space) = (survivor.findings(), survivor.check_disk_space().is_ok());
+        drop(survivor);
         // Checking the backup may take long, so query the peers afterwards.
-        let prefers_backup = self.prefers_backup(&found).await;
-        let Ok(survivor) = open() else { return Ok(()) };
+        let prefers_backup = has_space && self.prefers_backup(&found).await;
+        let Ok(survivor) = open() else { return Ok(RoundOutcome::Done) };
         let others = survivor.ask_others(self.config).await;
         if survivor.situation(&others) != QuorumAssessment::Lost {
-            return Ok(());
+            return Ok(RoundOutcome::Done);
         }
         if prefers_backup {
             // Once no member has data, the backup is restored.
             drop(survivor);
-            return self.archive(self.open().await?).map(drop);
+            return self.archive(self.open().await?);
         }
         self.recover_from(survivor, 0, others.len() + 1).await
     }
@@ -108,119 +101,32 @@ impl JoinProcedure<'_> {
         }
     }
 
-    /// Recreates the cluster from the newest backup, or empty, once all disks have been empty for long enough.
-    pub(super) async fn recreate_cluster(
-        &mut self,
-        directory: DataDir,
-        facts: &JoinFacts,
-    ) -> Result<RoundOutcome, StartError> {
-        let settings = self.settings.boot.as_ref().expect("only quorate boot recreates a cluster");
-        let boot = facts.boot.as_ref().expect("only quorate boot recreates a cluster");
-        let mut marker = facts.marker().expect("the marker of the lost cluster exists").clone();
-        let parent = marker.cluster.0;
-        let is_forced = boot.policy == BootstrapPolicy::Force && !marker.is_forced;
-        let limit = settings.recovers_after.filter(|_| !is_forced).unwrap_or(Duration::ZERO);
-        let limit = self.config.controller_config.timers.scaled(limit);
-        if !self.debounce.has_lasted(&marker.to_text(), limit) {
-            return Ok(RoundOutcome::after(format!(
-                "all disks of cluster {parent:x} are lost; recreating the cluster if that lasts for \
-                 {limit:.0?}"
-            )));
-        }
-        if boot.has_backup {
-            self.wait("restoring the newest backup".to_owned());
-            let scratch = blocking(|| directory.clear_scratch())?;
-            let witnessed = Some(&marker).filter(|_| !boot.is_backup_only);
-            let owner = settings.backup_owner(self.config, witnessed);
-            match settings.restore_backup(owner, scratch).await {
-                Ok(backup) => marker.revision = marker.revision.max(backup.revision),
-                Err(error) => {
-                    return Ok(RoundOutcome::after(format!("cannot restore a backup: {error}")));
-                }
-            }
-            // The restore took time, during which a member with data may have appeared.
-            if decide(&self.gather(&directory).await?.situation(self.config))
-                != JoinAction::Recreate
-            {
-                blocking(|| directory.clear_scratch())?;
-                return Ok(RoundOutcome::AtOnce);
-            }
-        }
-        // Fence the old cluster: it never runs again, and no other member recreates it while this one is
-        // unresponsive.
-        marker.supersede(parent);
-        let present = facts.answers.iter().filter_map(SeedResponse::agent).chain([&boot.agent]);
-        marker.members = present.cloned().collect();
-        marker.members.sort_by(|one, other| one.name.cmp(&other.name));
-        marker.members.dedup();
-        // Recorded before the new cluster serves, because it may be lost before its leader updates the witness.
-        marker.revision = self.first_revision(marker.revision).await;
-        if let Err(reason) = self.swap(facts, &marker).await {
-            return Ok(RoundOutcome::after(reason));
-        }
-        fail_point("recovery:fenced");
-        let peer_urls = self.initial_spelling().await;
-        blocking(|| {
-            recovery::placeholder(self.config, directory, peer_urls, parent, boot.has_backup)
-        })?;
-        fail_point("recovery:prepared");
-        let survivor = blocking(|| Survivor::open(self.config))?;
-        self.rebuild(survivor, marker.revision, marker.members.len()).await?;
-        Ok(RoundOutcome::Done)
-    }
-
-    /// Recovers the cluster from a real survivor. The old cluster had `size` members and is known to have reached
-    /// revision `reached`.
+    /// Recovers the cluster from a survivor, or waits for the disk space and the witness that this needs. The old cluster
+    /// had `size` members and is known to have reached revision `reached`.
     pub(super) async fn recover_from(
-        &self,
-        survivor: Survivor,
+        &mut self,
+        mut survivor: Survivor,
         reached: i64,
         size: usize,
-    ) -> Result<(), StartError> {
+    ) -> Result<RoundOutcome, StartError> {
+        if let Err(RecoverError::NoDiskSpace { path, .. }) = survivor.check_disk_space() {
+            self.advice = Advice::FreeDiskSpace;
+            return Ok(RoundOutcome::after(format!(
+                "not enough disk space in {} to recover from quorum loss, which copies the database; enlarge the \
+                 disk. Keep this member's data, which may be the last copy",
+                path.display()
+            )));
+        }
         let found = survivor.findings();
         let reached =
             reached.max(found.revision.saturating_add_unsigned(found.entries_after_database));
-        let witness = self.settings.boot.as_ref().and_then(|boot| boot.witness.as_deref());
-        let read = match witness {
-            Some(witness) => marker::read(witness, WITNESS_TIMEOUT).await.ok(),
-            None => None,
-        };
-        let (reading, marker) = read.unwrap_or_default();
-        let marker =
-            marker.filter(|it| it.cluster.0 == found.cluster || it.supersedes(found.cluster));
-        let revision =
-            self.first_revision(reached.max(marker.as_ref().map_or(0, |it| it.revision))).await;
-        if let Some((witness, marker)) = witness.zip(marker) {
-            // If this fails, the new cluster's leader records its revision moments later.
-            let _ = marker::swap(witness, &reading, &Marker { revision, ..marker }).await;
-        }
-        self.rebuild(survivor, revision, size).await
-    }
-
-    /// The first revision of the new cluster: far above `reached`, and above those of earlier restores and recoveries.
-    async fn first_revision(&self, reached: i64) -> i64 {
-        let lowest = reached.saturating_add(REVISIONS_SKIPPED);
-        let Some(boot) = &self.settings.boot else { return lowest };
-        boot.reserve(reached, REVISIONS_SKIPPED).await.unwrap_or_else(|error| {
-            tracing::warn!(error, "cannot reserve revisions in the backup store");
-            let now = i64::try_from(host::unix_time_s()).unwrap_or(0);
-            // Without a witness, only the clock tells this restore from an earlier one of the same backup.
-            if boot.witness.is_some() {
-                lowest
-            } else {
-                lowest.max(now.saturating_mul(REVISIONS_PER_S_MAX))
+        let revision = match self.reserve_after(found.cluster, reached).await {
+            Ok(revision) => revision,
+            Err(reason) => {
+                let reason = format!("cannot recover from quorum loss: {reason}; check --witness");
+                return Ok(RoundOutcome::After { reason, hint: Some(PAUSE_MAX) });
             }
-        })
-    }
-
-    /// Makes `survivor` the only member of a new cluster that starts at `revision` or shortly after.
-    async fn rebuild(
-        &self,
-        mut survivor: Survivor,
-        revision: i64,
-        size: usize,
-    ) -> Result<(), StartError> {
-        let found = survivor.findings();
+        };
         self.wait(format!("recovering cluster {:x}", found.cluster));
         let skipped = REVISIONS_SKIPPED.max(revision - found.revision);
         let size = self.config.controller_config.platform.borrow().admitted_size().unwrap_or(size);
@@ -228,15 +134,36 @@ impl JoinProcedure<'_> {
         let recovered =
             survivor.recover(self.config.store.clone(), skipped, host::unix_time_s()).await?;
         fail_point("recovery:replaced");
-        tracing::error!(
-            parent = format!("{:x}", found.cluster),
-            cluster = format!("{:x}", recovered.cluster),
-            last_revision = recovered.last_revision,
-            revision = recovered.revision,
-            "recovered from quorum loss: writes after last_revision are lost"
-        );
-        recovery::check_parent(self.config).await
+        log_recovery(found.cluster, recovered.cluster, recovered.last_revision, recovered.revision);
+        recovery::check_parent(self.config).await?;
+        Ok(RoundOutcome::Done)
     }
+
+    /// Returns the first revision after a recovery of `cluster`, and records it in the witness.
+    async fn reserve_after(&self, cluster: u64, reached: i64) -> Result<i64, String> {
+        let witness = self.settings.boot.as_ref().and_then(|boot| boot.witness.as_deref());
+        let Some(witness) = witness else { return Ok(self.first_revision(reached, false).await) };
+        let (reading, marker) = marker::read(witness, WITNESS_TIMEOUT).await?;
+        let Some(marker) = marker.filter(|it| it.cluster.0 == cluster || it.supersedes(cluster))
+        else {
+            return Ok(self.first_revision(reached, false).await);
+        };
+        let revision = self.first_revision(reached.max(marker.revision), false).await;
+        let is_stored = marker::swap(witness, &reading, &Marker { revision, ..marker }).await?;
+        is_stored
+            .then_some(revision)
+            .ok_or_else(|| "another member updated the witness first".to_owned())
+    }
+}
+
+pub(super) fn log_recovery(parent: u64, cluster: u64, last_revision: i64, revision: i64) {
+    tracing::error!(
+        parent = format!("{parent:x}"),
+        cluster = format!("{cluster:x}"),
+        last_revision,
+        revision,
+        "recovered from quorum loss: writes after last_revision are lost"
+    );
 }
 
 /// Whether `backup` has writes beyond a database at `revision` and `v2_index` with `entries` more in its log. An unknown

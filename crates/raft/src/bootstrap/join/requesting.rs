@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use host::task::blocking;
-use storage::{DataDir, Incarnation, KnownCluster};
+use storage::{BootRecord, DataDir, Incarnation, KnownCluster};
 use store::MemberId;
 
 use super::probe::{SeedResponse, request_join_at};
@@ -11,7 +11,6 @@ use super::space::SpaceNeeded;
 use super::{JoinProcedure, JoinProgress, RoundOutcome};
 use crate::bootstrap::start::StartError;
 use crate::bootstrap::start_fault::StartFault;
-use crate::membership::INCARNATION_TAKEN;
 use crate::model::fail_point::fail_point;
 use crate::model::join_request::{JoinRequest, JoinRequestKind, JoinResponse};
 use crate::model::marker::ProcessIdentity;
@@ -22,6 +21,14 @@ use crate::model::waits::Advice;
 /// Election timeouts after which `boot` treats a rejection as final. A member that has just died counts as alive
 /// for two.
 const REFUSED_FOR: u32 = 5;
+
+/// A granted join request.
+struct Grant {
+    cluster: u64,
+    member: MemberId,
+    /// The cluster is in quarantine until this many members vote. A new member would otherwise accept writes.
+    voters_needed: Option<usize>,
+}
 
 impl JoinProcedure<'_> {
     /// Sends the join request to each responding member in turn, until the leader's response arrives.
@@ -59,6 +66,7 @@ impl JoinProcedure<'_> {
         let mut last = "no member responded to the join request".to_owned();
         let mut members: Vec<_> = answers.iter().filter(|it| it.found.cluster == cluster).collect();
         members.sort_by_key(|member| !member.has_quorum());
+        let voters_needed = members.iter().filter_map(|it| it.running()?.voters_needed).max();
         for answer in members {
             let reason = format!("requesting to join cluster {cluster:x} at {}", answer.address);
             self.tell(JoinProgress::Requesting { reason });
@@ -72,9 +80,8 @@ impl JoinProcedure<'_> {
                     if granted == cluster {
                         tracing::info!(members = members.len(), "join request accepted");
                         Milestone::Admitted.announce();
-                        return self
-                            .granted(directory, &join_request, cluster, MemberId(member), space)
-                            .await;
+                        let grant = Grant { cluster, member: MemberId(member), voters_needed };
+                        return self.granted(directory, &join_request, grant, space).await;
                     }
                     last = format!("the join request was accepted by another cluster, {granted:x}");
                 }
@@ -88,9 +95,14 @@ impl JoinProcedure<'_> {
                         }
                     });
                 }
-                Ok(JoinResponse::Refuse { reason }) if reason == INCARNATION_TAKEN => {
-                    return self.renew_incarnation(&directory);
+                Ok(JoinResponse::Standby { reason, after_ms }) => {
+                    let pause = Duration::from_millis(after_ms);
+                    return Ok(RoundOutcome::Standby {
+                        reason: format!("standby: {reason}"),
+                        pause,
+                    });
                 }
+                Ok(JoinResponse::IncarnationTaken) => return self.renew_incarnation(&directory),
                 Ok(JoinResponse::Refuse { reason }) => return self.refused(&reason),
                 Err(error) => {
                     last =
@@ -138,8 +150,7 @@ impl JoinProcedure<'_> {
         &self,
         mut directory: DataDir,
         join_request: &JoinRequest,
-        cluster: u64,
-        member: MemberId,
+        Grant { cluster, member, voters_needed }: Grant,
         space: SpaceNeeded,
     ) -> Result<RoundOutcome, StartError> {
         if let Some(former) = directory.identity() {
@@ -159,6 +170,9 @@ impl JoinProcedure<'_> {
             self.free_space(cluster, space)?;
         }
         fail_point("claimant:granted");
+        if let Some(voters) = voters_needed.map(|voters| voters.to_string()) {
+            blocking(|| directory.set_boot_record(BootRecord::Quarantine, Some(&voters)))?;
+        }
         self.identify(&directory, cluster, member)?;
         fail_point("claimant:identified");
         Ok(RoundOutcome::Done)
@@ -248,7 +262,13 @@ mod tests {
         let answer = SeedResponse {
             address: PeerAddress::parse("http://voter:1").expect("a URL"),
             found: Discovered { cluster: 7, members, removed: vec![], responder: None, lineage },
-            presence: Some(Presence { agent: identity("voter"), token: None, holding }),
+            presence: Some(Presence {
+                agent: identity("voter"),
+                token: None,
+                holding,
+                restores: None,
+                lacks_log_disk: false,
+            }),
         };
         assert_eq!(possibly_own_urls("own", &[answer]), [urls("added"), urls("own")]);
     }

@@ -29,8 +29,9 @@ impl JoinProcedure<'_> {
                 drop(directory);
                 // What cannot be recovered from, such as a directory without data, is left to an operator.
                 if let Ok(survivor) = blocking(|| Survivor::open(self.config)) {
-                    self.recover_from(survivor, marker.revision, marker.members.len()).await?;
-                    return Ok(RoundOutcome::Done);
+                    return self
+                        .recover_from(survivor, marker.revision, marker.members.len())
+                        .await;
                 }
             }
         }

@@ -115,7 +115,8 @@ impl From<RecoverError> for StartError {
         match error {
             RecoverError::DataDir(error) => error.into(),
             RecoverError::Backend(error) => error.into(),
-            other => StartError::Stored(std::io::Error::other(other)),
+            RecoverError::Log(error) => storage::DataDirError::Log(error).into(),
+            other => StartError::Recover(other),
         }
     }
 }

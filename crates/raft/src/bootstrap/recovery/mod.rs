@@ -9,7 +9,8 @@
 //! - [`mod@survivor`]: reads the data directory of a stopped member without changing it.
 //! - [`mod@others`]: checks whether the other members are really lost.
 //! - [`mod@survey`], [`mod@plan`]: the same question on a running member, which also compares the survivors' logs.
-//! - [`mod@rebuild`]: builds the recovered cluster's directory and swaps it in for the old one.
+//! - [`mod@rebuild`]: builds the new cluster's directory, from a survivor or a restored database, and swaps it in.
+//! - [`mod@origin`]: recognizes such a directory at its first start.
 //! - [`mod@first_start`]: checks whether the lost members came back before the recovered cluster started.
 //! - [`mod@forced`]: etcd's flag.
 //!
@@ -19,8 +20,8 @@
 
 mod first_start;
 mod forced;
+mod origin;
 mod others;
-mod placeholder;
 mod plan;
 mod rebuild;
 mod survey;
@@ -33,9 +34,10 @@ use thiserror::Error;
 
 pub(crate) use first_start::check_parent;
 pub(crate) use forced::{become_only_member, check_lost};
+pub use origin::ClusterOrigin;
 pub use others::{PeerStatus, QuorumAssessment, SurveyedMember};
-pub(crate) use placeholder::{is_placeholder, placeholder};
 pub use plan::{MemberCondition, RecoveryPlan, RecoveryVerdict};
+pub(crate) use rebuild::{NewCluster, is_placeholder};
 pub use rebuild::{REVISIONS_SKIPPED, Recovered, finish_interrupted};
 pub use survivor::{Survivor, SurvivorSummary};
 

@@ -1,4 +1,4 @@
-//! Making a directory for the recovered cluster out of the survivor's.
+//! Builds the data directory of a new cluster's only member, from a survivor's data or a restored database.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -11,15 +11,20 @@ use futures::stream;
 use openraft::EntryPayload;
 use openraft::storage::RaftStateMachine;
 use rand::RngExt;
-use storage::{Backend, BackendOptions, BootRecord, DataDir, Done, Log, LogPosition, Replacement};
+use storage::{
+    Backend, BackendOptions, BootRecord, DataDir, DataDirError, Done, Log, LogPosition,
+    Replacement, StoredState,
+};
 use store::{Change, MemberId, SharedStore};
 
 use super::survivor::READ_BYTES_MAX;
 use super::{RecoverError, Survivor};
+use crate::bootstrap::config::Config;
 use crate::log::snapshot_trigger::SnapshotTrigger;
 use crate::log::{decode, to_position};
 use crate::model::codec::{Wire, log_id};
 use crate::model::hooks::{CallFuture, Hooks};
+use crate::model::ids::joining_member_id;
 use crate::model::milestone::Milestone;
 use crate::model::types::{Entry, LogId, Membership, Peer, Vote};
 use crate::state_machine::waiters::Waiters;
@@ -47,6 +52,60 @@ pub struct Recovered {
 /// If another process is using the directory, or it cannot be written.
 pub fn finish_interrupted(data_dir: &Path) -> Result<bool, RecoverError> {
     Ok(DataDir::finish_replacement(data_dir)?)
+}
+
+/// A cluster that starts from a restored database, or empty.
+pub(crate) struct NewCluster {
+    pub(crate) cluster: u64,
+    /// The clusters whose members must join this one, oldest first.
+    pub(crate) superseded: Vec<u64>,
+    /// The URLs at which the other members reach the first one.
+    pub(crate) peer_urls: Vec<String>,
+    /// The first revision. All history before it is compacted.
+    pub(crate) revision: i64,
+    /// The voters that the cluster needs before it serves clients.
+    pub(crate) voters_needed: usize,
+}
+
+impl NewCluster {
+    /// Makes `directory`, which has no member, that of the cluster's first member. `restored` describes the database in
+    /// its scratch directory, which is moved and not copied. An interruption leaves the directory empty or complete.
+    ///
+    /// # Errors
+    /// When something cannot be read or written.
+    pub(crate) async fn install(
+        self,
+        config: &Config,
+        directory: DataDir,
+        restored: &StoredState,
+    ) -> Result<(), RecoverError> {
+        // A restore lists this member alone. Another ID would leave that one among the removed members.
+        let listed = stored_membership(restored.membership.clone())?.stored.voter_ids().next();
+        let own = listed.map_or_else(|| joining_member_id(&self.peer_urls, self.cluster), MemberId);
+        let log_dir = config.disk.log_dir.as_deref();
+        let made = directory.begin_first_member(self.cluster, own, log_dir)?;
+        let machine = load(&made, config.store.clone())?;
+        for parent in self.superseded {
+            let mut known = machine.membership.write();
+            known.lineage = known.lineage.after(parent, std::iter::empty());
+        }
+        let (peer, last) =
+            (Peer { peer_urls: self.peer_urls, ..Peer::default() }, restored.position);
+        let last = last.unwrap_or_default();
+        let last = make_only_member(&machine, &made, peer, last.term + 1, last).await?;
+        complete(&made, last, Some(self.revision), Some(self.voters_needed))?;
+        Ok(directory.install(made)?)
+    }
+}
+
+/// Whether release 0.3 or older was interrupted while it made this directory the first member of a cluster. The
+/// directory holds nothing but a copy of a backup, and must never run.
+///
+/// # Errors
+/// When that cannot be read.
+pub(crate) fn is_placeholder(directory: &DataDir) -> Result<bool, DataDirError> {
+    let Some(identity) = directory.identity() else { return Ok(false) };
+    Ok(directory.boot_record(BootRecord::Reseed)? == Some(identity.member_id.to_string()))
 }
 
 impl Survivor {
@@ -83,16 +142,16 @@ impl Survivor {
         let others = self.membership.stored.nodes().filter(|(id, _)| **id != own);
         let peer_urls = others.filter_map(|(_, peer)| peer.peer_urls.first().cloned()).collect();
         let made = self.directory.begin_replacement(cluster, peer_urls)?;
-        let (last, last_revision) = self.fill_database(&made, store).await?;
-        let mut revision = last_revision;
-        if revisions_skipped > 0 {
-            revision = last_revision.saturating_add(revisions_skipped);
-            Backend::raise_revision(&made.database_directory(), revision)?;
-        }
-        begin_log(&made, last)?;
-        if let Some(voters) = self.quarantine {
-            made.set_boot_record(BootRecord::Quarantine, &voters.to_string())?;
-        }
+        let machine = load(&made, store)?;
+        self.apply_log(&mut Machine(machine.clone())).await?;
+        self.supersede(&machine)?;
+        let peer = self.membership.stored.get_node(&own).cloned().unwrap_or_default();
+        let last = make_only_member(&machine, &made, peer, self.next_term(), self.last()).await?;
+        let last_revision = machine.store.current_revision();
+        let raised =
+            (revisions_skipped > 0).then(|| last_revision.saturating_add(revisions_skipped));
+        complete(&made, last, raised, self.quarantine)?;
+        let revision = raised.unwrap_or(last_revision);
         let parent = self.identity.cluster_id;
         let kept = self.directory.replace(made, now_s)?;
         Milestone::Recovered { parent, last_revision }.announce();
@@ -114,32 +173,6 @@ impl Survivor {
         }
     }
 
-    /// Applies the remaining log entries to the copy of the database, then a membership with only this member.
-    /// Returns the resulting position and revision.
-    async fn fill_database(
-        &self,
-        made: &Replacement,
-        options: store::Options,
-    ) -> Result<(LogId, i64), RecoverError> {
-        let backend = Backend::open(BackendOptions::new(made.database_directory()))?;
-        let store = SharedStore::new(backend.load(options.clone())?, Arc::new(backend.clone()));
-        let membership = stored_membership(backend.membership())?;
-        let machine = Arc::new(MachineState::new(
-            Arc::new(store),
-            options,
-            backend,
-            Waiters::new(self.identity.member_id),
-            Arc::new(NoopHooks),
-            membership,
-            Arc::new(SnapshotTrigger::new(u64::MAX, 0)),
-        ));
-        self.apply_log(&mut Machine(machine.clone())).await?;
-        let last = self.apply_recovery(&machine, made).await?;
-        machine.flush().await?;
-        machine.backend.close();
-        Ok((last, machine.store.current_revision()))
-    }
-
     async fn apply_log(&self, machine: &mut Machine) -> Result<(), RecoverError> {
         let mut next = self.database.position.map_or(0, |position| position.index + 1);
         loop {
@@ -159,31 +192,21 @@ impl Survivor {
         }
     }
 
-    async fn apply_recovery(
-        &self,
-        machine: &Arc<MachineState>,
-        made: &Replacement,
-    ) -> Result<LogId, RecoverError> {
+    /// Records the old cluster and its other members in the lineage.
+    fn supersede(&self, machine: &MachineState) -> Result<(), RecoverError> {
         let own = self.identity.member_id.0;
         let successor_cluster = self.directory.successor_cluster()?;
-        {
-            let mut known = machine.membership.write();
-            // Any open operation concerned members that are now lost.
-            known.operation = None;
-            let stored = known.stored.clone();
-            let lost = stored.nodes().filter(|(id, _)| **id != own).map(|(id, peer)| (*id, peer));
-            known.lineage = known.lineage.after(self.identity.cluster_id, lost);
-            // The cluster of an earlier recovery was lost. Supersede it too, so that its remaining members stop.
-            if let Some(successor_cluster) = successor_cluster {
-                known.lineage = known.lineage.after(successor_cluster.cluster, std::iter::empty());
-            }
+        let mut known = machine.membership.write();
+        // Any open operation concerned members that are now lost.
+        known.operation = None;
+        let stored = known.stored.clone();
+        let lost = stored.nodes().filter(|(id, _)| **id != own).map(|(id, peer)| (*id, peer));
+        known.lineage = known.lineage.after(self.identity.cluster_id, lost);
+        // The cluster of an earlier recovery was lost. Supersede it too, so that its remaining members stop.
+        if let Some(successor_cluster) = successor_cluster {
+            known.lineage = known.lineage.after(successor_cluster.cluster, std::iter::empty());
         }
-        let known = self.membership.stored.get_node(&own).cloned().unwrap_or_default();
-        let incarnation = Some(made.identity().incarnation.0);
-        let (entry, log_id) =
-            only_member(own, Peer { incarnation, ..known }, self.next_term(), self.last());
-        Machine(machine.clone()).apply(stream::iter([Ok((entry, None))])).await?;
-        Ok(log_id)
+        Ok(())
     }
 
     /// A term higher than any that the survivor has seen.
@@ -192,6 +215,56 @@ impl Survivor {
         let voted = vote.and_then(|mut vote| Vote::parse(&mut vote).ok());
         voted.map_or(0, |vote| vote.leader_id().term).max(self.last().term) + 1
     }
+}
+
+/// Opens the database of `made`, creating it if there is none.
+fn load(made: &Replacement, options: store::Options) -> Result<Arc<MachineState>, RecoverError> {
+    let backend = Backend::open(BackendOptions::new(made.database_directory()))?;
+    let store = SharedStore::new(backend.load(options.clone())?, Arc::new(backend.clone()));
+    let membership = stored_membership(backend.membership())?;
+    Ok(Arc::new(MachineState::new(
+        Arc::new(store),
+        options,
+        backend,
+        Waiters::new(made.identity().member_id),
+        Arc::new(NoopHooks),
+        membership,
+        Arc::new(SnapshotTrigger::new(u64::MAX, 0)),
+    )))
+}
+
+/// Applies a membership with only the member of `made` after `last`, and closes the database. Returns that entry's ID.
+async fn make_only_member(
+    machine: &Arc<MachineState>,
+    made: &Replacement,
+    peer: Peer,
+    term: u64,
+    last: LogPosition,
+) -> Result<LogId, RecoverError> {
+    let identity = made.identity();
+    let peer = Peer { incarnation: Some(identity.incarnation.0), ..peer };
+    let (entry, log_id) = only_member(identity.member_id.0, peer, term, last);
+    Machine(machine.clone()).apply(stream::iter([Ok((entry, None))])).await?;
+    machine.flush().await?;
+    machine.backend.close();
+    Ok(log_id)
+}
+
+/// Raises the revision of the closed database, which ends with `last`, and adds the log and the quarantine.
+fn complete(
+    made: &Replacement,
+    last: LogId,
+    revision: Option<i64>,
+    voters_needed: Option<usize>,
+) -> Result<(), RecoverError> {
+    if let Some(revision) = revision {
+        Backend::raise_revision(&made.database_directory(), revision)?;
+    }
+    begin_log(made, last)?;
+    if let Some(voters) = voters_needed {
+        made.set_boot_record(BootRecord::Quarantine, &voters.to_string())?;
+    }
+    Ok(())
 }
 
 /// The membership entry after `last` that makes `own` the only member.

@@ -72,7 +72,7 @@ async fn a_decision_of_a_former_leader_is_not_forwarded_to_its_successor() {
     })
     .await
     .expect("the leader proposes in its own term");
-    let _ = first.resign(&[]).await;
+    let _ = first.shared().resign(&[]).await;
     until("the next term", || first.term() > term).await;
 
     for member in &members {

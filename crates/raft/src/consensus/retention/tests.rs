@@ -5,7 +5,9 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use store::{Change, MemberId};
 
-use super::{FOLLOWER_ENTRIES, is_cheaper_than_snapshot, needed_by_nobody, snapshot_index};
+use super::{
+    FOLLOWER_BYTES, FOLLOWER_ENTRIES, is_cheaper_than_snapshot, needed_by_nobody, snapshot_index,
+};
 use crate::harness::{
     Plan, answered, cluster, config, get, introduce, leader, listeners, put, until,
 };
@@ -121,6 +123,24 @@ async fn follower_keeps_the_entries_that_the_slowest_member_has_not_applied() {
     until("a further purge", || {
         follower.snapshot_trigger.hurry();
         needed_by_nobody(follower) > Some(7)
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn follower_keeps_a_smaller_margin_of_large_entries() {
+    let (_, members) = cluster(2, 100_000, 100_000).await;
+    introduce(&members).await;
+    members.iter().for_each(|member| member.node.stand_for_election(false));
+    let leading = leader(&members).await;
+    let (node, follower) = (&members[leading].node, members[1 - leading].node.shared());
+    let value = "v".repeat(1 << 20);
+    for _ in 0..FOLLOWER_BYTES >> 20 {
+        put(node, "a", &value).await;
+    }
+    until("a purge within the margin of entries", || {
+        follower.snapshot_trigger.hurry();
+        follower.log.state().0.is_some() && follower.log.bytes_on_disk() <= FOLLOWER_BYTES
     })
     .await;
 }

@@ -113,7 +113,7 @@ async fn is_given_to_the_living() -> bool {
     until("only the live member to be chosen", || draws(&leading, &[]) == [Some(one)] || !leads())
         .await;
 
-    let is_given = leads() && leading.node.resign(&[]).await.is_ok();
+    let is_given = leads() && leading.node.shared().resign(&[]).await.is_ok();
     if is_given {
         until("the live member to lead", || members[0].node.status().is_leader).await;
     }

@@ -97,7 +97,7 @@ fn repeated_join_request_is_granted_again_during_other_operations() {
         MemberView { peer_urls: join_request().peer_urls, ..own.clone() },
     ];
     assert_eq!(decided_with(&members, Some(&other)), AdmissionDecision::Granted(3));
-    assert_eq!(decided(&[own]), AdmissionDecision::Refuse(INCARNATION_TAKEN.to_owned()), "a copy");
+    assert_eq!(decided(&[own]), AdmissionDecision::IncarnationTaken, "a copy");
 }
 
 #[test]

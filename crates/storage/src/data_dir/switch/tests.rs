@@ -163,6 +163,7 @@ fn recovery_survives_every_crash() {
         drop(data);
         let is_done = DataDir::finish_replacement(&machine.data).unwrap() || !has_crashed;
         machine.assert_member_of(if is_done { 8 } else { 7 });
+        machine.open().prune_archives().unwrap();
         let kept = layout::locate(&machine.data, "member.before-recovery-9");
         assert_eq!(kept.exists(), is_done);
         assert_eq!(kept.join("snap/state-00000001.db").exists(), is_done);
@@ -261,9 +262,10 @@ fn backup_is_restored_on_the_disk_of_the_database() {
     Backend::open(BackendOptions::new(staged.database_directory())).unwrap().close();
     staged.put_in_place().unwrap();
     let data = machine.open();
-    data.create_identity(7, MemberId(1)).unwrap();
-    data.adopt_scratch().unwrap();
-    drop(data);
+    let made = data.begin_first_member(7, MemberId(1), None).unwrap();
+    assert!(Backend::look(&made.database_directory()).unwrap().is_some());
+    Log::open(made.log_options()).unwrap().0.close();
+    data.install(made).unwrap();
     machine.assert_member_of(7);
 }
 

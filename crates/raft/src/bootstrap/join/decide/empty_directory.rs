@@ -73,6 +73,12 @@ fn formed(now: &JoinInputs<'_>, boot: &BootInputs, marker: &Marker) -> JoinActio
         let was_member = marker.members.iter().any(|member| boot.agent.stands_for(member));
         return if was_member { JoinAction::Wait(reason) } else { JoinAction::UsedToken(reason) };
     }
+    if boot.restore.is_some() && !boot.has_backup {
+        return JoinAction::Wait(format!(
+            "{used}; the initial data is older, and there is no backup of that cluster: restore one, or empty the \
+             witness to start from the initial data again"
+        ));
+    }
     let present: Vec<&ProcessIdentity> =
         now.answers.iter().filter_map(SeedResponse::agent).chain([&boot.agent]).collect();
     let initial_members =
@@ -116,7 +122,7 @@ fn first_bootstrap(now: &JoinInputs<'_>, boot: &BootInputs) -> JoinAction {
 
 /// Volumes outlive a StatefulSet and its ConfigMap. After a reinstall, a pod that has not answered may therefore hold
 /// the only copy of a cluster that the witness does not know.
-fn await_silent_pods(now: &JoinInputs<'_>, boot: &BootInputs) -> Option<JoinAction> {
+pub(super) fn await_silent_pods(now: &JoinInputs<'_>, boot: &BootInputs) -> Option<JoinAction> {
     let initial =
         boot.initial_members.iter().map(|it| &it.name).filter(|_| boot.witness_may_be_new);
     // Only a StatefulSet has desired names, and pods that keep their volumes.

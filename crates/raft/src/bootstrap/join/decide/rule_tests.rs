@@ -1,5 +1,5 @@
-//! The rules of docs/self-healing.md, by number, for member `a` of the initial members `a`, `b` and `c`. The first
-//! two are in `refusal`.
+//! The rules of docs/self-healing-reference.md, by number, for member `a` of the initial members `a`, `b` and `c`.
+//! The first two are in `refusal`.
 
 use super::tests::{INITIAL_MEMBER, answer};
 use super::*;
@@ -10,11 +10,11 @@ use crate::peer::{BootstrapStatus, DiskState, Presence, Responder, Running};
 use crate::state_machine::Lineage;
 use DirectoryState::{Corrupt, Left, New, Removed, Valid};
 
-const CLUSTER: u64 = INITIAL_MEMBER.0;
+pub(super) const CLUSTER: u64 = INITIAL_MEMBER.0;
 const CLAIM: JoinAction = JoinAction::JoinRequest { cluster: CLUSTER };
-const ABSENT: ClusterRecord = ClusterRecord::Absent { is_durable: true };
+pub(super) const ABSENT: ClusterRecord = ClusterRecord::Absent { is_durable: true };
 
-fn agent(name: &str) -> ProcessIdentity {
+pub(super) fn agent(name: &str) -> ProcessIdentity {
     ProcessIdentity { name: name.to_owned(), peer_urls: vec![format!("http://{name}:1")] }
 }
 
@@ -26,14 +26,20 @@ fn names(names: &str) -> Option<BTreeSet<String>> {
     Some(names.chars().map(String::from).collect())
 }
 
-fn holder(name: &str, holding: DiskState) -> SeedResponse {
+pub(super) fn holder(name: &str, holding: DiskState) -> SeedResponse {
     SeedResponse {
-        presence: Some(Presence { agent: agent(name), token: None, holding }),
+        presence: Some(Presence {
+            agent: agent(name),
+            token: None,
+            holding,
+            restores: None,
+            lacks_log_disk: false,
+        }),
         ..answer(0, &[])
     }
 }
 
-fn empty(name: &str) -> SeedResponse {
+pub(super) fn empty(name: &str) -> SeedResponse {
     holder(name, DiskState::Empty { offer: Some([name.as_bytes()[0]; 16]) })
 }
 
@@ -49,19 +55,19 @@ fn quorum() -> Running {
     Running { has_quorum: true, ..Running::default() }
 }
 
-fn quorate() -> SeedResponse {
+pub(super) fn quorate() -> SeedResponse {
     running(&[1, 2, 3], quorum())
 }
 
-fn leaderless() -> SeedResponse {
+pub(super) fn leaderless() -> SeedResponse {
     running(&[1, 2, 3], Running::default())
 }
 
-fn marker() -> Marker {
+pub(super) fn marker() -> Marker {
     Marker { cluster: HexId(CLUSTER), members: agents(), ..Marker::default() }
 }
 
-fn decided(
+pub(super) fn decided(
     state: DirectoryState,
     answers: &[SeedResponse],
     change: impl FnOnce(&mut BootInputs),
@@ -84,6 +90,7 @@ fn evaluated<T>(
     change(&mut boot);
     evaluate(&JoinInputs {
         state,
+        marks: DirectoryMarks::default(),
         may_bootstrap: boot.policy != BootstrapPolicy::Never,
         initial_member: INITIAL_MEMBER,
         is_lone: boot.initial_members.len() == 1,
@@ -104,7 +111,7 @@ fn witnessed(memory: ClusterRecord, answers: &[SeedResponse]) -> JoinAction {
 }
 
 #[track_caller]
-fn waits(action: &JoinAction, reason: &str) {
+pub(super) fn waits(action: &JoinAction, reason: &str) {
     assert!(matches!(action, JoinAction::Wait(said) if said.contains(reason)), "{action:?}");
 }
 

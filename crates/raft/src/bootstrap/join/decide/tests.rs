@@ -26,6 +26,7 @@ fn decided(state: DirectoryState, may_bootstrap: bool, answers: &[SeedResponse])
     let has_seeds = true;
     decide(&JoinInputs {
         state,
+        marks: DirectoryMarks::default(),
         may_bootstrap,
         initial_member: INITIAL_MEMBER,
         own: None,
@@ -89,6 +90,7 @@ fn peer_without_a_member_list_still_indicates_a_cluster() {
     let new_cluster = |is_lone, cluster| {
         decide(&JoinInputs {
             state: DirectoryState::New,
+            marks: DirectoryMarks::default(),
             may_bootstrap: true,
             initial_member: INITIAL_MEMBER,
             own: None,
@@ -115,6 +117,7 @@ fn previously_used_directory_never_bootstraps() {
         let now = |answers| {
             decide(&JoinInputs {
                 state: DirectoryState::New,
+                marks: DirectoryMarks::default(),
                 may_bootstrap: true,
                 initial_member: INITIAL_MEMBER,
                 own: None,
@@ -142,6 +145,7 @@ fn archived_member_joins_only_its_own_cluster() {
     let again = |answers: &[SeedResponse]| {
         decide(&JoinInputs {
             state: DirectoryState::New,
+            marks: DirectoryMarks::default(),
             may_bootstrap: true,
             initial_member: INITIAL_MEMBER,
             own: None,
@@ -166,6 +170,7 @@ fn member_joins_the_recovered_cluster_even_if_the_old_one_runs() {
     let answers = [answer(8, &[(2, true)]), recovered];
     let again = JoinInputs {
         state: DirectoryState::New,
+        marks: DirectoryMarks::default(),
         may_bootstrap: false,
         initial_member: INITIAL_MEMBER,
         own: None,
@@ -186,6 +191,7 @@ fn former_member_is_archived_and_one_that_left_stays_out_without_seeds() {
     assert_eq!(decided(left, false, &[]), JoinAction::Archive);
     let alone = JoinInputs {
         state: left,
+        marks: DirectoryMarks::default(),
         may_bootstrap: true,
         initial_member: INITIAL_MEMBER,
         own: None,

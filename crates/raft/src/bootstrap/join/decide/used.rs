@@ -195,6 +195,14 @@ fn corrupt(now: &JoinInputs<'_>, cluster: u64) -> JoinAction {
     if now.quorate(cluster).is_some() {
         return JoinAction::JoinRequest { cluster };
     }
+    // Mounting the disk may bring the data back, so no backup takes its place.
+    if now.marks.has_lost_log_disk {
+        return JoinAction::Wait(format!(
+            "the raft log is missing from --wal-dir, and cluster {cluster:x} has no quorum to rebuild this member \
+             from; mount that disk or start the other members. If the data is lost, run quorate recover on a \
+             member that has its own, or restore a backup"
+        ));
+    }
     let may_have_others = now.boot.is_some_and(|boot| {
         boot.platform.admitted_size() > Some(1)
             || boot.fault.is_some()

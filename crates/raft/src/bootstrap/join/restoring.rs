@@ -1,0 +1,195 @@
+//! Begins a cluster in an empty data directory: from a snapshot or backup that the member was told to restore or, after
+//! the loss of all disks, from the newest backup or without data. Only the source differs.
+
+use std::time::Duration;
+
+use host::task::{blocking, spawn_blocking};
+use rand::RngExt;
+use storage::{Backend, DataDir, StoredState};
+
+use super::decide::{BootInputs, JoinAction, decide, restored_cluster_id};
+use super::facts::JoinFacts;
+use super::probe::SeedResponse;
+use super::recovering::log_recovery;
+use super::{BootSettings, JoinProcedure, PAUSE_MIN, RoundOutcome};
+use crate::bootstrap::new_cluster::BootstrapPolicy;
+use crate::bootstrap::recovery::{NewCluster, REVISIONS_SKIPPED};
+use crate::bootstrap::start::{StartError, initial_member_identity};
+use crate::model::fail_point::fail_point;
+use crate::model::marker::{HexId, Marker};
+use crate::model::milestone::Milestone;
+
+/// More revisions than any cluster writes in a second. Multiplied by the Unix time, it stays exact in JSON.
+const REVISIONS_PER_S_MAX: i64 = 1_000_000;
+
+impl JoinProcedure<'_> {
+    /// Recreates the cluster from the newest backup, or empty, once all disks have been empty for long enough.
+    pub(super) async fn recreate_cluster(
+        &mut self,
+        directory: DataDir,
+        facts: &JoinFacts,
+    ) -> Result<RoundOutcome, StartError> {
+        let (settings, boot) = self.under_boot(facts);
+        let marker = facts.marker().expect("the marker of the lost cluster exists");
+        let is_forced = boot.policy == BootstrapPolicy::Force && !marker.is_forced;
+        let limit = settings.recovers_after.filter(|_| !is_forced).unwrap_or(Duration::ZERO);
+        let limit = self.config.controller_config.timers.scaled(limit);
+        if !self.debounce.has_lasted(&marker.to_text(), limit) {
+            return Ok(RoundOutcome::after(format!(
+                "all disks of cluster {:x} are lost; recreating the cluster if that lasts for {limit:.0?}",
+                marker.cluster.0
+            )));
+        }
+        self.begin_cluster(directory, facts, JoinAction::Recreate).await
+    }
+
+    /// Carries out `action`, which is [`JoinAction::Restore`] or [`JoinAction::Recreate`].
+    pub(super) async fn begin_cluster(
+        &self,
+        directory: DataDir,
+        earlier: &JoinFacts,
+        action: JoinAction,
+    ) -> Result<RoundOutcome, StartError> {
+        let is_restore = action == JoinAction::Restore;
+        if let Err(reason) = self.fetch(&directory, earlier, is_restore).await? {
+            blocking(|| directory.clear_scratch())?;
+            return match is_restore {
+                true => Err(StartError::Restore(reason)),
+                false => Ok(RoundOutcome::after(reason)),
+            };
+        }
+        // Fetching took time, during which a member with data may have appeared. This member announces itself before it
+        // looks, so of two members that begin at once, at least one sees the other.
+        let facts = self.gather(&directory, true).await?;
+        let (_, boot) = self.under_boot(&facts);
+        let inputs = |facts: &JoinFacts| {
+            let boot = self.under_boot(facts).1;
+            let fingerprint = boot.restore.as_ref().map(|it| it.offer.fingerprint);
+            (facts.marker().map(|it| it.cluster), boot.has_backup, fingerprint)
+        };
+        if decide(&facts.situation(self.config)) != action || inputs(&facts) != inputs(earlier) {
+            let reason = "the cluster has changed during the restore; deciding again".to_owned();
+            return Ok(RoundOutcome::After { reason, hint: Some(PAUSE_MIN) });
+        }
+        let restored = blocking(|| Backend::look(&directory.scratch_database_directory()))?;
+        let restored = restored.unwrap_or_default();
+        let marker = self.claim(&facts, &restored, is_restore).await;
+        // From here on the old cluster never runs again, and no other member begins one while this member is silent.
+        if let Err(reason) = self.swap(&facts, &marker).await {
+            return Ok(RoundOutcome::after(reason));
+        }
+        fail_point("recovery:fenced");
+        let size = if is_restore { boot.desired_size() } else { boot.platform.admitted_size() };
+        let (cluster, revision) = (marker.cluster.0, marker.revision);
+        let new_cluster = NewCluster {
+            cluster,
+            superseded: marker.superseded.iter().map(|it| it.0).collect(),
+            peer_urls: self.initial_spelling().await,
+            revision,
+            voters_needed: size.unwrap_or(marker.members.len()) / 2 + 1,
+        };
+        new_cluster.install(self.config, directory, &restored).await?;
+        fail_point("recovery:replaced");
+        match facts.marker().filter(|_| !is_restore) {
+            Some(lost) => {
+                let (parent, last_revision) = (lost.cluster.0, restored.revision);
+                Milestone::Recovered { parent, last_revision }.announce();
+                log_recovery(parent, cluster, last_revision, revision);
+            }
+            None => {
+                tracing::warn!(cluster = format!("{cluster:x}"), revision, "restored the cluster")
+            }
+        }
+        Ok(RoundOutcome::Done)
+    }
+
+    fn under_boot<'a>(&'a self, facts: &'a JoinFacts) -> (&'a BootSettings, &'a BootInputs) {
+        let both = self.settings.boot.as_ref().zip(facts.boot.as_ref());
+        both.expect("only quorate boot begins a cluster from old data")
+    }
+
+    /// Restores the data, if there is any, to the scratch directory. The inner error is that of the source.
+    async fn fetch(
+        &self,
+        directory: &DataDir,
+        facts: &JoinFacts,
+        is_restore: bool,
+    ) -> Result<Result<(), String>, StartError> {
+        let (settings, boot) = self.under_boot(facts);
+        let scratch = blocking(|| directory.clear_scratch())?;
+        if let Some(source) = settings.restore.clone().filter(|_| is_restore) {
+            let name = source.describe();
+            self.wait(format!("restoring {name}"));
+            let restored = spawn_blocking(move || source.restore(&scratch)).await;
+            let restored = restored.unwrap_or_else(|error| Err(error.to_string()));
+            return Ok(restored.map_err(|error| format!("cannot start from {name}: {error}")));
+        }
+        if !boot.has_backup {
+            return Ok(Ok(()));
+        }
+        self.wait("restoring the newest backup".to_owned());
+        let witnessed = facts.marker().filter(|_| !boot.is_backup_only);
+        let restored =
+            settings.restore_backup(settings.backup_owner(self.config, witnessed), scratch).await;
+        Ok(restored.map(drop).map_err(|error| format!("cannot restore a backup: {error}")))
+    }
+
+    /// The marker of the new cluster. It has the first revision, because the cluster may be lost before its leader
+    /// updates the witness.
+    async fn claim(&self, facts: &JoinFacts, restored: &StoredState, is_restore: bool) -> Marker {
+        let (settings, boot) = self.under_boot(facts);
+        let mut marker = facts.marker().cloned().unwrap_or_default();
+        // Members of the old cluster may return, or may be here with damaged data.
+        let is_listed = |it: &&SeedResponse| {
+            let agent = it.agent().filter(|_| !it.is_empty());
+            agent.is_some_and(|agent| boot.initial_members.iter().any(|it| it.stands_for(agent)))
+        };
+        let seen = facts.answers.iter().filter(is_listed).map(|it| it.found.cluster);
+        // A sole initial member has not shown that a cluster which has grown since is gone.
+        let unwitnessed =
+            (is_restore && settings.witness.is_none() && boot.initial_members.len() > 1)
+                .then(|| initial_member_identity(self.config).0);
+        for old in unwitnessed.into_iter().chain(seen).chain([marker.cluster.0]) {
+            if old != 0 {
+                marker.supersede(old);
+            }
+        }
+        let fingerprint =
+            boot.restore.as_ref().filter(|_| is_restore).and_then(|it| it.offer.fingerprint);
+        let fingerprint = fingerprint.unwrap_or_else(|| rand::rng().random());
+        let present = facts.answers.iter().filter_map(SeedResponse::agent).chain([&boot.agent]);
+        let mut members: Vec<_> = present.cloned().collect();
+        members.sort_by(|one, other| one.name.cmp(&other.name));
+        members.dedup();
+        let cluster = HexId(restored_cluster_id(rand::rng().random(), fingerprint));
+        Marker {
+            cluster,
+            members,
+            initial_members: Vec::new(),
+            revision: self.first_revision(marker.revision.max(restored.revision), true).await,
+            is_quarantined: true,
+            ..marker
+        }
+    }
+
+    /// The first revision of a new cluster: far above `reached`, and above those of earlier restores and recoveries.
+    /// `is_repeatable` says that the same data may have begun a cluster before.
+    pub(super) async fn first_revision(&self, reached: i64, is_repeatable: bool) -> i64 {
+        let lowest = reached.saturating_add(REVISIONS_SKIPPED);
+        let Some(boot) = &self.settings.boot else { return lowest };
+        let is_store_silent = match boot.reserve(reached, REVISIONS_SKIPPED).await {
+            Ok(reserved) if boot.backups.is_some() => return reserved,
+            Ok(_) => false,
+            Err(error) => {
+                tracing::warn!(error, "cannot reserve revisions in the backup store");
+                true
+            }
+        };
+        if boot.witness.is_some() || !(is_repeatable || is_store_silent) {
+            return lowest;
+        }
+        // Nothing records the revision, so only the clock tells this cluster from an earlier one.
+        let now = i64::try_from(host::unix_time_s()).unwrap_or(0);
+        lowest.max(now.saturating_mul(REVISIONS_PER_S_MAX))
+    }
+}

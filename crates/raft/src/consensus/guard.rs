@@ -1,0 +1,104 @@
+//! The task that reacts to a member's restrictions: it keeps the member from campaigning, and transfers leadership.
+//!
+//! The guard never touches the disk, because a restriction may be about that disk.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use api::Error;
+use bytes::Bytes;
+use futures::future::join_all;
+use store::MemberId;
+use tokio::time::sleep;
+
+use crate::consensus::Shared;
+use crate::model::participation::{Action, Restriction, Verdict};
+use crate::peer::CAN_LEAD;
+
+/// How long the cluster must be without a leader before a member campaigns as a last resort.
+const LAST_RESORT_AFTER: Duration = Duration::from_secs(5);
+
+/// The delay after a failed leadership transfer.
+const RESIGN_RETRY: Duration = Duration::from_secs(5);
+
+/// The timeout of a member's response to [`CAN_LEAD`].
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The operator wait of a corrupt leader that finds no successor. It sends no snapshots, so a follower that needs
+/// one cannot become that successor.
+const CORRUPT_LEADER: &str = "corrupt_leader";
+const CORRUPT_LEADER_MESSAGE: &str = "this member's data is corrupt (alarm CORRUPT) and no other member is up to date \
+    enough to take over leadership; start the members that are down, or restore a backup";
+
+/// Runs until the node stops.
+pub(crate) async fn guard(shared: Arc<Shared>) {
+    let participation = &shared.local.machine.participation;
+    let mut leadership = shared.leadership.subscribe();
+    let (mut is_last_resort, mut has_failed) = (false, false);
+    loop {
+        let current = *leadership.borrow_and_update();
+        let campaign = participation.verdict(Action::Campaign);
+        is_last_resort &= campaign == Verdict::LastResort && current.leader.is_none();
+        shared.allow_campaign(campaign == Verdict::Allowed || is_last_resort);
+        let objection = participation.objection(Action::KeepLeadership).filter(|_| current.is_self);
+        has_failed = match objection {
+            Some(restriction) => !resign(&shared, restriction, has_failed).await,
+            None => false,
+        };
+        let is_stuck = has_failed && objection == Some(Restriction::Corrupt);
+        shared.waits.set(CORRUPT_LEADER, is_stuck.then(|| CORRUPT_LEADER_MESSAGE.to_owned()));
+        let awaits_others =
+            campaign == Verdict::LastResort && current.leader.is_none() && !is_last_resort;
+        tokio::select! {
+            () = participation.changed() => {}
+            _ = leadership.changed() => {}
+            () = sleep(RESIGN_RETRY), if has_failed => {}
+            () = sleep(LAST_RESORT_AFTER), if awaits_others => {
+                tracing::warn!("this member is corrupt but campaigns because no other member was elected leader");
+                is_last_resort = true;
+            }
+        }
+    }
+}
+
+/// Returns whether another member has taken over. A failure is logged unless it `is_retry`.
+async fn resign(shared: &Shared, restriction: Restriction, is_retry: bool) -> bool {
+    let (cause, unfit) = match restriction {
+        // If all disks are full, leadership stays here.
+        Restriction::DiskFull => ("the disk is full", shared.members_unfit_to_lead().await),
+        _ => ("this member is corrupt", Vec::new()),
+    };
+    let outcome = shared.resign(&unfit).await;
+    match &outcome {
+        Ok(()) => tracing::warn!("transferred leadership because {cause}"),
+        Err(_) if is_retry || shared.local.machine.is_alone() => {}
+        Err(error) => {
+            tracing::warn!(%error, "{cause} and no other member can take over leadership")
+        }
+    }
+    outcome.is_ok()
+}
+
+impl Shared {
+    /// Transfers leadership to the best successor that is not in `avoid`, and waits until that member leads.
+    pub(super) async fn resign(&self, avoid: &[MemberId]) -> Result<(), Error> {
+        let successor = self.best_successor(avoid).ok_or(Error::BadLeaderTransferee)?;
+        self.transfer(successor, 2 * self.election_timeout).await
+    }
+
+    /// The response to [`CAN_LEAD`].
+    pub(crate) fn can_lead(&self) -> bool {
+        self.local.may(Action::KeepLeadership) && self.local.may(Action::ServeKeys)
+    }
+
+    /// The other members that do not respond, or that would transfer leadership again at once.
+    async fn members_unfit_to_lead(&self) -> Vec<MemberId> {
+        let others = self.members().into_iter().filter(|it| it.id.0 != self.local.member);
+        let asked = others.map(async |other| {
+            let asking = self.call_peer(other.id.0, CAN_LEAD, Bytes::new(), RESPONSE_TIMEOUT);
+            let response = tokio::time::timeout(RESPONSE_TIMEOUT, asking).await;
+            (!matches!(response, Ok(Ok(response)) if response[..] == [1])).then_some(other.id)
+        });
+        join_all(asked).await.into_iter().flatten().collect()
+    }
+}
