@@ -441,6 +441,21 @@ mod tests {
         assert!(lessor.state.lock().lessor.stale_checkpoints().contains(&A));
     }
 
+    #[tokio::test(start_paused = true)]
+    async fn overdue_checkpoint_leaves_its_client_time_to_renew() {
+        let mut loader = store::Store::loader(Default::default());
+        loader.lease(A, 3600);
+        loader.lease_checkpoints(store::LeaseCheckpoints {
+            clock: Some(store::LeaseClock { now_ms: 700_000, is_confirmed: true }),
+            deadlines_ms: [(A, 600_000)].into(),
+        });
+        let store = SharedStore::new(loader.finish(), NoHistory::shared());
+        let settings = CheckpointSettings { interval: Duration::from_secs(300), persists: true };
+        let lessor = Lessor::default();
+        lessor.promote(7, &store, 1000, Some(settings));
+        assert_eq!(lessor.remaining_ms(A), Ok(Some(11_000)));
+    }
+
     /// Regression test: a renewal was acknowledged, and then the earlier revocation was committed.
     #[tokio::test(start_paused = true)]
     async fn second_promotion_in_one_term_revives_no_lease_whose_revocation_may_be_in_the_log() {

@@ -32,11 +32,14 @@ use super::{Guard, Hub, Options, StorePast, WatchService, WatchSource};
 const DEADLINE: Duration = Duration::from_secs(20);
 
 #[derive(Default)]
-struct Rows(Mutex<BTreeMap<Revision, Row>>);
+struct Rows {
+    stored: Mutex<BTreeMap<Revision, Row>>,
+    before_next_scan: Mutex<Option<Box<dyn FnOnce() + Send>>>,
+}
 
 impl History for Rows {
     fn load(&self, revision: Revision) -> Result<Record, HistoryError> {
-        let rows = self.0.lock();
+        let rows = self.stored.lock();
         let row = rows.get(&revision).ok_or(HistoryError::Missing(revision))?;
         Ok(row.record.clone())
     }
@@ -47,8 +50,11 @@ impl History for Rows {
         to: i64,
         visit: &mut dyn FnMut(Revision, RowKind, Record) -> ControlFlow<()>,
     ) -> Result<(), HistoryError> {
+        if let Some(action) = self.before_next_scan.lock().take() {
+            action();
+        }
         let range = Revision::new(from, 0)..Revision::new(to + 1, 0);
-        for (revision, row) in self.0.lock().range(range) {
+        for (revision, row) in self.stored.lock().range(range) {
             if visit(*revision, row.kind, row.record.clone()).is_break() {
                 break;
             }
@@ -118,7 +124,7 @@ impl WatchFixture {
         }
         for change in &changes {
             if let Change::Row(row) = change {
-                self.rows.0.lock().insert(row.revision, row.clone());
+                self.rows.stored.lock().insert(row.revision, row.clone());
             }
         }
         self.hub.applied(&changes, store.current_revision());
@@ -291,6 +297,25 @@ async fn watch_from_a_compacted_revision_gets_the_compact_revision() {
     let response = client.next().await.unwrap();
     assert!(response.canceled);
     assert_eq!((response.compact_revision, response.header.unwrap().revision), (3, 0));
+}
+
+#[tokio::test]
+async fn compaction_during_a_catch_up_cancels_the_watcher() {
+    let world = Arc::new(WatchFixture::start(options()));
+    for _ in 0..3 {
+        world.put("k", b"");
+    }
+    let compacting = world.clone();
+    *world.rows.before_next_scan.lock() = Some(Box::new(move || {
+        compacting.apply(Op::Compact(CompactionRequest { revision: 3, physical: false }));
+        compacting.rows.stored.lock().retain(|revision, _| revision.main >= 3);
+    }));
+    let mut client = world.open();
+    client.create(WatchCreateRequest { start_revision: 2, ..all_keys() });
+    client.created().await;
+    let response = client.next().await.unwrap();
+    assert!(response.canceled && response.events.is_empty(), "{response:?}");
+    assert_eq!(response.compact_revision, 3);
 }
 
 #[tokio::test]

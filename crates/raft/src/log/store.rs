@@ -247,3 +247,43 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         wait.await
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::sync::mpsc;
+
+    use openraft::type_config::TypeConfigExt;
+
+    use super::*;
+    use crate::node::suite::{NoHooks, parts};
+
+    fn blank(index: u64) -> Entry {
+        Entry { log_id: log_id(1, index), payload: EntryPayload::Blank }
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn append_is_acknowledged_only_by_the_log_thread() {
+        let directory = tempfile::tempdir().expect("a temporary directory");
+        let (mut store, _machine) = parts(directory.path(), Arc::new(NoHooks));
+        let (release, held) = mpsc::channel::<()>();
+        let stall: Done = Box::new(move |_| held.recv().unwrap_or_default());
+        store.reader.log.save_vote(Vote::new(1, 1).to_bytes(), stall);
+
+        let (sender, mut acknowledged) = TypeConfig::oneshot();
+        store.append([blank(0)], IOFlushed::signal(sender)).await.expect("queued");
+        assert!(futures::poll!(&mut acknowledged).is_pending());
+        drop(release);
+        acknowledged.await.expect("a result").expect("synced");
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn commit_position_is_limited_to_the_entries_in_the_log() {
+        let directory = tempfile::tempdir().expect("a temporary directory");
+        let (mut store, _machine) = parts(directory.path(), Arc::new(NoHooks));
+        store.append((0..5).map(blank), IOFlushed::noop()).await.expect("queued");
+        for (saved, read) in [(2, 2), (8, 4)] {
+            store.save_committed(Some(log_id(1, saved))).await.expect("queued");
+            assert_eq!(store.read_committed().await.expect("readable"), Some(log_id(1, read)));
+        }
+    }
+}

@@ -346,3 +346,19 @@ async fn rows_of_a_second_compaction_stay_until_it_runs() {
         assert_eq!(stored_revisions(&machine), Vec::from_iter(upto..=10));
     }
 }
+
+/// A leader that does not confirm the checkpoints may have renewed leases without clearing them.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn lease_checkpoints_are_discarded_after_a_term_that_did_not_confirm_them() {
+    let directory = tempfile::tempdir().expect("a temporary directory");
+    let machine = machine(directory.path());
+    let is_confirmed =
+        || machine.store.read(|store| store.lease_checkpoints().clock).map(|it| it.is_confirmed);
+    let reset = store::LeaseCheckpoint { reset: true, ..Default::default() };
+    apply(&machine, [entry(1, Op::LeaseCheckpoint(reset))]).await;
+    assert_eq!(is_confirmed(), Some(true));
+    for (term, expected) in [(2, Some(false)), (3, None)] {
+        apply(&machine, [Entry { log_id: log_id(term, term), payload: EntryPayload::Blank }]).await;
+        assert_eq!(is_confirmed(), expected);
+    }
+}

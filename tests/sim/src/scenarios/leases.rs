@@ -11,6 +11,7 @@ use api::etcdserverpb::{
 use super::{Scenario, Script};
 use crate::faults::Fault;
 use crate::machine::network::MachineId;
+use crate::machine::steps::{self, Delay};
 use crate::setup::Setup;
 use crate::simulation::Simulation;
 
@@ -30,6 +31,8 @@ pub const ALL: &[Scenario] = &[
         lagging_leader_expires_no_new_lease_with_an_old_id,
     ),
     ("lease_keeps_its_deadline_across_brief_terms", lease_keeps_its_deadline_across_brief_terms),
+    ("renewal_clears_its_checkpoint_first", renewal_clears_its_checkpoint_first),
+    ("lagging_leader_reports_a_current_ttl", lagging_leader_reports_a_current_ttl),
 ];
 
 const LEASE: i64 = 1;
@@ -117,11 +120,51 @@ fn lease_keeps_its_deadline_across_brief_terms() -> Script {
     });
     script.begin(Fault::Kill(vec![successor]));
     script.expect_writes();
-    let (leader, request) = (script.leader(), LeaseTimeToLiveRequest { id: LEASE, keys: false });
-    let left: LeaseTimeToLiveResponse =
-        script.call(leader, "Lease/LeaseTimeToLive", request).expect("there is a leader");
-    assert!((550..=574).contains(&left.ttl), "{left:?}");
+    let leader = script.leader();
+    let left = time_to_live(&mut script, leader);
+    assert!((550..=574).contains(&left), "{left} s left");
     script
+}
+
+/// The next leader would otherwise expire the renewed lease at its old deadline.
+fn renewal_clears_its_checkpoint_first() -> Script {
+    let mut script =
+        Script::running(Setup { lease_checkpoint_interval_s: 12, ..Setup::of_size(3) });
+    let leader = script.leader();
+    let has_checkpoint = |it: &Simulation| {
+        let is_empty = |member: &Member| {
+            member.store.read(|it| it.lease_checkpoints().deadlines_ms.is_empty())
+        };
+        it.cluster.servers[leader].with_member(is_empty) == Some(false)
+    };
+    grant(&mut script, leader, 600);
+    script.expect(10, "the lease has a checkpoint", has_checkpoint);
+    script.wait(1);
+    assert_eq!(renew(&mut script, leader), Some(600));
+    assert!(!has_checkpoint(&script));
+    script
+}
+
+/// A follower often applies and acknowledges a grant or a revocation before the leader has applied it.
+fn lagging_leader_reports_a_current_ttl() -> Script {
+    let mut script = Script::running(Setup::of_size(3));
+    let follower = script.followers()[0];
+    steps::set_delays([("entries committed", Delay { probability: 0.3, ms_max: 300 })].into());
+    for _ in 0..15 {
+        grant(&mut script, follower, 60);
+        assert!(time_to_live(&mut script, follower) > 50);
+        let request = LeaseRevokeRequest { id: LEASE };
+        script.call::<()>(follower, "Lease/LeaseRevoke", request).expect("the revocation succeeds");
+        assert_eq!(time_to_live(&mut script, follower), -1);
+    }
+    steps::set_delays(Default::default());
+    script
+}
+
+fn time_to_live(script: &mut Script, server: MachineId) -> i64 {
+    let request = LeaseTimeToLiveRequest { id: LEASE, keys: false };
+    let response = script.call(server, "Lease/LeaseTimeToLive", request);
+    response.map(|it: LeaseTimeToLiveResponse| it.ttl).expect("there is a leader")
 }
 
 fn grant(script: &mut Script, server: MachineId, ttl: i64) {

@@ -1,8 +1,15 @@
 use api::etcdserverpb::PutRequest;
-use store::Op;
+use openraft::EntryPayload;
+use openraft::raft::AppendEntriesRequest;
+use store::{Command, Op};
+use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 
-use crate::harness::{Member, answered, cluster, get, introduce, leader, put, until};
+use crate::consensus::group_commit::Proposal;
+use crate::harness::{Member, PATIENCE, answered, cluster, get, introduce, leader, put, until};
+use crate::log::from_position;
+use crate::model::codec::log_id;
+use crate::model::types::{Entry, Vote};
 
 /// The number of concurrent writes.
 const WRITES: i64 = 200;
@@ -81,4 +88,63 @@ async fn a_decision_of_a_former_leader_is_not_forwarded_to_its_successor() {
     }
     assert!(get(first, "in time").await.is_some());
     assert_eq!(get(first, "late").await, None);
+}
+
+/// Queues a put for `term`. The receiver gets a value if the put is refused, and an error after any other end.
+async fn queue(member: &Member, term: u64) -> oneshot::Receiver<()> {
+    let shared = member.node.shared();
+    let put = Op::Put(PutRequest { key: "queued".into(), ..Default::default() });
+    let (sender, refused) = oneshot::channel();
+    let proposal = Proposal {
+        command: Command::new(shared.local.machine.waiters.next_id(), put),
+        term: Some(term),
+        is_leaders_decision: false,
+        refuse: Box::new(move || sender.send(()).unwrap_or_default()),
+    };
+    shared.group_commit.propose(proposal).await.expect("raft runs");
+    refused
+}
+
+/// The proposer repeats a command once its term has ended, so a late first attempt would apply it twice.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn leader_refuses_a_proposal_for_an_earlier_term() {
+    let (_, members) = cluster(1, 100_000, 100_000).await;
+    introduce(&members).await;
+    let (member, term) = (&members[0], members[0].node.term());
+    assert!(queue(member, term - 1).await.await.is_ok());
+    assert_eq!(get(&member.node, "queued").await, None);
+    assert!(queue(member, term).await.await.is_err());
+    assert!(get(&member.node, "queued").await.is_some());
+}
+
+/// Another member may have the entry too, and commit it in a later term.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn proposal_that_the_next_leader_overwrites_is_not_reported_as_refused() {
+    for _ in 0..ATTEMPTS_MAX {
+        let (_, mut members) = cluster(2, 100_000, 100_000).await;
+        introduce(&members).await;
+        let deposed = members.remove(leader(&members).await);
+        let (node, term) = (&deposed.node, deposed.node.term());
+        let last = || from_position(node.log().state().1.expect("the log has entries"));
+        members[0].node.kill().await;
+        let before = last();
+        let refused = queue(&deposed, term).await;
+        until("an entry or a refusal", || last() > before || !refused.is_empty()).await;
+        if !refused.is_empty() {
+            // The leader noticed the loss of its quorum first.
+            continue;
+        }
+        let log_id = log_id(term + 1, before.index + 1);
+        let request = AppendEntriesRequest {
+            vote: Vote::new_committed(term + 1, members[0].node.member_id().0),
+            prev_log_id: Some(before),
+            leader_commit: None,
+            entries: vec![Entry { log_id, payload: EntryPayload::Blank }],
+        };
+        node.shared().raft.append_entries(request).await.expect("raft runs");
+        assert_eq!(last(), log_id);
+        let ended = tokio::time::timeout(PATIENCE, refused).await.expect("the proposal ends");
+        return assert!(ended.is_err(), "the proposal was refused");
+    }
+    panic!("the proposal never entered the log");
 }
