@@ -239,6 +239,10 @@ impl Server {
         self.end_process(false);
     }
 
+    pub fn skip_restart_pause(&mut self) {
+        self.start_at = clock::now();
+    }
+
     /// The machine stays off the network until the process starts again.
     pub fn cut_power(&mut self) {
         self.hardware.network.lock().power_off(self.hardware.id);

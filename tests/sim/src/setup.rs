@@ -35,6 +35,8 @@ pub struct Setup {
     pub link_bytes_per_s: Option<u32>,
     /// Tasks are often late in reading from and writing to their sockets, as on a busy machine.
     pub is_overloaded: bool,
+    /// A killed process starts again as soon as its fault ends, as with `RestartSec=0`.
+    pub restarts_at_once: bool,
     pub snapshot_count: u32,
     pub snapshot_catchup_entries: u32,
     pub batch_interval_ms: u32,
@@ -55,6 +57,7 @@ impl Setup {
             seeds_max: usize::MAX,
             link_bytes_per_s: None,
             is_overloaded: false,
+            restarts_at_once: false,
             snapshot_count: 100,
             snapshot_catchup_entries: 20,
             batch_interval_ms: 100,
@@ -78,6 +81,7 @@ impl Setup {
             // The data is small, so only a slow link makes catching up last long enough for a fault to hit it.
             link_bytes_per_s: pick(&[None, None, Some(100_000)]),
             is_overloaded: rand::random_bool(0.3),
+            restarts_at_once: rand::random_bool(0.3),
             snapshot_count: pick(&[30, 200, 100_000]),
             snapshot_catchup_entries: pick(&[5, 100]),
             batch_interval_ms: pick(&[100, 1000, 3000]),
@@ -97,6 +101,7 @@ impl fmt::Display for Setup {
             (self.uses_names, "host names"),
             (self.link_bytes_per_s.is_some(), "slow links"),
             (self.is_overloaded, "late tasks"),
+            (self.restarts_at_once, "immediate restarts"),
         ];
         options
             .iter()

@@ -20,7 +20,7 @@ use crate::machine::clock::{self, TICK};
 use crate::machine::network::MachineId;
 use crate::operator::restore;
 use crate::progress::Progress;
-use crate::restrictions::Restrictions;
+use crate::restrictions::{self, Restrictions};
 use crate::rules::{Facts, Rules};
 use crate::server::{Role, Server};
 use crate::setup::{Platform, Setup};
@@ -270,6 +270,9 @@ impl Simulation {
         }
         let restricted = self.restrictions.check(&self.cluster);
         self.require(restricted);
+        if !self.damage.may_fork() && !self.cluster.servers.iter().any(|it| it.forces_new_cluster) {
+            self.require(restrictions::check_leader_leases(&self.cluster));
+        }
         self.check_rules();
         self.check_late_leases();
         self.check_progress();

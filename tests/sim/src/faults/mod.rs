@@ -261,6 +261,9 @@ fn outage(cluster: &mut Cluster, ids: Machines, end: impl Fn(&mut Server)) -> Re
     for id in &ids {
         cluster.servers[*id].outages += 1;
         end(&mut cluster.servers[*id]);
+        if cluster.setup.restarts_at_once {
+            cluster.servers[*id].skip_restart_pause();
+        }
     }
     Box::new(move |cluster, _| ids.iter().for_each(|id| cluster.servers[*id].outages -= 1))
 }

@@ -132,10 +132,11 @@ fn renewal_clears_its_checkpoint_first() -> Script {
         Script::running(Setup { lease_checkpoint_interval_s: 12, ..Setup::of_size(3) });
     let leader = script.leader();
     let has_checkpoint = |it: &Simulation| {
-        let is_empty = |member: &Member| {
-            member.store.read(|it| it.lease_checkpoints().deadlines_ms.is_empty())
+        let is_recorded = |store: &store::Store| {
+            store.lease_checkpoints().deadlines_ms.contains_key(&store::LeaseId(LEASE))
         };
-        it.cluster.servers[leader].with_member(is_empty) == Some(false)
+        it.cluster.servers[leader].with_member(|member| member.store.read(is_recorded))
+            == Some(true)
     };
     grant(&mut script, leader, 600);
     script.expect(10, "the lease has a checkpoint", has_checkpoint);
