@@ -150,10 +150,10 @@ fn one_member_joins_at_a_time() {
         OpenOperation { incarnation: Some([7; 16]), peer_urls: join_request().peer_urls, ..other };
     assert_eq!(decided_with(&[member(1, Liveness::Alive)], Some(&own)), AdmissionDecision::Resume);
     let elsewhere = OpenOperation { peer_urls: vec!["http://other:1".to_owned()], ..own };
-    assert!(matches!(
+    assert_eq!(
         decided_with(&[member(1, Liveness::Alive)], Some(&elsewhere)),
-        AdmissionDecision::Refuse(_)
-    ));
+        AdmissionDecision::IncarnationTaken
+    );
 }
 
 #[test]
