@@ -28,7 +28,10 @@ type Codec = fn(&mut Bytes) -> Result<Bytes, DecodeError>;
 const CODECS: [Codec; 22] = [
     |bytes| message::take_append(bytes).map(|it| message::put_append(&it)),
     |bytes| message::take_append_result(bytes).map(|it| message::put_append_result(&it)),
-    |bytes| message::take_vote_request(bytes).map(|it| message::put_vote_request(&it)),
+    |bytes| {
+        let request = message::take_vote_request(bytes, Vote::new_committed(1, 1));
+        request.map(|it| message::put_vote_request(&it))
+    },
     |bytes| message::take_vote_response(bytes).map(|it| message::put_vote_response(&it)),
     |bytes| message::take_transfer(bytes).map(|it| message::put_transfer(&it)),
     |bytes| {

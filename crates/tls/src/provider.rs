@@ -5,6 +5,7 @@ use std::sync::{Arc, LazyLock};
 use rustls::crypto::CryptoProvider;
 
 static PROVIDER: LazyLock<Arc<CryptoProvider>> = LazyLock::new(|| {
+    #[allow(deprecated, reason = "ring has no post-quantum key exchange; see decision 0009")]
     let provider = rustls::crypto::ring::default_provider();
     #[cfg(feature = "curves")]
     let provider = CryptoProvider {

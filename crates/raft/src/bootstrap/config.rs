@@ -108,7 +108,7 @@ impl Config {
             // only if the commit index is fsynced, and ours is not.
             enable_leader_restore: Some(false),
             // We trigger snapshots ourselves. However far a follower lags, it receives a snapshot only when the log
-            // no longer has the entries that it needs (openraft issue 2116).
+            // no longer has the entries that it needs.
             snapshot_policy: openraft::SnapshotPolicy::Never,
             replication_lag_threshold: LAG_ENTRIES_MAX,
             // We also purge the log ourselves (`retention`): openraft would purge entries that a follower is about
@@ -118,7 +118,7 @@ impl Config {
             max_payload_entries: host::limit("append entries", ENTRIES_PER_APPEND_MAX, 4..=32),
             // Resend entries that a follower has acknowledged and then lost. Otherwise it would never catch up.
             allow_log_reversion: Some(true),
-            backoff: "20ms 50ms 100ms ..500ms".to_owned(),
+            backoff: Some("20ms 50ms 100ms ..500ms".to_owned()),
             ..openraft::Config::default()
         }
     }

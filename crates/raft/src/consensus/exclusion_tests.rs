@@ -109,8 +109,12 @@ async fn removed_member_neither_requests_nor_grants_votes() {
         let mut network = NetworkFactory(candidate.pool.clone()).new_client(voter, &peer).await;
         let vote = Vote::new(members[1].node.term() + 1, candidate.local.member);
         let last = candidate.raft.data_metrics().borrow_watched().last_log;
+        let followed = candidate.raft.metrics().borrow_watched().vote;
         // As after a leadership transfer, so that the old leader's lease does not matter.
-        let request = VoteRequest { leadership_transfer: true, ..VoteRequest::new(vote, last) };
+        let request = VoteRequest {
+            leadership_transfer_from: Some(followed),
+            ..VoteRequest::new(vote, last)
+        };
         let response = network.vote(request, RPCOption::new(candidate.request_timeout)).await;
         assert_eq!(response.is_ok_and(|it| it.vote_granted), removed.is_none(), "{removed:?}");
     }

@@ -25,7 +25,7 @@ impl Shared {
     }
 
     /// Transfers leadership to `target`. openraft then accepts no proposals and sends no heartbeats for the rest of
-    /// the term, so if the transfer fails the other members hold an election.
+    /// the term, so if the transfer fails an election follows, in which this member may campaign too.
     pub(crate) async fn transfer(&self, target: MemberId, limit: Duration) -> Result<(), Error> {
         // Record this before another member can be elected, so that nothing relies on this member's leadership any
         // more.

@@ -45,7 +45,7 @@ pub(crate) struct Shared {
     pub(crate) caught_up_alone: AtomicU64,
     pub(crate) snapshot_trigger: Arc<SnapshotTrigger>,
     /// Prevents appends from running concurrently with a snapshot installation.
-    pub(crate) gate: InstallLock,
+    pub(crate) install_lock: InstallLock,
     pub(crate) snapshot_space: SnapshotSpace,
     pub(crate) departure: Departure,
     /// Since when this member leads.

@@ -9,7 +9,7 @@ mod store;
 mod write_progress;
 
 pub(crate) use history::LogHistory;
-pub(crate) use reader::decode;
+pub(crate) use reader::{EntryLoader, LogReader, decode};
 pub(crate) use scan::scan_history;
 pub(crate) use store::{LogStore, from_position, to_position};
 pub(crate) use write_progress::{StallDetector, VoteWrite, WriteProgress};

@@ -1,13 +1,14 @@
 //! Reading the log: for replication, for applying, and at start.
 
+use std::collections::VecDeque;
 use std::fmt::Debug;
 use std::io;
 use std::ops::{Bound, RangeBounds};
 use std::sync::Arc;
 
-use futures::{Stream, StreamExt, TryStreamExt, stream};
-use openraft::OptionalSend;
+use futures::{Stream, stream};
 use openraft::storage::RaftLogReader;
+use openraft::{EntryPayload, OptionalSend};
 use parking_lot::Mutex;
 use storage::{Log, LogRecord};
 
@@ -21,6 +22,12 @@ const REPLICATION_BYTES_MAX: u64 = 1 << 20;
 
 /// Maximum bytes read from the segment log in one step of a longer read.
 const READ_BYTES_MAX: u64 = 4 << 20;
+
+/// The largest command that openraft gets to hold before it is applied. It reads up to 1,024 entries ahead.
+const PREFETCHED_ENTRY_BYTES_MAX: usize = 4 << 10;
+
+/// The term of a placeholder for an entry that has not been read. No log position has it.
+const UNREAD: u64 = u64::MAX;
 
 /// A handle for reading; clones share everything.
 #[derive(Clone)]
@@ -40,11 +47,8 @@ impl LogReader {
         records.into_iter().map(decode).collect()
     }
 
-    /// Reads a prefix of the entries `from..to`, which is empty only if the range is. Fails if `from` was purged.
+    /// Reads a prefix of the entries `from..to`. Fails if `from` was purged.
     fn read_without_gap(&self, from: u64, to: u64) -> io::Result<Vec<Entry>> {
-        if from >= to {
-            return Ok(Vec::new());
-        }
         let entries = self.read(from, to, read_bytes_max())?;
         match entries.first() {
             Some(first) if first.log_id.index == from => Ok(entries),
@@ -66,6 +70,32 @@ impl LogReader {
             entries.extend(step);
         }
         Ok(entries)
+    }
+}
+
+/// Replaces the placeholders among consecutive entries from [`LogReader::entries_stream`].
+pub(crate) struct EntryLoader<'a> {
+    reader: &'a LogReader,
+    /// How many entries are still to come.
+    remaining: u64,
+    read_ahead: VecDeque<Entry>,
+}
+
+impl<'a> EntryLoader<'a> {
+    pub(crate) fn new(reader: &'a LogReader, count: usize) -> Self {
+        Self { reader, remaining: count as u64, read_ahead: VecDeque::new() }
+    }
+
+    /// # Errors
+    /// If the entry was purged after it was queued. That stops the member: skipping it would make the state diverge.
+    pub(crate) fn load(&mut self, entry: Entry) -> io::Result<Entry> {
+        if self.read_ahead.is_empty() && entry.log_id.leader_id.term == UNREAD {
+            let index = entry.log_id.index;
+            self.read_ahead =
+                self.reader.read_without_gap(index, index + self.remaining.max(1))?.into();
+        }
+        self.remaining = self.remaining.saturating_sub(1);
+        Ok(self.read_ahead.pop_front().unwrap_or(entry))
     }
 }
 
@@ -117,8 +147,8 @@ impl RaftLogReader<TypeConfig> for LogReader {
         Ok(if follows { entries } else { Vec::new() })
     }
 
-    /// Streams the entries to apply, in batches. If a purge removed some after they were queued for applying, this
-    /// fails and stops the member: skipping them would make its state diverge.
+    /// The entries to apply. openraft collects them all in memory, so only small, cached entries are real. The others are
+    /// placeholders, which [`EntryLoader`] replaces in bounded steps.
     async fn entries_stream<RB>(
         &mut self,
         range: RB,
@@ -128,14 +158,16 @@ impl RaftLogReader<TypeConfig> for LogReader {
     {
         let end_of_log = self.end_of_log();
         let (from, to) = bounds(&range, end_of_log);
-        let left = (self.clone(), from, to.min(end_of_log));
-        let pieces = stream::try_unfold(left, |(reader, next, to)| async move {
-            let piece = reader.read_without_gap(next, to)?;
-            let Some(last) = piece.last() else { return Ok::<_, io::Error>(None) };
-            let after = last.log_id.index + 1;
-            Ok(Some((stream::iter(piece.into_iter().map(Ok)), (reader, after, to))))
-        });
-        pieces.try_flatten().boxed()
+        let to = to.min(end_of_log);
+        let mut cached = self.recent.lock().get(from, to, usize::MAX).unwrap_or_default();
+        let is_large = |entry: &Entry| match &entry.payload {
+            EntryPayload::Normal(command) => command.encoded().len() > PREFETCHED_ENTRY_BYTES_MAX,
+            _ => false,
+        };
+        cached.truncate(cached.iter().position(is_large).unwrap_or(cached.len()));
+        let unread = (from + cached.len() as u64..to)
+            .map(|index| Entry { log_id: log_id(UNREAD, index), payload: EntryPayload::Blank });
+        stream::iter(cached.into_iter().chain(unread).map(Ok))
     }
 
     async fn read_vote(&mut self) -> Result<Option<Vote>, io::Error> {
@@ -145,15 +177,17 @@ impl RaftLogReader<TypeConfig> for LogReader {
 
 #[cfg(test)]
 mod tests {
-    use futures::StreamExt;
-    use openraft::EntryPayload;
+    use api::etcdserverpb::PutRequest;
+    use futures::TryStreamExt;
     use openraft::storage::{IOFlushed, RaftLogStorage};
     use storage::LogOptions;
+    use store::{Command, CommandId, MemberId, Op};
     use tempfile::TempDir;
 
     use super::*;
     use crate::log::LogStore;
     use crate::log::snapshot_trigger::SnapshotTrigger;
+    use crate::model::codec::Wire;
 
     /// A log of the entries 0 to 9, of which those up to 4 were purged.
     async fn purged() -> (TempDir, LogReader) {
@@ -188,10 +222,41 @@ mod tests {
     #[tokio::test]
     async fn applying_fails_rather_than_skip_purged_entries() {
         let (_directory, mut reader) = purged().await;
-        let across: Vec<_> = reader.entries_stream(3..8).await.collect().await;
-        assert!(across.len() == 1 && across[0].is_err(), "nothing is applied");
-        let behind: Vec<_> = reader.entries_stream(5..8).await.collect().await;
-        let behind: Vec<Entry> = behind.into_iter().map(|entry| entry.expect("there")).collect();
+        let across: Vec<_> = reader.entries_stream(3..8).await.try_collect().await.expect("listed");
+        assert!(EntryLoader::new(&reader, across.len()).load(across[0].clone()).is_err());
+        let behind: Vec<_> = reader.entries_stream(5..8).await.try_collect().await.expect("listed");
         assert_eq!(indexes(&behind), [5, 6, 7]);
+    }
+
+    #[tokio::test]
+    async fn large_entries_are_read_in_bounded_steps_as_they_are_applied() {
+        let directory = tempfile::tempdir().expect("a temporary directory");
+        let (log, state) = Log::open(LogOptions::new(directory.path())).expect("a fresh log");
+        let trigger = Arc::new(SnapshotTrigger::new(u64::MAX, 0));
+        let mut store = LogStore::new(log, &state, trigger).expect("no vote yet");
+        let put = |index| {
+            let put = PutRequest { value: vec![7; 500 << 10].into(), ..PutRequest::default() };
+            let command =
+                Command::new(CommandId { member: MemberId(1), sequence: index }, Op::Put(put));
+            Entry { log_id: log_id(1, index), payload: EntryPayload::Normal(command) }
+        };
+        store.append((0..30).map(put), IOFlushed::noop()).await.expect("room");
+        let mut reader = store.get_log_reader().await;
+        for range in [0..25, 29..30] {
+            let held: Vec<_> =
+                reader.entries_stream(range.clone()).await.try_collect().await.expect("listed");
+            assert_eq!(indexes(&held), Vec::from_iter(range));
+            assert!(held.iter().all(|entry| matches!(entry.payload, EntryPayload::Blank)));
+            let mut loader = EntryLoader::new(&reader, held.len());
+            for placeholder in held {
+                let expected = put(placeholder.log_id.index);
+                assert_eq!(
+                    loader.load(placeholder).expect("readable").to_bytes(),
+                    expected.to_bytes()
+                );
+                assert!(loader.read_ahead.len() as u64 * (500 << 10) <= READ_BYTES_MAX);
+            }
+            assert!(loader.read_ahead.is_empty(), "entries beyond the range were read");
+        }
     }
 }

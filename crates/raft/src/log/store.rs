@@ -92,6 +92,10 @@ impl LogStore {
         Self { history, ..self }
     }
 
+    pub(crate) fn reader(&self) -> LogReader {
+        self.reader.clone()
+    }
+
     /// The counters of this log's writes.
     pub(crate) fn write_progress(&self) -> Arc<WriteProgress> {
         self.write_progress.clone()

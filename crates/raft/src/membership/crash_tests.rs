@@ -157,6 +157,24 @@ fn check_invariants(node: &Node) {
     assert!((2..=3).contains(&nodes), "{membership}");
 }
 
+/// A leader of release 0.3 or earlier removes a voter in two entries, and may stop after the first.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn joint_configuration_of_an_earlier_leader_is_completed() {
+    let Fixture { leading, other, lost, .. } = Fixture::new().await;
+    let controller = controller(&leading.node);
+    let known = controller.shared.membership();
+    let old: std::collections::BTreeSet<u64> = known.voter_ids().collect();
+    let new = old.iter().copied().filter(|id| *id != lost).collect();
+    let nodes: std::collections::BTreeMap<_, _> =
+        known.nodes().map(|(id, peer)| (*id, peer.clone())).collect();
+    let joint =
+        crate::model::types::Membership::new(vec![old, new], nodes).expect("voters have nodes");
+    let appending =
+        controller.shared.raft.append_membership(joint, openraft::EntryPayload::Blank, []);
+    appending.await.expect("both quorums");
+    until("the removal", || other.node.voters() == 2 && other.node.tombstones().len() == 1).await;
+}
+
 async fn finishes(after: CrashAfter) {
     let scene = Fixture::new().await;
     let (operation, lost) = (scene.operation(JOINING_INCARNATION), scene.lost);

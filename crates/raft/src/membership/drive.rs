@@ -17,7 +17,7 @@ use super::quorum::{RemovalSafety, assess_removal, assess_replacement};
 use super::step::{JoinFailure, Step, StepInputs, next_step};
 use crate::membership::members::change_error;
 use crate::model::codec::Wire;
-use crate::model::fail_point::{fail_point, is_armed};
+use crate::model::fail_point::fail_point;
 use crate::model::operation::{OpenOperation, Operation, OperationKind, Record, RemovalReason};
 use crate::model::types::Peer;
 use crate::peer::Kind;
@@ -240,7 +240,7 @@ impl Controller {
         }
     }
 
-    /// Completes a joint configuration left by an earlier leader.
+    /// Completes a joint configuration left by a leader of release 0.3 or earlier, which removes a voter in two entries.
     pub(crate) async fn settle(&self) -> Result<(), Error> {
         let membership = self.shared.membership();
         let Some(voters) = membership.get_joint_config().last() else { return Ok(()) };
@@ -261,26 +261,13 @@ impl Controller {
         let ids = BTreeSet::from([member]);
         let votes = self.shared.membership().voter_ids().any(|id| id == member);
         let change = if votes { Change::RemoveVoters(ids) } else { Change::RemoveNodes(ids) };
-        let (changed, ()) = tokio::join!(self.change_membership(change), self.fail_half_way());
-        changed?;
+        self.change_membership(change).await?;
         removal_notice.send().await;
         Ok(())
     }
 
-    /// The fail point between the two log entries that remove a voter.
-    async fn fail_half_way(&self) {
-        const NAME: &str = "removal:joint";
-        if is_armed(NAME) {
-            let wait = self.shared.raft.wait(Some(self.shared.election_timeout));
-            let joint =
-                wait.metrics(|now| now.membership_config.get_joint_config().len() > 1, NAME);
-            if joint.await.is_ok() {
-                fail_point(NAME);
-            }
-        }
-    }
-
     pub(crate) async fn change_membership(&self, change: Change) -> Result<Bytes, Error> {
+        self.commit_own_term().await?;
         self.shared
             .raft
             .change_membership(change, false)

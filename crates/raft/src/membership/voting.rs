@@ -48,6 +48,7 @@ impl Controller {
         if peer.becomes_voter && !raises_majority(&self.effective_membership().await?) {
             return self.append_vote(member, Some(peer)).await;
         }
+        self.commit_own_term().await?;
         self.shared.raft.add_learner(member, peer, false).await.map(|_| ()).map_err(change_error)
     }
 
@@ -59,11 +60,7 @@ impl Controller {
     /// Adds a voter with a single log entry. A joint configuration needs both quorums, so a voter that fails
     /// between its two entries could cause quorum loss.
     async fn append_vote(&self, member: u64, joining_member: Option<Peer>) -> Result<(), Error> {
-        if !self.shared.leads_for_certain() {
-            // A single-entry change is safe only after this leader has committed an entry of its own term.
-            let index = self.shared.leader_read_index().await?;
-            self.shared.local.machine.wait_applied(index).await;
-        }
+        self.commit_own_term().await?;
         let known = self.effective_membership().await?;
         let next = with_vote(&known, member, joining_member)?;
         let stability_timer =
@@ -71,6 +68,15 @@ impl Controller {
         let appending =
             self.shared.raft.append_membership(next, EntryPayload::Blank, [stability_timer]);
         appending.await.map(|_| ()).map_err(change_error)
+    }
+
+    /// openraft refuses a membership change until this leader has committed an entry of its own term.
+    pub(super) async fn commit_own_term(&self) -> Result<(), Error> {
+        if !self.shared.leads_for_certain() {
+            let index = self.shared.leader_read_index().await?;
+            self.shared.local.machine.wait_applied(index).await;
+        }
+        Ok(())
     }
 
     /// The newest membership in the log, read from raft's state because the metrics may lag by one change.

@@ -13,7 +13,7 @@ pub fn fail_point(name: &str) {
     }
 }
 
-pub(crate) fn is_armed(name: &str) -> bool {
+fn is_armed(name: &str) -> bool {
     let lists = |names: String| names.split(',').any(|listed| listed == name);
     cfg!(debug_assertions) && std::env::var("QUORATE_FAILPOINT").is_ok_and(lists)
 }

@@ -1,16 +1,12 @@
 //! openraft's async runtime: tokio, with tasks that let other ready tasks run first and so process larger batches.
 
-mod timeout;
-
 use std::time::Duration;
 
-use openraft::{AsyncRuntime, OptionalSend, TokioRuntime as Tokio};
+use openraft::{AsyncRuntime, OptionalSend};
+use openraft_rt_tokio::TokioRuntime as Tokio;
 use transport::scheduling::in_turn;
 
-use self::timeout::Timeout;
-pub(crate) use self::timeout::with_own_deadline;
-
-/// Like [`Tokio`], except for [`AsyncRuntime::spawn`] and timeouts.
+/// Like [`Tokio`], except for [`AsyncRuntime::spawn`].
 #[derive(Debug)]
 pub(crate) struct Runtime(Tokio);
 
@@ -20,8 +16,7 @@ impl AsyncRuntime for Runtime {
     type Sleep = <Tokio as AsyncRuntime>::Sleep;
     type Instant = <Tokio as AsyncRuntime>::Instant;
     type TimeoutError = <Tokio as AsyncRuntime>::TimeoutError;
-    type Timeout<R, T: Future<Output = R> + OptionalSend> =
-        Timeout<<Tokio as AsyncRuntime>::Timeout<R, T>>;
+    type Timeout<R, T: Future<Output = R> + OptionalSend> = <Tokio as AsyncRuntime>::Timeout<R, T>;
     type ThreadLocalRng = <Tokio as AsyncRuntime>::ThreadLocalRng;
     type Mpsc = <Tokio as AsyncRuntime>::Mpsc;
     type Watch = <Tokio as AsyncRuntime>::Watch;
@@ -48,14 +43,14 @@ impl AsyncRuntime for Runtime {
         limit: Duration,
         future: F,
     ) -> Self::Timeout<R, F> {
-        Timeout::new(Tokio::timeout(limit, future))
+        Tokio::timeout(limit, future)
     }
 
     fn timeout_at<R, F: Future<Output = R> + OptionalSend>(
         deadline: Self::Instant,
         future: F,
     ) -> Self::Timeout<R, F> {
-        Timeout::new(Tokio::timeout_at(deadline, future))
+        Tokio::timeout_at(deadline, future)
     }
 
     fn is_panic(error: &Self::JoinError) -> bool {

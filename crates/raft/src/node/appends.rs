@@ -7,12 +7,11 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::{StreamExt, stream};
 use openraft::raft::AppendEntriesRequest;
-use tokio::sync::{Mutex, OwnedMutexGuard, OwnedRwLockReadGuard, mpsc, oneshot};
+use tokio::sync::{Mutex, OwnedMutexGuard, mpsc, oneshot};
 
 use crate::consensus::Shared;
 use crate::model::types::TypeConfig;
 use crate::peer::frame::{Frame, Kind};
-use crate::peer::install::InstallLock;
 use crate::peer::message as wire;
 
 /// Appends of one connection handed to raft and not answered yet.
@@ -42,13 +41,13 @@ pub(super) async fn answer_appends(
         let (taken, mut in_raft) = mpsc::channel(2 * APPENDS_QUEUED_MAX);
         let (end, is_over) = oneshot::channel();
         let requests = requests.clone().lock_owned().await;
-        let feed = AppendFeed { unanswered, requests, taken, gate: shared.gate.clone(), is_over };
+        let feed = AppendFeed { unanswered, requests, taken, is_over };
         let input = stream::unfold(feed, AppendFeed::next);
         let mut results = Box::pin(shared.raft.stream_append(Box::pin(input)).peekable());
         let mut had_entries = false;
         loop {
             let Some(Ok(result)) = results.next().await else { return };
-            let Some(append) = in_raft.recv().await.map(|(append, _passed)| append) else { return };
+            let Some(append) = in_raft.recv().await else { return };
             // An empty append that follows entries only advances the commit index. Heartbeats, which reads wait
             // for, use a separate connection that carries no entries.
             if had_entries && !append.has_entries && result.is_ok() {
@@ -65,9 +64,7 @@ pub(super) async fn answer_appends(
         }
         drop((results, end));
         unanswered = VecDeque::new();
-        // Each append releases the gate here. Otherwise a snapshot installation waiting for them would block the
-        // feed, which this loop waits for.
-        while let Some((append, _passed)) = in_raft.recv().await {
+        while let Some(append) = in_raft.recv().await {
             unanswered.push_back(append);
         }
     }
@@ -79,8 +76,7 @@ struct AppendFeed {
     unanswered: VecDeque<Append>,
     requests: OwnedMutexGuard<mpsc::Receiver<(Append, AppendEntriesRequest<TypeConfig>)>>,
     /// Passes on the submitted appends, in the order in which their results will arrive.
-    taken: mpsc::Sender<(Append, OwnedRwLockReadGuard<()>)>,
-    gate: InstallLock,
+    taken: mpsc::Sender<Append>,
     /// Resolves when the stream has ended: then nothing more is taken.
     is_over: oneshot::Receiver<()>,
 }
@@ -98,8 +94,7 @@ impl AppendFeed {
                 received = self.requests.recv() => received?,
             },
         };
-        let passed = self.gate.pass().await;
-        self.taken.send((append, passed)).await.ok()?;
+        self.taken.send(append).await.ok()?;
         Some((request, self))
     }
 }

@@ -12,8 +12,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use crate::consensus::Shared;
-use crate::log::to_position;
-use crate::model::types::{LogId, SnapshotMeta, Vote};
+use crate::model::types::{SnapshotMeta, Vote};
 use crate::peer::message as wire;
 use crate::peer::snapshot_space::RETRY_AFTER;
 use crate::peer::transfer::{Transfer, TransferProgress};
@@ -44,7 +43,7 @@ impl IncomingSnapshot {
             shared.report_snapshot_shortage();
             return Err(io::Error::other("not enough disk space for the snapshot"));
         }
-        let later = shared.gate.begin_transfer(vote.leader_id().term);
+        let later = shared.install_lock.begin_transfer(vote.leader_id().term);
         let later =
             later.ok_or_else(|| io::Error::other("a newer leader is sending a snapshot"))?;
         let writer = blocking(|| shared.local.machine.receive())?;
@@ -97,11 +96,7 @@ impl IncomingSnapshot {
         let Self { shared, vote, meta, writer, transfer, .. } = self;
         let snapshot = Snapshot { meta, snapshot: SnapshotData::Incoming(Box::new(writer)) };
         let installing = host::task::spawn(async move {
-            let is_held = |last: LogId| {
-                let found = blocking(|| shared.log.position_of(last.index));
-                matches!(found, Ok(Some(position)) if position == to_position(last))
-            };
-            shared.gate.install(&shared.raft, vote, snapshot, is_held).await
+            shared.install_lock.install(&shared.raft, vote, snapshot).await
         });
         let vote = installing.await.map_err(io::Error::other)??;
         transfer.done();

@@ -91,12 +91,13 @@ impl Node {
             // If the queue is full, the peer repeats its request.
             Notice::CallBack(number) => drop(called.try_send(Call { by, number })),
         }));
+        let machine = Machine(machine, log_store.reader());
         let raft = Raft::new(
             opened.member.0,
             opened.raft_config.clone(),
             crate::peer::NetworkFactory(pool.clone()),
             log_store,
-            Machine(machine),
+            machine,
         )
         .await
         .map_err(|error| StartError::Raft(error.to_string()))?;
@@ -116,7 +117,7 @@ impl Node {
             candidacy: Candidacy::default(),
             caught_up_alone: AtomicU64::new(0),
             snapshot_trigger,
-            gate: InstallLock::default(),
+            install_lock: InstallLock::default(),
             snapshot_space: SnapshotSpace::default(),
             departure: Departure::default(),
             leading: SyncMutex::default(),

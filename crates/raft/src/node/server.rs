@@ -7,7 +7,8 @@ use std::time::Duration;
 use api::Error;
 use bytes::{Bytes, BytesMut};
 use host::task::SpawnBoxed;
-use openraft::raft::AppendEntriesRequest;
+use openraft::async_runtime::watch::WatchReceiver;
+use openraft::raft::{AppendEntriesRequest, VoteRequest, VoteResponse};
 use tls::{HandshakeSlot, HandshakeSlots};
 use tokio::io::{AsyncReadExt, BufReader};
 use tokio::sync::{Semaphore, mpsc};
@@ -490,36 +491,11 @@ fn no_snapshot() -> io::Error {
 async fn answer(controller: &Controller, from: u64, frame: Frame) -> Result<Frame, DecodeError> {
     let mut payload = frame.payload;
     let answer = match frame.kind {
-        Kind::Vote | Kind::PreVote
-            if controller.shared.is_bound_again()
-                && !wire::take_vote_request(&mut payload.clone())?.leadership_transfer =>
-        {
-            Err(Error::Unavailable("this voter is still in contact with its leader".to_owned()))
-        }
-        Kind::Vote | Kind::PreVote
-            if controller
-                .shared
-                .lacks_committed_entries(&wire::take_vote_request(&mut payload.clone())?) =>
-        {
-            Err(Error::Unavailable("the candidate lacks committed entries".to_owned()))
-        }
-        Kind::Vote => {
-            let request = wire::take_vote_request(&mut payload)?;
-            controller
-                .shared
-                .raft
-                .vote(request)
-                .await
-                .map(|vote| wire::put_vote_response(&vote))
-                .map_err(stopped)
-        }
-        Kind::PreVote => {
-            let request = wire::take_vote_request(&mut payload)?;
-            controller.shared.raft.pre_vote(request).await.map_err(stopped).map(|mut vote| {
-                // Checked last, because raft may have handled a vote request just before this one.
-                vote.vote_granted &= !controller.shared.is_election_pending();
-                wire::put_vote_response(&vote)
-            })
+        Kind::Vote | Kind::PreVote => {
+            let own = controller.shared.raft.metrics().borrow_watched().vote;
+            let request = wire::take_vote_request(&mut payload, own)?;
+            let response = answer_vote(&controller.shared, frame.kind, request).await;
+            response.map(|response| wire::put_vote_response(&response))
         }
         Kind::Transfer => {
             let request = wire::take_transfer(&mut payload)?;
@@ -548,6 +524,28 @@ async fn answer(controller: &Controller, from: u64, frame: Frame) -> Result<Fram
         Ok(payload) => Frame::new(Kind::Reply, frame.number, payload),
         Err(error) => Frame::new(Kind::Failure, frame.number, error.to_bytes()),
     })
+}
+
+async fn answer_vote(
+    shared: &Shared,
+    kind: Kind,
+    request: VoteRequest<TypeConfig>,
+) -> Result<VoteResponse<TypeConfig>, Error> {
+    if shared.is_bound_again() && request.leadership_transfer_from.is_none() {
+        return Err(Error::Unavailable(
+            "this voter is still in contact with its leader".to_owned(),
+        ));
+    }
+    if shared.lacks_committed_entries(&request) {
+        return Err(Error::Unavailable("the candidate lacks committed entries".to_owned()));
+    }
+    if kind == Kind::Vote {
+        return shared.raft.vote(request).await.map_err(stopped);
+    }
+    let mut response = shared.raft.pre_vote(request).await.map_err(stopped)?;
+    // Checked last, because raft may have handled a vote request just before this one.
+    response.vote_granted &= !shared.is_election_pending();
+    Ok(response)
 }
 
 fn stopped(error: impl std::fmt::Display) -> Error {

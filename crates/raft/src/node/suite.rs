@@ -54,7 +54,8 @@ impl StoreBuilder<TypeConfig, LogStore, Machine, TempDir> for Builder {
     async fn build(&self) -> Result<(TempDir, LogStore, Machine), StorageError<TypeConfig>> {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let (log_store, machine) = parts(directory.path(), Arc::new(NoHooks));
-        Ok((directory, log_store, Machine(machine)))
+        let machine = Machine(machine, log_store.reader());
+        Ok((directory, log_store, machine))
     }
 }
 

@@ -1,4 +1,4 @@
-//! Reproduces openraft issue 2116, and tests the install lock that protects a member from it.
+//! Snapshots that arrive at awkward moments.
 //!
 //! A follower is slowly installing a snapshot. Meanwhile it receives entries. A new leader is elected, sends the same
 //! entries in two batches and, because its log is purged quickly, sends a second snapshot. A CPU-starved cluster with a
@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::path::Path;
 use std::sync::mpsc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use openraft::EntryPayload;
@@ -22,7 +23,9 @@ use super::*;
 use crate::log::to_position;
 use crate::model::codec::{Wire, log_id};
 use crate::model::hooks::{CallFuture, Hooks};
-use crate::model::types::{Entry, Membership, Peer, SnapshotMeta, StoredMembership};
+use crate::model::types::{
+    Entry, LogId, Membership, Peer, SnapshotMeta, StoredMembership, TypeConfig,
+};
 use crate::node::suite::parts;
 use crate::peer::{LinkPool, LocalMember, NetworkFactory};
 use crate::state_machine::{ClusterMembership, Machine, MachineState, SnapshotData};
@@ -110,17 +113,18 @@ impl Follower {
             enable_heartbeat: false,
             ..openraft::Config::default()
         };
+        let reader = log_store.reader();
         let raft = Raft::new(
             OWN,
             Arc::new(config),
             NetworkFactory(Arc::new(pool)),
             log_store,
-            Machine(machine.clone()),
+            Machine(machine.clone(), reader),
         )
         .await
         .expect("fresh parts");
         let appended = raft.append_entries(append(old_leader(), 0..=30, Some(10))).await;
-        assert!(appended.expect("raft runs").is_success());
+        assert!(appended.expect("raft runs").is_ok());
         machine.wait_applied(10).await;
         Self { raft, machine, directory, install_begun, go_on }
     }
@@ -198,7 +202,7 @@ const FIRST: u64 = 50;
 const SECOND: u64 = 90;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
-async fn openraft_still_panics_when_a_second_snapshot_comes_during_an_installation() {
+async fn raft_survives_a_second_snapshot_during_an_installation() {
     let follower = Follower::start().await;
     let (raft, snapshot) = (follower.raft.clone(), follower.snapshot(log_id(1, FIRST)));
     host::task::spawn(async move { raft.install_full_snapshot(old_leader(), snapshot).await });
@@ -210,17 +214,17 @@ async fn openraft_still_panics_when_a_second_snapshot_comes_during_an_installati
     follower.knows_of(log_id(2, SECOND)).await;
     drop(follower.go_on);
     let second = second.await.expect("not the task that panics");
-    // If this fails after an openraft upgrade, remove the install lock and docs/decisions/0006.
-    assert_eq!(second.err(), Some(Fatal::Panicked));
+    assert_eq!(second.expect("raft runs").vote, new_leader());
+    assert_eq!(follower.machine.applied(), Some(log_id(2, SECOND)));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
 async fn install_lock_makes_a_second_snapshot_wait_for_the_first() {
     let follower = Follower::start().await;
-    let gate = InstallLock::default();
+    let lock = InstallLock::default();
     let install = |vote, last| {
-        let (gate, raft, snapshot) = (gate.clone(), follower.raft.clone(), follower.snapshot(last));
-        host::task::spawn(async move { gate.install(&raft, vote, snapshot, |_| false).await })
+        let (lock, raft, snapshot) = (lock.clone(), follower.raft.clone(), follower.snapshot(last));
+        host::task::spawn(async move { lock.install(&raft, vote, snapshot).await })
     };
     let first = install(old_leader(), log_id(1, FIRST));
     follower.installing().await;
@@ -237,11 +241,11 @@ async fn install_lock_makes_a_second_snapshot_wait_for_the_first() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
 async fn snapshot_covered_by_the_log_is_not_installed() {
     // The leader lost its connection after it had sent the entries up to 30, and purged its log up
-    // to 20. openraft would go back to 20 and not apply the rest before the next write.
+    // to 20.
     let follower = Follower::start().await;
     let snapshot = follower.snapshot(log_id(1, 20));
-    let (gate, vote) = (InstallLock::default(), new_leader());
-    let installed = gate.install(&follower.raft, vote, snapshot, |last| last.index <= 30).await;
+    let (lock, vote) = (InstallLock::default(), new_leader());
+    let installed = lock.install(&follower.raft, vote, snapshot).await;
     assert_eq!(installed.expect("raft runs"), vote);
     assert_eq!(follower.machine.applied(), Some(log_id(1, 10)));
     let next = AppendEntriesRequest {
@@ -250,19 +254,19 @@ async fn snapshot_covered_by_the_log_is_not_installed() {
         leader_commit: Some(log_id(1, 30)),
         entries: Vec::new(),
     };
-    assert!(follower.raft.append_entries(next).await.expect("raft runs").is_success());
+    assert!(follower.raft.append_entries(next).await.expect("raft runs").is_ok());
     follower.machine.wait_applied(30).await;
     follower.raft.shutdown().await.expect("a clean shutdown");
 }
 
 #[test]
 fn a_transfer_is_replaced_by_the_same_or_a_newer_leader_only() {
-    let gate = InstallLock::default();
-    let first = gate.begin_transfer(5).unwrap();
-    assert!(gate.begin_transfer(4).is_none());
+    let lock = InstallLock::default();
+    let first = lock.begin_transfer(5).unwrap();
+    assert!(lock.begin_transfer(4).is_none());
     assert!(!first.has_changed().unwrap());
-    let retried = gate.begin_transfer(5).unwrap();
+    let retried = lock.begin_transfer(5).unwrap();
     assert!(first.has_changed().unwrap() && !retried.has_changed().unwrap());
     drop((first, retried));
-    assert!(gate.begin_transfer(4).is_some(), "raft judges the term once nothing is in progress");
+    assert!(lock.begin_transfer(4).is_some(), "raft judges the term once nothing is in progress");
 }

@@ -3,8 +3,8 @@
 use api::Error;
 use bytes::{Bytes, BytesMut};
 use openraft::raft::{
-    AppendEntriesRequest, SnapshotResponse, StreamAppendError, StreamAppendResult,
-    TransferLeaderRequest, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendError, AppendResult, SnapshotResponse, TransferLeaderRequest,
+    VoteRequest, VoteResponse,
 };
 
 use storage::Incarnation;
@@ -189,18 +189,18 @@ pub(crate) fn take_append(bytes: &mut Bytes) -> Result<AppendEntriesRequest<Type
     if consecutive { Ok(request) } else { Err(DecodeError::Undefined("the entry order")) }
 }
 
-pub(crate) fn put_append_result(result: &StreamAppendResult<TypeConfig>) -> Bytes {
+pub(crate) fn put_append_result(result: &AppendResult<TypeConfig>) -> Bytes {
     let mut buffer = BytesMut::new();
     match result {
         Ok(matching) => {
             0u8.put(&mut buffer);
             matching.put(&mut buffer);
         }
-        Err(StreamAppendError::Conflict(conflict)) => {
+        Err(AppendError::Conflict { log_id, hint: _ }) => {
             1u8.put(&mut buffer);
-            conflict.put(&mut buffer);
+            log_id.put(&mut buffer);
         }
-        Err(StreamAppendError::HigherVote(vote)) => {
+        Err(AppendError::HigherVote(vote)) => {
             2u8.put(&mut buffer);
             vote.put(&mut buffer);
         }
@@ -208,11 +208,11 @@ pub(crate) fn put_append_result(result: &StreamAppendResult<TypeConfig>) -> Byte
     buffer.freeze()
 }
 
-pub(crate) fn take_append_result(bytes: &mut Bytes) -> Result<StreamAppendResult<TypeConfig>> {
+pub(crate) fn take_append_result(bytes: &mut Bytes) -> Result<AppendResult<TypeConfig>> {
     Ok(match u8::parse(bytes)? {
         0 => Ok(Option::parse(bytes)?),
-        1 => Err(StreamAppendError::Conflict(LogId::parse(bytes)?)),
-        2 => Err(StreamAppendError::HigherVote(Vote::parse(bytes)?)),
+        1 => Err(AppendError::Conflict { log_id: LogId::parse(bytes)?, hint: None }),
+        2 => Err(AppendError::HigherVote(Vote::parse(bytes)?)),
         _ => return Err(DecodeError::Undefined("an append result")),
     })
 }
@@ -221,13 +221,18 @@ pub(crate) fn put_vote_request(request: &VoteRequest<TypeConfig>) -> Bytes {
     let mut buffer = BytesMut::new();
     request.vote.put(&mut buffer);
     request.last_log_id.put(&mut buffer);
-    request.leadership_transfer.put(&mut buffer);
+    request.leadership_transfer_from.is_some().put(&mut buffer);
     buffer.freeze()
 }
 
-pub(crate) fn take_vote_request(bytes: &mut Bytes) -> Result<VoteRequest<TypeConfig>> {
-    let mut request = VoteRequest::new(Vote::parse(bytes)?, Option::parse(bytes)?);
-    request.leadership_transfer = bool::parse(bytes)?;
+/// `own` is the receiver's vote. The message has only a flag for a leadership transfer, which suffices: the successor
+/// campaigns in the term after that of the leader that chose it, and a term has one leader. A transfer in any other
+/// term than the receiver's is an ordinary election to it.
+pub(crate) fn take_vote_request(bytes: &mut Bytes, own: Vote) -> Result<VoteRequest<TypeConfig>> {
+    let mut request = VoteRequest::<TypeConfig>::new(Vote::parse(bytes)?, Option::parse(bytes)?);
+    let follows = request.vote.leader_id().term.checked_sub(1) == Some(own.leader_id().term);
+    request.leadership_transfer_from =
+        (bool::parse(bytes)? && follows && own.is_committed()).then_some(own);
     Ok(request)
 }
 
@@ -338,11 +343,11 @@ mod tests {
 
     #[test]
     fn append_results_round_trip() {
-        let results: [StreamAppendResult<TypeConfig>; 4] = [
+        let results: [AppendResult<TypeConfig>; 4] = [
             Ok(None),
             Ok(Some(log_id(2, 3))),
-            Err(StreamAppendError::Conflict(log_id(1, 1))),
-            Err(StreamAppendError::HigherVote(Vote::new(9, 1))),
+            Err(AppendError::Conflict { log_id: log_id(1, 1), hint: None }),
+            Err(AppendError::HigherVote(Vote::new(9, 1))),
         ];
         for result in results {
             assert_eq!(take_append_result(&mut put_append_result(&result)), Ok(result));
@@ -350,10 +355,24 @@ mod tests {
     }
 
     #[test]
+    fn transfer_flag_ends_only_the_lease_of_the_leader_that_has_transferred() {
+        let leader = Vote::new_committed(2, 3);
+        let ordinary = VoteRequest::new(Vote::new(3, 1), None);
+        let transfer = VoteRequest { leadership_transfer_from: Some(leader), ..ordinary };
+        let sent = put_vote_request(&transfer);
+        // What released members send and expect: the vote, no last position, and the flag.
+        assert_eq!(sent, [&Vote::new(3, 1).to_bytes()[..], &[0, 1]].concat());
+        assert_eq!(take_vote_request(&mut sent.clone(), leader), Ok(transfer));
+        for other in [Vote::new_committed(1, 3), Vote::new(2, 3), Vote::new_committed(3, 2)] {
+            assert_eq!(take_vote_request(&mut sent.clone(), other), Ok(ordinary.clone()));
+        }
+    }
+
+    #[test]
     fn votes_and_transfers_round_trip() {
-        let mut vote = VoteRequest::new(Vote::new(3, 1), Some(log_id(2, 9)));
-        vote.leadership_transfer = true;
-        assert_eq!(take_vote_request(&mut put_vote_request(&vote)), Ok(vote));
+        let vote = VoteRequest::new(Vote::new(3, 1), Some(log_id(2, 9)));
+        let own = Vote::new_committed(2, 3);
+        assert_eq!(take_vote_request(&mut put_vote_request(&vote), own), Ok(vote));
         let response = VoteResponse::new(Vote::new(3, 1), None, true);
         assert_eq!(take_vote_response(&mut put_vote_response(&response)), Ok(response));
         let transfer = TransferLeaderRequest::new(Vote::new_committed(3, 1), 2, None);

@@ -28,7 +28,6 @@ pub(crate) mod releases;
 mod resolver;
 pub(crate) mod snapshot_space;
 mod socket;
-mod stale_acks;
 pub(crate) mod traffic;
 pub(crate) mod transfer;
 pub(crate) mod web;

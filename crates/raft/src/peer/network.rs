@@ -13,8 +13,8 @@ use openraft::OptionalSend;
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{RPCOption, RaftNetworkFactory, RaftNetworkV2};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendError,
-    StreamAppendResult, TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendError, AppendResult, SnapshotResponse, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use store::MemberId;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
@@ -25,10 +25,8 @@ use super::frame::Kind;
 use super::link::Link;
 use super::message as wire;
 use super::pool::LinkPool;
-use super::stale_acks::UnansweredAppends;
 use crate::model::codec::DecodeError;
 use crate::model::participation::Action;
-use crate::model::runtime::with_own_deadline;
 use crate::model::types::{Peer, TypeConfig, Vote};
 use crate::state_machine::Snapshot;
 use crate::state_machine::SnapshotData;
@@ -119,11 +117,11 @@ impl RaftNetworkV2<TypeConfig> for Network {
         &mut self,
         request: AppendEntriesRequest<TypeConfig>,
         option: RPCOption,
-    ) -> RpcResult<AppendEntriesResponse<TypeConfig>> {
+    ) -> RpcResult<AppendResult<TypeConfig>> {
         let input = stream::once(std::future::ready(request));
         let mut results = self.stream_append(input, option).await?;
         match results.next().await {
-            Some(result) => result.map(AppendEntriesResponse::from),
+            Some(result) => result,
             None => Err(NetworkError::new(&LinkError::Unknown("no reply")).into()),
         }
     }
@@ -131,8 +129,8 @@ impl RaftNetworkV2<TypeConfig> for Network {
     fn stream_append<'s, S>(
         &'s mut self,
         input: S,
-        option: RPCOption,
-    ) -> BoxFuture<'s, RpcResult<BoxStream<'s, RpcResult<StreamAppendResult<TypeConfig>>>>>
+        _option: RPCOption,
+    ) -> BoxFuture<'s, RpcResult<BoxStream<'s, RpcResult<AppendResult<TypeConfig>>>>>
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
     {
@@ -145,13 +143,9 @@ impl RaftNetworkV2<TypeConfig> for Network {
                 return Err(rpc_error(LinkError::NotSent(io::ErrorKind::NotConnected.into())));
             }
             let (sender, replies) = mpsc::channel(APPENDS_IN_FLIGHT_MAX);
-            // For appends, openraft passes the heartbeat interval.
-            let unanswered = Arc::new(UnansweredAppends::new(option.hard_ttl() / 4));
-            let noting = unanswered.clone();
-            let input = input.inspect(move |request| noting.push(!request.entries.is_empty()));
             let sending =
                 AbortOnDrop(host::task::spawn(in_turn(send_appends(link.clone(), input, sender))));
-            Ok(append_results(link, replies, unanswered, sending, resolve).boxed())
+            Ok(append_results(link, replies, sending, resolve).boxed())
         })
     }
 
@@ -162,7 +156,7 @@ impl RaftNetworkV2<TypeConfig> for Network {
     ) -> RpcResult<VoteResponse<TypeConfig>> {
         let payload = wire::put_vote_request(&request);
         let option = RPCOption::new(option.hard_ttl() * VOTE_TIMEOUT_FACTOR);
-        let mut reply = with_own_deadline(self.small(Kind::Vote, payload, &option)).await?;
+        let mut reply = self.small(Kind::Vote, payload, &option).await?;
         let response = wire::take_vote_response(&mut reply).map_err(malformed)?;
         // A rejection must reach openraft, which then leaves the next election to a longer log.
         if response.vote_granted && self.pool.declines_election(request.last_log_id) {
@@ -242,25 +236,18 @@ where
     }
 }
 
-/// The replies in the order of the requests, up to and including the first that is not a success. Stale
-/// acknowledgements are left out.
+/// The replies in the order of the requests, up to and including the first that is not a success.
 fn append_results(
     link: Arc<Link>,
     replies: mpsc::Receiver<PendingAppend>,
-    unanswered: Arc<UnansweredAppends>,
     sending: AbortOnDrop,
     resolve: impl Fn(Vote, Vote) -> Vote + Send + Sync,
-) -> impl Stream<Item = RpcResult<StreamAppendResult<TypeConfig>>> + Send {
-    stream::unfold(Some((link, replies, unanswered, sending, resolve)), |state| async move {
-        let (link, mut replies, unanswered, sending, resolve) = state?;
-        loop {
-            let result = append_result(&link, replies.recv().await?, &resolve).await;
-            let goes_on = matches!(result, Ok(Ok(_)));
-            if !(unanswered.pop_is_stale() && goes_on) {
-                let state = (link, replies, unanswered, sending, resolve);
-                return Some((result, goes_on.then_some(state)));
-            }
-        }
+) -> impl Stream<Item = RpcResult<AppendResult<TypeConfig>>> + Send {
+    stream::unfold(Some((link, replies, sending, resolve)), |state| async move {
+        let (link, mut replies, sending, resolve) = state?;
+        let result = append_result(&link, replies.recv().await?, &resolve).await;
+        let goes_on = matches!(result, Ok(Ok(_)));
+        Some((result, goes_on.then_some((link, replies, sending, resolve))))
     })
 }
 
@@ -268,15 +255,13 @@ async fn append_result(
     link: &Link,
     pending: PendingAppend,
     resolve: &(impl Fn(Vote, Vote) -> Vote + Sync),
-) -> RpcResult<StreamAppendResult<TypeConfig>> {
+) -> RpcResult<AppendResult<TypeConfig>> {
     let PendingAppend { reply, share, vote } = pending;
     let limit = APPEND_TIMEOUT + APPEND_TIMEOUT_PER_BYTE * share.num_permits() as u32;
     let receiver = reply.map_err(rpc_error)?;
     let mut payload = link.bulk_reply(receiver, limit).await.map_err(rpc_error)?;
     Ok(match wire::take_append_result(&mut payload).map_err(malformed)? {
-        Err(StreamAppendError::HigherVote(other)) => {
-            Err(StreamAppendError::HigherVote(resolve(vote, other)))
-        }
+        Err(AppendError::HigherVote(other)) => Err(AppendError::HigherVote(resolve(vote, other))),
         result => result,
     })
 }

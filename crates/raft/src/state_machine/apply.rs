@@ -67,7 +67,7 @@ impl MachineState {
     }
 
     /// Applies entries in order until the stream ends.
-    pub(super) async fn apply_all<S>(&self, mut entries: S) -> io::Result<()>
+    pub(crate) async fn apply_all<S>(&self, mut entries: S) -> io::Result<()>
     where
         S: Stream<Item = Result<EntryResponder<TypeConfig>, io::Error>> + Unpin,
     {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use api::etcdserverpb::AlarmType;
-use futures::Stream;
+use futures::{Stream, StreamExt};
 use openraft::OptionalSend;
 use openraft::storage::{EntryResponder, RaftStateMachine};
 use parking_lot::{Mutex, RwLock};
@@ -18,6 +18,7 @@ use super::membership::ClusterMembership;
 use super::snapshot::{SnapshotBuilder, SnapshotData};
 use crate::log::from_position;
 use crate::log::snapshot_trigger::SnapshotTrigger;
+use crate::log::{EntryLoader, LogReader};
 use crate::model::hooks::Hooks;
 use crate::model::participation::{Participation, Restriction};
 use crate::model::types::{LogId, SnapshotMeta, StoredMembership, TypeConfig};
@@ -157,9 +158,9 @@ impl MachineState {
     }
 }
 
-/// The handle openraft owns.
+/// The handle openraft owns, with the log that its entries come from.
 #[derive(Clone)]
-pub(crate) struct Machine(pub(crate) Arc<MachineState>);
+pub(crate) struct Machine(pub(crate) Arc<MachineState>, pub(crate) LogReader);
 
 impl RaftStateMachine<TypeConfig> for Machine {
     type SnapshotData = SnapshotData;
@@ -173,7 +174,10 @@ impl RaftStateMachine<TypeConfig> for Machine {
     where
         S: Stream<Item = Result<EntryResponder<TypeConfig>, io::Error>> + Unpin + OptionalSend,
     {
-        self.0.apply_all(entries).await
+        let mut loader = EntryLoader::new(&self.1, entries.size_hint().0);
+        let loaded = entries
+            .map(|item| item.and_then(|(entry, responder)| Ok((loader.load(entry)?, responder))));
+        self.0.apply_all(loaded).await
     }
 
     async fn get_snapshot_builder(&mut self) -> SnapshotBuilder {

@@ -199,7 +199,7 @@ async fn member_resumes_from_a_database_that_is_ahead_of_its_log() {
     for _ in 0..2 {
         let (mut log_store, machine) = parts(directory.path(), Arc::new(NoHooks));
         assert_eq!(machine.applied(), Some(log_id(2, 8)));
-        let mut machine = Machine(machine);
+        let mut machine = Machine(machine, log_store.reader());
         let state = StorageHelper::new(&mut log_store, &mut machine)
             .with_id(1)
             .get_initial_state()

@@ -2,14 +2,15 @@
 //! binary takes ten seconds to build.
 
 #![allow(clippy::disallowed_methods, reason = "these tests run on the real host")]
+#![recursion_limit = "256"]
 
 mod back_pressure;
 mod cluster;
 mod common;
 mod cuts;
 mod joining;
-mod openraft_2116;
 mod pinning;
 mod removal;
+mod snapshot_churn;
 mod stalled_disk;
 mod tls;

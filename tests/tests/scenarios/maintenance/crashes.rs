@@ -52,10 +52,6 @@ pub async fn remove(kubelet: Kubelet) {
     sweep(&kubelet, points, remove_one).await;
 }
 
-pub async fn joint(kubelet: Kubelet) {
-    sweep(&kubelet, "removal:joint", remove_one).await;
-}
-
 pub async fn roll_back(kubelet: Kubelet) {
     sweep(&kubelet, "join:rolling-back", async |pods| {
         let fourth = fourth(&kubelet, pods);

@@ -70,6 +70,5 @@ fn register_crashes(list: &mut List) {
     list.run(70, "a_removal_survives_every_crash", crashes::remove);
     list.run(70, "a_leave_survives_every_crash", crashes::leave);
     list.run_unless(70, "leaving_member_that_crashes_stays_out", extended(), crashes::leaver);
-    list.run_unless(70, "a_joint_configuration_is_completed", extended(), crashes::joint);
     list.run_unless(70, "a_rollback_survives_a_crash", extended(), crashes::roll_back);
 }

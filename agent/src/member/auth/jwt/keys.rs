@@ -124,11 +124,11 @@ impl Keys {
 
 /// As in etcd, the whole file is the secret, including a trailing newline.
 fn secret(files: &Files) -> Result<Keys, KeyError> {
-    let secret = files.private.as_ref().filter(|secret| !secret.is_empty());
-    let secret = secret.ok_or(KeyError::Missing)?;
+    let secret = files.private.as_ref().ok_or(KeyError::Missing)?;
+    // Only an empty secret is refused.
     Ok(Keys {
-        signing: Some(EncodingKey::from_secret(secret)),
-        verifying: vec![DecodingKey::from_secret(secret)],
+        signing: Some(EncodingKey::from_secret(secret).map_err(|_| KeyError::Missing)?),
+        verifying: vec![DecodingKey::from_secret(secret).map_err(|_| KeyError::Missing)?],
     })
 }
 

@@ -9,7 +9,6 @@ use api::Error;
 use bytes::Bytes;
 use futures::stream;
 use openraft::EntryPayload;
-use openraft::storage::RaftStateMachine;
 use rand::RngExt;
 use storage::{
     Backend, BackendOptions, BootRecord, DataDir, DataDirError, Done, Log, LogPosition,
@@ -28,7 +27,7 @@ use crate::model::ids::joining_member_id;
 use crate::model::milestone::Milestone;
 use crate::model::types::{Entry, LogId, Membership, Peer, Vote};
 use crate::state_machine::waiters::Waiters;
-use crate::state_machine::{Machine, MachineState, stored_membership};
+use crate::state_machine::{MachineState, stored_membership};
 
 /// The default revision bump of a recovery: more revisions than the lost members can have been ahead.
 pub const REVISIONS_SKIPPED: i64 = 1_000_000_000;
@@ -143,7 +142,7 @@ impl Survivor {
         let peer_urls = others.filter_map(|(_, peer)| peer.peer_urls.first().cloned()).collect();
         let made = self.directory.begin_replacement(cluster, peer_urls)?;
         let machine = load(&made, store)?;
-        self.apply_log(&mut Machine(machine.clone())).await?;
+        self.apply_log(&machine).await?;
         self.supersede(&machine)?;
         let peer = self.membership.stored.get_node(&own).cloned().unwrap_or_default();
         let last = make_only_member(&machine, &made, peer, self.next_term(), self.last()).await?;
@@ -173,7 +172,7 @@ impl Survivor {
         }
     }
 
-    async fn apply_log(&self, machine: &mut Machine) -> Result<(), RecoverError> {
+    async fn apply_log(&self, machine: &MachineState) -> Result<(), RecoverError> {
         let mut next = self.database.position.map_or(0, |position| position.index + 1);
         loop {
             let records = self.log.read(next, u64::MAX, READ_BYTES_MAX)?;
@@ -188,7 +187,7 @@ impl Survivor {
             next = last.position.index + 1;
             let entries: Vec<Entry> = records.into_iter().map(decode).collect::<io::Result<_>>()?;
             let entries = entries.into_iter().map(|entry| Ok((entry, None)));
-            machine.apply(stream::iter(entries)).await?;
+            machine.apply_all(stream::iter(entries)).await?;
         }
     }
 
@@ -244,7 +243,7 @@ async fn make_only_member(
     let identity = made.identity();
     let peer = Peer { incarnation: Some(identity.incarnation.0), ..peer };
     let (entry, log_id) = only_member(identity.member_id.0, peer, term, last);
-    Machine(machine.clone()).apply(stream::iter([Ok((entry, None))])).await?;
+    machine.apply_all(stream::iter([Ok((entry, None))])).await?;
     machine.flush().await?;
     machine.backend.close();
     Ok(log_id)

@@ -141,7 +141,7 @@ async fn proposal_that_the_next_leader_overwrites_is_not_reported_as_refused() {
             leader_commit: None,
             entries: vec![Entry { log_id, payload: EntryPayload::Blank }],
         };
-        node.shared().raft.append_entries(request).await.expect("raft runs");
+        node.shared().raft.append_entries(request).await.expect("raft runs").expect("accepted");
         assert_eq!(last(), log_id);
         let ended = tokio::time::timeout(PATIENCE, refused).await.expect("the proposal ends");
         return assert!(ended.is_err(), "the proposal was refused");

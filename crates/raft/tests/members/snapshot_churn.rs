@@ -1,11 +1,7 @@
-//! The circumstances of openraft issue 2116: sustained writes on few cores, followers that fall
-//! behind, a log that keeps nothing, snapshots all the time.
+//! Sustained writes on few cores, followers that fall behind, a log that keeps nothing, snapshots all the time.
 //!
-//! `src/peer/install_tests.rs` reproduces the panic message by message on our openraft release, and decision 0006
-//! explains how our members avoid it. Here real members with our settings run under those conditions for a few
-//! seconds. Each follower in turn is partitioned until the log no longer has the entries that it needs, so that it
-//! is sent a snapshot, and is partitioned again while it catches up. Leadership is transferred in between, because
-//! the panic needs entries that a new leader sends a second time.
+//! Each follower in turn is partitioned until it needs a snapshot, and again while it catches up. Leadership is
+//! transferred in between, so that a new leader sends entries and a snapshot during an installation.
 
 use std::io;
 use std::sync::Arc;
