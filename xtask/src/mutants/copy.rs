@@ -28,6 +28,8 @@ impl MutatedCopy {
         let deleted = earlier.split_terminator('\0').filter(|file| !files.contains(file));
         for path in deleted.map(|file| sources.join(file)).filter(|path| path.is_file()) {
             fs::remove_file(&path).with_context(|| format!("cannot delete {}", path.display()))?;
+            // cargo would take an empty directory for a broken crate. Only an empty one can be removed.
+            _ = path.ancestors().skip(1).try_for_each(fs::remove_dir);
         }
         write_if_changed(&index, tracked.as_bytes())?;
         for file in files {
