@@ -159,15 +159,20 @@ impl RaftLogReader<TypeConfig> for LogReader {
         let end_of_log = self.end_of_log();
         let (from, to) = bounds(&range, end_of_log);
         let to = to.min(end_of_log);
-        let mut cached = self.recent.lock().get(from, to, usize::MAX).unwrap_or_default();
+        let recent = self.recent.lock();
+        let mut cached = recent.get(from, to, usize::MAX).unwrap_or_default();
         let is_large = |entry: &Entry| match &entry.payload {
             EntryPayload::Normal(command) => command.encoded().len() > PREFETCHED_ENTRY_BYTES_MAX,
             _ => false,
         };
         cached.truncate(cached.iter().position(is_large).unwrap_or(cached.len()));
-        let unread = (from + cached.len() as u64..to)
-            .map(|index| Entry { log_id: log_id(UNREAD, index), payload: EntryPayload::Blank });
-        stream::iter(cached.into_iter().chain(unread).map(Ok))
+        let placeholder =
+            |index| Entry { log_id: log_id(UNREAD, index), payload: EntryPayload::Blank };
+        // openraft builds the response to a membership change from the entry that it gets here.
+        let rest = (from + cached.len() as u64..to)
+            .map(|index| recent.membership(index).unwrap_or_else(|| placeholder(index)));
+        cached.extend(rest);
+        stream::iter(cached.into_iter().map(Ok))
     }
 
     async fn read_vote(&mut self) -> Result<Option<Vote>, io::Error> {
@@ -188,6 +193,7 @@ mod tests {
     use crate::log::LogStore;
     use crate::log::snapshot_trigger::SnapshotTrigger;
     use crate::model::codec::Wire;
+    use crate::model::types::{Membership, Peer};
 
     /// A log of the entries 0 to 9, of which those up to 4 were purged.
     async fn purged() -> (TempDir, LogReader) {
@@ -226,6 +232,23 @@ mod tests {
         assert!(EntryLoader::new(&reader, across.len()).load(across[0].clone()).is_err());
         let behind: Vec<_> = reader.entries_stream(5..8).await.try_collect().await.expect("listed");
         assert_eq!(indexes(&behind), [5, 6, 7]);
+    }
+
+    #[tokio::test]
+    async fn membership_behind_a_placeholder_is_real() {
+        let (_directory, mut reader) = purged().await;
+        let nodes = std::collections::BTreeMap::from([(1, Peer::default())]);
+        let membership = Membership::new(vec![[1].into()], nodes).expect("the voter has a node");
+        let blank = |index| Entry { log_id: log_id(1, index), payload: EntryPayload::Blank };
+        let mut recent = RecentEntries::default();
+        recent.push(Entry { log_id: log_id(1, 6), payload: EntryPayload::Membership(membership) });
+        // The gap empties the cache.
+        recent.push(blank(9));
+        *reader.recent.lock() = recent;
+        let held: Vec<_> = reader.entries_stream(5..8).await.try_collect().await.expect("listed");
+        let terms = held.iter().map(|entry| entry.log_id.leader_id.term);
+        assert_eq!(Vec::from_iter(terms), [UNREAD, 1, UNREAD]);
+        assert!(matches!(held[1].payload, EntryPayload::Membership(_)));
     }
 
     #[tokio::test]

@@ -3,7 +3,9 @@
 //! Applying and replicating read back what was appended a moment ago. Handing out the same command
 //! again saves decoding it a second time on the leader.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
+
+use openraft::EntryPayload;
 
 use crate::model::codec::encode_payload;
 use crate::model::types::Entry;
@@ -16,6 +18,8 @@ const RECENT_BYTES_MAX: usize = 1 << 20;
 pub(super) struct RecentEntries {
     entries: VecDeque<Entry>,
     bytes: usize,
+    /// Membership entries by index. They stay until they leave the log.
+    memberships: BTreeMap<u64, Entry>,
 }
 
 impl RecentEntries {
@@ -23,6 +27,9 @@ impl RecentEntries {
     pub(super) fn push(&mut self, entry: Entry) {
         if self.entries.back().is_some_and(|last| last.log_id.index + 1 != entry.log_id.index) {
             self.clear();
+        }
+        if matches!(entry.payload, EntryPayload::Membership(_)) {
+            self.memberships.insert(entry.log_id.index, entry.clone());
         }
         self.bytes += payload_bytes(&entry);
         self.entries.push_back(entry);
@@ -53,8 +60,14 @@ impl RecentEntries {
         Some(found)
     }
 
+    /// The entry at `index`, if it is a membership that this process has appended.
+    pub(super) fn membership(&self, index: u64) -> Option<Entry> {
+        self.memberships.get(&index).cloned()
+    }
+
     /// Forgets the entries after `last`.
     pub(super) fn truncate_after(&mut self, last: Option<u64>) {
+        self.memberships.retain(|index, _| Some(*index) <= last);
         while self.entries.back().is_some_and(|entry| Some(entry.log_id.index) > last) {
             let entry = self.entries.pop_back().expect("just seen");
             self.bytes -= payload_bytes(&entry);
@@ -63,6 +76,7 @@ impl RecentEntries {
 
     /// Forgets the entries up to and including `upto`.
     pub(super) fn purge(&mut self, upto: u64) {
+        self.memberships.retain(|index, _| *index > upto);
         while self.entries.front().is_some_and(|entry| entry.log_id.index <= upto) {
             self.pop_front();
         }
