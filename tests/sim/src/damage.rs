@@ -45,6 +45,8 @@ struct Recent {
     /// A member runs on a disk that has silently lost entries.
     has_lying_disk: bool,
     has_moved: bool,
+    /// A copy was lost since the last observation.
+    has_new_loss: bool,
     /// The fewest voters that a leader has had, and the fewest members that were wanted.
     voters_min: Option<usize>,
     wanted_min: Option<usize>,
@@ -113,6 +115,7 @@ impl Damage {
     pub fn lose(&mut self, id: MachineId, kind: LossKind) {
         let kind = self.recent.losses.get(&id).map_or(kind, |earlier| earlier.kind.max(kind));
         self.recent.losses.insert(id, Loss { kind, earlier_ids: self.known_ids.clone() });
+        self.recent.has_new_loss = true;
         self.durable.set(id, (kind == LossKind::Silent).then_some(0));
         self.ever_destroyed.extend((kind >= LossKind::Destroyed).then_some(id));
     }
@@ -159,8 +162,11 @@ impl Damage {
     }
 
     pub fn observe(&mut self, cluster: &Cluster, conditions: Conditions, is_healthy: bool) {
+        // The first leader counts no voters until it has applied its membership.
         let leads = |server: &Server| {
-            server.with_member(|it| it.node.status().is_leader.then(|| it.node.voters()))?
+            let voters =
+                server.with_member(|it| it.node.status().is_leader.then(|| it.node.voters()))?;
+            voters.filter(|voters| *voters > 0)
         };
         self.recent.voters_min =
             cluster.servers.iter().filter_map(leads).chain(self.recent.voters_min).min();
@@ -172,6 +178,7 @@ impl Damage {
         for (id, loss) in noticed {
             self.durable.set(id, None);
             self.recent.losses.entry(id).or_insert(Loss { kind: LossKind::Destroyed, ..loss });
+            self.recent.has_new_loss = true;
         }
         self.judge_losses(cluster, conditions);
         self.judge_copies(cluster, conditions);
@@ -201,7 +208,9 @@ impl Damage {
         let lost = recent.losses.len();
         let destroyed =
             recent.losses.values().filter(|loss| loss.kind >= LossKind::Destroyed).count();
-        if destroyed >= quorum(recent.voters_min.unwrap_or(wanted)) {
+        // A quorum that shrinks after a loss does not include the lost copy.
+        let has_new_loss = std::mem::take(&mut recent.has_new_loss);
+        if has_new_loss && destroyed >= quorum(recent.voters_min.unwrap_or(wanted)) {
             self.allow_loss("the copies of a quorum are destroyed", false);
         }
         if lost > wanted - quorum(wanted) {
