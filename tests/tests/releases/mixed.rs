@@ -10,7 +10,7 @@ use quorate_tests::{
 
 use super::{output, quoratectl, restore_into};
 use crate::faults::load::{Load, check_consistency, hashes_agree};
-use crate::faults::membership::{id_of, put};
+use crate::faults::membership::{id_of, join, put};
 use crate::operations::contents::{Contents, fill};
 
 /// Names the `quorate` of the newest release. Its `quoratectl` is in the same directory.
@@ -28,6 +28,11 @@ pub fn add(suite: &mut Suite) {
     });
     let names = ["rolling_upgrade_under_load_loses_nothing", "rollback_under_load_loses_nothing"];
     in_both_directions(suite, names, no_release.clone(), rolling_replacement);
+    let names = [
+        "leader_of_the_newest_release_changes_a_mixed_membership",
+        "our_leader_changes_a_mixed_membership",
+    ];
+    in_both_directions(suite, names, no_release.clone(), membership_changes);
 
     let skip =
         no_release.or_else(|| etcdctl().is_none().then(|| "no etcdctl installed".to_owned()));
@@ -113,6 +118,40 @@ async fn rolling_replacement(from: Server, to: Server) {
     for client in cluster.clients() {
         assert!(read_leased_key(&client).await.kvs.is_empty(), "the key outlives its lease");
     }
+}
+
+/// The releases remove a voter in different ways. The leader replaces a follower of the other version under load, and
+/// then removes itself, which leaves the other version to go on alone.
+async fn membership_changes(leader: Server, followers: Server) {
+    let mut cluster = Cluster::prepare(&followers, ClusterConfig::of(3));
+    cluster.members[0].run_as(&leader);
+    cluster.members.iter_mut().for_each(Member::start);
+    cluster.all_ready().await;
+    let load = Load::on(vec![cluster.members[1].client()], 2);
+    make_leader(&cluster, 0).await;
+    remove(&mut cluster, 2).await;
+    load.more_acknowledged(WRITES_PER_STEP, WAIT_TIMEOUT).await;
+    make_leader(&cluster, 0).await;
+    let (joined, _) = join(&mut cluster, 0, "m4", false).await;
+    cluster.members[joined].ready().await;
+    load.more_acknowledged(WRITES_PER_STEP, WAIT_TIMEOUT).await;
+    make_leader(&cluster, 0).await;
+    remove(&mut cluster, 0).await;
+    load.more_acknowledged(WRITES_PER_STEP, WAIT_TIMEOUT).await;
+    check_consistency(&cluster, &load.stop().await).await;
+}
+
+/// Removes a running member through the second one, and waits until it has exited.
+async fn remove(cluster: &mut Cluster, index: usize) {
+    let (client, id) = (cluster.members[1].client(), id_of(&cluster.members[index].client()).await);
+    eventually("the member is removed", async || {
+        // A request whose response was lost may have succeeded.
+        let _ = client.member_remove(pb::MemberIdRequest { id }).await;
+        let listed = client.member_list(Default::default()).await.ok()?.members;
+        listed.iter().all(|member| member.id != id).then_some(())
+    })
+    .await;
+    cluster.members[index].exits_within(WAIT_TIMEOUT).await;
 }
 
 /// A follower is down while the others purge their logs, so that only a snapshot can bring it up to date.
