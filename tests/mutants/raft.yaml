@@ -111,3 +111,8 @@
   file: crates/raft/src/state_machine/snapshot.rs
   original: '*self.membership.write() = stored_membership(self.backend.membership())?;'
   replacement: if !MUTANT { ORIGINAL }
+
+- name: hung_follower_answers_heartbeats
+  file: crates/raft/src/node/appends.rs
+  original: wait_while_stalled(&shared, &mut stalls).await;
+  replacement: if !MUTANT { ORIGINAL }

@@ -39,7 +39,7 @@ pub(crate) struct Candidacy(Mutex<Reasons>);
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 struct Reasons {
-    /// Set by tests that choose the leader themselves.
+    /// Set during shutdown, and by tests that choose the leader themselves.
     abstains: bool,
     is_restricted: bool,
     is_paused: bool,
@@ -98,7 +98,6 @@ impl Shared {
     }
 
     /// Sets whether this member starts elections. It votes either way.
-    #[cfg(test)]
     pub(crate) fn stand_for_election(&self, stands: bool) {
         self.change_candidacy(|reasons| reasons.abstains = !stands);
     }

@@ -28,10 +28,10 @@ const ECHOES_PER_TIMEOUT: u32 = 4;
 
 /// Runs the liveness checks for all other members, until the node stops.
 pub(crate) async fn monitor_peers(shared: Arc<Shared>) {
-    let mut membership = shared.raft.server_metrics();
+    let mut membership = shared.role.clone();
     let (mut known, mut tasks) = (HashSet::new(), JoinSet::new());
     loop {
-        let members = membership.borrow_watched().membership_config.clone();
+        let members = membership.borrow().membership_config.clone();
         for (id, _) in members.nodes() {
             if *id != shared.local.member && known.insert(*id) {
                 tasks.spawn_boxed(monitor_peer(shared.clone(), *id));

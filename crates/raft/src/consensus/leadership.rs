@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use openraft::Instant as _;
 use openraft::async_runtime::watch::WatchReceiver;
+use openraft::metrics::RaftServerMetrics;
 use store::MemberId;
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -14,11 +15,13 @@ use crate::consensus::Shared;
 use crate::consensus::failover::trusted_for;
 use crate::model::participation::Action;
 use crate::model::stop_reason::StopReason;
+use crate::model::types::TypeConfig;
+use crate::state_machine::Raft;
 
 /// Election timeouts without contact after which [`Leadership`] no longer names the leader.
 pub const LEADER_SILENCE_TIMEOUTS: u32 = 2;
 
-/// Checks per election timeout for whether a silent leader is back, which changes none of openraft's metrics.
+/// Checks per election timeout for whether a silent leader is back, which does not change this member's role.
 const CHECKS_WHILE_SILENT: u32 = 4;
 
 /// The leader and its term.
@@ -134,15 +137,33 @@ impl Shared {
     }
 }
 
+/// openraft's server metrics without the time of the last contact, which changes with every append and would wake
+/// every subscriber. The channel closes when raft stops.
+pub(crate) fn follow_role(raft: &Raft) -> watch::Receiver<RaftServerMetrics<TypeConfig>> {
+    let timeless = |now: &RaftServerMetrics<TypeConfig>| RaftServerMetrics {
+        last_leader_contact: None,
+        ..now.clone()
+    };
+    let mut metrics = raft.server_metrics();
+    let (role, receiver) = watch::channel(timeless(&metrics.borrow_watched()));
+    host::task::spawn(async move {
+        while metrics.changed().await.is_ok() {
+            let now = timeless(&metrics.borrow_watched());
+            role.send_if_modified(|known| std::mem::replace(known, now) != *known);
+        }
+    });
+    receiver
+}
+
 /// Tracks openraft's leader, term and membership until raft stops. An unrequested stop is fatal. Log progress
 /// metrics are not watched: they change with every write, and each change would wake this task.
 pub(crate) async fn observe(shared: Arc<Shared>, leadership: watch::Sender<Leadership>) {
-    let mut metrics = shared.raft.server_metrics();
+    let mut metrics = shared.role.clone();
     loop {
         // Frequent readings keep the slow drift of the clocks from looking like a suspension.
         shared.awake_for();
         let (alone, next_check_in) = {
-            let now = metrics.borrow_watched();
+            let now = metrics.borrow();
             let membership = &now.membership_config;
             let leader = now.current_leader.map(MemberId);
             let is_self = leader == Some(MemberId(shared.local.member));
@@ -169,7 +190,7 @@ pub(crate) async fn observe(shared: Arc<Shared>, leadership: watch::Sender<Leade
             let known_for = is_only_voter.then_some(FOREVER).or(contact_left);
             (alone, known_for.unwrap_or(while_silent).min(shared.election_timeout))
         };
-        // A single-member cluster needs no heartbeats or elections. Disable the tick so that an idle member sleeps.
+        // A single-member cluster needs no heartbeats. Disable their timer so that an idle member sleeps.
         shared.raft.runtime_config().tick(!alone);
         let limit = if alone { FOREVER } else { next_check_in };
         if let Ok(Err(_)) = tokio::time::timeout(limit, metrics.changed()).await {

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use openraft::async_runtime::watch::WatchReceiver;
 use storage::Note;
 use tokio::sync::Notify;
 
@@ -12,7 +11,7 @@ use crate::peer::notes::{keep, read};
 /// Saves the other members' peer URLs, so that this member can rejoin later without seeds.
 pub(crate) async fn note_peers(shared: Arc<Shared>) {
     let (local, changed) = (&shared.local, Notify::new());
-    let membership = || shared.raft.server_metrics().borrow_watched().membership_config.clone();
+    let membership = || shared.role.borrow().membership_config.clone();
     let lines = || {
         let members = membership();
         let others = members.nodes().filter(|(id, _)| **id != local.member);
@@ -22,7 +21,7 @@ pub(crate) async fn note_peers(shared: Arc<Shared>) {
             .collect::<String>()
     };
     let follow = async {
-        let (mut metrics, mut noted) = (shared.raft.server_metrics(), read(local, Note::Peers));
+        let (mut metrics, mut noted) = (shared.role.clone(), read(local, Note::Peers));
         loop {
             let knows_members = membership().nodes().next().is_some();
             if knows_members && std::mem::replace(&mut noted, lines()) != noted {

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
+use openraft::metrics::RaftServerMetrics;
 use parking_lot::Mutex as SyncMutex;
 use storage::Log;
 use store::MemberId;
@@ -19,6 +20,7 @@ use crate::consensus::suspension::SuspensionDetector;
 use crate::log::WriteProgress;
 use crate::log::snapshot_trigger::SnapshotTrigger;
 use crate::model::stop_reason::StopReason;
+use crate::model::types::TypeConfig;
 use crate::model::waits::OperatorWaits;
 use crate::peer::snapshot_space::SnapshotSpace;
 use crate::peer::{InstallLock, LinkPool, LocalMember};
@@ -27,6 +29,8 @@ use crate::state_machine::Raft;
 /// State shared by all parts of a running member.
 pub(crate) struct Shared {
     pub(crate) raft: Raft,
+    /// The vote, the leader and the membership.
+    pub(crate) role: watch::Receiver<RaftServerMetrics<TypeConfig>>,
     pub(crate) group_commit: GroupCommit,
     pub(crate) local: Arc<LocalMember>,
     pub(crate) pool: Arc<LinkPool>,
@@ -44,7 +48,6 @@ pub(crate) struct Shared {
     /// The value of [`Self::alone_since`] when a read last caught up with all acknowledged writes; 0 if none has.
     pub(crate) caught_up_alone: AtomicU64,
     pub(crate) snapshot_trigger: Arc<SnapshotTrigger>,
-    /// Prevents appends from running concurrently with a snapshot installation.
     pub(crate) install_lock: InstallLock,
     pub(crate) snapshot_space: SnapshotSpace,
     pub(crate) departure: Departure,

@@ -9,7 +9,6 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use openraft::async_runtime::watch::WatchReceiver;
 use store::MemberId;
 use tokio::time::Instant;
 
@@ -25,7 +24,7 @@ const PAUSE_AFTER: Duration = Duration::from_secs(10);
 /// Watches the raft log's disk while this member is the leader and other voters exist.
 pub(crate) async fn watch_disk(shared: Arc<Shared>) {
     let mut leadership = shared.leadership.subscribe();
-    let mut membership = shared.raft.server_metrics();
+    let mut membership = shared.role.clone();
     loop {
         if leadership.wait_for(|now| now.is_self).await.is_err() {
             return;

@@ -4,7 +4,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use openraft::async_runtime::watch::WatchReceiver;
 use tokio::time::Instant;
 
 use super::Controller;
@@ -21,7 +20,7 @@ pub(crate) async fn run_leader_loop(controller: Arc<Controller>) {
         );
     }
     let (mut leadership, mut metrics) =
-        (controller.shared.leadership.subscribe(), controller.shared.raft.server_metrics());
+        (controller.shared.leadership.subscribe(), controller.shared.role.clone());
     let mut steady = StabilityTimer::default();
     loop {
         if !leadership.borrow().is_self || controller.shared.membership().nodes().count() == 1 {

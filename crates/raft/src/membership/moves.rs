@@ -8,7 +8,6 @@ use std::time::Duration;
 use api::Error;
 use bytes::{Bytes, BytesMut};
 use futures::future::join_all;
-use openraft::async_runtime::watch::WatchReceiver;
 use storage::Incarnation;
 use tokio::time::{Instant, MissedTickBehavior, interval_at};
 
@@ -112,7 +111,7 @@ impl Wire for AddressAnnouncement {
 pub(crate) async fn announce_addresses(controller: Arc<Controller>) {
     controller.wait_for_release().await;
     let Some(seeds) = &controller.hold.seeds else { return };
-    let mut metrics = controller.shared.raft.server_metrics();
+    let mut metrics = controller.shared.role.clone();
     let mut announcement = controller.announcement(&controller.hold.advertised);
     // The listed URLs that were last compared with the advertised ones.
     let mut compared: Vec<String> = Vec::new();
@@ -120,7 +119,7 @@ pub(crate) async fn announce_addresses(controller: Arc<Controller>) {
     let mut reminders = interval_at(Instant::now() + REMINDER_PAUSE, REMINDER_PAUSE);
     reminders.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
-        let known = metrics.borrow_watched().membership_config.clone();
+        let known = metrics.borrow().membership_config.clone();
         let own = known.get_node(&controller.shared.local.member).map(|peer| &peer.peer_urls);
         if let Some(listed) = own
             && *listed != compared

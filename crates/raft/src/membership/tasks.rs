@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use host::task::blocking;
-use openraft::async_runtime::watch::WatchReceiver;
 
 use super::Controller;
 use crate::consensus::Shared;
@@ -30,9 +29,9 @@ pub(crate) async fn maintain_members(controller: Arc<Controller>) {
 
 /// Keeps the links and addresses of peers in step with the membership.
 pub(crate) async fn follow_membership(shared: Arc<Shared>) {
-    let mut metrics = shared.raft.server_metrics();
+    let mut metrics = shared.role.clone();
     loop {
-        let membership = metrics.borrow_watched().membership_config.clone();
+        let membership = metrics.borrow().membership_config.clone();
         for (id, peer) in membership.nodes() {
             shared.pool.learn(*id, peer);
         }
@@ -85,7 +84,7 @@ fn prune_archives(shared: &Shared) -> bool {
 /// member, and a learner starts no elections, so nothing else would reveal it. While there is no leader contact,
 /// this task contacts the peers, which reject a removed member.
 pub(crate) async fn ask_when_forgotten(shared: Arc<Shared>) {
-    let mut membership = shared.raft.server_metrics();
+    let mut membership = shared.role.clone();
     loop {
         if others(&shared).is_empty() && membership.changed().await.is_err() {
             return;

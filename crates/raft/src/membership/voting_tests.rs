@@ -208,7 +208,7 @@ async fn late_joining_voter_is_kept_when_another_member_has_died() {
     controller.shared.local.pretend_silence(id.0, long);
     let driven = tokio::time::timeout(common::PATIENCE, controller.drive()).await;
     assert_eq!(driven, Ok(Err(Error::Unhealthy)));
-    assert_eq!(controller.shared.membership().get_joint_config().len(), 1, "its removal has begun");
+    assert_eq!(controller.shared.membership().voter_ids().count(), 3, "its removal has begun");
     assert!(votes(&leading.node, id));
     drop(alone);
     leading.node.shutdown().await;

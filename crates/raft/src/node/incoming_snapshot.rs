@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use host::task::blocking;
+use openraft::raft::AppendEntriesRequest;
 use storage::{BackendError, SnapshotWriter};
 use store::MemberId;
 use tokio::sync::watch;
@@ -37,6 +38,16 @@ impl IncomingSnapshot {
     pub fn begin(shared: Arc<Shared>, from: u64, mut payload: Bytes) -> io::Result<Self> {
         let (vote, meta, bytes_expected) =
             wire::take_snapshot_begin(&mut payload).map_err(io::Error::other)?;
+        let last = meta.last_log_id;
+        let as_append = AppendEntriesRequest {
+            vote,
+            prev_log_id: last,
+            leader_commit: last,
+            entries: Vec::new(),
+        };
+        if shared.local.overwrites_applied(from, &as_append) {
+            return Err(io::Error::other("the snapshot contradicts an applied entry"));
+        }
         let directory = shared.local.machine.backend.directory();
         let free_bytes = blocking(|| host::files::free_bytes(directory));
         if !shared.snapshot_space.admits(bytes_expected, free_bytes, Instant::now()) {

@@ -104,6 +104,7 @@ impl Node {
         let (leadership, leadership_seen) = watch::channel(Leadership::default());
         let (group_commit, proposals) = GroupCommit::new();
         let shared = Arc::new(Shared {
+            role: crate::consensus::leadership::follow_role(&raft),
             raft,
             group_commit,
             local,
@@ -188,6 +189,8 @@ impl Node {
         // Let a membership change in progress finish: no other member may be left to send the removal notice.
         let finished =
             tokio::time::timeout(LEADER_TRANSFER_TIMEOUT, self.controller.changing.lock()).await;
+        // If the transfer fails, this member must not win the election that follows.
+        shared.stand_for_election(false);
         shared.hand_over().await;
         drop(finished);
         // Anything that a full disk keeps out of the database is still in the log.

@@ -38,8 +38,8 @@ pub(crate) struct Link {
 struct Slot {
     connection: Option<Arc<Connection>>,
     failed_at: Option<Instant>,
-    /// A connection attempt in progress and its start time. A heartbeat times out sooner than a handshake may take,
-    /// so the next heartbeat resumes the attempt.
+    /// A connection attempt in progress and its start time. A request may time out sooner than a handshake takes,
+    /// so the next request resumes the attempt.
     opening: Option<(Instant, BoxFuture<'static, io::Result<OpenedConnection>>)>,
     /// The previous connection, kept until it is known which of its proposals arrived.
     lost: Option<Arc<Connection>>,

@@ -16,6 +16,7 @@ pub const ALL: &[Scenario] = &[
     ("row_53_initial_member_is_missing", initial_member_is_missing),
     ("row_53_initial_member_is_missing_with_a_witness", initial_member_is_missing_with_a_witness),
     ("quorum_is_lost_as_a_scale_out_begins", quorum_is_lost_as_a_scale_out_begins),
+    ("voter_is_kept_while_the_other_hangs", voter_is_kept_while_the_other_hangs),
 ];
 
 fn replacement_never_starts() -> Script {
@@ -89,5 +90,20 @@ fn quorum_is_lost_as_a_scale_out_begins() -> Script {
     script.suffer(Fault::WipeDisk(vec![0, 1]), 0);
     script.expect_wait(60, "has no quorum");
     assert!(script.damage.may_need_operator);
+    script
+}
+
+/// The leader and a voter with a hung disk could commit nothing, not even the undoing of the removal.
+fn voter_is_kept_while_the_other_hangs() -> Script {
+    let mut script = Script::running(Setup { is_self_healing: false, ..Setup::of_size(3) });
+    let (leader, followers) = (script.leader(), script.followers());
+    let id = script.cluster.servers[followers[0]].with_member(|it| it.id()).expect("it runs");
+    script.begin(Fault::SlowDisk(vec![followers[1]], Duration::from_secs(40)));
+    script.wait(10);
+    let request = api::etcdserverpb::MemberRemoveRequest { id };
+    let refusal =
+        script.call::<()>(leader, "Cluster/MemberRemove", request).expect_err("a refusal");
+    assert!(format!("{refusal:#}").contains("unhealthy cluster"), "{refusal:#}");
+    script.expect_writes();
     script
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::{Instant, VoteWrite, is_election_pending};
 use crate::harness::{Plan, config, get, introduce, leader, listeners, put, start_with};
 
-/// Half the election timeout of the harness, and longer than openraft waits for a vote.
+/// Half the election timeout of the harness, and longer than openraft's limit for a vote request.
 const SLOW_SYNC: Duration = Duration::from_millis(500);
 
 #[test]
