@@ -40,7 +40,7 @@ pub fn moved(uri: &Uri) -> Option<Response<Answer>> {
     };
     let mut response = Response::new(Answer::Empty);
     *response.status_mut() = StatusCode::MOVED_PERMANENTLY;
-    response.headers_mut().insert(LOCATION, HeaderValue::try_from(location).ok()?);
+    response.headers_mut().insert(LOCATION, HeaderValue::from_bytes(location.as_bytes()).ok()?);
     Some(response)
 }
 
@@ -61,6 +61,14 @@ mod tests {
         ] {
             assert_eq!(path(unclean).as_deref(), Some(expected), "{unclean}");
         }
+    }
+
+    /// Without the redirect, the unclean path would reach the handlers.
+    #[test]
+    fn path_with_raw_utf8_is_redirected() {
+        let uri: Uri = "/v2/keys/a/../\u{e4}".parse().expect("raw UTF-8 is accepted");
+        let response = moved(&uri).expect("the path needs cleaning");
+        assert_eq!(response.headers()[LOCATION].as_bytes(), "/v2/keys/\u{e4}".as_bytes());
     }
 
     #[test]

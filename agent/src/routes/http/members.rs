@@ -43,7 +43,7 @@ pub fn answer(member: &Member) -> Response<Answer> {
     response.headers_mut().insert(CLUSTER_ID, cluster);
     let mut peer_urls = member.node.announced_peer_urls();
     peer_urls.extend(members.into_iter().flat_map(|it| it.peer_urls));
-    if let Ok(peer_urls) = HeaderValue::try_from(peer_urls.join(",")) {
+    if let Ok(peer_urls) = HeaderValue::from_bytes(peer_urls.join(",").as_bytes()) {
         response.headers_mut().insert(PEER_URLS, peer_urls);
     }
     response

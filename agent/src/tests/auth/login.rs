@@ -82,7 +82,10 @@ async fn a_token_is_taken_from_either_header_with_and_without_its_prefix() {
         let mut client = world.nobody();
         let mut map = HeaderMap::new();
         headers.iter().for_each(|(name, value)| {
-            map.insert(*name, value.parse().expect("a header value"));
+            map.insert(
+                *name,
+                http::HeaderValue::from_bytes(value.as_bytes()).expect("a header value"),
+            );
         });
         client.headers = map;
         client.get("a").await.map(|_| ()).map_err(|(_, text)| text)

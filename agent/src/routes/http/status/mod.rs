@@ -83,7 +83,8 @@ pub fn starting(lifecycle: &Lifecycle) -> Response<Answer> {
 pub fn moved(uri: &Uri) -> Response<Answer> {
     let location = uri.query().map_or_else(|| PATH.to_owned(), |query| format!("{PATH}?{query}"));
     // Drop a query that is not a valid header value.
-    let location = HeaderValue::try_from(location).unwrap_or(HeaderValue::from_static(PATH));
+    let location =
+        HeaderValue::from_bytes(location.as_bytes()).unwrap_or(HeaderValue::from_static(PATH));
     let mut response = Response::new(Answer::Empty);
     *response.status_mut() = StatusCode::MOVED_PERMANENTLY;
     response.headers_mut().insert(LOCATION, location);
