@@ -80,7 +80,7 @@ pub async fn restores(kubelet: Kubelet) {
     set.api.apply(json!({"kind": "ConfigMap", "metadata": {"name": "x-etcd-witness"}}));
     first.lose_volume();
     set.create(first);
-    first.logs("no response from x-etcd-1, x-etcd-2").await;
+    first.logs("only 1 of 3 members respond").await;
     holds(1, "nothing is restored", async || !first.log().contains("restored")).await;
     set.healthy().await;
 
