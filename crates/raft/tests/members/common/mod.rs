@@ -82,7 +82,19 @@ pub fn plain(socket: TcpListener) -> PeerListener {
     PeerListener { socket: socket.into(), door: tls::AcceptPolicy::plain(), origin_check: None }
 }
 
+/// openraft's requests in flight outlive a shutdown for a moment, and keep the stopped member's directory locked.
+fn wait_until_unlocked(directory: &Path) {
+    let deadline = std::time::Instant::now() + PATIENCE;
+    let is_locked =
+        || matches!(storage::DataDir::open(directory), Err(storage::DataDirError::InUse { .. }));
+    while directory.join("member/identity").exists() && is_locked() {
+        assert!(std::time::Instant::now() < deadline, "{} stays locked", directory.display());
+        std::thread::sleep(Duration::from_millis(1));
+    }
+}
+
 pub fn config(plan: &Plan, directory: &Path, listener: TcpListener, url: &str) -> Config {
+    wait_until_unlocked(directory);
     Config {
         name: String::new(),
         data_dir: directory.to_owned(),
