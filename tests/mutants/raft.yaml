@@ -112,7 +112,7 @@
   original: '*self.membership.write() = stored_membership(self.backend.membership())?;'
   replacement: if !MUTANT { ORIGINAL }
 
-- name: hung_follower_answers_heartbeats
-  file: crates/raft/src/node/appends.rs
-  original: wait_while_stalled(&shared, &mut stalls).await;
-  replacement: if !MUTANT { ORIGINAL }
+- name: removal_counts_a_voter_with_a_hung_disk
+  file: crates/raft/src/membership/members.rs
+  original: matched >= last || matched > before
+  replacement: (ORIGINAL || MUTANT)

@@ -253,8 +253,17 @@ impl Controller {
     pub(crate) async fn check_majority_without(&self, member: u64) -> Result<(), Error> {
         let membership = self.shared.membership();
         let others: Vec<u64> = membership.voter_ids().filter(|id| *id != member).collect();
+        let began: BTreeMap<_, _> =
+            others.iter().map(|id| (*id, self.shared.progress_of(*id))).collect();
+        // A member whose disk hangs still responds.
+        let stores_entries = |id: u64| {
+            let ((before, last), (matched, _)) = (began[&id], self.shared.progress_of(id));
+            id == self.shared.local.member || matched >= last || matched > before
+        };
         let is_enough = |answers: &dyn Fn(u64) -> bool| {
-            let counts = |id: &&u64| answers(**id) && self.takes_part(**id, &membership);
+            let counts = |id: &&u64| {
+                answers(**id) && stores_entries(**id) && self.takes_part(**id, &membership)
+            };
             others.is_empty() || others.iter().filter(counts).count() > others.len() / 2
         };
         if self.hear_until(is_enough).await { Ok(()) } else { Err(Error::Unhealthy) }

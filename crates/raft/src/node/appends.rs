@@ -8,10 +8,8 @@ use bytes::Bytes;
 use futures::{StreamExt, stream};
 use openraft::raft::AppendEntriesRequest;
 use tokio::sync::{Mutex, OwnedMutexGuard, mpsc, oneshot};
-use tokio::time::Instant;
 
 use crate::consensus::Shared;
-use crate::log::StallDetector;
 use crate::model::types::TypeConfig;
 use crate::peer::frame::{Frame, Kind};
 use crate::peer::message as wire;
@@ -21,9 +19,6 @@ pub(super) const APPENDS_QUEUED_MAX: usize = 64;
 
 /// How long a response that tells the leader nothing new is delayed, so that it can be sent with the next one.
 const ANSWER_DELAY_MAX: Duration = Duration::from_millis(10);
-
-/// How often a stalled log is checked for progress.
-const STALL_CHECK_PAUSE: Duration = Duration::from_millis(20);
 
 /// An append as received. Its bytes are kept because it may have to be submitted to raft again.
 pub(super) struct Append {
@@ -42,7 +37,6 @@ pub(super) async fn answer_appends(
 ) {
     let requests = Arc::new(Mutex::new(requests));
     let mut unanswered = VecDeque::new();
-    let mut stalls = StallDetector::default();
     loop {
         let (taken, mut in_raft) = mpsc::channel(2 * APPENDS_QUEUED_MAX);
         let (end, is_over) = oneshot::channel();
@@ -60,9 +54,6 @@ pub(super) async fn answer_appends(
                 let _ = tokio::time::timeout(ANSWER_DELAY_MAX, results.as_mut().peek()).await;
             }
             had_entries = append.has_entries;
-            if !append.has_entries {
-                wait_while_stalled(&shared, &mut stalls).await;
-            }
             let frame = Frame::new(Kind::Reply, append.number, wire::put_append_result(&result));
             if replies.send(frame).await.is_err() {
                 return;
@@ -76,15 +67,6 @@ pub(super) async fn answer_appends(
         while let Some(append) = in_raft.recv().await {
             unanswered.push_back(append);
         }
-    }
-}
-
-/// Holds a heartbeat's response back while the log's disk hangs. The leader would otherwise count on this voter, and
-/// might remove the only other one that can acknowledge entries.
-async fn wait_while_stalled(shared: &Shared, stalls: &mut StallDetector) {
-    let limit = shared.election_timeout;
-    while stalls.listen(&shared.write_progress, Instant::now(), limit) >= limit {
-        tokio::time::sleep(STALL_CHECK_PAUSE).await;
     }
 }
 
