@@ -38,10 +38,19 @@ impl<'a> InProcessTests<'a> {
         Ok(tests)
     }
 
-    /// A test of the mutant's crate that fails twice with the mutant and passes without it.
+    /// A test of the mutant's crate that fails twice with the mutant and passes without it. The tests of its own
+    /// top-level module run first, because they are the most likely to fail.
     pub(super) fn failing_test(&self, mutant: &Mutant) -> Result<Option<String>> {
         let package = &self.packages[mutant.crate_directory()];
-        let mut filter = format!("package(={package})");
+        let near = format!("test(/^{}::/)", mutant.module());
+        match self.failing_among(mutant, format!("package(={package}) & {near}"))? {
+            None => self.failing_among(mutant, format!("package(={package}) & !{near}")),
+            found => Ok(found),
+        }
+    }
+
+    fn failing_among(&self, mutant: &Mutant, mut filter: String) -> Result<Option<String>> {
+        let package = &self.packages[mutant.crate_directory()];
         for _ in 0..=IGNORED_MAX {
             let Some(test) = self.run(&mutant.name, &filter)? else { return Ok(None) };
             let alone = format!("{filter} & test(={test})");
@@ -60,6 +69,7 @@ impl<'a> InProcessTests<'a> {
         command.args([
             "--max-fail=1:immediate",
             "--color=never",
+            "--no-tests=pass",
             "--failure-output=never",
             "-E",
             filter,

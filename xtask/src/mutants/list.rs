@@ -45,6 +45,12 @@ impl Mutant {
         self.file.split_once("/src/").map_or("", |(directory, _)| directory)
     }
 
+    /// The crate's top-level module that contains the mutated file.
+    pub(super) fn module(&self) -> &str {
+        let path = self.file.split_once("/src/").map_or("", |(_, path)| path);
+        path.split(['/', '.']).next().unwrap_or_default()
+    }
+
     fn edit(&self) -> Edit<'_> {
         let switch = format!("crate::mutant({:?})", self.name);
         let replacement =
