@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use agent::member::Member;
 use store::LeaseId;
 
 use crate::cluster::Cluster;
@@ -18,8 +19,14 @@ pub const RULE: &str = "late-lease";
 /// What a leader may add when it takes over: an election timeout, and a quarter of the intervals that a run can exceed.
 const GRACE: Duration = Duration::from_secs(4);
 
+/// A leader that commits nothing for this long does not serve, although a quorum answers it. That happens while a new
+/// voter receives its last entries over a slow link.
+const COMMIT_PAUSE_MAX: Duration = Duration::from_secs(1);
+
 #[derive(Default)]
 pub struct LateLeases {
+    /// The leader's commit index, and for how long entries have waited behind it.
+    commit_pause: (u64, Duration),
     /// For how long a leader has served since a client last tried to grant or renew each lease.
     idle: BTreeMap<LeaseId, Duration>,
     /// The renewals of each lease that have had no response. One may still arrive at any time, from a retransmitted
@@ -57,6 +64,19 @@ impl LateLeases {
         self.served_for = Duration::ZERO;
     }
 
+    fn is_commit_paused(&mut self, cluster: &Cluster, period: Duration) -> bool {
+        let indexes = |it: &Member| {
+            (it.node.status().committed_index, it.node.log().state().1.map_or(0, |last| last.index))
+        };
+        let leader = cluster.leader().and_then(|id| cluster.servers[id].with_member(indexes));
+        let (committed, last) = leader.unwrap_or_default();
+        let (before, paused_for) = self.commit_pause;
+        let is_waiting = committed == before && committed < last;
+        self.commit_pause =
+            (committed, if is_waiting { paused_for + period } else { Duration::ZERO });
+        self.commit_pause.1 >= COMMIT_PAUSE_MAX
+    }
+
     /// Counts `period` as time in which a leader has served.
     pub fn check(&mut self, cluster: &Cluster, period: Duration) -> Result<(), String> {
         let Some((term, leases)) = cluster.leader().and_then(|id| {
@@ -69,6 +89,10 @@ impl LateLeases {
         }) else {
             return Ok(());
         };
+        if self.is_commit_paused(cluster, period) {
+            self.interrupt();
+            return Ok(());
+        }
         let last = std::mem::replace(&mut self.last_term, term);
         if term.0 != last.0 {
             // A recovery discards the checkpoints.
