@@ -91,9 +91,8 @@ async fn member_rejects_commands_while_apply_lags_behind_commit() {
     node.shutdown().await;
 }
 
-/// Regression test: a follower's clients kept the leader's backlog growing until it rejected its own.
-#[tokio::test(flavor = "multi_thread", worker_threads = 3)]
-async fn leader_that_applies_slowly_slows_the_clients_of_a_follower() {
+/// A follower and then its leader.
+async fn two_members() -> Vec<(Node, Arc<Slow>, tempfile::TempDir)> {
     let sockets = listeners(2).await;
     let named =
         |(number, (_, url)): (usize, &(_, String))| (format!("m{number}"), vec![url.clone()]);
@@ -109,6 +108,29 @@ async fn leader_that_applies_slowly_slows_the_clients_of_a_follower() {
         crate::common::put(node, "k", "v").await;
     }
     members.sort_by_key(|(node, ..)| node.status().is_leader);
+    members
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 3)]
+async fn linearizable_read_waits_for_the_only_entry_that_is_not_applied() {
+    let members = two_members().await;
+    let [(follower, hooks, _), (leader, ..)] = &members[..] else { unreachable!("two members") };
+    until("both incarnations to be recorded", || follower.incarnations_recorded() == 2).await;
+    follower.read_index().await.expect("there is a leader");
+    hooks.hold(true);
+    crate::common::put(leader, "k", "new").await;
+    let early = tokio::time::timeout(SLOWDOWN, follower.read_index()).await;
+    hooks.hold(false);
+    assert!(early.is_err(), "the read did not wait: {early:?}");
+    assert_eq!(crate::common::get(follower, "k").await.as_deref(), Some("new"));
+    follower.shutdown().await;
+    leader.shutdown().await;
+}
+
+/// Regression test: a follower's clients kept the leader's backlog growing until it rejected its own.
+#[tokio::test(flavor = "multi_thread", worker_threads = 3)]
+async fn leader_that_applies_slowly_slows_the_clients_of_a_follower() {
+    let members = two_members().await;
     let [(follower, ..), (leader, hooks, _)] = &members[..] else { unreachable!("two members") };
 
     hooks.hold(true);

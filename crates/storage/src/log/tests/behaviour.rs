@@ -124,6 +124,28 @@ fn truncated_entries_are_replaced_by_new_ones() {
 }
 
 #[test]
+fn truncated_entries_leave_memory() {
+    let (log, _) = open(&Faulty::default());
+    append(&log, records(1, 0..10, 10)).unwrap();
+    wait(|done| log.truncate_after(Some(at(1, 4)), done)).unwrap();
+    append(&log, records(2, 5..8, 10)).unwrap();
+    assert_eq!(all(&log), [records(1, 0..5, 10), records(2, 5..8, 10)].concat());
+}
+
+#[test]
+fn purge_at_any_index_keeps_the_next_entry_on_disk() {
+    let options = LogOptions { tail_cache_bytes_max: 0, ..options() };
+    let (log, _) = Log::open_in(Arc::new(Faulty::default()), options).unwrap();
+    append(&log, records(1, 0..80, 100)).unwrap();
+    for upto in 0..79 {
+        wait(|done| log.purge(at(1, upto), done)).unwrap();
+        // Segments are dropped after the purge is acknowledged, and before the next write.
+        wait(|done| log.save_vote(vec![1].into(), done)).unwrap();
+        assert_eq!(all(&log), records(1, upto + 1..80, 100));
+    }
+}
+
+#[test]
 fn everything_can_be_truncated() {
     let fs = Faulty::default();
     let (log, _) = open(&fs);

@@ -141,6 +141,26 @@ fn a_record_repeated_over_a_torn_batch_does_not_revive_what_followed_it() {
 }
 
 #[test]
+fn intact_record_that_followed_other_entries_is_not_part_of_the_log() {
+    let (fs, path, begins) = written(3);
+    let other = Faulty::default();
+    let (log, _) = open(&other);
+    let different = LogRecord { kind: 2, ..record(1, 1, PAYLOAD) };
+    for entry in [record(1, 0, PAYLOAD), different, record(1, 2, PAYLOAD)] {
+        append(&log, vec![entry]).unwrap();
+    }
+    log.close();
+    assert_eq!(
+        open(&other.after_crash(crate::faulty_files::Unsynced::Kept)).1.last,
+        Some(at(1, 2))
+    );
+    let (mut spliced, last) = (fs.contents(&path), begins[2]..begins[2] + record_bytes(PAYLOAD));
+    spliced[last.clone()].copy_from_slice(&other.contents(&path)[last]);
+    fs.set_contents(&path, spliced);
+    assert_eq!(open(&fs).1.last, Some(at(1, 1)));
+}
+
+#[test]
 fn corruption_at_runtime_fails_the_read() {
     let fs = Faulty::default();
     let options = LogOptions { tail_cache_bytes_max: 0, ..options() };
