@@ -182,6 +182,12 @@ impl Writer {
             && self.shared.queue.is_empty()
     }
 
+    /// On a busy machine, even an fsync in memory can take longer than [`SYNC_MAX_HERE`].
+    #[cfg(test)]
+    pub fn forget_last_sync(&mut self) {
+        self.last_sync = std::time::Duration::ZERO;
+    }
+
     /// Writes and syncs a batch, then calls its callbacks.
     pub fn batch(&mut self, taken: JobBatch) {
         if taken.is_empty() {

@@ -262,13 +262,14 @@ fn an_idle_log_lets_the_caller_write_and_a_full_segment_does_not() {
     let fs = Faulty::default();
     let (log, _) = open(&fs);
     let here = std::thread::current().id();
+    log.0.writer.lock().forget_last_sync();
     assert_eq!(appended_on(&log, records(1, 0..2, 100)), here);
     // Longer than what is left of the segment: the log's thread goes on in a new one.
     let long = vec![record(1, 2, SEGMENT_BYTES as usize)];
     assert_ne!(appended_on(&log, long.clone()), here);
     // The long record has filled that segment, so this append rolls over again.
     append(&log, records(1, 3..4, 100)).unwrap();
-    until("the log's thread being idle", || log.0.writer.try_lock().is_some());
+    log.0.writer.lock().forget_last_sync();
     assert_eq!(appended_on(&log, records(1, 4..6, 100)), here);
     let expected = [records(1, 0..2, 100), long, records(1, 3..6, 100)].concat();
     assert_eq!(all(&log), expected);
