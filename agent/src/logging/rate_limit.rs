@@ -1,7 +1,8 @@
 //! Rate limiting for log lines that a busy or unhealthy member would write by the thousand.
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::time::Instant;
+
+use tokio::time::Instant;
 
 /// Lines of one kind in a second.
 const LINES_PER_SECOND_MAX: u64 = 10;

@@ -29,6 +29,19 @@ pub struct Activity {
     closes: watch::Sender<bool>,
 }
 
+thread_local! {
+    static LAST_WOKEN: Cell<*const Activity> = const { Cell::new(std::ptr::null()) };
+}
+
+/// A later connection may get the same address. Taking it for this one would let the allocator decide a simulated run.
+impl Drop for Activity {
+    fn drop(&mut self) {
+        if std::ptr::eq(LAST_WOKEN.get(), self) {
+            LAST_WOKEN.set(std::ptr::null());
+        }
+    }
+}
+
 impl Activity {
     /// Whether a call is open.
     pub fn has_calls(&self) -> bool {
@@ -38,9 +51,6 @@ impl Activity {
     /// Records that the connection's task was woken. Returns false for a lone client: no other connection on this
     /// thread was woken since the last time, and there is at most one open call or unsent response piece.
     pub(crate) fn is_woken_among_others(&self) -> bool {
-        thread_local! {
-            static LAST_WOKEN: Cell<*const Activity> = const { Cell::new(std::ptr::null()) };
-        }
         !std::ptr::eq(LAST_WOKEN.replace(self), self) || self.calls.load(Relaxed) > 1
     }
 
