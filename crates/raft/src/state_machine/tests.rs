@@ -362,3 +362,21 @@ async fn lease_checkpoints_are_discarded_after_a_term_that_did_not_confirm_them(
         assert_eq!(is_confirmed(), expected);
     }
 }
+
+/// Its waiter would never hear of a command that is in the snapshot, and a second proposal would apply it twice.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn command_in_flight_during_a_snapshot_is_not_proposed_again() {
+    let directory = tempfile::tempdir().expect("a temporary directory");
+    let [leader, follower] = ["a", "b"].map(|name| machine(&directory.path().join(name)));
+    let (waiters, deadline) =
+        (&follower.waiters, tokio::time::Instant::now() + Duration::from_secs(600));
+    let mut waiting = waiters.register(waiters.next_id(), 1, deadline, Some(1)).expect("room");
+    apply(&leader, [members(1, &[1, 2]), put(2)]).await;
+    let (meta, reader) = leader.open_for_transfer().await.expect("readable");
+    follower
+        .install(&meta, super::SnapshotData::Outgoing(Box::new(reader)))
+        .await
+        .expect("installed");
+    apply(&follower, [Entry { log_id: log_id(2, 3), payload: EntryPayload::Blank }]).await;
+    assert!(waiting.receiver.try_recv().is_err());
+}
