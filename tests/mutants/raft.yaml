@@ -116,3 +116,8 @@
   file: crates/raft/src/membership/members.rs
   original: matched >= last || matched > before
   replacement: (ORIGINAL || MUTANT)
+
+- name: idle_connection_outlives_its_peer
+  file: crates/raft/src/consensus/contact.rs
+  original: shared.pool.proposals(id).give_up_if_silent(then).await;
+  replacement: if !MUTANT { ORIGINAL }

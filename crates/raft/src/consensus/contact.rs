@@ -77,7 +77,10 @@ async fn monitor_peer(shared: Arc<Shared>, id: u64) -> u64 {
         match contact.note(Instant::now(), answers) {
             Some(ContactChange::Away) => report_unreachable(&shared, id),
             Some(ContactChange::Back) => {
-                tracing::info!(peer = %MemberId(id), "member is reachable again")
+                tracing::info!(peer = %MemberId(id), "member is reachable again");
+                // If the peer has restarted unnoticed, the next proposal would go to a dead connection and time out.
+                let then = Instant::now() - shared.election_timeout;
+                shared.pool.proposals(id).give_up_if_silent(then).await;
             }
             None => {}
         }

@@ -160,6 +160,10 @@ impl Connection {
         self.state.closed.load(Ordering::Acquire) || self.queue.is_closed()
     }
 
+    pub(super) fn has_state(&self, state: &Arc<State>) -> bool {
+        Arc::ptr_eq(&self.state, state)
+    }
+
     /// Whether this connection has carried proposals and the peer can report how many it accepted.
     pub(crate) fn can_be_recalled(&self) -> bool {
         self.answers_echo && !self.state.proposals.is_empty()

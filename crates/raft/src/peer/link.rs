@@ -165,6 +165,13 @@ impl Link {
         }
     }
 
+    /// Abandons the connection unless it has received data since `then`.
+    pub(crate) async fn give_up_if_silent(&self, then: Instant) {
+        if let Some(connection) = &self.slot.lock().await.connection {
+            self.opener.path().give_up_if_silent(connection, then);
+        }
+    }
+
     /// Sends a request and waits for its reply.
     pub(crate) async fn request(
         &self,

@@ -18,7 +18,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::AbortHandle;
 use tokio::time::Instant;
 
-use super::connection::State;
+use super::connection::{Connection, State};
 use super::frame::{Frame, Kind};
 use super::opening::{CONNECT_TIMEOUT, OpenedConnection};
 use super::recall::ProposalCounters;
@@ -94,6 +94,16 @@ impl Path {
         let is_alive =
             |known: &InUse| known.state.upgrade().is_some_and(|state| state.has_heard_since(then));
         self.give_up_those(|known| known.is_called_back == called_back && !is_alive(known));
+    }
+
+    /// Abandons `connection` unless it has received data since `then`.
+    pub(super) fn give_up_if_silent(&self, connection: &Connection, then: Instant) {
+        self.give_up_those(|known| {
+            known
+                .state
+                .upgrade()
+                .is_some_and(|state| connection.has_state(&state) && !state.has_heard_since(then))
+        });
     }
 
     fn give_up_those(&self, is_lost: impl Fn(&InUse) -> bool) {
