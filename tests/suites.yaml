@@ -9,7 +9,7 @@ access:
   paths: [tests/tests/access, agent/src/member/auth, agent/src/routes, agent/src/roles, crates/store/src/auth]
 admin:
   quick: [ours::a_lone_member_is_ready_and_leads, ours::three_members_report_live_and_unreachable_peers]
-  paths: [tests/tests/admin, agent/src/admin, agent/src/process]
+  paths: [tests/tests/admin, agent/src/admin, agent/src/process, crates/health]
 backup:
   quick: [ours::users_and_passwords_are_in_incremental_backups]
   needs: [age, minio, strace]

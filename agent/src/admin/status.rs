@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use ::health::{Finding, Verdict, findings};
 use api::ETCD_VERSION;
 use api::etcdserverpb::AlarmMember;
 use client::member_version;
@@ -13,7 +14,7 @@ use store::MemberId;
 
 use crate::member::Member;
 use crate::member::certificates::{Certificates, FileExpiry, now};
-use crate::member::health::{self, Health, HealthInputs};
+use crate::member::health;
 use crate::member::largest_prefixes::PrefixSize;
 use crate::member::lifecycle::{Lifecycle, State};
 use crate::member::report;
@@ -44,7 +45,7 @@ pub struct Status {
     operation: Option<OperationStatus>,
     tombstones: Vec<TombstoneStatus>,
     alarms: Vec<Alarm>,
-    health: Option<Health>,
+    health: Option<Verdict>,
     advice: Vec<String>,
     waits: Vec<WaitStatus>,
     in_use_bytes: u64,
@@ -156,17 +157,13 @@ pub async fn status(lifecycle: &Arc<Lifecycle>) -> Status {
             if stage.state != State::Member {
                 return status;
             }
-            let mut view = HealthInputs::of(&member, is_ready);
-            if view.is_quota_exceeded() {
-                view.largest_prefixes = diagnostics::largest_prefixes(&member).await;
+            let findings = findings(health::facts(&member, is_ready));
+            let mut largest_prefixes = Vec::new();
+            if findings.iter().any(|finding| matches!(finding, Finding::NoSpace { .. })) {
+                largest_prefixes = diagnostics::largest_prefixes(&member).await;
             }
-            let (health, advice) = health::judge(&view);
-            Status {
-                health: Some(health),
-                advice,
-                largest_prefixes: view.largest_prefixes,
-                ..status
-            }
+            let advice = health::advice(&findings, &largest_prefixes);
+            Status { health: Some(Verdict::of(&findings)), advice, largest_prefixes, ..status }
         }
         None => process,
     }

@@ -1,10 +1,10 @@
-//! Cluster health as one member sees it: a verdict, and advice for each problem.
+//! Cluster health as one member sees it: the facts for [`health::findings`], and advice for each finding.
 
 use std::time::Duration;
 
 use api::etcdserverpb::{AlarmMember, AlarmType};
+use health::{Facts, Finding, Quorum, QuotaUsage, Verdict};
 use raft::MemberInfo;
-use serde::Serialize;
 use store::MemberId;
 
 use super::Member;
@@ -16,41 +16,6 @@ const READ_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A member counts as alive if its last contact is this recent: several default election timeouts.
 const ALIVE_MAX: Duration = Duration::from_secs(5);
-
-/// The health verdict.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Health {
-    /// All voters are reachable and all requests are served.
-    Healthy,
-    /// There is a quorum, but something needs an operator, such as a failed member or low space.
-    Degraded,
-    /// No quorum: writes and linearizable reads fail.
-    Down,
-}
-
-/// The inputs of the health verdict. Members are given by name.
-#[derive(Debug, Default)]
-pub struct HealthInputs {
-    /// Whether there is a quorum, according to [`is_ready`].
-    pub is_ready: bool,
-    /// Unreachable voters.
-    pub silent: Vec<String>,
-    /// Members with the alarm CORRUPT.
-    pub corrupt: Vec<String>,
-    /// Members with the alarm NOSPACE.
-    pub full: Vec<String>,
-    /// Database bytes that count towards the quota.
-    pub in_use_bytes: u64,
-    /// 0 for no quota.
-    pub quota_bytes: u64,
-    /// The prefixes to name if the quota is exceeded. Filled in only for a caller who may see all keys.
-    pub largest_prefixes: Vec<PrefixSize>,
-    /// The conditions of this member that need an operator.
-    pub waits: Vec<String>,
-    /// The snapshots that this member is sending or receiving.
-    pub snapshots: Vec<SnapshotTransfer>,
-}
 
 /// Whether a leader is known and a linearizable read succeeds now.
 pub async fn is_ready(member: &Member) -> bool {
@@ -77,147 +42,131 @@ pub fn alarm_name(alarm: &AlarmMember) -> &'static str {
     AlarmType::try_from(alarm.alarm).map_or("UNKNOWN", |kind| kind.as_str_name())
 }
 
-impl HealthInputs {
-    /// Collects the view of `member`; `is_ready` is the result of [`is_ready`].
-    pub fn of(member: &Member, is_ready: bool) -> Self {
-        let mut members = member.node.members();
-        members.sort_by_key(|info| info.id);
-        let is_silent =
-            |other: &&MemberInfo| other.votes && is_alive(member, other.id) == Some(false);
-        let alarms = member.store.read(|store| store.alarms());
-        let raised = |kind: AlarmType| {
-            let alarms = alarms.iter().filter(|alarm| alarm.alarm == kind as i32);
-            alarms.map(|alarm| name_of(&members, MemberId(alarm.member_id))).collect()
-        };
-        Self {
-            is_ready,
-            silent: members
-                .iter()
-                .filter(is_silent)
-                .map(|other| name_of(&members, other.id))
-                .collect(),
-            corrupt: raised(AlarmType::Corrupt),
-            full: raised(AlarmType::Nospace),
-            in_use_bytes: member.applied.bytes_in_use(),
-            quota_bytes: member.quota.bytes(),
-            largest_prefixes: Vec::new(),
-            waits: member.node.waits().messages(),
-            snapshots: SnapshotTransfer::all_of(member),
+/// Collects the view of `member`, with members given by name; `is_ready` is the result of [`is_ready`].
+pub fn facts(member: &Member, is_ready: bool) -> Facts<String> {
+    let mut members = member.node.members();
+    members.sort_by_key(|info| info.id);
+    let unreachable =
+        members.iter().filter(|other| other.votes && is_alive(member, other.id) == Some(false));
+    let alarms = member.store.read(|store| store.alarms());
+    let raised = |kind: AlarmType| {
+        let alarms = alarms.iter().filter(|alarm| alarm.alarm == kind as i32);
+        alarms.map(|alarm| name_of(&members, MemberId(alarm.member_id))).collect()
+    };
+    let usage = member.quota.usage(member.applied.bytes_in_use());
+    let mut local_conditions = member.node.waits().messages();
+    let snapshots = SnapshotTransfer::all_of(member);
+    local_conditions.extend(snapshots.iter().filter_map(SnapshotTransfer::advice));
+    Facts {
+        quorum: if is_ready { Quorum::Available } else { Quorum::Lost },
+        unreachable_voters: unreachable.map(|other| name_of(&members, other.id)).collect(),
+        corrupt: raised(AlarmType::Corrupt),
+        no_space: raised(AlarmType::Nospace),
+        quotas: vec![(name_of(&members, member.node.member_id()), usage)],
+        local_conditions,
+        ..Facts::default()
+    }
+}
+
+/// One line per problem that affects the verdict; none for a healthy cluster. `largest_prefixes` are named if the quota
+/// is exceeded, so they must be empty unless the reader may see all keys.
+pub fn advice(findings: &[Finding<String>], largest_prefixes: &[PrefixSize]) -> Vec<String> {
+    // A membership change needs a quorum.
+    let (removal, when) = match Verdict::of(findings) {
+        Verdict::Down => ("", "once there is a quorum, "),
+        _ => (", or remove it (quorate admin remove)", ""),
+    };
+    let mut advice = Vec::new();
+    for finding in findings {
+        match finding {
+            Finding::NoQuorum(unreachable) => advice.push(quorum_advice(unreachable)),
+            Finding::Corrupt(names) => advice.extend(names.iter().map(|name| {
+                format!(
+                    "member {name} has inconsistent data (alarm CORRUPT): {when}remove it and let it rejoin"
+                )
+            })),
+            Finding::NoSpace { alarms, quotas } => {
+                advice.push(quota_advice(alarms, quotas, largest_prefixes));
+            }
+            Finding::UnreachableVoters(names) => advice.extend(
+                names.iter().map(|name| format!("member {name} is unreachable: start it{removal}")),
+            ),
+            Finding::LocalCondition(line) => advice.push(line.clone()),
+            // A member reports `Quorum::Lost` for a missing leader, and only the status page shows warnings.
+            _ => {}
         }
     }
-
-    /// Whether writes are refused because of the quota, with or without an alarm.
-    pub fn is_quota_exceeded(&self) -> bool {
-        !self.full.is_empty() || (self.quota_bytes > 0 && self.in_use_bytes >= self.quota_bytes)
-    }
+    advice
 }
 
-/// Returns the verdict and one line of advice per problem; none for a healthy cluster.
-pub fn judge(view: &HealthInputs) -> (Health, Vec<String>) {
-    let mut advice = Vec::new();
-    if !view.is_ready {
-        let first = match view.silent.is_empty() {
-            true => "wait for an election, or start members that are down",
-            false => "start the members that are down",
-        };
-        advice.push(format!(
-            "no quorum: {first}; if they are permanently lost, see quorate recover --help"
-        ));
-    }
-    // A membership change needs a quorum.
-    let removal = if view.is_ready { ", or remove it (quorate admin remove)" } else { "" };
-    let when = if view.is_ready { "" } else { "once there is a quorum, " };
-    advice.extend(
-        view.silent.iter().map(|name| format!("member {name} is unreachable: start it{removal}")),
-    );
-    advice.extend(view.corrupt.iter().map(|name| {
-        format!(
-            "member {name} has inconsistent data (alarm CORRUPT): {when}remove it and let it rejoin"
-        )
-    }));
-    advice.extend(quota_advice(view));
-    advice.extend(view.waits.iter().cloned());
-    advice.extend(view.snapshots.iter().filter_map(SnapshotTransfer::advice));
-    let health = match (view.is_ready, advice.is_empty()) {
-        (false, _) => Health::Down,
-        (true, false) => Health::Degraded,
-        (true, true) => Health::Healthy,
+fn quorum_advice(unreachable: &[String]) -> String {
+    let first = match unreachable.is_empty() {
+        true => "wait for an election, or start members that are down",
+        false => "start the members that are down",
     };
-    (health, advice)
+    format!("no quorum: {first}; if they are permanently lost, see quorate recover --help")
 }
 
-fn quota_advice(view: &HealthInputs) -> Option<String> {
+fn quota_advice(
+    alarms: &[String],
+    quotas: &[(String, QuotaUsage)],
+    largest_prefixes: &[PrefixSize],
+) -> String {
     let mut remedy = "delete keys and compact, or raise --quota-backend-bytes".to_owned();
-    if !view.largest_prefixes.is_empty() {
-        let named: Vec<_> = view.largest_prefixes.iter().map(ToString::to_string).collect();
+    if !largest_prefixes.is_empty() {
+        let named: Vec<_> = largest_prefixes.iter().map(ToString::to_string).collect();
         remedy +=
             &format!("; the largest prefixes are {}; see quorate admin usage", named.join(", "));
     }
-    if !view.full.is_empty() {
-        let names = view.full.join(", ");
-        return Some(format!(
-            "writes are refused, database quota exceeded on {names} (alarm NOSPACE): {remedy}"
-        ));
-    }
-    let (in_use, quota) = (view.in_use_bytes, view.quota_bytes);
-    view.is_quota_exceeded().then(|| {
-        format!(
-            "writes are refused, the database uses {in_use} of {quota} bytes of its quota: {remedy}"
-        )
-    })
+    let cause = match (alarms, quotas) {
+        ([], [(_, QuotaUsage { in_use_bytes, quota_bytes }), ..]) => {
+            format!("the database uses {in_use_bytes} of {quota_bytes} bytes of its quota")
+        }
+        _ => format!("database quota exceeded on {} (alarm NOSPACE)", alarms.join(", ")),
+    };
+    format!("writes are refused, {cause}: {remedy}")
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn view() -> HealthInputs {
-        HealthInputs {
-            is_ready: true,
-            in_use_bytes: 7,
-            quota_bytes: 1000,
-            ..HealthInputs::default()
-        }
+    fn advice_for(facts: Facts<String>) -> Vec<String> {
+        advice(&health::findings(facts), &[])
+    }
+
+    fn using(in_use_bytes: u64) -> Facts<String> {
+        let quotas = vec![("a".to_owned(), QuotaUsage { in_use_bytes, quota_bytes: 1000 })];
+        Facts { quotas, ..Facts::default() }
     }
 
     #[test]
-    fn healthy_cluster_has_no_advice() {
-        assert_eq!(judge(&view()), (Health::Healthy, vec![]));
-        assert_eq!(judge(&HealthInputs { quota_bytes: 0, ..view() }).0, Health::Healthy);
+    fn healthy_cluster_has_no_advice_even_near_its_quota() {
+        assert_eq!(advice_for(using(999)), Vec::<String>::new());
     }
 
     #[test]
     fn advice_names_the_member_and_the_remedy() {
-        let gone = || vec!["b".to_owned()];
-        for (view, health, who, remedy) in [
-            (HealthInputs { silent: gone(), ..view() }, Health::Degraded, "member b", "start it"),
-            (HealthInputs { corrupt: gone(), ..view() }, Health::Degraded, "member b", "rejoin"),
-            (HealthInputs { full: gone(), ..view() }, Health::Degraded, "on b", "compact"),
-            (
-                HealthInputs { quota_bytes: 7, ..view() },
-                Health::Degraded,
-                "7 of 7 bytes",
-                "compact",
-            ),
-            (
-                HealthInputs { waits: vec!["b: stop it".into()], ..view() },
-                Health::Degraded,
-                "b",
-                "stop it",
-            ),
-            (HealthInputs { is_ready: false, ..view() }, Health::Down, "no quorum", "start"),
+        let b = || vec!["b".to_owned()];
+        for (facts, subject, remedy) in [
+            (Facts { unreachable_voters: b(), ..using(7) }, "member b", "start it"),
+            (Facts { corrupt: b(), ..using(7) }, "member b", "rejoin"),
+            (Facts { no_space: b(), ..using(1000) }, "on b", "compact"),
+            (using(1000), "1000 of 1000 bytes", "compact"),
+            (Facts { local_conditions: vec!["b: stop it".into()], ..using(7) }, "b", "stop it"),
+            (Facts { quorum: Quorum::Lost, ..using(7) }, "no quorum", "start"),
         ] {
-            let (word, advice) = judge(&view);
-            assert_eq!((word, advice.len()), (health, 1), "{advice:?}");
-            assert!(advice[0].contains(who) && advice[0].contains(remedy), "{advice:?}");
+            let advice = advice_for(facts);
+            assert_eq!(advice.len(), 1, "{advice:?}");
+            assert!(advice[0].contains(subject) && advice[0].contains(remedy), "{advice:?}");
         }
     }
 
     #[test]
     fn quorum_loss_is_reported_first_followed_by_unreachable_members() {
-        let silent = vec!["b".to_owned(), "c".to_owned()];
-        let (word, advice) = judge(&HealthInputs { is_ready: false, silent, ..view() });
-        assert_eq!((word, advice.len()), (Health::Down, 3), "{advice:?}");
+        let unreachable_voters = vec!["b".to_owned(), "c".to_owned()];
+        let advice = advice_for(Facts { quorum: Quorum::Lost, unreachable_voters, ..using(7) });
+        assert_eq!(advice.len(), 3, "{advice:?}");
         assert!(advice[0].contains("quorate recover"), "{advice:?}");
         assert!(!advice.concat().contains("remove"), "a removal needs a quorum: {advice:?}");
     }

@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use api::Error;
 use api::etcdserverpb::alarm_request::AlarmAction;
 use api::etcdserverpb::{AlarmRequest, AlarmType};
+use health::QuotaUsage;
 use store::Op;
 use store::v2::Write;
 
@@ -15,11 +16,7 @@ use crate::metrics::request_stages::{self, Stage};
 /// back with the next write.
 const CLEAR_PERCENT: u64 = 90;
 
-/// From this share of the quota on a warning is logged and the metric `quorate_quota_low` is 1: time
-/// to delete and compact before writes are refused. Below etcd's alert, which begins at 95 %.
-const WARN_PERCENT: u64 = 80;
-
-/// The warning is repeated only after usage has dropped below this percentage.
+/// The warning of [`Quota::is_low`] is repeated only after usage has dropped below this percentage.
 const WARN_RESET_PERCENT: u64 = 75;
 
 /// Bytes that the `ignore_value` puts of one request may copy. Every member holds them in memory
@@ -73,16 +70,19 @@ impl Quota {
         !self.reaches(in_use, CLEAR_PERCENT)
     }
 
-    /// Whether usage has reached the warning threshold.
+    /// `in_use_bytes` in relation to this quota.
+    pub fn usage(&self, in_use_bytes: u64) -> QuotaUsage {
+        QuotaUsage { in_use_bytes, quota_bytes: self.bytes() }
+    }
+
+    /// Whether usage is so high that a warning is logged and the metric `quorate_quota_low` is 1.
     pub fn is_low(&self, in_use: u64) -> bool {
-        self.reaches(in_use, WARN_PERCENT)
+        self.usage(in_use).is_low()
     }
 
     /// Whether `in_use` bytes are at least this share of the quota; never without one.
     fn reaches(&self, in_use: u64, percent: u64) -> bool {
-        let reaches =
-            |quota: u64| u128::from(in_use) * 100 >= u128::from(quota) * u128::from(percent);
-        self.bytes.is_some_and(reaches)
+        self.usage(in_use).percent() >= percent
     }
 
     /// Whether the warning is due now: once on the way up.

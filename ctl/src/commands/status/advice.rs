@@ -4,66 +4,134 @@ use api::etcdserverpb::AlarmType;
 use client::details::MIGRATION_ADVICE;
 use client::printable::escape;
 use client::usage;
+use health::{Facts, Finding, Progress, Quorum, QuotaUsage, Validity};
 
 use super::poller::{ClusterStatus, KeyUsage, MemberStatus};
 use crate::output::size;
-
-/// How many raft entries a member may lag. etcd rejects writes when its applied index is this far behind its commit
-/// index.
-const BEHIND_MAX: u64 = 5_000;
-
-/// The fraction of its quota above which a member's database size is reported.
-const QUOTA_WARNING_RATIO: f64 = 0.8;
 
 /// Starts each entry of a status's `errors` that describes a condition with its remedy.
 const OPERATOR_NEEDED: &str = "operator needed: ";
 
 const DAY_S: i64 = 24 * 3600;
 
-/// Renewal is advised this many days before a certificate expires.
-const RENEW_DAYS: i64 = 30;
-
 /// One line per recommended action, most urgent first; empty for a healthy cluster.
-pub fn advise(facts: &ClusterStatus, now_s: i64) -> Vec<String> {
-    let mut advice = Vec::new();
-    let voters = facts.members.iter().filter(|seen| !seen.member.is_learner);
-    let answering = voters.clone().filter(|seen| seen.answer().is_some()).count();
-    let voters = voters.count();
-    let has_quorum = answering > voters / 2;
-    if !has_quorum {
-        advice.push(format!(
-            "no quorum: {answering} of {voters} voters reachable; start the others, or if they are \
-             permanently lost, see quorate recover --help"
-        ));
-    } else if facts.leader().is_none() {
-        advice.push("no leader: check that the members reach one another's peer URLs".to_owned());
-    }
-    // Membership changes, compaction and clearing an alarm all go through the raft log.
-    let can_commit = has_quorum && facts.leader().is_some();
-    let when = if can_commit { "" } else { "once there is a leader, " };
-    let largest = facts.usage.as_ref().and_then(largest_prefixes).unwrap_or_default();
-    advice.extend(facts.alarms.iter().map(|alarm| {
-        let of = facts.members.iter().find(|seen| seen.member.id == alarm.member_id);
-        let of = of.map_or_else(|| format!("{:x}", alarm.member_id), MemberStatus::name);
-        match alarm.alarm() {
-            AlarmType::Nospace => {
-                format!("{of} is out of space: {when}delete keys and compact (on etcd, also: defrag, alarm disarm){largest}")
-            }
-            _ => format!(
-                "data corruption: {of} differs from the other members: {when}remove the member and add it \
-                 again with an empty data directory"
-            ),
-        }
-    }));
-    advice.extend(facts.members.iter().filter_map(|seen| absence(seen, can_commit)));
-    for seen in &facts.members {
-        advice.extend(condition(seen, facts, now_s));
-        advice.extend(promotion(seen, facts).filter(|_| can_commit));
-    }
-    advice.extend(facts.details().any(|it| it.is_migrating).then(|| MIGRATION_ADVICE.to_owned()));
-    advice.extend(facts.last_backup().and_then(|last| last.advice()).map(str::to_owned));
-    advice.extend(releases(facts));
+pub fn advise(cluster: &ClusterStatus, now_s: i64) -> Vec<String> {
+    let findings = health::findings(facts(cluster, now_s));
+    let mut advice: Vec<_> =
+        findings.into_iter().flat_map(|finding| lines(finding, cluster, now_s)).collect();
+    advice.extend(cluster.details().any(|it| it.is_migrating).then(|| MIGRATION_ADVICE.to_owned()));
+    advice.extend(cluster.last_backup().and_then(|last| last.advice()).map(str::to_owned));
+    advice.extend(releases(cluster));
     advice
+}
+
+/// The facts for the health rules, with members given by ID.
+fn facts(cluster: &ClusterStatus, now_s: i64) -> Facts<u64> {
+    let mut facts = Facts { quorum: quorum(cluster), now_s, ..Facts::default() };
+    for alarm in &cluster.alarms {
+        match alarm.alarm() {
+            AlarmType::Nospace => facts.no_space.push(alarm.member_id),
+            _ => facts.corrupt.push(alarm.member_id),
+        }
+    }
+    for seen in &cluster.members {
+        let (id, is_learner) = (seen.member.id, seen.member.is_learner);
+        let Some(status) = seen.answer() else {
+            match is_learner {
+                true => facts.unreachable_learners.push(id),
+                false => facts.unreachable_voters.push(id),
+            }
+            continue;
+        };
+        let waits = status.errors.iter().filter_map(|error| error.strip_prefix(OPERATOR_NEEDED));
+        facts.remote_conditions.extend(waits.map(|wait| (id, wait.to_owned())));
+        let entries_behind = cluster.applied().saturating_sub(status.raft_applied_index);
+        facts.progress.push((id, Progress { entries_behind, is_learner }));
+        // etcd reports a negative quota if there is none.
+        let [in_use_bytes, quota_bytes] =
+            [status.db_size_in_use, status.db_size_quota].map(|it| u64::try_from(it).unwrap_or(0));
+        facts.quotas.push((id, QuotaUsage { in_use_bytes, quota_bytes }));
+        if let Some(not_after_s) = seen.certificate_end_s {
+            facts.certificates.push((id, Validity { not_before_s: None, not_after_s }));
+        }
+    }
+    facts
+}
+
+fn quorum(cluster: &ClusterStatus) -> Quorum {
+    let reachable = voters(cluster).filter(|seen| seen.answer().is_some()).count();
+    match (reachable > voters(cluster).count() / 2, cluster.leader()) {
+        (true, Some(_)) => Quorum::Available,
+        (true, None) => Quorum::Leaderless,
+        (false, _) => Quorum::Lost,
+    }
+}
+
+fn voters(cluster: &ClusterStatus) -> impl Iterator<Item = &MemberStatus> {
+    cluster.members.iter().filter(|seen| !seen.member.is_learner)
+}
+
+/// The advice for one finding: a line for each member that it concerns.
+fn lines(finding: Finding<u64>, cluster: &ClusterStatus, now_s: i64) -> Vec<String> {
+    let member = |id: u64| cluster.members.iter().find(|seen| seen.member.id == id);
+    let name = |id: u64| member(id).map_or_else(|| format!("{id:x}"), MemberStatus::name);
+    // Membership changes, compaction and clearing an alarm all go through the raft log.
+    let can_commit = quorum(cluster) == Quorum::Available;
+    let when = if can_commit { "" } else { "once there is a leader, " };
+    match finding {
+        Finding::NoQuorum(unreachable) => {
+            let voters = voters(cluster).count();
+            vec![format!(
+                "no quorum: {} of {voters} voters reachable; start the others, or if they are \
+                 permanently lost, see quorate recover --help",
+                voters - unreachable.len()
+            )]
+        }
+        Finding::NoLeader => {
+            vec!["no leader: check that the members reach one another's peer URLs".to_owned()]
+        }
+        Finding::Corrupt(ids) => ids.into_iter().map(|id| corruption(&name(id), when)).collect(),
+        Finding::NoSpace { alarms, quotas } => {
+            let alarms = alarms.into_iter().map(|id| no_space(&name(id), when, cluster));
+            alarms.chain(quotas.into_iter().map(|(id, usage)| quota(&name(id), usage))).collect()
+        }
+        Finding::UnreachableVoters(ids) | Finding::UnreachableLearners(ids) => {
+            ids.into_iter().filter_map(|id| absence(member(id)?, can_commit)).collect()
+        }
+        Finding::RemoteCondition(id, line) => vec![format!("{}: {line}", name(id))],
+        Finding::Lagging(id, behind) => {
+            vec![format!("{} is {behind} entries behind: check its disk and network", name(id))]
+        }
+        Finding::QuotaLow(id, usage) => vec![quota(&name(id), usage)],
+        Finding::Certificate { member, not_after_s, .. } => {
+            let left = not_after_s.saturating_sub(now_s).div_euclid(DAY_S);
+            vec![format!("a certificate of {} expires in {left} days: renew it", name(member))]
+        }
+        Finding::Promotable(id) => {
+            vec![format!("{} is a learner that has caught up: run member promote {id:x}", name(id))]
+        }
+        // The Status RPC does not provide the facts for these findings.
+        Finding::LocalCondition(_) | Finding::DiskFull(_) => Vec::new(),
+    }
+}
+
+fn corruption(name: &str, when: &str) -> String {
+    format!(
+        "data corruption: {name} differs from the other members: {when}remove the member and add it \
+         again with an empty data directory"
+    )
+}
+
+fn no_space(name: &str, when: &str, cluster: &ClusterStatus) -> String {
+    let largest = cluster.usage.as_ref().and_then(largest_prefixes).unwrap_or_default();
+    format!(
+        "{name} is out of space: {when}delete keys and compact (on etcd, also: defrag, alarm disarm){largest}"
+    )
+}
+
+fn quota(name: &str, usage: QuotaUsage) -> String {
+    let (used, quota) = (size(usage.in_use_bytes), size(usage.quota_bytes));
+    format!("{name} uses {used} of its {quota} quota: compact, or raise --quota-backend-bytes")
 }
 
 /// The end of the advice for a NOSPACE alarm; `None` if no key has a prefix.
@@ -86,43 +154,6 @@ fn absence(seen: &MemberStatus, can_remove: bool) -> Option<String> {
         None => Some(format!("{name} has never started: start it{removal}")),
         Some(Err(why)) => Some(format!("{name} is unreachable: start it{removal} ({why})")),
     }
-}
-
-/// Advice for a learner that has caught up.
-fn promotion(seen: &MemberStatus, facts: &ClusterStatus) -> Option<String> {
-    let behind = facts.applied().saturating_sub(seen.answer()?.raft_applied_index);
-    (seen.member.is_learner && behind <= BEHIND_MAX).then(|| {
-        format!(
-            "{} is a learner that has caught up: run member promote {:x}",
-            seen.name(),
-            seen.member.id
-        )
-    })
-}
-
-/// Advice about the problems of a reachable member.
-fn condition(seen: &MemberStatus, facts: &ClusterStatus, now_s: i64) -> Vec<String> {
-    let Some(status) = seen.answer() else { return Vec::new() };
-    let (name, mut advice) = (seen.name(), Vec::new());
-    let waits = status.errors.iter().filter_map(|error| error.strip_prefix(OPERATOR_NEEDED));
-    advice.extend(waits.map(|wait| format!("{name}: {wait}")));
-    let behind = facts.applied().saturating_sub(status.raft_applied_index);
-    if behind > BEHIND_MAX {
-        advice.push(format!("{name} is {behind} entries behind: check its disk and network"));
-    }
-    let (used, quota) = (status.db_size_in_use, status.db_size_quota);
-    if quota > 0 && used as f64 > quota as f64 * QUOTA_WARNING_RATIO {
-        let (used, quota) = (size(used.unsigned_abs()), size(quota.unsigned_abs()));
-        advice.push(format!(
-            "{name} uses {used} of its {quota} quota: compact, or raise --quota-backend-bytes"
-        ));
-    }
-    if let Some(left) = seen.certificate_end_s.map(|end| (end - now_s).div_euclid(DAY_S))
-        && left < RENEW_DAYS
-    {
-        advice.push(format!("a certificate of {name} expires in {left} days: renew it"));
-    }
-    advice
 }
 
 fn releases(facts: &ClusterStatus) -> Option<String> {

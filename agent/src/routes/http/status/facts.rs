@@ -7,7 +7,7 @@ use store::MemberId;
 
 use crate::member::Member;
 use crate::member::certificates::{FileExpiry, now};
-use crate::member::health::{self, HealthInputs};
+use crate::member::health;
 use crate::member::report::{self, ReportOutcome};
 use crate::metrics::Sample;
 
@@ -20,8 +20,8 @@ pub struct Facts {
     pub cluster_id: u64,
     /// Every member, by name.
     pub members: Vec<MemberFacts>,
-    /// The inputs of the health assessment.
-    pub view: HealthInputs,
+    /// This member's own view of the cluster's health, without the members' reports.
+    pub view: ::health::Facts<String>,
     /// Since when this member sees its leader, seconds since 1970.
     pub leader_since_s: i64,
     /// Raft's term.
@@ -32,8 +32,6 @@ pub struct Facts {
     pub keys: u64,
     /// The version that members have agreed on.
     pub cluster_version: Option<String>,
-    /// Usage is close to the quota.
-    pub is_quota_low: bool,
     /// The active alarms, as member name and alarm type.
     pub alarms: Vec<(String, &'static str)>,
     /// The expiry of this member's certificates and CA bundles.
@@ -84,7 +82,7 @@ impl Facts {
             (health::name_of(&infos, MemberId(alarm.member_id)), health::alarm_name(alarm))
         });
         let alarms = alarms.collect();
-        let mut view = HealthInputs::of(member, is_ready);
+        let mut view = health::facts(member, is_ready);
         let members: Vec<_> = infos
             .iter()
             .zip(answers)
@@ -102,7 +100,7 @@ impl Facts {
                 answer,
             })
             .collect();
-        view.silent = silent(&view.silent, &members);
+        view.unreachable_voters = silent(&view.unreachable_voters, &members);
         Self {
             now_s: now(),
             cluster_id: member.node.cluster_id(),
@@ -112,7 +110,6 @@ impl Facts {
             revision: member.store.current_revision(),
             keys: member.store.read(|store| store.keys_total()),
             cluster_version: member.store.read(|store| store.cluster_version().map(str::to_owned)),
-            is_quota_low: member.quota.is_low(view.in_use_bytes),
             alarms,
             certificates: member.certificates.expiries(),
             has_certificate_problem: !member.certificates.problems().is_empty(),

@@ -1,11 +1,11 @@
 //! Renders the status page from synthetic facts, without a cluster.
 
+use health::{Quorum, QuotaUsage};
 use roxmltree::{Document, Node, ParsingOptions};
 
 use super::facts::{Facts, MemberFacts};
 use super::page::render;
 use crate::member::certificates::{FileExpiry, FileUse};
-use crate::member::health::HealthInputs;
 use crate::member::report::{Report, ReportOutcome};
 use crate::metrics::{Latency, Sample};
 
@@ -53,12 +53,6 @@ fn facts() -> Facts {
         now_s: NOW_S,
         cluster_id: 0xabc,
         members: ["a", "b", "c"].map(|name| member(name, ReportOutcome::Received(report()))).into(),
-        view: HealthInputs {
-            is_ready: true,
-            in_use_bytes: 1 << 20,
-            quota_bytes: 4 << 20,
-            ..HealthInputs::default()
-        },
         leader_since_s: NOW_S - 7200,
         samples: (1..=10).map(sample).collect(),
         ..Facts::default()
@@ -126,12 +120,12 @@ fn healthy_cluster_is_summarized_in_one_line() {
 fn problems_come_first_with_member_and_remedy() {
     let mut facts = facts();
     facts.members[2].answer = ReportOutcome::Unreachable;
-    facts.view.silent = vec!["c".to_owned()];
+    facts.view.unreachable_voters = vec!["c".to_owned()];
     let text = text_of(&facts);
     assert!(text.contains("|Degraded|member c is unreachable: start it, or"), "{text}");
     assert!(text.contains("|Follower, |unreachable|"), "{text}");
 
-    facts.view.is_ready = false;
+    facts.view.quorum = Quorum::Lost;
     facts.members[0].is_leader = false;
     let text = text_of(&facts);
     assert!(text.contains("|Down|no quorum: start the members"), "{text}");
@@ -155,7 +149,8 @@ fn warnings_are_shown_while_the_cluster_is_healthy() {
         assert!(text.contains(line), "{line}\nin\n{text}");
     }
     let mut facts = facts();
-    (facts.is_quota_low, facts.view.in_use_bytes) = (true, 3_600_000);
+    let usage = QuotaUsage { in_use_bytes: 3_600_000, quota_bytes: 4 << 20 };
+    facts.view.quotas = vec![("a".to_owned(), usage)];
     assert!(text_of(&facts).contains("database is at 85% of its quota: delete keys"));
 }
 
@@ -185,7 +180,7 @@ fn user_supplied_text_is_escaped() {
         etcd_version: hostile.to_owned(),
         ..report()
     });
-    facts.view.silent = vec![hostile.to_owned()];
+    facts.view.unreachable_voters = vec![hostile.to_owned()];
     facts.alarms = vec![(hostile.to_owned(), "NOSPACE")];
     facts.cluster_version = Some(hostile.to_owned());
     let shown = hostile.replace('\0', "\u{fffd}");

@@ -2,11 +2,11 @@
 
 use client::details::MIGRATION_ADVICE;
 use client::member_version;
-use tls::ExpiryStage;
+use health::{Expiry, Finding, Validity};
 
 use super::facts::Facts;
 use super::words;
-use crate::member::health::{self, Health};
+use crate::member::health::advice;
 use crate::member::report::ReportOutcome;
 
 /// The severity of the verdict.
@@ -34,42 +34,64 @@ pub struct Verdict {
 impl Verdict {
     /// Derives the verdict from the collected facts.
     pub fn of(facts: &Facts) -> Self {
-        let (health, mut advice) = health::judge(&facts.view);
+        let findings = health::findings(with_reports(facts));
+        let mut advice = advice(&findings, &[]);
+        advice.extend(findings.iter().filter_map(warning));
         advice.extend(notices(facts));
-        let (severity, title) = match health {
-            Health::Healthy if advice.is_empty() => (Severity::Good, "Healthy"),
-            Health::Healthy => (Severity::Warning, "Healthy, with warnings"),
-            Health::Degraded => (Severity::Warning, "Degraded"),
-            Health::Down => (Severity::Bad, "Down"),
+        let (severity, title) = match health::Verdict::of(&findings) {
+            health::Verdict::Healthy if advice.is_empty() => (Severity::Good, "Healthy"),
+            health::Verdict::Healthy => (Severity::Warning, "Healthy, with warnings"),
+            health::Verdict::Degraded => (Severity::Warning, "Degraded"),
+            health::Verdict::Down => (Severity::Bad, "Down"),
         };
         Self { severity, title, advice }
     }
 }
 
-/// Warnings about problems that do not fail requests yet, or only on one member.
-fn notices(facts: &Facts) -> Vec<String> {
-    let mut notices = Vec::new();
-    let view = &facts.view;
-    if facts.is_quota_low && view.full.is_empty() && view.in_use_bytes < view.quota_bytes {
-        let percent = view.in_use_bytes.saturating_mul(100) / view.quota_bytes.max(1);
-        notices.push(format!(
-            "database is at {percent}% of its quota: delete keys and compact, or raise --quota-backend-bytes"
-        ));
-    }
+/// This member's view, extended by what the members have reported.
+fn with_reports(facts: &Facts) -> health::Facts<String> {
+    let mut view = health::Facts { now_s: facts.now_s, ..facts.view.clone() };
     for member in &facts.members {
         let ReportOutcome::Received(report) = &member.answer else { continue };
-        let name = &member.name;
-        if report.is_disk_full {
-            notices.push(format!(
-                "the disk of member {name} is full, so the member refuses writes: free disk space or enlarge \
-                 the disk"
-            ));
-        }
-        // This member's own conditions are already part of the health advice.
+        let name = || member.name.clone();
+        view.full_disks.extend(report.is_disk_full.then(name));
+        // This member's own conditions are already in the view.
         let waits = report.waits.iter().filter(|_| !member.is_own);
-        notices.extend(waits.map(|wait| format!("member {name}: {wait}")));
-        notices.extend(report.certificate_ends_s.and_then(|end| expiry(name, end, facts.now_s)));
+        view.remote_conditions.extend(waits.map(|wait| (name(), wait.clone())));
+        if let Some(not_after_s) = report.certificate_ends_s {
+            view.certificates.push((name(), Validity { not_before_s: None, not_after_s }));
+        }
     }
+    view
+}
+
+/// The text of a finding that does not affect the verdict.
+fn warning(finding: &Finding<String>) -> Option<String> {
+    Some(match finding {
+        Finding::DiskFull(name) => format!(
+            "the disk of member {name} is full, so the member refuses writes: free disk space or enlarge \
+             the disk"
+        ),
+        Finding::RemoteCondition(name, line) => format!("member {name}: {line}"),
+        Finding::QuotaLow(_, usage) => format!(
+            "database is at {}% of its quota: delete keys and compact, or raise --quota-backend-bytes",
+            usage.percent()
+        ),
+        Finding::Certificate { member, not_after_s, expiry: Expiry::Expired } => format!(
+            "a certificate of member {member} expired on {}: replace it",
+            words::day(*not_after_s)
+        ),
+        Finding::Certificate { member, expiry: Expiry::Soon { left_s }, .. } => format!(
+            "a certificate of member {member} expires in {}: renew it",
+            words::span(*left_s)
+        ),
+        _ => return None,
+    })
+}
+
+/// Reminders of unfinished or failed maintenance.
+fn notices(facts: &Facts) -> Vec<String> {
+    let mut notices = Vec::new();
     notices.extend(facts.is_migrating.then(|| MIGRATION_ADVICE.to_owned()));
     notices.extend(facts.last_backup.and_then(|last| last.advice()).map(str::to_owned));
     let versions = facts.members.iter().filter_map(|member| member.answer.version());
@@ -82,18 +104,4 @@ fn notices(facts: &Facts) -> Vec<String> {
         );
     }
     notices
-}
-
-fn expiry(name: &str, end: i64, now_s: i64) -> Option<String> {
-    match ExpiryStage::at(end, now_s) {
-        ExpiryStage::Expired => Some(format!(
-            "a certificate of member {name} expired on {}: replace it",
-            words::day(end)
-        )),
-        ExpiryStage::Week => Some(format!(
-            "a certificate of member {name} expires in {}: renew it",
-            words::span(end.saturating_sub(now_s))
-        )),
-        ExpiryStage::Month | ExpiryStage::Fine => None,
-    }
 }

@@ -1,0 +1,15 @@
+//! The rules of cluster health, shared by `quorate admin status`, the status page, `quoratectl status` and the charm.
+//!
+//! A front end collects [`Facts`], calls [`findings`], and words each [`Finding`] with the remedies that its user has.
+//! [`Verdict::of`] sums the findings up. [`QuotaUsage`] and [`Validity`] hold the thresholds for quotas and certificates.
+//!
+//! The crate does no I/O, reads no clock and depends only on serde, because every hook of the charm links it
+//! (docs/decisions/0022-one-list-of-health-findings.md).
+
+mod facts;
+mod findings;
+#[cfg(test)]
+mod tests;
+
+pub use facts::{Expiry, Facts, Progress, Quorum, QuotaUsage, Validity};
+pub use findings::{Finding, Verdict, findings};
