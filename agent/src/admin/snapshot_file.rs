@@ -6,6 +6,7 @@ use std::path::Path;
 use backup::{BackupFile, Owner};
 use http_body_util::BodyExt;
 use hyper::body::Incoming;
+use linux::files::{directory_of, rename};
 use serde_json::json;
 use tempfile::NamedTempFile;
 
@@ -18,9 +19,9 @@ pub(super) struct SnapshotFile<'a> {
 impl<'a> SnapshotFile<'a> {
     /// Creates the temporary file beside `path`.
     pub(super) fn create(path: &'a Path) -> Result<Self, String> {
-        let owner = Owner::of(directory(path)).map_err(|error| failed(path, &error))?;
+        let owner = Owner::of(directory_of(path)).map_err(|error| failed(path, &error))?;
         let part =
-            owner.run(|| tempfile::Builder::new().suffix(".part").tempfile_in(directory(path)));
+            owner.run(|| tempfile::Builder::new().suffix(".part").tempfile_in(directory_of(path)));
         Ok(Self { part: part.map_err(|error| failed(path, &error.kind()))?, path })
     }
 
@@ -37,15 +38,9 @@ impl<'a> SnapshotFile<'a> {
         let checked = BackupFile::open(self.part.path()).and_then(|file| file.sum(false));
         checked.map_err(|error| failed(path, &error))?;
         self.part.as_file().sync_all().map_err(|error| failed(path, &error))?;
-        self.part.persist(path).map_err(|error| failed(path, &error.error))?;
-        let synced = linux::files::sync_directory(directory(path));
-        synced.map_err(|error| failed(path, &error))?;
+        rename(self.part.path(), path).map_err(|error| failed(path, &error))?;
         Ok(json!({ "file": path.to_string_lossy(), "bytes": bytes }).to_string())
     }
-}
-
-fn directory(path: &Path) -> &Path {
-    path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 
 fn failed(path: &Path, error: &dyn std::fmt::Display) -> String {

@@ -148,10 +148,7 @@ impl LogFileNames {
             Some(dot) if dot > 0 => (name[..dot].to_owned(), name[dot..].to_owned()),
             _ => (name, String::new()),
         };
-        let directory = match path.parent() {
-            Some(parent) if parent != Path::new("") => parent.to_owned(),
-            _ => PathBuf::from("."),
-        };
+        let directory = linux::files::directory_of(path).to_owned();
         Self { path: path.to_owned(), directory, stem, extension }
     }
 
@@ -226,7 +223,7 @@ fn compress(path: &Path) -> io::Result<()> {
     let mut encoder = GzEncoder::new(copy, Compression::default());
     io::copy(&mut original, &mut encoder)?;
     encoder.finish()?.sync_all()?;
-    fs::rename(&unfinished, with(path, COMPRESSED))?;
+    linux::files::rename(&unfinished, &with(path, COMPRESSED))?;
     fs::remove_file(path)
 }
 

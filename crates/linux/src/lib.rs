@@ -1,4 +1,4 @@
-//! Stops a build for any system but Linux with one clear message, and hides differences between its file systems.
+//! Stops a build for any system but Linux with one clear message, and replaces files durably on any of its file systems.
 //!
 //! Every crate that uses the operating system's interfaces depends on this crate, directly or not, so cargo compiles none
 //! of them after this error. This crate must have no dependencies, so that cargo can compile it at once.

@@ -7,7 +7,7 @@ use std::os::unix::fs::{MetadataExt, OpenOptionsExt, fchown};
 use std::path::Path;
 
 use bolt::{Reader, WriteError, Writer};
-use linux::files::{sync_directory, unless_refused};
+use linux::files::{rename, unless_refused};
 
 use super::{Database, OfflineError};
 use crate::disk_space;
@@ -30,8 +30,7 @@ pub(super) fn defragment(data_dir: &Path) -> Result<(), OfflineError> {
     let _ = fs::remove_file(&copy);
     check_disk_space(database, disk_space::bytes_free(&path)?)?;
     write(database, &copy).inspect_err(|_| drop(fs::remove_file(&copy)))?;
-    fs::rename(&copy, &path).map_err(at("replacing"))?;
-    Ok(sync_directory(&path.with_file_name(".")).map_err(at("syncing"))?)
+    Ok(rename(&copy, &path).map_err(at("replacing"))?)
 }
 
 fn check_disk_space(database: &Database, free_bytes: u64) -> Result<(), OfflineError> {

@@ -1,10 +1,11 @@
 //! The spool: one runner's size-limited local store, where backups wait while the real store is unavailable.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File};
+use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use linux::files::{self, Access};
 use rustix::fs::{FlockOperation, flock};
 use rustix::io::Errno;
 
@@ -151,7 +152,7 @@ impl Spool {
         serde_json::from_slice(&head.ok()?).ok()
     }
 
-    /// Records the newest backup, without fsync: a stale or missing record only makes the next backup larger.
+    /// Records the newest backup. A stale or missing record only makes the next backup larger.
     pub fn remember(&self, head: &Head) -> Result<(), Error> {
         let text = serde_json::to_vec(head).expect("numbers and strings serialize to JSON");
         Ok(replace(&self.directory.join(HEAD_FILE), &text)?)
@@ -180,20 +181,16 @@ async fn put_under_free_name(
     }
 }
 
-/// Replaces a file atomically, by writing a temporary file and renaming it.
+/// Replaces a file atomically and durably, as the owner of its directory.
 pub fn replace(path: &Path, content: &[u8]) -> std::io::Result<()> {
-    let part = path.with_extension("part");
-    let directory = path.parent().filter(|parent| !parent.as_os_str().is_empty());
-    crate::Owner::of(directory.unwrap_or(Path::new(".")))?.run(|| {
-        // A leftover may be root's, or a symlink.
-        let _ = fs::remove_file(&part);
-        fs::write(&part, content)?;
-        fs::rename(&part, path)
-    })
+    let owner = crate::Owner::of(files::directory_of(path))?;
+    owner.run(|| files::replace(path, content, Access::Masked(0o666)))
 }
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use super::super::keys::{Recipients, tests::pair};
     use super::super::retention::tests::put;
     use super::*;

@@ -6,7 +6,6 @@ use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::process;
 
-use super::links::sync_dir;
 use super::{LOCK_WAIT, Release, Releases};
 use crate::{EXECUTABLE, ReleaseError, ReleaseId};
 
@@ -78,8 +77,7 @@ impl Releases {
             // The directory has no executable, or `get` would have found it: it was damaged manually.
             fs::remove_dir_all(&path).map_err(ReleaseError::io("remove", &path))?;
         }
-        fs::rename(filled, &path).map_err(ReleaseError::io("rename to", &path))?;
-        sync_dir(&self.releases_dir())?;
+        linux::files::rename(filled, &path).map_err(ReleaseError::io("rename to", &path))?;
         Ok(Release { id: id.clone(), path })
     }
 }
@@ -170,5 +168,5 @@ fn sync_tree(dir: &Path, depth: usize) -> Result<(), ReleaseError> {
                 .map_err(ReleaseError::io("sync", &path))?;
         }
     }
-    sync_dir(dir)
+    linux::files::sync_directory(dir).map_err(ReleaseError::io("sync", dir))
 }

@@ -63,12 +63,6 @@ impl Releases {
         }
         symlink(Path::new("releases").join(id.as_str()), &temporary)
             .map_err(ReleaseError::io("create", &temporary))?;
-        fs::rename(&temporary, &path).map_err(ReleaseError::io("replace", &path))?;
-        sync_dir(&self.dir)
+        linux::files::rename(&temporary, &path).map_err(ReleaseError::io("replace", &path))
     }
-}
-
-/// Makes the names in a folder durable.
-pub(super) fn sync_dir(dir: &Path) -> Result<(), ReleaseError> {
-    linux::files::sync_directory(dir).map_err(ReleaseError::io("sync", dir))
 }

@@ -9,7 +9,6 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use super::error::BackendError;
-use super::readers::sync_directory;
 use super::schema;
 
 /// The magic bytes at the start of every SQLite database.
@@ -168,7 +167,7 @@ pub(super) fn make_current(
     fs::File::open(incoming)
         .and_then(|file| file.sync_all())
         .map_err(|error| BackendError::io("syncing", incoming, error))?;
-    fs::rename(incoming, &path).map_err(|error| BackendError::io("renaming", incoming, error))?;
-    sync_directory(directory)?;
+    linux::files::rename(incoming, &path)
+        .map_err(|error| BackendError::io("renaming", incoming, error))?;
     Ok(path)
 }

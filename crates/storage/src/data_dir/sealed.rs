@@ -1,13 +1,14 @@
 //! Small text files that end with a checksum line and are replaced as a whole.
 
-use std::fs;
-use std::io::{self, Write};
+use std::io;
 use std::path::Path;
+
+use linux::files::{self, Access};
 
 use super::DataDirError;
 
 /// A file that is being written.
-pub(super) const UNFINISHED_SUFFIX: &str = ".new";
+pub(super) const UNFINISHED_SUFFIX: &str = files::TEMPORARY_SUFFIX;
 
 const CHECKSUM: &str = "checksum ";
 
@@ -17,20 +18,9 @@ const FILE_BYTES_MAX: u64 = 16 << 20;
 /// Atomically replaces the file with `text` and its checksum. The file is durable on return, and a power failure
 /// leaves either the old or the new content.
 pub(super) fn write(path: &Path, text: &str) -> Result<(), DataDirError> {
-    let mut unfinished = path.as_os_str().to_owned();
-    unfinished.push(UNFINISHED_SUFFIX);
-    let unfinished = Path::new(&unfinished);
     let sealed = format!("{text}{CHECKSUM}{:08x}\n", crc32c::crc32c(text.as_bytes()));
-    write_synced(unfinished, sealed.as_bytes())
-        .and_then(|()| fs::rename(unfinished, path))
-        .map_err(|error| DataDirError::io("writing", path, &error))?;
-    sync_directory(path.parent().expect("the file is in a directory"))
-}
-
-fn write_synced(path: &Path, bytes: &[u8]) -> io::Result<()> {
-    let mut file = fs::File::create(path)?;
-    file.write_all(bytes)?;
-    file.sync_all()
+    files::replace(path, sealed.as_bytes(), Access::Masked(0o666))
+        .map_err(|error| DataDirError::io("writing", path, &error))
 }
 
 /// The text without its checksum; `None` when there is no file.
@@ -58,5 +48,5 @@ fn unseal(bytes: &[u8]) -> Option<String> {
 
 /// Makes names in the directory durable.
 pub(super) fn sync_directory(path: &Path) -> Result<(), DataDirError> {
-    linux::files::sync_directory(path).map_err(|error| DataDirError::io("syncing", path, &error))
+    files::sync_directory(path).map_err(|error| DataDirError::io("syncing", path, &error))
 }

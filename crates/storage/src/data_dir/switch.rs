@@ -78,11 +78,9 @@ impl Switch {
         let member = path.join(MEMBER);
         if let Some(name) = &self.archive {
             rename(&member, &path.join(name))?;
-            sealed::sync_directory(path)?;
         }
         if let Some(name) = &self.install {
             rename(&layout::member_directory(path, name), &member)?;
-            sealed::sync_directory(path)?;
             // The next operation removes what stays behind.
             let _ = layout::remove_tree(&path.join(name));
         }
@@ -255,9 +253,7 @@ fn move_entry(from: &Path, to: &Path, name: &str) -> Result<(), DataDirError> {
         return Err(DataDirError::io("moving", &source, &io::Error::other(reason)));
     }
     crash_point()?;
-    rename(&source, &target)?;
-    sealed::sync_directory(to)?;
-    sealed::sync_directory(from)
+    rename(&source, &target)
 }
 
 /// The sorted entries of a directory that belong to its member.
@@ -278,7 +274,7 @@ fn is_vacant(member: &Path) -> Result<bool, DataDirError> {
 }
 
 fn rename(from: &Path, to: &Path) -> Result<(), DataDirError> {
-    fs::rename(from, to).map_err(|error| DataDirError::io("renaming", from, &error))
+    linux::files::rename(from, to).map_err(|error| DataDirError::io("renaming", from, &error))
 }
 
 #[cfg(test)]

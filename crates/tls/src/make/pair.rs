@@ -1,11 +1,9 @@
 //! Keys, requests, and a certificate together with its key.
 
 use std::fmt;
-use std::fs::{self, OpenOptions};
-use std::io::Write;
-use std::os::unix::fs::OpenOptionsExt;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
+use linux::files::{self, Access};
 use rcgen::KeyPair;
 
 use super::subject;
@@ -68,24 +66,6 @@ pub(super) fn key(key_pem: &str) -> Result<KeyPair, Error> {
 }
 
 fn replace(path: &Path, text: &str, mode: u32) -> Result<(), Error> {
-    let failed = |error: std::io::Error| at(path, format!("cannot be written: {error}"));
-    let beside = beside(path);
-    // A leftover temporary file may have other permissions, which opening it would keep.
-    match fs::remove_file(&beside) {
-        Err(error) if error.kind() != std::io::ErrorKind::NotFound => return Err(failed(error)),
-        _ => {}
-    }
-    let mut options = OpenOptions::new();
-    let mut file = options.write(true).create_new(true).mode(mode).open(&beside).map_err(failed)?;
-    file.write_all(text.as_bytes()).and_then(|()| file.sync_all()).map_err(failed)?;
-    fs::rename(&beside, path).map_err(failed)?;
-    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
-    let folder = folder.unwrap_or(Path::new("."));
-    linux::files::sync_directory(folder).map_err(failed)
-}
-
-fn beside(path: &Path) -> PathBuf {
-    let mut name = path.as_os_str().to_owned();
-    name.push(".new");
-    name.into()
+    files::replace(path, text.as_bytes(), Access::Masked(mode))
+        .map_err(|error| at(path, format!("cannot be written: {error}")))
 }

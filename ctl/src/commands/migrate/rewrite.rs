@@ -2,7 +2,7 @@
 
 use std::error::Error;
 use std::fs::{self, File};
-use std::io::{self, BufWriter, Write};
+use std::io::{BufWriter, Write};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt, fchown};
 use std::path::{Path, PathBuf};
 
@@ -49,12 +49,8 @@ impl Temporary {
 
     /// Syncs the file and durably renames it to `path`.
     pub fn rename(self, path: &Path) -> Result<(), Failure> {
-        let renaming = || -> io::Result<()> {
-            File::open(&self.0)?.sync_all()?;
-            fs::rename(&self.0, path)?;
-            linux::files::sync_directory(directory(path))
-        };
-        renaming().map_err(|error| at(path, error))
+        let synced = File::open(&self.0).and_then(|file| file.sync_all());
+        synced.and_then(|()| linux::files::rename(&self.0, path)).map_err(|error| at(path, error))
     }
 }
 
@@ -88,7 +84,8 @@ pub fn rewrite(original: &Path, edit: &Edit) -> Result<Temporary, Failure> {
 
 /// Fails if the file's disk has less than `bytes` of free space.
 pub fn check_disk_space(file: &Path, bytes: u64) -> Result<(), Failure> {
-    let free = backup::bytes_free(directory(file)).map_err(|error| at(file, error))?;
+    let free =
+        backup::bytes_free(linux::files::directory_of(file)).map_err(|error| at(file, error))?;
     if free < bytes {
         return Err(at(
             file,
@@ -128,8 +125,4 @@ fn write(reader: &bolt::Reader, file: File, edit: &Edit) -> Result<(), Box<dyn E
         bucket.finish()?;
     }
     Ok(writer.finish()?.sink.flush()?)
-}
-
-fn directory(file: &Path) -> &Path {
-    file.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }

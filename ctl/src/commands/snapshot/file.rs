@@ -48,8 +48,7 @@ impl PartialFile {
             let _ = fs::remove_file(&path);
             options.open(&path)
         };
-        let directory = path.parent().filter(|parent| !parent.as_os_str().is_empty());
-        let file = backup::Owner::of(directory.unwrap_or(Path::new(".")))
+        let file = backup::Owner::of(linux::files::directory_of(&path))
             .and_then(|owner| owner.run(create));
         let file = file.map_err(|error| {
             let (name, why) = (path.display(), without_errno(&error.to_string()).to_lowercase());
@@ -86,9 +85,7 @@ impl PartialFile {
             return Ok(Err(text.to_owned()));
         }
         self.file.sync_all()?;
-        fs::rename(&self.path, &self.whole)?;
-        let directory = self.whole.parent().filter(|parent| !parent.as_os_str().is_empty());
-        linux::files::sync_directory(directory.unwrap_or(Path::new(".")))?;
+        linux::files::rename(&self.path, &self.whole)?;
         Ok(Ok(()))
     }
 }

@@ -2,11 +2,10 @@
 //!
 //! A host's directory is the content of its `/etc/quorate`. It never holds a CA key or another member's key.
 
-use std::fs::{self, DirBuilder, Permissions};
-use std::io::Write;
+use std::fs::{self, DirBuilder};
 use std::net::{IpAddr, Ipv6Addr};
-use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
-use std::path::{Path, PathBuf};
+use std::os::unix::fs::DirBuilderExt;
+use std::path::Path;
 
 use super::ca_directory::Files;
 use super::pki::Pki;
@@ -211,15 +210,11 @@ fn copy_certificates(to: &Path, server: &Files, peer: &Files, root: &Files) -> R
     Ok(())
 }
 
-/// Writes a file atomically, and creates its directory with mode 0700.
+/// Writes a file atomically and durably, and creates its directory with mode 0700.
 fn replace(path: &Path, content: &[u8], mode: u32) -> Result<(), Failure> {
-    let directory = path.parent().map_or_else(PathBuf::new, Path::to_owned);
     let write = || {
-        DirBuilder::new().recursive(true).mode(0o700).create(&directory)?;
-        let mut file = tempfile::NamedTempFile::new_in(&directory)?;
-        file.write_all(content)?;
-        linux::files::unless_refused(file.as_file().set_permissions(Permissions::from_mode(mode)))?;
-        file.persist(path).map(drop).map_err(|error| error.error)
+        DirBuilder::new().recursive(true).mode(0o700).create(linux::files::directory_of(path))?;
+        linux::files::replace(path, content, linux::files::Access::Exact { mode, group: None })
     };
     write().map_err(|error| failed("write", path, &error))
 }
@@ -231,6 +226,8 @@ fn failed(verb: &str, path: &Path, error: &std::io::Error) -> Failure {
 
 #[cfg(test)]
 mod tests {
+    use std::os::unix::fs::PermissionsExt;
+
     use super::*;
     use crate::commands::tls::ca_directory::CaDirectory;
 

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use linux::files::{directory_of, rename};
 use raft::{Witness, WitnessReading};
 use rustix::fs::{FlockOperation, flock};
 use tokio::sync::Mutex;
@@ -69,7 +70,7 @@ fn read(path: &Path) -> io::Result<Option<String>> {
     match read_text(path, FILE_BYTES_MAX) {
         Ok(text) => Ok(Some(text).filter(|text| !text.trim().is_empty())),
         Err(error) if error.kind() != ErrorKind::NotFound => Err(error),
-        Err(_) if directory(path).is_dir() && !path.is_symlink() => Ok(None),
+        Err(_) if directory_of(path).is_dir() && !path.is_symlink() => Ok(None),
         Err(_) => Err(io::Error::other("the directory does not exist; mount the shared volume")),
     }
 }
@@ -85,13 +86,8 @@ fn swap(path: &Path, seen: Option<&str>, text: &str) -> io::Result<bool> {
     }
     file.write_all(text.as_bytes())?;
     file.sync_all()?;
-    fs::rename(next, path)?;
-    linux::files::sync_directory(directory(path))?;
+    rename(&next, path)?;
     Ok(true)
-}
-
-fn directory(path: &Path) -> &Path {
-    path.parent().unwrap_or(path)
 }
 
 fn beside(path: &Path, suffix: &str) -> PathBuf {
