@@ -59,8 +59,9 @@ impl Journal {
 }
 
 impl Sink for Journal {
-    fn write(&mut self, line: &Line) -> io::Result<()> {
-        let text = line.text.strip_suffix(b"\n").unwrap_or(&line.text);
+    fn write(&mut self, line: Line<'_>) -> io::Result<()> {
+        // After a failed write the line also begins with a line feed, which would end the field.
+        let text = line.text.trim_ascii();
         match self.send(&datagram(line.level, text)) {
             Err(error) if error.raw_os_error() == Some(MESSAGE_TOO_LONG) => {
                 self.send(&datagram(line.level, &text[..text.len().min(TEXT_BYTES_MAX)]))
@@ -96,8 +97,8 @@ fn datagram(level: Level, text: &[u8]) -> Vec<u8> {
 mod tests {
     use super::*;
 
-    fn line(level: Level, text: &str) -> Line {
-        Line { level, text: text.as_bytes().into() }
+    fn line(level: Level, text: &str) -> Line<'_> {
+        Line { level, text: text.as_bytes() }
     }
 
     #[test]
@@ -106,7 +107,7 @@ mod tests {
         let path = directory.path().join("socket");
         let journal = UnixDatagram::bind(&path).unwrap();
         let mut sink = Journal::open_at(&path).unwrap();
-        sink.write(&line(Level::WARN, "{\"msg\":\"a=b\"}\n")).unwrap();
+        sink.write(line(Level::WARN, "{\"msg\":\"a=b\"}\n")).unwrap();
         let mut buffer = [0; 256];
         let length = journal.recv(&mut buffer).unwrap();
         let expected = "PRIORITY=4\nSYSLOG_IDENTIFIER=quorate\nMESSAGE={\"msg\":\"a=b\"}\n";
@@ -121,7 +122,7 @@ mod tests {
         let mut sink = Journal::open_at(&path).unwrap();
         drop(first);
         std::fs::remove_file(&path).unwrap();
-        let writing = thread::spawn(move || sink.write(&line(Level::INFO, "x\n")));
+        let writing = thread::spawn(move || sink.write(line(Level::INFO, "x\n")));
         let second = UnixDatagram::bind(&path).unwrap();
         assert!(second.recv(&mut [0; 256]).unwrap() > 0);
         writing.join().unwrap().unwrap();
@@ -133,7 +134,7 @@ mod tests {
         let path = directory.path().join("socket");
         let journal = UnixDatagram::bind(&path).unwrap();
         let mut sink = Journal::open_at(&path).unwrap();
-        sink.write(&line(Level::ERROR, &"x".repeat(8 << 20))).unwrap();
+        sink.write(line(Level::ERROR, &"x".repeat(8 << 20))).unwrap();
         let mut buffer = vec![0; 2 * TEXT_BYTES_MAX];
         let length = journal.recv(&mut buffer).unwrap();
         assert!((TEXT_BYTES_MAX..TEXT_BYTES_MAX + 100).contains(&length), "{length}");

@@ -30,7 +30,7 @@ use tracing_subscriber::layer::{Context, SubscriberExt};
 pub use self::batched::BatchedLog;
 pub use self::format::timestamp_now;
 use self::journald::Journal;
-use self::queue::Queue;
+use self::queue::{Problem, Queue, QueueOptions};
 pub use self::rate_limit::Limiter;
 use self::rotation::RotatingFile;
 use self::sink::{Line, Sink, Stream};
@@ -43,6 +43,9 @@ const VERBOSE_CRATES: [&str; 4] = ["h2", "hyper", "hyper_util", "tonic"];
 /// shutdown as an error. The member reports the relevant events once by itself, so openraft's lines are
 /// only for debugging.
 const CONSENSUS: &str = "openraft";
+
+/// Lines waiting for one sink. At the usual 200 bytes a line that is under a megabyte.
+const LINES_MAX: usize = 4096;
 
 /// A log could not be set up.
 #[derive(Debug, Error)]
@@ -108,7 +111,7 @@ impl Log {
             .iter()
             .map(|output| {
                 let sink = sink(output, config.rotation)?;
-                Queue::start(sink, config.format).map_err(LogError::Thread)
+                start_queue(sink, config.format).map_err(LogError::Thread)
             })
             .collect::<Result<Vec<_>, _>>()?;
         let log = Self { queues: queues.into() };
@@ -150,6 +153,17 @@ impl Log {
         let deadline = std::time::Instant::now() + limit;
         self.queues.iter().all(|queue| queue.flush(deadline))
     }
+}
+
+/// Lines are written at once, because a panic aborts the process, and one by one, because each has its own level.
+fn start_queue(sink: Box<dyn Sink>, format: LogFormat) -> io::Result<Queue> {
+    let options = QueueOptions {
+        thread_name: "log",
+        lines_max: LINES_MAX,
+        linger: Duration::ZERO,
+        batch_bytes: 0,
+    };
+    Queue::start(sink, options, Box::new(move |problem| report(format, problem)))
 }
 
 fn sink(output: &LogOutput, rotation: Option<LogRotation>) -> Result<Box<dyn Sink>, LogError> {
@@ -201,38 +215,30 @@ struct Lines {
 
 impl<S: Subscriber> Layer<S> for Lines {
     fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
-        let text = format::of_event(event, self.format).into();
-        let line = Line { level: *event.metadata().level(), text };
+        let text = format::of_event(event, self.format);
+        let line = Line { level: *event.metadata().level(), text: &text };
         for queue in self.log.queues.iter() {
-            queue.push(line.clone());
+            queue.push(line);
         }
     }
 }
 
-/// The line a queue writes about its own losses.
+/// The warning that a queue writes about its own problem.
 #[track_caller]
-fn dropped_line(format: LogFormat, dropped: u64) -> Line {
-    let text = format::of_text(
-        format,
-        "warn",
-        Location::caller(),
-        "log lines were dropped because this output did not keep up",
-        &[("dropped", dropped.into())],
-    );
-    Line { level: Level::WARN, text: text.into() }
-}
-
-/// The warning that a queue writes when its sink cannot compress or delete rotated files.
-#[track_caller]
-fn sink_error_line(format: LogFormat, sink_error: String) -> Line {
-    let text = format::of_text(
-        format,
-        "warn",
-        Location::caller(),
-        "cannot compress or delete old log files; check the log directory's free space and permissions",
-        &[("error", sink_error.into())],
-    );
-    Line { level: Level::WARN, text: text.into() }
+fn report(format: LogFormat, problem: Problem) -> Option<(Level, Vec<u8>)> {
+    let (message, field) = match problem {
+        Problem::Dropped(dropped) => (
+            "log lines were dropped because this output did not keep up",
+            ("dropped", dropped.into()),
+        ),
+        Problem::CleanupFailed(error) => (
+            "cannot compress or delete old log files; check the log directory's free space and permissions",
+            ("error", error.into()),
+        ),
+        // A log that cannot be written has nowhere to say so; the count is in the metrics.
+        Problem::WriteFailed(_) => return None,
+    };
+    Some((Level::WARN, format::of_text(format, "warn", Location::caller(), message, &[field])))
 }
 
 #[cfg(test)]

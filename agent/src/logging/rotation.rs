@@ -106,12 +106,12 @@ impl RotatingFile {
 }
 
 impl Sink for RotatingFile {
-    fn write(&mut self, line: &Line) -> io::Result<()> {
+    fn write(&mut self, line: Line<'_>) -> io::Result<()> {
         let more = line.text.len() as u64;
         if self.bytes > 0 && self.bytes + more > self.rotation.file_bytes_max {
             self.rotate()?;
         }
-        self.file.write_all(&line.text)?;
+        self.file.write_all(line.text)?;
         self.bytes += more;
         Ok(())
     }
@@ -254,8 +254,8 @@ mod tests {
     const ALL: LogRotation =
         LogRotation { file_bytes_max: 10, days_max: None, files_max: None, compress: false };
 
-    fn line(text: &str) -> Line {
-        Line { level: Level::INFO, text: text.as_bytes().into() }
+    fn line(text: &str) -> Line<'_> {
+        Line { level: Level::INFO, text: text.as_bytes() }
     }
 
     fn names(directory: &Path) -> Vec<String> {
@@ -268,7 +268,7 @@ mod tests {
 
     fn write(directory: &Path, rotation: LogRotation, lines: &[&str]) {
         let mut file = RotatingFile::open(&directory.join("q.log"), rotation).unwrap();
-        lines.iter().for_each(|text| file.write(&line(text)).unwrap());
+        lines.iter().for_each(|text| file.write(line(text)).unwrap());
         settle(&file);
     }
 
@@ -324,7 +324,7 @@ mod tests {
                 RotatingFile::open(&path, LogRotation { compress: true, ..ALL }).unwrap();
             // No two of these lines fit into one file.
             for number in 0..20 {
-                file.write(&line(&format!("line {number:4}\n"))).unwrap();
+                file.write(line(&format!("line {number:4}\n"))).unwrap();
             }
             sender.send(file).unwrap();
         });

@@ -96,7 +96,7 @@ impl Write for StalledSink {
 struct FailingSink(Sender<Vec<u8>>, Option<String>);
 
 impl Sink for FailingSink {
-    fn write(&mut self, line: &Line) -> io::Result<()> {
+    fn write(&mut self, line: Line<'_>) -> io::Result<()> {
         let _ = self.0.send(line.text.to_vec());
         Ok(())
     }
@@ -127,11 +127,11 @@ fn rotation_creates_the_log_directory_and_never_fails_a_start() {
 fn sink_error_is_logged_after_the_next_line() {
     let (written, lines) = channel();
     let sink = FailingSink(written, Some("a file stays".to_owned()));
-    let queue = Queue::start(Box::new(sink), LogFormat::Json).unwrap();
+    let queue = start_queue(Box::new(sink), LogFormat::Json).unwrap();
     for _ in 0..2 {
-        queue.push(Line { level: Level::INFO, text: Arc::from(&b"line\n"[..]) });
+        queue.push(Line { level: Level::INFO, text: b"line\n" });
+        assert!(queue.flush(Instant::now() + LIMIT));
     }
-    assert!(queue.flush(Instant::now() + LIMIT));
     let lines: Vec<Vec<u8>> = lines.try_iter().collect();
     assert_eq!((lines.len(), &*lines[0], &*lines[2]), (3, &b"line\n"[..], &b"line\n"[..]));
     let told: Value = serde_json::from_slice(&lines[1]).unwrap();
@@ -144,14 +144,14 @@ fn stalled_sink_drops_lines_and_never_blocks() {
     let (release, go) = channel::<()>();
     let (written, lines) = channel();
     let queue =
-        Queue::start(Box::new(Stream(StalledSink { go, written })), LogFormat::Json).unwrap();
-    let pushed = 3 * queue::LINES_MAX;
+        start_queue(Box::new(Stream(StalledSink { go, written })), LogFormat::Json).unwrap();
+    let pushed = 3 * LINES_MAX;
     for _ in 0..pushed {
-        queue.push(Line { level: Level::INFO, text: Arc::from(&b"line\n"[..]) });
+        queue.push(Line { level: Level::INFO, text: b"line\n" });
     }
-    // One line may be in the writer's hands beside those in the queue.
+    // The thread may have taken up to one full buffer, besides the one that waits.
     let dropped = usize::try_from(queue.dropped_total()).unwrap();
-    assert!((pushed - queue::LINES_MAX - 1..=pushed - queue::LINES_MAX).contains(&dropped));
+    assert!((pushed - 2 * LINES_MAX..=pushed - LINES_MAX).contains(&dropped));
     assert!(!queue.flush(Instant::now()), "a stalled sink cannot have been flushed");
 
     drop(release);
