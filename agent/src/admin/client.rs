@@ -5,11 +5,10 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use bytes::Bytes;
+use client::http1;
 use http::header::{CONTENT_TYPE, HOST};
 use http::{Request, Response, StatusCode};
-use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::Incoming;
-use hyper_util::rt::TokioIo;
 use serde_json::Value;
 use thiserror::Error;
 use tokio::net::UnixStream;
@@ -109,8 +108,8 @@ async fn ask(command: &Command) -> Result<(StatusCode, String), RequestError> {
     if let Some(file) = file.filter(|_| status.is_success()) {
         return Ok((status, file.fill(body).await.map_err(RequestError::File)?));
     }
-    let body = Limited::new(body, RESPONSE_BYTES_MAX).collect().await;
-    let bytes = body.map_err(|error| incomplete(error.to_string()))?.to_bytes();
+    let body = http1::read_body(body, RESPONSE_BYTES_MAX).await;
+    let bytes = body.map_err(|error| incomplete(error.to_string()))?;
     Ok((status, String::from_utf8_lossy(&bytes).into_owned()))
 }
 
@@ -125,20 +124,15 @@ async fn connect(socket: &Path) -> Result<UnixStream, RequestError> {
 }
 
 async fn send(command: &Command, stream: UnixStream) -> Result<Response<Incoming>, String> {
-    let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream))
-        .await
-        .map_err(|error| error.to_string())?;
-    // The task ends with the runtime; connection errors surface through the response.
-    host::task::spawn(connection);
     let body = command.body.as_ref().map(Value::to_string).unwrap_or_default();
     let request = Request::builder()
         .method(&command.method)
         .uri(&command.path)
         .header(HOST, "quorate")
         .header(CONTENT_TYPE, "application/json")
-        .body(Full::new(Bytes::from(body)))
+        .body(Bytes::from(body))
         .map_err(|error| error.to_string())?;
-    sender.send_request(request).await.map_err(|error| {
+    http1::send(stream, request).await.map_err(|error| {
         format!(
             "{error}; the member closes connections from users other than root and its own user"
         )

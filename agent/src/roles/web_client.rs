@@ -1,16 +1,15 @@
-//! A minimal HTTP client with one connection per request, for discovery services, Kubernetes and member
-//! lists.
+//! Requests to discovery services, Kubernetes and member lists: adds URLs, redirects and HTTP proxies to
+//! [`client::http1`], which says why the member does not use reqwest. Each request has its own connection.
 
 use std::time::Duration;
 
 use bytes::Bytes;
+use client::http1;
 use http::header::{CONTENT_TYPE, HOST, LOCATION};
 use http::uri::{Authority, PathAndQuery, Scheme};
 use http::{HeaderMap, HeaderValue, Method, Request, StatusCode, Uri};
-use http_body_util::{BodyExt, Full, Limited};
-use hyper_util::rt::TokioIo;
 use tls::{Alpn, Client, ClientFiles, Policy};
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
@@ -122,13 +121,13 @@ impl WebClient {
                 .parse()
                 .map_err(|error: http::uri::InvalidUri| error.to_string())?,
         };
-        let mut request = Request::new(Full::new(Bytes::from(body.to_owned())));
+        let mut request = Request::new(Bytes::from(body.to_owned()));
         *request.headers_mut() = headers;
         (*request.method_mut(), *request.uri_mut()) = (method.clone(), target);
         let host = HeaderValue::from_str(authority.as_str()).map_err(|error| error.to_string())?;
         request.headers_mut().insert(HOST, host);
         if !is_secure {
-            return exchange(stream, request).await;
+            return exchange(tls::Stream::Plain(stream), request).await;
         }
         if self.proxy.is_some() {
             pass_through(&mut stream, &address).await?;
@@ -136,7 +135,7 @@ impl WebClient {
         let host = authority.host().trim_matches(['[', ']']);
         let tls = self.tls.as_ref()?;
         let stream = tls.connect(host, stream).await.map_err(|error| error.to_string())?;
-        exchange(stream, request).await
+        exchange(stream.into(), request).await
     }
 }
 
@@ -175,20 +174,10 @@ async fn pass_through(stream: &mut TcpStream, address: &str) -> Result<(), Strin
     }
 }
 
-async fn exchange<S>(stream: S, request: Request<Full<Bytes>>) -> Result<Page, String>
-where
-    S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
-{
-    let text = |error: hyper::Error| error.to_string();
-    let opened = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await;
-    let (mut sender, connection) = opened.map_err(text)?;
-    // The task ends when `sender` is dropped; connection errors surface through the request.
-    let connection = host::task::spawn(connection);
-    let response = sender.send_request(request).await.map_err(text)?;
+async fn exchange(stream: tls::Stream, request: Request<Bytes>) -> Result<Page, String> {
+    let response = http1::send(stream, request).await.map_err(|error| error.to_string())?;
     let (head, body) = response.into_parts();
-    let body = Limited::new(body, ANSWER_BYTES_MAX).collect().await;
-    let body = body.map_err(|error| error.to_string())?.to_bytes();
-    connection.abort();
+    let body = http1::read_body(body, ANSWER_BYTES_MAX).await.map_err(|error| error.to_string())?;
     Ok(Page { status: head.status, headers: head.headers, body })
 }
 

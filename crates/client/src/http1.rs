@@ -1,11 +1,23 @@
-//! HTTP/1.1 requests to a member's client port, one connection each: for the v2 API, `/health` and `/metrics`.
+//! The HTTP/1.1 client of `quorate`, and of `quoratectl` for a member's v2 API, `/health` and `/metrics`.
+//!
+//! [`Connection`] connects to an endpoint. [`send`] and [`handshake`] take a stream that the caller has connected: the
+//! admin socket, a tunnel through an HTTP proxy, or a proxy's connection to a member.
+//!
+//! reqwest serves backup stores and the charm, but not these callers:
+//! - `quorate` does not link it. It would add about 30 crates, among them `url`, `idna` and ICU, to the member and to
+//!   `quorate admin`, which starts many times in each hook of the charm.
+//! - It connects and performs the TLS handshake itself. These callers need `tls::Client`, which can verify another name
+//!   than the URL's host, such as a Unix socket's file name.
+//! - It does not hand back a request that was never sent, which a proxy passes to the next member.
+
+use std::error::Error;
 
 use bytes::Bytes;
 use http::header::HOST;
 use http::{HeaderMap, HeaderValue, Request, StatusCode};
 use http_body_util::{BodyExt, Full, LengthLimitError, Limited};
 use hyper::body::Incoming;
-use hyper::client::conn::http1::{SendRequest, handshake};
+use hyper::client::conn::http1::{self, SendRequest};
 use hyper_util::rt::TokioIo;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpStream, UnixStream};
@@ -14,10 +26,13 @@ use crate::connect::secure;
 use crate::credentials::Address;
 use crate::{CallError, Credentials, SetupError};
 
-/// An established connection on which nothing has been sent. It lives on the current `LocalSet`.
+/// Sends requests on one connection, one at a time.
+pub type Sender = SendRequest<Full<Bytes>>;
+
+/// An established connection to an endpoint, on which nothing has been sent.
 pub struct Connection {
     address: Address,
-    sender: SendRequest<Full<Bytes>>,
+    sender: Sender,
 }
 
 /// A response whose body has not been read yet.
@@ -72,8 +87,8 @@ impl Response {
     /// # Errors
     /// When the connection fails, or the body has more than `bytes_max` bytes.
     pub async fn body(self, bytes_max: usize) -> Result<Bytes, CallError> {
-        match Limited::new(self.body, bytes_max).collect().await {
-            Ok(body) => Ok(body.to_bytes()),
+        match read_body(self.body, bytes_max).await {
+            Ok(body) => Ok(body),
             Err(error) if error.is::<LengthLimitError>() => {
                 Err(CallError::Reply("the response is too large"))
             }
@@ -82,23 +97,55 @@ impl Response {
     }
 }
 
+/// Sends the only request of `stream`, and waits for the response's headers. The caller sets the header `Host`.
+///
+/// # Errors
+/// When the connection fails; the server may have executed the request.
+pub async fn send<S>(stream: S, request: Request<Bytes>) -> hyper::Result<http::Response<Incoming>>
+where
+    S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
+{
+    handshake(stream).await?.send_request(request.map(Full::new)).await
+}
+
+/// Starts HTTP/1.1 on `stream`. The connection closes once the sender and the last response are dropped.
+///
+/// # Errors
+/// When hyper cannot set up the connection; nothing has been sent.
+pub async fn handshake<S>(stream: S) -> hyper::Result<Sender>
+where
+    S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
+{
+    let (sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
+    // The connection reports its errors through the sender and the response.
+    host::task::spawn(connection);
+    Ok(sender)
+}
+
+/// Reads a whole body.
+///
+/// # Errors
+/// When the connection fails, or [`LengthLimitError`] if the body has more than `bytes_max` bytes.
+pub async fn read_body(
+    body: Incoming,
+    bytes_max: usize,
+) -> Result<Bytes, Box<dyn Error + Send + Sync>> {
+    Ok(Limited::new(body, bytes_max).collect().await?.to_bytes())
+}
+
 async fn start<S>(
     address: &Address,
     credentials: &Credentials,
     socket: S,
-) -> Result<SendRequest<Full<Bytes>>, CallError>
+) -> Result<Sender, CallError>
 where
-    S: AsyncRead + AsyncWrite + Unpin + 'static,
+    S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
 {
-    let stream = TokioIo::new(secure(address, credentials, socket).await?);
-    let (sender, connection) = handshake(stream).await.map_err(|it| failed(address, &it))?;
-    // It ends when the sender and the response are dropped, and reports its errors through them.
-    tokio::task::spawn_local(connection);
-    Ok(sender)
+    handshake(secure(address, credentials, socket).await?).await.map_err(|it| failed(address, &it))
 }
 
 /// Reports the innermost cause: hyper's own text is only "connection error".
-fn failed(address: &Address, error: &(dyn std::error::Error + 'static)) -> CallError {
-    let cause = std::iter::successors(Some(error), |error| error.source()).last().unwrap_or(error);
+fn failed(address: &Address, error: &(dyn Error + 'static)) -> CallError {
+    let cause = std::iter::successors(Some(error), |&error| error.source()).last().unwrap_or(error);
     CallError::Transport(format!("{address}: {cause}"))
 }

@@ -7,7 +7,7 @@
 //! - [`Client`]: typed requests with time limits and failover between endpoints; used by quoratectl.
 //! - [`Channel`]: one connection to one endpoint, with raw frames; used by the load generator.
 //! - [`Credentials`]: certificates and a token. [`dns`]: endpoint discovery through SRV records.
-//! - [`http1`]: plain HTTP requests to the same endpoints.
+//! - [`http1`]: plain HTTP requests to the same endpoints, or on any stream; also the `quorate` binary's HTTP/1 client.
 //! - [`details`]: Quorate's extension of the Status RPC. [`member_version`]: how status shows a member's version.
 //! - [`usage`], [`top`]: the messages of Quorate's Diagnostics service. [`audit`]: a line of the audit log.
 //! - [`printable`]: keys and names as text that is safe in logs and terminals.

@@ -1,5 +1,8 @@
 //! A proxy's connections to one member: one HTTP/2 connection per thread for gRPC, and an HTTP/1 pool for
 //! other requests.
+//!
+//! The pool is our own because reqwest does not hand back a request that was never sent, and only such a
+//! request may go to the next member.
 
 mod calls;
 mod identity;
@@ -9,13 +12,12 @@ use std::io;
 use std::thread::{self, ThreadId};
 
 use bytes::Bytes;
+use client::http1;
 use http::header::HOST;
 use http::uri::{Authority, PathAndQuery, Scheme};
 use http::{HeaderValue, Request, Response, Uri};
 use http_body_util::Full;
 use hyper::body::Incoming;
-use hyper::client::conn::http1;
-use hyper_util::rt::TokioIo;
 use parking_lot::Mutex;
 use tls::{Alpn, ClientFiles, Policy};
 use tokio::net::TcpStream;
@@ -29,8 +31,6 @@ use super::{addresses, socket};
 
 /// Maximum number of pooled HTTP/1 connections.
 const SPARE_MAX: usize = 128;
-
-type Requests = http1::SendRequest<Full<Bytes>>;
 
 /// How all members are reached over TLS.
 #[derive(Clone, Debug)]
@@ -85,7 +85,7 @@ pub struct Upstream {
     calls: Mutex<HashMap<ThreadId, Calls>>,
     /// Held while connecting, so that many calls make one connection.
     connecting: tokio::sync::Mutex<()>,
-    spare: Mutex<Vec<Requests>>,
+    spare: Mutex<Vec<http1::Sender>>,
 }
 
 impl Upstream {
@@ -241,13 +241,10 @@ impl Upstream {
         }
     }
 
-    async fn open(&self) -> io::Result<Requests> {
+    async fn open(&self) -> io::Result<http1::Sender> {
         let stream = socket::connect(&self.address).await?;
         let stream = self.secured(stream, |security| &security.http1).await?;
-        let opened = http1::handshake(TokioIo::new(stream)).await;
-        let (requests, connection) = opened.map_err(io::Error::other)?;
-        host::task::spawn(async move { drop(connection.await) });
-        Ok(requests)
+        http1::handshake(stream).await.map_err(io::Error::other)
     }
 
     async fn secured(
@@ -262,17 +259,17 @@ impl Upstream {
     }
 
     /// Takes an idle connection from the pool.
-    fn spare(&self) -> Option<Requests> {
+    fn spare(&self) -> Option<http1::Sender> {
         let mut spare = self.spare.lock();
         spare.retain(|requests| !requests.is_closed());
-        let ready = spare.iter().position(Requests::is_ready)?;
+        let ready = spare.iter().position(http1::Sender::is_ready)?;
         Some(spare.swap_remove(ready))
     }
 
     /// Returns a connection to the pool, possibly while its response is still streaming. A full pool evicts
     /// a busy connection, or long polls would force a new connection for every other request. An evicted
     /// connection closes after its response.
-    fn keep(&self, requests: Requests) {
+    fn keep(&self, requests: http1::Sender) {
         let mut spare = self.spare.lock();
         if spare.len() == SPARE_MAX {
             let Some(busy) = spare.iter().position(|kept| !kept.is_ready()) else { return };
