@@ -4,36 +4,33 @@
 //! it uses that name. Its use of stdout and stderr and its exit codes match etcdctl's; an error is one line that begins
 //! with etcd's own error text.
 //!
-//! - `cli`: flags and environment variables. `commands`: one module per command. `output`: the output formats.
-//! - `session`: RPCs to a cluster; `watcher` and `session_lease`: watches and leases that survive reconnects.
-//! - `v2`: the separate command set of `ETCDCTL_API=2`.
+//! A layer uses only those listed before it; `cargo xtask lint` refuses an import that points the other way.
+//!
+//! | layer | |
+//! |---|---|
+//! | `model` | errors and exit codes, key ranges, Go's quoting |
+//! | `output`, `process` | the output formats; program name, signals, child processes, password prompts |
+//! | `flags` | the global flags; flag syntax and value parsers |
+//! | `cluster` | connections: RPCs, v2 requests, metrics, and watches and leases that survive reconnects |
+//! | `commands`, `v2` | one module per command; the separate command set of `ETCDCTL_API=2` |
+//! | `cli` | parsing the command line and the environment |
 
 mod cli;
+mod cluster;
 mod commands;
-mod context;
-mod exec;
-mod failure;
-mod failure_report;
-mod metrics;
+mod flags;
+mod model;
 mod output;
-mod password;
-mod program;
-mod quote;
-mod ranges;
-mod session;
-mod session_lease;
-mod signals;
-mod target;
+mod process;
 mod v2;
-mod watcher;
-mod words;
 
 use std::process::exit;
 
-use backup::progress;
 use cli::Request;
-use context::Context;
-use failure::Failure;
+use commands::context::Context;
+use model::failure::Failure;
+use output::failure_report;
+use process::program;
 
 /// Runs the command of this process and exits. `commit` is the git commit that the version output names.
 pub fn run(commit: &'static str) -> ! {

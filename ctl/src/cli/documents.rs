@@ -4,7 +4,8 @@
 use clap::{Arg, Args, Command};
 use clap_complete::{Shell, generate};
 
-use super::{Global, complete};
+use crate::commands::complete;
+use crate::flags::Global;
 
 const PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../deploy/quoratectl.1");
 

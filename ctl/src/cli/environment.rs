@@ -7,9 +7,10 @@ use clap::error::ErrorKind;
 use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, Args, Command};
 
-use super::{Global, each_flag, offline, tolerant};
+use super::offline;
+use crate::flags::{Global, each_flag, tolerant};
 use crate::output::complain;
-use crate::program::{self, ETCDUTL, QUORATECTL};
+use crate::process::program::{self, ETCDUTL, QUORATECTL};
 
 /// The variable that selected the API version up to etcd 3.5.
 const API: &str = "ETCDCTL_API";

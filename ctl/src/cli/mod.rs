@@ -3,33 +3,25 @@
 #[cfg(test)]
 mod documents;
 mod environment;
-mod global;
-mod line;
 mod offline;
 mod order;
 #[cfg(test)]
 mod tests;
-mod usage_errors;
-mod values;
+mod unknown_command;
 
 pub use environment::is_v2;
-pub use global::Global;
-pub use line::Line;
-pub use order::has_long;
-pub use usage_errors::explained;
-pub use values::{decimal, duration, hex, integer, number, path, switch, timeout, unsigned_hex};
 
 use std::ffi::OsString;
 
-use clap::builder::ValueParser;
 use clap::error::ErrorKind;
 use clap::parser::ValueSource;
-use clap::{Arg, ArgAction, Args, Command, CommandFactory, FromArgMatches, Parser};
+use clap::{Command, CommandFactory, FromArgMatches};
 
-use crate::commands;
-use crate::failure::Failure;
+use crate::commands::{self, Tool};
+use crate::flags::{Global, each_flag, explained, switch, tidy, tolerant};
+use crate::model::failure::Failure;
 use crate::output::{Format, warn};
-use crate::program;
+use crate::process::program;
 use environment::Environment;
 
 /// What the command line asks for.
@@ -38,19 +30,6 @@ pub enum Request {
     Print(String),
     /// Run this command with these global flags.
     Run(Box<Global>, commands::Command),
-}
-
-/// Command-line client for Quorate and etcd, with the commands and output of etcdctl
-#[derive(Parser)]
-#[command(name = program::name(), version, infer_subcommands = true, args_override_self = true)]
-struct Tool {
-    #[command(flatten)]
-    global: Global,
-    #[command(subcommand)]
-    command: commands::Command,
-    /// Flags and variables that were given and have no effect.
-    #[arg(skip)]
-    warnings: Vec<String>,
 }
 
 /// Reads arguments and environment of this process.
@@ -73,9 +52,11 @@ pub fn read() -> Result<Request, Failure> {
                 words.push("--help".into());
                 Ok(Request::Print(help(&words, &error)))
             }
-            _ => Err(Failure::Other(
-                usage_errors::unsupported(&words).unwrap_or_else(|| explained(&error)),
-            )),
+            kind => Err(Failure::Other(match unknown_command::unsupported(&words) {
+                Some(text) => text,
+                None if kind == ErrorKind::InvalidSubcommand => unknown_command::unknown(&error),
+                None => explained(&error),
+            })),
         },
     }
 }
@@ -132,50 +113,4 @@ fn help(words: &[OsString], error: &clap::Error) -> String {
 /// The command definition used for parsing.
 fn definition() -> Command {
     each_flag(offline::with_timeout(Tool::command()), tolerant)
-}
-
-/// The help text for the global flags.
-pub fn options() -> String {
-    let shown = Global::augment_args(Command::new("options"));
-    let shown = shown.mut_args(|flag| tidy(flag).hide(false));
-    let mut shown = shown.disable_help_flag(true).help_template("{options}\n");
-    shown.render_help().to_string()
-}
-
-/// As [`Tool::command`], with the global flags visible in every command.
-pub fn complete() -> Command {
-    Tool::command().mut_args(|arg| arg.hide(false))
-}
-
-/// Applies `change` to the flags of a command and of all its subcommands.
-pub fn each_flag(command: Command, change: fn(Arg) -> Arg) -> Command {
-    let names: Vec<String> =
-        command.get_subcommands().map(|command| command.get_name().to_owned()).collect();
-    names.into_iter().fold(command.mut_args(change), |command, name| {
-        command.mut_subcommand(name, |below| each_flag(below, change))
-    })
-}
-
-/// Hides an empty default value from the help.
-fn tidy(flag: Arg) -> Arg {
-    let is_empty = flag.get_default_values().iter().all(|value| value.is_empty());
-    if is_empty && flag.get_action().takes_values() { flag.hide_default_value(true) } else { flag }
-}
-
-/// Makes a flag parse as in etcdctl: boolean flags may have a value (`--hex=false`), and the argument after a flag that
-/// takes a value is always that value, even if it begins with a dash.
-pub fn tolerant(flag: Arg) -> Arg {
-    match flag.get_action() {
-        ArgAction::SetTrue => flag
-            .action(ArgAction::Set)
-            .num_args(0..=1)
-            .require_equals(true)
-            .default_missing_value("true")
-            .default_value("false")
-            .value_parser(ValueParser::new(values::switch)),
-        ArgAction::Set | ArgAction::Append if !flag.is_positional() => {
-            flag.allow_hyphen_values(true)
-        }
-        _ => flag,
-    }
 }

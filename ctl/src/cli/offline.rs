@@ -3,7 +3,7 @@
 use clap::builder::ValueParser;
 use clap::{Arg, ArgAction, ArgMatches, Command};
 
-use super::values;
+use crate::flags::timeout;
 
 const COMMANDS: [&str; 11] = [
     "check v2store",
@@ -30,7 +30,7 @@ pub fn with_timeout(tool: Command) -> Command {
 fn add_timeout(command: Command, path: &str) -> Command {
     if path.is_empty() {
         let flag = Arg::new(LOCK_TIMEOUT).long("timeout").hide(true).action(ArgAction::Set);
-        return command.arg(flag.value_parser(ValueParser::new(values::timeout)));
+        return command.arg(flag.value_parser(ValueParser::new(timeout)));
     }
     let (name, rest) = path.split_once(' ').unwrap_or((path, ""));
     command.mut_subcommand(name, |below| add_timeout(below, rest))

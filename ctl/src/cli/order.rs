@@ -8,6 +8,8 @@ use std::ffi::OsString;
 
 use clap::{Arg, Command};
 
+use crate::flags::has_long;
+
 /// The command that passes its words to `quorate recover`, whose flags are unknown here.
 const RECOVER: &str = "recover";
 
@@ -96,11 +98,6 @@ fn flag_at<'a>(commands: &[&'a Command], words: &[OsString]) -> Option<(&'a Arg,
     Some((flag, if needs_value && !has_value { 2 } else { 1 }))
 }
 
-/// Whether `name` is the long name of the flag or one of its aliases.
-pub fn has_long(flag: &Arg, name: &str) -> bool {
-    flag.get_long() == Some(name) || flag.get_all_aliases().is_some_and(|all| all.contains(&name))
-}
-
 /// The subcommand with this name or alias, else the only one whose name begins with it.
 fn subcommand<'a>(parent: &'a Command, name: &str) -> Option<&'a Command> {
     parent.find_subcommand(name).or_else(|| {
@@ -114,7 +111,7 @@ mod tests {
     use clap::CommandFactory;
 
     use super::*;
-    use crate::cli::Tool;
+    use crate::commands::Tool;
 
     fn ordered(tool: &Command, line: &str) -> String {
         let words = format!("x {line}").split(' ').map(OsString::from).collect();

@@ -9,10 +9,10 @@ use client::Answer;
 use prost::Message;
 
 use super::NoArgs;
-use crate::context::Context;
-use crate::failure::Failure;
+use crate::cluster::session::Session;
+use crate::commands::context::Context;
+use crate::model::failure::Failure;
 use crate::output::{MESSAGE, field};
-use crate::session::Session;
 
 /// The subcommands of `alarm`.
 #[derive(Subcommand, Debug)]

@@ -10,12 +10,12 @@ use clap::{Args, Subcommand};
 use client::CallError;
 
 use super::{NoArgs, wrong};
-use crate::cli::Global;
-use crate::context::Context;
-use crate::failure::Failure;
+use crate::cluster::session::Session;
+use crate::commands::context::Context;
+use crate::flags::Global;
+use crate::model::failure::Failure;
 use crate::output::BARE;
-use crate::password;
-use crate::session::Session;
+use crate::process::password;
 
 const ROOT: &str = "root";
 

@@ -4,10 +4,10 @@ use api::etcdserverpb::CompactionRequest;
 use clap::Args;
 
 use super::wrong;
-use crate::cli::decimal;
-use crate::context::Context;
-use crate::failure::Failure;
-use crate::program::usage;
+use crate::commands::context::Context;
+use crate::flags::decimal;
+use crate::model::failure::Failure;
+use crate::process::program::usage;
 
 /// Discards the key history before a revision.
 #[derive(Args, Debug)]

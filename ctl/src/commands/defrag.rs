@@ -8,11 +8,11 @@ use clap::Args;
 
 use super::endpoint::endpoints;
 use super::{NoArgs, offline, wrong};
-use crate::cli::path;
-use crate::context::Context;
-use crate::failure::{Failure, plain};
+use crate::commands::context::Context;
+use crate::flags::path;
+use crate::model::failure::{Failure, plain};
 use crate::output::{complain, warn};
-use crate::program::{self, ETCDUTL};
+use crate::process::program::{self, ETCDUTL};
 
 /// Defragments the members at the endpoints, one at a time.
 #[derive(Args, Debug)]

@@ -9,12 +9,12 @@ use clap::Args;
 
 use super::get::{both, range_end_conflict};
 use super::{bytes, wrong};
-use crate::context::Context;
-use crate::failure::Failure;
+use crate::commands::context::Context;
+use crate::model::failure::Failure;
+use crate::model::quote::quoted;
+use crate::model::ranges;
 use crate::output::{MESSAGE, Pairs, complain, field, pair_fields};
-use crate::program::usage;
-use crate::quote::quoted;
-use crate::ranges;
+use crate::process::program::usage;
 
 /// The time to cancel the deletion of a range, as in etcdctl 3.6.
 const RANGE_DELAY: Duration = Duration::from_secs(2);

@@ -5,10 +5,10 @@ use api::etcdserverpb::downgrade_request::DowngradeAction;
 use clap::{Args, Subcommand};
 
 use super::{NoArgs, wrong};
-use crate::context::Context;
-use crate::failure::Failure;
+use crate::commands::context::Context;
+use crate::model::failure::Failure;
 use crate::output::BARE;
-use crate::program::usage;
+use crate::process::program::usage;
 
 /// The subcommands of `downgrade`.
 #[derive(Subcommand, Debug)]

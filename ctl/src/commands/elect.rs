@@ -10,13 +10,14 @@ use client::{Answer, CallError, Method, encode};
 use prost::Message;
 
 use super::{get, wrong};
-use crate::context::Context;
-use crate::failure::Failure;
+use crate::cluster::session::Session;
+use crate::cluster::session_lease::SessionLease;
+use crate::commands::context::Context;
+use crate::flags::NO_TIMEOUT;
+use crate::model::failure::Failure;
 use crate::output::{MESSAGE, Printer};
-use crate::program::usage;
-use crate::session::{NO_TIMEOUT, Session};
-use crate::session_lease::SessionLease;
-use crate::signals::Interrupt;
+use crate::process::Interrupt;
+use crate::process::program::usage;
 
 /// The candidate's lease TTL: other candidates can win this many seconds after this process dies.
 const TTL_S: i64 = 60;

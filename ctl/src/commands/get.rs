@@ -9,13 +9,13 @@ use client::{Answer, CallError, Fields, Method, encode};
 use prost::Message;
 
 use super::{bytes, wrong};
-use crate::cli::number;
-use crate::context::Context;
-use crate::failure::Failure;
+use crate::cluster::session::Session;
+use crate::commands::context::Context;
+use crate::flags::number;
+use crate::model::failure::Failure;
+use crate::model::ranges;
 use crate::output::{Format, MESSAGE, Pairs, Printer, field, pair_fields};
-use crate::program::usage;
-use crate::ranges;
-use crate::session::Session;
+use crate::process::program::usage;
 
 /// Reads keys.
 #[derive(Args, Debug)]

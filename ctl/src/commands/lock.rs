@@ -8,15 +8,16 @@ use api::v3lockpb::{LockRequest, LockResponse, UnlockRequest};
 use clap::Args;
 
 use super::{bytes, get, wrong};
-use crate::cli::number;
-use crate::context::Context;
-use crate::exec;
-use crate::failure::Failure;
+use crate::cluster::session::Session;
+use crate::cluster::session_lease::SessionLease;
+use crate::commands::context::Context;
+use crate::flags::NO_TIMEOUT;
+use crate::flags::number;
+use crate::model::failure::Failure;
 use crate::output::{MESSAGE, Printer};
-use crate::program::usage;
-use crate::session::{NO_TIMEOUT, Session};
-use crate::session_lease::SessionLease;
-use crate::signals::Interrupt;
+use crate::process::Interrupt;
+use crate::process::exec;
+use crate::process::program::usage;
 
 /// A lock, and what to run while it is held.
 #[derive(Args, Debug)]
@@ -61,7 +62,7 @@ async fn hold(
     let done = if program.is_empty() {
         wait(session, &lock, &mut interrupt, printer).await
     } else {
-        exec::run(program, &variables(&lock)).await
+        exec(program, &variables(&lock)).await
     };
     let unlocked = session.ask(&UnlockRequest { key: lock.key }).await;
     done.and(unlocked.map(drop).map_err(Failure::from))

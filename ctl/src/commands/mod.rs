@@ -6,7 +6,7 @@ mod auth;
 mod backup;
 mod check;
 mod compaction;
-mod completion;
+pub mod context;
 mod defrag;
 mod del;
 mod downgrade;
@@ -26,12 +26,14 @@ mod role;
 mod snapshot;
 mod status;
 mod tls;
+mod tool;
 mod top;
 mod txn;
 mod usage;
 mod user;
-mod version;
 mod watch;
+
+pub use tool::{Tool, complete};
 
 use std::ffi::OsString;
 use std::os::unix::ffi::OsStringExt;
@@ -39,8 +41,8 @@ use std::os::unix::ffi::OsStringExt;
 use bytes::Bytes;
 use clap::Subcommand;
 
-use crate::context::Context;
-use crate::failure::Failure;
+use crate::commands::context::Context;
+use crate::model::failure::Failure;
 
 // The aliases are etcdctl's abbreviations that our additional commands would make ambiguous.
 /// The top-level commands.
@@ -164,11 +166,11 @@ pub enum Command {
     /// Print a shell completion script
     ///
     /// For the current bash session: source <(quoratectl completion bash)
-    Completion(completion::Completion),
+    Completion(tool::Completion),
     /// List the global flags
     Options,
     /// Print the version
-    Version(version::Version),
+    Version(tool::Version),
 }
 
 impl Command {
@@ -209,7 +211,7 @@ impl Command {
             Self::Tls(command) => command.run(context),
             Self::Check(command) => command.run(context).await,
             Self::Completion(command) => command.run(context),
-            Self::Options => Ok(context.printer.line(crate::cli::options().trim_end())?),
+            Self::Options => Ok(context.printer.line(crate::flags::options().trim_end())?),
             Self::Version(command) => command.run(context),
         }
     }

@@ -7,11 +7,11 @@ use clap::Args;
 use client::CallError;
 
 use super::wrong;
-use crate::cli::unsigned_hex;
-use crate::context::Context;
-use crate::failure::Failure;
+use crate::commands::context::Context;
+use crate::flags::unsigned_hex;
+use crate::model::failure::Failure;
 use crate::output::BARE;
-use crate::program::usage;
+use crate::process::program::usage;
 
 /// The maximum connections to try per endpoint. Behind a gateway, each may reach a different member.
 const CONNECTIONS_MAX: usize = 16;

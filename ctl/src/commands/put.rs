@@ -8,12 +8,12 @@ use bytes::Bytes;
 use clap::Args;
 
 use super::{bytes, wrong};
-use crate::cli::hex;
-use crate::context::Context;
-use crate::failure::Failure;
+use crate::cluster::session::too_large;
+use crate::commands::context::Context;
+use crate::flags::hex;
+use crate::model::failure::Failure;
 use crate::output::{MESSAGE, Pairs, pair_fields};
-use crate::program::usage;
-use crate::session::too_large;
+use crate::process::program::usage;
 
 const WORDS: &str = "put command needs 1 argument and input from stdin or 2 arguments";
 

@@ -7,7 +7,7 @@ use std::process::Command;
 
 use clap::Args;
 
-use crate::failure::Failure;
+use crate::model::failure::Failure;
 
 /// The server binary, which performs the recovery.
 const SERVER_BINARY: &str = "quorate";

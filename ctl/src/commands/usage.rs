@@ -12,12 +12,12 @@ use client::usage::{
     UsageV2Request,
 };
 
-use crate::context::Context;
-use crate::failure::{Failure, is_unsupported};
+use crate::cluster::session::Session;
+use crate::cluster::target::Target;
+use crate::commands::context::Context;
+use crate::model::failure::{Failure, is_unsupported};
 use crate::output::Align::{Left, Right};
 use crate::output::{Column, Format, REPORT, columns, complain, size};
-use crate::session::Session;
-use crate::target::Target;
 
 const UNSUPPORTED: &str =
     "this endpoint does not support usage: it is etcd or an earlier release of Quorate";

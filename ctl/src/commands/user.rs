@@ -8,12 +8,12 @@ use api::etcdserverpb::{
 use clap::{ArgAction, Args, Subcommand};
 
 use super::{NoArgs, role, wrong};
-use crate::cli::switch;
-use crate::context::Context;
-use crate::failure::Failure;
+use crate::commands::context::Context;
+use crate::flags::switch;
+use crate::model::failure::Failure;
 use crate::output::BARE;
-use crate::password;
-use crate::program::usage;
+use crate::process::password;
+use crate::process::program::usage;
 
 /// The subcommands of `user`.
 #[derive(Subcommand, Debug)]

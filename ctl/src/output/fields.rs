@@ -9,7 +9,7 @@ use api::mvccpb::{Event, KeyValue};
 use client::Fields;
 use prost::Message;
 
-use crate::quote::quoted;
+use crate::model::quote::quoted;
 
 /// One field.
 ///

@@ -1,6 +1,7 @@
 //! Prints responses in etcdctl's output formats.
 
 mod columns;
+pub mod failure_report;
 mod fields;
 mod json;
 mod numbers;
@@ -21,7 +22,7 @@ use std::io::{self, BufWriter, StdoutLock, Write};
 use client::Answer;
 use prost::Message;
 
-use crate::failure::Failure;
+use crate::model::failure::Failure;
 
 /// The output format (`--write-out`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -5,10 +5,10 @@ use http::Method;
 use serde_json::{Value, json};
 
 use super::cli::Global;
-use super::connection::{Connection, Request, encoded};
 use super::{Error, Words, keys, say};
-use crate::password;
-use crate::program::usage;
+use crate::cluster::v2::{Connection, Request, encoded};
+use crate::process::password;
+use crate::process::program::usage;
 
 const NO_USER: &str = "Please provide a username";
 const NO_ROLE: &str = "Please provide a role name";
@@ -118,7 +118,7 @@ impl User {
         match self {
             Self::Add(words) => {
                 let [login] = words.exactly(NO_USER)?;
-                let mut connection = Connection::open(global).await?;
+                let mut connection = global.connect().await?;
                 let login = password::login(&login, None, NEW_PASSWORD)?;
                 let (name, password) = login.ok_or_else(|| Error::plain(NO_USER))?;
                 let request = update("user", &name, "password", json!(password))?;
@@ -158,7 +158,7 @@ impl Role {
         match self {
             Self::Add(words) => {
                 let [name] = words.exactly(NO_ROLE)?;
-                let mut connection = Connection::open(global).await?;
+                let mut connection = global.connect().await?;
                 if connection.send(&request(Method::GET, "role", &name)?).await.is_ok() {
                     return Err(Error::plain(format!("Role {name} already exists")));
                 }
@@ -243,7 +243,7 @@ fn update(kind: &str, name: &str, field: &str, value: Value) -> Result<Request, 
 
 /// Connects and checks that the user or role exists, because an update could create it.
 async fn existing(global: &Global, kind: &str, name: &str) -> Result<Connection, Error> {
-    let mut connection = Connection::open(global).await?;
+    let mut connection = global.connect().await?;
     // Other errors are left to the update. etcd cannot show a user that was granted a missing role, for instance.
     let missing = format!("{kind} {name} does not exist").to_lowercase();
     match connection.send(&request(Method::GET, kind, name)?).await {
@@ -256,7 +256,7 @@ async fn existing(global: &Global, kind: &str, name: &str) -> Result<Connection,
 
 /// Connects and sends one request. An empty response is `null`.
 async fn send(global: &Global, request: &Request) -> Result<Value, Error> {
-    let reply = Connection::open(global).await?.send(request).await.map_err(Error::plain)?;
+    let reply = global.connect().await?.send(request).await.map_err(Error::plain)?;
     if reply.body.trim_ascii().is_empty() {
         Ok(Value::Null)
     } else {

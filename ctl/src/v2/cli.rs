@@ -8,8 +8,8 @@ use clap::error::{ContextKind, ErrorKind};
 use clap::{Arg, Args, CommandFactory, FromArgMatches, Parser};
 
 use super::{Command, Error};
-use crate::cli::{each_flag, explained, has_long, path, switch, timeout, tolerant};
-use crate::program;
+use crate::flags::{each_flag, explained, has_long, path, switch, timeout, tolerant};
+use crate::process::program;
 
 const DEFAULT_ENDPOINTS: &str = "http://127.0.0.1:2379,http://127.0.0.1:4001";
 

@@ -2,10 +2,8 @@
 
 use std::io;
 
-use serde::Deserialize;
-use thiserror::Error;
-
-use crate::failure::Failure;
+use crate::cluster::v2::RequestError;
+use crate::model::failure::Failure;
 
 /// etcdctl's exit codes for the v2 API.
 const FAILED: i32 = 1;
@@ -21,33 +19,6 @@ pub struct Error {
     pub code: i32,
     /// All that is printed on stderr; may be empty.
     pub text: String,
-}
-
-/// Why a request gave no result.
-#[derive(Debug, Error)]
-pub enum RequestError {
-    /// The server refused a request for keys.
-    #[error("{}: {} ({}) [{}]", .0.error_code, .0.message, .0.cause, .0.index)]
-    Key(ErrorBody),
-    /// The server refused another request, or its response is unusable.
-    #[error("{0}")]
-    Refused(String),
-    /// No endpoint responded; holds the cause for each one that was tried.
-    #[error("{}", unavailable(.0))]
-    Unavailable(Vec<String>),
-    /// `--total-timeout` has passed.
-    #[error("context deadline exceeded")]
-    Deadline,
-}
-
-/// The JSON body of an error response. Only errors of keys have more than a message.
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
-pub struct ErrorBody {
-    pub error_code: u32,
-    pub message: String,
-    pub cause: String,
-    pub index: u64,
 }
 
 impl Error {
@@ -101,9 +72,4 @@ impl From<io::Error> for Error {
     fn from(error: io::Error) -> Self {
         Failure::Output(error).into()
     }
-}
-
-fn unavailable(causes: &[String]) -> String {
-    let causes = causes.iter().enumerate().map(|(at, cause)| format!("; error #{at}: {cause}"));
-    format!("client: etcd cluster is unavailable or misconfigured{}", causes.collect::<String>())
 }

@@ -6,9 +6,9 @@ use clap::Args;
 use serde_json::Value;
 
 use super::cli::Global;
-use super::connection::Connection;
 use super::members::{self, MemberInfo};
 use super::{Error, Words, say, until_interrupted};
+use crate::cluster::v2::Connection;
 
 /// Pause between two checks of `--forever`.
 const INTERVAL: Duration = Duration::from_secs(10);
@@ -26,7 +26,7 @@ pub struct ClusterHealth {
 impl ClusterHealth {
     /// Checks each member at its own client URLs. A single check fails unless all members are healthy.
     pub async fn run(self, global: &Global) -> Result<(), Error> {
-        let mut connection = Connection::unsynced(global).await?;
+        let mut connection = global.connect_unsynced().await?;
         let members = match members::list(&mut connection).await {
             Ok(members) => members,
             Err(error) => {

@@ -7,14 +7,11 @@ use clap::{Args, Subcommand};
 use http::Method;
 
 use super::cli::Global;
-use super::connection::{Connection, Request, encoded};
 use super::node::{Event, Node};
 use super::{Error, Words, say};
-use crate::cli::number;
-use crate::program::usage;
-
-/// Where the keys are in the API.
-pub const PREFIX: &str = "/v2/keys";
+use crate::cluster::v2::{KEYS, Request, encoded};
+use crate::flags::number;
+use crate::process::program::usage;
 
 /// Longest value that is read from stdin: the limit of etcd's server for a form.
 const VALUE_BYTES_MAX: u64 = 10 << 20;
@@ -120,7 +117,7 @@ impl Keys {
     /// Sends the request and prints its result.
     pub async fn run(self, global: &Global) -> Result<(), Error> {
         let request = self.request()?;
-        let reply = Connection::open(global).await?.send(&request).await;
+        let reply = global.connect().await?.send(&request).await;
         let event = reply.and_then(|reply| Event::of(&reply)).map_err(Error::server)?;
         match self {
             Self::Get(_) if event.node.dir => {
@@ -197,7 +194,7 @@ pub fn request(method: Method, key: &OsStr) -> Request {
     let path: String =
         segments(key.as_bytes()).iter().map(|it| format!("/{}", encoded(it))).collect();
     let slash = if path.is_empty() || key.as_bytes().ends_with(b"/") { "/" } else { "" };
-    Request::new(method, format!("{PREFIX}{path}{slash}"))
+    Request::new(method, format!("{KEYS}{path}{slash}"))
 }
 
 /// The segments of a path after `.` and `..` are resolved; `..` never leads above the root.

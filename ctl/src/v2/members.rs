@@ -6,12 +6,11 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::cli::Global;
-use super::connection::{Connection, Request, encoded};
-use super::error::RequestError;
 use super::{Error, Words, say};
+use crate::cluster::v2::{Connection, Request, RequestError, encoded};
+use crate::model::quote::quoted;
 use crate::output::complain;
-use crate::program::{self, usage};
-use crate::quote::quoted;
+use crate::process::program::{self, usage};
 
 const PATH: &str = "/v2/members";
 
@@ -51,15 +50,15 @@ impl Member {
         match self {
             Self::List(words) => {
                 words.none()?;
-                print_list(&mut Connection::open(global).await?).await
+                print_list(&mut global.connect().await?).await
             }
             Self::Add(words) => {
                 let [name, url] = words.exactly("Provide a name and a single member peerURL")?;
-                add(&mut Connection::open(global).await?, &name, &url).await
+                add(&mut global.connect().await?, &name, &url).await
             }
             Self::Remove(words) => {
                 let [id] = words.exactly("Provide a single member ID")?;
-                remove(&mut Connection::open(global).await?, &id).await
+                remove(&mut global.connect().await?, &id).await
             }
             Self::Update(words) => {
                 let [id, urls] = words.exactly(
@@ -68,7 +67,7 @@ impl Member {
                 )?;
                 let body = json!({ "peerURLs": Vec::from_iter(urls.split(',')) });
                 let request = of_member(Method::PUT, &id).json(&body);
-                Connection::open(global).await?.send(&request).await.map_err(Error::plain)?;
+                global.connect().await?.send(&request).await.map_err(Error::plain)?;
                 say(format!("Updated member with ID {id} in cluster"))
             }
         }

@@ -3,12 +3,12 @@
 //! They share nothing with the v3 commands but the name of the program: flags, variables, error texts and exit codes
 //! all differ in etcdctl too.
 //!
-//! - [`cli`]: the command line. [`connection`]: requests to `/v2`. [`error`]: messages and exit codes.
+//! - [`cli`]: the command line. [`connect`]: the connection that the flags select. [`error`]: messages and exit codes.
 //! - [`keys`], [`watch`], [`members`], [`health`], [`auth`]: the commands. [`node`]: the output formats.
 
 mod auth;
 mod cli;
-pub mod connection;
+mod connect;
 mod error;
 mod health;
 mod keys;

@@ -2,9 +2,9 @@
 
 use serde::Deserialize;
 
-use super::connection::Reply;
-use super::error::{Error, RequestError};
+use super::error::Error;
 use super::say;
+use crate::cluster::v2::{Reply, RequestError};
 use crate::output::{complain, json_text};
 
 /// The result of a v2 key request, or a watch event.

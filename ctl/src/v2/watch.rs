@@ -10,12 +10,12 @@ use tokio::process::Command;
 use tokio::task::JoinSet;
 
 use super::cli::Global;
-use super::connection::Connection;
 use super::node::Event;
 use super::{Error, Words, keys, say};
-use crate::cli::number;
+use crate::cluster::v2::Connection;
+use crate::flags::number;
 use crate::output::complain;
-use crate::program::usage;
+use crate::process::program::usage;
 
 /// Pause before a watch that the server ended without an event is made again.
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
@@ -124,7 +124,7 @@ impl Scope {
         let after = u64::try_from(self.after_index);
         let after = after.map_err(|_| Error::arguments("--after-index must not be negative"))?;
         let next_index = if after == 0 { 0 } else { after + 1 };
-        let connection = Connection::open(global).await?;
+        let connection = global.connect().await?;
         Ok(Watcher { connection, key, recursive: self.recursive, next_index })
     }
 }

@@ -9,7 +9,7 @@ use client::audit::{AuditLine, DROPPED_MESSAGE, MESSAGE};
 use client::printable::{escape, unescape};
 use flate2::bufread::MultiGzDecoder;
 
-use crate::failure::{Failure, without_errno};
+use crate::model::failure::{Failure, without_errno};
 
 /// Several times the longest line that a member writes.
 const LINE_BYTES_MAX: u64 = 1 << 20;

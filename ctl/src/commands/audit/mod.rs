@@ -13,9 +13,9 @@ use client::audit::AuditLine;
 use client::printable::escape;
 
 use self::query::Query;
-use crate::cli;
-use crate::context::Context;
-use crate::failure::Failure;
+use crate::commands::context::Context;
+use crate::flags::path;
+use crate::model::failure::Failure;
 use crate::output::{Format, REPORT, complain};
 
 /// The most requests that are kept in memory for sorting.
@@ -29,7 +29,7 @@ pub struct Audit {
     files: Vec<PathBuf>,
     /// Show only requests that name this key, or a range that contains it
     // Replaces the global flag, whose type it must have. This command opens no connection.
-    #[arg(long, value_name = "KEY", value_parser = cli::path())]
+    #[arg(long, value_name = "KEY", value_parser = path())]
     key: Option<PathBuf>,
     /// Treat --key as a prefix
     #[arg(long, requires = "key")]

@@ -8,8 +8,8 @@ use clap::Args;
 use serde_json::json;
 
 use super::flags::Origin;
-use crate::context::Context;
-use crate::failure::Failure;
+use crate::commands::context::Context;
+use crate::model::failure::Failure;
 
 /// Describes the cluster in JSON. Not a flag, because it holds the cluster token.
 const OWNER_VARIABLE: &str = "QUORATE_BACKUP_OWNER";

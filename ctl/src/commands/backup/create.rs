@@ -7,8 +7,8 @@ use backup::stores::{Capture, Head, Session, Store, cluster, note, races, retent
 use clap::Args;
 
 use super::flags::To;
-use crate::context::Context;
-use crate::failure::{Failure, explained};
+use crate::commands::context::Context;
+use crate::model::failure::{Failure, explained};
 use crate::output::Format;
 
 /// The flags of `backup create`.

@@ -2,16 +2,16 @@
 
 use std::path::{Path, PathBuf};
 
+use backup::progress;
 use backup::stores::{Download, Downloaded, Entry, Error, Selection, export, note};
 use backup::{BackupFile, PointInTime, V2Gap};
 use clap::Args;
 
 use super::flags::Origin;
 use super::restore::{report_lease, report_loss};
-use crate::context::Context;
-use crate::failure::Failure;
+use crate::commands::context::Context;
+use crate::model::failure::Failure;
 use crate::output::Format;
-use crate::progress;
 
 /// The flags of `backup export`.
 #[derive(Args, Debug)]

@@ -6,7 +6,7 @@ use std::time::Duration;
 use backup::stores::{Access, EncodingChoice, Error, Identities, Recipients, Store};
 use clap::{Args, ValueEnum};
 
-use crate::cli::duration;
+use crate::flags::duration;
 
 /// How long a command that has no spool retries a failing request.
 const RETRY_FOR: Duration = Duration::from_secs(180);

@@ -2,14 +2,14 @@
 
 use std::collections::HashSet;
 
+use backup::progress;
 use backup::stores::{Entry, Error, Store, note, races};
 use serde_json::Value;
 
 use super::flags::Origin;
-use crate::context::Context;
-use crate::failure::Failure;
+use crate::commands::context::Context;
+use crate::model::failure::Failure;
 use crate::output::{Format, size, table};
-use crate::progress;
 
 const FORMATS: &[Format] = &[Format::Simple, Format::Json, Format::Table];
 const TITLES: [&str; 8] = ["ID", "KIND", "CLUSTER", "LINE", "REVISION", "TIME", "SIZE", "STATUS"];

@@ -11,8 +11,8 @@ mod run;
 use backup::stores::{Error, races};
 use clap::Subcommand;
 
-use crate::context::Context;
-use crate::failure::{Failure, explained};
+use crate::commands::context::Context;
+use crate::model::failure::{Failure, explained};
 
 /// The subcommands of `backup`.
 #[derive(Subcommand, Debug)]

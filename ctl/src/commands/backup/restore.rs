@@ -3,16 +3,16 @@
 use std::path::{Path, PathBuf};
 
 use backup::command::MemberFlags;
+use backup::progress;
 use backup::stores::{Download, Downloaded, Entry, Error, Selection, note};
 use backup::{PointInTime, UNKNOWN_LEASE_TTL_S};
 use clap::Args;
 use serde_json::{Value, json};
 
 use super::flags::Origin;
-use crate::context::Context;
-use crate::failure::Failure;
+use crate::commands::context::Context;
+use crate::model::failure::Failure;
 use crate::output::Format;
-use crate::progress;
 
 /// The flags of `backup restore`.
 #[derive(Args, Debug)]

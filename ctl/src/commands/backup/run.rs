@@ -8,11 +8,11 @@ use clap::Args;
 use tokio::time::{MissedTickBehavior, interval};
 
 use super::flags::To;
-use crate::cli::duration;
-use crate::context::Context;
-use crate::failure::Failure;
-use crate::signals::Interrupt;
-use crate::target::Target;
+use crate::cluster::target::Target;
+use crate::commands::context::Context;
+use crate::flags::duration;
+use crate::model::failure::Failure;
+use crate::process::Interrupt;
 
 /// How often to check whether a full backup is due, when incremental backups are off.
 const FULL_CHECK_EVERY: Duration = Duration::from_secs(60);

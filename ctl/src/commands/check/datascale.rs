@@ -1,15 +1,15 @@
 //! `check datascale`
 
+use backup::progress;
 use clap::Args;
 
 use super::load::Load;
 use super::{Cleanup, empty, perf, size};
+use crate::cluster::metrics;
+use crate::cluster::target::Target;
 use crate::commands::NoArgs;
-use crate::context::Context;
-use crate::failure::Failure;
-use crate::metrics;
-use crate::progress;
-use crate::target::Target;
+use crate::commands::context::Context;
+use crate::model::failure::Failure;
 
 /// Keys, and clients that write them, for each size.
 const SIZES: [(u64, usize); 4] =

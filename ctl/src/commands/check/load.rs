@@ -10,9 +10,9 @@ use futures::future::join_all;
 use indicatif::ProgressBar;
 use tokio::time::{Instant, sleep_until};
 
-use crate::failure::{Failure, plain};
-use crate::session::Session;
-use crate::target::Target;
+use crate::cluster::session::Session;
+use crate::cluster::target::Target;
+use crate::model::failure::{Failure, plain};
 
 /// The maximum number of connections. Further clients share connections, because a process may not open many more.
 const CONNECTIONS_MAX: usize = 200;

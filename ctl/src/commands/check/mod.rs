@@ -8,13 +8,13 @@ use api::etcdserverpb::{CompactionRequest, DefragmentRequest, DeleteRangeRequest
 use bytes::Bytes;
 use clap::{Args, Subcommand};
 
-use crate::context::Context;
-use crate::failure::Failure;
+use crate::cluster::session::Session;
+use crate::cluster::target::Target;
+use crate::commands::context::Context;
+use crate::model::failure::Failure;
+use crate::model::quote::quoted;
+use crate::model::ranges;
 use crate::output::Printer;
-use crate::quote::quoted;
-use crate::ranges;
-use crate::session::Session;
-use crate::target::Target;
 
 /// How long cleaning up may take.
 const CLEAN_MAX: std::time::Duration = std::time::Duration::from_secs(120);
@@ -71,7 +71,7 @@ async fn empty(session: &Session, prefix: &str) -> Result<(), Failure> {
     if session.ask(&request).await?.message.kvs.is_empty() {
         return Ok(());
     }
-    let program = crate::program::name();
+    let program = crate::process::program::name();
     let remedy = format!("Delete with {program} del --prefix {prefix} first");
     Err(Failure::Input(format!("prefix {} has keys. {remedy}", quoted(prefix))))
 }

@@ -2,16 +2,16 @@
 
 use std::time::Duration;
 
+use backup::progress;
 use clap::Args;
 
 use super::load::{Load, LoadResult};
 use super::{Cleanup, empty, size};
-use crate::cli::duration;
 use crate::commands::NoArgs;
-use crate::context::Context;
-use crate::failure::Failure;
+use crate::commands::context::Context;
+use crate::flags::duration;
+use crate::model::failure::Failure;
 use crate::output::Printer;
-use crate::progress;
 
 /// Writes in a second, and clients that make them, for each size.
 const SIZES: [(u64, usize); 4] = [(150, 50), (1_000, 200), (8_000, 500), (15_000, 1_000)];

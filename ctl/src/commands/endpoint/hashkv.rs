@@ -8,12 +8,12 @@ use clap::Args;
 use client::Answer;
 
 use super::endpoints;
-use crate::cli::number;
-use crate::context::Context;
-use crate::failure::{Failure, plain};
+use crate::cluster::target::Target;
+use crate::commands::context::Context;
+use crate::flags::number;
+use crate::model::failure::{Failure, plain};
+use crate::model::quote::quoted;
 use crate::output::{Format, Printer, ROWS, complain, field, header_fields, json_text, table};
-use crate::quote::quoted;
-use crate::target::Target;
 
 /// The flags of `endpoint hashkv`.
 #[derive(Args, Debug)]

@@ -10,13 +10,13 @@ use client::CallError;
 use futures::future::join_all;
 
 use super::endpoints;
+use crate::cluster::session::Session;
+use crate::cluster::target::Target;
 use crate::commands::alarm;
-use crate::context::Context;
-use crate::failure::{Failure, bare, plain};
+use crate::commands::context::Context;
+use crate::model::failure::{Failure, bare, plain};
+use crate::model::quote::quoted;
 use crate::output::{Format, Printer, ROWS, complain, duration, field, json_text, table};
-use crate::quote::quoted;
-use crate::session::Session;
-use crate::target::Target;
 
 /// The result of one endpoint's health check.
 struct Health {

@@ -8,9 +8,9 @@ use api::etcdserverpb::MemberListRequest;
 use clap::{Args, Subcommand};
 
 use super::NoArgs;
-use crate::context::Context;
-use crate::failure::{Failure, explained};
-use crate::target::Target;
+use crate::cluster::target::Target;
+use crate::commands::context::Context;
+use crate::model::failure::{Failure, explained};
 
 /// Commands that query each endpoint separately.
 #[derive(Args, Debug)]

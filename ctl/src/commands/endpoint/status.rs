@@ -7,13 +7,13 @@ use client::Answer;
 use futures::future::join_all;
 
 use super::endpoints;
-use crate::context::Context;
-use crate::failure::{Failure, plain};
+use crate::cluster::target::Target;
+use crate::commands::context::Context;
+use crate::model::failure::{Failure, plain};
+use crate::model::quote::quoted;
 use crate::output::{
     Format, Printer, ROWS, complain, field, header_fields, json_text, size, table,
 };
-use crate::quote::quoted;
-use crate::target::Target;
 
 const TITLES: [&str; 10] = [
     "endpoint",

@@ -8,10 +8,10 @@ use client::Method;
 use tokio::time::{Duration, sleep};
 
 use super::{SingleArg, id_and_ttl, json, show_as_etcd};
-use crate::context::Context;
-use crate::failure::Failure;
+use crate::cluster::session_lease::renew;
+use crate::commands::context::Context;
+use crate::model::failure::Failure;
 use crate::output::{Format, header_fields};
-use crate::session_lease::renew;
 
 /// The delay before reconnecting.
 const PAUSE: Duration = Duration::from_millis(200);

@@ -13,12 +13,12 @@ use clap::{Args, Subcommand};
 use client::CallError;
 
 use super::{NoArgs, wrong};
-use crate::cli::{decimal, hex};
-use crate::context::Context;
-use crate::failure::{Failure, plain};
+use crate::commands::context::Context;
+use crate::flags::{decimal, hex};
+use crate::model::failure::{Failure, plain};
+use crate::model::quote::quoted;
 use crate::output::{Format, MESSAGE, field};
-use crate::program::usage;
-use crate::quote::quoted;
+use crate::process::program::usage;
 
 /// The subcommands of `lease`.
 #[derive(Subcommand, Debug)]

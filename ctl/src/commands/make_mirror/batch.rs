@@ -5,8 +5,8 @@ use api::etcdserverpb::{DeleteRangeRequest, PutRequest, RequestOp, TxnRequest};
 use bytes::Bytes;
 use prost::Message;
 
-use crate::failure::Failure;
-use crate::session::Session;
+use crate::cluster::session::Session;
+use crate::model::failure::Failure;
 
 /// Two thirds of a member's default request size limit.
 const BYTES_MAX: usize = 1 << 20;

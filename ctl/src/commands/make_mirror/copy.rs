@@ -5,17 +5,17 @@ use std::time::Duration;
 
 use api::etcdserverpb::{RangeRequest, WatchCreateRequest};
 use api::mvccpb::event::EventType;
+use backup::progress;
 use bytes::Bytes;
 use indicatif::ProgressBar;
 use tokio::time::{Instant, interval_at};
 
 use super::batch::Batch;
-use crate::failure::Failure;
+use crate::cluster::session::Session;
+use crate::cluster::watcher::{Watcher, reason};
+use crate::model::failure::Failure;
+use crate::model::ranges;
 use crate::output::Printer;
-use crate::progress;
-use crate::ranges;
-use crate::session::Session;
-use crate::watcher::{Watcher, reason};
 
 /// Keys that are read at once.
 const PAGE: i64 = 1000;

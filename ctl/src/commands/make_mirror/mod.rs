@@ -9,13 +9,13 @@ use backup::command::given;
 use clap::{ArgAction, Args};
 
 use super::wrong;
-use crate::cli::{integer, number, path, switch};
-use crate::context::Context;
-use crate::failure::Failure;
+use crate::cluster::target::{Target, files};
+use crate::commands::context::Context;
+use crate::flags::{integer, number, path, switch};
+use crate::model::failure::Failure;
 use crate::output::warn;
-use crate::password;
-use crate::program::usage;
-use crate::target::{Target, files};
+use crate::process::password;
+use crate::process::program::usage;
 use copy::Mirror;
 
 /// The arguments of `make-mirror`.

@@ -6,10 +6,10 @@ use api::etcdserverpb::{MemberAddRequest, MemberAddResponse};
 use clap::Args;
 
 use super::{changed, urls, wrong};
-use crate::context::Context;
-use crate::failure::Failure;
+use crate::commands::context::Context;
+use crate::model::failure::Failure;
+use crate::model::quote::quoted;
 use crate::output::{BARE, Format};
-use crate::quote::quoted;
 
 /// The arguments of `member add`.
 #[derive(Args, Debug)]

@@ -5,10 +5,10 @@ use std::io::{self, Write};
 use api::etcdserverpb::{Member, MemberListRequest, MemberListResponse};
 use clap::Args;
 
-use crate::context::Context;
-use crate::failure::Failure;
+use crate::commands::context::Context;
+use crate::model::failure::Failure;
+use crate::model::quote::quoted;
 use crate::output::{EVERY, Format, field, table};
-use crate::quote::quoted;
 
 /// The flags of `member list`.
 #[derive(Args, Debug)]

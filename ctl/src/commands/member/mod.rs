@@ -9,11 +9,11 @@ use api::etcdserverpb::{
 use clap::{Args, Subcommand};
 
 use super::wrong;
-use crate::cli::unsigned_hex;
-use crate::context::Context;
-use crate::failure::Failure;
+use crate::commands::context::Context;
+use crate::flags::unsigned_hex;
+use crate::model::failure::Failure;
 use crate::output::BARE;
-use crate::program::usage;
+use crate::process::program::usage;
 
 const NO_URLS: &str = "member peer urls not provided";
 

@@ -6,13 +6,13 @@ use std::time::Duration;
 use backup::{InitialCluster, Restore};
 use clap::{Args, value_parser};
 
-use crate::cli::{duration, path};
+use crate::cluster::target::{Target, files};
+use crate::commands::context::Context;
 use crate::commands::{NoArgs, wrong};
-use crate::context::Context;
-use crate::failure::Failure;
-use crate::password;
-use crate::program::usage;
-use crate::target::{Target, files};
+use crate::flags::{duration, path};
+use crate::model::failure::Failure;
+use crate::process::password;
+use crate::process::program::usage;
 
 /// The default request timeout. Long, because some requests read the whole keyspace.
 const CALL_MAX: Duration = Duration::from_secs(60);

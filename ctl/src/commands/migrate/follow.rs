@@ -11,8 +11,8 @@ use super::marker::Marker;
 use super::replay::{Replay, moved};
 use super::side::{AttemptError, ClusterClient, SOURCE, TARGET};
 use super::{Migrate, auth, say, v2, verify};
-use crate::failure::Failure;
-use crate::target::Target;
+use crate::cluster::target::Target;
+use crate::model::failure::Failure;
 
 /// The interval between checks of the claim on the target and of both revisions, and between retries.
 const TICK: Duration = Duration::from_millis(500);

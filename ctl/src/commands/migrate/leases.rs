@@ -20,7 +20,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::marker::is_marked;
 use super::say;
 use super::side::{AttemptError, ClusterClient, TARGET};
-use crate::target::Target;
+use crate::cluster::target::Target;
 
 /// Calls or renewals in flight.
 const CALLS_MAX: usize = 256;

@@ -23,10 +23,10 @@ use std::path::PathBuf;
 
 use client::MIGRATION_ROLE;
 
-use crate::context::Context;
-use crate::failure::Failure;
+use crate::commands::context::Context;
+use crate::model::failure::Failure;
 use crate::output::print;
-use crate::signals::Interrupt;
+use crate::process::Interrupt;
 pub use flags::Migrate;
 use follow::Migration;
 use side::{ClusterClient, SOURCE};

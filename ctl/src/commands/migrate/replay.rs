@@ -16,8 +16,8 @@ use super::large;
 use super::leases::Leases;
 use super::revision::{ANY_ORDER_MAX, Revision, any_order, any_order_count, is_put};
 use super::side::{AttemptError, ClusterClient, START_OVER, ZERO, is};
-use crate::failure::plain;
-use crate::watcher::{Watcher, reason};
+use crate::cluster::watcher::{Watcher, reason};
+use crate::model::failure::plain;
 
 /// The maximum revisions in flight per round, and the queued bytes at which reading from the watch pauses.
 const ROUND_MAX: usize = 512;

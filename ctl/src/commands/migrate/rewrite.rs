@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use backup::BackupFile;
 
 use super::failed;
-use crate::failure::{Failure, without_errno};
+use crate::model::failure::{Failure, without_errno};
 use crate::output::size;
 
 const BUFFER_BYTES: usize = 1 << 20;

@@ -13,7 +13,7 @@ use super::rewrite::{Edit, Temporary, check_disk_space, rewrite};
 use super::side::{AttemptError, ClusterClient};
 use super::{blocking, failed, say};
 use crate::commands::snapshot::{PartialFile, fetch_with};
-use crate::failure::Failure;
+use crate::model::failure::Failure;
 
 /// Saves and restores the snapshot, skipping the steps that an earlier run completed, and prints what to do next.
 pub async fn prepare(

@@ -7,9 +7,9 @@ use api::etcdserverpb::{RangeRequest, ResponseHeader};
 use bytes::Bytes;
 use client::{CallError, MIGRATION_ROLE, Request};
 
-use crate::failure::{Failure, cause, explained};
-use crate::session::Session;
-use crate::target::Target;
+use crate::cluster::session::Session;
+use crate::cluster::target::Target;
+use crate::model::failure::{Failure, cause, explained};
 
 /// The sides as messages name them.
 pub const SOURCE: &str = "the source (--from)";

@@ -12,7 +12,7 @@ use rustix::fs::{FlockOperation, flock};
 use super::failed;
 use super::rewrite::{Edit, at, rewrite};
 use crate::commands::wrong;
-use crate::failure::Failure;
+use crate::model::failure::Failure;
 
 const FIELD: &str = "storageVersion";
 

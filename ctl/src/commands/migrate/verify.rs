@@ -3,12 +3,12 @@
 use api::Error;
 use api::etcdserverpb::{HashKvRequest, RangeRequest, RangeResponse};
 use api::mvccpb::KeyValue;
+use backup::progress;
 use prost::Message;
 use tokio::{join, try_join};
 
 use super::side::{AttemptError, ClusterClient, START_OVER, ZERO, probe, successor};
-use crate::progress;
-use crate::quote::quoted;
+use crate::model::quote::quoted;
 
 /// The number of keys in the first page, and the maximum per page. Pages are large because etcd walks its whole index
 /// for each.

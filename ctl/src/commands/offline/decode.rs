@@ -5,7 +5,7 @@ use api::mvccpb::KeyValue;
 use client::Fields;
 use prost::Message;
 
-use crate::quote::quoted;
+use crate::model::quote::quoted;
 
 /// Formats a key and value as quoted bytes.
 pub fn plain(key: &[u8], value: &[u8]) -> String {

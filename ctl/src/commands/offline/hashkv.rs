@@ -3,13 +3,13 @@
 use std::path::PathBuf;
 
 use backup::offline;
+use backup::progress;
 use clap::Args;
 
-use crate::cli::number;
-use crate::context::Context;
-use crate::failure::Failure;
+use crate::commands::context::Context;
+use crate::flags::number;
+use crate::model::failure::Failure;
 use crate::output::{Format, ROWS, field, table};
-use crate::progress;
 
 const TITLES: [&str; 3] = ["Hash", "Hash revision", "Compact revision"];
 

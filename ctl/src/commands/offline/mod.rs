@@ -8,13 +8,13 @@ use std::path::{Path, PathBuf};
 use backup::EtcdDir;
 use backup::command::given;
 use backup::offline::{self, Database, OfflineError};
+use backup::progress;
 use clap::{Args, Subcommand};
 
 use super::{NoArgs, wrong};
-use crate::cli::{integer, path};
-use crate::context::Context;
-use crate::failure::Failure;
-use crate::progress;
+use crate::commands::context::Context;
+use crate::flags::{integer, path};
+use crate::model::failure::Failure;
 
 #[derive(Subcommand, Debug)]
 pub enum Offline {

@@ -13,12 +13,12 @@ use clap::{Args, Subcommand};
 use client::Request;
 
 use super::{NoArgs, wrong};
-use crate::context::Context;
-use crate::failure::Failure;
+use crate::cluster::session::Session;
+use crate::commands::context::Context;
+use crate::model::failure::Failure;
+use crate::model::quote::quoted;
 use crate::output::{MESSAGE, Printer};
-use crate::program::usage;
-use crate::quote::quoted;
-use crate::session::Session;
+use crate::process::program::usage;
 
 /// The subcommands of `role`.
 #[derive(Subcommand, Debug)]

@@ -9,8 +9,8 @@ use bytes::Bytes;
 use clap::Args;
 
 use crate::commands::{bytes, wrong};
-use crate::failure::Failure;
-use crate::ranges;
+use crate::model::failure::Failure;
+use crate::model::ranges;
 
 /// A role, and a range of keys.
 #[derive(Args, Debug)]

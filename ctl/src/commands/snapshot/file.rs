@@ -11,7 +11,7 @@ use sha2::{Digest, Sha256};
 use tokio::sync::mpsc;
 use tokio::task::{JoinHandle, spawn_blocking};
 
-use crate::failure::without_errno;
+use crate::model::failure::without_errno;
 
 /// A snapshot ends with the SHA-256 of all preceding bytes.
 const CHECKSUM_BYTES: usize = 32;

@@ -5,10 +5,10 @@ use std::path::PathBuf;
 use backup::{Format as Shown, Status};
 use clap::Args;
 
+use crate::commands::context::Context;
 use crate::commands::wrong;
-use crate::context::Context;
-use crate::failure::Failure;
-use crate::program::usage;
+use crate::model::failure::Failure;
+use crate::process::program::usage;
 
 /// The arguments of `snapshot status`.
 #[derive(Args, Debug)]

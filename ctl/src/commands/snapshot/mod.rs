@@ -8,6 +8,7 @@ use std::path::PathBuf;
 use api::etcdserverpb::SnapshotResponse;
 use api::v2_backup::{V2Query, V2Request};
 use backup::command::RestoreFlags;
+use backup::progress;
 use backup::{BackupFile, V2Gap};
 use clap::{Args, Subcommand};
 use client::{CallError, Method, encode};
@@ -15,13 +16,13 @@ use prost::Message;
 use tokio::time::{Instant, timeout};
 
 use super::wrong;
-use crate::context::Context;
-use crate::failure::{Failure, without_errno};
+use crate::cluster::session::Session;
+use crate::cluster::target::Target;
+use crate::commands::context::Context;
+use crate::flags::NO_TIMEOUT;
+use crate::model::failure::{Failure, without_errno};
 use crate::output::complain;
-use crate::program::usage;
-use crate::progress;
-use crate::session::{NO_TIMEOUT, Session};
-use crate::target::Target;
+use crate::process::program::usage;
 pub use file::PartialFile;
 use inspect::Inspect;
 
@@ -55,7 +56,7 @@ impl Snapshot {
                 let (told, warnings) =
                     restored.map_err(|error| Failure::Other(error.to_string()))?;
                 context.printer.line(told.trim_end())?;
-                if crate::failure_report::is_requested() {
+                if crate::output::failure_report::is_requested() {
                     context
                         .printer
                         .line(&serde_json::json!({ "warnings": warnings }).to_string())?;

@@ -11,8 +11,8 @@ use clap::Args;
 use tokio::time::sleep;
 
 use super::NoArgs;
-use crate::context::Context;
-use crate::failure::Failure;
+use crate::commands::context::Context;
+use crate::model::failure::Failure;
 use crate::output::{CLEAR_SCREEN, Format};
 use advice::advise;
 use poller::StatusPoller;

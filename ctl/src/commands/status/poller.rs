@@ -14,11 +14,11 @@ use client::usage::{DEPTH_DEFAULT, LIMIT_DEFAULT, UsageRequest, UsageResponse, U
 use futures::future::join_all;
 use prost::Message;
 
+use crate::cluster::metrics;
+use crate::cluster::session::Session;
+use crate::cluster::target::Target;
 use crate::commands::alarm;
-use crate::failure::{Failure, cause, is_unsupported};
-use crate::metrics;
-use crate::session::Session;
-use crate::target::Target;
+use crate::model::failure::{Failure, cause, is_unsupported};
 
 /// A member that takes longer than this to respond counts as unreachable.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);

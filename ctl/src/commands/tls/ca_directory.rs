@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use tls::ExpiryStage;
 use tls::make::{Authority, Pair, Request, Usage, Validity, inspect};
 
-use crate::failure::{Failure, without_errno};
+use crate::model::failure::{Failure, without_errno};
 
 const CA_FILE_STEM: &str = "ca";
 

@@ -11,7 +11,7 @@ use super::ca_directory::Files;
 use super::pki::Pki;
 use super::with_loopback;
 use crate::commands::wrong;
-use crate::failure::{Failure, without_errno};
+use crate::model::failure::{Failure, without_errno};
 
 /// The user that operators and the backup service authenticate as.
 const ROOT: &str = "root";

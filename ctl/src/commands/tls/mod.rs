@@ -9,10 +9,10 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand};
 
 use super::{NoArgs, wrong};
-use crate::context::Context;
-use crate::failure::Failure;
-use crate::program::usage;
-use crate::quote::quoted;
+use crate::commands::context::Context;
+use crate::model::failure::Failure;
+use crate::model::quote::quoted;
+use crate::process::program::usage;
 use ca_directory::CaDirectory;
 use pki::Pki;
 

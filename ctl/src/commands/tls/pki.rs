@@ -10,7 +10,7 @@ use tls::make::Usage;
 
 use super::ca_directory::{CaDirectory, Files};
 use crate::commands::status::now_s;
-use crate::failure::Failure;
+use crate::model::failure::Failure;
 
 const PEER_DIRECTORY: &str = "peer";
 const CLIENT_CA_NAME: &str = "quoratectl";

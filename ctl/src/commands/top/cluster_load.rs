@@ -107,7 +107,7 @@ mod tests {
     use client::top::{ClientName, TopResponse};
 
     use super::*;
-    use crate::failure::Failure;
+    use crate::model::failure::Failure;
 
     fn report(clients: &[(&str, u64)]) -> Result<TopResponse, Failure> {
         let client = |&(user, requests): &(&str, u64)| ClientLoad {

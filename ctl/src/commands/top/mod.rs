@@ -12,8 +12,8 @@ use tokio::time::sleep;
 
 use self::cluster_load::{ClusterLoad, SortKey};
 use self::poller::LoadPoller;
-use crate::context::Context;
-use crate::failure::Failure;
+use crate::commands::context::Context;
+use crate::model::failure::Failure;
 use crate::output::{CLEAR_SCREEN, Format, REPORT, complain};
 
 const REFRESH_INTERVAL: Duration = Duration::from_secs(2);

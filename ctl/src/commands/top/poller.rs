@@ -8,9 +8,9 @@ use client::printable::escape;
 use client::top::{TopRequest, TopResponse};
 use futures::future::join_all;
 
-use crate::failure::{Failure, cause, is_unsupported};
-use crate::session::Session;
-use crate::target::Target;
+use crate::cluster::session::Session;
+use crate::cluster::target::Target;
+use crate::model::failure::{Failure, cause, is_unsupported};
 
 const UNSUPPORTED: &str =
     "does not support top: it is etcd or an earlier release of Quorate; upgrade it";

@@ -3,8 +3,8 @@
 use api::etcdserverpb::Compare;
 use api::etcdserverpb::compare::{CompareResult, CompareTarget, TargetUnion};
 
-use crate::cli::{decimal, hex};
-use crate::quote::{quoted, unquoted};
+use crate::flags::{decimal, hex};
+use crate::model::quote::{quoted, unquoted};
 
 /// Parses one comparison.
 ///

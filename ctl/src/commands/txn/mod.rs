@@ -11,12 +11,12 @@ use api::etcdserverpb::{Compare, RequestOp, TxnRequest};
 use clap::{Args, Parser};
 
 use super::{del, get, put, wrong};
-use crate::cli::Line;
-use crate::context::Context;
-use crate::failure::Failure;
+use crate::commands::context::Context;
+use crate::flags::Line;
+use crate::model::failure::Failure;
+use crate::model::words;
 use crate::output::MESSAGE;
-use crate::program::usage;
-use crate::words;
+use crate::process::program::usage;
 
 /// Lines of one transaction; a member takes far fewer.
 const LINES_MAX: usize = 100_000;

@@ -12,12 +12,12 @@ use tokio::sync::{broadcast, mpsc};
 
 use super::words::from_environment;
 use super::{Watch, WatchSpec, show, wrong};
-use crate::cli::{Line, explained};
-use crate::failure::Failure;
+use crate::cluster::session::Session;
+use crate::cluster::watcher::Watcher;
+use crate::flags::{Line, explained};
+use crate::model::failure::Failure;
+use crate::model::words;
 use crate::output::{Printer, complain};
-use crate::session::Session;
-use crate::watcher::Watcher;
-use crate::words;
 
 /// The maximum number of buffered input lines.
 const LINES_MAX: usize = 16;

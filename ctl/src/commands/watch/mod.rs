@@ -10,13 +10,13 @@ use api::etcdserverpb::WatchCreateRequest;
 use clap::Args;
 
 use super::wrong;
-use crate::cli::number;
-use crate::context::Context;
-use crate::failure::Failure;
+use crate::cluster::watcher::Watcher;
+use crate::commands::context::Context;
+use crate::flags::number;
+use crate::model::failure::Failure;
+use crate::model::ranges;
 use crate::output::MESSAGE;
-use crate::program::usage;
-use crate::ranges;
-use crate::watcher::Watcher;
+use crate::process::program::usage;
 use words::Words;
 
 /// What to watch, and what to run for each change.

@@ -7,13 +7,13 @@ use api::etcdserverpb::WatchResponse;
 use api::mvccpb::Event;
 use api::schema::{ETCDSERVERPB_RESPONSEHEADER, MVCCPB_EVENT};
 
-use crate::exec;
-use crate::failure::Failure;
+use crate::cluster::watcher::reason;
+use crate::model::failure::Failure;
+use crate::model::quote::quoted;
 use crate::output::{
     Format, Pairs, Printer, complain, event_fields, event_type, header_fields, json_of,
 };
-use crate::quote::quoted;
-use crate::watcher::reason;
+use crate::process::exec;
 
 /// Prints a response, and runs `program` for each of its events.
 pub async fn show(
@@ -84,7 +84,7 @@ async fn run(program: &[OsString], response: &WatchResponse, event: &Event) -> R
         ("ETCD_WATCH_VALUE", quoted(&pair.value)),
     ]
     .map(|(name, value)| (name, OsString::from(value)));
-    exec::run(program, &variables).await.map_err(|failure| {
+    exec(program, &variables).await.map_err(|failure| {
         let words: Vec<String> =
             program.iter().map(|word| quoted(word.as_encoded_bytes())).collect();
         let _ = complain(&format!("command [{}] error ({failure})", words.join(" ")));

@@ -6,8 +6,8 @@ use bytes::Bytes;
 
 use super::wrong;
 use crate::commands::bytes;
-use crate::failure::Failure;
-use crate::quote::quoted;
+use crate::model::failure::Failure;
+use crate::model::quote::quoted;
 
 const KEY: &str = "ETCDCTL_WATCH_KEY";
 

@@ -5,8 +5,8 @@ use std::path::Path;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use http::{HeaderValue, Method, StatusCode};
 
-use super::super::side::{AttemptError, ClusterClient};
-use crate::v2::connection::{Connection, Reply, Request, encoded};
+use crate::cluster::v2::{Connection, KEYS, Reply, Request, encoded};
+use crate::commands::migrate::side::{AttemptError, ClusterClient};
 
 /// The most that an error quotes of a response.
 const QUOTED_BYTES_MAX: usize = 300;
@@ -78,7 +78,7 @@ impl<'a> V2Api<'a> {
 /// A request for the key at `path`.
 pub fn key(method: Method, path: &str) -> Request {
     let parts: Vec<_> = path.split('/').map(|part| encoded(part.as_bytes())).collect();
-    Request::new(method, format!("/v2/keys{}", parts.join("/")))
+    Request::new(method, format!("{KEYS}{}", parts.join("/")))
 }
 
 /// A request for a user or a role; `kind` is `users` or `roles`.

@@ -10,11 +10,11 @@ use http::{Method, StatusCode};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
-use super::super::seed::download_with;
-use super::super::side::AttemptError;
-use super::super::{blocking, failed};
 use super::api::V2Api;
-use crate::v2::connection::{DEADLINE_EXCEEDED, Request};
+use crate::cluster::v2::{DEADLINE_EXCEEDED, Request};
+use crate::commands::migrate::seed::download_with;
+use crate::commands::migrate::side::AttemptError;
+use crate::commands::migrate::{blocking, failed};
 
 /// TTLs are whole seconds and are read at different times, so expiry times this close count as equal.
 const EXPIRY_TOLERANCE_S: u64 = 2;

@@ -1,14 +1,14 @@
 //! Writes the differences to the target. Authentication comes first, so that no key is ever unprotected there.
 
+use backup::progress;
 use http::Method;
 use serde_json::json;
 
-use super::super::say;
-use super::super::side::AttemptError;
 use super::api::{V2Api, key, record};
 use super::contents::{Contents, Key, now_s};
-use crate::progress;
-use crate::v2::connection::Request;
+use crate::cluster::v2::Request;
+use crate::commands::migrate::say;
+use crate::commands::migrate::side::AttemptError;
 
 /// Changes the target from `found` to `wanted`.
 pub async fn apply(

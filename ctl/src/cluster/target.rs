@@ -7,16 +7,13 @@ use client::{Channel, Client, Credentials, KeepAlive, dns};
 use http::HeaderValue;
 use tls::{Alpn, ClientFiles, Policy};
 
-use crate::cli::Global;
-use crate::failure::Failure;
-use crate::password;
-use crate::session::Session;
+use crate::cluster::session::Session;
+use crate::flags::Global;
+use crate::model::failure::Failure;
+use crate::process::password::{self, Login};
 
 /// The default timeout of a request.
 const CALL_MAX: Duration = Duration::from_secs(5);
-
-/// Name and password.
-pub type Login = (String, String);
 
 /// The endpoints, TLS settings, credentials and timeouts for connecting to a cluster.
 #[derive(Clone, Debug)]

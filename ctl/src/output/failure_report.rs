@@ -4,7 +4,7 @@ use api::Error as Known;
 use backup::stores::Error;
 use serde_json::{Value, json};
 
-use crate::failure::Failure;
+use crate::model::failure::Failure;
 
 /// If this variable is `json`, a failing command also prints its error as the last line of stdout, and
 /// `snapshot restore` its warnings.

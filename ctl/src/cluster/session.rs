@@ -7,12 +7,10 @@ use bytes::Bytes;
 use client::{Answer, CallError, Client, Method, Request, Stream};
 use http::HeaderValue;
 
-use crate::failure::Failure;
+use crate::cluster::target::Target;
+use crate::model::failure::Failure;
 use crate::output::warn;
-use crate::target::{Login, Target};
-
-/// An effectively infinite timeout, for calls that wait for a lock, an election or an unavailable member.
-pub const NO_TIMEOUT: Duration = Duration::from_secs(365 * 24 * 3600);
+use crate::process::password::Login;
 
 const RESOURCE_EXHAUSTED: u32 = 8;
 

@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::{ArgAction, Args};
+use clap::{ArgAction, Args, Command};
 
-use super::values;
+use super::{tidy, values};
 
 /// Global flags; each can also be set with the environment variable ETCDCTL_<FLAG>.
 #[derive(Args, Clone, Debug)]
@@ -93,4 +93,12 @@ pub struct Global {
     /// Print the global flags as environment variables before running the command
     #[arg(long, global = true, hide = true)]
     pub debug: bool,
+}
+
+/// The help text for the global flags.
+pub fn options() -> String {
+    let shown = Global::augment_args(Command::new("options"));
+    let shown = shown.mut_args(|flag| tidy(flag).hide(false));
+    let mut shown = shown.disable_help_flag(true).help_template("{options}\n");
+    shown.render_help().to_string()
 }

@@ -1,12 +1,41 @@
-//! Runs child processes on behalf of commands.
+//! This process: its name, signals, child processes and password prompts.
+
+pub mod password;
+pub mod program;
 
 use std::ffi::OsString;
 use std::io;
 use std::process::Stdio;
 
 use tokio::process::Command;
+use tokio::signal::unix::{Signal, SignalKind, signal};
 
-use crate::failure::Failure;
+use crate::model::failure::Failure;
+
+/// Catches SIGINT and SIGTERM, which would otherwise terminate the process immediately.
+pub struct Interrupt {
+    typed: Signal,
+    sent: Signal,
+}
+
+impl Interrupt {
+    /// Installs the signal handlers.
+    ///
+    /// # Errors
+    /// When a handler cannot be installed.
+    pub fn new() -> io::Result<Self> {
+        let (typed, sent) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
+        Ok(Self { typed, sent })
+    }
+
+    /// Waits for SIGINT or SIGTERM.
+    pub async fn received(&mut self) {
+        tokio::select! {
+            _ = self.typed.recv() => {}
+            _ = self.sent.recv() => {}
+        }
+    }
+}
 
 /// Runs a program with extra environment variables and waits for it. The child inherits stdout and stderr; its stdin is
 /// `/dev/null`.
@@ -14,7 +43,7 @@ use crate::failure::Failure;
 /// # Errors
 /// [`Failure::Child`] for a non-zero exit code, [`Failure::Other`] if the program cannot start or is killed by a
 /// signal.
-pub async fn run(words: &[OsString], variables: &[(&str, OsString)]) -> Result<(), Failure> {
+pub async fn exec(words: &[OsString], variables: &[(&str, OsString)]) -> Result<(), Failure> {
     let (program, arguments) = words.split_first().expect("the command is not empty");
     let mut command = Command::new(program);
     command.args(arguments).stdin(Stdio::null()).kill_on_drop(true);

@@ -4,11 +4,13 @@ use std::io::{self, IsTerminal, Write};
 
 use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
 
-use crate::failure::Failure;
-use crate::target::Login;
+use crate::model::failure::Failure;
 
 /// Longest line that is read as a password.
 const LINE_BYTES_MAX: u64 = 64 << 10;
+
+/// Name and password.
+pub type Login = (String, String);
 
 /// The credentials from `--user` and `--password`; `None` without a user. Prompts if neither flag has the password.
 ///

@@ -8,9 +8,9 @@ use client::{CallError, Method, Stream, encode};
 use prost::Message;
 use tokio::time::sleep;
 
-use crate::failure::plain;
+use crate::cluster::session::Session;
+use crate::model::failure::plain;
 use crate::output::complain;
-use crate::session::Session;
 
 /// The delay between reconnection attempts.
 const PAUSE: Duration = Duration::from_millis(500);

@@ -7,7 +7,7 @@ use client::{Credentials, SetupError, http1};
 use tls::{Alpn, Policy};
 use tokio::time::timeout;
 
-use crate::target::Target;
+use crate::cluster::target::Target;
 
 /// Size limit of the response; a typical one has a few hundred KiB.
 const PAGE_BYTES_MAX: usize = 16 << 20;

@@ -3,22 +3,19 @@
 use std::fmt::Write;
 use std::time::Duration;
 
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use client::http1::{self, Response};
-use client::{CallError, Credentials, SetupError, dns};
+use client::{CallError, Credentials, SetupError};
 use http::header::{AUTHORIZATION, CONTENT_TYPE};
 use http::{HeaderValue, Method, StatusCode};
+use serde::Deserialize;
 use serde::de::DeserializeOwned;
+use thiserror::Error;
 use tls::{Alpn, ClientFiles, Policy};
 
-use super::cli::{Global, setting};
-use super::error::{Error, ErrorBody, RequestError};
-use super::members;
-use crate::failure::without_errno;
+use crate::cluster::target::Target;
+use crate::model::failure::without_errno;
 use crate::output::complain;
-use crate::{password, target};
 
 /// Largest response: a recursive listing of a very large store.
 const BODY_BYTES_MAX: usize = 1 << 30;
@@ -31,6 +28,9 @@ const TARGET_BYTES_MAX: usize = 65_534;
 
 /// The error of [`Connection::exchange`] after the time limit.
 pub const DEADLINE_EXCEEDED: &str = "context deadline exceeded";
+
+/// The path below which the keys are.
+pub const KEYS: &str = "/v2/keys";
 
 const FORM: &str = "application/x-www-form-urlencoded";
 const JSON: &str = "application/json";
@@ -56,12 +56,42 @@ pub struct Reply {
 /// The endpoints of a cluster and the credentials for them.
 pub struct Connection {
     /// The endpoint that responded last is first.
-    endpoints: Vec<String>,
-    files: ClientFiles,
-    authorization: Option<HeaderValue>,
-    header_timeout: Duration,
-    total_timeout: Duration,
-    is_debug: bool,
+    pub endpoints: Vec<String>,
+    pub files: ClientFiles,
+    pub authorization: Option<HeaderValue>,
+    /// The limit for connecting to one endpoint, and again for its response headers; zero for none.
+    pub header_timeout: Duration,
+    /// The limit for a request that is not a watch; zero for none.
+    pub total_timeout: Duration,
+    /// Print each request as a curl command on stderr.
+    pub is_debug: bool,
+}
+
+/// Why a request gave no result.
+#[derive(Debug, Error)]
+pub enum RequestError {
+    /// The server refused a request for keys.
+    #[error("{}: {} ({}) [{}]", .0.error_code, .0.message, .0.cause, .0.index)]
+    Key(ErrorBody),
+    /// The server refused another request, or its response is unusable.
+    #[error("{0}")]
+    Refused(String),
+    /// No endpoint responded; holds the cause for each one that was tried.
+    #[error("{}", unavailable(.0))]
+    Unavailable(Vec<String>),
+    /// `--total-timeout` has passed.
+    #[error("context deadline exceeded")]
+    Deadline,
+}
+
+/// The JSON body of an error response. Only errors of keys have more than a message.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct ErrorBody {
+    pub error_code: u32,
+    pub message: String,
+    pub cause: String,
+    pub index: u64,
 }
 
 /// Why one endpoint gave no response.
@@ -112,58 +142,8 @@ impl Reply {
 }
 
 impl Connection {
-    /// As [`Self::unsynced`], with the members' client URLs as further endpoints unless `--no-sync` is given.
-    pub async fn open(global: &Global) -> Result<Self, Error> {
-        let mut connection = Self::unsynced(global).await?;
-        if !global.no_sync {
-            // The endpoint that responded stays first: it may be a proxy, and the only way to the members.
-            let members = members::list(&mut connection).await.map_err(Error::sync)?;
-            for url in members.into_iter().flat_map(|member| member.client_urls) {
-                let is_downgrade = is_tls(&connection.endpoints[0]) && !is_tls(&url);
-                if !is_downgrade && !connection.endpoints.contains(&url) {
-                    connection.endpoints.push(url);
-                }
-            }
-        }
-        if global.debug {
-            complain(&format!("Cluster-Endpoints: {}", connection.endpoints.join(", ")))?;
-        }
-        Ok(connection)
-    }
-
-    /// Reads the flags and prompts for a missing password. Sends nothing to the cluster.
-    pub async fn unsynced(global: &Global) -> Result<Self, Error> {
-        let [cert, key, ca] = global.tls_files();
-        let mut files = target::files("", &cert, &key, &ca)?;
-        let mut endpoints = global.endpoints();
-        if let Some((domain, is_insecure)) = global.discovery() {
-            let name = setting(&None, "ETCDCTL_DISCOVERY_SRV_NAME").unwrap_or_default();
-            endpoints =
-                dns::client_urls(&domain, &name, is_insecure).await.map_err(Error::plain)?;
-            files.server_name = Some(domain).filter(|_| !is_insecure);
-        }
-        if endpoints.is_empty() {
-            return Err(Error::plain("client: no endpoints available (see --endpoints)"));
-        }
-        if files != ClientFiles::default() {
-            tls_client(&files).map_err(Error::plain)?;
-        }
-        let authorization = password::login(&global.username(), None, "Password: ")?.map(|login| {
-            let basic = format!("Basic {}", STANDARD.encode(format!("{}:{}", login.0, login.1)));
-            HeaderValue::from_str(&basic).expect("base64 is valid in a header")
-        });
-        Ok(Self {
-            endpoints,
-            files,
-            authorization,
-            header_timeout: global.timeout,
-            total_timeout: global.total_timeout,
-            is_debug: global.debug,
-        })
-    }
-
     /// A connection with the endpoints, certificates and request timeout of a v3 command.
-    pub fn to(target: &target::Target) -> Self {
+    pub fn to(target: &Target) -> Self {
         let url = |endpoint: &String| match (endpoint.contains("://"), target.is_tls(endpoint)) {
             (false, true) => format!("https://{endpoint}"),
             _ => endpoint.clone(),
@@ -260,7 +240,7 @@ impl Connection {
         let response = within(limit, connection.send(self.to_http(request))).await;
         let response = response.ok_or_else(|| sent(late()))?.map_err(cause).map_err(sent)?;
         let (status, index) = (response.status, etcd_index(&response));
-        let has_keys = status.is_success() && request.target.starts_with(super::keys::PREFIX);
+        let has_keys = status.is_success() && request.target.starts_with(KEYS);
         let bytes_max = if has_keys { BODY_BYTES_MAX } else { SMALL_BODY_BYTES_MAX };
         let body = response.body(bytes_max).await.map_err(cause).map_err(sent)?;
         Ok((status, Reply { index, body }))
@@ -314,16 +294,23 @@ fn refusal(status: StatusCode, reply: &Reply) -> RequestError {
     }
 }
 
+fn unavailable(causes: &[String]) -> String {
+    let causes = causes.iter().enumerate().map(|(at, cause)| format!("; error #{at}: {cause}"));
+    format!("client: etcd cluster is unavailable or misconfigured{}", causes.collect::<String>())
+}
+
 fn etcd_index(response: &Response) -> u64 {
     let header = response.headers.get("x-etcd-index");
     header.and_then(|value| value.to_str().ok()?.parse().ok()).unwrap_or_default()
 }
 
-fn is_tls(url: &str) -> bool {
+/// Whether the scheme of an endpoint asks for TLS.
+pub fn is_tls(url: &str) -> bool {
     url.starts_with("https://") || url.starts_with("unixs://")
 }
 
-fn tls_client(files: &ClientFiles) -> Result<tls::Client, String> {
+/// Loads the TLS files. The error names the flags of the v2 commands.
+pub fn tls_client(files: &ClientFiles) -> Result<tls::Client, String> {
     let policy = Policy { alpn: vec![Alpn::Http11], ..Policy::default() };
     tls::Client::open(files.clone(), policy)
         .map_err(|error| format!("{error} (see --ca-file, --cert-file and --key-file)"))

@@ -9,9 +9,9 @@ use client::{CallError, Method, Stream, encode};
 use prost::Message;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::failure::Failure;
+use crate::cluster::session::Session;
+use crate::model::failure::Failure;
 use crate::output::complain;
-use crate::session::Session;
 
 /// Keep-alive requests per TTL.
 const RENEWALS: u32 = 3;

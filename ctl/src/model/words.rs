@@ -3,7 +3,7 @@
 use std::ffi::OsString;
 use std::os::unix::ffi::OsStringExt;
 
-use crate::quote::unquoted;
+use crate::model::quote::unquoted;
 
 /// Splits at whitespace outside quotes. An unmatched quote is skipped.
 ///

@@ -5,7 +5,8 @@ use std::time::Duration;
 
 pub use backup::command::values::{integer, path, switch};
 
-use crate::session::NO_TIMEOUT;
+/// An effectively infinite timeout, for calls that wait for a lock, an election or an unavailable member.
+pub const NO_TIMEOUT: Duration = Duration::from_secs(365 * 24 * 3600);
 
 /// The request size limit of etcd's client.
 const REQUEST_BYTES_DEFAULT: usize = 2 << 20;

@@ -1,10 +1,10 @@
 //! State shared by all commands: the global flags and the output printer.
 
-use crate::cli::Global;
-use crate::failure::Failure;
+use crate::cluster::session::Session;
+use crate::cluster::target::Target;
+use crate::flags::Global;
+use crate::model::failure::Failure;
 use crate::output::{Format, Printer};
-use crate::session::Session;
-use crate::target::Target;
 
 /// The global flags and the printer, passed to each command.
 pub struct Context {
