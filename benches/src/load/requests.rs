@@ -2,10 +2,9 @@
 
 use api::etcdserverpb::compare::{CompareResult, CompareTarget, TargetUnion};
 use api::etcdserverpb::request_op::Request;
-use api::etcdserverpb::watch_request::RequestUnion;
 use api::etcdserverpb::{
     Compare, DeleteRangeRequest, LeaseGrantRequest, LeaseKeepAliveRequest, LeaseRevokeRequest,
-    PutRequest, RangeRequest, RequestOp, TxnRequest, WatchCreateRequest, WatchRequest,
+    PutRequest, RangeRequest, RequestOp, TxnRequest, WatchCreateRequest,
 };
 use bytes::Bytes;
 
@@ -62,8 +61,7 @@ pub fn lease_revoke(id: i64) -> Bytes {
 
 /// Watches the keys from `key` up to `range_end` (empty: that one key) from now on.
 pub fn watch(key: Bytes, range_end: Bytes) -> Bytes {
-    let create = WatchCreateRequest { key, range_end, ..Default::default() };
-    encode(&WatchRequest { request_union: Some(RequestUnion::CreateRequest(create)) })
+    client::watch::create_frame(WatchCreateRequest { key, range_end, ..Default::default() })
 }
 
 fn put_of(key: Bytes, value: Bytes, lease: i64) -> PutRequest {

@@ -2,9 +2,8 @@
 
 use std::time::Duration;
 
-use api::etcdserverpb::watch_request::RequestUnion;
-use api::etcdserverpb::{WatchCreateRequest, WatchProgressRequest, WatchRequest, WatchResponse};
-use client::{CallError, Method, Stream, encode};
+use api::etcdserverpb::{WatchCreateRequest, WatchResponse};
+use client::{CallError, Method, Stream, watch};
 use prost::Message;
 use tokio::time::sleep;
 
@@ -52,7 +51,7 @@ impl<'a> Watcher<'a> {
                     let response = WatchResponse::decode(message);
                     let response =
                         response.map_err(|_| CallError::Reply("cannot decode the response"))?;
-                    self.advance(&response);
+                    watch::advance(&mut self.request, &response);
                     if !response.created || response.canceled {
                         return Ok(response);
                     }
@@ -71,10 +70,9 @@ impl<'a> Watcher<'a> {
 
     /// Requests a progress notification, which arrives as a response without events.
     pub fn ask_progress(&mut self) {
-        let request = RequestUnion::ProgressRequest(WatchProgressRequest {});
         if let Some(stream) = &mut self.stream {
             // A broken stream is detected by the next read.
-            let _ = stream.send(frame(request));
+            let _ = stream.send(watch::progress_frame());
         }
     }
 
@@ -83,7 +81,7 @@ impl<'a> Watcher<'a> {
         for attempt in 0..ATTEMPTS_MAX {
             match self.session.stream(Method::Watch).await {
                 Ok(mut stream) => {
-                    stream.send(frame(RequestUnion::CreateRequest(self.request.clone())))?;
+                    stream.send(watch::create_frame(self.request.clone()))?;
                     self.stream = Some(stream);
                     return Ok(());
                 }
@@ -96,21 +94,6 @@ impl<'a> Watcher<'a> {
         }
         Err(CallError::Late("no member is reachable".to_owned()))
     }
-
-    /// Records the revision from which to resume.
-    fn advance(&mut self, response: &WatchResponse) {
-        let seen = match response.events.last().and_then(|event| event.kv.as_ref()) {
-            Some(pair) => pair.mod_revision,
-            // The creation of a watch at the current revision, or a progress notification.
-            None if self.request.start_revision == 0 || !response.created => {
-                response.header.as_ref().map_or(0, |header| header.revision)
-            }
-            None => return,
-        };
-        if seen > 0 && !response.fragment {
-            self.request.start_revision = self.request.start_revision.max(seen + 1);
-        }
-    }
 }
 
 /// Why a watch was canceled, as etcd's error text.
@@ -122,10 +105,6 @@ pub fn reason(response: &WatchResponse) -> String {
         None if given.is_empty() => FUTURE.to_owned(),
         None => given.clone(),
     }
-}
-
-fn frame(request: RequestUnion) -> bytes::Bytes {
-    encode(&WatchRequest { request_union: Some(request) })
 }
 
 /// Whether gRPC itself failed, as when a proxy resets the stream. etcd's client reopens the watch then.

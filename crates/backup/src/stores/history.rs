@@ -1,16 +1,15 @@
 //! The changes between two revisions, read by a watch.
 //!
-//! This does not use `Watcher`: after a reconnect in the middle of a fragmented revision it would repeat the first
+//! The watch never resumes: after a reconnect in the middle of a fragmented revision it would repeat the first
 //! fragments, and it might reconnect to a cluster that was restored meanwhile.
 
 use std::io;
 use std::time::Duration;
 
 use crate::Change;
-use api::etcdserverpb::watch_request::RequestUnion;
-use api::etcdserverpb::{WatchCreateRequest, WatchRequest, WatchResponse};
+use api::etcdserverpb::{WatchCreateRequest, WatchResponse};
 use api::mvccpb::event::EventType;
-use client::{CallError, Method, encode};
+use client::{CallError, Method, watch};
 
 use super::cluster;
 use super::error::Error;
@@ -31,7 +30,7 @@ pub async fn read(
         return Ok(true);
     }
     let mut stream = session.stream(Method::Watch).await?;
-    stream.send(encode(&everything_from(after + 1)))?;
+    stream.send(watch::create_frame(everything_from(after + 1)))?;
     let bar = progress::things(last.abs_diff(after), "revisions");
     let (mut seen, mut is_fragment) = (after, false);
     while seen < last || seen == last && is_fragment {
@@ -64,13 +63,12 @@ pub async fn read(
     Ok(!cluster::is_compacted(session, after).await?)
 }
 
-fn everything_from(start_revision: i64) -> WatchRequest {
-    let request = WatchCreateRequest {
+fn everything_from(start_revision: i64) -> WatchCreateRequest {
+    WatchCreateRequest {
         key: vec![0].into(),
         range_end: vec![0].into(),
         start_revision,
         fragment: true,
         ..WatchCreateRequest::default()
-    };
-    WatchRequest { request_union: Some(RequestUnion::CreateRequest(request)) }
+    }
 }

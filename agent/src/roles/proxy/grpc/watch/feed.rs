@@ -4,14 +4,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use api::etcdserverpb::watch_request::RequestUnion;
-use api::etcdserverpb::{WatchCreateRequest, WatchProgressRequest, WatchRequest, WatchResponse};
+use api::etcdserverpb::{WatchCreateRequest, WatchResponse};
 use bytes::Bytes;
+use client::watch::{advance, create_frame, progress_frame};
 use prost::Message;
 use tokio::sync::{broadcast, mpsc, watch};
 use tokio::time::sleep;
 use tonic::{Code, Status};
-use transport::rpc::frame::Frame;
 use transport::rpc::request_body::RequestBody;
 use transport::rpc::status::Failure;
 
@@ -136,8 +135,7 @@ impl Feed {
     ) -> Result<(), Failure> {
         let lost = |reason: String| Failure::new(Code::Unavailable, reason);
         let (requests, body) = mpsc::channel(REQUESTS_MAX);
-        let create = RequestUnion::CreateRequest(self.request.clone());
-        let _ = requests.try_send(frame(create));
+        let _ = requests.try_send(create_frame(self.request.clone()));
         let request = forward::request(WATCH, self.credentials.headers(), RequestBody::Made(body));
         let answer = forward::open(&self.watches.members, request).await.map_err(lost)?;
         let (head, body) = answer.into_parts();
@@ -161,9 +159,8 @@ impl Feed {
                     }
                 }
                 Some(()) = asked.recv() => {
-                    let progress = RequestUnion::ProgressRequest(WatchProgressRequest {});
                     // A request that is already queued answers this one too.
-                    let _ = requests.try_send(frame(progress));
+                    let _ = requests.try_send(progress_frame());
                 }
             }
         }
@@ -178,24 +175,8 @@ impl Feed {
     /// Advances the resume revision, and returns whether to forward the response. The `created` response of
     /// a resumed watch is not forwarded.
     fn should_forward(&mut self, response: &WatchResponse) -> bool {
-        let revision = response.header.as_ref().map_or(0, |header| header.revision);
-        if response.created && !response.canceled {
-            if self.request.start_revision == 0 {
-                self.request.start_revision = revision + 1;
-            }
-            return !std::mem::replace(&mut self.has_begun, true);
-        }
-        let told = match response.events.last().and_then(|event| event.kv.as_ref()) {
-            Some(kv) => kv.mod_revision,
-            None if response.canceled => 0,
-            // A progress notification: all events up to this revision have been delivered.
-            None => revision,
-        };
-        self.request.start_revision = self.request.start_revision.max(told + 1);
-        true
+        advance(&mut self.request, response);
+        let is_creation = response.created && !response.canceled;
+        !is_creation || !std::mem::replace(&mut self.has_begun, true)
     }
-}
-
-fn frame(request: RequestUnion) -> Bytes {
-    Frame::encode(&WatchRequest { request_union: Some(request) }).into_bytes()
 }
