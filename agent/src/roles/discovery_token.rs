@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use client::v2::{COMPARE_FAILED, KEY_EXISTS, KEY_NOT_FOUND, Node, etcd_index};
 use http::{Method, StatusCode};
 use serde::Deserialize;
 use thiserror::Error;
@@ -9,13 +10,6 @@ use tls::ClientFiles;
 use tokio::time::timeout;
 
 use super::web_client::{WebClient, encoded};
-
-/// The v2 API's code for a key that is not there.
-pub const KEY_NOT_FOUND: u16 = 100;
-/// The v2 error code for a failed comparison.
-const COMPARE_FAILED: u16 = 101;
-/// The v2 error code for a key that already exists.
-pub const KEY_EXISTS: u16 = 105;
 
 /// The key that holds the number of initial members.
 pub const SIZE: &str = "/_config/size";
@@ -52,7 +46,7 @@ pub enum NoReply {
 #[serde(default, rename_all = "camelCase")]
 pub struct Reply {
     /// Zero for a success.
-    pub error_code: u16,
+    pub error_code: u32,
     /// The description of the error code.
     pub message: String,
     /// The requested node.
@@ -60,20 +54,6 @@ pub struct Reply {
     /// The index of the service's tree.
     #[serde(skip)]
     pub index: u64,
-}
-
-/// A key or a directory.
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
-pub struct Node {
-    key: String,
-    nodes: Vec<Node>,
-    /// Empty for a directory.
-    pub value: String,
-    /// Orders keys by age.
-    pub created_index: u64,
-    /// Seconds until the node expires; zero if the node has no TTL.
-    pub ttl: i64,
 }
 
 impl Token {
@@ -149,11 +129,9 @@ impl Token {
             {
                 Ok(Ok(page)) if page.status.is_server_error() => format!("answers {}", page.status),
                 Ok(Ok(page)) => {
-                    let index = page.headers.get("x-etcd-index");
-                    let index = index.and_then(|index| index.to_str().ok()?.parse().ok());
                     let reply = serde_json::from_slice::<Reply>(&page.body)
                         .map_err(|_| NoReply::OtherService { url, status: page.status })?;
-                    return Ok(Reply { index: index.unwrap_or_default(), ..reply });
+                    return Ok(Reply { index: etcd_index(&page.headers), ..reply });
                 }
                 Ok(Err(error)) => format!("is unreachable ({error})"),
                 Err(_) => "timed out".to_owned(),
@@ -196,16 +174,9 @@ impl Token {
     }
 }
 
-impl Node {
-    /// The last segment of the key. The prefix differs between discovery services.
-    pub fn name(&self) -> &str {
-        self.key.rsplit('/').next().unwrap_or_default()
-    }
-
-    /// The members that have registered in a token's directory.
-    pub fn into_registrations(self) -> impl Iterator<Item = Self> {
-        self.nodes.into_iter().filter(|node| node.name() != CONFIG)
-    }
+/// The members that have registered in a token's directory. Only names count: the path differs between services.
+pub fn registrations(directory: Node) -> impl Iterator<Item = Node> {
+    directory.nodes.into_iter().flatten().filter(|node| node.name() != CONFIG)
 }
 
 #[cfg(test)]
@@ -217,7 +188,7 @@ mod tests {
         let json = r#"{"action":"get","node":{"key":"/_etcd/registry/t","dir":true,"nodes":[
             {"key":"/_etcd/registry/t/ab","value":"m=http://a:1","modifiedIndex":5,"createdIndex":4}]}}"#;
         let reply: Reply = serde_json::from_str(json).expect("an answer");
-        let node = &reply.node.nodes[0];
+        let node = registrations(reply.node).next().expect("a registration");
         assert_eq!(
             (node.name(), node.value.as_str(), node.created_index),
             ("ab", "m=http://a:1", 4)

@@ -8,7 +8,7 @@
 //! - [`Channel`]: one connection to one endpoint, with raw frames; used by the load generator.
 //! - [`Credentials`]: certificates and a token. [`dns`]: endpoint discovery through SRV records.
 //! - [`http1`]: plain HTTP requests to the same endpoints, or on any stream; also the `quorate` binary's HTTP/1 client.
-//! - [`watch`]: the requests of a watch, and where it resumes.
+//! - [`watch`]: the requests of a watch, and where it resumes. [`v2`]: the responses of the v2 API.
 //! - [`details`]: Quorate's extension of the Status RPC. [`member_version`]: how status shows a member's version.
 //! - [`usage`], [`top`]: the messages of Quorate's Diagnostics service. [`audit`]: a line of the audit log.
 //! - [`printable`]: keys and names as text that is safe in logs and terminals.
@@ -34,6 +34,7 @@ mod status;
 mod stream;
 pub mod top;
 pub mod usage;
+pub mod v2;
 pub mod watch;
 
 pub use channel::{Channel, block_on};

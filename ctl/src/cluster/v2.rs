@@ -4,8 +4,8 @@ use std::fmt::Write;
 use std::time::Duration;
 
 use bytes::Bytes;
-use client::http1::{self, Response};
-use client::{CallError, Credentials, SetupError};
+use client::v2::etcd_index;
+use client::{CallError, Credentials, SetupError, http1};
 use http::header::{AUTHORIZATION, CONTENT_TYPE};
 use http::{HeaderValue, Method, StatusCode};
 use serde::Deserialize;
@@ -239,7 +239,7 @@ impl Connection {
         let limit = if request.is_watch { Duration::ZERO } else { self.header_timeout };
         let response = within(limit, connection.send(self.to_http(request))).await;
         let response = response.ok_or_else(|| sent(late()))?.map_err(cause).map_err(sent)?;
-        let (status, index) = (response.status, etcd_index(&response));
+        let (status, index) = (response.status, etcd_index(&response.headers));
         let has_keys = status.is_success() && request.target.starts_with(KEYS);
         let bytes_max = if has_keys { BODY_BYTES_MAX } else { SMALL_BODY_BYTES_MAX };
         let body = response.body(bytes_max).await.map_err(cause).map_err(sent)?;
@@ -297,11 +297,6 @@ fn refusal(status: StatusCode, reply: &Reply) -> RequestError {
 fn unavailable(causes: &[String]) -> String {
     let causes = causes.iter().enumerate().map(|(at, cause)| format!("; error #{at}: {cause}"));
     format!("client: etcd cluster is unavailable or misconfigured{}", causes.collect::<String>())
-}
-
-fn etcd_index(response: &Response) -> u64 {
-    let header = response.headers.get("x-etcd-index");
-    header.and_then(|value| value.to_str().ok()?.parse().ok()).unwrap_or_default()
 }
 
 /// Whether the scheme of an endpoint asks for TLS.

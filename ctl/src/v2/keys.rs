@@ -4,10 +4,11 @@ use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::OsStrExt;
 
 use clap::{Args, Subcommand};
+use client::v2::Node;
 use http::Method;
 
 use super::cli::Global;
-use super::node::{Event, Node};
+use super::node::Event;
 use super::{Error, Words, say};
 use crate::cluster::v2::{KEYS, Request, encoded};
 use crate::flags::number;

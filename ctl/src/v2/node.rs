@@ -1,5 +1,6 @@
 //! The response to a request for keys, and its three output formats.
 
+use client::v2::Node;
 use serde::Deserialize;
 
 use super::error::Error;
@@ -17,20 +18,6 @@ pub struct Event {
     /// The store's index, from the response's header.
     #[serde(skip)]
     index: u64,
-}
-
-/// A key or a directory.
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
-pub struct Node {
-    pub key: String,
-    pub dir: bool,
-    pub value: String,
-    pub nodes: Option<Vec<Node>>,
-    created_index: u64,
-    pub modified_index: u64,
-    expiration: Option<String>,
-    ttl: i64,
 }
 
 impl Event {
@@ -71,26 +58,24 @@ impl Event {
 
     /// As etcdctl encodes it, which differs from the server's response in the fields that are left out.
     fn json(&self) -> String {
-        let previous = self.prev_node.as_ref().map_or("null".to_owned(), Node::json);
-        let (action, node) = (json_text(&self.action), self.node.json());
+        let previous = self.prev_node.as_ref().map_or("null".to_owned(), node_json);
+        let (action, node) = (json_text(&self.action), node_json(&self.node));
         format!(r#"{{"action":{action},"node":{node},"prevNode":{previous}}}"#)
     }
 }
 
-impl Node {
-    fn json(&self) -> String {
-        let nodes = self.nodes.as_ref().map_or("null".to_owned(), |nodes| {
-            format!("[{}]", nodes.iter().map(Self::json).collect::<Vec<_>>().join(","))
-        });
-        let fields = [
-            Some(format!(r#""key":{}"#, json_text(&self.key))),
-            self.dir.then(|| r#""dir":true"#.to_owned()),
-            Some(format!(r#""value":{},"nodes":{nodes}"#, json_text(&self.value))),
-            Some(format!(r#""createdIndex":{}"#, self.created_index)),
-            Some(format!(r#""modifiedIndex":{}"#, self.modified_index)),
-            self.expiration.as_ref().map(|time| format!(r#""expiration":{}"#, json_text(time))),
-            (self.ttl != 0).then(|| format!(r#""ttl":{}"#, self.ttl)),
-        ];
-        format!("{{{}}}", fields.into_iter().flatten().collect::<Vec<_>>().join(","))
-    }
+fn node_json(node: &Node) -> String {
+    let nodes = node.nodes.as_ref().map_or("null".to_owned(), |nodes| {
+        format!("[{}]", nodes.iter().map(node_json).collect::<Vec<_>>().join(","))
+    });
+    let fields = [
+        Some(format!(r#""key":{}"#, json_text(&node.key))),
+        node.dir.then(|| r#""dir":true"#.to_owned()),
+        Some(format!(r#""value":{},"nodes":{nodes}"#, json_text(&node.value))),
+        Some(format!(r#""createdIndex":{}"#, node.created_index)),
+        Some(format!(r#""modifiedIndex":{}"#, node.modified_index)),
+        node.expiration.as_ref().map(|time| format!(r#""expiration":{}"#, json_text(time))),
+        (node.ttl != 0).then(|| format!(r#""ttl":{}"#, node.ttl)),
+    ];
+    format!("{{{}}}", fields.into_iter().flatten().collect::<Vec<_>>().join(","))
 }

@@ -3,14 +3,16 @@
 
 use std::collections::BTreeSet;
 
+use client::v2::Node;
+
 use crate::config::InitialMember;
-use crate::roles::discovery_token::{Node, Token};
+use crate::roles::discovery_token::{Token, registrations};
 use crate::routes::v2::registry::FORMED;
 
 /// The registered members, earliest first. Entries that do not parse are skipped.
 pub async fn registered(token: &Token) -> Result<Vec<InitialMember>, String> {
     let directory = token.get("").await?.unwrap_or_default();
-    let mut keys: Vec<Node> = directory.into_registrations().collect();
+    let mut keys: Vec<Node> = registrations(directory).collect();
     keys.sort_by_key(|key| key.created_index);
     Ok(keys.iter().flat_map(|key| InitialMember::parse_list(&key.value)).flatten().collect())
 }

@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
+use client::v2::{KEY_EXISTS, KEY_NOT_FOUND, Node};
 use http::Method;
 use tokio::time::sleep;
 
 use super::entries::{CompleteCluster, Entry, RegistrationStatus, judge};
 use super::{OwnRegistration, Progress, members};
 use crate::config::InitialMember;
-use crate::roles::discovery_token::{KEY_EXISTS, KEY_NOT_FOUND, NoReply, Node, Reply, SIZE, Token};
+use crate::roles::discovery_token::{NoReply, Reply, SIZE, Token, registrations};
 use crate::roles::web_client::encoded;
 
 /// The first pause before a service that does not answer is asked again; it doubles.
@@ -69,7 +70,7 @@ impl Registry<'_> {
             anyhow::bail!("--discovery: {}: {}", self.url, reply.message);
         }
         let index = reply.index;
-        let nodes = reply.node.into_registrations();
+        let nodes = registrations(reply.node);
         let entry = |node: Node| Entry {
             id: node.name().to_owned(),
             created: node.created_index,

@@ -6,6 +6,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use ::api::etcdserverpb::AuthStatusRequest;
 use ::api::v2_backup::{V2Query, V2Request};
 use backup::{BackupFile, V2Node};
+use client::v2::Node;
 use http::{Method, StatusCode};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -74,21 +75,10 @@ type Reading<T> = Result<Result<T, Unreadable>, AttemptError>;
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct Response {
-    node: ListedNode,
+    node: Node,
     enabled: bool,
     users: Option<Vec<UserJson<RoleJson>>>,
     roles: Option<Vec<RoleJson>>,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct ListedNode {
-    key: String,
-    dir: bool,
-    value: String,
-    ttl: i64,
-    expiration: Option<String>,
-    nodes: Option<Vec<ListedNode>>,
 }
 
 /// A stored user has the names of its roles, and a listed one has the roles themselves.
