@@ -39,9 +39,6 @@ use std::io::Write as _;
 use anyhow::{Context as _, Result, ensure};
 use clap::Parser as _;
 
-pub(crate) use bars::median;
-pub(crate) use processes::Processes;
-
 use options::Options;
 use outcome::Outcome;
 
