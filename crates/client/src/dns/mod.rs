@@ -2,6 +2,7 @@
 //!
 //! The C library has no safe interface for SRV records. simple-dns encodes and decodes the packets, and this module
 //! queries the name servers of `/etc/resolv.conf` with that file's search list, as Go's resolver does for etcd.
+//! Decision 0021 says why this is not a resolver library.
 
 mod resolver_config;
 mod reverse;
