@@ -6,7 +6,7 @@
 
 access:
   quick: [every_*, ours::member_admits_only_permitted_callers]
-  paths: [tests/tests/access, agent/src/member/auth, agent/src/routes, agent/src/roles, crates/store/src/auth]
+  paths: [tests/tests/access, agent/src/member/auth, agent/src/routes, agent/src/roles, crates/store/src/model/auth, crates/store/src/state/auth]
 admin:
   quick: [ours::a_lone_member_is_ready_and_leads, ours::three_members_report_live_and_unreachable_peers]
   paths: [tests/tests/admin, agent/src/admin, agent/src/process, crates/health]
@@ -80,7 +80,7 @@ tls:
   paths: [tests/tests/tls, crates/tls, crates/transport]
 v2:
   quick: [ours::etcdctl_v2_output_matches_etcd]
-  paths: [tests/tests/v2, agent/src/routes/v2, agent/src/services/v2, crates/store/src/v2]
+  paths: [tests/tests/v2, agent/src/routes/v2, agent/src/services/v2, crates/store/src/model/v2, crates/store/src/state/v2, crates/store/src/v2]
 web:
   quick: [ours::health_is_true_and_get_only, ours::metrics_have_etcds_names]
   paths: [tests/tests/web, agent/src/routes/http]

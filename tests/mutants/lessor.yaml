@@ -32,32 +32,32 @@
   replacement: if !MUTANT { ORIGINAL }
 
 - name: new_leader_does_not_extend_leases
-  file: crates/store/src/lessor.rs
+  file: crates/store/src/state/lessor.rs
   original: .saturating_add(extend_ms)
   replacement: .saturating_add(if MUTANT { 0 } else { extend_ms })
 
 - name: expired_lease_is_renewed
-  file: crates/store/src/lessor.rs
+  file: crates/store/src/state/lessor.rs
   original: held.deadline_ms > now_ms
   replacement: (ORIGINAL || MUTANT)
 
 - name: renewal_keeps_the_deadline
-  file: crates/store/src/lessor.rs
+  file: crates/store/src/state/lessor.rs
   original: held.deadline_ms = held.deadline_ms.max(end_of(held.ttl_s, now_ms));
   replacement: if !MUTANT { ORIGINAL }
 
 - name: lease_expires_at_its_first_deadline
-  file: crates/store/src/lessor.rs
+  file: crates/store/src/state/lessor.rs
   original: held.deadline_ms <= now_ms
   replacement: (ORIGINAL || MUTANT)
 
 - name: lost_revocation_is_not_retried
-  file: crates/store/src/lessor.rs
+  file: crates/store/src/state/lessor.rs
   original: expired.push(id);
   replacement: ORIGINAL if MUTANT { continue; }
 
 - name: renewal_leaves_the_checkpoint_valid
-  file: crates/store/src/lessor.rs
+  file: crates/store/src/state/lessor.rs
   original: self.stale.insert(id);
   replacement: if !MUTANT { ORIGINAL }
 

@@ -4,59 +4,50 @@
 //! Every member applies the same commands in the same order and must arrive at the same state, so nothing here may read
 //! a clock, touch a file, draw a random number or wait: such inputs arrive inside the command or through [`History`].
 //! `raft` supplies the commands, `storage` persists each [`Change`], and the agent serves reads.
+//!
+//! The modules are layers. Each imports only from those above it in this table; `cargo xtask lint` checks that.
+//!
+//! | Layer | Holds |
+//! |---|---|
+//! | `model` | plain data and encodings: commands, changes, records; checks that need no state |
+//! | `index` | the ordered in-memory index of all keys |
+//! | `state` | the [`Store`] and its lock: leases, alarms, users and roles, the v2 tree, compaction, loading |
+//! | `read` | ranges, comparisons, hashes and responses |
+//! | `write` | applying commands |
+//! | [`watch`], [`v2`] | the watch hub; the v2 API's watchers and JSON encoding |
 
-mod alarm;
-mod apply;
-mod auth;
-mod change;
-mod check;
-mod command;
-mod compact;
-mod cost;
-mod hash;
-mod history;
-mod ids;
 mod index;
-mod key_range;
-mod lease;
-mod lease_checkpoint;
-mod ledger;
-mod lessor;
-mod loader;
-mod pins;
-mod range;
-mod read_error;
-mod record;
-mod response;
-mod shared;
-mod store;
-mod transaction;
-mod txn;
-mod txn_size;
-mod usage;
+mod model;
+mod read;
+mod state;
 pub mod v2;
 pub mod watch;
+mod write;
 
-pub use alarm::WHOLE_CLUSTER;
-pub use apply::{AuthReply, LEASE_TTL_S_MAX, Outcome, Reply};
-pub use auth::{Auth, AuthChange, AuthInfo, AuthOp, Origin, PasswordHash, ROOT, Role, Token, User};
-pub use change::{Change, MemberAttributes, Previous, Row, RowKind};
-pub use check::{check_delete_range, check_put, check_range, check_txn};
-pub use command::{COMMAND_VERSION, Command, CommandError, CommandId, CommandKind, Op};
-pub use cost::{LEASE_COST_BYTES, put_cost, txn_cost};
-pub use hash::HashKv;
-pub use history::{History, HistoryError};
-pub use ids::{LeaseId, MemberId, Revision};
-pub use key_range::KeyRange;
-pub use lease::{LeaseInfo, RevokedLease};
-pub use lease_checkpoint::{CheckpointChange, LeaseCheckpoint, LeaseCheckpoints, LeaseClock};
-pub use lessor::Lessor;
-pub use loader::Loader;
-pub use range::{QuickReadLimits, RangeChunks, RangePieces};
-pub use read_error::ReadError;
-pub use record::{MalformedRecord, Record, RecordView};
-pub use response::{Deferred, Delivery, ResponsePieces};
-pub use shared::SharedStore;
-pub use store::{Options, Store};
-pub use txn_size::check_txn_size;
-pub use usage::KeyUsage;
+pub use model::auth::{
+    AuthChange, AuthInfo, AuthOp, Origin, PasswordHash, ROOT, Role, Token, User,
+};
+pub use model::change::{Change, MemberAttributes, Previous, Row, RowKind};
+pub use model::check::{check_delete_range, check_put, check_range, check_txn};
+pub use model::command::{COMMAND_VERSION, Command, CommandError, CommandId, CommandKind, Op};
+pub use model::cost::{LEASE_COST_BYTES, put_cost, txn_cost};
+pub use model::history::{History, HistoryError, ReadError};
+pub use model::ids::{LeaseId, MemberId, Revision};
+pub use model::key_range::KeyRange;
+pub use model::lease_checkpoint::{CheckpointChange, LeaseCheckpoint, LeaseClock};
+pub use model::record::{MalformedRecord, Record, RecordView};
+pub use model::txn_size::check_txn_size;
+pub use read::hash::HashKv;
+pub use read::range::{QuickReadLimits, RangeChunks, RangePieces};
+pub use read::reply::{AuthReply, Outcome, Reply};
+pub use read::response::{Deferred, Delivery, ResponsePieces};
+pub use state::alarm::WHOLE_CLUSTER;
+pub use state::auth::Auth;
+pub use state::lease::{LeaseInfo, RevokedLease};
+pub use state::lease_checkpoint::LeaseCheckpoints;
+pub use state::lessor::Lessor;
+pub use state::loader::Loader;
+pub use state::shared::SharedStore;
+pub use state::store::{Options, Store};
+pub use state::usage::KeyUsage;
+pub use write::apply::LEASE_TTL_S_MAX;

@@ -3,8 +3,8 @@
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use super::tally::CountChange;
-use crate::ids::{LeaseId, Revision};
-use crate::record::{Record, RecordView};
+use crate::model::ids::{LeaseId, Revision};
+use crate::model::record::{Record, RecordView};
 
 /// The newest version of a key and the list of older ones. 80 bytes: a million keys are an
 /// ordinary store, so every field here is paid a million times.

@@ -4,6 +4,7 @@ use super::branch::{Node, SetOutcome};
 use super::entry::{At, Entry, NewVersion, Replaced};
 use super::heads::Heads;
 use super::tally::CountChange;
+use crate::model::ids::Revision;
 
 /// Most keys in one leaf. An insertion moves half of that on average (4 KB), a count skips that
 /// many keys at once.
@@ -184,7 +185,7 @@ impl Leaf {
         mut position: usize,
         main: i64,
         rows_max: usize,
-        removed: &mut Vec<crate::Revision>,
+        removed: &mut Vec<Revision>,
     ) -> Option<usize> {
         let keys = self.entries.len();
         while position < self.entries.len() && removed.len() < rows_max {

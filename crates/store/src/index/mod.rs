@@ -16,7 +16,7 @@ use branch::Branch;
 pub(crate) use entry::{At, Entry, NewVersion, Replaced};
 use leaf::Leaf;
 
-use crate::ids::Revision;
+use crate::model::ids::Revision;
 
 /// All keys.
 pub(crate) struct Index {
@@ -199,8 +199,8 @@ mod tests {
 
     use super::leaf::LEAF_KEYS_MAX;
     use super::*;
-    use crate::ids::LeaseId;
-    use crate::record::{Record, RecordView};
+    use crate::model::ids::LeaseId;
+    use crate::model::record::{Record, RecordView};
 
     fn put(index: &mut Index, key: &[u8], main: i64) {
         index.set(key, |entry| {

@@ -1,7 +1,6 @@
 //! Where v2 users and roles are kept in the tree. Clients cannot access these paths.
 
-use super::path::Path;
-use super::request::Write;
+use crate::model::v2::{Path, Write};
 
 /// The directory of the v2 auth data. Its name begins with `_`, so lists and watches omit the directory.
 const DIRECTORY: &str = "_\u{1}auth";
@@ -39,7 +38,7 @@ pub fn is_changed_by(write: &Write) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::v2::New;
+    use crate::model::v2::New;
 
     #[test]
     fn creating_the_directory_changes_no_user() {

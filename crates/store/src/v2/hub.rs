@@ -12,12 +12,8 @@ use std::task::{Context, Poll, Waker};
 
 use parking_lot::Mutex;
 
-use super::error::Error;
-use super::event::Event;
-use super::ids::Index;
-use super::path::Path;
-use super::tree::Applied;
-use crate::shared::SharedStore;
+use crate::model::v2::{Applied, Error, Event, Index, Path};
+use crate::state::shared::SharedStore;
 
 /// The result delivered to a waiter.
 type Answer = Result<Arc<Event>, Error>;

@@ -4,12 +4,8 @@ use std::fmt::{Display, Write};
 
 use time::OffsetDateTime;
 
-use super::error::Error;
-use super::event::{Action, Event};
-use super::ids::{Index, UnixNanos};
-use super::listing::Listing;
-use super::node::{Content, Node};
-use super::path::Path;
+use crate::model::v2::{Action, Content, Error, Event, Index, Node, Path, UnixNanos};
+use crate::state::v2::Listing;
 
 /// The longest escape of one byte, `\u0000`.
 const ESCAPE_BYTES_MAX: usize = 6;

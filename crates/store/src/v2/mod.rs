@@ -17,29 +17,13 @@
 //! The contract is what etcd 3.4 does: the tests replay its responses.
 
 pub mod auth_paths;
-mod digest;
-mod encoding;
-mod error;
-mod event;
-mod history;
 mod hub;
-mod ids;
 pub mod json;
-mod listing;
-mod node;
-mod path;
-mod rebuild;
-mod request;
-mod tree;
-mod write;
 
-pub use encoding::Malformed;
-pub use error::{Error, ErrorCode};
-pub use event::{Action, Event};
 pub use hub::{Hub, Wait};
-pub use ids::{Index, UnixNanos};
-pub use listing::Listing;
-pub use node::{Content, Node};
-pub use path::Path;
-pub use request::{DeleteScope, Expected, New, Request, Write};
-pub use tree::{Applied, Tree};
+
+pub use crate::model::v2::{
+    Action, Applied, Content, DeleteScope, Error, ErrorCode, Event, Expected, Index, Malformed,
+    New, Node, Path, Request, UnixNanos, Write,
+};
+pub use crate::state::v2::{Listing, Tree};

@@ -9,10 +9,10 @@ use super::event::Event;
 use super::hub::{Hub, StreamId};
 use super::span::Span;
 use super::watcher::Progress;
-use crate::change::RowKind;
-use crate::history::HistoryError;
-use crate::ids::Revision;
-use crate::record::Record;
+use crate::model::change::RowKind;
+use crate::model::history::HistoryError;
+use crate::model::ids::Revision;
+use crate::model::record::Record;
 
 /// If `prev_kv` watchers have more distinct ranges than this, a turn loads previous versions for all events.
 const SPANS_MAX: usize = 64;

@@ -5,9 +5,9 @@ use std::sync::OnceLock;
 use bytes::BufMut;
 use prost::encoding::{encode_varint, encoded_len_varint};
 
-use crate::change::{Previous, Row, RowKind};
-use crate::ids::Revision;
-use crate::record::Record;
+use crate::model::change::{Previous, Row, RowKind};
+use crate::model::ids::Revision;
+use crate::model::record::Record;
 
 /// `WatchResponse.events` (field 11), length-delimited.
 const TAG_EVENTS: u8 = 11 << 3 | 2;
@@ -156,7 +156,7 @@ mod tests {
     use prost::Message;
 
     use super::*;
-    use crate::record::RecordView;
+    use crate::model::record::RecordView;
 
     fn put(value: &[u8]) -> Record {
         Record::encode(&RecordView {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::event::Event;
 use super::hub::Hub;
 use super::watcher::Progress;
-use crate::change::Row;
+use crate::model::change::Row;
 
 impl Hub {
     /// Offers applied rows, in order of revision, to the watchers that are synced.

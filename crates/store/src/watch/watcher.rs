@@ -4,7 +4,7 @@ use api::etcdserverpb::WatchCreateRequest;
 use api::etcdserverpb::watch_create_request::FilterType;
 
 use super::span::Span;
-use crate::change::RowKind;
+use crate::model::change::RowKind;
 
 /// How far a watcher is behind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

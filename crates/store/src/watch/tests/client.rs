@@ -8,7 +8,7 @@ use api::mvccpb::Event;
 use prost::Message;
 
 use super::model::{Model, proto_event};
-use crate::change::{Row, RowKind};
+use crate::model::change::{Row, RowKind};
 use crate::watch::span::Span;
 use crate::watch::{Delivery, Hub, Limits, StreamId};
 

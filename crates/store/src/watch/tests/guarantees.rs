@@ -8,7 +8,7 @@ use proptest::prelude::*;
 
 use super::client::Client;
 use super::model::{Edit, Model};
-use crate::change::Row;
+use crate::model::change::Row;
 use crate::watch::{CatchUp, Hub, Limits, Replay, WatchHistory};
 
 const STREAMS: usize = 3;

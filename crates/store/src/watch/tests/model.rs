@@ -4,10 +4,10 @@ use std::ops::ControlFlow;
 
 use api::mvccpb::Event as ProtoEvent;
 
-use crate::change::{Previous, Row, RowKind};
-use crate::history::HistoryError;
-use crate::ids::Revision;
-use crate::record::{Record, RecordView};
+use crate::model::change::{Previous, Row, RowKind};
+use crate::model::history::HistoryError;
+use crate::model::ids::Revision;
+use crate::model::record::{Record, RecordView};
 use crate::watch::WatchHistory;
 
 /// Every row ever written.

@@ -1,0 +1,99 @@
+//! A range response that is encoded incrementally while it is sent.
+
+use std::sync::Arc;
+
+use api::Error;
+use api::etcdserverpb::{RangeRequest, ResponseHeader};
+use bytes::Bytes;
+
+use super::output::Output;
+use super::rows::Rows;
+use super::walk::Walk;
+use super::{Shared, Stop, View, readable_revision};
+use crate::model::history::ReadError;
+use crate::state::pins::Pin;
+use crate::state::shared::SharedStore;
+
+/// One encoded `RangeResponse` whose length is known up front and whose bytes are produced on demand. Memory use
+/// follows the client's read rate rather than the size of the response.
+///
+/// Holds back physical compaction while it lives, as a [`super::RangeChunks`] does.
+pub struct RangePieces {
+    shared: Arc<SharedStore>,
+    /// The header, before the first piece.
+    head: Bytes,
+    rows: Rows,
+    /// The encoded bytes that follow the rows, before the last piece.
+    tail: Bytes,
+    pin: Option<Pin>,
+    bytes_left: u64,
+}
+
+impl RangePieces {
+    pub(crate) fn start(
+        shared: &Arc<SharedStore>,
+        request: &RangeRequest,
+        header: &ResponseHeader,
+    ) -> Result<Self, Stop> {
+        let view = Shared::new(shared, None);
+        let (walk, now) = view.with(|store| {
+            let walk = Walk::start(store, request, readable_revision(store, request)?);
+            view.pin(walk.main())?;
+            Ok::<_, Stop>((walk, store.current))
+        })?;
+        let count = walk.count();
+        let mut rows = Rows::new(walk, request);
+        rows.prepare(&view)?;
+        let (mut head, mut tail) = (Output::new(usize::MAX), Output::new(usize::MAX));
+        head.header(header, now);
+        tail.end(rows.more(), count);
+        let bytes_left = (head.len() + tail.len()) as u64 + rows.encoded_len(&view)?;
+        let (head, tail, pin) = (head.into_bytes(), tail.into_bytes(), view.into_pin());
+        Ok(Self { shared: shared.clone(), head, rows, tail, pin, bytes_left })
+    }
+
+    /// Bytes still to come.
+    pub fn bytes_left(&self) -> u64 {
+        self.bytes_left
+    }
+
+    /// The next piece, of about `bytes_max` bytes; `None` at the end. May wait for the history.
+    ///
+    /// # Errors
+    /// `Compacted` when the reader took so long that the rows are gone; and when the history fails.
+    /// Nothing more comes after that.
+    pub fn next(&mut self, bytes_max: usize) -> Result<Option<Bytes>, ReadError> {
+        if self.bytes_left == 0 {
+            return Ok(None);
+        }
+        let piece = self.piece(bytes_max).map_err(Stop::into_error);
+        self.bytes_left = match &piece {
+            Ok(piece) => self.bytes_left - piece.len() as u64,
+            Err(_) => 0,
+        };
+        piece.map(Some)
+    }
+
+    fn piece(&mut self, bytes_max: usize) -> Result<Bytes, Stop> {
+        let mut output = Output::new(bytes_max);
+        output.expect(self.bytes_left.min(bytes_max as u64) as usize);
+        output.raw(&std::mem::take(&mut self.head));
+        let view = Shared::new(&self.shared, self.pin.take());
+        self.rows.fill(&view, u64::MAX, &mut output)?;
+        let is_last = self.rows.left() == 0;
+        if is_last {
+            output.raw(&self.tail);
+        } else {
+            self.pin = view.into_pin();
+        }
+        // The length has already been announced, so any other length would corrupt the message framing.
+        let left = self.bytes_left.checked_sub(output.len() as u64);
+        match left {
+            Some(left) if (left == 0) == is_last => Ok(output.into_bytes()),
+            _ => {
+                let text = "etcdserver: row length differs from the index".to_owned();
+                Err(Error::Internal(text).into())
+            }
+        }
+    }
+}

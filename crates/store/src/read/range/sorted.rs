@@ -1,0 +1,185 @@
+//! Ranges with a sort order or revision bounds: everything is gathered, filtered, sorted and cut,
+//! in that order.
+
+use api::etcdserverpb::RangeRequest;
+use api::etcdserverpb::range_request::{SortOrder, SortTarget};
+
+use super::candidate::Candidate;
+use super::output::{Output, row_len};
+use super::walk::CHUNK_KEYS_MAX;
+use super::{Stop, View};
+use crate::index::Bounds;
+use crate::read::response::RowList;
+use crate::state::budget::Reservation;
+use crate::state::store::Store;
+
+/// The remaining rows of a response, after sorting and applying the limit.
+pub(super) struct Sorted {
+    rows: std::vec::IntoIter<Candidate>,
+    keys_only: bool,
+    more: bool,
+    /// Covers `rows`, which a slow client keeps alive.
+    _reservation: Reservation,
+}
+
+impl Sorted {
+    /// Gathers the rows as of `main`.
+    pub fn gather<V: View>(view: &V, request: &RangeRequest, main: i64) -> Result<Self, Stop> {
+        let budget = view.with(|store| store.response_budget.clone());
+        let mut rows = gather(view, request, main, &mut budget.reserve())?;
+        sort(&mut rows, request);
+        let limit = usize::try_from(request.limit).ok().filter(|limit| *limit > 0);
+        let more = limit.is_some_and(|limit| rows.len() > limit);
+        rows.truncate(limit.unwrap_or(usize::MAX));
+        rows.shrink_to_fit();
+        let mut reservation = budget.reserve();
+        reservation.grow(size_of_val(rows.as_slice()))?;
+        let keys_only = request.keys_only;
+        Ok(Self { rows: rows.into_iter(), keys_only, more, _reservation: reservation })
+    }
+
+    /// Appends references to all rows.
+    pub fn select(self, list: &mut RowList<'_>) {
+        self.rows.for_each(|row| list.push(row.revision, row.size, row.record));
+    }
+
+    /// Frees records that were loaded only for sorting. Used when the rows are not sent all at once.
+    pub fn shrink<V: View>(&mut self, view: &V) -> Result<(), Stop> {
+        self.rows.as_mut_slice().iter_mut().try_for_each(|row| row.shrink(view, self.keys_only))
+    }
+
+    /// Whether the request's limit excluded any rows.
+    pub fn more(&self) -> bool {
+        self.more
+    }
+
+    /// Rows still to come.
+    pub fn rows_left(&self) -> u64 {
+        self.rows.len() as u64
+    }
+
+    /// Encoded length of the remaining rows in the response. Call [`Self::shrink`] first.
+    pub fn encoded_len(&self) -> u64 {
+        self.rows.as_slice().iter().map(|row| row_len(row.size as usize)).sum()
+    }
+
+    /// Appends up to `rows_max` rows while `output` has capacity.
+    pub fn fill<V: View>(
+        &mut self,
+        view: &V,
+        rows_max: usize,
+        output: &mut Output,
+    ) -> Result<(), Stop> {
+        for _ in 0..rows_max {
+            let Some(row) = self.rows.as_slice().first() else { return Ok(()) };
+            if !output.has_room_for(row.size) {
+                return Ok(());
+            }
+            match &row.record {
+                Some(record) => output.record(record, self.keys_only),
+                None => output.record(&view.load(row.revision)?, self.keys_only),
+            }
+            self.rows.next();
+        }
+        Ok(())
+    }
+}
+
+/// The rows that pass the filters, in order of key. `loaded` covers records read from the history.
+fn gather<V: View>(
+    view: &V,
+    request: &RangeRequest,
+    main: i64,
+    loaded: &mut Reservation,
+) -> Result<Vec<Candidate>, Stop> {
+    let by_value = request.sort_target == SortTarget::Value as i32;
+    let rows_max = rows_max(request);
+    let mut rest = Some(Bounds::new(&request.key, &request.range_end));
+    let mut gathered = Vec::new();
+    while let Some(bounds) = rest {
+        let (rows, next) = view.with(|store| {
+            view.check()?;
+            Ok::<_, Stop>(candidates(store, &bounds, main))
+        })?;
+        for mut row in rows {
+            if gathered.len() >= rows_max {
+                return Ok(gathered);
+            }
+            row.complete(view, by_value)?;
+            if !passes(&row, request) {
+                continue;
+            }
+            if by_value {
+                loaded.grow(row.loaded_bytes())?;
+            } else if !loaded.grow_for_cache(row.loaded_bytes()) {
+                row.record = None;
+            }
+            gathered.push(row);
+        }
+        rest = next;
+    }
+    Ok(gathered)
+}
+
+/// How many rows to collect in key order. The limit plus one (to compute `more`) suffices if the result is in key
+/// order. It also suffices without a sort order and filters, where etcd takes the first keys and sorts only those
+/// (observed on 3.4, same in 3.7). Otherwise all rows are needed.
+fn rows_max(request: &RangeRequest) -> usize {
+    let is_by_key = request.sort_target == SortTarget::Key as i32
+        && request.sort_order != SortOrder::Descend as i32;
+    let sorts_first_keys =
+        request.sort_order == SortOrder::None as i32 && !super::has_filters(request);
+    match usize::try_from(request.limit) {
+        Ok(limit @ 1..) if is_by_key || sorts_first_keys => limit.saturating_add(1),
+        _ => usize::MAX,
+    }
+}
+
+/// Collects one batch under a single lock acquisition. Also returns the range that remains to be read.
+fn candidates(store: &Store, bounds: &Bounds, main: i64) -> (Vec<Candidate>, Option<Bounds>) {
+    let mut rows = Vec::new();
+    let mut rest = None;
+    for (seen, entry) in store.index.entries(bounds).enumerate() {
+        rows.extend(Candidate::new(store, entry, main));
+        if rows.len() >= super::CHUNK_ROWS_MAX || seen >= CHUNK_KEYS_MAX {
+            rest = (!bounds.single).then(|| bounds.after(entry.key()));
+            break;
+        }
+    }
+    (rows, rest)
+}
+
+fn passes(row: &Candidate, request: &RangeRequest) -> bool {
+    let below = |value: i64, max: i64| max == 0 || value <= max;
+    let above = |value: i64, min: i64| min == 0 || value >= min;
+    below(row.revision.main, request.max_mod_revision)
+        && above(row.revision.main, request.min_mod_revision)
+        && below(row.create, request.max_create_revision)
+        && above(row.create, request.min_create_revision)
+}
+
+/// Sorts; equal ones stay in order of key in both directions.
+fn sort(rows: &mut [Candidate], request: &RangeRequest) {
+    let descending = request.sort_order == SortOrder::Descend as i32;
+    match SortTarget::try_from(request.sort_target) {
+        Ok(SortTarget::Key) | Err(_) => {
+            if descending {
+                rows.reverse();
+            }
+        }
+        Ok(SortTarget::Version) => order(rows, descending, |row| row.version),
+        Ok(SortTarget::Create) => order(rows, descending, |row| row.create),
+        Ok(SortTarget::Mod) => order(rows, descending, |row| row.revision.main),
+        Ok(SortTarget::Value) => rows.sort_by(|a, b| {
+            let ascending = a.value().cmp(b.value());
+            if descending { ascending.reverse() } else { ascending }
+        }),
+    }
+}
+
+fn order(rows: &mut [Candidate], descending: bool, by: impl Fn(&Candidate) -> i64) {
+    rows.sort_by(|a, b| {
+        let ascending = by(a).cmp(&by(b));
+        if descending { ascending.reverse() } else { ascending }
+    });
+}

@@ -1,0 +1,112 @@
+//! The replicated auth state: users, roles and permissions. Password verification and token storage live outside the
+//! store, because they need a clock and randomness.
+
+mod apply;
+mod check;
+mod intervals;
+mod rights;
+
+use std::collections::BTreeMap;
+
+use rights::EffectivePermissions;
+
+use crate::model::auth::{AuthChange, Role, User};
+
+/// The auth revision of a new store (etcd's).
+const FIRST_REVISION: u64 = 1;
+
+/// Users and roles.
+pub struct Auth {
+    enabled: bool,
+    revision: u64,
+    users: BTreeMap<String, Account>,
+    roles: BTreeMap<String, Role>,
+}
+
+/// A user and the merged permissions of its roles, cached so that a check is a lookup.
+struct Account {
+    user: User,
+    rights: EffectivePermissions,
+}
+
+impl Default for Auth {
+    fn default() -> Self {
+        Self {
+            enabled: false,
+            revision: FIRST_REVISION,
+            users: BTreeMap::new(),
+            roles: BTreeMap::new(),
+        }
+    }
+}
+
+impl Auth {
+    /// Whether authentication is enabled.
+    pub fn is_enabled(&self) -> bool {
+        self.enabled
+    }
+
+    /// Goes up with every change of users and roles; 1 in a new store.
+    pub fn revision(&self) -> u64 {
+        self.revision
+    }
+
+    /// A user.
+    pub fn user(&self, name: &str) -> Option<&User> {
+        self.users.get(name).map(|account| &account.user)
+    }
+
+    /// All users, by name.
+    pub fn users(&self) -> impl Iterator<Item = &User> {
+        self.users.values().map(|account| &account.user)
+    }
+
+    /// A role.
+    pub fn role(&self, name: &str) -> Option<&Role> {
+        self.roles.get(name)
+    }
+
+    /// All roles, by name.
+    pub fn roles(&self) -> impl Iterator<Item = &Role> {
+        self.roles.values()
+    }
+
+    /// Loads one piece of persisted state. Cached permissions are stale until [`Self::refresh_all`] is called.
+    pub(crate) fn load(&mut self, change: AuthChange) {
+        match change {
+            AuthChange::Enabled(enabled) => self.enabled = enabled,
+            AuthChange::Revision(revision) => self.revision = revision,
+            AuthChange::User(user) => {
+                let account = Account { rights: EffectivePermissions::default(), user };
+                self.users.insert(account.user.name.clone(), account);
+            }
+            AuthChange::UserRemoved(name) => {
+                self.users.remove(&name);
+            }
+            AuthChange::Role(role) => {
+                self.roles.insert(role.name.clone(), role);
+            }
+            AuthChange::RoleRemoved(name) => {
+                self.roles.remove(&name);
+            }
+            AuthChange::TokenAssigned { .. } | AuthChange::TokensRevoked(_) => {}
+        }
+    }
+
+    /// Recomputes the merged permissions of every user.
+    pub(crate) fn refresh_all(&mut self) {
+        let names: Vec<String> = self.users.keys().cloned().collect();
+        names.iter().for_each(|name| self.refresh(name));
+    }
+
+    /// Recomputes a user's merged permissions after the user or one of its roles changed.
+    fn refresh(&mut self, name: &str) {
+        let Some(account) = self.users.get_mut(name) else { return };
+        account.rights = if account.user.is_root() {
+            EffectivePermissions::of_root()
+        } else {
+            let roles = account.user.roles.iter().filter_map(|role| self.roles.get(role));
+            EffectivePermissions::merge(roles.flat_map(|role| &role.permissions))
+        };
+    }
+}

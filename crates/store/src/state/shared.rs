@@ -1,0 +1,147 @@
+//! The store behind a read-write lock, with one writer and many readers that each hold the lock only briefly.
+//!
+//! The `read` and `write` layers add the methods that serve requests and apply commands.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
+
+use parking_lot::{Mutex, RwLock};
+
+use crate::model::history::{History, HistoryError, ReadError};
+use crate::state::pins::{Pin, Pins};
+use crate::state::store::Store;
+
+/// While a snapshot is received, the old state keeps one part in this many of the value cache.
+const REPLACED_CACHE_SHARE: u64 = 8;
+
+/// A [`Store`] with one writing task and any number of readers.
+pub struct SharedStore {
+    pub(crate) store: RwLock<Store>,
+    history: Arc<dyn History>,
+    pins: Arc<Pins>,
+    /// Copies of the store's fields, written under the exclusive lock, so that they can be read without locking.
+    current: AtomicI64,
+    compacted: AtomicI64,
+    auth_enabled: AtomicBool,
+    auth_revision: AtomicU64,
+    /// The history may already be that of a snapshot, while `store` is still the old one.
+    is_replacing: AtomicBool,
+    /// Held from [`Self::begin_replacement`] until the replacement has succeeded or failed.
+    replacement: Mutex<()>,
+}
+
+impl SharedStore {
+    /// Wraps a store in a lock. `history` supplies the versions that are not in memory.
+    pub fn new(store: Store, history: Arc<dyn History>) -> Self {
+        Self {
+            current: AtomicI64::new(store.current),
+            compacted: AtomicI64::new(store.compacted),
+            auth_enabled: AtomicBool::new(store.auth.is_enabled()),
+            auth_revision: AtomicU64::new(store.auth.revision()),
+            store: RwLock::new(store),
+            history,
+            pins: Arc::default(),
+            is_replacing: AtomicBool::new(false),
+            replacement: Mutex::default(),
+        }
+    }
+
+    /// Updates the copies that are read without the lock. Call under the exclusive lock.
+    pub(crate) fn publish(&self, store: &Store) {
+        self.current.store(store.current, Ordering::Release);
+        self.compacted.store(store.compacted, Ordering::Release);
+        self.auth_revision.store(store.auth.revision(), Ordering::Release);
+        self.auth_enabled.store(store.auth.is_enabled(), Ordering::Release);
+    }
+
+    /// Main revision of the last transaction that changed something; takes no lock.
+    pub fn current_revision(&self) -> i64 {
+        self.current.load(Ordering::Acquire)
+    }
+
+    /// Reads below this main revision are refused; -1 before the first compaction; takes no lock.
+    pub fn compact_revision(&self) -> i64 {
+        self.compacted.load(Ordering::Acquire)
+    }
+
+    /// Whether authentication is enabled, as of the last batch of commands; takes no lock.
+    pub fn auth_is_enabled(&self) -> bool {
+        self.auth_enabled.load(Ordering::Acquire)
+    }
+
+    /// Goes up with every change of users and roles; takes no lock.
+    pub fn auth_revision(&self) -> u64 {
+        self.auth_revision.load(Ordering::Acquire)
+    }
+
+    /// Calls `look` under the shared lock. Keep it short, because it blocks the apply path.
+    pub fn read<R>(&self, look: impl FnOnce(&Store) -> R) -> R {
+        look(&self.store.read())
+    }
+
+    /// Call before a snapshot replaces the history, and hold the result until [`Self::replace`] has returned.
+    /// In between, the history lacks the rows that the snapshot has compacted, although the store still lists them.
+    #[must_use]
+    pub fn begin_replacement(&self) -> impl Sized + use<'_> {
+        let guard = self.replacement.lock();
+        self.is_replacing.store(true, Ordering::Release);
+        guard
+    }
+
+    /// Evicts most cached values. A snapshot that is being received fills a cache of its own, and both together could
+    /// exceed the memory limit.
+    pub fn shrink_cache(&self) {
+        let mut store = self.store.write();
+        let kept_bytes = store.options.value_bytes_max / REPLACED_CACHE_SHARE;
+        store.index.evict(kept_bytes);
+    }
+
+    /// Blocks while a snapshot is being installed. Afterwards [`Self::compact_revision`] accounts for every row
+    /// that an earlier read of the history did not find. Must not be called under the store's lock.
+    ///
+    /// # Errors
+    /// When the installation has failed, which stops the member.
+    pub fn wait_for_replacement(&self) -> Result<(), HistoryError> {
+        let _guard = self.replacement.lock();
+        if self.is_replacing() {
+            return Err(HistoryError::Io("a snapshot could not be installed".to_owned()));
+        }
+        Ok(())
+    }
+
+    /// Ask this before asking whether a pin holds: a replacement voids the pins before it ends.
+    pub(crate) fn is_replacing(&self) -> bool {
+        self.is_replacing.load(Ordering::Acquire)
+    }
+
+    /// Classifies a failed load. A row that a snapshot or a compaction removed during the read is not corruption.
+    pub(crate) fn read_error(&self, error: HistoryError, pin: Option<&Pin>) -> ReadError {
+        match error {
+            HistoryError::Missing(_) if self.is_replacing() => {
+                let text = "this member is installing a snapshot; retry the request";
+                api::Error::Unavailable(text.to_owned()).into()
+            }
+            HistoryError::Missing(_) if pin.is_some_and(|pin| !pin.holds()) => {
+                api::Error::Compacted.into()
+            }
+            error => error.into(),
+        }
+    }
+
+    /// Replaces the state with that of an installed snapshot. Ranges in progress fail with `Compacted`.
+    pub fn replace(&self, store: Store) {
+        let mut current = self.store.write();
+        *current = store;
+        self.pins.void_all();
+        self.publish(&current);
+        self.is_replacing.store(false, Ordering::Release);
+    }
+
+    pub(crate) fn pins(&self) -> &Arc<Pins> {
+        &self.pins
+    }
+
+    pub(crate) fn history(&self) -> &dyn History {
+        &*self.history
+    }
+}
