@@ -3,8 +3,8 @@
 /// Leaves time to delete and compact before writes are refused. etcd's alert begins at 95%.
 const QUOTA_LOW_PERCENT: u64 = 80;
 
-/// How long before its expiry a certificate is reported, as by `CertificateExpiresSoon` in docs/alerts.yml.
-const EXPIRY_WARNING_S: i64 = 7 * 24 * 3600;
+/// How long before its expiry a certificate is reported. The exit code of `quoratectl status` depends on it.
+const EXPIRY_WARNING_S: i64 = 30 * 24 * 3600;
 
 /// A short-lived certificate is reported only in the last tenth of its validity, when its renewal is overdue.
 const EXPIRY_WARNING_DIVISOR: i64 = 10;
@@ -129,7 +129,7 @@ impl QuotaUsage {
 }
 
 impl Validity {
-    /// `None` until the last 7 days of the validity period, or its last tenth if that is shorter.
+    /// `None` until the last 30 days of the validity period, or its last tenth if that is shorter.
     pub fn warning(self, now_s: i64) -> Option<Expiry> {
         let left_s = self.not_after_s.saturating_sub(now_s);
         if left_s <= 0 {

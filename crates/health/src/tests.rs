@@ -91,9 +91,9 @@ fn database_without_a_quota_is_never_low() {
 }
 
 #[test]
-fn certificate_is_reported_in_its_last_week_or_its_last_tenth() {
+fn certificate_is_reported_in_its_last_month_or_its_last_tenth() {
     for (not_before_s, warning_s) in
-        [(None, 7 * DAY_S), (Some(-365 * DAY_S), 7 * DAY_S), (Some(-DAY_S), DAY_S / 10)]
+        [(None, 30 * DAY_S), (Some(-365 * DAY_S), 30 * DAY_S), (Some(-DAY_S), DAY_S / 10)]
     {
         let validity = Validity { not_before_s, not_after_s: 0 };
         assert_eq!(validity.warning(-warning_s), None);
