@@ -1,7 +1,7 @@
 //! `alarm-list` and `alarm-disarm`.
 
 use hooks::Unit;
-use hooks::agent::{Agent, Alarm};
+use hooks::model::agent::Alarm;
 use juju::Parameters;
 
 use crate::outcome::{Failure, Outcome, refused, results, status};
@@ -12,7 +12,7 @@ use crate::refresh::refresh;
 /// # Errors
 ///
 /// When the member does not respond.
-pub fn alarm_list(unit: &Unit, _parameters: &Parameters) -> Outcome {
+pub(crate) fn alarm_list(unit: &Unit, _parameters: &Parameters) -> Outcome {
     let alarms = status(unit)?.alarms;
     let output = if alarms.is_empty() { "no alarms".to_owned() } else { text(&alarms) };
     Ok(results([("output", output), ("alarms", alarms.len().to_string())]))
@@ -23,9 +23,8 @@ pub fn alarm_list(unit: &Unit, _parameters: &Parameters) -> Outcome {
 /// # Errors
 ///
 /// When the member does not respond, or there is no quorum.
-pub fn alarm_disarm(unit: &Unit, _parameters: &Parameters) -> Outcome {
-    let answer =
-        Agent::new(&unit.paths).disarm().map_err(|error| refused(unit, "disarm", error))?;
+pub(crate) fn alarm_disarm(unit: &Unit, _parameters: &Parameters) -> Outcome {
+    let answer = unit.agent().disarm().map_err(|error| refused(unit, "disarm", error))?;
     let disarmed = answer.get("disarmed").cloned().unwrap_or_default();
     let alarms: Vec<Alarm> = serde_json::from_value(disarmed)
         .map_err(|error| Failure::new(format!("cannot parse the agent's response: {error}")))?;

@@ -1,7 +1,9 @@
 //! `create-backup`, `list-backups` and `restore`.
 
 use hooks::Unit;
-use hooks::backup::{Backup, BackupError, Quoratectl, RestorePoint};
+use hooks::features::access::lacks_authentication;
+use hooks::features::backup::restore::{self, Target};
+use hooks::features::backup::{Backup, BackupError, Quoratectl, RestorePoint};
 use juju::Parameters;
 use serde_json::json;
 
@@ -11,24 +13,28 @@ use crate::refresh::refresh;
 /// Maximum number of backups listed, because Juju limits the size of action results.
 const LISTED_MAX: usize = 200;
 
+/// Precedes a backup ID that Juju would read as a number.
+const ID_PREFIX: &str = "id-";
+
 /// Creates a backup from this unit's member. With `incremental`, saves only the changes since the last backup.
 ///
 /// # Errors
 ///
 /// When no backup location is configured, or the member or the backup store rejects the request.
-pub fn create_backup(unit: &Unit, parameters: &Parameters) -> Outcome {
-    let config = unit.tools.config_get()?;
-    let mut quoratectl = Quoratectl::new(unit, &config)?;
+pub(crate) fn create_backup(unit: &Unit, parameters: &Parameters) -> Outcome {
+    let facts = hooks::observe(unit)?;
+    let mut quoratectl = Quoratectl::new(unit, &facts.config)?;
     let status = status(unit)?;
     let own = status.members.iter().find(|member| Some(&member.id) == status.member_id.as_ref());
     let url = own.and_then(|member| member.client_urls.first()).ok_or_else(|| {
         Failure::new("this unit is not a cluster member yet: run the action on another unit")
     })?;
-    quoratectl.log_in(unit, &config, url)?;
+    quoratectl.log_in(&facts, url)?;
     let is_incremental = parameters.bool("incremental")?.unwrap_or(false);
-    drop(unit.tools.action_log(&format!("writing a backup to {}", quoratectl.store)));
+    unit.show_progress(&format!("writing a backup to {}", quoratectl.store));
     let Backup { id, kind, revision, time, bytes, warnings, .. } =
         quoratectl.create(is_incremental).map_err(Failure::new)?;
+    let id = shown_id(&id);
     let mut results = results([
         ("output", format!("{kind} backup {id} in {} has revision {revision}", quoratectl.store)),
         ("backup-id", id),
@@ -39,6 +45,13 @@ pub fn create_backup(unit: &Unit, parameters: &Parameters) -> Outcome {
     ]);
     results.extend(warnings_result(&warnings));
     Ok(results)
+}
+
+/// The ID as the operator types it. `juju run` parses a parameter as YAML, in which some hex IDs are numbers.
+fn shown_id(id: &str) -> String {
+    let digits = id.strip_prefix("0b").unwrap_or(id).replacen('e', "", 1);
+    let prefix = if digits.bytes().all(|byte| byte.is_ascii_digit()) { ID_PREFIX } else { "" };
+    format!("{prefix}{id}")
 }
 
 /// The result `warnings`, in Juju's terms, if there are any.
@@ -52,9 +65,10 @@ fn warnings_result(warnings: &[String]) -> Option<(String, String)> {
 /// # Errors
 ///
 /// When no backup location is configured, or the backup store rejects the request.
-pub fn list_backups(unit: &Unit, _parameters: &Parameters) -> Outcome {
+pub(crate) fn list_backups(unit: &Unit, _parameters: &Parameters) -> Outcome {
     let quoratectl = Quoratectl::new(unit, &unit.tools.config_get()?)?;
-    let backups = quoratectl.list().map_err(Failure::new)?;
+    let mut backups = quoratectl.list().map_err(Failure::new)?;
+    backups.iter_mut().for_each(|backup| backup.id = shown_id(&backup.id));
     let listed = listed(&backups);
     let mut output =
         format!("{} of {} backups in {}", listed.len(), backups.len(), quoratectl.store);
@@ -85,21 +99,22 @@ fn listed(backups: &[Backup]) -> Vec<&Backup> {
 ///
 /// Unless exactly one of the four is given, or when the restore fails. The application keeps its data in both cases.
 /// Also when the data was restored but option `auth` is not in force again.
-pub fn restore(unit: &Unit, parameters: &Parameters) -> Outcome {
+pub(crate) fn restore(unit: &Unit, parameters: &Parameters) -> Outcome {
     let source = source(parameters)?;
     // Read the revision first: the member may belong to an interrupted restore, which is about to be undone.
     let revision_seen = status(unit).map_or(0, |status| status.revision);
     refresh(unit);
+    let facts = hooks::observe(unit)?;
+    let target = Target { facts: &facts, plan: &hooks::decide(&facts).member_plan, revision_seen };
     let attempt = match source {
         RestoreSource::Backup(point) => {
-            let config = unit.tools.config_get()?;
-            let mut quoratectl = Quoratectl::new(unit, &config)?;
-            quoratectl.add_identity(unit, &config)?;
-            let restored = hooks::restore::restore(unit, &quoratectl, &point, revision_seen);
+            let mut quoratectl = Quoratectl::new(unit, &facts.config)?;
+            quoratectl.add_identity(&facts.config)?;
+            let restored = restore::restore(unit, &target, &quoratectl, &point);
             restored.map(|(backup, attempt)| (backup.warnings.clone(), Some(backup), attempt))
         }
         RestoreSource::Snapshot { skips_hash_check } => {
-            let restored = hooks::restore::restore_snapshot(unit, skips_hash_check, revision_seen);
+            let restored = restore::restore_snapshot(unit, &target, skips_hash_check);
             restored.map(|(warnings, attempt)| (warnings, None, attempt))
         }
     };
@@ -125,9 +140,9 @@ pub fn restore(unit: &Unit, parameters: &Parameters) -> Outcome {
         ("old-data", archive),
     ]);
     results.extend(warnings_result(&warnings));
-    results.extend(backup.map(|backup| ("backup-id".to_owned(), backup.id)));
+    results.extend(backup.map(|backup| ("backup-id".to_owned(), shown_id(&backup.id))));
     match authentication_problem(
-        hooks::lacks_authentication(unit).map_err(|error| error.to_string()),
+        lacks_authentication(unit, &facts).map_err(|error| error.to_string()),
     ) {
         Some(message) => Err(Failure { message, results }),
         None => Ok(results),
@@ -164,7 +179,9 @@ fn source(parameters: &Parameters) -> Result<RestoreSource, Failure> {
             return Err(Failure::new("parameter line does not apply to a snapshot: remove it"));
         }
         (None, None, None, true) => return Ok(RestoreSource::Snapshot { skips_hash_check }),
-        (Some(id), None, None, false) if !id.is_empty() => RestorePoint::Id(id),
+        (Some(id), None, None, false) if !id.is_empty() => {
+            RestorePoint::Id(id.trim_start_matches(ID_PREFIX).to_owned())
+        }
         (None, Some(revision @ 1..), None, false) => {
             RestorePoint::Revision(revision.unsigned_abs(), line)
         }
@@ -206,6 +223,25 @@ mod tests {
             (r#"{"revision":2,"skip-hash-check":true}"#, "parameter skip-hash-check"),
         ] {
             assert!(of(json).unwrap_err().message.starts_with(start), "{json}");
+        }
+    }
+
+    #[test]
+    fn an_id_that_looks_like_a_number_is_shown_with_a_prefix_that_restore_accepts() {
+        for (id, has_prefix) in [
+            ("1234567890123456", true),
+            ("12345678901234e5", true),
+            ("0b10101010101010", true),
+            ("12345678901234a5", false),
+        ] {
+            assert_eq!(shown_id(id) != id, has_prefix, "{id}");
+            let parameters = Parameters::from_parameters(
+                [("backup-id".to_owned(), shown_id(id).into())].into_iter().collect(),
+            );
+            assert_eq!(
+                source(&parameters),
+                Ok(RestoreSource::Backup(RestorePoint::Id(id.to_owned())))
+            );
         }
     }
 

@@ -1,7 +1,7 @@
 //! `renew-certificates`.
 
-use hooks::Unit;
-use hooks::certificates::renew::{RenewOutcome, renew};
+use hooks::model::credentials::{CredentialStore, Issuer, MEMBER};
+use hooks::{Error, Unit};
 use juju::Parameters;
 
 use crate::outcome::{Failure, Outcome, results};
@@ -11,16 +11,50 @@ use crate::outcome::{Failure, Outcome, results};
 /// # Errors
 ///
 /// When TLS is off, or this unit cannot replace the CA.
-pub fn renew_certificates(unit: &Unit, parameters: &Parameters) -> Outcome {
-    let bad = |error: juju::Error| Failure::new(error.to_string());
-    let has_new_authority = parameters.bool("authority").map_err(bad)?.unwrap_or(false);
-    let (state, output) = match renew(unit, has_new_authority)? {
-        RenewOutcome::Refused(line) => return Err(Failure::new(line)),
-        RenewOutcome::Done => ("renewed", "this unit uses its new certificates"),
-        RenewOutcome::Asked => (
+pub(crate) fn renew_certificates(unit: &Unit, parameters: &Parameters) -> Outcome {
+    let path = unit.paths.credential_store();
+    let read = || CredentialStore::read(&path).map_err(Error::from);
+    let before = read()?;
+    let is_new_authority_asked = parameters.bool("authority")?.unwrap_or(false);
+    if let Some(line) = refusal(unit, &before, is_new_authority_asked)? {
+        return Err(Failure::new(line));
+    }
+    let asked =
+        CredentialStore { is_renewal_asked: true, is_new_authority_asked, ..before.clone() };
+    asked.write(&path).map_err(Error::from)?;
+    hooks::reconcile(unit)?;
+    let (state, output) = match read()?.active(MEMBER) == before.active(MEMBER) {
+        false => ("renewed", "this unit uses its new certificates"),
+        true => (
             "requested",
             "new certificates requested; the unit will use them as soon as they are issued",
         ),
     };
     Ok(results([("output", output.to_owned()), ("state", state.to_owned())]))
+}
+fn refusal(
+    unit: &Unit,
+    store: &CredentialStore,
+    has_new_authority: bool,
+) -> Result<Option<String>, Error> {
+    let request = store.credentials.get(MEMBER).and_then(|member| member.request.as_ref());
+    let Some(request) = request else {
+        let line = "this unit has no certificates: set option tls, or relate endpoint certificates";
+        return Ok(Some(line.to_owned()));
+    };
+    if !has_new_authority {
+        return Ok(None);
+    }
+    if request.issuer == Issuer::Provider {
+        let line = "the CA belongs to the application related at endpoint certificates: renew the CA there";
+        return Ok(Some(line.to_owned()));
+    }
+    if !unit.tools.is_leader()? {
+        let app = unit.environment.unit.app();
+        let line = format!(
+            "only the Juju leader can replace the CA: juju run {app}/leader renew-certificates authority=true"
+        );
+        return Ok(Some(line));
+    }
+    Ok(None)
 }

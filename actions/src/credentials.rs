@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use hooks::Unit;
-use hooks::certificates::credentials::{ActiveCertificate, CredentialStore, OPERATOR};
-use hooks::paths::CLIENT_ARCHIVE;
+use hooks::model::credentials::{ActiveCertificate, CredentialStore, OPERATOR};
+use hooks::model::paths::CLIENT_ARCHIVE;
 use juju::Parameters;
 use tar::{Builder, Header};
 
@@ -26,7 +26,7 @@ const MODE: u32 = 0o600;
 /// # Errors
 ///
 /// When TLS is off, or the archive cannot be written.
-pub fn package_client_credentials(unit: &Unit, _parameters: &Parameters) -> Outcome {
+pub(crate) fn package_client_credentials(unit: &Unit, _parameters: &Parameters) -> Outcome {
     let store =
         CredentialStore::read(&unit.paths.credential_store()).map_err(hooks::Error::from)?;
     let Some(active) = store.active(OPERATOR) else {
@@ -35,7 +35,7 @@ pub fn package_client_credentials(unit: &Unit, _parameters: &Parameters) -> Outc
              until the unit is active",
         ));
     };
-    let endpoints = hooks::databag::connection_string(&status(unit)?.members);
+    let endpoints = hooks::model::databag::connection_string(&status(unit)?.members);
     let path = archive_path(unit);
     let written = archive(&store, active, &endpoints).and_then(|bytes| write(&path, &bytes));
     written.map_err(|error| Failure::new(format!("cannot write {}: {error}", path.display())))?;
@@ -109,7 +109,7 @@ mod tests {
     use std::io::Read;
     use std::os::unix::fs::PermissionsExt;
 
-    use hooks::certificates::credentials::{Issuer, RedactedString, SubjectNames};
+    use hooks::model::credentials::{Issuer, RedactedString, SubjectNames};
 
     use super::*;
 

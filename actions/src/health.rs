@@ -1,13 +1,12 @@
 //! `health`: the health of every member and of the cluster.
 
+use health::Verdict;
 use hooks::Unit;
-use hooks::agent::{AgentStatus, Member, PrefixSize, State};
-use hooks::facts::Goal;
-use hooks::health::{Health, Reason, judge};
+use hooks::model::agent::{AgentStatus, Member, PrefixSize, State};
+use hooks::model::health::{Reason, UnitView, judge};
 use juju::Parameters;
 
 use crate::outcome::{Failure, Outcome, Results, results, status};
-use crate::probe::probe_members;
 
 /// Reports the cluster's health as this unit sees it (`healthy`, `degraded` or `down`), the affected units, the remedy,
 /// and whether each member is reachable.
@@ -16,31 +15,14 @@ use crate::probe::probe_members;
 ///
 /// When the cluster rejects client requests or the member does not respond. The failure carries the results known so
 /// far.
-pub fn health(unit: &Unit, _parameters: &Parameters) -> Outcome {
-    let mut status = status(unit)?;
-    probe_others(unit, &mut status);
-    let goal = hooks::goal_state(&unit.tools, &unit.environment.unit);
-    outcome_of(&status, goal.as_ref())
+pub(crate) fn health(unit: &Unit, _parameters: &Parameters) -> Outcome {
+    let status = status(unit)?;
+    let units = unit.tolerate(hooks::observe(unit)).map(|facts| UnitView::of(&facts, &status));
+    outcome_of(&status, units.as_ref())
 }
 
-/// In earlier releases a follower knows only the leader's liveness, so members of unknown liveness are probed directly.
-fn probe_others(unit: &Unit, status: &mut AgentStatus) {
-    let own = status.member_id.clone();
-    let is_unknown =
-        |member: &&mut Member| member.is_alive.is_none() && Some(&member.id) != own.as_ref();
-    let unknown: Vec<&mut Member> = status.members.iter_mut().filter(is_unknown).collect();
-    let url = |member: &&mut Member| member.client_urls.first().cloned().unwrap_or_default();
-    let urls: Vec<String> = unknown.iter().map(url).collect();
-    for (member, answer) in unknown.into_iter().zip(probe_members(unit, &urls)) {
-        member.is_alive = answer;
-        if answer == Some(false) && !member.is_learner {
-            status.health.take_if(|verdict| *verdict == Health::Healthy);
-        }
-    }
-}
-
-fn outcome_of(status: &AgentStatus, goal: Option<&Goal>) -> Outcome {
-    let (health, reasons) = judge(status, goal);
+fn outcome_of(status: &AgentStatus, units: Option<&UnitView>) -> Outcome {
+    let (health, reasons) = judge(status, units);
     let results = describe(status, health, &reasons);
     if status.state != State::Member {
         let reason = if status.reason.is_empty() { "no reason given" } else { &status.reason };
@@ -59,20 +41,20 @@ fn outcome_of(status: &AgentStatus, goal: Option<&Goal>) -> Outcome {
     }
 }
 
-fn describe(status: &AgentStatus, health: Health, reasons: &[Reason]) -> Results {
+fn describe(status: &AgentStatus, health: Verdict, reasons: &[Reason]) -> Results {
     let mut lines: Vec<String> = status.members.iter().map(|member| line(status, member)).collect();
     let advice: Vec<String> = reasons.iter().map(|reason| advice(status, reason)).collect();
     lines.extend(advice.iter().cloned());
     lines.extend(status.version_notice.clone());
-    lines.push(format!("cluster is {health}"));
-    let text = lines.join("\n");
+    let summary = format!("cluster is {health}");
+    lines.push(summary.clone());
     let reachable =
         status.members.iter().filter(|member| is_alive(status, member) == Some(true)).count();
     let leader = status.members.iter().find(|member| Some(&member.id) == status.leader.as_ref());
     let alarms = status.alarms.iter().map(|alarm| alarm.alarm.as_str());
     results([
-        ("output", text.clone()),
-        ("result-map.message", text),
+        ("output", lines.join("\n")),
+        ("result-map.message", summary),
         ("cluster", health.to_string()),
         ("advice", advice.join("; ")),
         ("members", status.members.len().to_string()),
@@ -150,7 +132,7 @@ mod tests {
          http://10.0.0.2:2379\nmember 3 (etcd-3) has unknown health; run the action on the raft leader's \
          unit: http://10.0.0.3:2379\ncluster is healthy";
         assert_eq!(results["output"], text);
-        assert_eq!(results["result-map.message"], text);
+        assert_eq!(results["result-map.message"], "cluster is healthy");
         assert_eq!(
             (results["leader"].as_str(), results["members-reachable"].as_str()),
             ("etcd-2", "2")
@@ -210,8 +192,8 @@ mod tests {
         let mut status = cluster();
         status.name = "etcd-1".to_owned();
         status.members[2].is_alive = Some(false);
-        let goal = ["etcd/1", "etcd/2"].map(|unit| (unit.parse().unwrap(), false)).into();
-        let results = outcome_of(&status, Some(&goal)).unwrap();
+        let units = UnitView { removed: vec!["etcd/3".to_owned()], ..UnitView::default() };
+        let results = outcome_of(&status, Some(&units)).unwrap();
         assert_eq!(results["advice"], "etcd/3 was removed, its member is being removed");
     }
 

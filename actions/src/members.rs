@@ -1,8 +1,8 @@
 //! `member-list` and `cluster-string`.
 
 use hooks::Unit;
-use hooks::agent::{AgentStatus, Member};
-use hooks::databag::{client_string, cluster_string as peer_string, proxy_string};
+use hooks::model::agent::{AgentStatus, Member};
+use hooks::model::databag::{client_string, cluster_string as peer_string, proxy_string};
 use juju::Parameters;
 
 use crate::outcome::{Failure, Outcome, results, status};
@@ -12,13 +12,13 @@ use crate::outcome::{Failure, Outcome, results, status};
 /// # Errors
 ///
 /// When the member does not respond or has no member list.
-pub fn cluster_string(unit: &Unit, _parameters: &Parameters) -> Outcome {
+pub(crate) fn cluster_string(unit: &Unit, _parameters: &Parameters) -> Outcome {
     let members = status_with_members(unit)?.members;
     Ok(results([
         ("output", peer_string(&members)),
         ("proxy", proxy_string(&members)),
         ("client", client_string(&members)),
-        ("db", hooks::databag::connection_string(&members)),
+        ("db", hooks::model::databag::connection_string(&members)),
     ]))
 }
 
@@ -27,7 +27,7 @@ pub fn cluster_string(unit: &Unit, _parameters: &Parameters) -> Outcome {
 /// # Errors
 ///
 /// When the member does not respond or has no member list.
-pub fn member_list(unit: &Unit, _parameters: &Parameters) -> Outcome {
+pub(crate) fn member_list(unit: &Unit, _parameters: &Parameters) -> Outcome {
     let status = status_with_members(unit)?;
     let lines: Vec<String> = status.members.iter().map(line).collect();
     Ok(results([

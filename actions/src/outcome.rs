@@ -2,18 +2,19 @@
 
 use std::collections::BTreeMap;
 
-use hooks::agent::{AgentError, AgentStatus};
+use hooks::model::agent::AgentStatus;
+use hooks::model::error::AgentError;
 use hooks::{Error, Unit};
 
 /// Action results by key. Juju allows only `a-z`, `0-9` and hyphens in keys.
-pub type Results = BTreeMap<String, String>;
+pub(crate) type Results = BTreeMap<String, String>;
 
 /// The results of an action, or its failure.
-pub type Outcome = Result<Results, Failure>;
+pub(crate) type Outcome = Result<Results, Failure>;
 
 /// Why an action failed.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Failure {
+pub(crate) struct Failure {
     /// One line with the cause and the remedy.
     pub message: String,
     /// Partial results that are reported despite the failure.
@@ -45,8 +46,7 @@ pub(crate) fn results<const N: usize>(pairs: [(&str, String); N]) -> Results {
 
 /// Returns the status of the unit's agent, or a failure if the agent does not respond.
 pub(crate) fn status(unit: &Unit) -> Result<AgentStatus, Failure> {
-    let agent = hooks::agent::Agent::new(&unit.paths);
-    match agent.status() {
+    match unit.agent().status() {
         Ok(Some(status)) => Ok(status),
         Ok(None) => Err(not_responding(unit)),
         Err(error) => Err(refused(unit, "ask", error)),

@@ -1,10 +1,10 @@
 //! `rebuild-cluster`: recovery from quorum loss.
 
 use hooks::Unit;
-use hooks::agent::{Agent, AgentError};
-use hooks::facts::Goal;
-use hooks::recovery_plan::{MemberLog, Recovered, RecoveryPlan};
-use hooks::restore::announce_rebuild;
+use hooks::features::backup::restore::announce_rebuild;
+use hooks::model::error::AgentError;
+use hooks::model::facts::Goal;
+use hooks::model::recovery_plan::{MemberLog, Recovered, RecoveryPlan};
 use juju::{Parameters, UnitName};
 
 use crate::outcome::{Failure, Outcome, refused, results};
@@ -22,17 +22,17 @@ const OTHERS_STOPPED: &str = "-others-are-stopped";
 /// # Errors
 ///
 /// Unless the cluster was rebuilt. The failure's results carry the plan.
-pub fn rebuild_cluster(unit: &Unit, parameters: &Parameters) -> Outcome {
-    let agent = Agent::new(&unit.paths);
+pub(crate) fn rebuild_cluster(unit: &Unit, parameters: &Parameters) -> Outcome {
+    let agent = unit.agent();
     let plan = agent.recovery_plan().map_err(|error| no_plan(unit, error))?;
     let own = &unit.environment.unit;
-    let goal = hooks::goal_state(&unit.tools, own);
-    let token = confirmed(&plan, own, goal.as_ref(), parameters.string("confirm")?)?;
-    drop(unit.tools.action_log("copying the database into a new cluster"));
+    let facts = hooks::observe(unit)?;
+    let token = confirmed(&plan, own, facts.goal.as_ref(), parameters.string("confirm")?)?;
+    unit.show_progress("copying the database into a new cluster");
     let recovered = agent.recover(token).map_err(|error| refused(unit, "rebuild", error));
     let is_serving = recovered.as_ref().ok().map(|recovered| {
-        drop(unit.tools.action_log("starting the member of the new cluster"));
-        announce_rebuild(unit, recovered)
+        unit.show_progress("starting the member of the new cluster");
+        announce_rebuild(unit, &facts, recovered)
     });
     refresh(unit);
     let Recovered { cluster_id, last_revision, revision, archive } = recovered?;

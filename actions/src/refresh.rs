@@ -2,8 +2,6 @@
 //! peer relation triggers hooks on the other units.
 
 use hooks::Unit;
-use hooks::agent::Agent;
-use hooks::clock::wait_for;
 use juju::{Hook, Level};
 
 /// Does what the next `update-status` would do. The action has already succeeded, so errors are only logged.
@@ -11,19 +9,16 @@ pub(crate) fn refresh(unit: &Unit) {
     let mut unit = unit.clone();
     unit.environment.hook = Hook::UpdateStatus;
     if let Err(error) = hooks::reconcile(&unit) {
-        drop(unit.tools.juju_log(
-            Level::Warning,
-            &format!("cannot refresh the status after the action: {error}"),
-        ));
+        unit.log(Level::Warning, &format!("cannot refresh the status after the action: {error}"));
     }
 }
 
 /// Like [`refresh`], for a member that had an alarm. The member clears the alarm itself shortly after space is freed.
 pub(crate) fn refresh_after_alarm(unit: &Unit) {
-    let agent = Agent::new(&unit.paths);
+    let agent = unit.agent();
     let has_alarm = || matches!(agent.status(), Ok(Some(status)) if !status.alarms.is_empty());
     if has_alarm() {
-        wait_for(unit.limits.settle_max, unit.limits.poll, || (!has_alarm()).then_some(()));
+        unit.wait_for(unit.limits.settle_max, || (!has_alarm()).then_some(()));
         refresh(unit);
     }
 }

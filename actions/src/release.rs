@@ -1,7 +1,7 @@
 //! `rollback-release`.
 
 use hooks::Unit;
-use hooks::rollback::{RollbackOutcome, roll_back_release};
+use hooks::features::release::rollback::{RollbackOutcome, roll_back_release};
 use juju::Parameters;
 
 use crate::outcome::{Failure, Outcome, results};
@@ -13,7 +13,7 @@ use crate::refresh::refresh;
 ///
 /// When there is no previous release, when it does not become ready (the current release is started again), or when
 /// another member is restarting.
-pub fn rollback_release(unit: &Unit, _parameters: &Parameters) -> Outcome {
+pub(crate) fn rollback_release(unit: &Unit, _parameters: &Parameters) -> Outcome {
     let outcome = roll_back_release(unit)?;
     refresh(unit);
     match outcome {

@@ -1,45 +1,84 @@
-//! Entry point shared by all actions.
-
-use std::process::ExitCode;
+//! Entry point of all hooks and actions.
 
 use hooks::Unit;
-use juju::{Parameters, Tools};
+use juju::{Hook, Level, Parameters};
 
 use crate::outcome::{Failure, Outcome};
 
 /// An action: takes the unit and the parameters, returns results or a failure.
-pub type Action = fn(&Unit, &Parameters) -> Outcome;
+type Action = fn(&Unit, &Parameters) -> Outcome;
 
-/// Runs an action and reports its outcome to Juju.
+/// Runs the hook or action that `unit` names.
 ///
-/// A failed action is reported through Juju. The process itself fails only when a hook tool fails.
-pub fn run(action: Action) -> ExitCode {
-    let unit = match Unit::from_process() {
-        Ok(unit) => unit,
-        Err(error) => return unreported(&error),
+/// # Errors
+///
+/// The line for standard error if the hook failed. A failed action is reported through Juju, unless a hook tool fails.
+pub fn run(unit: &Unit) -> Result<(), String> {
+    let hook = &unit.environment.hook;
+    let Hook::Action(name) = hook else {
+        // Juju's log has levels, unlike standard error.
+        let line = hooks::reconcile(unit).map_err(|error| format!("{hook}: {error}"));
+        return line.inspect_err(|line| unit.log(Level::Error, line));
     };
-    let outcome = match unit.tools.action_get() {
-        Ok(parameters) => action(&unit, &parameters),
-        Err(error) => return unreported(&error),
-    };
-    match report(&unit.tools, outcome) {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(error) => unreported(&error),
-    }
-}
-
-fn report(tools: &Tools, outcome: Outcome) -> Result<(), juju::Error> {
-    match outcome {
+    let action = action(name).ok_or_else(|| format!("unknown action {name:?}"))?;
+    let tools = &unit.tools;
+    let reported = tools.action_get().and_then(|parameters| match action(unit, &parameters) {
         Ok(results) => tools.action_set(&results),
         Err(Failure { message, results }) => {
-            tools.action_set(&results)?;
-            tools.action_fail(&message)
+            tools.action_set(&results).and_then(|()| tools.action_fail(&message))
         }
-    }
+    });
+    reported.map_err(|error| error.to_string())
 }
 
-/// Juju puts standard error and the exit code into the results.
-fn unreported(error: &dyn std::error::Error) -> ExitCode {
-    eprintln!("{error}");
-    ExitCode::FAILURE
+fn action(name: &str) -> Option<Action> {
+    Some(match name {
+        "alarm-disarm" => crate::alarms::alarm_disarm,
+        "alarm-list" => crate::alarms::alarm_list,
+        "cluster-string" => crate::members::cluster_string,
+        "compact" => crate::space::compact,
+        "create-backup" => crate::backups::create_backup,
+        "defrag" => crate::space::defrag,
+        "health" => crate::health::health,
+        "list-backups" => crate::backups::list_backups,
+        "member-list" => crate::members::member_list,
+        "package-client-credentials" => crate::credentials::package_client_credentials,
+        "pre-refresh-check" => crate::upgrade::pre_refresh_check,
+        "rebuild-cluster" => crate::rebuild::rebuild_cluster,
+        "renew-certificates" => crate::certificates::renew_certificates,
+        "restore" => crate::backups::restore,
+        "resume-refresh" => crate::upgrade::resume_refresh,
+        "rollback-release" => crate::release::rollback_release,
+        "usage" => crate::usage::usage,
+        _ => return None,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::path::Path;
+
+    use super::*;
+
+    fn launchers(package: &str) -> Vec<String> {
+        let directory =
+            Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(package).join("src/bin");
+        let names = fs::read_dir(directory).expect("launchers").map(|file| {
+            let path = file.expect("a launcher").path();
+            path.file_stem().expect("a name").to_string_lossy().into_owned()
+        });
+        names.collect()
+    }
+
+    #[test]
+    fn every_launcher_maps_to_a_hook_or_action() {
+        let (hooks, actions) = (launchers("hooks"), launchers("actions"));
+        assert!(hooks.len() > 20 && actions.len() > 9);
+        for name in hooks {
+            let hook: Hook = name.parse().expect("a hook");
+            assert_eq!(hook.to_string(), name);
+        }
+        assert!(actions.iter().all(|name| action(name).is_some()), "{actions:?}");
+    }
 }

@@ -1,7 +1,7 @@
 //! `compact` and `defrag`: reclaiming disk space.
 
 use hooks::Unit;
-use hooks::agent::{Agent, AgentError};
+use hooks::model::error::AgentError;
 use juju::Parameters;
 use serde_json::{Value, json};
 
@@ -14,7 +14,7 @@ use crate::refresh::refresh_after_alarm;
 /// # Errors
 ///
 /// When the revision does not exist yet, or there is no quorum.
-pub fn compact(unit: &Unit, parameters: &Parameters) -> Outcome {
+pub(crate) fn compact(unit: &Unit, parameters: &Parameters) -> Outcome {
     let revision = match parameters.int("revision")? {
         None => None,
         Some(revision) => {
@@ -24,7 +24,7 @@ pub fn compact(unit: &Unit, parameters: &Parameters) -> Outcome {
         }
     };
     let is_physical = parameters.bool("physical")?.unwrap_or(false);
-    let answer = match Agent::new(&unit.paths).compact(revision, is_physical) {
+    let answer = match unit.agent().compact(revision, is_physical) {
         Err(error) if is_compacted(&error) => {
             let revision = revision.or_else(|| status(unit).ok().map(|status| status.revision));
             json!({ "revision": revision, "was_compacted": true })
@@ -64,9 +64,8 @@ fn not_compacted(unit: &Unit, error: AgentError) -> Failure {
 /// # Errors
 ///
 /// When the member does not respond or has a disk error.
-pub fn defrag(unit: &Unit, _parameters: &Parameters) -> Outcome {
-    let answer =
-        Agent::new(&unit.paths).defragment().map_err(|error| refused(unit, "defragment", error))?;
+pub(crate) fn defrag(unit: &Unit, _parameters: &Parameters) -> Outcome {
+    let answer = unit.agent().defragment().map_err(|error| refused(unit, "defragment", error))?;
     let (before, after) = (number(&answer, "bytes_before"), number(&answer, "bytes_after"));
     Ok(results([
         ("output", format!("Finished defragmenting etcd member: {after} bytes, {before} before")),

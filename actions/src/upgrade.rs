@@ -1,7 +1,8 @@
 //! `pre-refresh-check` and `resume-refresh`.
 
 use hooks::Unit;
-use hooks::refresh::{Pause, Resumption, obstacles};
+use hooks::features::release::refresh::{Resumption, obstacles};
+use hooks::model::options::Pause;
 use juju::Parameters;
 
 use crate::outcome::{Failure, Outcome, results};
@@ -15,8 +16,8 @@ const VOTERS_MIN: usize = 3;
 /// # Errors
 ///
 /// When the cluster is unhealthy, units are joining or leaving, or an earlier refresh has not finished.
-pub fn pre_refresh_check(unit: &Unit, _parameters: &Parameters) -> Outcome {
-    let facts = unit.observe()?;
+pub(crate) fn pre_refresh_check(unit: &Unit, _parameters: &Parameters) -> Outcome {
+    let facts = hooks::observe(unit)?;
     let obstacles = obstacles(&facts);
     if let Some(first) = obstacles.first() {
         let results = results([("output", obstacles.join("\n"))]);
@@ -42,8 +43,8 @@ pub fn pre_refresh_check(unit: &Unit, _parameters: &Parameters) -> Outcome {
 /// # Errors
 ///
 /// When no refresh is paused, or the units that went first do not run the release in a healthy cluster.
-pub fn resume_refresh(unit: &Unit, _parameters: &Parameters) -> Outcome {
-    let facts = unit.observe()?;
+pub(crate) fn resume_refresh(unit: &Unit, _parameters: &Parameters) -> Outcome {
+    let facts = hooks::observe(unit)?;
     let resumption = Resumption::decide(&facts).map_err(Failure::new)?;
     resumption.publish(unit, &facts)?;
     refresh(unit);

@@ -1,7 +1,6 @@
 //! `usage`: which prefixes and keys take the most space.
 
 use hooks::Unit;
-use hooks::agent::Agent;
 use juju::Parameters;
 use serde_json::Value;
 
@@ -16,10 +15,10 @@ const NAME_CHARS_MAX: usize = 200;
 /// # Errors
 ///
 /// When the member does not respond, or runs a release without this call.
-pub fn usage(unit: &Unit, parameters: &Parameters) -> Outcome {
+pub(crate) fn usage(unit: &Unit, parameters: &Parameters) -> Outcome {
     let prefix = parameters.string("prefix")?.unwrap_or_default();
     let is_v2 = parameters.bool("v2")?.unwrap_or(false);
-    let answer = match Agent::new(&unit.paths).usage(prefix, parameters.int("depth")?, is_v2) {
+    let answer = match unit.agent().usage(prefix, parameters.int("depth")?, is_v2) {
         Err(error) if error.code() == "unknown-path" => {
             return Err(Failure::new(
                 "this unit's member runs an earlier release, which cannot report usage: upgrade it",

@@ -4,9 +4,11 @@
 
 use std::env;
 use std::process::ExitCode;
+use std::sync::Arc;
 
-use actions::Action;
+use hooks::Unit;
 use juju::Hook;
+use juju::process::Processes;
 
 fn main() -> ExitCode {
     if env::args_os().nth(1).is_some_and(|word| word == "release") {
@@ -25,13 +27,10 @@ fn run(words: &[&str]) -> ExitCode {
             _ => refuse(&format!("{path} must be run by Juju from a charm directory")),
         },
         ["hook", name] => match name.parse::<Hook>() {
-            Ok(hook) => hooks::run(hook),
+            Ok(hook) => run_as(hook),
             Err(error) => refuse(&error.to_string()),
         },
-        ["action", name] => match action(name) {
-            Some(action) => actions::run(action),
-            None => refuse(&format!("unknown action {name:?}")),
-        },
+        ["action", name] => run_as(Hook::Action(name.to_owned())),
         _ => refuse(
             "expected `hook NAME` or `action NAME`; only Juju runs these: use `juju run` or `quorate-charm \
              release`",
@@ -39,59 +38,17 @@ fn run(words: &[&str]) -> ExitCode {
     }
 }
 
-fn action(name: &str) -> Option<Action> {
-    Some(match name {
-        "alarm-disarm" => actions::alarm_disarm,
-        "alarm-list" => actions::alarm_list,
-        "cluster-string" => actions::cluster_string,
-        "compact" => actions::compact,
-        "create-backup" => actions::create_backup,
-        "defrag" => actions::defrag,
-        "health" => actions::health,
-        "list-backups" => actions::list_backups,
-        "member-list" => actions::member_list,
-        "package-client-credentials" => actions::package_client_credentials,
-        "pre-refresh-check" => actions::pre_refresh_check,
-        "rebuild-cluster" => actions::rebuild_cluster,
-        "renew-certificates" => actions::renew_certificates,
-        "restore" => actions::restore,
-        "resume-refresh" => actions::resume_refresh,
-        "rollback-release" => actions::rollback_release,
-        "usage" => actions::usage,
-        _ => return None,
-    })
+fn run_as(hook: Hook) -> ExitCode {
+    let unit = Unit::new(env::vars_os().collect(), Arc::new(Processes));
+    let done = unit.map_err(|error| format!("{hook}: {error}")).and_then(|mut unit| {
+        // The executable's name determines the hook, not the environment.
+        unit.environment.hook = hook;
+        actions::run(&unit)
+    });
+    done.map_or_else(|line| refuse(&line), |()| ExitCode::SUCCESS)
 }
 
 fn refuse(line: &str) -> ExitCode {
     eprintln!("quorate-charm: {line}");
     ExitCode::FAILURE
-}
-
-#[cfg(test)]
-mod tests {
-    use std::fs;
-    use std::path::Path;
-
-    use super::*;
-
-    fn launchers(package: &str) -> Vec<String> {
-        let directory =
-            Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(package).join("src/bin");
-        let names = fs::read_dir(directory).expect("launchers").map(|file| {
-            let path = file.expect("a launcher").path();
-            path.file_stem().expect("a name").to_string_lossy().into_owned()
-        });
-        names.collect()
-    }
-
-    #[test]
-    fn every_launcher_maps_to_a_hook_or_action() {
-        let (hooks, actions) = (launchers("hooks"), launchers("actions"));
-        assert!(hooks.len() > 20 && actions.len() > 9);
-        for name in hooks {
-            let hook: Hook = name.parse().expect("a hook");
-            assert_eq!(hook.to_string(), name);
-        }
-        assert!(actions.iter().all(|name| action(name).is_some()), "{actions:?}");
-    }
 }

@@ -3,38 +3,34 @@
 use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 use std::io;
-use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
 use serde::de::DeserializeOwned;
 
 use crate::error::{Error, Result, STDERR_BYTES_MAX};
-use crate::process::{self, Failure, Finished, Limits};
+use crate::process::{Failure, Finished, Limits, Programs};
 
 /// Maximum number of characters of an argument that an error shows.
 const SHOWN_CHARS_MAX: usize = 80;
 
+/// Limit on a tool's output. It is above Juju's own limits for a databag or a document.
+const OUTPUT_BYTES_MAX: usize = 16 * 1024 * 1024;
+
 /// A builder for one hook tool invocation.
 pub(crate) struct Call<'a> {
     tool: &'static str,
-    directory: Option<&'a Path>,
+    programs: &'a dyn Programs,
     arguments: Vec<OsString>,
     shown: Vec<String>,
     stdin: Option<Vec<u8>>,
     time_max: Duration,
-    output_bytes_max: usize,
 }
 
 impl<'a> Call<'a> {
-    pub(crate) fn new(
-        tool: &'static str,
-        directory: Option<&'a Path>,
-        time_max: Duration,
-        output_bytes_max: usize,
-    ) -> Self {
+    pub(crate) fn new(tool: &'static str, programs: &'a dyn Programs, time_max: Duration) -> Self {
         let (arguments, shown, stdin) = (Vec::new(), Vec::new(), None);
-        Self { tool, directory, arguments, shown, stdin, time_max, output_bytes_max }
+        Self { tool, programs, arguments, shown, stdin, time_max }
     }
 
     pub(crate) fn arg(self, argument: impl AsRef<OsStr>) -> Self {
@@ -105,17 +101,14 @@ impl<'a> Call<'a> {
             let why = format!("argument {} contains a zero byte", at + 1);
             return Err(Error::Invalid { tool, why });
         }
-        let mut command = match self.directory {
-            Some(directory) => Command::new(directory.join(tool)),
-            None => Command::new(tool),
-        };
+        let mut command = Command::new(tool);
         command.args(&self.arguments);
         let limits = Limits {
             time_max: self.time_max,
-            stdout_bytes_max: self.output_bytes_max,
+            stdout_bytes_max: OUTPUT_BYTES_MAX,
             stderr_bytes_max: STDERR_BYTES_MAX,
         };
-        match process::run(command, self.stdin, limits) {
+        match self.programs.run(command, self.stdin, limits) {
             Ok(finished) => judged(tool, self.shown, finished),
             Err(Failure::NotRun(error)) => Err(not_run(tool, error)),
             Err(Failure::TooMuchOutput) => {
@@ -127,11 +120,11 @@ impl<'a> Call<'a> {
 }
 
 fn judged(tool: &'static str, arguments: Vec<String>, finished: Finished) -> Result<Vec<u8>> {
-    if finished.status.success() {
+    if finished.code == Some(0) {
         return Ok(finished.stdout);
     }
     let stderr = String::from_utf8_lossy(&finished.stderr).trim().to_owned();
-    Err(Error::Failed { tool, arguments, code: finished.status.code(), stderr })
+    Err(Error::Failed { tool, arguments, code: finished.code, stderr })
 }
 
 fn not_run(tool: &'static str, source: io::Error) -> Error {

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::str::FromStr;
 
 use crate::hook::Hook;
-use crate::names::{ParseError, RelationId, SecretId, StorageId, UnitName};
+use crate::names::{ParseError, RelationId, SecretId, UnitName};
 use crate::version::Version;
 
 /// The context of a hook or action, from Juju's environment variables.
@@ -21,22 +21,18 @@ pub struct Environment {
     pub unit: UnitName,
     /// The unit's model.
     pub model: Model,
-    /// The machine ID, such as `0` or `3/lxd/1`. `None` on Kubernetes.
-    pub machine: Option<String>,
-    /// The machine's availability zone, if the cloud has zones.
-    pub availability_zone: Option<String>,
+
     /// Version of the Juju agent.
     pub juju_version: Version,
     /// The hook, or the action.
     pub hook: Hook,
     /// The relation context; always set for [`Hook::Relation`].
     pub relation: Option<RelationContext>,
-    /// The storage context; always set for [`Hook::Storage`].
-    pub storage: Option<StorageContext>,
+
     /// The secret context; always set for [`Hook::Secret`].
     pub secret: Option<SecretContext>,
-    /// The action context; always set for [`Hook::Action`].
-    pub action: Option<ActionContext>,
+    /// The action's name, if this is an action.
+    pub action: Option<String>,
     /// Proxies for downloads.
     pub proxies: Proxies,
 }
@@ -53,12 +49,9 @@ pub struct Model {
 /// The relation that triggered a relation hook.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RelationContext {
-    /// Endpoint of this charm.
-    pub endpoint: String,
     /// The relation.
     pub id: RelationId,
-    /// The remote application. In a peer relation, this unit's own application.
-    pub remote_app: Option<String>,
+
     /// The remote unit. `None` in `-created` and `-broken` hooks, and in a `-changed` hook for the remote application's
     /// databag.
     pub remote_unit: Option<UnitName>,
@@ -66,35 +59,14 @@ pub struct RelationContext {
     pub departing_unit: Option<UnitName>,
 }
 
-/// The storage instance that triggered a storage hook.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct StorageContext {
-    /// The storage.
-    pub id: StorageId,
-    /// The mount point.
-    pub location: Option<PathBuf>,
-    /// `filesystem` or `block`.
-    pub kind: Option<String>,
-}
-
 /// The secret that triggered a secret hook.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SecretContext {
     /// The secret.
     pub id: SecretId,
-    /// The secret's label, if it has one.
-    pub label: Option<String>,
+
     /// The affected revision, in `secret-expired` and `secret-remove`.
     pub revision: Option<u64>,
-}
-
-/// The action that is running.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ActionContext {
-    /// Name of the action.
-    pub name: String,
-    /// Id of the task, as `juju show-task` takes it.
-    pub id: Option<String>,
 }
 
 /// Proxies that the model sets for charms, or else its legacy proxies (`HTTP_PROXY` and so on).
@@ -138,15 +110,6 @@ pub enum EnvironmentError {
 }
 
 impl Environment {
-    /// Reads the environment of this process.
-    ///
-    /// # Errors
-    ///
-    /// When this does not run under a Juju agent, or under one older than 2.9.
-    pub fn from_process() -> Result<Self, EnvironmentError> {
-        Self::from_vars(std::env::vars_os())
-    }
-
     /// Parses the given variables. If a name is repeated, the last value wins.
     ///
     /// # Errors
@@ -175,13 +138,12 @@ impl Variables {
                 name: self.required_text("JUJU_MODEL_NAME")?.to_owned(),
                 uuid: self.required_text("JUJU_MODEL_UUID")?.to_owned(),
             },
-            machine: self.owned("JUJU_MACHINE_ID")?,
-            availability_zone: self.owned("JUJU_AVAILABILITY_ZONE")?,
+
             juju_version: self.required("JUJU_VERSION")?,
             relation: self.relation(matches!(hook, Hook::Relation { .. }))?,
-            storage: self.storage(matches!(hook, Hook::Storage { .. }))?,
+
             secret: self.secret(matches!(hook, Hook::Secret(_)))?,
-            action: self.action(hook.is_action())?,
+            action: self.owned("JUJU_ACTION_NAME")?,
             proxies: self.proxies()?,
             hook,
         })
@@ -226,11 +188,9 @@ impl Variables {
         if !is_required && self.text("JUJU_RELATION_ID")?.is_none() {
             return Ok(None);
         }
-        let id: RelationId = self.required("JUJU_RELATION_ID")?;
+
         Ok(Some(RelationContext {
-            endpoint: id.endpoint().to_owned(),
-            id,
-            remote_app: self.owned("JUJU_REMOTE_APP")?,
+            id: self.required("JUJU_RELATION_ID")?,
             remote_unit: self.remote_unit()?,
             departing_unit: self.parsed("JUJU_DEPARTING_UNIT")?,
         }))
@@ -244,17 +204,6 @@ impl Variables {
         }
     }
 
-    fn storage(&self, is_required: bool) -> Result<Option<StorageContext>, EnvironmentError> {
-        if !is_required && self.text("JUJU_STORAGE_ID")?.is_none() {
-            return Ok(None);
-        }
-        Ok(Some(StorageContext {
-            id: self.required("JUJU_STORAGE_ID")?,
-            location: self.path("JUJU_STORAGE_LOCATION"),
-            kind: self.owned("JUJU_STORAGE_KIND")?,
-        }))
-    }
-
     fn secret(&self, is_required: bool) -> Result<Option<SecretContext>, EnvironmentError> {
         if !is_required && self.text("JUJU_SECRET_ID")?.is_none() {
             return Ok(None);
@@ -265,18 +214,8 @@ impl Variables {
         });
         Ok(Some(SecretContext {
             id: self.required("JUJU_SECRET_ID")?,
-            label: self.owned("JUJU_SECRET_LABEL")?,
-            revision: revision.transpose()?,
-        }))
-    }
 
-    fn action(&self, is_required: bool) -> Result<Option<ActionContext>, EnvironmentError> {
-        if !is_required && self.text("JUJU_ACTION_NAME")?.is_none() {
-            return Ok(None);
-        }
-        Ok(Some(ActionContext {
-            name: self.required_text("JUJU_ACTION_NAME")?.to_owned(),
-            id: self.owned("JUJU_ACTION_UUID")?,
+            revision: revision.transpose()?,
         }))
     }
 
@@ -350,12 +289,11 @@ mod tests {
         let environment = with(&[("JUJU_CHARM_NO_PROXY", "10.0.0.0/8,localhost")]).unwrap();
         assert_eq!(environment.hook, Hook::Install);
         assert_eq!(environment.unit.to_string(), "etcd/0");
-        assert_eq!(environment.machine.as_deref(), Some("3/lxd/1"));
-        assert_eq!(environment.availability_zone, None);
+
         assert_eq!(environment.juju_version, Version::new(3, 6, 11));
         assert_eq!(environment.proxies.http, None);
         assert_eq!(environment.proxies.no_proxy.as_deref(), Some("10.0.0.0/8,localhost"));
-        assert_eq!((environment.relation, environment.storage), (None, None));
+        assert_eq!(environment.relation, None);
         assert_eq!((environment.secret, environment.action), (None, None));
     }
 
@@ -372,8 +310,7 @@ mod tests {
         let environment = relation.unwrap();
         assert_eq!(environment.hook, Hook::relation("my-cluster", RelationEvent::Departed));
         let relation = environment.relation.unwrap();
-        assert_eq!((relation.endpoint.as_str(), relation.id.number()), ("my-cluster", 4));
-        assert_eq!(relation.remote_app.as_deref(), Some("etcd"));
+        assert_eq!(relation.id.to_string(), "my-cluster:4");
         assert_eq!(relation.remote_unit, relation.departing_unit);
     }
 
@@ -401,7 +338,6 @@ mod tests {
         ]);
         let storage = storage.unwrap();
         assert_eq!(storage.hook, Hook::storage("data", StorageEvent::Detaching));
-        assert_eq!(storage.storage.unwrap().location, Some("/srv/data/7".into()));
 
         let secret = with(&[
             ("JUJU_DISPATCH_PATH", "hooks/secret-expired"),
@@ -418,8 +354,7 @@ mod tests {
             ("JUJU_ACTION_NAME", "health"),
             ("JUJU_ACTION_UUID", "12"),
         ]);
-        let expected = ActionContext { name: "health".to_owned(), id: Some("12".to_owned()) };
-        assert_eq!(action.unwrap().action, Some(expected));
+        assert_eq!(action.unwrap().action.as_deref(), Some("health"));
     }
 
     #[test]

@@ -77,17 +77,16 @@ pub enum Error {
 pub(crate) const STDERR_BYTES_MAX: usize = 16 * 1024;
 
 impl Error {
-    /// Name of the hook tool.
-    pub fn tool(&self) -> &'static str {
-        match self {
-            Self::Missing { tool }
-            | Self::NotRun { tool, .. }
-            | Self::Failed { tool, .. }
-            | Self::UnexpectedOutput { tool, .. }
-            | Self::TooMuchOutput { tool, .. }
-            | Self::TimedOut { tool, .. }
-            | Self::Invalid { tool, .. } => tool,
-        }
+    /// True when the secret or resource does not exist, or this unit may not read it.
+    pub fn is_not_found(&self) -> bool {
+        matches!(self, Self::Failed { stderr, .. } if stderr.contains("not found"))
+    }
+
+    /// True when `network-get` or `unit-get` has no address to report, or is not offered.
+    pub fn is_missing_address(&self) -> bool {
+        let texts = ["no network config", "address", "not found"];
+        self.is_not_supported()
+            || matches!(self, Self::Failed { stderr, .. } if texts.iter().any(|text| stderr.contains(text)))
     }
 
     /// True when a relation tool was used on a relation that the controller has dropped, as after

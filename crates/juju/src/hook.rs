@@ -142,11 +142,6 @@ impl Hook {
             _ => Err(ParseError::new("`hooks/<hook>` or `actions/<action>`", path)),
         }
     }
-
-    /// True for an action.
-    pub fn is_action(&self) -> bool {
-        matches!(self, Self::Action(_))
-    }
 }
 
 impl FromStr for Hook {
@@ -260,7 +255,7 @@ mod tests {
     fn the_dispatch_path_distinguishes_hooks_from_actions() {
         assert_eq!(Hook::from_dispatch_path("hooks/install"), Ok(Hook::Install));
         let action = Hook::Action("config-changed".to_owned());
-        assert!(action.is_action());
+
         assert_eq!(Hook::from_dispatch_path("actions/config-changed"), Ok(action));
         for path in [
             "install",

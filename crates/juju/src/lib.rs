@@ -5,10 +5,11 @@
 //! [`Error`] with the tool's own message. Secrets never appear on a command line, and nothing is cached between calls.
 //! The API is synchronous, and every call has a timeout and an output size limit.
 //!
-//! - [`Environment`]: the unit, model and machine, the running [`Hook`] and its context.
+//! - [`Environment`]: the unit and its model, the running [`Hook`] and its context.
 //! - [`Tools`]: the hook tools as methods; each documents its command line.
-//! - [`UnitName`], [`RelationId`], [`StorageId`], [`SecretId`], [`Version`], [`Port`]: Juju's identifiers as validated
+//! - [`UnitName`], [`RelationId`], [`StorageId`], [`SecretId`], [`Version`]: Juju's identifiers as validated
 //!   types.
+//! - [`process`]: runs the tools, and the charm's other programs.
 //! - [`Values`]: a charm's configuration ([`Config`]) or an action's parameters ([`Parameters`]).
 //!
 //! The behaviour follows the tools of Juju 2.9, 3.6 and 4.0. Arguments use the same forms as Juju's Python library,
@@ -19,23 +20,20 @@ mod environment;
 mod error;
 mod hook;
 mod names;
-mod process;
+pub mod process;
 mod tools;
 mod values;
 mod version;
 
 pub use environment::{
-    ActionContext, Environment, EnvironmentError, Model, Proxies, RelationContext, SecretContext,
-    StorageContext,
+    Environment, EnvironmentError, Model, Proxies, RelationContext, SecretContext,
 };
 pub use error::{Error, Result};
 pub use hook::{Hook, RelationEvent, SecretEvent, StorageEvent};
 pub use names::{ParseError, RelationId, SecretId, StorageId, UnitName};
 pub use tools::{
-    AddressKind, ApplicationStatus, Bag, CALL_TIME_MAX, Changes, Goal, GoalState, Interface,
-    InterfaceAddress, Level, MESSAGE_CHARS_MAX, Network, OUTPUT_BYTES_MAX, Port, Protocol,
-    RESOURCE_TIME_MAX, RESULT_BYTES_MAX, Reboot, ReportedStatus, Rotation, Scope, SecretContent,
-    SecretInfo, SecretOptions, SecretRef, SecretView, Status, Storage, Tools,
+    AddressKind, Bag, Changes, Level, MESSAGE_CHARS_MAX, Network, RESULT_BYTES_MAX, ReportedStatus,
+    Scope, SecretContent, SecretInfo, SecretOptions, SecretRef, SecretView, Status, Tools,
 };
 pub use values::{Config, Parameters, Values};
 pub use version::Version;

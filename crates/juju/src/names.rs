@@ -135,18 +135,6 @@ pub struct StorageId {
     number: u32,
 }
 
-impl StorageId {
-    /// Name of the storage in the charm's metadata: `data`.
-    pub fn name(&self) -> &str {
-        &self.name
-    }
-
-    /// Number of the instance within the model.
-    pub fn number(&self) -> u32 {
-        self.number
-    }
-}
-
 impl FromStr for StorageId {
     type Err = ParseError;
 
@@ -171,6 +159,11 @@ impl fmt::Display for StorageId {
 pub struct SecretId(String);
 
 impl SecretId {
+    /// True if both name one secret. The tools print an ID with or without the scheme and the model.
+    pub fn is_same(&self, other: &Self) -> bool {
+        self.0.rsplit([':', '/']).next() == other.0.rsplit([':', '/']).next()
+    }
+
     /// The id as text.
     pub fn as_str(&self) -> &str {
         &self.0
@@ -312,7 +305,7 @@ mod tests {
     #[test]
     fn a_storage_id_and_a_secret_id_are_checked() {
         let id: StorageId = "data/3".parse().unwrap();
-        assert_eq!((id.name(), id.number(), id.to_string()), ("data", 3, "data/3".to_owned()));
+        assert_eq!(id.to_string(), "data/3");
         assert!("data".parse::<StorageId>().is_err());
         assert!("secret:9m4e2mr0ui3e8a215n4g".parse::<SecretId>().is_ok());
         assert!("secret://u-u-i-d/9m4e".parse::<SecretId>().is_ok());

@@ -1,35 +1,69 @@
-//! Runs a child process with a timeout and an output size limit.
+//! Runs programs with a timeout and an output size limit.
 
+use std::fmt::Debug;
 use std::io::{self, Read, Write};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread;
 use std::time::{Duration, Instant};
 
-/// Time and output limits for a child process.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct Limits {
-    /// Timeout from spawn to exit.
-    pub(crate) time_max: Duration,
-    /// Maximum size of standard output; exceeding it is a failure.
-    pub(crate) stdout_bytes_max: usize,
-    /// Bytes of standard error to keep; the rest is discarded.
-    pub(crate) stderr_bytes_max: usize,
+/// Runs programs. The hook tools, systemd and the member's admin socket are all reached through programs, so a test
+/// that implements this trait can run a hook inside its own process.
+pub trait Programs: Debug + Send + Sync {
+    /// Runs `command` to completion. A non-zero exit code is not an error.
+    fn run(
+        &self,
+        command: Command,
+        stdin: Option<Vec<u8>>,
+        limits: Limits,
+    ) -> Result<Finished, Failure>;
 }
 
-/// The exit status and output of a process that exited by itself.
-#[derive(Debug)]
-pub(crate) struct Finished {
-    pub(crate) status: ExitStatus,
-    pub(crate) stdout: Vec<u8>,
-    pub(crate) stderr: Vec<u8>,
+/// Runs each program as a child process.
+#[derive(Debug, Clone, Copy)]
+pub struct Processes;
+
+impl Programs for Processes {
+    fn run(
+        &self,
+        command: Command,
+        stdin: Option<Vec<u8>>,
+        limits: Limits,
+    ) -> Result<Finished, Failure> {
+        run(command, stdin, limits)
+    }
+}
+
+/// Time and output limits for a program.
+#[derive(Debug, Clone, Copy)]
+pub struct Limits {
+    /// Timeout from spawn to exit.
+    pub time_max: Duration,
+    /// Maximum size of standard output; exceeding it is a failure.
+    pub stdout_bytes_max: usize,
+    /// Bytes of standard error to keep; the rest is discarded.
+    pub stderr_bytes_max: usize,
+}
+
+/// The exit code and output of a program that exited by itself.
+#[derive(Debug, Default)]
+pub struct Finished {
+    /// `None` if a signal killed the program.
+    pub code: Option<i32>,
+    /// Standard output.
+    pub stdout: Vec<u8>,
+    /// Standard error, up to its limit.
+    pub stderr: Vec<u8>,
 }
 
 /// Why a run produced no result. In every case the process is no longer running.
 #[derive(Debug)]
-pub(crate) enum Failure {
+pub enum Failure {
+    /// The program could not be started or waited for.
     NotRun(io::Error),
+    /// The program exceeded [`Limits::stdout_bytes_max`].
     TooMuchOutput,
+    /// The program exceeded [`Limits::time_max`].
     TimedOut,
 }
 
@@ -43,19 +77,15 @@ enum Stream {
 
 /// Runs `command` to completion. Each stream has its own thread, because a tool may fill one pipe while we wait on
 /// another. The threads are never joined, because a grandchild that inherited a stream could hold it open forever.
-pub(crate) fn run(
-    mut command: Command,
-    stdin: Option<Vec<u8>>,
-    limits: Limits,
-) -> Result<Finished, Failure> {
+fn run(mut command: Command, stdin: Option<Vec<u8>>, limits: Limits) -> Result<Finished, Failure> {
     let deadline = Instant::now() + limits.time_max;
     let input = if stdin.is_some() { Stdio::piped() } else { Stdio::null() };
     command.stdin(input).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut running = Running(command.spawn().map_err(Failure::NotRun)?);
     let streams = running.attach(stdin, limits).map_err(Failure::NotRun)?;
     let (stdout, stderr) = collect(&streams, deadline, limits.stdout_bytes_max)?;
-    let status = running.wait(deadline)?;
-    Ok(Finished { status, stdout, stderr })
+    let code = running.wait(deadline)?.code();
+    Ok(Finished { code, stdout, stderr })
 }
 
 /// Waits for stdout and stderr. Returns early if stdout exceeds its limit: the reader stops there, and the process may
@@ -89,19 +119,19 @@ impl Running {
         let (sender, streams) = channel();
         if let (Some(bytes), Some(mut pipe)) = (stdin, self.0.stdin.take()) {
             // A tool may exit without reading its input. Its exit code says whether that is an error.
-            spawn("hook-tool-stdin", move || drop(pipe.write_all(&bytes)))?;
+            spawn("program-stdin", move || drop(pipe.write_all(&bytes)))?;
         }
         if let Some(pipe) = self.0.stdout.take() {
             let bytes_max = limits.stdout_bytes_max;
             let sender: Sender<Stream> = sender.clone();
-            spawn("hook-tool-stdout", move || {
+            spawn("program-stdout", move || {
                 let bytes = read_up_to_limit(pipe, bytes_max);
                 drop(sender.send(Stream::Stdout(bytes)));
             })?;
         }
         if let Some(pipe) = self.0.stderr.take() {
             let bytes_max = limits.stderr_bytes_max;
-            spawn("hook-tool-stderr", move || {
+            spawn("program-stderr", move || {
                 let bytes = read_prefix_and_drain(pipe, bytes_max);
                 drop(sender.send(Stream::Stderr(bytes)));
             })?;

@@ -24,21 +24,6 @@ impl Version {
     pub const fn new(major: u32, minor: u32, patch: u32) -> Self {
         Self { major, minor, tag: None, patch, build: 0 }
     }
-
-    /// The major version.
-    pub fn major(&self) -> u32 {
-        self.major
-    }
-
-    /// The minor version.
-    pub fn minor(&self) -> u32 {
-        self.minor
-    }
-
-    /// The patch version. For a pre-release, the number after its tag.
-    pub fn patch(&self) -> u32 {
-        self.patch
-    }
 }
 
 impl Ord for Version {

@@ -3,11 +3,11 @@
 use std::path::Path;
 
 use super::fixture::{CLUSTER, MODEL, disk, member, set_app, unit};
-use crate::data_dir::{DataDir, Owner};
-use crate::decide::{MemberPlan, Run, decide};
-use crate::facts::Facts;
-use crate::storage::{Disk, Storage};
-use crate::stored_state::Generation;
+use crate::model::data::{DataDir, Disk, Owner, Storage};
+use crate::model::facts::Facts;
+use crate::model::plan::{MemberPlan, Run};
+use crate::model::stored_state::Generation;
+use crate::reconcile::decide;
 
 fn run(facts: &Facts) -> Run {
     match decide(facts).member_plan {

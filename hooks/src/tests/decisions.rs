@@ -3,13 +3,15 @@
 use juju::{Hook, RelationEvent, StorageEvent};
 
 use super::fixture::{CLUSTER, agent, config, disk, entries, member, set_app, set_bag, unit};
-use crate::agent::State;
-use crate::databag;
-use crate::decide::{MemberPlan, Run, Step, can_roll_back, decide, formed, is_skipped, step};
-use crate::facts::{Facts, Service};
-use crate::options::Options;
-use crate::storage::Storage;
-use crate::stored_state::{Generation, Leaving};
+use crate::features::member::decide::{Step, can_roll_back, formed, step};
+use crate::model::agent::State;
+use crate::model::data::Storage;
+use crate::model::databag;
+use crate::model::facts::{Facts, ServiceState, Space};
+use crate::model::options::Options;
+use crate::model::plan::{MemberPlan, Run};
+use crate::model::stored_state::{Generation, Leaving};
+use crate::reconcile::{decide, is_skipped};
 
 fn run(facts: &Facts) -> Run {
     match decide(facts).member_plan {
@@ -308,7 +310,7 @@ fn restart_needs_a_change_and_members_restart_one_at_a_time() {
         Step::Restart,
         "the unit now bootstraps the cluster"
     );
-    facts.service = Service::Down;
+    facts.service = ServiceState::Down;
     assert_eq!(step(&facts, &generation("a"), false), Step::Start);
 }
 
@@ -379,11 +381,12 @@ fn the_leader_removes_the_dead_member_of_a_dying_unit_that_is_still_related() {
 fn endpoint_db_is_served_and_published_in_its_own_space() {
     let mut facts = member(0, &[1, 2]);
     facts.options = Options::read(&config(r#"{"bind-to-all-interfaces":false}"#));
-    facts.addresses.db_bind = Some("10.9.0.0".to_owned());
-    set_bag(&mut facts, "etcd/1", &[(databag::DB_ADDRESS, "fd00::1")]);
+    let own = Some("10.9.0.0".to_owned());
+    facts.addresses.spaces.insert("db", Space { bind: own.clone(), address: None });
+    set_bag(&mut facts, "etcd/1", &[("db-address", "fd00::1")]);
     let listened = &run(&facts).settings.member["ETCD_LISTEN_CLIENT_URLS"];
     assert_eq!(listened, "http://10.0.0.0:2379,http://10.9.0.0:2379");
-    let seen = databag::in_db_space(&facts, &agent(0, &[1, 2]), facts.addresses.db_bind.as_ref());
+    let seen = databag::in_space(&facts, &agent(0, &[1, 2]), "db", own.as_ref());
     assert_eq!(
         databag::connection_string(&seen.members),
         "http://10.9.0.0:2379,http://[fd00::1]:2379,http://10.0.0.2:2379"

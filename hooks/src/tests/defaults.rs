@@ -1,11 +1,12 @@
 //! Compaction and quota defaults of new and refreshed applications.
 
 use super::fixture::{config, disk, member, unit};
-use crate::decide::{MemberPlan, decide};
-use crate::defaults::{Capacity, KEY, entry, space_warning};
-use crate::facts::Facts;
-use crate::options::Options;
-use crate::storage::Storage;
+use crate::features::member::defaults::{KEY, entry, space_warning};
+use crate::model::data::{Capacity, Storage};
+use crate::model::facts::Facts;
+use crate::model::options::Options;
+use crate::model::plan::MemberPlan;
+use crate::reconcile::decide;
 
 const GIB: u64 = 1 << 30;
 
@@ -42,7 +43,11 @@ fn defaults_follow_the_application_databag_and_options_override_them() {
         for number in [0, 1] {
             let facts = deployed(number, published, options);
             assert_eq!(settings(&facts).unwrap(), expected, "{published:?} {options}");
-            assert_eq!(entry(&facts, false), None, "a published choice is never changed");
+            assert_eq!(
+                entry(&facts, &decide(&facts).location, false),
+                None,
+                "a published choice is never changed"
+            );
         }
     }
 }
@@ -50,13 +55,13 @@ fn defaults_follow_the_application_databag_and_options_override_them() {
 #[test]
 fn quota_is_chosen_once_the_juju_leader_has_its_storage() {
     let mut new = Facts { capacity: Some(MACHINE), ..unit(0, &[]) };
-    assert_eq!(entry(&new, true).unwrap(), "3221225472");
+    assert_eq!(entry(&new, &decide(&new).location, true).unwrap(), "3221225472");
     new.storage = Storage::Attaching(disk(0).id);
-    assert_eq!(entry(&new, true).unwrap(), "pending");
+    assert_eq!(entry(&new, &decide(&new).location, true).unwrap(), "pending");
 
     assert_eq!(settings(&deployed(1, Some("pending"), "{}")), None);
     let leader = deployed(0, Some("pending"), "{}");
-    assert_eq!(entry(&leader, false).unwrap(), "3221225472");
+    assert_eq!(entry(&leader, &decide(&leader).location, false).unwrap(), "3221225472");
     assert_eq!(settings(&leader).unwrap(), "3221225472 periodic 1h");
 }
 

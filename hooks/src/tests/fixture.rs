@@ -1,20 +1,25 @@
 //! Baseline facts for tests.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 use std::path::PathBuf;
+use std::process::Command;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
+use juju::process::{self, Failure, Finished, Programs};
 use juju::{Config, Hook};
 
-use crate::agent::{AgentStatus, Member, State};
-use crate::certificates::Security;
-use crate::data_dir::DataDir;
-use crate::facts::{Addresses, Facts, PeerRelation, Service};
-use crate::options::Options;
-use crate::paths::Paths;
-use crate::refresh::Pause;
-use crate::source::Source;
-use crate::storage::{Disk, Storage};
-use crate::stored_state::{Resource, StoredState};
+use crate::machine::host::Host;
+use crate::machine::unit::Unit;
+use crate::model::agent::{AgentStatus, Member, State};
+use crate::model::data::{DataDir, Disk, Storage};
+use crate::model::facts::{Addresses, Facts, PeerRelation, ServiceState};
+use crate::model::options::source::Source;
+use crate::model::options::{Options, Pause};
+use crate::model::paths::Paths;
+use crate::model::security::Security;
+use crate::model::stored_state::{Resource, StoredState};
 
 /// The cluster of these tests.
 pub(super) const CLUSTER: &str = "00000000000000aa";
@@ -52,6 +57,7 @@ pub(super) fn unit(number: u32, others: &[u32]) -> Facts {
             client: host,
             ..Addresses::default()
         },
+        config: config("{}"),
         options: Options::read(&config("{}")),
         extra_sans: Ok(BTreeSet::new()),
         pause: Ok(Pause::None),
@@ -65,8 +71,9 @@ pub(super) fn unit(number: u32, others: &[u32]) -> Facts {
             departed: BTreeMap::new(),
         }),
         goal: Some(goal),
+        has_other_units: !others.is_empty(),
         agent: None,
-        service: Service::Down,
+        service: ServiceState::Down,
         stored: StoredState::default(),
         storage: Storage::None,
         local: DataDir { path: paths.data(), ..DataDir::default() },
@@ -80,7 +87,7 @@ pub(super) fn unit(number: u32, others: &[u32]) -> Facts {
 pub(super) fn member(number: u32, others: &[u32]) -> Facts {
     let mut facts = unit(number, others);
     set_app(&mut facts, &[("token", "T"), ("founder", "etcd/0"), ("cluster-id", CLUSTER)]);
-    facts.service = Service::Up;
+    facts.service = ServiceState::Up;
     facts.agent = Some(agent(number, others));
     facts
 }
@@ -120,4 +127,58 @@ pub(super) fn disk(number: u32) -> Disk {
     let location = PathBuf::from(format!("/data/{number}"));
     let data = DataDir { path: Paths::data_on(&location), ..DataDir::default() };
     Disk { id: format!("data/{number}").parse().unwrap(), location, is_mounted: true, data }
+}
+
+/// A unit on a machine whose programs all answer with `script`, which gets the number of the call and returns an exit code
+/// and the output. Sleeping only advances the clock.
+pub(crate) fn scripted(script: impl Fn(usize) -> (i32, String) + Send + Sync + 'static) -> Unit {
+    let variables = [
+        ("JUJU_CHARM_DIR", "/nonexistent"),
+        ("JUJU_UNIT_NAME", "etcd/0"),
+        ("JUJU_MODEL_NAME", "prod"),
+        ("JUJU_MODEL_UUID", MODEL),
+        ("JUJU_VERSION", "3.6.1"),
+        ("JUJU_HOOK_NAME", "update-status"),
+    ];
+    let host = Scripted { script: Box::new(script), calls_and_time: Mutex::default() };
+    Unit::new(variables.map(|(name, value)| (name.into(), value.into())).into(), Arc::new(host))
+        .unwrap()
+}
+
+struct Scripted {
+    script: Box<dyn Fn(usize) -> (i32, String) + Send + Sync>,
+    calls_and_time: Mutex<(usize, Duration)>,
+}
+
+impl fmt::Debug for Scripted {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Scripted")
+    }
+}
+
+impl Programs for Scripted {
+    fn run(&self, _: Command, _: Option<Vec<u8>>, _: process::Limits) -> Result<Finished, Failure> {
+        let calls = &mut self.calls_and_time.lock().unwrap().0;
+        let (code, stdout) = (self.script)(*calls);
+        *calls += 1;
+        Ok(Finished { code: Some(code), stdout: stdout.into(), stderr: Vec::new() })
+    }
+}
+
+impl Host for Scripted {
+    fn now(&self) -> Duration {
+        self.elapsed()
+    }
+
+    fn elapsed(&self) -> Duration {
+        self.calls_and_time.lock().unwrap().1
+    }
+
+    fn sleep(&self, time: Duration) {
+        self.calls_and_time.lock().unwrap().1 += time;
+    }
+
+    fn is_port_taken(&self, _: &str, _: u16) -> bool {
+        false
+    }
 }

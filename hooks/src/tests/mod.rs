@@ -1,19 +1,11 @@
-//! Tests of decisions, and of complete hooks on a machine simulated by scripts.
+//! Tests of decisions. Complete hooks are tested in the Juju simulator, in `tests/model`.
 
-mod collector;
-mod data;
 mod data_locations;
 mod decisions;
 mod defaults;
-mod fixture;
-mod handover;
+pub(crate) mod fixture;
 mod health;
-mod hook_runs;
-mod machine;
 mod refresh;
-mod releases;
-mod removal;
-mod removed_units;
 mod rotation;
 mod settling;
 mod statuses;

@@ -1,9 +1,11 @@
 //! The check before a refresh, and pauses between units.
 
 use super::fixture::{config, entries, member, set_bag};
-use crate::facts::Facts;
-use crate::refresh::{self, Pause, Progress, Resumption, obstacles, pause_message};
-use crate::stored_state::Generation;
+use crate::features::release::refresh::{self, Resumption, obstacles, pause_message};
+use crate::model::facts::Facts;
+use crate::model::options::Pause;
+use crate::model::plan::Progress;
+use crate::model::stored_state::Generation;
 
 type Bag = &'static [(&'static str, &'static str)];
 

@@ -5,20 +5,18 @@
 
 use std::collections::BTreeMap;
 
-use crate::certificates::Phase;
-use crate::certificates::app_databag::{
+use crate::features::tls::app_databag::{
     AppDatabag, IssuedCertificate, LeaderView, is_trusted_by_all,
 };
-use crate::certificates::credentials::{
-    CredentialStore, Issuer, MEMBER, RedactedString, SubjectNames,
-};
-use crate::certificates::crypto::{CertificateDetails, KeyAndRequest};
-use crate::certificates::issuer::ProviderState;
-use crate::certificates::pem::fingerprint;
-use crate::certificates::provider::Offer;
-use crate::certificates::unit::{self, OfferDecision};
-use crate::certificates::unit_databag::UnitDatabag;
-use crate::facts::Addresses;
+use crate::features::tls::certificates::{self, OfferDecision};
+use crate::features::tls::crypto::{CertificateDetails, KeyAndRequest};
+use crate::features::tls::issuer::ProviderState;
+use crate::features::tls::provider::Offer;
+use crate::features::tls::unit_databag::UnitDatabag;
+use crate::model::credentials::{CredentialStore, Issuer, MEMBER, RedactedString, SubjectNames};
+use crate::model::facts::Addresses;
+use crate::model::pem::fingerprint;
+use crate::model::phase::Phase;
 
 type Bag = BTreeMap<String, String>;
 
@@ -170,7 +168,7 @@ impl Simulation {
         let issuer = provider_state.issuer(self.is_wanted);
         let mut app_databag = AppDatabag::read(&self.app);
         if number == self.leader {
-            unit::adopt_client_certificates(
+            certificates::adopt_client_certificates(
                 &mut unit.store,
                 &app_databag.clients.clone().unwrap_or_default(),
             );
@@ -239,16 +237,16 @@ impl Simulation {
         let relation = is_mine.then(|| ("db:1".parse().unwrap(), "app".to_owned()));
         let relations = relation.into_iter().collect();
         let needs: BTreeMap<String, SubjectNames> =
-            unit::needs("etcd", &format!("etcd-{number}"), &addresses, &relations);
+            certificates::needs("etcd", &format!("etcd-{number}"), &addresses, &relations);
         if issuer == Issuer::Provider {
-            unit::switch_to_provider(store);
+            certificates::switch_to_provider(store);
         }
-        let new = self.requested(unit::due(store, &needs, issuer, self.now_s as i64));
-        unit::request(store, &needs, issuer, new);
+        let new = self.requested(certificates::due(store, &needs, issuer, self.now_s as i64));
+        certificates::request(store, &needs, issuer, new);
         match issuer {
             Issuer::Own if self.provider.is_some() => {
-                let new = self.requested(unit::not_requested(store, &needs));
-                unit::ask(store, &needs, new);
+                let new = self.requested(certificates::not_requested(store, &needs));
+                certificates::ask(store, &needs, new);
             }
             _ => store
                 .credentials
@@ -304,7 +302,7 @@ impl Simulation {
         offers: &BTreeMap<String, Offer>,
         app_databag: &AppDatabag,
     ) {
-        let write = |bag: &mut Bag, entries: crate::databag::Entries| {
+        let write = |bag: &mut Bag, entries: crate::model::databag::Entries| {
             for (key, text) in entries {
                 bag.insert(key.to_owned(), text);
             }
@@ -391,7 +389,7 @@ fn take(
             && is_trusted_by_all(others, authority)
     };
     let mut taken = Vec::new();
-    for candidate in unit::candidates(store, offers) {
+    for candidate in certificates::candidates(store, offers) {
         let details = CertificateDetails {
             common_name: Some("etcd.member".to_owned()),
             not_before_s: 0,
@@ -403,7 +401,7 @@ fn take(
             is_trusted(authority) && (active.is_none() || !app_databag.is_new(authority))
         };
         if let OfferDecision::Take(active) =
-            unit::judge(&candidate, active, &details, is_known, now_s as i64)
+            certificates::judge(&candidate, active, &details, is_known, now_s as i64)
         {
             taken.push((candidate.0.clone(), *active));
         }

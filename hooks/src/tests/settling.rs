@@ -5,13 +5,13 @@ use std::time::Duration;
 use juju::{Hook, RelationEvent, Status};
 
 use super::fixture::{CLUSTER, agent, member, set_bag};
-use crate::agent::State;
-use crate::decide::decide;
-use crate::facts::Facts;
-use crate::limits::Limits;
-use crate::peer_hooks;
-use crate::report::{Outcome, unit_status};
-use crate::settle::settle_time_max;
+use crate::model::agent::State;
+use crate::model::facts::Facts;
+use crate::model::limits::Limits;
+use crate::model::plan::Outcome;
+use crate::reconcile::report::unit_status;
+use crate::reconcile::settle::settle_time_max;
+use crate::reconcile::{decide, peer_hooks};
 
 /// Sets up a `cluster` hook on a unit whose previous hook ended in `status`.
 fn in_hook(facts: &mut Facts, status: &str) {

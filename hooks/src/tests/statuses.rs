@@ -3,11 +3,12 @@
 use juju::Status;
 
 use super::fixture::{CLUSTER, agent, member, set_app, set_bag, unit};
-use crate::agent::{Alarm, State};
-use crate::decide::decide;
-use crate::facts::{Facts, Service};
-use crate::report::{OtherUnit, Outcome, StatusMessage, application_status, unit_status};
-use crate::stored_state::Leaving;
+use crate::model::agent::{Alarm, State};
+use crate::model::facts::{Facts, ServiceState};
+use crate::model::plan::{Outcome, StatusMessage};
+use crate::model::stored_state::Leaving;
+use crate::reconcile::decide;
+use crate::reconcile::report::{OtherUnit, application_status, unit_status};
 
 fn shown(facts: &Facts) -> StatusMessage {
     let outcome = Outcome { agent: facts.agent.clone(), ..Outcome::default() };
@@ -54,7 +55,7 @@ fn an_agent_that_does_not_answer_starts_or_is_down() {
     let mut facts = member(0, &[]);
     facts.agent = None;
     assert_eq!(shown(&facts).0, Status::Maintenance);
-    facts.service = Service::Failed;
+    facts.service = ServiceState::Failed;
     let (status, message) = shown(&facts);
     assert_eq!(status, Status::Blocked);
     assert!(message.contains("journalctl -u quorate-etcd-0.service"), "{message}");
@@ -125,7 +126,7 @@ fn a_unit_without_storage_to_come_back_to_says_what_to_attach() {
 fn new_units_of_a_cluster_that_is_gone_say_so() {
     let mut facts = unit(5, &[6]);
     set_app(&mut facts, &[("token", "T"), ("founder", "etcd/0"), ("cluster-id", CLUSTER)]);
-    facts.service = Service::Up;
+    facts.service = ServiceState::Up;
     let mut joining = agent(5, &[]);
     (joining.state, joining.cluster_id, joining.is_ready) = (State::Joining, None, false);
     facts.agent = Some(joining);
@@ -223,7 +224,7 @@ fn a_bad_option_does_not_hide_an_outage() {
 #[test]
 fn storage_added_to_a_running_unit_is_reported_as_unused() {
     let mut facts = member(0, &[]);
-    facts.storage = crate::storage::Storage::Attached(super::fixture::disk(3));
+    facts.storage = crate::model::data::Storage::Attached(super::fixture::disk(3));
     assert_eq!(shown(&facts).1, "Healthy with 1 known peer");
     facts.stored.data_dir = Some(facts.local.path.clone());
     facts.local.has_member = true;

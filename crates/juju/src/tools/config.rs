@@ -8,11 +8,11 @@ use std::time::Duration;
 use serde_json::{Map, Value};
 
 use super::Tools;
-use crate::error::{Error, Result};
+use crate::error::Result;
 use crate::values::Config;
 
-/// Minimum timeout for `resource-get`, which downloads the file from the controller.
-pub const RESOURCE_TIME_MAX: Duration = Duration::from_secs(15 * 60);
+/// Timeout for `resource-get`, which downloads the file from the controller.
+const RESOURCE_TIME_MAX: Duration = Duration::from_secs(15 * 60);
 
 impl Tools {
     /// The application's configuration: `config-get --format=json`. Options that are unset and have
@@ -24,15 +24,14 @@ impl Tools {
     }
 
     /// The path of a resource's file: `resource-get NAME`. Juju downloads the file on the first call and after a new
-    /// revision is attached, so a call can take up to [`RESOURCE_TIME_MAX`]. The path remains valid after the hook.
+    /// revision is attached, so a call can take up to 15 minutes. The path remains valid after the hook.
     /// `None` if no file is attached, in which case Juju prints no path or reports `not found`.
     pub fn resource_get(&self, name: &str) -> Result<Option<PathBuf>> {
-        let time_max = self.time_max.max(RESOURCE_TIME_MAX);
-        match self.call_within("resource-get", time_max).name(name)?.bytes() {
+        match self.call_within("resource-get", RESOURCE_TIME_MAX).name(name)?.bytes() {
             Ok(path) => Ok(Some(path.trim_ascii().to_vec())
                 .filter(|path| !path.is_empty())
                 .map(|path| PathBuf::from(OsString::from_vec(path)))),
-            Err(Error::Failed { stderr, .. }) if stderr.contains("not found") => Ok(None),
+            Err(error) if error.is_not_found() => Ok(None),
             Err(error) => Err(error),
         }
     }

@@ -8,29 +8,20 @@ use crate::error::Result;
 /// The severity of a log message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Level {
-    /// `TRACE`
-    Trace,
-    /// `DEBUG`
-    Debug,
     /// `INFO`
     Info,
     /// `WARNING`
     Warning,
     /// `ERROR`
     Error,
-    /// `CRITICAL`
-    Critical,
 }
 
 impl fmt::Display for Level {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::Trace => "TRACE",
-            Self::Debug => "DEBUG",
             Self::Info => "INFO",
             Self::Warning => "WARNING",
             Self::Error => "ERROR",
-            Self::Critical => "CRITICAL",
         })
     }
 }

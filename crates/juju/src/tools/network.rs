@@ -4,7 +4,6 @@ use serde::{Deserialize, Deserializer};
 
 use super::Tools;
 use crate::error::Result;
-use crate::names::RelationId;
 
 /// Addresses for one binding.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
@@ -12,39 +11,28 @@ use crate::names::RelationId;
 pub struct Network {
     /// Interfaces of the machine in the binding's space, the preferred one first.
     #[serde(deserialize_with = "null_as_empty")]
-    pub bind_addresses: Vec<Interface>,
+    bind_addresses: Vec<Interface>,
     /// Addresses at which other units reach this unit, the preferred one first. They may be host names or a gateway's
     /// addresses.
     #[serde(deserialize_with = "null_as_empty")]
-    pub ingress_addresses: Vec<String>,
-    /// Source subnets of this unit's outgoing connections.
-    #[serde(deserialize_with = "null_as_empty")]
-    pub egress_subnets: Vec<String>,
+    ingress_addresses: Vec<String>,
 }
 
 /// An interface and its addresses.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(default, rename_all = "kebab-case")]
-pub struct Interface {
-    /// The interface's name, such as `eth0`; may be empty.
-    pub interface_name: String,
-    /// The interface's hardware address; may be empty.
-    pub mac_address: String,
+struct Interface {
     /// The interface's addresses.
     #[serde(deserialize_with = "null_as_empty")]
-    pub addresses: Vec<InterfaceAddress>,
+    addresses: Vec<InterfaceAddress>,
 }
 
 /// An address of an interface.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(default)]
-pub struct InterfaceAddress {
+struct InterfaceAddress {
     /// The IP address.
-    pub value: String,
-    /// The host name that resolved to this address, if any.
-    pub hostname: String,
-    /// The address's subnet; may be empty.
-    pub cidr: String,
+    value: String,
 }
 
 /// Selects the machine's private or public address.
@@ -70,11 +58,10 @@ impl Network {
 }
 
 impl Tools {
-    /// The addresses of an endpoint or extra binding: `network-get --format=json [-r ID] BINDING`. With a relation, the
-    /// ingress addresses are those that its remote side should use.
-    pub fn network_get(&self, binding: &str, relation: Option<&RelationId>) -> Result<Network> {
-        let call = self.call("network-get").arg("--format=json").option("-r", relation);
-        let network: Option<Network> = call.name(binding)?.json()?;
+    /// The addresses of an endpoint or extra binding: `network-get --format=json BINDING`.
+    pub fn network_get(&self, binding: &str) -> Result<Network> {
+        let network: Option<Network> =
+            self.call("network-get").arg("--format=json").name(binding)?.json()?;
         Ok(network.unwrap_or_default())
     }
 

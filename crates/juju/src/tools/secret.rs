@@ -5,12 +5,13 @@ use std::ffi::OsString;
 use std::fmt;
 
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 
 use super::secret_files::SecretFiles;
 use super::{Scope, Tools, invalid};
 use crate::call::Call;
 use crate::error::{Error, Result};
-use crate::names::{RelationId, SecretId, UnitName};
+use crate::names::{RelationId, SecretId};
 
 /// Keys and values of a secret. Its debug output shows keys only.
 ///
@@ -26,31 +27,9 @@ pub struct SecretOptions {
     pub label: Option<String>,
     /// A human-readable description.
     pub description: Option<String>,
-    /// When this revision expires: an RFC 3339 time or a duration such as `24h`.
-    pub expire: Option<String>,
-    /// How often Juju asks for a new revision.
-    pub rotate: Option<Rotation>,
+
     /// The owner. Only the Juju leader may create an application-owned secret.
     pub owner: Scope,
-}
-
-/// How often Juju asks the owner for a new revision.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum Rotation {
-    /// The secret is never rotated.
-    Never,
-    /// Every hour.
-    Hourly,
-    /// Every day.
-    Daily,
-    /// Every week.
-    Weekly,
-    /// Every month.
-    Monthly,
-    /// Every three months.
-    Quarterly,
-    /// Every year.
-    Yearly,
 }
 
 /// Identifies a secret by ID or by label.
@@ -65,8 +44,6 @@ pub enum SecretRef {
 /// Which revision a consumer reads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum SecretView {
-    /// The revision that the consumer currently tracks.
-    Tracked,
     /// The latest revision, without changing the tracked revision.
     Peek,
     /// The latest revision, which becomes the tracked revision.
@@ -80,16 +57,11 @@ pub struct SecretInfo {
     pub id: SecretId,
     /// The newest revision.
     pub revision: u64,
-    /// The secret's label.
-    pub label: Option<String>,
-    /// The secret's description.
-    pub description: Option<String>,
-    /// Whether the unit or the application owns the secret.
-    pub owner: Option<Scope>,
-    /// The rotation policy, as Juju names it.
-    pub rotation: Option<String>,
-    /// When the newest revision expires, as Juju writes it.
-    pub expiry: Option<String>,
+
+    /// The secret's description; may be empty.
+    pub description: String,
+    /// True if Juju lists a grant. Before 3.3 it lists none.
+    pub is_granted: bool,
 }
 
 impl SecretContent {
@@ -131,27 +103,13 @@ impl fmt::Debug for SecretContent {
 impl SecretOptions {
     /// Options with only the owner set.
     pub fn owned_by(owner: Scope) -> Self {
-        Self { label: None, description: None, expire: None, rotate: None, owner }
-    }
-}
-
-impl fmt::Display for Rotation {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Never => "never",
-            Self::Hourly => "hourly",
-            Self::Daily => "daily",
-            Self::Weekly => "weekly",
-            Self::Monthly => "monthly",
-            Self::Quarterly => "quarterly",
-            Self::Yearly => "yearly",
-        })
+        Self { label: None, description: None, owner }
     }
 }
 
 impl Tools {
     /// Creates a secret once the hook succeeds, and returns its ID immediately: `secret-add [--label L] [--description
-    /// D] [--expire E] [--rotate R] --owner application|unit KEY#file=PATH...`.
+    /// D] --owner application|unit KEY#file=PATH...`.
     pub fn secret_add(&self, content: &SecretContent, options: &SecretOptions) -> Result<SecretId> {
         let tool = "secret-add";
         let files = self.secret_files(tool, content)?;
@@ -180,10 +138,9 @@ impl Tools {
     /// `secret-get --format=json [ID] [--label L] [--refresh|--peek]`.
     pub fn secret_get(&self, secret: &SecretRef, view: SecretView) -> Result<SecretContent> {
         let tool = "secret-get";
-        let call = named(self.call(tool).arg("--format=json"), secret).args(match view {
-            SecretView::Tracked => None,
-            SecretView::Peek => Some("--peek"),
-            SecretView::Refresh => Some("--refresh"),
+        let call = named(self.call(tool).arg("--format=json"), secret).arg(match view {
+            SecretView::Peek => "--peek",
+            SecretView::Refresh => "--refresh",
         });
         // Discard serde's error, which may quote a secret value.
         let content = serde_json::from_slice(&call.bytes()?).ok().map(SecretContent);
@@ -196,11 +153,8 @@ impl Tools {
         #[derive(Default, Deserialize)]
         struct Answer {
             revision: u64,
-            label: Option<String>,
             description: Option<String>,
-            owner: Option<String>,
-            rotation: Option<String>,
-            expiry: Option<String>,
+            access: Option<Vec<IgnoredAny>>,
         }
         let tool = "secret-info-get";
         let answers: Option<BTreeMap<SecretId, Answer>> =
@@ -209,16 +163,9 @@ impl Tools {
         let (id, answer) = answers
             .and_then(|answers| answers.into_iter().next())
             .ok_or_else(|| Error::UnexpectedOutput { tool, why: why() })?;
-        let filled = |text: Option<String>| text.filter(|text| !text.is_empty());
-        Ok(SecretInfo {
-            id,
-            revision: answer.revision,
-            label: filled(answer.label),
-            description: filled(answer.description),
-            owner: answer.owner.as_deref().and_then(owner),
-            rotation: filled(answer.rotation),
-            expiry: filled(answer.expiry),
-        })
+        let Answer { revision, description, access } = answer;
+        let is_granted = access.is_some_and(|access| !access.is_empty());
+        Ok(SecretInfo { id, revision, description: description.unwrap_or_default(), is_granted })
     }
 
     /// Secrets this application or unit owns: `secret-ids --format=json`.
@@ -227,27 +174,9 @@ impl Tools {
         Ok(call.json::<Option<_>>()?.unwrap_or_default())
     }
 
-    /// Lets the other side of a relation, or one unit of it, read a secret when the hook has
-    /// succeeded: `secret-grant --relation ID [--unit U] SECRET`.
-    pub fn secret_grant(
-        &self,
-        secret: &SecretId,
-        relation: &RelationId,
-        unit: Option<&UnitName>,
-    ) -> Result<()> {
-        let call = self.call("secret-grant").option("--relation", Some(relation));
-        call.option("--unit", unit).arg(secret.as_str()).done()
-    }
-
-    /// Revokes a grant once the hook succeeds: `secret-revoke --relation ID [--unit U] SECRET`.
-    pub fn secret_revoke(
-        &self,
-        secret: &SecretId,
-        relation: &RelationId,
-        unit: Option<&UnitName>,
-    ) -> Result<()> {
-        let call = self.call("secret-revoke").option("--relation", Some(relation));
-        call.option("--unit", unit).arg(secret.as_str()).done()
+    /// Lets the other side of a relation read a secret when the hook has succeeded: `secret-grant --relation ID SECRET`.
+    pub fn secret_grant(&self, secret: &SecretId, relation: &RelationId) -> Result<()> {
+        self.call("secret-grant").option("--relation", Some(relation)).arg(secret.as_str()).done()
     }
 
     /// Removes a secret, or one revision of it, when the hook has succeeded:
@@ -258,7 +187,7 @@ impl Tools {
     }
 
     fn secret_files(&self, tool: &'static str, content: &SecretContent) -> Result<SecretFiles> {
-        SecretFiles::write(&self.scratch(), content)
+        SecretFiles::write(&std::env::temp_dir(), content)
             .map_err(|source| Error::NotRun { tool, source })
     }
 }
@@ -270,8 +199,6 @@ fn described<'a>(call: Call<'a>, options: &SecretOptions) -> Call<'a> {
     };
     call.option("--label", options.label.as_ref())
         .option("--description", options.description.as_ref())
-        .option("--expire", options.expire.as_ref())
-        .option("--rotate", options.rotate)
         .args(["--owner", owner])
 }
 
@@ -288,14 +215,6 @@ fn named<'a>(call: Call<'a>, secret: &SecretRef) -> Call<'a> {
     match secret {
         SecretRef::Id(id) => call.arg(id.as_str()),
         SecretRef::Label(label) => call.option("--label", Some(label)),
-    }
-}
-
-fn owner(text: &str) -> Option<Scope> {
-    match text {
-        "unit" => Some(Scope::Unit),
-        "application" => Some(Scope::App),
-        _ => None,
     }
 }
 

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::Deserialize;
-use serde_json::{Map, Value};
 
 use super::{Scope, Tools, bounded, invalid};
 use crate::call::one_line;
@@ -32,22 +31,6 @@ pub struct ReportedStatus {
     pub status: String,
     /// The status message.
     pub message: String,
-    /// Additional data attached to the status.
-    pub status_data: Option<Map<String, Value>>,
-}
-
-/// The application's status and its units'.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
-#[serde(default, rename_all = "kebab-case")]
-pub struct ApplicationStatus {
-    /// As in [`ReportedStatus`].
-    pub status: String,
-    /// As in [`ReportedStatus`].
-    pub message: String,
-    /// As in [`ReportedStatus`].
-    pub status_data: Option<Map<String, Value>>,
-    /// The status of each unit.
-    pub units: BTreeMap<UnitName, ReportedStatus>,
 }
 
 impl fmt::Display for Status {
@@ -79,24 +62,21 @@ impl Tools {
         }
     }
 
-    /// This unit's status: `status-get --include-data --format=json --application=false`.
-    pub fn status_get(&self) -> Result<ReportedStatus> {
-        let flags = ["--include-data", "--format=json", "--application=false"];
-        let status: Option<ReportedStatus> = self.call("status-get").args(flags).json()?;
-        Ok(status.unwrap_or_default())
-    }
-
-    /// The application's status, for the Juju leader:
-    /// `status-get --include-data --format=json --application=true`.
-    pub fn application_status_get(&self) -> Result<ApplicationStatus> {
+    /// The status of each unit, for the Juju leader: `status-get --include-data --format=json --application=true`.
+    pub fn unit_statuses(&self) -> Result<BTreeMap<UnitName, ReportedStatus>> {
         #[derive(Default, Deserialize)]
         #[serde(default, rename_all = "kebab-case")]
         struct Answer {
-            application_status: ApplicationStatus,
+            application_status: Application,
+        }
+        #[derive(Default, Deserialize)]
+        #[serde(default)]
+        struct Application {
+            units: BTreeMap<UnitName, ReportedStatus>,
         }
         let flags = ["--include-data", "--format=json", "--application=true"];
         let answer: Option<Answer> = self.call("status-get").args(flags).json()?;
-        Ok(answer.unwrap_or_default().application_status)
+        Ok(answer.unwrap_or_default().application_status.units)
     }
 
     /// Sets the version of the workload at once: `application-version-set -- VERSION`.

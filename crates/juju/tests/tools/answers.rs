@@ -1,10 +1,7 @@
 //! Parsing of tool output, in the forms that different Juju versions print.
 
 use crate::fake::Fake;
-use juju::{
-    AddressKind, Bag, Error, Port, RelationId, Result, Scope, SecretRef, SecretView, Tools,
-    UnitName,
-};
+use juju::{AddressKind, Bag, Error, RelationId, Result, SecretRef, SecretView, Tools, UnitName};
 
 /// Returns the result of `call` when the tool prints `stdout`.
 fn reads<T>(tool: &str, stdout: impl AsRef<[u8]>, call: impl FnOnce(&Tools) -> Result<T>) -> T {
@@ -16,8 +13,10 @@ fn tried<T>(
     stdout: impl AsRef<[u8]>,
     call: impl FnOnce(&Tools) -> Result<T>,
 ) -> Result<T> {
-    let fake = Fake::new().answering(tool, stdout);
-    call(&fake.tools())
+    let fake = Fake::answering(stdout);
+    let result = call(&fake.tools());
+    assert_eq!(fake.last().unwrap().tool, tool);
+    result
 }
 
 fn cluster() -> RelationId {
@@ -38,18 +37,13 @@ fn null_and_empty_output_parse_as_empty() {
         assert_eq!(reads("relation-list", nothing, |t| t.relation_app(&cluster())), None);
         let bag = Bag::Unit(unit("etcd/0"));
         assert!(reads("relation-get", nothing, |t| t.relation_get(&cluster(), &bag)).is_empty());
-        assert!(reads("goal-state", nothing, Tools::goal_state).units.is_empty());
-        assert_eq!(reads("opened-ports", nothing, Tools::opened_ports), []);
-        assert_eq!(reads("storage-list", nothing, |t| t.storage_list(None)), []);
+        assert!(reads("goal-state", nothing, Tools::goal_state).is_empty());
+        assert!(reads("opened-ports", nothing, Tools::opened_ports).is_empty());
+        assert_eq!(reads("storage-list", nothing, |t| t.storage_list("data")), []);
         assert_eq!(reads("secret-ids", nothing, Tools::secret_ids), []);
-        assert_eq!(reads("state-get", nothing, |t| t.state_get("x")), None);
-        assert!(reads("state-get", nothing, Tools::state_get_all).is_empty());
         assert_eq!(reads("resource-get", "\n", |t| t.resource_get("x")), None);
         assert_eq!(reads("unit-get", nothing, |t| t.unit_get(AddressKind::Public)), None);
-        assert_eq!(
-            reads("network-get", nothing, |t| t.network_get("x", None)).bind_address(),
-            None
-        );
+        assert_eq!(reads("network-get", nothing, |t| t.network_get("x")).bind_address(), None);
     }
 }
 
@@ -93,13 +87,11 @@ fn a_network_has_bind_and_ingress_addresses() {
           {"mac-address":"0a:00","interface-name":"eth0","addresses":[
             {"hostname":"","value":"10.0.0.7","cidr":"10.0.0.0/24"}]}],
         "egress-subnets":["10.0.0.7/32"],"ingress-addresses":["203.0.113.9","10.0.0.7"]}"#;
-    let network = reads("network-get", json, |t| t.network_get("cluster", None));
+    let network = reads("network-get", json, |t| t.network_get("cluster"));
     assert_eq!(network.bind_address(), Some("10.0.0.7"));
     assert_eq!(network.ingress_address(), Some("203.0.113.9"));
-    assert_eq!(network.egress_subnets, ["10.0.0.7/32"]);
-    assert_eq!(network.bind_addresses[1].addresses[0].cidr, "10.0.0.0/24");
     let empty = r#"{"bind-addresses":null,"ingress-addresses":null}"#;
-    let empty = reads("network-get", empty, |t| t.network_get("cluster", None));
+    let empty = reads("network-get", empty, |t| t.network_get("cluster"));
     assert_eq!((empty.bind_address(), empty.ingress_address()), (None, None));
 }
 
@@ -109,41 +101,35 @@ fn goal_state_lists_units_that_have_not_joined_yet() {
             "etcd/10":{"status":"dying","since":""},"etcd/2":{"status":"allocating"}},
         "relations":{"proxy":{"app":{"status":"joined"},"app/0":{"status":"joined"}}}}"#;
     let state = reads("goal-state", json, Tools::goal_state);
-    let units: Vec<_> = state.units.keys().cloned().collect();
-    assert_eq!(units, [unit("etcd/0"), unit("etcd/2"), unit("etcd/10")]);
-    assert!(state.units[&unit("etcd/10")].is_dying());
-    assert!(!state.units[&unit("etcd/2")].is_dying());
-    assert_eq!(state.relations["proxy"].len(), 2);
+    assert_eq!(
+        state,
+        [(unit("etcd/0"), false), (unit("etcd/2"), false), (unit("etcd/10"), true)].into()
+    );
 }
 
 #[test]
-fn a_status_is_read_back_for_unit_and_application() {
+fn the_statuses_of_the_units_are_read() {
     let unit_status = r#"{"message":"hi","status":"active","status-data":{}}"#;
-    let status = reads("status-get", unit_status, Tools::status_get);
-    assert_eq!((status.status.as_str(), status.message.as_str()), ("active", "hi"));
+
     let json = format!(
         r#"{{"application-status":{{"message":"","status":"waiting","status-data":{{}},
             "units":{{"etcd/0":{unit_status}}}}}}}"#
     );
-    let app = reads("status-get", json, Tools::application_status_get);
-    assert_eq!(app.status, "waiting");
-    assert_eq!(app.units[&unit("etcd/0")], status);
+    let status = &reads("status-get", json, Tools::unit_statuses)[&unit("etcd/0")];
+    assert_eq!((status.status.as_str(), status.message.as_str()), ("active", "hi"));
 }
 
 #[test]
 fn ports_storages_and_addresses_are_read() {
     let ports =
         reads("opened-ports", r#"["2379/tcp","8000-8010/udp","icmp"]"#, Tools::opened_ports);
-    assert_eq!(ports[0], Port::tcp(2379));
-    assert_eq!((ports[1].from(), ports[1].to()), (8000, 8010));
-    let error = tried("opened-ports", r#"["x/tcp"]"#, Tools::opened_ports).unwrap_err();
-    assert!(matches!(error, Error::UnexpectedOutput { .. }), "{error:?}");
+    assert_eq!(ports, [2379]);
 
-    let ids = reads("storage-list", r#"["data/7"]"#, |t| t.storage_list(Some("data")));
+    let ids = reads("storage-list", r#"["data/7"]"#, |t| t.storage_list("data"));
     let json = r#"{"kind":"filesystem","location":"/srv/data/7"}"#;
-    let storage = reads("storage-get", json, |t| t.storage_get(&ids[0]));
-    assert_eq!(storage.location.to_str(), Some("/srv/data/7"));
-    assert!(tried("storage-get", "null", |t| t.storage_get(&ids[0])).is_err());
+    let storage = reads("storage-get", json, |t| t.storage_location(&ids[0]));
+    assert_eq!(storage.to_str(), Some("/srv/data/7"));
+    assert!(tried("storage-get", "null", |t| t.storage_location(&ids[0])).is_err());
     let address = reads("unit-get", r#""10.0.0.7""#, |t| t.unit_get(AddressKind::Private));
     assert_eq!(address.as_deref(), Some("10.0.0.7"));
 }
@@ -154,11 +140,11 @@ fn an_unattached_resource_is_none_and_other_failures_are_errors() {
     assert_eq!(path.unwrap().to_str(), Some("/var/lib/juju/release"));
 
     let absent = "ERROR could not download resource: resource \"release\" not found\n";
-    let fake = Fake::new().failing("resource-get", 1, absent);
+    let fake = Fake::exiting(1, absent);
     assert_eq!(fake.tools().resource_get("release").unwrap(), None);
 
     let broken = "ERROR could not download resource: connection refused\n";
-    let fake = Fake::new().failing("resource-get", 1, broken);
+    let fake = Fake::exiting(1, broken);
     let error = fake.tools().resource_get("release").unwrap_err();
     assert!(error.to_string().contains("connection refused"), "{error}");
 }
@@ -188,6 +174,8 @@ fn secrets_are_read_and_parse_errors_hide_their_values() {
         "description":"","rotation":"never","rotates":null,"access":[]}}"#;
     let info = reads("secret-info-get", json, |t| t.secret_info_get(&by_label));
     assert_eq!((info.id.as_str(), info.revision), ("secret:9m4e", 2));
-    assert_eq!((info.owner, info.description), (Some(Scope::App), None));
+    assert!(info.description.is_empty() && !info.is_granted);
+    let granted = json.replace("[]", r#"[{"target":"application-app","role":"view"}]"#);
+    assert!(reads("secret-info-get", granted, |t| t.secret_info_get(&by_label)).is_granted);
     assert!(tried("secret-info-get", "{}", |t| t.secret_info_get(&by_label)).is_err());
 }

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::fake::Fake;
+use crate::fake::{Fake, Recorded};
 use juju::{
-    AddressKind, Bag, Changes, Error, Level, Port, Reboot, RelationId, Result, Scope,
-    SecretContent, SecretId, SecretOptions, SecretRef, SecretView, Status, Tools, UnitName,
+    AddressKind, Bag, Changes, Error, Level, RelationId, Result, Scope, SecretContent, SecretId,
+    SecretOptions, SecretRef, SecretView, Status, Tools, UnitName,
 };
 
 /// Runs `call` against a tool that prints `stdout`, and asserts the arguments that the tool received.
@@ -14,11 +14,13 @@ fn sends(
     stdout: &str,
     arguments: &[&str],
     call: impl FnOnce(&Tools) -> Result<()>,
-) -> Fake {
-    let fake = Fake::new().answering(tool, stdout);
+) -> Recorded {
+    let fake = Fake::answering(stdout);
     call(&fake.tools()).unwrap_or_else(|error| panic!("{error}"));
-    assert_eq!(fake.argv(tool), arguments);
-    fake
+    let recorded = fake.last().unwrap();
+    assert_eq!(recorded.tool, tool);
+    assert_eq!(recorded.arguments, arguments);
+    recorded
 }
 
 fn cluster() -> RelationId {
@@ -45,15 +47,12 @@ fn reading_tools_are_asked_for_json() {
     sends("opened-ports", "[]", &["--format=json"], |t| t.opened_ports().map(drop));
     sends("action-get", "{}", &["--format=json"], |t| t.action_get().map(drop));
     sends("secret-ids", "[]", &["--format=json"], |t| t.secret_ids().map(drop));
-    sends("state-get", "null", &["--format=json"], |t| t.state_get_all().map(drop));
-    sends("state-get", "\"\"", &["--format=json", "key"], |t| t.state_get("key").map(drop));
-    sends("storage-list", "[]", &["--format=json"], |t| t.storage_list(None).map(drop));
     let named = ["--format=json", "data"];
-    sends("storage-list", "[]", &named, |t| t.storage_list(Some("data")).map(drop));
+    sends("storage-list", "[]", &named, |t| t.storage_list("data").map(drop));
     let storage = r#"{"kind":"filesystem","location":"/srv"}"#;
     let data = "data/0".parse().unwrap();
     let by_id = ["--format=json", "-s", "data/0"];
-    sends("storage-get", storage, &by_id, |t| t.storage_get(&data).map(drop));
+    sends("storage-get", storage, &by_id, |t| t.storage_location(&data).map(drop));
 }
 
 #[test]
@@ -74,11 +73,9 @@ fn relations_are_named_by_their_whole_id() {
         t.relation_get(&cluster(), &Bag::App("etcd".to_owned())).map(drop)
     });
     sends("network-get", "{}", &["--format=json", "cluster"], |t| {
-        t.network_get("cluster", None).map(drop)
+        t.network_get("cluster").map(drop)
     });
-    sends("network-get", "{}", &["--format=json", "-r", "cluster:3", "cluster"], |t| {
-        t.network_get("cluster", Some(&cluster())).map(drop)
-    });
+
     sends("unit-get", "null", &["--format=json", "private-address"], |t| {
         t.unit_get(AddressKind::Private).map(drop)
     });
@@ -94,28 +91,18 @@ fn databags_travel_on_standard_input_and_none_deletes() {
     let unit = sends("relation-set", "", &["-r", "cluster:3", "--file", "-"], |t| {
         t.relation_set(&cluster(), Scope::Unit, &changes)
     });
-    assert_eq!(unit.stdin("relation-set"), r#"{"gone":"","key":"-a=b\n"}"#);
+    assert_eq!(unit.stdin, r#"{"gone":"","key":"-a=b\n"}"#);
     sends("relation-set", "", &["-r", "cluster:3", "--app", "--file", "-"], |t| {
         t.relation_set(&cluster(), Scope::App, &changes)
     });
-    let state =
-        sends("state-set", "", &["--file", "-"], |t| t.state_set(&strings(&[("sum", "abc")])));
-    assert_eq!(state.stdin("state-set"), r#"{"sum":"abc"}"#);
-    sends("state-delete", "", &["sum"], |t| t.state_delete("sum"));
 }
 
 #[test]
 fn nothing_to_write_runs_no_tool() {
-    let fake = Fake::new()
-        .answering("relation-set", "")
-        .answering("state-set", "")
-        .answering("action-set", "");
+    let fake = Fake::answering("");
     fake.tools().relation_set(&cluster(), Scope::App, &Changes::new()).unwrap();
-    fake.tools().state_set(&BTreeMap::new()).unwrap();
     fake.tools().action_set(&BTreeMap::new()).unwrap();
-    for tool in ["relation-set", "state-set", "action-set"] {
-        assert!(!fake.was_run(tool), "{tool}");
-    }
+    assert!(fake.last().is_none());
 }
 
 #[test]
@@ -139,23 +126,19 @@ fn messages_come_after_two_hyphens_even_when_they_look_like_options() {
 
 #[test]
 fn long_messages_are_cut_between_characters() {
-    let fake = Fake::new().answering("status-set", "");
+    let fake = Fake::answering("");
     fake.tools().status_set(Scope::Unit, Status::Active, &"ä".repeat(10_000)).unwrap();
-    let message = fake.argv("status-set").pop().unwrap();
+    let message = fake.last().unwrap().arguments.pop().unwrap();
     assert_eq!(message.chars().count(), juju::MESSAGE_CHARS_MAX + 1);
     assert!(message.ends_with("ä…"));
 }
 
 #[test]
-fn status_ports_and_reboots_have_their_forms() {
-    let unit = ["--include-data", "--format=json", "--application=false"];
-    sends("status-get", "{}", &unit, |t| t.status_get().map(drop));
+fn statuses_ports_and_resources_have_their_forms() {
     let app = ["--include-data", "--format=json", "--application=true"];
-    sends("status-get", "{}", &app, |t| t.application_status_get().map(drop));
-    sends("open-port", "", &["2379/tcp"], |t| t.open_port(Port::tcp(2379)));
-    sends("close-port", "", &["80-90/udp"], |t| t.close_port("80-90/udp".parse().unwrap()));
-    sends("juju-reboot", "", &[], |t| t.juju_reboot(Reboot::AfterHook));
-    sends("juju-reboot", "", &["--now"], |t| t.juju_reboot(Reboot::Now));
+    sends("status-get", "{}", &app, |t| t.unit_statuses().map(drop));
+    sends("open-port", "", &["2379/tcp"], |t| t.open_port(2379));
+    sends("close-port", "", &["80/tcp"], |t| t.close_port(80));
     sends("resource-get", "", &["release"], |t| t.resource_get("release").map(drop));
 }
 
@@ -166,7 +149,7 @@ fn action_results_are_arguments_and_their_keys_are_checked_first() {
         t.action_set(&results)
     });
 
-    let fake = Fake::new().answering("action-set", "");
+    let fake = Fake::answering("");
     let long = "x".repeat(juju::RESULT_BYTES_MAX);
     for (results, says) in [
         (strings(&[("Output", "x")]), "`Output` is not a valid result key"),
@@ -183,95 +166,40 @@ fn action_results_are_arguments_and_their_keys_are_checked_first() {
         assert!(matches!(error, Error::Invalid { .. }), "{error:?}");
         assert!(error.to_string().contains(says), "{error}");
     }
-    assert!(!fake.was_run("action-set"));
-}
-
-#[test]
-fn the_largest_results_fit_the_command_line() {
-    let fake = Fake::new().answering("action-set", "");
-    let value = "x".repeat(juju::RESULT_BYTES_MAX - 2);
-    fake.tools().action_set(&strings(&[("a", &value)])).unwrap();
-    assert_eq!(fake.argv("action-set"), [format!("a={value}")]);
+    assert!(fake.last().is_none());
 }
 
 #[test]
 fn names_that_look_like_options_are_rejected_before_the_tool_runs() {
-    let fake = Fake::new().answering("relation-ids", "[]");
+    let fake = Fake::answering("[]");
     for name in ["--format=yaml", "-", ""] {
         let error = fake.tools().relation_ids(name).unwrap_err();
         assert!(matches!(error, Error::Invalid { tool: "relation-ids", .. }), "{error:?}");
     }
-    assert!(!fake.was_run("relation-ids"));
-}
-
-/// A fake tool that also records the content and mode of each secret file, and the mode of its directory.
-const SHOW_FILES: &str = r##"#!/bin/sh
-here=${0%/*}; tool=${0##*/}
-for argument in "$@"; do
-    case $argument in
-    *"#file="*)
-        file=${argument#*"#file="}
-        printf '%s %s %s %s\n' "${argument%%"#"*}" "$(stat -c %a "$file")" \
-            "$(stat -c %a "${file%/*}")" "$(cat "$file")" >>"$here/$tool.files"
-        argument=${argument%%"#"*}"#file"
-        ;;
-    esac
-    printf '%s\0' "$argument"
-done >"$here/$tool.argv"
-echo secret:9m4e2mr0ui3e8a215n4g
-"##;
-
-#[test]
-fn secret_values_travel_in_files_that_are_gone_afterwards() {
-    let content = strings(&[("password", "s3cret"), ("user-name", "root")]);
-    let content = SecretContent::new(content).unwrap();
-    let all = SecretOptions {
-        label: Some("root".to_owned()),
-        description: Some("the root user".to_owned()),
-        expire: Some("24h".to_owned()),
-        rotate: Some(juju::Rotation::Monthly),
-        owner: Scope::App,
-    };
-    let fake = Fake::new().running("secret-add", SHOW_FILES).running("secret-set", SHOW_FILES);
-    let scratch = tempfile::TempDir::new().unwrap();
-    let tools = fake.tools().with_scratch(scratch.path());
-
-    assert_eq!(tools.secret_add(&content, &all).unwrap(), secret());
-    let files = std::fs::read_to_string(fake.file("secret-add", "files")).unwrap();
-    assert_eq!(files, "password 600 700 s3cret\nuser-name 600 700 root\n");
-    let described = [
-        "--label",
-        "root",
-        "--description",
-        "the root user",
-        "--expire",
-        "24h",
-        "--rotate",
-        "monthly",
-        "--owner",
-        "application",
-        "password#file",
-        "user-name#file",
-    ];
-    assert_eq!(fake.argv("secret-add"), described);
-
-    tools.secret_set(&secret(), &content, &SecretOptions::owned_by(Scope::Unit)).unwrap();
-    let plain =
-        ["--owner", "unit", "secret:9m4e2mr0ui3e8a215n4g", "password#file", "user-name#file"];
-    assert_eq!(fake.argv("secret-set"), plain);
-    assert_eq!(std::fs::read_dir(scratch.path()).unwrap().count(), 0, "files were left behind");
+    assert!(fake.last().is_none());
 }
 
 #[test]
-fn a_failed_secret_leaves_no_file_and_shows_no_value() {
+fn secret_values_travel_in_private_files_that_are_gone_afterwards() {
     let content = SecretContent::new(strings(&[("password", "s3cret")])).unwrap();
-    let fake = Fake::new().failing("secret-add", 1, "ERROR this unit is not the leader\n");
-    let scratch = tempfile::TempDir::new().unwrap();
-    let tools = fake.tools().with_scratch(scratch.path());
-    let error = tools.secret_add(&content, &SecretOptions::owned_by(Scope::App)).unwrap_err();
-    assert!(error.to_string().ends_with("ERROR this unit is not the leader"), "{error}");
-    assert!(!format!("{error:?}").contains("s3cret"), "{error:?}");
-    assert_eq!(std::fs::read_dir(scratch.path()).unwrap().count(), 0, "files were left behind");
+    let (label, description) = (Some("root".to_owned()), Some("a user".to_owned()));
+    let options = SecretOptions { label, description, owner: Scope::App };
+    for code in [0, 1] {
+        let fake = Fake::exiting(code, secret().as_str());
+        let added = fake.tools().secret_add(&content, &options);
+        assert!(!format!("{added:?}").contains("s3cret"), "{added:?}");
+        assert_eq!(added.ok(), (code == 0).then(secret));
+
+        let mut arguments = fake.last().unwrap().arguments;
+        let file = arguments.pop().unwrap();
+        assert_eq!(
+            arguments,
+            ["--label", "root", "--description", "a user", "--owner", "application"]
+        );
+        let path =
+            file.strip_prefix("password#file=").unwrap().strip_suffix(" 600 700 s3cret").unwrap();
+        assert!(!std::path::Path::new(path).parent().unwrap().exists());
+    }
 }
 
 #[test]
@@ -280,9 +208,7 @@ fn secrets_are_read_granted_and_removed_by_id() {
     let by_id = SecretRef::Id(secret());
     let by_label = SecretRef::Label("root".to_owned());
     let map = r#"{"password":"s3cret"}"#;
-    sends("secret-get", map, &["--format=json", id], |t| {
-        t.secret_get(&by_id, SecretView::Tracked).map(drop)
-    });
+
     sends("secret-get", map, &["--format=json", id, "--peek"], |t| {
         t.secret_get(&by_id, SecretView::Peek).map(drop)
     });
@@ -295,11 +221,9 @@ fn secrets_are_read_granted_and_removed_by_id() {
         t.secret_info_get(&by_label).map(drop)
     });
     sends("secret-grant", "", &["--relation", "cluster:3", id], |t| {
-        t.secret_grant(&secret(), &cluster(), None)
+        t.secret_grant(&secret(), &cluster())
     });
-    sends("secret-revoke", "", &["--relation", "cluster:3", "--unit", "etcd/1", id], |t| {
-        t.secret_revoke(&secret(), &cluster(), Some(&unit()))
-    });
+
     sends("secret-remove", "", &[id], |t| t.secret_remove(&secret(), None));
     sends("secret-remove", "", &[id, "--revision", "2"], |t| t.secret_remove(&secret(), Some(2)));
 }

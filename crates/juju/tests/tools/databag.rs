@@ -1,31 +1,25 @@
 //! Round trips through `relation_set` and `relation_get`.
 
 use std::collections::BTreeMap;
-use std::fs;
 
 use crate::fake::Fake;
 use juju::{Bag, Changes, RelationId, Scope, UnitName};
 use proptest::prelude::*;
 
-/// Each case runs two processes.
-const CASES: u32 = 64;
-
 /// Simulates Juju's handling of a unit databag: input is parsed as YAML, and an empty value deletes its key.
 struct Databag {
-    fake: Fake,
     held: BTreeMap<String, String>,
 }
 
 impl Databag {
     fn new() -> Self {
-        let fake = Fake::new().answering("relation-set", "").answering("relation-get", "{}");
-        Self { fake, held: BTreeMap::new() }
+        Self { held: BTreeMap::new() }
     }
 
     fn set(&mut self, changes: &Changes) {
-        fs::write(self.fake.file("relation-set", "stdin"), "{}").unwrap();
-        self.fake.tools().relation_set(&relation(), Scope::Unit, changes).unwrap();
-        let yaml = self.fake.stdin("relation-set");
+        let fake = Fake::answering("");
+        fake.tools().relation_set(&relation(), Scope::Unit, changes).unwrap();
+        let yaml = fake.last().map_or("{}".to_owned(), |call| call.stdin);
         let settings: BTreeMap<String, String> = serde_yaml::from_str(&yaml).expect(&yaml);
         self.held.extend(settings);
         self.held.retain(|_, value| !value.is_empty());
@@ -33,9 +27,9 @@ impl Databag {
 
     fn get(&self) -> BTreeMap<String, String> {
         let json = serde_json::to_string(&self.held).unwrap();
-        fs::write(self.fake.file("relation-get", "stdout"), json).unwrap();
+
         let unit: UnitName = "etcd/0".parse().unwrap();
-        self.fake.tools().relation_get(&relation(), &Bag::Unit(unit)).unwrap()
+        Fake::answering(json).tools().relation_get(&relation(), &Bag::Unit(unit)).unwrap()
     }
 }
 
@@ -72,7 +66,7 @@ fn changed(mut bag: BTreeMap<String, String>, changes: &Changes) -> BTreeMap<Str
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(CASES))]
+
 
     #[test]
     fn databag_values_round_trip(first in changes(), second in changes()) {

@@ -1,80 +1,72 @@
-//! A directory of fake hook tools that print scripted output and record their input.
+//! A program that gives a scripted response and records its input.
 
-use std::fs;
-use std::io::Write;
-use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
+use std::sync::{Arc, Mutex};
 
 use juju::Tools;
-use tempfile::TempDir;
+use juju::process::{Failure, Finished, Limits, Programs};
 
-/// A script prefix that records the NUL-terminated arguments and standard input.
-const RECORD: &str = r#"#!/bin/sh
-here=${0%/*}; tool=${0##*/}
-for argument in "$@"; do printf '%s\0' "$argument"; done >"$here/$tool.argv"
-cat >"$here/$tool.stdin"
-"#;
+/// One call of a tool.
+#[derive(Debug, Clone, Default)]
+pub struct Recorded {
+    pub tool: String,
+    /// A `KEY#file=PATH` argument has the file's mode, its directory's mode and its content appended.
+    pub arguments: Vec<String>,
+    pub stdin: String,
+}
 
-pub struct Fake(TempDir);
+#[derive(Debug, Default)]
+pub struct Fake {
+    code: i32,
+    /// Standard output after a success, otherwise standard error.
+    output: Vec<u8>,
+    last: Mutex<Option<Recorded>>,
+}
 
 impl Fake {
-    pub fn new() -> Self {
-        Self(TempDir::new().expect("a temporary directory"))
+    pub fn answering(stdout: impl AsRef<[u8]>) -> Arc<Self> {
+        Self::exiting(0, stdout)
     }
 
-    /// Adds a tool that records its call, prints `stdout` and succeeds.
-    pub fn answering(self, tool: &str, stdout: impl AsRef<[u8]>) -> Self {
-        fs::write(self.file(tool, "stdout"), stdout).expect("write the answer");
-        self.running(tool, &format!("{RECORD}cat \"$here/$tool.stdout\"\n"))
+    pub fn exiting(code: i32, output: impl AsRef<[u8]>) -> Arc<Self> {
+        Arc::new(Self { code, output: output.as_ref().to_vec(), last: Mutex::default() })
     }
 
-    /// A tool that prints `stderr` and fails.
-    pub fn failing(self, tool: &str, code: u8, stderr: impl AsRef<[u8]>) -> Self {
-        fs::write(self.file(tool, "stderr"), stderr).expect("write the error");
-        self.running(tool, &format!("{RECORD}cat \"$here/$tool.stderr\" >&2\nexit {code}\n"))
+    pub fn tools(self: &Arc<Self>) -> Tools {
+        Tools::new(self.clone())
     }
 
-    /// Adds a tool that runs `script`. A child process writes the file: if this process had it open while another test
-    /// thread forked, executing it would fail with ETXTBSY.
-    pub fn running(self, tool: &str, script: &str) -> Self {
-        let write = "cat >\"$0\" && chmod 755 \"$0\"";
-        let mut command = Command::new("/bin/sh");
-        let command = command.arg("-c").arg(write).arg(self.path().join(tool));
-        let mut shell = command.stdin(Stdio::piped()).spawn().expect("start a shell");
-        let mut stdin = shell.stdin.take().expect("stdin is piped");
-        stdin.write_all(script.as_bytes()).expect("write the script");
-        drop(stdin);
-        assert!(shell.wait().expect("wait for the shell").success());
-        self
+    /// The last call; `None` if no tool was run.
+    pub fn last(&self) -> Option<Recorded> {
+        self.last.lock().unwrap().clone()
     }
+}
 
-    pub fn tools(&self) -> Tools {
-        Tools::in_directory(self.path())
+impl Programs for Fake {
+    fn run(
+        &self,
+        command: Command,
+        stdin: Option<Vec<u8>>,
+        _: Limits,
+    ) -> Result<Finished, Failure> {
+        *self.last.lock().unwrap() = Some(Recorded {
+            tool: command.get_program().to_str().unwrap().to_owned(),
+            arguments: command.get_args().map(|word| with_file(word.to_str().unwrap())).collect(),
+            stdin: String::from_utf8(stdin.unwrap_or_default()).unwrap(),
+        });
+        let (code, output) = (Some(self.code), self.output.clone());
+        Ok(match self.code {
+            0 => Finished { code, stdout: output, ..Finished::default() },
+            _ => Finished { code, stderr: output, ..Finished::default() },
+        })
     }
+}
 
-    pub fn path(&self) -> &Path {
-        self.0.path()
-    }
-
-    /// Arguments of the last call.
-    pub fn argv(&self, tool: &str) -> Vec<String> {
-        let bytes = fs::read(self.file(tool, "argv")).expect("the tool was run");
-        let arguments = String::from_utf8(bytes).expect("arguments are UTF-8");
-        let mut arguments: Vec<_> = arguments.split('\0').map(str::to_owned).collect();
-        assert_eq!(arguments.pop().as_deref(), Some(""));
-        arguments
-    }
-
-    /// Standard input of the last call.
-    pub fn stdin(&self, tool: &str) -> String {
-        fs::read_to_string(self.file(tool, "stdin")).expect("the tool was run")
-    }
-
-    pub fn was_run(&self, tool: &str) -> bool {
-        self.file(tool, "argv").exists()
-    }
-
-    pub fn file(&self, tool: &str, what: &str) -> PathBuf {
-        self.path().join(format!("{tool}.{what}"))
-    }
+fn with_file(argument: &str) -> String {
+    use std::os::unix::fs::MetadataExt;
+    let Some((_, path)) = argument.split_once("#file=") else { return argument.to_owned() };
+    let path = std::path::Path::new(path);
+    let [file, folder] =
+        [path, path.parent().unwrap()].map(|it| it.metadata().unwrap().mode() & 0o777);
+    format!("{argument} {file:o} {folder:o} {}", std::fs::read_to_string(path).unwrap())
 }

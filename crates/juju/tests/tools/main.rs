@@ -1,4 +1,4 @@
-//! Tests of the hook tool API against fake tools, which are real processes that record their calls.
+//! Tests of the hook tools' command lines and output formats, and of running programs.
 
 #[cfg(test)]
 mod answers;

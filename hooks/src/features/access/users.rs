@@ -1,0 +1,242 @@
+//! Compares the store's users and roles with the wanted ones, and changes them.
+//!
+//! Two roles without permissions record what the charm did: `juju:ID:user` is granted to every user that it added, and
+//! `juju:ID:enabled` exists if it enabled authentication. Unlike a databag, they survive a failed hook and travel with
+//! a backup. `ID` identifies the application, so a backup of another application is never opened by option `auth`
+//! being off.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::auth::{AuthState, BACKUP_USER, MARKER_PREFIX, Passwords, ROOT};
+use crate::model::credentials::RedactedString;
+use crate::model::pem::fingerprint;
+
+/// How the names of marker roles end.
+const USER_SUFFIX: &str = ":user";
+const ENABLED_SUFFIX: &str = ":enabled";
+
+/// The names of this application's marker roles.
+#[derive(Debug, Clone)]
+pub(super) struct Marker {
+    user: String,
+    enabled: String,
+}
+
+/// The response of `quorate admin auth`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
+#[serde(default)]
+pub(super) struct StoreAuth {
+    pub(super) enabled: bool,
+    pub(super) users: BTreeMap<String, StoreUser>,
+    /// The prefixes of each role.
+    pub(super) roles: BTreeMap<String, BTreeSet<String>>,
+    pub(super) v2_users: BTreeSet<String>,
+    pub(super) v2_guest_access: bool,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
+#[serde(default)]
+pub(super) struct StoreUser {
+    pub(super) roles: BTreeSet<String>,
+    pub(super) no_password: bool,
+}
+
+/// One change for `quorate admin auth --changes`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[serde(tag = "op", rename_all = "kebab-case")]
+pub(super) enum Change {
+    Enable,
+    Disable,
+    AddUser { user: String, password: Option<RedactedString> },
+    DeleteUser { user: String },
+    SetPassword { user: String, password: RedactedString },
+    AddRole { role: String },
+    DeleteRole { role: String },
+    GrantRole { user: String, role: String },
+    RevokeRole { user: String, role: String },
+    GrantPrefix { role: String, prefix: String },
+    RevokePrefix { role: String, prefix: String },
+}
+
+impl Marker {
+    pub(super) fn new(cluster_token: &str) -> Self {
+        let name = format!("{MARKER_PREFIX}{}", &fingerprint(cluster_token)[..8]);
+        Self { user: format!("{name}{USER_SUFFIX}"), enabled: format!("{name}{ENABLED_SUFFIX}") }
+    }
+}
+
+fn is_marker(role: &str, suffix: &str) -> bool {
+    role.starts_with(MARKER_PREFIX) && role.ends_with(suffix)
+}
+
+impl StoreUser {
+    /// True if the charm added the user, in this application or in the one that a backup came from.
+    fn is_managed(&self) -> bool {
+        self.roles.iter().any(|role| is_marker(role, USER_SUFFIX))
+    }
+
+    /// A hook that is killed after adding a user leaves it without any role.
+    fn is_blank(&self) -> bool {
+        self.no_password && self.roles.is_empty()
+    }
+}
+
+impl StoreAuth {
+    pub(super) fn is_enabled_by_hand(&self) -> bool {
+        self.enabled && !self.roles.keys().any(|role| is_marker(role, ENABLED_SUFFIX))
+    }
+
+    /// True unless an operator's user has the name.
+    pub(super) fn is_user_available(&self, name: &str) -> bool {
+        self.users.get(name).is_none_or(|user| user.is_managed() || user.is_blank())
+    }
+
+    /// True unless an operator's user or role has the name. A certificate also identifies a v2 user.
+    pub(super) fn is_available(&self, name: &str) -> bool {
+        let is_managed = self.users.get(name).is_some_and(StoreUser::is_managed);
+        self.is_user_available(name)
+            && (is_managed || !self.roles.contains_key(name))
+            && !self.v2_users.contains(name)
+    }
+}
+
+/// The changes that give the store the users of `state` and enable authentication. Rights are revoked first, and any
+/// prefix of the list leaves a state from which the next call continues.
+pub(super) fn converge(
+    store: &StoreAuth,
+    marker: &Marker,
+    state: &AuthState,
+    passwords: &Passwords,
+) -> Vec<Change> {
+    let mut wanted: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
+    for name in state.administrators.iter().filter(|name| store.is_user_available(name)) {
+        wanted.entry(name).or_default();
+    }
+    for grant in state.grants.iter().filter(|grant| store.is_available(&grant.user)) {
+        wanted.entry(&grant.user).or_default().insert(grant.prefix.clone());
+    }
+    let mut plan = Plan { store, changes: Vec::new() };
+    for (name, user) in &store.users {
+        if user.is_managed() && name != BACKUP_USER && !wanted.contains_key(name.as_str()) {
+            plan.delete_user(name);
+        }
+    }
+    plan.add_role(&marker.user);
+    for (name, prefixes) in &wanted {
+        plan.certificate_user(name, marker, state.administrators.contains(*name), prefixes);
+    }
+    plan.password_user(BACKUP_USER, &passwords.backup, &[&marker.user, ROOT]);
+    if let Some(password) = &passwords.root {
+        plan.password_user(ROOT, password, &[ROOT]);
+    }
+    if !store.is_enabled_by_hand() {
+        plan.add_role(&marker.enabled);
+    }
+    plan.changes.extend((!store.enabled).then_some(Change::Enable));
+    for role in store.roles.keys().filter(|role| ![&marker.user, &marker.enabled].contains(role)) {
+        if is_marker(role, USER_SUFFIX) || is_marker(role, ENABLED_SUFFIX) {
+            plan.delete_role(role);
+        }
+    }
+    plan.changes
+}
+
+/// The changes that undo what this application did. The user `root` stays.
+pub(super) fn withdraw(store: &StoreAuth, marker: &Marker) -> Vec<Change> {
+    let mut plan = Plan { store, changes: Vec::new() };
+    if store.enabled && store.roles.contains_key(&marker.enabled) {
+        plan.changes.push(Change::Disable);
+    }
+    plan.delete_role(&marker.enabled);
+    for (name, _) in store.users.iter().filter(|(_, user)| user.roles.contains(&marker.user)) {
+        plan.delete_user(name);
+    }
+    plan.delete_role(&marker.user);
+    plan.changes
+}
+
+/// Collects the changes that `store` lacks.
+struct Plan<'a> {
+    store: &'a StoreAuth,
+    changes: Vec<Change>,
+}
+
+impl Plan<'_> {
+    fn certificate_user(
+        &mut self,
+        name: &str,
+        marker: &Marker,
+        is_root: bool,
+        prefixes: &BTreeSet<String>,
+    ) {
+        let found = self.store.users.get(name);
+        if found.is_none() {
+            self.changes.push(Change::AddUser { user: name.to_owned(), password: None });
+        }
+        self.grant(name, found, &marker.user);
+        let has = |role: &str| found.is_some_and(|user| user.roles.contains(role));
+        if is_root {
+            self.grant(name, found, ROOT);
+        } else if has(ROOT) {
+            self.changes.push(Change::RevokeRole { user: name.to_owned(), role: ROOT.to_owned() });
+        }
+        if prefixes.is_empty() && !has(name) {
+            return;
+        }
+        self.add_role(name);
+        self.grant(name, found, name);
+        let granted = self.store.roles.get(name).cloned().unwrap_or_default();
+        for prefix in granted.difference(prefixes).cloned() {
+            self.changes.push(Change::RevokePrefix { role: name.to_owned(), prefix });
+        }
+        for prefix in prefixes.difference(&granted).cloned() {
+            self.changes.push(Change::GrantPrefix { role: name.to_owned(), prefix });
+        }
+    }
+
+    fn password_user(&mut self, name: &str, password: &RedactedString, roles: &[&str]) {
+        let mut found = self.store.users.get(name);
+        let (user, password) = (name.to_owned(), password.clone());
+        // A user for certificates cannot get a password. Root cannot be deleted while authentication is enabled, so
+        // that case is left to fail with the member's message.
+        if found.take_if(|user| user.no_password && !(name == ROOT && self.store.enabled)).is_some()
+        {
+            self.changes.push(Change::DeleteUser { user: user.clone() });
+        }
+        self.changes.push(match found {
+            Some(_) => Change::SetPassword { user, password },
+            None => Change::AddUser { user, password: Some(password) },
+        });
+        roles.iter().for_each(|role| self.grant(name, found, role));
+    }
+
+    fn grant(&mut self, name: &str, found: Option<&StoreUser>, role: &str) {
+        if found.is_none_or(|user| !user.roles.contains(role)) {
+            self.changes.push(Change::GrantRole { user: name.to_owned(), role: role.to_owned() });
+        }
+    }
+
+    fn delete_user(&mut self, name: &str) {
+        if name == ROOT {
+            return;
+        }
+        if self.store.users[name].roles.contains(name) {
+            self.delete_role(name);
+        }
+        self.changes.push(Change::DeleteUser { user: name.to_owned() });
+    }
+
+    fn add_role(&mut self, role: &str) {
+        if !self.store.roles.contains_key(role) {
+            self.changes.push(Change::AddRole { role: role.to_owned() });
+        }
+    }
+
+    fn delete_role(&mut self, role: &str) {
+        if self.store.roles.contains_key(role) {
+            self.changes.push(Change::DeleteRole { role: role.to_owned() });
+        }
+    }
+}

@@ -1,0 +1,122 @@
+//! Backups: their location, the service that creates them on a schedule, and a check that they arrive.
+//!
+//! `quoratectl backup` does the work. A service runs it next to every member, but only the one next to the raft leader
+//! is active. Nothing in this module restarts a member, and no backup error stops one.
+
+mod decide;
+mod execute;
+mod failure;
+mod keys;
+mod quoratectl;
+mod read;
+pub mod restore;
+mod s3;
+
+use juju::{Hook, Status};
+
+use crate::machine::unit::Unit;
+use crate::model::error::{Error, FileError};
+use crate::model::facts::Facts;
+use crate::model::plan::{Outcome, StatusMessage};
+use crate::model::stored_state::BackupState;
+use read::Schedule;
+
+pub use quoratectl::{Backup, Quoratectl, RestorePoint};
+
+/// Why a backup cannot be created, listed or restored.
+#[derive(Debug, thiserror::Error)]
+pub enum BackupError {
+    /// No backup location is configured.
+    #[error(
+        "no backup location is configured: relate endpoint s3-credentials, or set option backup-directory"
+    )]
+    NoStore,
+    /// The related application has not published this key yet.
+    #[error("waiting for {0} from relation s3-credentials")]
+    Incomplete(&'static str),
+    /// A problem that the operator must fix.
+    #[error("{0}")]
+    Failed(String),
+    /// An unexpected failure.
+    #[error(transparent)]
+    Hook(#[from] Error),
+}
+
+impl From<String> for BackupError {
+    fn from(line: String) -> Self {
+        Self::Failed(line)
+    }
+}
+
+impl From<FileError> for BackupError {
+    fn from(error: FileError) -> Self {
+        Self::Failed(error.to_string())
+    }
+}
+
+impl From<juju::Error> for BackupError {
+    fn from(error: juju::Error) -> Self {
+        Self::Hook(error.into())
+    }
+}
+
+/// Reconciles the backup service with the options and the relation. Returns the status to show, if any.
+pub(crate) fn reconcile(
+    unit: &Unit,
+    facts: &Facts,
+    outcome: &Outcome,
+    state: &mut BackupState,
+) -> Result<Option<StatusMessage>, Error> {
+    let blocked = |line| (Status::Blocked, format!("backups are failing: {line}"));
+    match run_schedule(unit, facts, outcome, state) {
+        Ok(()) => Ok(state.problem.clone().map(blocked)),
+        Err(BackupError::NoStore) => execute::end(unit, state).map(|()| None),
+        Err(error @ BackupError::Incomplete(_)) => Ok(Some((Status::Waiting, error.to_string()))),
+        // The service keeps running with the last good settings.
+        Err(BackupError::Failed(line)) => Ok(Some((Status::Blocked, line))),
+        Err(BackupError::Hook(error)) => Err(error),
+    }
+}
+
+fn run_schedule(
+    unit: &Unit,
+    facts: &Facts,
+    outcome: &Outcome,
+    state: &mut BackupState,
+) -> Result<(), BackupError> {
+    if facts.leaving().is_some() {
+        return Ok(execute::end(unit, state)?);
+    }
+    if facts.is_juju_leader {
+        s3::request_bucket(unit)?;
+    }
+    let Some(settings) = &outcome.settings else { return Ok(()) };
+    let mut quoratectl = Quoratectl::new(unit, &facts.config)?;
+    let Some(schedule) = Schedule::read(&facts.config)? else {
+        return Ok(execute::end(unit, state)?);
+    };
+    quoratectl.log_in(facts, &settings.client_url)?;
+    execute::run(unit, &quoratectl, &schedule, state)?;
+    let Some(agent) = outcome.agent.as_ref().filter(|agent| agent.is_ready && !agent.is_learner)
+    else {
+        return Ok(());
+    };
+    state.awaited.take_if(|_| !agent.is_leader);
+    // Probing an unresponsive backup store would delay every hook and action.
+    let is_periodic = facts.hook == Hook::UpdateStatus && unit.environment.action.is_none();
+    if !state.is_checked || is_periodic && (agent.is_leader || state.problem.is_some()) {
+        let decide = |backups: Vec<Backup>| {
+            decide::decide(
+                &backups,
+                quoratectl.encrypt_to.is_some(),
+                &schedule,
+                facts,
+                agent,
+                &mut state.awaited,
+            )
+        };
+        state.problem = quoratectl.probe().and_then(decide).err();
+        state.is_checked = true;
+    }
+    Ok(())
+}

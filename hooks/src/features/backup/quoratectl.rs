@@ -1,0 +1,292 @@
+//! Runs `quoratectl backup` with this unit's backup store and credentials. Secrets are passed in environment variables
+//! and root-only files, never in arguments.
+
+use std::path::Path;
+use std::process::Command;
+use std::time::Duration;
+
+use juju::Config;
+use serde::de::{DeserializeOwned, IgnoredAny};
+use serde::{Deserialize, Serialize};
+
+use super::{BackupError, failure, keys, read, s3};
+use crate::machine::files::{self, PRIVATE_MODE};
+use crate::machine::secrets::generated_passwords;
+use crate::machine::unit::Unit;
+use crate::model::auth::BACKUP_USER;
+use crate::model::credentials::{CredentialStore, OPERATOR};
+use crate::model::error::{CommandError, FileError};
+use crate::model::facts::Facts;
+use crate::model::pem::fingerprint;
+use crate::model::settings::Variables;
+
+/// How long a hook waits for the member or the backup store.
+const PROBE_MAX: Duration = Duration::from_secs(30);
+
+/// How long an action waits for the list of backups.
+const LIST_MAX: Duration = Duration::from_secs(600);
+
+/// Timeout for creating or restoring a backup.
+const TRANSFER_MAX: Duration = Duration::from_secs(6 * 3600);
+
+/// Retries of the backup store end this early in a hook, so that the error arrives before [`PROBE_MAX`].
+const PROBE_RETRY: &str = "--retry-for=2s";
+
+/// One backup in the store.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Backup {
+    /// The backup's name in the store.
+    pub id: String,
+    /// `full` or `incremental`.
+    pub kind: String,
+    /// ID of the backed-up cluster, in hex without leading zeros.
+    pub cluster_id: String,
+    /// Number of the backup's timeline. Each new cluster, and so each restore, starts a new timeline.
+    pub line: u64,
+    /// The last revision in the backup.
+    pub revision: u64,
+    /// Creation time, RFC 3339.
+    pub time: String,
+    /// Size of the backup.
+    pub bytes: u64,
+    /// Whether restoring the backup needs a private key.
+    #[serde(default)]
+    pub encrypted: bool,
+    /// What the command that created or restored the backup has left out.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
+}
+
+/// Output of `backup restore`.
+#[derive(Deserialize)]
+struct Restored {
+    #[serde(flatten)]
+    backup: Backup,
+    /// Present if an older backup was restored in place of a damaged one.
+    lost: Option<IgnoredAny>,
+}
+
+/// The point to restore to.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum RestorePoint {
+    /// The end of the backup with this ID.
+    Id(String),
+    /// A revision in the given [timeline](Backup::line), or else in the newest timeline.
+    Revision(u64, Option<u64>),
+    /// The last backup up to an RFC 3339 time, in the given timeline or in any.
+    Time(String, Option<u64>),
+}
+
+impl RestorePoint {
+    /// A lower bound for the revision at this point.
+    pub(crate) fn revision_min(&self, backups: &[Backup]) -> u64 {
+        let backup = match self {
+            Self::Revision(revision, _) => return *revision,
+            Self::Id(id) => backups.iter().find(|backup| backup.id == *id),
+            Self::Time(..) => backups.iter().min_by_key(|backup| backup.revision),
+        };
+        backup.map_or(0, |backup| backup.revision)
+    }
+
+    fn flags(&self) -> impl Iterator<Item = String> {
+        let (flag, line) = match self {
+            Self::Id(id) => (format!("--id={id}"), None),
+            Self::Revision(revision, line) => (format!("--revision={revision}"), *line),
+            Self::Time(time, line) => (format!("--time={time}"), *line),
+        };
+        line.map(|line| format!("--line={line}")).into_iter().chain([flag])
+    }
+}
+
+/// `quoratectl`, configured for this unit.
+pub struct Quoratectl<'a> {
+    unit: &'a Unit,
+    /// A directory, or `s3://bucket/prefix`.
+    pub store: String,
+    pub(super) variables: Variables,
+    /// Fingerprints of the files that the environment variables refer to.
+    pub(super) fingerprints: String,
+    /// The value of `--encrypt-to`: a file of public keys, or `none`.
+    pub(super) encrypt_to: Option<String>,
+}
+
+impl<'a> Quoratectl<'a> {
+    /// Uses the backup store configured by the relation or the option.
+    ///
+    /// # Errors
+    ///
+    /// When there is no backup store, there are two, or its configuration is incomplete.
+    pub fn new(unit: &'a Unit, config: &Config) -> Result<Self, BackupError> {
+        let (store, variables, authorities) = match (read::directory(config)?, s3::read(unit)?) {
+            (None, None) => return Err(BackupError::NoStore),
+            (Some(directory), None) => (directory, Variables::new(), None),
+            (None, Some(bucket)) => (bucket.url, bucket.variables, bucket.authorities),
+            (Some(_), Some(_)) => {
+                let line = "two backup locations are configured: reset option backup-directory, or remove relation \
+                 s3-credentials";
+                return Err(line.to_owned().into());
+            }
+        };
+        let mut this =
+            Self { unit, store, variables, fingerprints: String::new(), encrypt_to: None };
+        if let Some(pem) = authorities {
+            this.set_file("AWS_CA_BUNDLE", "s3-ca.crt", &pem)?;
+        }
+        let proxies = &unit.environment.proxies;
+        this.set("HTTP_PROXY", proxies.http.clone());
+        this.set("HTTPS_PROXY", proxies.https.clone());
+        this.set("NO_PROXY", proxies.no_proxy.clone());
+        Ok(this)
+    }
+
+    /// Adds the credentials for the member at `client_url`: the operator's certificate and the backup user. Also
+    /// adds the public keys that new backups are encrypted to.
+    ///
+    /// # Errors
+    ///
+    /// When option `backup-user` or `backup-encrypt-to` is invalid, or a file cannot be written.
+    pub fn log_in(&mut self, facts: &Facts, client_url: &str) -> Result<(), BackupError> {
+        let (unit, config) = (self.unit, &facts.config);
+        self.encrypt_to = match keys::recipients(config)? {
+            Some(keys) if keys != keys::NO_ENCRYPTION => {
+                Some(self.write_file("recipients.txt", &keys)?)
+            }
+            other => other,
+        };
+        self.set("ETCDCTL_ENDPOINTS", Some(client_url.to_owned()));
+        self.set("ETCDCTL_DIAL_TIMEOUT", Some("20s".to_owned()));
+        let user = match read::user(config, unit)? {
+            None if facts.is_auth_enabled() => generated_passwords(&unit.tools)?
+                .map(|passwords| format!("{BACKUP_USER}:{}", passwords.backup.0)),
+            user => user,
+        };
+        self.set("ETCDCTL_USER", user);
+        if !client_url.starts_with("https://") {
+            return Ok(());
+        }
+        let credentials = CredentialStore::read(&self.unit.paths.credential_store())?;
+        self.set_file("ETCDCTL_CACERT", "ca.crt", &credentials.trust.concat())?;
+        if let Some(operator) = credentials.active(OPERATOR) {
+            self.set_file("ETCDCTL_CERT", "client.crt", &operator.chain())?;
+            self.set_file("ETCDCTL_KEY", "client.key", &operator.key.0)?;
+        }
+        Ok(())
+    }
+
+    /// Adds the private keys of option `backup-identity`, for a restore. They are never written to disk.
+    ///
+    /// # Errors
+    ///
+    /// When the option does not name a readable secret.
+    pub fn add_identity(&mut self, config: &Config) -> Result<(), BackupError> {
+        self.set("QUORATE_BACKUP_IDENTITY", keys::identity(config, self.unit)?);
+        Ok(())
+    }
+
+    /// Creates a backup. Call [`Self::log_in`] first.
+    ///
+    /// # Errors
+    ///
+    /// Returns quoratectl's error message.
+    pub fn create(&self, is_incremental: bool) -> Result<Backup, String> {
+        let mut command = self.command(&["backup", "create", "--to", &self.store]);
+        command.arg("--spool-dir").arg(self.unit.paths.backup_spool());
+        command.args(self.encrypt_to.iter().flat_map(|keys| ["--encrypt-to", keys]));
+        command.args(is_incremental.then_some("--incremental"));
+        parse(&self.run(command, TRANSFER_MAX)?)
+    }
+
+    /// Lists the backups, oldest first.
+    ///
+    /// # Errors
+    ///
+    /// Returns quoratectl's error message.
+    pub fn list(&self) -> Result<Vec<Backup>, String> {
+        self.list_within(LIST_MAX, &[])
+    }
+
+    /// Lists the backups for a hook, after a cheap request that needs the same permission as a snapshot.
+    pub(super) fn probe(&self) -> Result<Vec<Backup>, String> {
+        self.run(self.command(&["role", "list"]), PROBE_MAX)?;
+        self.list_within(PROBE_MAX, &[PROBE_RETRY])
+    }
+
+    /// Restores into `data_dir` as a new cluster with only this unit's member. Returns the restored backup.
+    pub(crate) fn restore(
+        &self,
+        point: &RestorePoint,
+        data_dir: &Path,
+        peer_url: &str,
+        token: &str,
+        bump: u64,
+    ) -> Result<Backup, String> {
+        let name = self.unit.paths.unit();
+        let mut command = self.command(&["backup", "restore", "--from", &self.store]);
+        command.args(point.flags()).arg("--data-dir").arg(data_dir).args(["--name", name]);
+        command.args(["--initial-cluster", &format!("{name}={peer_url}")]);
+        command.args(["--initial-advertise-peer-urls", peer_url, "--initial-cluster-token", token]);
+        command.args(["--bump-revision", &bump.to_string(), "--mark-compacted"]);
+        match parse(&self.run(command, TRANSFER_MAX)?)? {
+            Restored { backup, lost: None } => Ok(backup),
+            Restored { backup: Backup { id, time, .. }, .. } => Err(format!(
+                "that backup is damaged; the last intact backup before it is backup-id={id}, of {time}"
+            )),
+        }
+    }
+
+    /// Records in the store that `revision` is in use. Returns the highest revision that the store knows.
+    pub(crate) fn reserve(&self, revision: u64) -> Result<u64, String> {
+        let revision = format!("--revision={revision}");
+        let command = self.command(&["backup", "reserve", "--from", &self.store, &revision]);
+        parse(&self.run(command, LIST_MAX)?)
+    }
+
+    fn list_within(&self, time_max: Duration, flags: &[&str]) -> Result<Vec<Backup>, String> {
+        let words = [&["backup", "list", "--from", &self.store], flags].concat();
+        parse(&self.run(self.command(&words), time_max)?)
+    }
+
+    fn set(&mut self, name: &str, value: Option<String>) {
+        self.variables.extend(value.map(|value| (name.to_owned(), value)));
+    }
+
+    fn set_file(&mut self, name: &str, file: &str, pem: &str) -> Result<(), FileError> {
+        let path = self.write_file(file, pem)?;
+        self.set(name, Some(path));
+        Ok(())
+    }
+
+    /// Returns the file's path.
+    fn write_file(&mut self, file: &str, text: &str) -> Result<String, FileError> {
+        let path = self.unit.paths.backup_settings().join(file);
+        files::write(&path, text, PRIVATE_MODE)?;
+        self.fingerprints += &fingerprint(text);
+        Ok(path.display().to_string())
+    }
+
+    fn command(&self, words: &[&str]) -> Command {
+        let mut command = Command::new(self.unit.paths.bundled_quoratectl());
+        command.env_clear().envs(&self.variables).arg("--write-out=json").args(words);
+        command.env("QUORATECTL_ERROR_FORMAT", "json");
+        command
+    }
+
+    fn run(&self, command: Command, time_max: Duration) -> Result<String, String> {
+        let is_restore = command.get_args().any(|word| word == "restore");
+        let finished = self.unit.host.output(command, time_max).map_err(|error| match error {
+            CommandError::TimedOut { .. } => {
+                format!("no response from {} within {} s", self.store, time_max.as_secs())
+            }
+            error => error.to_string(),
+        })?;
+        if finished.is_success() {
+            return Ok(finished.stdout);
+        }
+        Err(failure::explain(&finished.stdout, &self.store, is_restore)
+            .unwrap_or_else(|| finished.reason()))
+    }
+}
+
+fn parse<T: DeserializeOwned>(json: &str) -> Result<T, String> {
+    serde_json::from_str(json).map_err(|error| format!("cannot parse quoratectl's output: {error}"))
+}

@@ -1,0 +1,87 @@
+//! Pure functions that decide where the member's data goes, whether its storage is present, and who owns the data found
+//! there.
+
+use crate::model::data::{DataDir, DataDirClaim, DataLocation, Disk, Owner, Storage};
+use crate::model::facts::Facts;
+
+/// Chooses the data location. Existing data is never moved or replaced, because an empty directory would lose the
+/// member's identity.
+pub(crate) fn decide(facts: &Facts) -> DataLocation {
+    let token = facts.peer.as_ref().and_then(|peer| peer.app("token")).unwrap_or_default();
+    let local = &facts.local;
+    let noted = facts.stored.data_dir.as_ref();
+    let is_local = noted == Some(&local.path);
+    match &facts.storage {
+        _ if is_local && local.has_member => claim(facts, local, token),
+        Storage::Attached(disk) if is_storage_present(facts, disk) => {
+            claim(facts, &disk.data, token)
+        }
+        Storage::Attached(disk) => DataLocation::Waiting(format!(
+            "waiting for storage {}: nothing is mounted at {} yet",
+            disk.id,
+            disk.location.display()
+        )),
+        Storage::Attaching(id) => {
+            DataLocation::Waiting(format!("waiting for Juju to attach storage {id}"))
+        }
+        Storage::None => match noted {
+            Some(noted) if !is_local => DataLocation::Missing(format!(
+                "storage data with this member's data ({}) is not attached: juju attach-storage {} \
+                 STORAGE",
+                noted.display(),
+                facts.unit
+            )),
+            _ => claim(facts, local, token),
+        },
+    }
+}
+
+/// Storage that Juju has attached but that is not mounted yet, as after a reboot.
+pub(super) fn awaited_storage(facts: &Facts) -> Option<&Disk> {
+    match &facts.storage {
+        Storage::Attached(disk) if decide(facts).is_missing() => Some(disk),
+        _ => None,
+    }
+}
+
+/// False if the location is only an empty mount point. A missing mount does not prove that: in a container that cannot
+/// mount, the directory itself is the storage. The owner marker decides then, because it exists only on the storage.
+pub(super) fn is_storage_present(facts: &Facts, disk: &Disk) -> bool {
+    let stored = &facts.stored;
+    let is_known = stored.data_dir.as_ref() == Some(&disk.data.path);
+    // For units from before owner markers, the member directory serves as the marker.
+    let is_marked = match stored.is_marked {
+        true => disk.data.has_mark,
+        false => disk.data.has_member || stored.running.is_none(),
+    };
+    disk.is_mounted || !is_known || is_marked
+}
+
+fn claim(facts: &Facts, data: &DataDir, token: &str) -> DataLocation {
+    let owner = Owner {
+        model: facts.model.uuid.clone(),
+        model_name: facts.model.name.clone(),
+        application: facts.unit.app().to_owned(),
+        token: token.to_owned(),
+    };
+    let is_foreign = data.has_contents && !is_own(facts, data, &owner);
+    DataLocation::Ready(Box::new(DataDirClaim { data: data.clone(), owner, is_foreign }))
+}
+
+/// True if the directory holds this application's data. The directory in this unit's stored state counts, unless
+/// another application has used the storage since.
+fn is_own(facts: &Facts, data: &DataDir, own: &Owner) -> bool {
+    let is_noted = facts.stored.data_dir.as_ref() == Some(&data.path);
+    match &data.owner {
+        // While this unit exists, no other application in its model has the same name.
+        Some(found) => {
+            found.token == own.token
+                || is_noted && found.model == own.model && found.application == own.application
+        }
+        // Storage that was last used before owner markers existed.
+        None => {
+            let cluster_id = facts.peer.as_ref().and_then(|peer| peer.cluster_id());
+            is_noted || data.cluster_id.as_deref().is_some_and(|id| Some(id) == cluster_id)
+        }
+    }
+}

@@ -1,0 +1,406 @@
+//! Executes a plan. Every step is idempotent, so a hook can be killed at any point and run again.
+
+use std::collections::BTreeMap;
+use std::process::Command;
+use std::time::Duration;
+
+use juju::{Level, Scope, Status};
+use release::{ReleaseId, Releases};
+
+use super::decide::{self, Step};
+use super::read::ports_in_use;
+use super::removal;
+use super::rollout::end_trial;
+use crate::machine::disks::newest_archive;
+use crate::machine::files::{self, MEMBER_MODE, PUBLIC_MODE};
+use crate::machine::folders;
+use crate::machine::restart::{self, RestartLock};
+use crate::machine::unit::Unit;
+use crate::model::agent::{AgentStatus, State, is_ready};
+use crate::model::data::DataLocation;
+use crate::model::error::{Error, FileError};
+use crate::model::facts::{Facts, ServiceState};
+use crate::model::options;
+use crate::model::phase::Phase;
+use crate::model::plan::{MemberPlan, Outcome, Plan, Progress, ReleaseChoice, Run};
+use crate::model::settings::Settings;
+use crate::model::stored_state::{Generation, RefusedGeneration, StoredState};
+
+/// Timeout of `quorate check`.
+const CHECK_MAX: Duration = Duration::from_secs(20);
+
+/// Number of releases kept in addition to the current and the previous one.
+const RELEASES_KEPT: usize = 2;
+
+/// Applies the plan to this unit's member. Problems that an operator can fix go into the outcome.
+pub(crate) fn execute(
+    unit: &Unit,
+    facts: &Facts,
+    plan: &Plan,
+    release: &ReleaseChoice,
+    stored: &mut StoredState,
+) -> Result<Outcome, Error> {
+    let mut executor = Executor { unit, facts, release, stored };
+    let mut outcome = match &plan.member_plan {
+        MemberPlan::Leave(why) => executor.leave(*why),
+        MemberPlan::StayStopped(why) => executor.stay_stopped(*why),
+        MemberPlan::Wait(_) | MemberPlan::Blocked(_) => executor.stay(&plan.location),
+        MemberPlan::Run(run) => executor.run(run),
+    }?;
+    stored.gone_since_s.clone_from(&plan.orphans.since_s);
+    unit.save(stored)?;
+    outcome.failed_change = stored.refused.as_ref().and_then(|one| one.change.clone());
+    Ok(outcome)
+}
+
+/// The TLS phase in which the member is ready with the settings of `outcome`; `None` while unknown.
+pub(crate) fn ready_phase(outcome: &Outcome, stored: &StoredState) -> Option<Phase> {
+    let settings = outcome.settings.as_ref()?;
+    let is_running = stored.running.as_ref()?.member_env == settings.member_env();
+    (is_running && is_ready(outcome.agent.as_ref())).then_some(settings.phase)
+}
+
+/// State of one hook while it applies its plan.
+pub(super) struct Executor<'a> {
+    pub(super) unit: &'a Unit,
+    pub(super) facts: &'a Facts,
+    pub(super) release: &'a ReleaseChoice,
+    /// Written before any step that relies on it.
+    pub(super) stored: &'a mut StoredState,
+}
+
+impl Executor<'_> {
+    /// Leaves the member unchanged.
+    fn stay(&mut self, location: &DataLocation) -> Result<Outcome, Error> {
+        self.stored.leaving = None;
+        let mut outcome = Outcome { problem: self.release.problem.clone(), ..self.as_found() };
+        // A member that already ran must keep running despite an invalid option. No member can have run before the peer
+        // relation exists.
+        let has_run = self.stored.running.is_some() && self.facts.peer.is_some();
+        if self.facts.service != ServiceState::Up && has_run && !location.is_missing() {
+            self.unit.service().start()?;
+            outcome.service = Some(ServiceState::Up);
+        }
+        Ok(outcome)
+    }
+
+    pub(super) fn as_found(&self) -> Outcome {
+        Outcome { agent: self.facts.agent.clone(), ..Outcome::default() }
+    }
+
+    fn run(&mut self, run: &Run) -> Result<Outcome, Error> {
+        self.stored.leaving = None;
+        self.stored.seeds.clone_from(&run.settings.seeds);
+
+        if self.stored.running.is_none() {
+            removal::clear_removed_units(self.unit, self.facts, &run.claim.owner)?;
+        }
+        if is_ready(self.facts.agent.as_ref()) {
+            self.stored.is_proven = true;
+        }
+        let ReleaseChoice { id, kept, problem, hint, .. } = self.release.clone();
+        let (is_paused, problem) = (kept.is_some(), run.problem.clone().or(problem));
+        let wanted = self.generation(&run.settings, kept.unwrap_or_else(|| id.clone()));
+        let outcome = match self.refusal(&run.settings, &wanted)? {
+            None => {
+                if let Some(change) = self.stored.refused.take().and_then(|one| one.change) {
+                    end_trial(&self.unit.agent(), &change);
+                }
+                self.run_with(run, &wanted)?
+            }
+            Some(line) => {
+                let outcome = self.run_with_last_good(run)?;
+                Outcome { problem: outcome.problem.or(Some(line)), ..outcome }
+            }
+        };
+        let archive = newest_archive(&run.claim.data.path);
+        let running = self.stored.running.clone().unwrap_or_default().release;
+        let refresh = Some(Progress { wanted: id, running, is_paused });
+        Ok(Outcome { problem: outcome.problem.or(problem), hint, archive, refresh, ..outcome })
+    }
+
+    /// Runs with the last good options and release. Seeds, role and addresses use current values, because an operator
+    /// cannot misconfigure them.
+    fn run_with_last_good(&mut self, run: &Run) -> Result<Outcome, Error> {
+        let (Some(last), Some(settings)) = (self.stored.running.clone(), self.last_good(run))
+        else {
+            return Ok(self.as_found());
+        };
+        let run = Run { settings, ..run.clone() };
+        let wanted = self.generation(&run.settings, last.release);
+        self.run_with(&run, &wanted)
+    }
+
+    fn run_with(&mut self, run: &Run, wanted: &Generation) -> Result<Outcome, Error> {
+        let is_bootstrap_new = self.write_bootstrap(&run.settings)?;
+        let mut outcome = self.as_found();
+        outcome.settings = Some(run.settings.clone());
+        self.bring_up(run, wanted, is_bootstrap_new, outcome)
+    }
+
+    fn generation(&self, settings: &Settings, release: String) -> Generation {
+        Generation {
+            release,
+            member_env: settings.member_env(),
+            unit_file: settings.unit_file(&self.facts.paths),
+        }
+    }
+
+    /// Runs `quorate check` of the target release on these settings. Returns its error message if it rejects them.
+    pub(super) fn check(
+        &self,
+        settings: &Settings,
+        release: &str,
+    ) -> Result<Option<String>, Error> {
+        let releases = Releases::new(self.facts.paths.software());
+        let Some(release) = releases.get(&ReleaseId::new(release)?)? else { return Ok(None) };
+        let mut command = Command::new(release.executable());
+        command.arg("check").args(&settings.options.extra_args).env_clear();
+        command.envs(&settings.member).envs(&settings.bootstrap);
+        // Port conflicts are detected when the member starts.
+        command.env("QUORATE_CHECK_SOCKETS", "false");
+        match self.unit.host.output(command, CHECK_MAX) {
+            Ok(finished) if finished.is_success() => Ok(None),
+            Ok(finished) => {
+                let reason = finished.reason();
+                let reason = reason.trim_start_matches("quorate: ");
+                Ok(Some(match self.is_only_the_release_new(settings, &release.id) {
+                    true => format!(
+                        "release {} cannot run here: {reason}; {}",
+                        release.id, self.release.remedy
+                    ),
+                    false => options::refusal(reason, &settings.options),
+                }))
+            }
+            // If the check cannot even run, blame the release and not the machine.
+            Err(error) => Ok(Some(format!("release {} does not work: {error}", release.id))),
+        }
+    }
+
+    /// True if these options already work with another release.
+    fn is_only_the_release_new(&self, settings: &Settings, release: &ReleaseId) -> bool {
+        let last = self.stored.running.as_ref();
+        last.is_some_and(|last| last.release != release.as_str())
+            && self.stored.options.as_ref() == Some(&settings.options)
+    }
+
+    /// Writes the files that only a member without data reads. Returns whether they changed.
+    fn write_bootstrap(&self, settings: &Settings) -> Result<bool, FileError> {
+        let paths = &self.facts.paths;
+        let is_new = files::write(&paths.bootstrap_env(), &settings.bootstrap_env(), MEMBER_MODE)?;
+        files::write(&paths.seeds(), &settings.seeds_file(), PUBLIC_MODE)?;
+        Ok(is_new)
+    }
+
+    /// Writes a generation's files and release link. Returns whether anything changed.
+    fn write_generation(&self, generation: &Generation) -> Result<bool, Error> {
+        let paths = &self.facts.paths;
+        let releases = Releases::new(paths.software());
+        let is_unit_new = files::write(&paths.unit_file(), &generation.unit_file, PUBLIC_MODE)?;
+        let is_env_new = files::write(&paths.member_env(), &generation.member_env, MEMBER_MODE)?;
+        let switched = releases.switch(&ReleaseId::new(generation.release.as_str())?)?;
+        if is_unit_new {
+            self.unit.service().reload_manager()?;
+        }
+        Ok(is_unit_new || is_env_new || switched.is_change())
+    }
+
+    /// Creates the account and the directories. Runs before every start, because it is cheap and a crash may have
+    /// interrupted it.
+    fn prepare_machine(&self, settings: &Settings) -> Result<(), Error> {
+        let paths = &self.facts.paths;
+        files::write(&paths.sysusers(), folders::account(), PUBLIC_MODE)?;
+        files::write(&paths.tmpfiles(), &folders::settings(paths), PUBLIC_MODE)?;
+        files::write(&paths.data_folders(), &folders::data(&settings.data_dir), PUBLIC_MODE)?;
+        self.unit.service().make_accounts(&paths.sysusers())?;
+        self.unit.service().make_folders(&paths.tmpfiles())?;
+        self.unit.service().make_folders(&paths.data_folders())?;
+        Ok(())
+    }
+
+    fn bring_up(
+        &mut self,
+        run: &Run,
+        wanted: &Generation,
+        is_bootstrap_new: bool,
+        mut outcome: Outcome,
+    ) -> Result<Outcome, Error> {
+        let step = match decide::step(self.facts, wanted, is_bootstrap_new) {
+            Step::Nothing if !run.is_to_rejoin && !run.claim.is_foreign => return Ok(outcome),
+            Step::Nothing => Step::Restart,
+            step => step,
+        };
+        if step == Step::Start && self.stored.running.is_none() {
+            let taken = ports_in_use(self.unit, &self.facts.addresses, &run.settings.options);
+            if !taken.is_empty() {
+                outcome.problem = Some(in_use_message(&taken));
+                return Ok(outcome);
+            }
+        }
+        let lock = match step {
+            Step::RollingRestart => restart::take_lock(self.unit)?,
+            _ => RestartLock::NotNeeded,
+        };
+        match lock {
+            RestartLock::Held | RestartLock::NotNeeded => {}
+            RestartLock::Taken => {
+                outcome.pending = Some("waiting for the restart lock".to_owned());
+                return Ok(outcome);
+            }
+            RestartLock::Alarm => {
+                let line = "cannot restart with the new configuration while an alarm is active: delete keys and run \
+                 action compact, or see action alarm-list";
+                outcome.problem = Some(line.to_owned());
+                return Ok(outcome);
+            }
+        }
+        if lock == RestartLock::NotNeeded {
+            let change = self.change(&run.settings, wanted);
+            let outcome = self.switch_generation(run, wanted, step, outcome)?;
+            // A hook that was killed during this change has left its locks.
+            if let Some(change) =
+                change.filter(|_| is_ready(outcome.agent.as_ref()) && self.stored.refused.is_none())
+            {
+                end_trial(&self.unit.agent(), &change);
+                restart::release_lock(self.unit);
+            }
+            return Ok(outcome);
+        }
+        let result = match self.obstacle_to_release(wanted) {
+            None => self.try_change(run, wanted, step, outcome),
+            problem => Ok(Outcome { problem, ..outcome }),
+        };
+        restart::release_lock(self.unit);
+        result
+    }
+
+    /// A release that fails while another member is down would cause quorum loss. Other changes proceed, because they
+    /// may be what repairs that member.
+    fn obstacle_to_release(&self, wanted: &Generation) -> Option<String> {
+        self.stored.running.as_ref().filter(|running| running.release != wanted.release)?;
+        let silent = restart::unreachable_voters(self.unit)?;
+        Some(format!("upgrade postponed, {silent}"))
+    }
+
+    /// The settings derived from the last good options.
+    pub(super) fn last_good(&self, run: &Run) -> Option<Settings> {
+        run.settings.with_options(self.facts, self.stored.options.as_ref()?)
+    }
+
+    /// Restarts the member with generation `wanted`, and rolls back if it does not become ready.
+    pub(super) fn switch_generation(
+        &mut self,
+        run: &Run,
+        wanted: &Generation,
+        step: Step,
+        mut outcome: Outcome,
+    ) -> Result<Outcome, Error> {
+        let doing = if step == Step::Start { "starting" } else { "restarting" };
+        self.unit.tools.status_set(Scope::Unit, Status::Maintenance, doing)?;
+        self.unit.log(Level::Info, &format!("{doing} release {}", wanted.release));
+        if step != Step::Start {
+            self.unit.service().stop()?;
+        }
+        if run.is_to_rejoin {
+            self.unit.agent().archive(&run.settings.data_dir)?;
+        }
+        self.write_generation(wanted)?;
+        self.prepare_machine(&run.settings)?;
+        self.unit.service().start()?;
+        outcome.service = Some(ServiceState::Up);
+        outcome.agent = self.wait_ready(self.ready_time_max(run))?;
+        if has_left(outcome.agent.as_ref()) && !run.is_to_rejoin {
+            // The storage was reattached: its member had left the cluster, but this unit is staying.
+            self.unit.service().stop()?;
+            self.unit.agent().archive(&run.settings.data_dir)?;
+            self.unit.service().start()?;
+            outcome.agent = self.wait_ready(self.ready_time_max(run))?;
+        }
+        let is_ready = is_ready(outcome.agent.as_ref());
+        if is_ready || !decide::can_roll_back(self.facts, wanted) {
+            self.stored.is_proven =
+                is_ready || (self.stored.is_proven && self.stored.running.as_ref() == Some(wanted));
+            self.stored.running = Some(wanted.clone());
+            self.stored.options = Some(run.settings.options.clone());
+            self.unit.save(self.stored)?;
+            Releases::new(self.facts.paths.software()).keep(RELEASES_KEPT)?;
+            return Ok(outcome);
+        }
+        self.roll_back(run, wanted, outcome)
+    }
+
+    /// How long to wait for a started member to become ready. The hook does not wait for a member that has no cluster
+    /// to join yet.
+    fn ready_time_max(&self, run: &Run) -> Duration {
+        let is_bootstrap_unit = run.settings.bootstrap.contains_key("ETCD_INITIAL_CLUSTER");
+        let had_cluster = self.facts.agent.as_ref().is_some_and(|agent| agent.cluster_id.is_some());
+        let is_member = |bag: &BTreeMap<String, String>| {
+            bag.get("state").is_some_and(|state| state == State::Member.as_str())
+        };
+        // Addresses left by departed units are tried but not waited for.
+        let is_anybody_there =
+            self.facts.peer.as_ref().is_some_and(|peer| peer.units.values().any(is_member));
+        match () {
+            () if is_bootstrap_unit || had_cluster => self.unit.limits.ready_max,
+            () if is_anybody_there || run.claim.data.cluster_id.is_some() => {
+                self.unit.limits.join_max
+            }
+            () => Duration::ZERO,
+        }
+    }
+
+    fn roll_back(
+        &mut self,
+        run: &Run,
+        wanted: &Generation,
+        mut outcome: Outcome,
+    ) -> Result<Outcome, Error> {
+        let Some(last) = self.stored.running.clone() else { return Ok(outcome) };
+        self.unit.service().stop()?;
+        let taken = self.taken_ports(&run.settings);
+        let message = match last.release == wanted.release {
+            _ if !taken.is_empty() => {
+                format!("{}; rolled back to the previous configuration", in_use_message(&taken))
+            }
+            true => {
+                "the member did not become ready with this configuration and was rolled back: correct the \
+                 changed options"
+                    .to_owned()
+            }
+            false => format!(
+                "release {} did not become ready; rolled back to {}: {}",
+                wanted.release,
+                last.release,
+                self.release.remedy
+            ),
+        };
+        self.unit.log(Level::Error, &message);
+        self.stored.refused = Some(RefusedGeneration {
+            generation: wanted.clone(),
+            change: self.change(&run.settings, wanted),
+            message: message.clone(),
+            is_for_ports: !taken.is_empty(),
+        });
+        self.unit.save(self.stored)?;
+        self.write_generation(&last)?;
+        self.unit.service().start()?;
+        outcome.agent = self.wait_ready(self.unit.limits.ready_max)?;
+        outcome.problem = Some(message);
+        outcome.settings = self.last_good(run);
+        Ok(outcome)
+    }
+
+    fn wait_ready(&self, time_max: Duration) -> Result<Option<AgentStatus>, Error> {
+        Ok(restart::wait_ready(self.unit, time_max)?)
+    }
+}
+
+fn has_left(agent: Option<&AgentStatus>) -> bool {
+    agent.is_some_and(|agent| agent.state == State::Left)
+}
+
+/// The status message for ports in use.
+fn in_use_message(ports: &[u16]) -> String {
+    let ports = ports.iter().map(u16::to_string).collect::<Vec<_>>().join(" and ");
+    format!("port {ports} is in use by another program: stop that program or change the option")
+}

@@ -1,0 +1,11 @@
+//! Which release the unit runs: the one bundled with the charm, a resource or a download.
+
+mod archive;
+mod decide;
+mod execute;
+mod read;
+pub mod refresh;
+pub mod rollback;
+
+pub(crate) use execute::execute;
+pub(crate) use read::read;

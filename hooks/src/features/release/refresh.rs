@@ -1,0 +1,158 @@
+//! The operator's control over a change of release: a check before it, and pauses between units.
+//!
+//! With option `pause-after-unit-refresh`, the unit with the highest number changes its release first. The other units
+//! keep their release, but still follow option changes. Three keys in the units' peer databags coordinate them:
+//!
+//! | key | value |
+//! |---|---|
+//! | `release` | the release that this unit runs |
+//! | `paused-release` | the release that this unit waits to run |
+//! | `resumed` | `RELEASE NUMBER`: the units from this number up may run that release; written by `resume-refresh` |
+
+use std::collections::BTreeMap;
+
+use juju::{Changes, Scope, Status, UnitName};
+
+use crate::machine::unit::Unit;
+use crate::model::agent::is_ready;
+use crate::model::databag::{Entries, reported_status};
+use crate::model::error::Error;
+use crate::model::facts::Facts;
+use crate::model::health::{UnitView, judge};
+use crate::model::options::Pause;
+use crate::model::plan::Progress;
+
+const RELEASE: &str = "release";
+const PAUSED: &str = "paused-release";
+const RESUMED: &str = "resumed";
+
+/// The status message if this unit must not change to release `wanted` yet. An invalid option pauses every unit,
+/// because the operator may have meant a pause.
+pub(crate) fn pause_message(facts: &Facts, wanted: &str) -> Option<String> {
+    facts.stored.running.as_ref().filter(|running| running.release != wanted)?;
+    match &facts.pause {
+        Err(line) => return Some(line.clone()),
+        Ok(Pause::None) => return None,
+        Ok(Pause::First | Pause::All) => {}
+    }
+    let bags = staying(facts);
+    let first = bags.keys().map(|unit| unit.number()).max()?;
+    let resumed = bags.values().filter_map(|bag| resumed_from(bag, wanted));
+    let lowest = resumed.fold(first, u32::min);
+    (facts.unit.number() < lowest).then(|| {
+        format!(
+            "refresh to release {wanted} is paused: check {}/{lowest}, then run action resume-refresh",
+            facts.unit.app()
+        )
+    })
+}
+
+/// Entries for this unit's peer databag. A permission for another release is removed, so that it cannot skip the pause
+/// when that release is chosen again.
+pub(crate) fn entries(own: &BTreeMap<String, String>, progress: &Progress) -> Entries {
+    let paused = if progress.is_paused { progress.wanted.clone() } else { String::new() };
+    let mut entries = Entries::from([(RELEASE, progress.running.clone()), (PAUSED, paused)]);
+    if resumed_from(own, &progress.wanted).is_none() {
+        entries.insert(RESUMED, String::new());
+    }
+    entries
+}
+
+/// Permission for paused units to continue.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Resumption {
+    /// The release that the units change to.
+    pub release: String,
+    /// The units that continue, highest number first. Never empty.
+    pub units: Vec<UnitName>,
+    /// The units from this number up may run the release.
+    from: u32,
+}
+
+impl Resumption {
+    /// Decides which units continue.
+    ///
+    /// # Errors
+    ///
+    /// One line if nothing is paused, or the units that went first do not run the release in a healthy cluster.
+    pub fn decide(facts: &Facts) -> Result<Self, String> {
+        let pause = facts.pause.clone()?;
+        let bags = staying(facts);
+        let mut paused = bags.iter().filter_map(|(unit, bag)| Some((*unit, bag.get(PAUSED)?)));
+        let (next, release) = paused.next_back().ok_or("no refresh is paused: see juju status")?;
+        for (unit, bag) in &bags {
+            let has = |key: &str| bag.get(key) == Some(release);
+            let may_wait = unit.number() <= next.number();
+            if !(has(RELEASE) || may_wait && has(PAUSED)) {
+                return Err(format!(
+                    "{unit} does not run release {release} yet: see juju status, and try again"
+                ));
+            }
+        }
+        if let Some(problem) = cluster_problem(facts) {
+            return Err(format!(
+                "{problem}; to continue anyway, set pause-after-unit-refresh=none"
+            ));
+        }
+        let mut units = vec![next.clone()];
+        if pause != Pause::All {
+            units.extend(paused.rev().map(|(unit, _)| unit.clone()));
+        }
+        let from = if pause == Pause::All { next.number() } else { 0 };
+        Ok(Self { release: release.clone(), units, from })
+    }
+
+    /// Publishes the permission. The caller must reconcile the unit afterwards.
+    pub fn publish(&self, unit: &Unit, facts: &Facts) -> Result<(), Error> {
+        let Some(peer) = &facts.peer else { return Ok(()) };
+        let value = format!("{} {}", self.release, self.from);
+        let changes = Changes::from([(RESUMED.to_owned(), Some(value))]);
+        Ok(unit.tools.relation_set(&peer.id, Scope::Unit, &changes)?)
+    }
+}
+
+/// The databags of the units that are not being removed, including this unit's.
+fn staying(facts: &Facts) -> BTreeMap<&UnitName, &BTreeMap<String, String>> {
+    let bags =
+        facts.peer.iter().flat_map(|peer| peer.units.iter().chain([(&facts.unit, &peer.own)]));
+    bags.filter(|(unit, _)| facts.stays(unit)).collect()
+}
+
+fn resumed_from(bag: &BTreeMap<String, String>, release: &str) -> Option<u32> {
+    let (resumed, number) = bag.get(RESUMED)?.split_once(' ')?;
+    number.parse().ok().filter(|_| resumed == release)
+}
+
+/// Every reason not to start a refresh now, each with its remedy.
+pub fn obstacles(facts: &Facts) -> Vec<String> {
+    let mut lines: Vec<String> = cluster_problem(facts).into_iter().collect();
+    let members = facts.agent.as_ref().map(|agent| agent.members.as_slice()).unwrap_or_default();
+    for (unit, is_dying) in facts.goal.iter().flatten().filter(|_| !members.is_empty()) {
+        let is_voter = members.iter().any(|one| one.name == unit.member_name() && !one.is_learner);
+        if *is_dying {
+            lines.push(format!("{unit} is being removed: wait until it is gone"));
+        } else if !is_voter {
+            lines.push(format!("{unit} has not joined yet: wait until it is active"));
+        }
+    }
+    let bags = staying(facts);
+    let mut releases: Vec<_> = bags.values().filter_map(|bag| bag.get(RELEASE)).collect();
+    releases.dedup();
+    if releases.len() > 1 || bags.values().any(|bag| bag.contains_key(PAUSED)) {
+        lines.push("the previous refresh has not finished: see juju status".to_owned());
+    }
+    if lines.is_empty() {
+        let busy = bags.iter().filter(|(_, bag)| reported_status(bag) != Some(Status::Active));
+        lines.extend(busy.map(|(unit, _)| format!("{unit} is not active: see juju status")));
+    }
+    lines
+}
+
+/// The cluster's worst problem as this unit's member sees it.
+fn cluster_problem(facts: &Facts) -> Option<String> {
+    let Some(agent) = facts.agent.as_ref().filter(|agent| is_ready(Some(agent))) else {
+        return Some("this unit's member is not serving: run action health".to_owned());
+    };
+    let (health, reasons) = judge(agent, Some(&UnitView::of(facts, agent)));
+    reasons.first().map(|reason| format!("the cluster is {health}: {reason}"))
+}

@@ -1,0 +1,78 @@
+//! Rolls back to the previous release at the operator's request.
+
+use release::{Release, Releases};
+
+use crate::machine::restart::{self, RestartLock};
+use crate::machine::unit::Unit;
+use crate::model::agent::{State, is_ready};
+use crate::model::error::Error;
+
+/// The result of a rollback.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum RollbackOutcome {
+    /// The member is ready with the previous release.
+    Done {
+        /// ID of the release that was rolled back.
+        from: String,
+        /// ID of the release that now runs.
+        to: String,
+    },
+    /// Nothing changed. The message gives the reason and the remedy.
+    Refused(String),
+}
+
+/// Starts the previous release, and returns to the current one if it does not become ready. The rolled-back release is
+/// not used again until the options select another release.
+pub fn roll_back_release(unit: &Unit) -> Result<RollbackOutcome, Error> {
+    let releases = Releases::new(unit.paths.software());
+    let (Some(current), Some(previous)) = (releases.current()?, releases.previous()?) else {
+        return Ok(refused("there is no previous release on this unit to roll back to"));
+    };
+    let mut stored = unit.stored()?;
+    if stored.leaving.is_some() {
+        return Ok(refused("this unit has left the cluster: its service stays down"));
+    }
+    let status = unit.agent().status()?;
+    let is_alone = status
+        .as_ref()
+        .is_none_or(|status| status.state != State::Member || status.members.len() <= 1);
+    let lock = if is_alone { RestartLock::NotNeeded } else { restart::take_lock(unit)? };
+    if let Some(obstacle) = lock.obstacle() {
+        let line = format!("cannot restart now, {obstacle}; run this again afterwards");
+        return Ok(RollbackOutcome::Refused(line));
+    }
+    let service = unit.service();
+    let run = |to: &Release| -> Result<bool, Error> {
+        service.stop()?;
+        releases.switch(&to.id)?;
+        service.start()?;
+        let status = restart::wait_ready(unit, unit.limits.ready_max)?;
+        Ok(is_ready(status.as_ref()))
+    };
+    let (from, to) = (current.id.to_string(), previous.id.to_string());
+    let is_ready = run(&previous)?;
+    if is_ready {
+        stored.held_back = Some(from.clone());
+        stored.is_proven = true;
+        if let Some(running) = &mut stored.running {
+            running.release.clone_from(&to);
+        }
+        unit.save(&stored)?;
+    } else {
+        run(&current)?;
+    }
+    if lock == RestartLock::Held {
+        restart::release_lock(unit);
+    }
+    Ok(match is_ready {
+        true => RollbackOutcome::Done { from, to },
+        false => RollbackOutcome::Refused(format!(
+            "release {to} did not become ready, {from} is running again: see journalctl -u {}",
+            unit.paths.service()
+        )),
+    })
+}
+
+fn refused(line: &str) -> RollbackOutcome {
+    RollbackOutcome::Refused(line.to_owned())
+}

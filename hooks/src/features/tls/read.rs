@@ -1,0 +1,86 @@
+//! Reads the provider, the client relations and the secrets.
+
+use std::collections::BTreeMap;
+
+use juju::{Bag, RelationId};
+
+use super::app_databag::AppDatabag;
+use super::context::Context;
+use super::execute::TlsSecrets;
+use super::handover::dying_members;
+use super::issuer::ProviderState;
+use super::provider::{self, Provider};
+use super::unit_databag::UnitDatabag;
+use crate::machine::relations::{client_relations, listed, unless_gone};
+use crate::machine::unit::Unit;
+use crate::model::auth::AuthState;
+use crate::model::credentials::{CredentialStore, MEMBER};
+use crate::model::error::Error;
+use crate::model::facts::{Facts, PeerRelation};
+use crate::model::options::values::boolean;
+
+/// Reads the inputs of a unit that stays. `None` if there is no TLS state to manage.
+pub(super) fn read<'a>(
+    unit: &Unit,
+    facts: &'a Facts,
+    peer: &'a PeerRelation,
+    store: &CredentialStore,
+    secrets: &mut TlsSecrets,
+) -> Result<Option<Context<'a>>, Error> {
+    let ids = listed(unit, provider::ENDPOINT)?;
+    let read = |id: &RelationId| unless_gone(read_provider(unit, id.clone())).transpose();
+    let provider = ids.iter().find_map(read).transpose()?;
+    let options = facts.options.as_ref().ok().or(facts.stored.options.as_ref());
+    // An invalid option never turns TLS off, also on a unit that has no last good options or older ones.
+    let is_own_wanted = options.is_some_and(|options| options.is_tls)
+        || AppDatabag::read(&peer.app).phase.accepts_tls()
+            && boolean(&facts.config, "tls", false) == Ok(true);
+    let provider_state = match &provider {
+        Some(_) if store.is_provided() => ProviderState::Issuing,
+        Some(provider) => provider.provider_state(),
+        // A failed read never turns TLS off: that waits until Juju stops listing the relation.
+        None if !ids.is_empty() && store.is_provided() && !is_own_wanted => ProviderState::Issuing,
+        None => ProviderState::None,
+    };
+    let (issuer, is_empty) =
+        (provider_state.issuer(is_own_wanted), *store == CredentialStore::default());
+    if issuer.is_none() && is_empty && AppDatabag::read(&peer.app) == AppDatabag::default() {
+        return Ok(None);
+    }
+    let auth = AuthState::read(&peer.app);
+    let is_client_cert_required = options.is_some_and(|one| one.is_client_cert_demanded);
+    let built_in = match (facts.is_juju_leader, store.active(MEMBER)) {
+        // A failed read must not be mistaken for a missing CA, or the leader would create a second one.
+        (true, _) => secrets.authority.read(unit, Some(peer))?,
+        (false, None) => unit.tolerate(secrets.authority.read(unit, Some(peer))).flatten(),
+        (false, Some(_)) => None,
+    };
+    Ok(Some(Context {
+        facts,
+        peer,
+        options,
+        provider,
+        provider_state,
+        is_own_wanted,
+        issuer,
+        built_in,
+        saved: if is_empty && issuer.is_some() { secrets.saved(unit)? } else { BTreeMap::new() },
+        dying: dying_members(facts, peer).map(|(_, bag)| UnitDatabag::read(bag)).collect(),
+        relations: client_relations(unit, is_client_cert_required, auth.is_some())?,
+        auth,
+        now_s: facts.now_s.cast_signed(),
+    }))
+}
+
+fn read_provider(unit: &Unit, relation: RelationId) -> Result<Provider, juju::Error> {
+    let tools = &unit.tools;
+    let app = tools.relation_app(&relation)?.unwrap_or_default();
+    let bag = |bag: &Bag| tools.relation_get(&relation, bag);
+    let app_bag = if app.is_empty() { BTreeMap::new() } else { bag(&Bag::App(app.clone()))? };
+    let mut unit_bags = Vec::new();
+    for remote in tools.relation_list(&relation)? {
+        unit_bags.push(bag(&Bag::Unit(remote))?);
+    }
+    let own = bag(&Bag::Unit(unit.environment.unit.clone()))?;
+    Ok(Provider { relation, app, app_bag, unit_bags, own })
+}

@@ -1,0 +1,117 @@
+//! The effect of the TLS state on the member's settings and the unit's status.
+
+use std::collections::BTreeMap;
+
+use super::app_databag::AppDatabag;
+use super::certificates;
+use super::context::Context;
+use super::handover::dying_members;
+use super::issuer::ProviderState;
+use super::provider::Refusal;
+use super::unit_databag::UnitDatabag;
+use crate::model::credentials::{CredentialStore, Issuer, MEMBER};
+use crate::model::phase::Phase;
+use crate::model::security::Security;
+
+impl Context<'_> {
+    pub(super) fn security(
+        &self,
+        store: &CredentialStore,
+        app_databag: &AppDatabag,
+        refused: Option<String>,
+        refusals: &BTreeMap<String, Refusal>,
+    ) -> Security {
+        let active = store.active(MEMBER);
+        let issuer = self.issuer_name();
+        let is_plain = |env: &str| !env.contains("ETCD_CERT_FILE=");
+        let running = self.facts.stored.running.as_ref();
+        let phase = match active {
+            Some(_) => Some(app_databag.phase),
+            None if app_databag.phase == Phase::Plain => Some(Phase::Plain),
+            // A member running without TLS keeps running until there is a certificate.
+            None => running.filter(|one| is_plain(&one.member_env)).map(|_| Phase::Plain),
+        };
+        let is_served = active.is_some_and(|active| active.not_after_s > self.now_s);
+        let problem = refused
+            .filter(|_| !is_served)
+            .map(|why| format!("the certificate from {issuer} cannot be used: {why}"));
+        let (unsigned, is_transient) = self.unsigned(refusals).unzip();
+        let (stopping, passing) = match is_transient {
+            Some(false) if !is_served => (unsigned, None),
+            _ => (None, unsigned),
+        };
+        let conflict = self
+            .auth_conflict(app_databag.phase, active.is_none_or(|active| active.has_asked_name));
+        Security {
+            phase,
+            member_name: active
+                .filter(|active| active.has_asked_name)
+                .map(|active| active.names.common_name.clone()),
+            identifies_users: self.auth.is_some(),
+            waiting: passing.or_else(|| self.waiting(store, app_databag)),
+            problem: problem
+                .or(stopping)
+                .or_else(|| {
+                    certificates::expiry(store.credentials.get(MEMBER), &issuer, self.now_s)
+                })
+                .or_else(|| conflict.map(|conflict| conflict.message().to_owned())),
+            progress: self
+                .facts
+                .is_juju_leader
+                .then(|| self.progress(store, app_databag))
+                .flatten(),
+            scheme: app_databag.phase.scheme(),
+        }
+    }
+
+    /// Describes a CSR that the provider refused, and whether the error is transient. The member's CSR takes
+    /// precedence.
+    fn unsigned(&self, refusals: &BTreeMap<String, Refusal>) -> Option<(String, bool)> {
+        let first = refusals.get_key_value(MEMBER).or_else(|| refusals.first_key_value());
+        let (purpose, refusal) = first?;
+        let whom = if purpose == MEMBER { "this unit" } else { purpose.as_str() };
+        let line = format!(
+            "{} refuses to sign a certificate for {whom}: {}",
+            self.provider_name(),
+            refusal.why
+        );
+        Some((line, refusal.is_transient))
+    }
+
+    fn waiting(&self, store: &CredentialStore, app_databag: &AppDatabag) -> Option<String> {
+        let whom = match (self.provider_state, self.issuer) {
+            (ProviderState::Silent, _) => self.provider_name(),
+            _ if store.active(MEMBER).is_some() || !app_databag.phase.accepts_tls() => return None,
+
+            (_, Some(Issuer::Own)) => self.issuer_name(),
+            _ => self.provider_name(),
+        };
+        Some(format!("waiting for a certificate from {whom}"))
+    }
+
+    pub(super) fn progress(
+        &self,
+        store: &CredentialStore,
+        app_databag: &AppDatabag,
+    ) -> Option<String> {
+        let target = self.target(app_databag.phase);
+        if app_databag.phase == target {
+            return None;
+        }
+        let what = if target == Phase::Tls { "turning TLS on" } else { "turning TLS off" };
+        let is_behind = |bag: &BTreeMap<String, String>| {
+            UnitDatabag::of_member(bag).is_some_and(|databag| databag.phase != app_databag.phase)
+        };
+        let dying = dying_members(self.facts, self.peer);
+        let staying = self.peer.units.iter().filter(|(unit, _)| self.facts.stays(unit));
+        let others = staying.chain(dying).filter(|(_, bag)| is_behind(bag));
+        let own = (store.phase != app_databag.phase).then_some(&self.facts.unit);
+        let here = own.into_iter().chain(others.map(|(unit, _)| unit));
+        let behind: Vec<String> = here.chain(&self.missing()).map(ToString::to_string).collect();
+        Some(match (behind.is_empty(), app_databag.announced_since_s) {
+            (false, _) => format!("{what}: waiting for {}", behind.join(", ")),
+            (true, Some(_)) => format!("{what}: waiting for clients to switch (tls-grace)"),
+            (true, None) => what.to_owned(),
+        })
+    }
+}

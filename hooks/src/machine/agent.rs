@@ -1,0 +1,238 @@
+//! Client for this unit's agent (the `quorate` process), over its admin socket.
+
+use std::path::Path;
+use std::process::Command;
+use std::time::Duration;
+
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+
+use super::unit::Unit;
+use crate::model::agent::AgentStatus;
+use crate::model::error::{AgentError, CommandError};
+use crate::model::recovery_plan::{Recovered, RecoveryPlan};
+
+/// Exit code of `quorate admin` when nothing listens on the socket.
+const EXIT_NOT_LISTENING: i32 = 3;
+
+/// Timeout of an ordinary request.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// Timeout of a leave request. The agent takes up to 60 s.
+const LEAVE_MAX: Duration = Duration::from_secs(75);
+
+/// Timeout of operations on the whole database.
+const MAINTENANCE_TIMEOUT: Duration = Duration::from_secs(300);
+
+/// Timeout of a recovery, which copies the database.
+const RECOVERY_MAX: Duration = Duration::from_secs(3600);
+
+/// Time that `quorate admin` gets beyond its own timeout before it is killed.
+const SLACK: Duration = Duration::from_secs(5);
+
+/// Sends requests to the agent by running `quorate admin`.
+#[derive(Debug, Clone, Copy)]
+pub struct Agent<'a>(&'a Unit);
+
+impl Unit {
+    /// A client for this unit's agent.
+    pub fn agent(&self) -> Agent<'_> {
+        Agent(self)
+    }
+}
+
+impl Agent<'_> {
+    /// Returns the agent's status, or `None` if the agent does not respond.
+    ///
+    /// # Errors
+    ///
+    /// When the `quorate` program is missing.
+    pub fn status(&self) -> Result<Option<AgentStatus>, AgentError> {
+        match self.ask(&["status"], REQUEST_TIMEOUT) {
+            Ok(answer) => parsed(answer).map(Some),
+            Err(AgentError::Command(CommandError::NotRun { program, source })) => {
+                Err(CommandError::NotRun { program, source }.into())
+            }
+            Err(AgentError::NotResponding(_)) => Ok(None),
+            Err(error) => Ok(self.0.tolerate(Err(error))),
+        }
+    }
+
+    /// Removes this member from the cluster.
+    ///
+    /// # Errors
+    ///
+    /// Code `last-voter` for the only voter, `no-quorum` without a quorum.
+    pub fn leave(&self) -> Result<(), AgentError> {
+        self.ask(&["leave"], LEAVE_MAX).map(drop)
+    }
+
+    /// Removes another member, by name.
+    ///
+    /// # Errors
+    ///
+    /// Codes `not-found`, `unsafe`, `last-voter`, `no-quorum`.
+    pub fn remove(&self, name: &str) -> Result<(), AgentError> {
+        self.ask(&["remove", name, "--reason", "scale-in"], REQUEST_TIMEOUT).map(drop)
+    }
+
+    /// Acquires the lock `name` for `ttl`, or renews it if this member holds it. `quorate admin` calls such a lock a
+    /// turn.
+    ///
+    /// # Errors
+    ///
+    /// Code `taken` when another member holds the lock.
+    pub fn take_lock(&self, name: &str, ttl: Duration) -> Result<(), AgentError> {
+        let ttl_s = ttl.as_secs().to_string();
+        self.ask(&["turn", "take", name, "--ttl-s", &ttl_s], REQUEST_TIMEOUT).map(drop)
+    }
+
+    /// Releases the lock. If that fails, the lock expires after its TTL.
+    pub fn release_lock(&self, name: &str) {
+        self.0.tolerate(self.ask(&["turn", "release", name], REQUEST_TIMEOUT));
+    }
+
+    /// Compacts the history up to `revision`, or the current revision.
+    pub fn compact(&self, revision: Option<u64>, is_physical: bool) -> Result<Value, AgentError> {
+        let revision = revision.map(|revision| revision.to_string());
+        let mut words = vec!["compact"];
+        if let Some(revision) = &revision {
+            words.extend(["--revision", revision]);
+        }
+        words.extend(is_physical.then_some("--physical"));
+        self.ask(&words, MAINTENANCE_TIMEOUT)
+    }
+
+    /// Returns unused database space to the file system.
+    pub fn defragment(&self) -> Result<Value, AgentError> {
+        self.ask(&["defragment"], MAINTENANCE_TIMEOUT)
+    }
+
+    /// Reports the space that the v3 or v2 keys with `prefix` take, down to `depth` levels.
+    pub fn usage(
+        &self,
+        prefix: &str,
+        depth: Option<i64>,
+        is_v2: bool,
+    ) -> Result<Value, AgentError> {
+        let depth = depth.map(|depth| format!("--depth={depth}"));
+        let mut words = vec!["usage"];
+        words.extend(depth.as_deref());
+        words.extend(is_v2.then_some("--v2"));
+        words.extend(["--", prefix]);
+        self.ask(&words, MAINTENANCE_TIMEOUT)
+    }
+
+    /// Clears all alarms.
+    pub fn disarm(&self) -> Result<Value, AgentError> {
+        self.ask(&["disarm"], REQUEST_TIMEOUT)
+    }
+
+    /// Lists users and roles, or applies the changes in a file.
+    ///
+    /// # Errors
+    ///
+    /// When the request fails; code `unknown-path` for a release without this call.
+    pub fn auth(&self, changes: Option<&Path>) -> Result<Value, AgentError> {
+        let file = changes.map(|file| format!("--changes={}", file.display()));
+        let words: Vec<_> = std::iter::once("auth").chain(file.as_deref()).collect();
+        self.ask(&words, REQUEST_TIMEOUT)
+    }
+
+    /// Archives the data of the stopped member, if `data_dir` has any. Nothing is deleted.
+    ///
+    /// # Errors
+    ///
+    /// When the member still runs, or its directory cannot be renamed.
+    pub fn archive(&self, data_dir: &Path) -> Result<(), AgentError> {
+        // A mount or link at `member` outlasts the archiving. The member's start reports data without an identity.
+        if !matches!(data_dir.join("member/identity").try_exists(), Ok(false)) {
+            let mut command = Command::new(self.0.paths.bundled_agent());
+            command.env_clear().args(["archive", "--data-dir"]).arg(data_dir);
+            self.0.host.checked(command, MAINTENANCE_TIMEOUT)?;
+        }
+        Ok(())
+    }
+
+    /// Compares the survivors after quorum loss, and changes nothing.
+    ///
+    /// # Errors
+    ///
+    /// Code `no-member` on a unit without data.
+    pub fn recovery_plan(&self) -> Result<RecoveryPlan, AgentError> {
+        parsed(self.ask(&["recover"], REQUEST_TIMEOUT)?)
+    }
+
+    /// Makes this member the only member of a new cluster. `token` is [`RecoveryPlan::confirmation`].
+    ///
+    /// # Errors
+    ///
+    /// Code `plan-changed`, the new verdict, or `failed`. The member then keeps its data.
+    pub fn recover(&self, token: &str) -> Result<Recovered, AgentError> {
+        parsed(self.ask(&["recover", "--confirm", token], RECOVERY_MAX)?)
+    }
+
+    fn ask(&self, words: &[&str], time_max: Duration) -> Result<Value, AgentError> {
+        let mut command = Command::new(self.0.paths.bundled_agent());
+        command.env_clear().arg("admin").arg("--socket").arg(self.0.paths.admin_socket());
+        command.args(["--timeout-s", &time_max.as_secs().to_string()]).args(words);
+        let finished = self.0.host.output(command, time_max + SLACK)?;
+        let answer = || {
+            serde_json::from_str::<Value>(&finished.stdout).map_err(|error| {
+                AgentError::InvalidResponse(format!("{error}: {}", finished.reason()))
+            })
+        };
+        match finished.code {
+            Some(0) => answer(),
+            Some(EXIT_NOT_LISTENING) => Err(AgentError::NotResponding(finished.reason())),
+            _ => Err(refusal(answer()?)),
+        }
+    }
+}
+
+fn parsed<T: DeserializeOwned>(answer: Value) -> Result<T, AgentError> {
+    serde_json::from_value(answer).map_err(|error| AgentError::InvalidResponse(error.to_string()))
+}
+
+fn refusal(answer: Value) -> AgentError {
+    let text = |key: &str| answer.get(key).and_then(Value::as_str).unwrap_or_default().to_owned();
+    AgentError::Refused { code: text("code"), error: text("error"), answer }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tests::fixture::scripted;
+
+    #[test]
+    fn unresponsive_agent_is_not_an_error() {
+        let unit = scripted(|_| (3, String::new()));
+        assert_eq!(unit.agent().status().unwrap(), None);
+        assert!(matches!(unit.agent().leave(), Err(AgentError::NotResponding(_))));
+    }
+
+    #[test]
+    fn only_a_member_with_an_identity_is_archived() {
+        let (dir, unit) = (tempfile::tempdir().unwrap(), scripted(|_| (1, String::new())));
+        std::fs::create_dir(dir.path().join("member")).unwrap();
+        unit.agent().archive(dir.path()).unwrap();
+        std::fs::write(dir.path().join("member/identity"), "damaged").unwrap();
+        assert!(unit.agent().archive(dir.path()).is_err());
+    }
+
+    #[test]
+    fn missing_program_is_an_error() {
+        let unit = Unit {
+            host: std::sync::Arc::new(juju::process::Processes),
+            ..scripted(|_| (0, String::new()))
+        };
+        assert!(unit.agent().status().is_err());
+    }
+
+    #[test]
+    fn rejected_request_carries_its_error_code() {
+        let unit = scripted(|_| (1, r#"{"error":"only voter","code":"last-voter"}"#.to_owned()));
+        let error = unit.agent().leave().unwrap_err();
+        assert_eq!((error.code(), error.to_string().as_str()), ("last-voter", "only voter"));
+    }
+}

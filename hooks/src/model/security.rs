@@ -1,0 +1,55 @@
+//! What the other features need to know about TLS.
+
+use std::collections::BTreeMap;
+
+use juju::RelationId;
+
+use super::credentials::{ActiveCertificate, CredentialStore};
+use super::databag::Entries;
+use super::phase::Phase;
+
+/// TLS inputs to the member's settings and the unit's status.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Security {
+    /// The phase to run in; `None` while there is no certificate to run with.
+    pub phase: Option<Phase>,
+    /// The common name shared by all member certificates; `None` if any of them may differ.
+    pub member_name: Option<String>,
+    /// True if client certificates identify users, as option `auth` needs.
+    pub identifies_users: bool,
+    /// What this unit waits for.
+    pub waiting: Option<String>,
+    /// A problem that the operator must fix.
+    pub problem: Option<String>,
+    /// Progress of turning TLS on or off, shown by the Juju leader.
+    pub progress: Option<String>,
+    /// The URL scheme published to clients and proxies.
+    pub scheme: &'static str,
+}
+
+impl Default for Security {
+    fn default() -> Self {
+        Self {
+            phase: Some(Phase::Plain),
+            member_name: None,
+            identifies_users: false,
+            waiting: None,
+            problem: None,
+            progress: None,
+            scheme: Phase::Plain.scheme(),
+        }
+    }
+}
+
+/// The certificates after this round's TLS steps.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct TlsState {
+    /// This unit's stored TLS state.
+    pub store: CredentialStore,
+    /// The phase that the Juju leader publishes.
+    pub phase: Phase,
+    /// The client certificates that the Juju leader publishes, by purpose.
+    pub clients: BTreeMap<String, ActiveCertificate>,
+    /// Entries for this unit's databag in each client relation.
+    pub client_entries: BTreeMap<RelationId, Entries>,
+}

@@ -1,0 +1,168 @@
+//! The state that the charm keeps about its unit between hooks.
+//!
+//! Only what cannot be observed is stored; everything else is gathered in each hook. The file is written atomically,
+//! before the step that relies on it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+
+use serde::{Deserialize, Serialize};
+
+use super::options::Options;
+use super::restore::RestoreAttempt;
+
+/// The contents of the state file.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct StoredState {
+    /// The unit leaves or has left: nothing may start its service again.
+    pub leaving: Option<Leaving>,
+    /// The member's data directory. Chosen once, because data is never moved automatically.
+    pub data_dir: Option<PathBuf>,
+    /// True once that directory has this application's owner marker.
+    pub is_marked: bool,
+    /// The generation that the service was last started with successfully.
+    pub running: Option<Generation>,
+    /// The options behind `running`, used as the fallback for invalid options.
+    pub options: Option<Options>,
+    /// True once the member was ready with `running`, which makes it a valid rollback target.
+    pub is_proven: bool,
+    /// The generation that failed. It is not retried until some part of it changes.
+    pub refused: Option<RefusedGeneration>,
+    /// A source whose release was rejected. Retried when the options change, or much later.
+    pub refused_source: Option<FailedSource>,
+    /// A source that was unreachable. Retried after a short delay.
+    pub unreachable: Option<FailedSource>,
+    /// Cached result of fetching the resource `release`.
+    pub resource: Option<CachedResource>,
+    /// The release that was fetched for a source.
+    pub fetched: Option<Fetched>,
+    /// The release that the operator rolled back. Not used again until another release is configured.
+    pub held_back: Option<String>,
+    /// Cached release ID of the bundled agent, so that the file is not hashed in every hook.
+    pub carried: Option<Carried>,
+    /// Peer URLs seen earlier, used as seeds when the databag is empty.
+    pub seeds: BTreeSet<String>,
+    /// When each member was first seen without a unit, in Unix seconds, by member name. Without `goal-state`, this is
+    /// the record of the departed hooks.
+    pub gone_since_s: BTreeMap<String, u64>,
+    /// Scheduled backups.
+    pub backups: BackupState,
+    /// A restore that this unit began, until a hook has seen whether Juju committed it.
+    pub restore_attempt: Option<RestoreAttempt>,
+}
+
+/// Why the unit left.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Leaving {
+    /// The unit is being removed.
+    Removed,
+    /// The unit's storage is detaching or detached, and may be reattached.
+    Storage,
+}
+
+/// Everything a start of the service depends on.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Generation {
+    /// Id of the release.
+    pub release: String,
+    /// Text of `member.env`.
+    pub member_env: String,
+    /// Text of the service's unit file.
+    pub unit_file: String,
+}
+
+/// A generation that did not become ready.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RefusedGeneration {
+    /// The generation that failed.
+    pub generation: Generation,
+    /// Name of the failed change, published to the other units; see [`super::trial`].
+    #[serde(default)]
+    pub change: Option<String>,
+    /// The status message.
+    pub message: String,
+    /// True if the generation failed because its ports were in use. It is retried when they are free.
+    #[serde(default)]
+    pub is_for_ports: bool,
+}
+
+/// A source from which no release could be installed.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FailedSource {
+    /// The URL and checksum, or the resource's stamp and checksum.
+    pub source: String,
+    /// The status message.
+    pub message: String,
+    /// Time of the attempt, in Unix seconds.
+    #[serde(default)]
+    pub at_s: u64,
+}
+
+/// The resource `release`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Resource {
+    /// No resource is attached.
+    None,
+    /// A file is attached.
+    File {
+        /// The path that Juju downloaded the file to.
+        path: PathBuf,
+        /// Changes when the file is replaced.
+        stamp: String,
+    },
+    /// Fetching the resource failed with this error.
+    Unknown(String),
+}
+
+/// A cached result of fetching the resource.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CachedResource {
+    /// The resource.
+    pub resource: Resource,
+    /// Option `source-sum` at the time of the fetch.
+    pub sum: Option<String>,
+    /// Time of the fetch, in Unix seconds.
+    pub at_s: u64,
+}
+
+/// A source and the release that came from it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Fetched {
+    /// As in [`FailedSource::source`].
+    pub source: String,
+    /// Id of the release.
+    pub id: String,
+}
+
+/// The bundled agent's file when it was last hashed.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Carried {
+    /// Size, change time and inode. Equal values mean that the file is unchanged.
+    pub stamp: (u64, i64, i64, u64),
+    /// The release ID derived from the file's content.
+    pub id: String,
+}
+
+/// Stored state of scheduled backups.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct BackupState {
+    /// Fingerprint of the configuration that the service was started with.
+    pub(crate) started_with: String,
+    /// True once the backup store and the member have been probed with that configuration.
+    pub(crate) is_checked: bool,
+    /// The problem found by the last check.
+    pub(crate) problem: Option<String>,
+    /// The revision that a later check expects in the backup store.
+    pub(crate) awaited: Option<AwaitedRevision>,
+}
+
+/// A revision seen on the member that the backup store must eventually contain.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct AwaitedRevision {
+    pub(crate) revision: u64,
+    /// When the revision was seen, in Unix seconds.
+    pub(crate) since_s: u64,
+}
