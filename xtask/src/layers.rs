@@ -1,4 +1,4 @@
-//! Checks that each module of `agent` and `crates/raft` imports only from lower layers.
+//! Checks that each module of a layered crate imports only from lower layers.
 
 use std::fs;
 use std::path::Path;
@@ -6,6 +6,22 @@ use std::path::Path;
 use anyhow::{Context, Result, ensure};
 
 use crate::step::root;
+
+/// The crates to check.
+const CRATES: &[LayeredCrate] = &[
+    LayeredCrate::new("agent/src", AGENT),
+    LayeredCrate::new("crates/raft/src", RAFT),
+    LayeredCrate::new("crates/store/src", STORE),
+    LayeredCrate::new("ctl/src", CTL),
+    LayeredCrate {
+        skipped: &["bin", "launcher"],
+        isolated: &["features"],
+        ..LayeredCrate::new("hooks/src", HOOKS)
+    },
+];
+
+/// Top-level modules that belong to no layer in any crate.
+const ALWAYS_SKIPPED: &[&str] = &["lib", "main", "tests"];
 
 /// The top-level modules of a crate from the lowest layer to the highest, as its lib.rs describes them. Each entry is
 /// one layer, whose modules may import each other only if it is marked `Allowed`.
@@ -33,6 +49,42 @@ const AGENT: &Layers = &[
     (&["cli"], PeerImports::Forbidden),
 ];
 
+const STORE: &Layers = &[
+    (&["model"], PeerImports::Forbidden),
+    (&["index"], PeerImports::Forbidden),
+    (&["state"], PeerImports::Forbidden),
+    (&["read"], PeerImports::Forbidden),
+    (&["write"], PeerImports::Forbidden),
+    (&["watch", "v2"], PeerImports::Forbidden),
+];
+
+const CTL: &Layers = &[
+    (&["model"], PeerImports::Forbidden),
+    (&["output", "process"], PeerImports::Forbidden),
+    (&["flags"], PeerImports::Forbidden),
+    (&["cluster"], PeerImports::Forbidden),
+    (&["commands", "v2"], PeerImports::Forbidden),
+    (&["cli"], PeerImports::Forbidden),
+];
+
+const HOOKS: &Layers = &[
+    (&["model"], PeerImports::Forbidden),
+    (&["machine"], PeerImports::Forbidden),
+    (&["features"], PeerImports::Forbidden),
+    (&["reconcile"], PeerImports::Forbidden),
+];
+
+/// The import rules of one crate.
+struct LayeredCrate {
+    /// The directory of lib.rs, relative to the workspace.
+    source: &'static str,
+    layers: &'static Layers,
+    /// Top-level modules whose imports are not checked, in addition to [`ALWAYS_SKIPPED`].
+    skipped: &'static [&'static str],
+    /// Top-level modules whose children may import neither each other nor their parent, which could re-export them.
+    isolated: &'static [&'static str],
+}
+
 /// Whether the directories of one layer may import each other.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum PeerImports {
@@ -45,95 +97,151 @@ enum PeerImports {
 /// # Errors
 /// Lists each forbidden import with its file and line.
 pub(crate) fn check() -> Result<()> {
-    check_crate("agent/src", AGENT)?;
-    check_crate("crates/raft/src", RAFT)
+    CRATES.iter().try_for_each(LayeredCrate::check)
 }
 
-fn check_crate(source: &str, layers: &Layers) -> Result<()> {
-    let mut wrong = Vec::new();
-    for entry in
-        fs::read_dir(root().join(source)).with_context(|| format!("cannot read {source}"))?
-    {
-        let path = entry?.path();
-        let name = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
-        if !["lib", "main", "tests"].contains(&name.as_str()) {
-            check_path(&path, layers, &name, &mut wrong)?;
+impl LayeredCrate {
+    const fn new(source: &'static str, layers: &'static Layers) -> Self {
+        Self { source, layers, skipped: &[], isolated: &[] }
+    }
+
+    fn check(&self) -> Result<()> {
+        let source = self.source;
+        let mut wrong = Vec::new();
+        self.check_directory(Path::new(""), &mut wrong)
+            .with_context(|| format!("cannot read {source}"))?;
+        wrong.sort();
+        ensure!(
+            wrong.is_empty(),
+            "these imports break the layering rules (see {source}/lib.rs):\n{}",
+            wrong.join("\n")
+        );
+        Ok(())
+    }
+
+    /// Checks the files below `directory`, which is relative to `source`.
+    fn check_directory(&self, directory: &Path, wrong: &mut Vec<String>) -> Result<()> {
+        for entry in fs::read_dir(root().join(self.source).join(directory))? {
+            let entry = entry?;
+            let path = directory.join(entry.file_name());
+            if entry.path().is_dir() {
+                self.check_directory(&path, wrong)?;
+            } else if path.extension().is_some_and(|ending| ending == "rs") {
+                let text = fs::read_to_string(entry.path())?;
+                wrong.extend(self.violations(&path.to_string_lossy(), &text));
+            }
+        }
+        Ok(())
+    }
+
+    /// One message for each forbidden import in `file`, which is relative to `source`.
+    fn violations(&self, file: &str, text: &str) -> Vec<String> {
+        let module: Vec<_> =
+            file.trim_end_matches(".rs").trim_end_matches("/mod").split('/').collect();
+        let is_test = module.contains(&"tests") || file.ends_with("tests.rs");
+        if is_test || ALWAYS_SKIPPED.contains(&module[0]) || self.skipped.contains(&module[0]) {
+            return Vec::new();
+        }
+        let message = |(line, used): (usize, Vec<&str>)| {
+            Some(format!("{}/{file}:{line}: {}", self.source, self.violation(&module, &used)?))
+        };
+        uses(&module, text).into_iter().filter_map(message).collect()
+    }
+
+    /// Describes the import of `used` by `module` if it is forbidden. Both paths start at the crate root.
+    fn violation(&self, module: &[&str], used: &[&str]) -> Option<String> {
+        let (layer, used_layer) = (module[0], used.first().copied().unwrap_or("crate"));
+        if !may_use(self.layers, layer, used_layer) {
+            return Some(format!("{layer} uses {used_layer}"));
+        }
+        let child =
+            module.get(1).filter(|_| layer == used_layer && self.isolated.contains(&layer))?;
+        match used.get(1) {
+            Some(other) if other == child => None,
+            Some(other) => Some(format!("{layer}::{child} uses {layer}::{other}")),
+            None => Some(format!("{layer}::{child} uses {layer}")),
         }
     }
-    wrong.sort();
-    ensure!(
-        wrong.is_empty(),
-        "a module may import only from lower layers (see {source}/lib.rs):\n{}",
-        wrong.join("\n")
-    );
-    Ok(())
 }
 
-fn check_path(path: &Path, layers: &Layers, layer: &str, wrong: &mut Vec<String>) -> Result<()> {
-    if path.is_dir() {
-        for entry in fs::read_dir(path)? {
-            check_path(&entry?.path(), layers, layer, wrong)?;
-        }
-        return Ok(());
-    }
-    let is_test = path.components().any(|part| part.as_os_str() == "tests")
-        || path.file_name().is_some_and(|name| name.to_string_lossy().ends_with("tests.rs"));
-    if is_test || path.extension().is_none_or(|ending| ending != "rs") {
-        return Ok(());
-    }
-    let text = fs::read_to_string(path)?;
-    let place = path.strip_prefix(root()).unwrap_or(path).display().to_string();
-    for (line, used) in uses(&text) {
-        if !may_use(layers, layer, used) {
-            wrong.push(format!("{place}:{line}: {layer} uses {used}"));
-        }
-    }
-    Ok(())
-}
-
-/// The top-level modules that a file's non-test code refers to, with line numbers.
-fn uses(text: &str) -> Vec<(usize, &str)> {
-    let product = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
-    let code = |at: usize| {
-        let line = product[..at].rsplit('\n').next().unwrap_or_default();
-        !line.trim_start().starts_with("//")
-    };
-    let found = product.match_indices("crate::").filter(|(at, _)| code(*at));
-    found
-        .flat_map(|(at, path)| {
-            let line = 1 + product[..at].matches('\n').count();
-            firsts(&product[at + path.len()..]).into_iter().map(move |name| (line, name))
-        })
-        .collect()
-}
-
-/// The first segment of a path, or of each path in a `{...}` group.
-fn firsts(path: &str) -> Vec<&str> {
-    let Some(group) = path.strip_prefix('{') else { return vec![word(path)] };
-    let (mut depth, mut from, mut names) = (0, 0, Vec::new());
-    for (at, character) in group.char_indices() {
-        match character {
-            '{' => depth += 1,
-            '}' if depth == 0 => {
-                names.push(word(&group[from..at]));
+/// The `crate::` and `super::` paths in the non-test code of `module`, resolved from the crate root, with line numbers.
+/// Relies on rustfmt's layout to find inline modules.
+fn uses<'a>(module: &[&'a str], text: &'a str) -> Vec<(usize, Vec<&'a str>)> {
+    let mut found = Vec::new();
+    let mut scope = module.to_vec();
+    // The indentation of each open inline module.
+    let mut indents = Vec::new();
+    let (mut offset, mut previous) = (0, "");
+    for (index, line) in text.split_inclusive('\n').enumerate() {
+        let code = line.trim();
+        let indent = line.len() - line.trim_start().len();
+        if let Some(name) = inline_module(code) {
+            if name == "tests" && indent == 0 && previous == "#[cfg(test)]" {
                 break;
             }
-            '}' => depth -= 1,
-            ',' if depth == 0 => {
-                names.push(word(&group[from..at]));
-                from = at + 1;
+            scope.push(name);
+            indents.push(indent);
+        } else if code == "}" && indents.last() == Some(&indent) {
+            scope.pop();
+            indents.pop();
+        } else if !code.starts_with("//") {
+            for at in path_starts(line) {
+                let mut paths = Vec::new();
+                resolve(&text[offset + at..], scope.clone(), &mut paths);
+                found.extend(paths.into_iter().map(|path| (index + 1, path)));
             }
-            _ => {}
         }
+        (offset, previous) = (offset + line.len(), code);
     }
-    names.retain(|name| !name.is_empty());
-    names
+    found
 }
 
-fn word(path: &str) -> &str {
-    let path = path.trim_start();
-    let end = path.find(|character: char| !character.is_alphanumeric() && character != '_');
-    &path[..end.unwrap_or(path.len())]
+/// The name of the module that a line such as `pub mod name {` opens.
+fn inline_module(code: &str) -> Option<&str> {
+    let (visibility, name) = code.strip_suffix(" {")?.split_once("mod ")?;
+    (visibility.is_empty() || visibility.starts_with("pub")).then_some(name)
+}
+
+/// The offsets in `line` at which a `crate::` or `super::` path starts. A visibility is not an import.
+fn path_starts(line: &str) -> impl Iterator<Item = usize> {
+    let keywords = ["crate::", "super::", "self::super::"].into_iter();
+    keywords.flat_map(|keyword| line.match_indices(keyword)).map(|(at, _)| at).filter(|at| {
+        let before = &line[..*at];
+        !before.ends_with(is_in_word) && !before.ends_with("::") && !before.ends_with("pub(in ")
+    })
+}
+
+/// Resolves the path at the start of `text` against `path`, and appends the result to `paths`: one result for each
+/// member of a `{...}` group. Returns the text after the path.
+fn resolve<'a>(text: &'a str, mut path: Vec<&'a str>, paths: &mut Vec<Vec<&'a str>>) -> &'a str {
+    if let Some(mut rest) = text.strip_prefix('{') {
+        loop {
+            rest = rest.trim_start();
+            if rest.is_empty() || rest.starts_with('}') {
+                return rest.strip_prefix('}').unwrap_or(rest);
+            }
+            rest = resolve(rest, path.clone(), paths);
+            // Skips `*` or `as name`, and the comma.
+            rest =
+                rest.trim_start_matches(|next| next != ',' && next != '}').trim_start_matches(',');
+        }
+    }
+    let rest = text.trim_start_matches(is_in_word);
+    match &text[..text.len() - rest.len()] {
+        "crate" => path.clear(),
+        "super" => path.truncate(path.len().saturating_sub(1)),
+        "self" | "" => {}
+        name => path.push(name),
+    }
+    if let Some(rest) = rest.strip_prefix("::") {
+        return resolve(rest, path, paths);
+    }
+    paths.push(path);
+    rest
+}
+
+fn is_in_word(character: char) -> bool {
+    character.is_alphanumeric() || character == '_'
 }
 
 /// Whether `layer` may import `used`. A name missing from `layers` is a violation, so the table must list every
@@ -152,6 +260,14 @@ fn may_use(layers: &Layers, layer: &str, used: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// The violations in a file of `hooks`, without the file's name.
+    fn in_hooks(file: &str, text: &str) -> Vec<String> {
+        let hooks = CRATES.iter().find(|rules| rules.source == "hooks/src").unwrap();
+        let place = format!("hooks/src/{file}:");
+        let violations = hooks.violations(file, text);
+        violations.iter().map(|message| message.strip_prefix(&place).unwrap().to_owned()).collect()
+    }
 
     #[test]
     fn the_crates_follow_the_layering_rules() {
@@ -175,7 +291,77 @@ mod tests {
                     // crate::nothing\n\
                     fn a() { crate::routes::b() }\n\
                     #[cfg(test)]\nmod tests {\n    use crate::tests::client;\n}\n";
-        let expected = [(1, "member"), (2, "http"), (2, "rpc"), (2, "watch"), (4, "routes")];
-        assert_eq!(uses(text), expected);
+        let found = uses(&["cli"], text)
+            .into_iter()
+            .map(|(line, path)| format!("{line} {}", path.join("::")));
+        let expected = [
+            "1 member::Member",
+            "2 http",
+            "2 rpc::frame",
+            "2 rpc::status",
+            "2 watch",
+            "4 routes::b",
+        ];
+        assert_eq!(found.collect::<Vec<_>>(), expected);
+    }
+
+    #[test]
+    fn a_feature_may_not_import_another_feature() {
+        let text = "use crate::features::tls::Issuer;\n\
+                    use crate::features::backup::Plan;\n\
+                    use crate::features::{\n    tls::{self, *},\n    data as disk,\n    member,\n};\n\
+                    use crate::{features::{access::User, tls}, machine::files, model};\n\
+                    use crate::features::*;\n\
+                    pub(in crate::features) fn a() {}\n";
+        let expected = [
+            "2: features::tls uses features::backup",
+            "3: features::tls uses features::data",
+            "3: features::tls uses features::member",
+            "8: features::tls uses features::access",
+            "9: features::tls uses features",
+        ];
+        for file in ["features/tls.rs", "features/tls/mod.rs", "features/tls/unit/key.rs"] {
+            assert_eq!(in_hooks(file, text), expected, "{file}");
+        }
+        for file in ["features/mod.rs", "reconcile/run.rs"] {
+            assert!(in_hooks(file, text).is_empty(), "{file}");
+        }
+    }
+
+    #[test]
+    fn a_super_path_that_leaves_its_layer_is_an_import() {
+        let text = "use super::super::{machine::files, model};\n";
+        assert_eq!(in_hooks("model/status.rs", text), ["1: model uses machine"]);
+        assert!(in_hooks("model/status/text.rs", text).is_empty(), "stays inside model");
+        assert!(in_hooks("reconcile/run.rs", text).is_empty(), "lower layers");
+        let call = "fn a() { self::super::machine::b() }\n";
+        assert_eq!(in_hooks("model/mod.rs", call), ["1: model uses machine"]);
+        assert_eq!(in_hooks("model/mod.rs", "use super::*;\n"), ["1: model uses crate"]);
+    }
+
+    #[test]
+    fn a_super_path_that_leaves_its_feature_is_an_import() {
+        let text = "use super::backup;\nuse super::super::data::Disk;\n";
+        let expected = ["2: features::tls uses features::data"];
+        assert_eq!(in_hooks("features/tls/unit.rs", text), expected);
+        let expected = ["1: features::tls uses features::backup", "2: features uses data"];
+        assert_eq!(in_hooks("features/tls/mod.rs", text), expected);
+    }
+
+    #[test]
+    fn super_in_an_inline_module_starts_from_that_module() {
+        let text =
+            "pub mod a {\n    fn b() {\n    }\n    use super::machine;\n}\nuse super::machine;\n";
+        assert_eq!(in_hooks("model/mod.rs", text), ["6: model uses machine"]);
+    }
+
+    #[test]
+    fn tests_and_skipped_modules_are_not_checked() {
+        let text = "use crate::reconcile;\n";
+        for file in ["lib.rs", "launcher.rs", "bin/hook.rs", "tests/a.rs", "model/tests.rs"] {
+            assert!(in_hooks(file, text).is_empty(), "{file}");
+        }
+        let inline = format!("{text}#[cfg(test)]\npub(crate) mod tests {{\n    {text}}}\n");
+        assert_eq!(in_hooks("model/mod.rs", &inline), ["1: model uses reconcile"]);
     }
 }
