@@ -104,5 +104,8 @@ charm_operator:
   paths: *charm
 charm_safety:
   quick: [fault_db_follows_its_space_binding_juju_3_order_00]
-  needs: [newest-release]
+  needs: [newest-release, released-charms]
+  paths: *charm
+charm_simulated:
+  quick: ["*"]
   paths: *charm

@@ -82,7 +82,7 @@ enum Command {
         after_help = "Examples:\n  cargo xtask fuzz\n  cargo xtask fuzz --minutes 60 raft_log"
     )]
     Fuzz(fuzz::Options),
-    /// Check the member's module layering, formatting, clippy's lints and, if cargo-deny is installed, the
+    /// Check module layering, formatting, clippy's lints and, if cargo-deny is installed, the
     /// dependencies.
     Lint,
     /// Compare this build with etcd on this machine (built as it is shipped; takes a while).

@@ -39,6 +39,8 @@ pub(crate) struct Charm {
     pub bindings: Vec<String>,
     /// The allowed instance count, by storage name.
     pub storage: BTreeMap<String, Range>,
+    /// All of metadata.yaml.
+    pub metadata: Value,
     /// Resource name to file name.
     pub resources: BTreeMap<String, String>,
     /// Option to type and default.
@@ -67,6 +69,7 @@ impl Charm {
             resources: resources(&metadata),
             options: options(&config),
             actions: actions_of(&actions),
+            metadata: metadata.into(),
             dir,
         })
     }

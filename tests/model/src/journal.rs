@@ -31,7 +31,7 @@ pub enum End {
     Missing,
     /// A non-zero exit or a kill, as the text says. Nothing was committed.
     Failed(String),
-    /// Exit 0, but the commit was refused: nothing was committed.
+    /// Exit 0, but the commit was refused. Juju 3 may have committed changes of secrets.
     Refused(String),
 }
 
@@ -70,6 +70,8 @@ pub struct Fault {
 /// The faults that can be injected into a hook.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum FaultKind {
+    /// The next hook tool fails, as when the controller restarts.
+    FailTool,
     /// SIGKILL to the hook.
     KillHook,
     /// Leadership moves to this unit without notice to the running hook.

@@ -9,6 +9,7 @@
 //! - [`Model`]: the `juju` commands (deploy, relate, config, run) and hook scheduling ([`Model::step`],
 //!   [`Model::settle`])
 //! - [`Options`], [`Version`]: the seed and the simulated Juju version
+//! - [`Simulation`]: hooks and services inside the test's process, on simulated time
 //! - [`Fault`]: fault injection during a hook
 //! - [`ModelStatus`], [`Entry`], [`Outcome`]: observable state
 //!
@@ -19,6 +20,7 @@
 mod busy;
 mod charm;
 mod clock;
+mod commit;
 mod context;
 mod disk;
 mod error;
@@ -27,9 +29,11 @@ mod journal;
 mod machine;
 mod model;
 mod random;
+mod refresh;
 mod run;
 mod schema;
 mod server;
+mod simulation;
 mod state;
 mod status;
 mod storage;
@@ -44,8 +48,9 @@ pub use error::{Error, Result};
 pub use init::machine_init;
 pub use journal::{End, Entry, Fault, FaultKind};
 pub use model::{MachineStatus, Model, Observer, Options, Outcome, Setting};
+pub use simulation::{SimulatedHook, Simulation};
 pub use state::{Bag, Status};
 pub use status::{AppStatus, ModelStatus, UnitStatus};
 pub use system::system_tool;
 pub use version::Version;
-pub use wire::hook_tool;
+pub use wire::{Answer, hook_tool};

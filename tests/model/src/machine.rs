@@ -5,12 +5,15 @@ use std::net::{Ipv4Addr, TcpListener};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use crate::disk::{self, Disk};
 use crate::error::{Error, ErrorContext, Result};
 use crate::init::control;
+use crate::simulation::Simulation;
+use crate::wire::Answer;
 
 /// Timeout for the first response from a machine's init.
 const INIT_WAIT: Duration = Duration::from_secs(20);
@@ -78,11 +81,18 @@ pub(crate) struct Machine {
     disks: Vec<Disk>,
     init: Option<Child>,
     program: PathBuf,
+    /// Runs the services in place of the init.
+    simulation: Option<Arc<dyn Simulation>>,
 }
 
 impl Machine {
     /// Makes the root directory and starts the init.
-    pub(crate) fn start(program: &Path, root: PathBuf, address: Ipv4Addr) -> Result<Self> {
+    pub(crate) fn start(
+        program: &Path,
+        root: PathBuf,
+        address: Ipv4Addr,
+        simulation: Option<Arc<dyn Simulation>>,
+    ) -> Result<Self> {
         for dir in [
             "etc/systemd/system",
             "usr/lib/sysusers.d",
@@ -103,6 +113,7 @@ impl Machine {
             disks,
             init,
             program: program.into(),
+            simulation,
         };
         machine.power_on()?;
         Ok(machine)
@@ -116,6 +127,12 @@ impl Machine {
         }
         let _ = std::fs::remove_dir_all(self.root.join("run"));
         std::fs::create_dir_all(self.root.join("run")).at(self.root.display())?;
+        if let Some(simulation) = &self.simulation {
+            self.is_up = true;
+            crate::system::tmpfiles_at_boot(&self.root)?;
+            simulation.set_machine(&self.root, self.address, true);
+            return self.tell_disks();
+        }
         let log = std::fs::OpenOptions::new()
             .create(true)
             .append(true)
@@ -149,14 +166,18 @@ impl Machine {
     /// Stops the init and sends SIGKILL to all its services.
     pub(crate) fn power_off(&mut self) {
         self.is_up = false;
-        let Some(mut init) = self.init.take() else { return };
-        drop(init.stdin.take());
-        let until = Instant::now() + INIT_STOP_WAIT;
-        while matches!(init.try_wait(), Ok(None)) {
-            if Instant::now() > until {
-                let _ = init.kill();
+        if let Some(simulation) = &self.simulation {
+            simulation.set_machine(&self.root, self.address, false);
+        }
+        if let Some(mut init) = self.init.take() {
+            drop(init.stdin.take());
+            let until = Instant::now() + INIT_STOP_WAIT;
+            while matches!(init.try_wait(), Ok(None)) {
+                if Instant::now() > until {
+                    let _ = init.kill();
+                }
+                std::thread::sleep(Duration::from_millis(2));
             }
-            std::thread::sleep(Duration::from_millis(2));
         }
         for disk in &self.disks {
             if let Err(error) = disk.unmount() {
@@ -174,8 +195,13 @@ impl Machine {
 
     /// Unmounts and detaches a disk. Fails while a process on the machine uses it.
     pub(crate) fn detach(&mut self, id: &str) -> Result<()> {
-        if self.is_up {
-            self.command(&["unmount", id])?;
+        match (&self.simulation, self.disks.iter().find(|disk| disk.id == id)) {
+            (Some(simulation), Some(disk)) if simulation.is_in_use(&disk.location) => {
+                return Err(Error::new("target is busy"));
+            }
+            (Some(_), Some(disk)) => disk.unmount()?,
+            (None, _) if self.is_up => self.command(&["unmount", id])?,
+            _ => {}
         }
         self.disks.retain(|disk| disk.id != id);
         disk::write(&self.root, &self.disks)
@@ -191,12 +217,35 @@ impl Machine {
 
     fn tell_disks(&self) -> Result<()> {
         disk::write(&self.root, &self.disks)?;
-        if self.is_up { self.command(&["mount"]) } else { Ok(()) }
+        match &self.simulation {
+            _ if !self.is_up => Ok(()),
+            Some(_) => self.disks.iter().filter(|disk| disk.is_there).try_for_each(Disk::mount),
+            None => self.command(&["mount"]),
+        }
+    }
+
+    /// Gives the machine another address.
+    pub(crate) fn set_address(&mut self, address: Ipv4Addr) -> Result<()> {
+        self.address = address;
+        match &self.simulation {
+            Some(simulation) => simulation.set_machine(&self.root, address, self.is_up),
+            None if self.is_up => self.command(&["address", &address.to_string()])?,
+            None => {}
+        }
+        Ok(())
+    }
+
+    /// Runs `systemctl`.
+    pub(crate) fn systemctl(&self, words: &[&str]) -> Result<Answer> {
+        let words: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
+        match &self.simulation {
+            Some(simulation) => Ok(simulation.systemctl(&self.root, &words)),
+            None => control::ask(&self.root, &words),
+        }
     }
 
     fn command(&self, words: &[&str]) -> Result<()> {
-        let words: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
-        let answer = control::ask(&self.root, &words)?;
+        let answer = self.systemctl(words)?;
         if answer.code == 0 { Ok(()) } else { Err(Error::new(answer.stderr.trim_end())) }
     }
 }

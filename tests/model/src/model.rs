@@ -14,7 +14,7 @@ mod time;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use crate::busy::MachineLocks;
 use crate::clock::{Clock, UPDATE_STATUS_EVERY};
@@ -23,6 +23,7 @@ use crate::machine::Network;
 use crate::random::Random;
 use crate::run::Runner;
 use crate::server;
+use crate::simulation::{Scheduler, Simulation};
 use crate::state::{Bag, Counters, State};
 use crate::version::Version;
 
@@ -63,6 +64,8 @@ pub struct Options {
     /// The model's directory. Default: a temporary directory that is removed with the model. Keep the path short: Unix
     /// socket paths below it must fit in 108 bytes.
     pub dir: Option<PathBuf>,
+    /// Runs hooks and services in this process, in parallel on simulated time. Every limit and wait then uses that time.
+    pub simulation: Option<Arc<dyn Simulation>>,
 }
 
 impl Default for Options {
@@ -77,6 +80,7 @@ impl Default for Options {
             hook_limit: HOOK_LIMIT,
             programs: None,
             dir: None,
+            simulation: None,
         }
     }
 }
@@ -107,6 +111,8 @@ pub struct Model {
     network: Mutex<Network>,
     runner: Arc<Runner>,
     busy: Arc<MachineLocks>,
+    scheduler: Scheduler,
+    created: Instant,
     options: Options,
     programs: PathBuf,
     /// Held while hooks are scheduled and, without `is_parallel`, while a hook or action runs. Separate from the state
@@ -118,7 +124,8 @@ pub struct Model {
 impl Model {
     /// An empty model. Errors when the package's executables cannot be found or no loopback
     /// network is free.
-    pub fn new(options: Options) -> Result<Self> {
+    pub fn new(mut options: Options) -> Result<Self> {
+        options.is_parallel |= options.simulation.is_some();
         let (dir, held) = match &options.dir {
             Some(dir) => (dir.clone(), None),
             None => {
@@ -152,17 +159,25 @@ impl Model {
             journal: Vec::new(),
             log: Vec::new(),
             faults: Vec::new(),
+            broken_tools: Bag::new(),
+            drops_grants: false,
             proxies: Bag::new(),
             counters: Counters::default(),
             is_closed: false,
         }));
         server::listen(&dir.join("agent.sock"), Arc::clone(&state))?;
-        let runner = Arc::new(Runner { dir, hook_limit: options.hook_limit });
+        let runner = Arc::new(Runner {
+            dir,
+            hook_limit: options.hook_limit,
+            simulation: options.simulation.clone(),
+        });
         Ok(Self {
             state,
             network: Mutex::new(Network::claim()?),
             runner,
             busy: Arc::default(),
+            scheduler: Scheduler::default(),
+            created: Instant::now(),
             options,
             programs,
             turn: Mutex::new(()),

@@ -5,12 +5,14 @@ use std::io::ErrorKind;
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use crate::context::{ActionRun, Context, flush};
+use crate::commit::flush;
+use crate::context::{ActionRun, Context};
 use crate::journal::{End, Entry};
 use crate::server::lock;
+use crate::simulation::{Pause, SimulatedHook, Simulation};
 use crate::state::{State, app_of, dashed};
 use crate::uniter::{Call, Kind, complete, restart_agent};
 
@@ -28,6 +30,7 @@ pub(crate) const MODEL_NAME: &str = "stand-in";
 pub(crate) struct Runner {
     pub dir: PathBuf,
     pub hook_limit: Duration,
+    pub simulation: Option<Arc<dyn Simulation>>,
 }
 
 /// The context ID, the version of the hook's databag, and the command if the charm has that hook.
@@ -48,23 +51,38 @@ impl Runner {
         root.join("var/lib/juju/agents").join(format!("unit-{}", dashed(unit))).join("charm")
     }
 
-    /// Runs a hook to completion and records the result.
+    /// Runs a hook to completion and records the result. With `pause`, it runs in this process.
     pub(crate) fn run(
         &self,
-        state: &Mutex<State>,
+        state: &Arc<Mutex<State>>,
         unit: &str,
         call: &Call,
         action: Option<ActionRun>,
+        pause: Option<Pause>,
     ) -> RunResult {
         let is_action = action.is_some();
         let (id, seen, command) = self.begin(state, unit, call, action);
         let output = self.dir.join("out").join(id.replace(['/', '.'], "-"));
-        let ended = command.map(|command| self.process(state, &id, command?, &output));
+        let (mut stdout, mut stderr) = (String::new(), String::new());
+        let ended = command.map(|command| match self.simulation.as_ref().zip(pause) {
+            Some((simulation, pause)) => {
+                let code;
+                (code, stderr) =
+                    SimulatedHook::run(simulation, state, &command?, pause, self.hook_limit);
+                Ok(ExitStatus::from_raw(
+                    code.map_or(rustix::process::Signal::KILL.as_raw(), |code| code << 8),
+                ))
+            }
+            None => {
+                let status = self.process(state, &id, command?, &output);
+                (stdout, stderr) = (read(&output, "out"), read(&output, "err"));
+                status
+            }
+        });
         let mut guard = lock(state);
         let state = &mut *guard;
         let mut context =
             state.contexts.remove(&id).unwrap_or_else(|| Context::new(unit, call.clone(), None));
-        let (stdout, stderr) = (read(&output, "out"), read(&output, "err"));
         let (code, end) = verdict(ended, context.killed.as_deref());
         let mut entry = entry(unit, call, &context, end);
         if let Kind::Departed(_, other) = &call.kind {
@@ -135,7 +153,11 @@ impl Runner {
         });
         let is_dying =
             state.units.get(unit).is_some_and(|unit| unit.life == crate::state::Lifecycle::Dying);
-        let context = Context { is_dying, ..Context::new(unit, call.clone(), action) };
+        let context = Context {
+            is_dying,
+            is_leader: state.is_leader(unit),
+            ..Context::new(unit, call.clone(), action)
+        };
         state.contexts.insert(id.clone(), context);
         (id, seen, command.map(Ok))
     }
@@ -204,6 +226,11 @@ impl Runner {
             command
                 .env("JUJU_SECRET_ID", format!("secret:{id}"))
                 .env("JUJU_SECRET_LABEL", label.map_or("", |(label, _)| label));
+        }
+        if let Kind::SecretRemove(id, revision) = &call.kind {
+            command
+                .env("JUJU_SECRET_ID", format!("secret:{id}"))
+                .env("JUJU_SECRET_REVISION", revision.to_string());
         }
         if let Some(action) = action {
             command

@@ -14,6 +14,9 @@ use crate::wire::{Answer, Request};
 /// The name prefix with which simulated system tools report a call. Such calls are only counted.
 pub(crate) const SYSTEM_TOOL: &str = "system:";
 
+/// Why a hook failed whose machine was switched off.
+pub(crate) const POWER_LOSS: &str = "the machine lost power";
+
 /// Listens for tools until the model is closed.
 pub(crate) fn listen(socket: &Path, state: Arc<Mutex<State>>) -> Result<()> {
     let listener = UnixListener::bind(socket).at(socket.display())?;
@@ -47,12 +50,12 @@ pub(crate) fn close(socket: &Path, state: &Mutex<State>) {
     let _ = UnixStream::connect(socket);
 }
 
-/// Kills the hooks on a machine that loses power.
-pub(crate) fn kill_hooks(state: &mut State, machine: u32) {
+/// Kills the hooks on a machine that loses power, or whose agent restarts.
+pub(crate) fn kill_hooks(state: &mut State, machine: u32, why: &str) {
     let State { units, contexts, .. } = state;
     let is_there = |unit: &String| units.get(unit).is_some_and(|unit| unit.machine == machine);
     for context in contexts.values_mut().filter(|context| is_there(&context.unit)) {
-        context.killed = Some("the machine lost power".into());
+        context.killed = Some(why.into());
         context.pid.into_iter().for_each(kill);
     }
 }
@@ -75,7 +78,7 @@ pub(crate) fn lock(state: &Mutex<State>) -> std::sync::MutexGuard<'_, State> {
 }
 
 /// Returns `None` if the hook is killed before it gets a response.
-fn answer(state: &mut State, request: &Request) -> Option<Answer> {
+pub(crate) fn answer(state: &mut State, request: &Request) -> Option<Answer> {
     let Some(mut context) = state.contexts.remove(&request.context) else {
         return Some(failure(&format!("bad request: bad context: {}", request.context)));
     };
@@ -86,8 +89,12 @@ fn answer(state: &mut State, request: &Request) -> Option<Answer> {
     }
     let answer = if request.tool.starts_with(SYSTEM_TOOL) {
         Answer::default()
-    } else if !state.juju.tools().contains(&request.tool.as_str()) {
+    } else if !state.juju.has_tool(&request.tool) {
         failure("bad request: unknown command")
+    } else if std::mem::take(&mut context.must_fail_tool) {
+        failure("connection is shut down")
+    } else if let Some(error) = state.broken_tools.get(&request.tool) {
+        failure(error)
     } else {
         tools::run(state, &mut context, request)
     };
@@ -114,9 +121,10 @@ fn trigger_faults(state: &mut State, context: &mut crate::context::Context) -> b
     for fault in &due {
         match &fault.what {
             FaultKind::MoveLeader(to) => move_leader(state, to),
+            FaultKind::FailTool => context.must_fail_tool = true,
             FaultKind::KillHook => context.killed = Some("killed by a fault".into()),
             FaultKind::KillMachine => {
-                context.killed = Some("the machine lost power".into());
+                context.killed = Some(POWER_LOSS.into());
                 let machine = state.units.get(&context.unit).map(|unit| unit.machine);
                 if let Some(machine) = machine.and_then(|id| state.machines.get_mut(&id)) {
                     machine.power_off();
@@ -151,6 +159,6 @@ pub(crate) fn kill(pid: u32) {
     }
 }
 
-fn failure(text: &str) -> Answer {
+pub(crate) fn failure(text: &str) -> Answer {
     Answer { code: 1, stderr: format!("ERROR {text}\n"), ..Answer::default() }
 }

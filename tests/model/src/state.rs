@@ -57,6 +57,10 @@ pub(crate) struct State {
     pub journal: Vec<Entry>,
     pub log: Vec<String>,
     pub faults: Vec<Fault>,
+    /// The error of each hook tool that always fails.
+    pub broken_tools: Bag,
+    /// Whether a commit drops the grants of the secrets that it creates.
+    pub drops_grants: bool,
     pub proxies: Bag,
     pub counters: Counters,
     pub is_closed: bool,
@@ -216,6 +220,8 @@ pub(crate) struct Secret {
     pub grants: BTreeSet<(u32, Option<String>)>,
     /// The applications that a user secret is granted to.
     pub granted_apps: BTreeSet<String>,
+    /// The revisions for which `secret-remove` has run.
+    pub obsolete: BTreeSet<u32>,
 }
 
 impl Secret {

@@ -25,22 +25,25 @@ pub fn system_tool() -> ExitCode {
         );
         return ExitCode::FAILURE;
     };
-    let done = match tool.as_str() {
-        "systemctl" => return systemctl(&root, &args),
-        "systemd-sysusers" => {
-            files(&root, &args).and_then(|files| files.iter().try_for_each(|file| sysusers(file)))
-        }
-        "systemd-tmpfiles" => files(&root, &args)
-            .and_then(|files| files.iter().try_for_each(|file| tmpfiles(&root, file))),
-        _ => Err(Error::new("unknown tool")),
-    };
-    match done {
+    if tool == "systemctl" {
+        return systemctl(&root, &args);
+    }
+    match apply_files(&root, &tool, &args) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             eprintln!("{tool}: {error}");
             ExitCode::FAILURE
         }
     }
+}
+
+/// Runs `systemd-sysusers` or `systemd-tmpfiles`.
+pub(crate) fn apply_files(root: &Path, tool: &str, args: &[String]) -> Result<()> {
+    files(root, args)?.iter().try_for_each(|file| match tool {
+        "systemd-sysusers" => sysusers(file),
+        "systemd-tmpfiles" => tmpfiles(root, file),
+        _ => Err(Error::new("unknown tool")),
+    })
 }
 
 /// Reports the call to the model, so that it counts as a fault injection point.

@@ -2,7 +2,7 @@
 
 use crate::random::Random;
 use crate::run::Runner;
-use crate::state::{Lifecycle, Scope, State, Unit, app_of};
+use crate::state::{Lifecycle, Relation, Scope, State, Unit, app_of};
 use crate::storage::{self, Stage, Storage};
 
 /// A hook that is due.
@@ -28,6 +28,8 @@ pub(crate) enum Kind {
     StorageAttached(String),
     StorageDetaching(String),
     SecretChanged(String),
+    /// A revision that no unit tracks any more.
+    SecretRemove(String, u32),
     Created(u32),
     Joined(u32, String),
     Changed(u32, String),
@@ -97,6 +99,7 @@ pub(crate) fn next(state: &State, random: &mut Random, name: &str) -> Option<Cal
         .or_else(|| created(state, random, unit))
         .or_else(|| leadership(state, name, unit))
         .or_else(|| secrets(state, unit))
+        .or_else(|| obsolete_revision(state, name))
         .or_else(|| alive(state, name, unit))
         .or_else(|| relations(state, random, name, unit))
         .or_else(|| unit.must_update_status.then(|| plain("update-status", Kind::UpdateStatus)))
@@ -159,6 +162,18 @@ fn secrets(state: &State, unit: &Unit) -> Option<Call> {
         |id: &String, tracked: u32| unit.announced.get(id).copied().unwrap_or(0).max(tracked);
     let (id, _) = unit.tracked.iter().find(|(id, tracked)| is_news(id, known(id, **tracked)))?;
     Some(plain("secret-changed", Kind::SecretChanged(id.clone())))
+}
+
+fn obsolete_revision(state: &State, name: &str) -> Option<Call> {
+    let manages = |owner: &str| owner == name || owner == app_of(name) && state.is_leader(name);
+    state.secrets.iter().filter(|(_, secret)| manages(&secret.owner)).find_map(|(id, secret)| {
+        let is_tracked =
+            |revision| state.units.values().any(|unit| unit.tracked.get(id) == Some(revision));
+        let mut earlier = secret.revisions.keys().rev().skip(1);
+        let revision = earlier
+            .find(|revision| !secret.obsolete.contains(revision) && !is_tracked(*revision))?;
+        Some(plain("secret-remove", Kind::SecretRemove(id.clone(), *revision)))
+    })
 }
 
 fn alive(state: &State, name: &str, unit: &Unit) -> Option<Call> {
@@ -274,6 +289,11 @@ pub(crate) fn complete(state: &mut State, name: &str, call: &Call, seen: u64) {
             }
         }
         Kind::StorageDetaching(id) => storage::release(state, id),
+        Kind::SecretRemove(id, revision) => {
+            state.secrets.entry(id.clone()).and_modify(|secret| {
+                secret.obsolete.insert(*revision);
+            });
+        }
         _ => {}
     }
     let Some(unit) = state.units.get_mut(name) else { return };
@@ -344,6 +364,14 @@ pub(crate) fn repeat_config_changed(state: &mut State, app: &str) {
 pub(crate) fn restart_agent(state: &mut State, name: &str) {
     let State { units, relations, .. } = state;
     let Some(unit) = units.get_mut(name) else { return };
+    // A dying unit has left its peer relation once the departed hooks have run, and no longer finds it (juju/juju#20713).
+    let is_peer = |id: &u32| relations.get(id).is_some_and(Relation::is_peer);
+    let is_failed = |id: &u32| {
+        unit.error.as_ref().is_some_and(|failure| failure.call.kind.relation() == Some(*id))
+    };
+    unit.scopes.retain(|id, scope| {
+        unit.life == Lifecycle::Alive || !is_peer(id) || !scope.members.is_empty() || is_failed(id)
+    });
     for (id, scope) in &mut unit.scopes {
         let Some(relation) = relations.get(id) else { continue };
         let is_gone = |member: &&String| !relation.in_scope.contains(*member);

@@ -88,18 +88,14 @@ impl Version {
 
     /// Names of the hook tools of this version, sorted.
     pub fn tools(self) -> Vec<&'static str> {
-        TOOLS
-            .iter()
-            .filter(|(_, since, until)| {
-                let (since, until) = (since.key(), until.map(Self::key));
-                self.key() >= since && until.is_none_or(|until| self.key() < until)
-            })
-            .map(|(name, _, _)| *name)
-            .collect()
+        TOOLS.iter().map(|(name, ..)| *name).filter(|name| self.has_tool(name)).collect()
     }
 
-    const fn key(self) -> (u32, u32, u32) {
-        (self.major, self.minor, self.patch)
+    pub(crate) fn has_tool(self, name: &str) -> bool {
+        let found = TOOLS.iter().find(|(tool, ..)| *tool == name);
+        found.is_some_and(|(_, since, until)| {
+            self >= *since && until.is_none_or(|until| self < until)
+        })
     }
 
     /// Whether non-leader units get `leader-settings-changed`.
@@ -143,6 +139,17 @@ impl Version {
 
     /// Whether a commit fails when it creates a secret for a dying owner (state/secrets.go).
     pub(crate) fn refuses_secrets_of_dying_owners(self) -> bool {
+        self.major == 3
+    }
+
+    /// Whether a commit applies the changes of secrets one by one, before everything else, so that a refused commit leaves
+    /// the earlier ones in place (apiserver/facades/agent/uniter/uniter.go).
+    pub(crate) fn commits_secrets_first(self) -> bool {
+        self.major == 3
+    }
+
+    /// Whether removing revision 1 of a secret also removes revisions 10 to 19, and so on (state/secrets.go).
+    pub(crate) fn removes_revisions_by_prefix(self) -> bool {
         self.major == 3
     }
 

@@ -23,8 +23,8 @@ pub(crate) struct Request {
 }
 
 /// The model's response to a tool call.
-#[derive(Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Answer {
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Answer {
     /// Exit code.
     pub code: u8,
     /// Standard output.

@@ -1,4 +1,4 @@
-//! Builds the charm of the newest release from git history, for the upgrade tests.
+//! Builds the charms of released versions from git history, for the upgrade tests.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -11,27 +11,34 @@ use crate::step::{cargo, must, target_dir};
 use crate::workspace::git;
 
 /// The commit of release 0.3. Move it on after each release.
-const NEWEST_RELEASE: &str = "fc3d11eab7817e87331ff459af3de8c17d68a5dc";
+pub(crate) const NEWEST_RELEASE: &str = "fc3d11eab7817e87331ff459af3de8c17d68a5dc";
+/// The commit of release 0.2, whose charm has no option `auth` and no resource `snapshot`.
+pub(crate) const RELEASE_0_2: &str = "b4fc9add355b724af2e9a26e94a8f4b5caa2f9f7";
 
-/// The unpacked charm of the newest release, with its `quorate` and `quoratectl` in `bin`. It is built once.
-pub(crate) fn of_newest_release() -> Result<PathBuf> {
+/// The unpacked charm of the release at `commit`, with its `quorate` and `quoratectl` in `bin`. It is built once.
+pub(crate) fn of_release(commit: &str) -> Result<PathBuf> {
     let released = target_dir().join("released");
-    let charm = released.join(NEWEST_RELEASE);
+    let charm = released.join(commit);
     if charm.exists() {
         return Ok(charm);
     }
     eprintln!(
-        "building the newest release for the upgrade tests; this takes minutes, but only once"
+        "building release {commit:.8} for the upgrade tests; this takes minutes, but only once"
     );
     fs::create_dir_all(&released)?;
     let source = tempfile::tempdir_in(&released)?;
     let source = source.path();
-    extract(source)?;
+    extract(commit, source)?;
     let mut build = cargo(["build", "--locked", "--target-dir", "target"]);
     build.args(
         SHIPPED.iter().flat_map(|(package, program)| ["--package", package, "--bin", program]),
     );
-    must(build.current_dir(source).env("CARGO_INCREMENTAL", "0"))?;
+    must(
+        build
+            .current_dir(source)
+            .env("CARGO_INCREMENTAL", "0")
+            .env("CARGO_PROFILE_DEV_DEBUG", "false"),
+    )?;
     let [member, tool, program, launcher] =
         SHIPPED.map(|(_, program)| source.join("target/debug").join(program));
     let (hooks, actions) = (program_names(source, "hooks")?, program_names(source, "actions")?);
@@ -40,10 +47,9 @@ pub(crate) fn of_newest_release() -> Result<PathBuf> {
     Ok(charm)
 }
 
-fn extract(directory: &Path) -> Result<()> {
+fn extract(commit: &str, directory: &Path) -> Result<()> {
     let archive = directory.join("source.tar");
-    git(&["archive", "--output", &archive.to_string_lossy(), NEWEST_RELEASE]).context(
-        "the newest release is not in this checkout's history; run `git fetch --unshallow`",
-    )?;
+    git(&["archive", "--output", &archive.to_string_lossy(), commit])
+        .context("the release is not in this checkout's history; run `git fetch --unshallow`")?;
     Ok(tar::Archive::new(fs::File::open(&archive)?).unpack(directory)?)
 }

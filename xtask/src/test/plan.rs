@@ -37,6 +37,7 @@ pub(crate) enum Need {
     Image,
     PackedCharm,
     NewestRelease,
+    ReleasedCharms,
 }
 
 /// An entry of `tests/suites.yaml`, which documents the fields.

@@ -27,6 +27,8 @@ const PACKAGE: &str = "QUORATE_TEST_PACKAGE";
 const IMAGE: &str = "QUORATE_TEST_IMAGE";
 /// The unpacked charm of the newest release.
 const EARLIER_CHARM: &str = "QUORATE_TEST_EARLIER_CHARM";
+/// The unpacked charm of release 0.2.
+const CHARM_0_2: &str = "QUORATE_TEST_CHARM_0_2";
 /// The `quorate` binary of the newest release, with `quoratectl` in the same directory.
 const EARLIER_BINARY: &str = "QUORATE_TEST_EARLIER_BINARY";
 /// Starts each test without the library path that cargo sets. No test needs it, and the dynamic loader would search its
@@ -62,8 +64,12 @@ impl Prepared {
             prepared.add_distributions(plan)?;
         }
         if plan.needs.contains(&Need::NewestRelease) {
-            let charm = prepared.provide(EARLIER_CHARM, charm::of_newest_release)?;
+            let charm =
+                prepared.provide(EARLIER_CHARM, || charm::of_release(charm::NEWEST_RELEASE))?;
             prepared.provide(EARLIER_BINARY, || Ok(charm.join("bin/quorate")))?;
+        }
+        if plan.needs.contains(&Need::ReleasedCharms) {
+            prepared.provide(CHARM_0_2, || charm::of_release(charm::RELEASE_0_2))?;
         }
         Ok(prepared)
     }

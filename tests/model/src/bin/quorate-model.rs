@@ -128,6 +128,9 @@ enum Command {
     Refresh {
         /// Directory of the unpacked charm.
         charm: PathBuf,
+        /// `name=file`, for each resource that is new or changes.
+        #[arg(long)]
+        resource: Vec<String>,
     },
     /// Show the last lines of the log.
     Log {
@@ -376,7 +379,12 @@ fn run(model: &Model, ends: &AtomicBool, command: Command) -> Result<String> {
         }
         Command::Config(config) => return config.run(model),
         Command::UpdateStatus => model.update_status(),
-        Command::Refresh { charm } => model.refresh(APP, &charm)?,
+        Command::Refresh { charm, resource } => {
+            let pairs = resource.iter().map(|pair| pair.split_once('=').unwrap_or((pair, "")));
+            let resources: Vec<_> =
+                pairs.map(|(name, file)| (name, std::path::Path::new(file))).collect();
+            model.refresh_with(APP, &charm, &resources)?;
+        }
         Command::Log { lines } => return Ok(format!("{}\n", model.journal_text(lines))),
         Command::Kill { unit } => model.kill_machine(&unit)?,
         Command::Boot { unit } => model.start_machine(&unit)?,
@@ -398,7 +406,13 @@ fn relate(model: &Model, one: &str, other: &str) -> Result<()> {
 }
 
 fn action_text(model: &Model, unit: &str, action: &str, params: &[String]) -> Result<String> {
-    let typed = |text: &str| serde_json::from_str(text).unwrap_or_else(|_| Value::from(text));
+    // Juju parses each value as YAML.
+    let typed = |text: &str| {
+        serde_yaml::from_str(text)
+            .ok()
+            .filter(|value: &Value| !value.is_null())
+            .unwrap_or_else(|| Value::from(text))
+    };
     let params: Map<String, Value> =
         pairs(params)?.into_iter().map(|(key, value)| (key.to_owned(), typed(value))).collect();
     let outcome = model.run_action(unit, action, &params.into())?;

@@ -2,9 +2,11 @@
 
 use serde_json::{Map, Value};
 
+use super::time::SIMULATED_STEP;
 use super::{Model, Outcome};
 use crate::context::ActionRun;
 use crate::error::{Error, Result};
+use crate::run::RunResult;
 use crate::server::lock;
 use crate::state::app_of;
 use crate::uniter::{Call, Kind};
@@ -13,7 +15,11 @@ impl Model {
     /// `juju run unit action`: runs an action and waits for it. Pending hooks on its machine wait meanwhile; without
     /// `is_parallel`, all hooks do. Fails without running the charm if the unit, action or parameters are invalid.
     pub fn run_action(&self, unit: &str, action: &str, params: &Value) -> Result<Outcome> {
-        let claim = self.busy.claim(self.machine(unit)?);
+        let machine = self.machine(unit)?;
+        let claim = self.busy.claim(machine);
+        while self.options.simulation.is_some() && self.busy.running().contains(&machine) {
+            self.run_until(self.elapsed() + SIMULATED_STEP);
+        }
         // Once this lock is held, every hook that was scheduled earlier has started.
         let turn = self.turn();
         let _turn = (!self.options.is_parallel).then_some(turn);
@@ -50,7 +56,7 @@ impl Model {
             let run = ActionRun { id: state.counters.action, params, ..ActionRun::default() };
             (Call { hook: action.into(), kind: Kind::Action(action.into()) }, run)
         };
-        let ran = self.runner.run(&self.state, unit, &call, Some(run));
+        let ran = self.run_to_end(unit, call, run);
         let run = ran.action.unwrap_or_default();
         let message = match (&run.failure, &ran.entry.end) {
             (Some(failure), _) => failure.clone(),
@@ -73,5 +79,23 @@ impl Model {
             stderr: ran.stderr,
             return_code: ran.code,
         })
+    }
+
+    fn run_to_end(&self, unit: &str, call: Call, run: ActionRun) -> RunResult {
+        if self.options.simulation.is_none() {
+            return self.runner.run(&self.state, unit, &call, Some(run), None);
+        }
+        let (sender, result) = std::sync::mpsc::channel();
+        let (state, runner, unit) = (self.state.clone(), self.runner.clone(), unit.to_owned());
+        self.scheduler.start(move |pause| {
+            drop(sender.send(runner.run(&state, &unit, &call, Some(run), Some(pause))))
+        });
+        loop {
+            if let Ok(ran) = result.try_recv() {
+                return ran;
+            }
+            // The hook limit bounds this loop.
+            self.run_until(self.elapsed() + SIMULATED_STEP);
+        }
     }
 }

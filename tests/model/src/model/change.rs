@@ -8,7 +8,7 @@ use crate::charm::{Charm, Role};
 use crate::error::{Error, Result};
 use crate::server::lock;
 use crate::state::{Bag, End, Failure, State};
-use crate::{server, uniter};
+use crate::{refresh, server, uniter};
 
 impl Model {
     /// `juju integrate app:endpoint app:endpoint`. Endpoints of consumers may have any name.
@@ -116,9 +116,26 @@ impl Model {
 
     /// `juju refresh --path`: the units get upgrade-charm, config-changed, start.
     pub fn refresh(&self, app: &str, charm: &Path) -> Result<()> {
+        self.refresh_with(app, charm, &[])
+    }
+
+    /// `juju refresh --path --resource name=file`. A refused refresh changes nothing.
+    pub fn refresh_with(
+        &self,
+        name: &str,
+        charm: &Path,
+        resources: &[(&str, &Path)],
+    ) -> Result<()> {
         let charm = Charm::read(charm)?;
         let mut state = lock(&self.state);
-        let app = state.app_mut(app)?;
+        let old =
+            state.app(name)?.charm.as_ref().ok_or_else(|| Error::new("a consumer has no charm"))?;
+        if let Some(reason) = refresh::refusal(&state, name, old, &charm, resources) {
+            return Err(Error::new(reason));
+        }
+        let app = state.app_mut(name)?;
+        app.resources
+            .extend(resources.iter().map(|(name, file)| ((*name).to_owned(), file.into())));
         (app.charm, app.charm_revision) = (Some(charm), app.charm_revision + 1);
         Ok(())
     }

@@ -5,10 +5,12 @@ use std::net::Ipv4Addr;
 use super::Model;
 use super::machines::machine_named;
 use crate::error::{Error, Result};
-use crate::init::control;
 use crate::journal::Fault;
 use crate::run::reboot;
 use crate::server::lock;
+use crate::state::Failure;
+use crate::tools::secret::bare;
+use crate::uniter::{Call, Kind};
 use crate::{server, uniter};
 
 impl Model {
@@ -22,7 +24,7 @@ impl Model {
     pub fn kill_machine(&self, name: &str) -> Result<()> {
         let mut state = lock(&self.state);
         let machine = machine_named(&state, name)?;
-        server::kill_hooks(&mut state, machine);
+        server::kill_hooks(&mut state, machine, server::POWER_LOSS);
         state.machines.get_mut(&machine).ok_or_else(|| Error::new("no machine"))?.power_off();
         Ok(())
     }
@@ -35,13 +37,37 @@ impl Model {
         reboot(&mut state, machine)
     }
 
-    /// `systemctl restart jujud-machine-N`. Triggers no hook by itself, but the unit agent resynchronises and runs
-    /// hooks for the events that it missed.
+    /// `systemctl restart jujud-machine-N`. A running hook fails. The restart triggers no hook by itself, but the unit agent
+    /// resynchronises and runs hooks for the events that it missed.
     pub fn restart_agent(&self, unit: &str) -> Result<()> {
         let mut state = lock(&self.state);
-        state.unit(unit)?;
+        let machine = state.unit(unit)?.machine;
+        server::kill_hooks(&mut state, machine, "killed by a restart of the agent");
         uniter::restart_agent(&mut state, unit);
         Ok(())
+    }
+
+    /// Runs `secret-remove` again for a revision that may be gone, as Juju 3 sometimes does (juju/juju#19036).
+    pub fn repeat_secret_remove(&self, unit: &str, uri: &str, revision: u32) -> Result<()> {
+        let call =
+            Call { hook: "secret-remove".into(), kind: Kind::SecretRemove(bare(uri), revision) };
+        lock(&self.state).unit_mut(unit)?.error = Some(Failure { call, tries: 0 });
+        Ok(())
+    }
+
+    /// Makes every call of a hook tool fail with `error`, or work again.
+    pub fn break_tool(&self, tool: &str, error: Option<&str>) {
+        let tools = &mut lock(&self.state).broken_tools;
+        match error {
+            Some(error) => tools.insert(tool.into(), error.into()),
+            None => tools.remove(tool),
+        };
+    }
+
+    /// Sets whether the controller drops the grant of a secret that the same hook creates, as some builds of Juju 4.0 do
+    /// (juju/juju#23022).
+    pub fn drop_grants(&self, is_dropping: bool) {
+        lock(&self.state).drops_grants = is_dropping;
     }
 
     /// Gives the machine a new address. Triggers config-changed on the unit and relation-changed on its peers. The old
@@ -52,10 +78,7 @@ impl Model {
         let mut state = lock(&self.state);
         let number = state.unit(unit)?.machine;
         let machine = state.machines.get_mut(&number).ok_or_else(|| Error::new("no machine"))?;
-        machine.address = address;
-        if machine.is_up {
-            control::ask(&machine.root, &["address".into(), address.to_string()])?;
-        }
+        machine.set_address(address)?;
         let units: Vec<String> = state
             .units
             .iter()

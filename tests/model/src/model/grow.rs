@@ -220,7 +220,12 @@ impl Model {
             state.counters.machine - 1
         };
         let root = self.runner.dir.join(format!("m{number}"));
-        let machine = Machine::start(&self.programs.join("machine-init"), root, address)?;
+        let machine = Machine::start(
+            &self.programs.join("machine-init"),
+            root,
+            address,
+            self.options.simulation.clone(),
+        )?;
         lock(&self.state).machines.insert(number, machine);
         Ok(number)
     }

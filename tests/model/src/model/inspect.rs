@@ -8,7 +8,6 @@ use serde_json::Value;
 
 use super::Model;
 use crate::error::{Error, Result};
-use crate::init::control;
 use crate::journal::Entry;
 use crate::server::lock;
 use crate::state::Bag;
@@ -95,9 +94,11 @@ impl Model {
 
     /// Runs the simulated `systemctl` on a unit's machine and returns its exit code and output.
     pub fn systemctl(&self, unit: &str, args: &[&str]) -> Result<(u8, String)> {
-        let root = self.root(unit)?;
-        let answer =
-            control::ask(&root, &args.iter().map(|arg| (*arg).to_owned()).collect::<Vec<_>>())?;
+        let state = lock(&self.state);
+        let answer = state
+            .machine_of(unit)
+            .ok_or_else(|| Error::new(format!("unit \"{unit}\" not found")))?
+            .systemctl(args)?;
         Ok((answer.code, format!("{}{}", answer.stdout, answer.stderr)))
     }
 
@@ -142,6 +143,11 @@ impl Model {
     /// Every hook and action that was run, oldest first.
     pub fn journal(&self) -> Vec<Entry> {
         lock(&self.state).journal.clone()
+    }
+
+    /// The length of [`Model::journal`].
+    pub fn hook_count(&self) -> usize {
+        lock(&self.state).journal.len()
     }
 
     /// Names of the hooks a unit has run, oldest first; remote unit after a space.

@@ -28,6 +28,7 @@ impl Model {
             revisions: BTreeMap::from([(1, bag(values))]),
             grants: BTreeSet::new(),
             granted_apps: BTreeSet::new(),
+            obsolete: BTreeSet::new(),
         };
         state.secrets.insert(id.clone(), secret);
         Ok(format!("secret:{id}"))
@@ -62,6 +63,26 @@ impl Model {
         user_secret(&mut state, uri)?;
         apply(&mut state, SecretChange::Set(bare(uri), None, None, bag(values)));
         Ok(())
+    }
+
+    /// `juju show-secret --revisions`: the revisions that a secret still has.
+    pub fn secret_revisions(&self, uri: &str) -> Vec<u32> {
+        lock(&self.state)
+            .secrets
+            .get(&bare(uri))
+            .into_iter()
+            .flat_map(|secret| secret.revisions.keys().copied())
+            .collect()
+    }
+
+    /// The newest content of a secret, if it is granted to the relation.
+    pub fn granted_secret(&self, uri: &str, relation: u32) -> Option<Bag> {
+        let state = lock(&self.state);
+        let secret = state
+            .secrets
+            .get(&bare(uri))
+            .filter(|secret| secret.grants.contains(&(relation, None)))?;
+        secret.revisions.values().next_back().cloned()
     }
 
     /// `juju secrets --owner` with `juju show-secret --reveal`: the label and newest content of each secret.

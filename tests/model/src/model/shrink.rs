@@ -28,7 +28,7 @@ impl Model {
     pub fn force_remove_unit(&self, unit: &str) -> Result<()> {
         let mut state = lock(&self.state);
         let machine = state.unit(unit)?.machine;
-        server::kill_hooks(&mut state, machine);
+        server::kill_hooks(&mut state, machine, server::POWER_LOSS);
         uniter::remove_unit(&mut state, unit);
         if let Some(machine) = state.machines.get_mut(&machine)
             && machine.is_up

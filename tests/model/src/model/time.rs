@@ -1,13 +1,14 @@
 //! Hook scheduling and simulated time.
 
 use std::collections::BTreeSet;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use super::{Model, NO_MACHINE};
 use crate::error::{Error, Result};
 use crate::random::Random;
 use crate::server::lock;
 use crate::state::{Lifecycle, State};
+use crate::tools::secret::run_removals;
 use crate::uniter::{Call, tidy};
 use crate::{server, uniter};
 
@@ -15,6 +16,10 @@ use crate::{server, uniter};
 const DRAIN_HOOKS_MAX: u32 = 5_000;
 /// Poll interval for a condition while no hook is pending.
 const IDLE: Duration = Duration::from_millis(50);
+/// The longest time that [`Model::step`] lets simulated hooks run, and its equivalent of [`IDLE`].
+pub(super) const SIMULATED_STEP: Duration = Duration::from_secs(2);
+/// Interval of the controller's job that removes secrets.
+const REMOVALS_EVERY_S: u64 = 60;
 /// Interval between update-status rounds while [`Model::settle`] waits, if the options enable them.
 const UPDATE_STATUS_EVERY: Duration = Duration::from_millis(1_000);
 
@@ -22,21 +27,59 @@ impl Model {
     /// Advances the simulated clock. A started unit whose update-status interval (about five minutes) has elapsed runs
     /// that hook once it is idle.
     pub fn pass(&self, time: Duration) {
+        let until = lock(&self.state).clock.now() + time;
+        while self.run_until(until) {}
+        run_removals(&mut lock(&self.state));
+    }
+
+    /// The time since the model was created, as its hooks experience it.
+    pub fn elapsed(&self) -> Duration {
+        match self.options.simulation {
+            Some(_) => lock(&self.state).clock.now(),
+            None => self.created.elapsed(),
+        }
+    }
+
+    /// Waits while services and running hooks continue. No hook starts.
+    pub fn wait(&self, time: Duration) {
+        let until = self.elapsed() + time;
+        match self.options.simulation {
+            Some(_) => while self.run_until(until) {},
+            None => std::thread::sleep(time),
+        }
+    }
+
+    /// Advances the clock to `until`, and resumes simulated hooks on the way. Stops early and returns true when one ends.
+    pub(super) fn run_until(&self, until: Duration) -> bool {
+        while let Some(time) = self.scheduler.next().filter(|time| *time <= until) {
+            self.set_clock(time);
+            if self.scheduler.resume() {
+                return true;
+            }
+        }
+        self.set_clock(until);
+        false
+    }
+
+    fn set_clock(&self, now: Duration) {
         let mut state = lock(&self.state);
-        state.clock.pass(time);
-        crate::tools::secret::run_removals(&mut state);
+        let before = state.clock.now();
+        if now.as_secs() / REMOVALS_EVERY_S > before.as_secs() / REMOVALS_EVERY_S {
+            run_removals(&mut state);
+        }
         let State { clock, units, .. } = &mut *state;
-        let now = clock.now();
+        clock.pass(now - before);
         for unit in units.values_mut().filter(|unit| unit.update_status_at <= now) {
             unit.update_status_at = clock.next_update_status();
             unit.must_update_status |= unit.is_started && unit.life == Lifecycle::Alive;
         }
+        self.options.simulation.iter().for_each(|simulation| simulation.advance(now));
     }
 
     /// Makes every started unit run update-status once it is idle.
     pub fn update_status(&self) {
         let mut state = lock(&self.state);
-        crate::tools::secret::run_removals(&mut state);
+        run_removals(&mut state);
         for unit in
             state.units.values_mut().filter(|unit| unit.is_started && unit.life == Lifecycle::Alive)
         {
@@ -46,6 +89,7 @@ impl Model {
 
     /// Terminates all of the model's processes, as dropping it does. No hook can run afterwards.
     pub fn close(&self) {
+        self.scheduler.close();
         server::close(&self.runner.dir.join("agent.sock"), &self.state);
     }
 
@@ -53,31 +97,51 @@ impl Model {
     /// that a hook that waits for another unit blocks only its own machine. Returns false if no hook is pending or
     /// running.
     pub fn step(&self) -> bool {
+        self.step_for(SIMULATED_STEP)
+    }
+
+    /// As [`Model::step`], but returns after `time_max` of simulated time if no hook has finished by then.
+    pub fn step_for(&self, time_max: Duration) -> bool {
         let _turn = self.turn();
         // Read this before choosing: a hook that finishes meanwhile may make other hooks pending.
         let running = self.busy.running();
         let chosen = self.choose();
         if self.options.is_parallel {
-            return self.begin(chosen, running);
+            return self.begin(chosen, running, time_max);
         }
         for (unit, call) in &chosen {
-            self.runner.run(&self.state, unit, call, None);
+            self.runner.run(&self.state, unit, call, None, None);
         }
         !chosen.is_empty()
     }
 
     /// Starts the `chosen` hooks, then waits until one of them or a hook already running on `machines` finishes.
-    fn begin(&self, chosen: Vec<(String, Call)>, mut machines: BTreeSet<u32>) -> bool {
+    fn begin(
+        &self,
+        chosen: Vec<(String, Call)>,
+        mut machines: BTreeSet<u32>,
+        time_max: Duration,
+    ) -> bool {
         let has_begun = !chosen.is_empty();
         for (unit, call) in chosen {
             let machine = lock(&self.state).units.get(&unit).map_or(NO_MACHINE, |one| one.machine);
             let running = self.busy.begin(machine);
             machines.insert(machine);
             let (state, runner) = (self.state.clone(), self.runner.clone());
-            std::thread::spawn(move || {
-                runner.run(&state, &unit, &call, None);
+            let hook = move |pause| {
+                runner.run(&state, &unit, &call, None, pause);
                 drop(running);
-            });
+            };
+            match self.options.simulation {
+                Some(_) => self.scheduler.start(|pause| hook(Some(pause))),
+                None => drop(std::thread::spawn(|| hook(None))),
+            }
+        }
+        if self.options.simulation.is_some() {
+            if !machines.is_empty() && machines == self.busy.running() {
+                self.run_until(self.elapsed() + time_max);
+            }
+            return !machines.is_empty();
         }
         // Wait only briefly: the caller's condition may become true while a hook is still running.
         self.busy.wait(&machines, IDLE) || has_begun
@@ -140,14 +204,14 @@ impl Model {
         what: &str,
         mut holds: impl FnMut(&Self) -> bool,
     ) -> Result<()> {
-        let until = Instant::now() + limit;
-        let mut next_update = Instant::now() + UPDATE_STATUS_EVERY;
+        let until = self.elapsed() + limit;
+        let mut next_update = self.elapsed() + UPDATE_STATUS_EVERY;
         loop {
             let is_idle = !self.step();
             if is_idle && holds(self) {
                 return Ok(());
             }
-            let now = Instant::now();
+            let now = self.elapsed();
             if now > until {
                 let seed = self.options.seed;
                 let text = format!(
@@ -162,7 +226,7 @@ impl Model {
                 self.update_status();
                 next_update = now + UPDATE_STATUS_EVERY;
             } else if is_idle {
-                std::thread::sleep(IDLE);
+                self.wait(if self.options.simulation.is_some() { SIMULATED_STEP } else { IDLE });
             }
         }
     }

@@ -62,6 +62,15 @@ pub(super) fn port(job: &mut Job<'_>, opens: bool) -> Outcome {
     args.at_most(1)?;
     let Some(spec) = args.rest.first() else { return usage("no port or range specified") };
     let port = parse(spec)?;
+    let own = &job.context.unit;
+    let machine = job.state.units.get(own).map(|unit| unit.machine);
+    let mut others =
+        job.state.units.iter().filter(|(name, unit)| *name != own && Some(unit.machine) == machine);
+    if let Some((other, _)) = others.find(|(_, unit)| opens && unit.ports.contains(&port)) {
+        return failed(format!(
+            "cannot open {port} (unit \"{own}\"): port range conflicts with {port} (unit \"{other}\")"
+        ));
+    }
     let pending = &mut job.context.pending;
     let (add, drop) = if opens {
         (&mut pending.opened, &mut pending.closed)

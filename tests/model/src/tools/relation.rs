@@ -60,10 +60,7 @@ pub(super) fn ids(job: &mut Job<'_>) -> Outcome {
         .state
         .relations
         .iter()
-        .filter(|(id, relation)| {
-            relation.end(app).is_some_and(|end| end.endpoint == endpoint)
-                && (!relation.is_dying || own == Some(**id))
-        })
+        .filter(|(_, relation)| relation.end(app).is_some_and(|end| end.endpoint == endpoint))
         .filter(|(id, _)| {
             scopes.and_then(|scopes| scopes.get(id)).is_some_and(|scope| !scope.is_broken)
         })

@@ -22,7 +22,7 @@ pub fn healthy_cluster() {
     for unit in etcd.units() {
         let health = reaches(&etcd, &unit, 3);
         let text = &health.results["output"];
-        assert_eq!(&health.results["result-map.message"], text);
+        assert_eq!(health.results["result-map.message"], "cluster is healthy");
         assert_eq!(text.lines().count(), 4, "{text}");
         for member in etcd.units() {
             let name = member.replace('/', "-");

@@ -1,7 +1,7 @@
 //! TLS in the charm, with the application's own CA and with providers of both interface versions. TLS is enabled,
 //! disabled and rotated while a client writes. Runs real hooks, members and etcdctl in the Juju simulator.
 
-use crate::common::{Suite, is_extended};
+use crate::common::Suite;
 use crate::tls;
 use crate::tls::{credentials, own, provided, proxied, running_cluster, seeds};
 
@@ -44,8 +44,5 @@ pub fn add(suite: &mut Suite<'_>) {
     suite.case("credentials_are_required_with_client_cert_auth", credentials::demanded);
     suite.case("credentials_without_tls_are_refused_with_what_to_do", credentials::without_tls);
     suite.case_with("proxy_of_real_etcd_serves", proxied::server(), proxied::serves);
-    let seeds = if is_extended() { seeds::SEEDS_EXTENDED } else { seeds::SEEDS };
-    for seed in 0..seeds {
-        suite.case(format!("seed_{seed:02}"), move || seeds::life(seed));
-    }
+    suite.case("seed_00", || seeds::life(0));
 }

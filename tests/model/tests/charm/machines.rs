@@ -1,10 +1,10 @@
 //! Reused machines, and storage that is mounted late.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use model::Options;
 
-use crate::common::{APP, Etcd, tree};
+use crate::common::{APP, Etcd};
 
 /// How long after the services start a slow disk appears.
 const SLOW: Duration = Duration::from_secs(5);
@@ -27,8 +27,7 @@ fn redeployed(seed: u64, count: u32) {
     etcd.settle("the application has gone", |etcd| etcd.model.status().apps.is_empty());
 
     let machines: Vec<u32> = (0..count).collect();
-    let charm = tree().unwrap();
-    etcd.model.deploy_to(&charm, APP, &machines, &[], &[]).unwrap();
+    etcd.model.deploy_to(&etcd.charm(), APP, &machines, &[], &[]).unwrap();
     etcd.becomes_healthy();
     assert_eq!(etcd.store().get_everywhere("old"), vec![None; count as usize]);
     assert_ne!(etcd.peer_bag(APP)["cluster-id"], before, "it is another cluster");
@@ -85,8 +84,8 @@ fn late_disk(seed: u64, count: u32, storage: &str) {
     etcd.model.kill_machine(&away).unwrap();
     etcd.model.show_disk(&disk, false).unwrap();
     etcd.model.start_machine(&away).unwrap();
-    let comes = Instant::now() + SLOW;
-    etcd.settle("the disk takes its time", |_| Instant::now() > comes);
+    let comes = etcd.model.elapsed() + SLOW;
+    etcd.settle("the disk takes its time", |etcd| etcd.model.elapsed() > comes);
     etcd.model.show_disk(&disk, true).unwrap();
     etcd.allow_update_status();
 

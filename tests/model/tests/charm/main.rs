@@ -1,4 +1,5 @@
-//! The charm's suites, which run real hooks and members in the Juju simulator. They share one binary.
+//! The charm's suites, which run in the Juju simulator and share one binary. `charm_simulated` runs hooks in process,
+//! against fake members. The others run real hooks and members.
 
 #![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
@@ -14,6 +15,7 @@ mod config;
 mod config_watch;
 mod defaults;
 mod deploy;
+mod fake;
 mod faults;
 mod leaders;
 mod machines;
@@ -25,6 +27,7 @@ mod relations;
 mod safety;
 mod scale;
 mod seeds;
+mod simulated;
 mod statuses;
 mod storage;
 mod tls;
@@ -44,5 +47,6 @@ fn main() -> ExitCode {
         ("charm_cluster", |suite| cluster::add(&mut Suite(suite))),
         ("charm_operator", |suite| operator::add(&mut Suite(suite))),
         ("charm_safety", |suite| safety::add(&mut Suite(suite))),
+        ("charm_simulated", |suite| simulated::add(&mut Suite(suite))),
     ])
 }

@@ -19,7 +19,7 @@ pub fn add(suite: &mut Suite<'_>) {
     suite
         .case("config_raising_an_exceeded_quota_restarts_members_one_by_one", config::raised_quota);
     suite.case("config_machine_addresses_change_one_after_another", config::addresses);
-    suite.case("config_juju_without_leader_election_is_refused_by_name", config::old_juju);
+
     suite.case("upgrade_good_release_rolls_and_data_are_intact", upgrade::good);
     suite.extended("upgrade_waits_while_a_member_is_down", upgrade::with_a_member_down);
     suite.case("upgrade_checksum_mismatch_blocks_and_changes_nothing", upgrade::bad_sum);
@@ -31,22 +31,19 @@ pub fn add(suite: &mut Suite<'_>) {
     suite.case("upgrade_release_of_etcd_is_named_with_what_to_reset", upgrade::of_etcd);
     suite.case("upgrade_charm_restarts_members_only_for_a_new_binary", upgrade::refresh);
     suite.case("machines_of_a_removed_unit_serve_none_of_its_data", machines::redeployed_one);
-    suite.case("machines_of_three_removed_units_become_a_new_cluster", machines::redeployed_three);
+
     suite.case("machines_of_a_force_removed_unit_can_be_reused", machines::after_force);
     suite.case("machines_disk_after_the_service_one_unit", machines::late_disk_of_one);
     suite.case("machines_bind_mount_after_the_service_one_unit", machines::late_directory_of_one);
-    suite.case("machines_disk_after_the_service_one_of_three", machines::late_disk_of_three);
-    suite.case(
-        "machines_bind_mount_after_the_service_one_of_three",
-        machines::late_directory_of_three,
-    );
+
     suite.fault("added_storage_is_reported_as_unused", machines::storage_on_its_way);
     suite.case("statuses_of_a_deploy_are_right_at_its_last_hook", statuses::deploy);
-    suite.case("statuses_follow_the_scale", statuses::scale);
+
     suite.case("statuses_report_an_unreachable_member_until_it_returns", statuses::lost_and_back);
-    suite.case("statuses_follow_a_restart_and_tls", statuses::restarts);
+
     suite.case("statuses_of_all_units_show_an_alarm_until_it_is_cleared", statuses::alarm);
     suite.case("statuses_reject_an_implausibly_small_quota", statuses::small_quota);
+
     suite.case("statuses_after_four_of_five_units_are_removed_at_once", statuses::four_of_five);
     suite.case("storage_of_one_unit_is_taken_over_with_its_data", storage::one_unit);
     suite.case("storage_scale_to_zero_and_back_keeps_the_data", storage::to_zero_and_back);

@@ -85,6 +85,8 @@ pub fn lost_units_return(juju: Version) {
     let confirm = json!({ "confirm": plan(&etcd, &survivor).results["confirm"] });
     done(&etcd, &survivor, ACTION, confirm);
     assert!(alone.put("other", "after") > seen, "a revision was used twice");
+    let shown = &etcd.model.status().units[&survivor].status.message;
+    assert!(shown.starts_with("Degraded") && shown.contains("to rejoin"), "{shown}");
     for lost in etcd.others(&survivor) {
         etcd.model.start_machine(&lost).unwrap();
     }

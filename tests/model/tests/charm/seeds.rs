@@ -4,12 +4,11 @@
 use model::{Options, Version};
 use serde_json::json;
 
-use crate::common::{APP, Etcd};
+use crate::common::{APP, Etcd, is_simulated};
+use crate::safety::invariants::check_hooks;
 
-/// The number of seeds in a normal run: one per Juju version.
-pub const SEEDS: u64 = 3;
-/// Seeds of an extended run.
-pub const SEEDS_EXTENDED: u64 = 12;
+/// The number of seeds that run in process. Seed 0 also runs with real processes.
+pub const SEEDS: u64 = 6;
 /// The variable that selects one additional seed.
 const VARIABLE: &str = "QUORATE_SEED";
 /// Hooks that run at most between two events.
@@ -43,7 +42,12 @@ pub fn life(seed: u64) {
     etcd.settle(&format!("seed {seed}: a healthy cluster of 3"), |etcd| {
         etcd.units().len() == 3 && etcd.what_is_wrong().is_none()
     });
-    etcd.hooks_never_failed();
+    // Simulated hooks run in parallel, so one may lose the Juju leadership before its commit.
+    if is_simulated() {
+        check_hooks(&etcd)
+    } else {
+        etcd.hooks_never_failed()
+    }
     has_its_option(&etcd);
     is_healthy_by_action(&etcd);
     etcd.store().put("seed", &seed.to_string());

@@ -7,6 +7,7 @@ mod hooks;
 mod leaders;
 mod machines;
 mod operator;
+mod refresh;
 mod relations;
 mod removal;
 mod reuse;

@@ -84,7 +84,7 @@ fn secrets_have_a_small_size_limit_before_juju_3_6_9() {
         secret-add password=$(text 9000) || echo $?\n\
         secret-add password#file=file || echo $?\n\
         secret-add password#file=large || echo $?";
-    let added = "secret:cccccccccccccccccccc".len();
+    let added = "secret://00000000-0000-4000-8000-000000000001/cccccccccccccccccccc".len();
     for (juju, count, errors) in [
         (
             Version::new(3, 6, 8),

@@ -65,10 +65,13 @@ pub(crate) fn apply(state: &mut State, change: SecretChange) {
         }
         SecretChange::Remove(id, revision) => {
             let Some(secret) = state.secrets.get_mut(&id) else { return };
-            match revision {
-                Some(revision) => secret.revisions.remove(&revision),
-                None => return drop(state.secrets.remove(&id)),
-            };
+            let is_by_prefix = state.juju.removes_revisions_by_prefix();
+            secret.revisions.retain(|other, _| {
+                revision.is_some_and(|revision| match is_by_prefix {
+                    true => !other.to_string().starts_with(&revision.to_string()),
+                    false => *other != revision,
+                })
+            });
             if secret.revisions.is_empty() {
                 state.secrets.remove(&id);
             }
@@ -81,19 +84,6 @@ pub(crate) fn run_removals(state: &mut State) {
     for removal in std::mem::take(&mut state.secret_removals) {
         apply(state, removal);
     }
-}
-
-/// The owner of the secret that `change` affects.
-pub(crate) fn owner(state: &State, change: &SecretChange) -> String {
-    let id = match change {
-        SecretChange::Add(_, secret) => return secret.owner.clone(),
-        SecretChange::Set(id, ..)
-        | SecretChange::Follow(id, ..)
-        | SecretChange::Grant(id, ..)
-        | SecretChange::Revoke(id, ..)
-        | SecretChange::Remove(id, _) => id,
-    };
-    state.secrets.get(id).map(|secret| secret.owner.clone()).unwrap_or_default()
 }
 
 fn add(job: &mut Job<'_>) -> Outcome {
@@ -123,9 +113,10 @@ fn add(job: &mut Job<'_>) -> Outcome {
         revisions: BTreeMap::from([(1, values)]),
         grants: BTreeSet::new(),
         granted_apps: BTreeSet::new(),
+        obsolete: BTreeSet::new(),
     };
     job.context.pending.secrets.push(SecretChange::Add(id.clone(), secret));
-    Ok(format!("secret:{id}\n"))
+    Ok(format!("secret://{}/{id}\n", job.state.model_of(&job.context.unit)))
 }
 
 pub(crate) fn new_id(state: &mut State) -> String {
@@ -139,13 +130,28 @@ pub(crate) fn bare(uri: &str) -> String {
     rest.rsplit('/').next().unwrap_or(rest).to_owned()
 }
 
-/// Finds a secret that is committed or was added by this hook.
+/// Finds a secret that is committed or was added by this hook, unless this hook has removed it.
 fn find<'a>(job: &'a Job<'_>, id: &str) -> Option<&'a Secret> {
-    let added = job.context.pending.secrets.iter().find_map(|change| match change {
-        SecretChange::Add(own, secret) if own == id => Some(secret),
-        _ => None,
-    });
-    job.state.secrets.get(id).or(added)
+    let mut found = job.state.secrets.get(id);
+    for change in job.context.pending.secrets.iter().filter(|change| change.id() == id) {
+        match change {
+            SecretChange::Add(_, secret) => found = Some(secret),
+            SecretChange::Remove(_, None) => found = None,
+            _ => {}
+        }
+    }
+    found
+}
+
+/// The IDs of the secrets that the unit or its application owns, with this hook's changes.
+fn owned_ids<'a>(job: &'a Job<'_>) -> BTreeSet<&'a str> {
+    let ids = job
+        .state
+        .secrets
+        .keys()
+        .map(String::as_str)
+        .chain(job.context.pending.secrets.iter().map(SecretChange::id));
+    ids.filter(|id| find(job, id).is_some_and(|secret| is_owner(job, secret))).collect()
 }
 
 fn is_owner(job: &Job<'_>, secret: &Secret) -> bool {
@@ -154,11 +160,10 @@ fn is_owner(job: &Job<'_>, secret: &Secret) -> bool {
 
 fn owned(job: &Job<'_>, args: &Args) -> Result<String, ToolError> {
     let by_label = |label: &str| {
-        job.state
-            .secrets
-            .iter()
-            .find(|(_, secret)| secret.label == label && is_owner(job, secret))
-            .map(|(id, _)| id.clone())
+        owned_ids(job)
+            .into_iter()
+            .find(|id| find(job, id).is_some_and(|secret| secret.label == label))
+            .map(str::to_owned)
     };
     let id = match (args.rest.first().filter(|arg| !arg.contains('=')), args.flag("label")) {
         (Some(uri), _) => bare(uri),
@@ -191,21 +196,31 @@ fn info(job: &mut Job<'_>) -> Outcome {
     let id = owned(job, &args)?;
     let Some(secret) = find(job, &id) else { return failed(format!("secret \"{id}\" not found")) };
     let owner = if secret.owner.contains('/') { "unit" } else { "application" };
-    let shown = json!({"revision": secret.latest(), "label": secret.label, "owner": owner, "description": secret.description, "rotation": secret.rotate});
+    let (mut description, mut grants) = (&secret.description, secret.grants.clone());
+    for change in job.context.pending.secrets.iter().filter(|change| change.id() == id) {
+        match change {
+            SecretChange::Set(_, _, Some(new), _) => description = new,
+            SecretChange::Grant(_, relation, unit) => grants.extend([(*relation, unit.clone())]),
+            _ => {}
+        }
+    }
+    let mut shown = json!({"revision": secret.latest(), "label": secret.label, "owner": owner, "description": description, "rotation": secret.rotate});
+    let access =
+        |(relation, _): &(u32, _)| json!({"scope": format!("relation-{relation}"), "role": "view"});
+    if !grants.is_empty() {
+        shown["access"] = grants.iter().map(access).collect();
+    }
     args.print(&json!({id.as_str(): shown}), "yaml")
 }
 
 fn ids(job: &mut Job<'_>) -> Outcome {
     let args = job.args(&[], &["format", "output"])?;
     args.at_most(0)?;
-    let ids: Vec<&String> = job
-        .state
-        .secrets
-        .iter()
-        .filter(|(_, secret)| is_owner(job, secret))
-        .map(|(id, _)| id)
-        .collect();
-    args.print(&json!(ids), "smart")
+    let is_listed = |id: &&str| {
+        job.context.is_leader
+            || job.state.secrets.get(*id).is_none_or(|secret| secret.owner == job.context.unit)
+    };
+    args.print(&owned_ids(job).into_iter().filter(is_listed).collect(), "smart")
 }
 
 fn relation_number(args: &Args) -> Result<Option<u32>, ToolError> {
@@ -256,6 +271,11 @@ fn remove(job: &mut Job<'_>) -> Outcome {
         .map(str::parse)
         .transpose()
         .map_err(|_| ToolError::Usage("invalid revision".into()))?;
-    job.context.pending.secrets.push(SecretChange::Remove(id, revision));
+    if revision.is_none() {
+        job.context.pending.secrets.retain(|change| change.id() != id);
+    }
+    if job.state.secrets.contains_key(&id) {
+        job.context.pending.secrets.push(SecretChange::Remove(id, revision));
+    }
     Ok(String::new())
 }

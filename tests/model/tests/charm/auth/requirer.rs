@@ -69,6 +69,15 @@ fn validity() -> Validity {
     Validity::days(SystemTime::UNIX_EPOCH.elapsed().unwrap().as_secs().try_into().unwrap(), 30)
 }
 
+/// Writes a request of version 0 for the consumer `app`, in place of the library.
+pub fn request(etcd: &Etcd, app: &str, relation: u32) {
+    let certificate = pair(&authority(), app).cert_pem;
+    let secret = etcd.model.share_secret(app, relation, &[("mtls-cert", &certificate)]).unwrap();
+    etcd.model
+        .write_databag(relation, app, &[("prefix", &format!("/{app}/")), ("secret-mtls", &secret)])
+        .unwrap();
+}
+
 /// The response as the application reads it.
 pub fn response(etcd: &Etcd, app: &str) -> Bag {
     let outcome = etcd.model.run_action(&format!("{app}/0"), "show", &json!({})).unwrap();

@@ -4,17 +4,21 @@ use std::cell::Cell;
 use std::fmt::Write as _;
 use std::path::PathBuf;
 use std::process::Command;
-use std::time::{Duration, Instant};
+use std::sync::Arc;
+use std::time::Duration;
 
 use model::{Bag, End, Model, Options, Version};
 use serde_json::Value;
 
 use super::{Store, tree};
+use crate::fake::Fake;
 
 /// Name of the application.
 pub const APP: &str = "etcd";
 /// Timeout for the cluster to reach the expected state.
 pub const SETTLE: Duration = Duration::from_secs(120);
+/// The same on simulated time, where only the regular update-status hooks run.
+const SIMULATED_SETTLE: Duration = Duration::from_secs(1800);
 /// Lines of each service's log that a failed test shows.
 const LOG_LINES: usize = 25;
 /// Lines of the model's log that a failed test shows.
@@ -32,6 +36,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 pub struct Etcd {
     /// The model it is deployed in.
     pub model: Model,
+    /// The members, if hooks run in this process.
+    pub fake: Option<Arc<Fake>>,
     is_patient: bool,
     /// Set after an event that triggers no hook, so that only update-status can detect it.
     needs_time: Cell<bool>,
@@ -63,15 +69,47 @@ impl Etcd {
             has_fast_update_status: options.has_fast_update_status && !is_patient(),
             ..options
         };
-        let etcd = Self::of(Model::new(options).expect("a model"));
-        let charm = tree().expect("the suite skips without a charm");
-        etcd.model.deploy(&charm, APP, count, config, storage).expect("deploy");
+        let etcd = if super::is_simulated() {
+            Self::simulated(options)
+        } else {
+            Self::of(Model::new(options).expect("a model"))
+        };
+        etcd.model.deploy(&etcd.charm(), APP, count, config, storage).expect("deploy");
         etcd
+    }
+
+    /// An empty model that runs hooks in process.
+    fn simulated(options: Options) -> Self {
+        let fake = Arc::new(Fake::new());
+        let options = Options {
+            has_fast_update_status: false,
+            hook_limit: SIMULATED_SETTLE,
+            dir: Some(fake.model_dir()),
+            simulation: Some(fake.clone()),
+            ..options
+        };
+        Self {
+            model: Model::new(options).expect("a model"),
+            fake: Some(fake),
+            is_patient: false,
+            needs_time: Cell::new(false),
+        }
+    }
+
+    /// The unpacked charm under test.
+    pub fn charm(&self) -> PathBuf {
+        self.fake
+            .as_ref()
+            .map_or_else(|| tree().expect("the suite skips without a charm"), |fake| fake.charm())
+    }
+
+    fn settle_max(&self) -> Duration {
+        if self.fake.is_some() { SIMULATED_SETTLE } else { SETTLE }
     }
 
     /// Wraps a model in which the charm is already deployed.
     pub fn of(model: Model) -> Self {
-        Self { model, is_patient: is_patient(), needs_time: Cell::new(false) }
+        Self { model, fake: None, is_patient: is_patient(), needs_time: Cell::new(false) }
     }
 
     /// A healthy application of `count` units.
@@ -108,7 +146,7 @@ impl Etcd {
             }
             is_so
         };
-        if let Err(error) = self.model.settle(SETTLE, what, |_| looks()) {
+        if let Err(error) = self.model.settle(self.settle_max(), what, |_| looks()) {
             let first = error.to_string().lines().next().unwrap_or_default().to_owned();
             panic!("{first}\nwrong: {}", self.what_is_wrong().unwrap_or_default());
         }
@@ -127,13 +165,13 @@ impl Etcd {
 
     /// Polls until the condition returns a value, without running any hook. Panics after [`SETTLE`].
     pub fn eventually<T>(&self, what: &str, mut condition: impl FnMut() -> Option<T>) -> T {
-        let until = Instant::now() + SETTLE;
+        let until = self.model.elapsed() + self.settle_max();
         loop {
             if let Some(value) = condition() {
                 return value;
             }
-            assert!(Instant::now() < until, "not within {} s: {what}", SETTLE.as_secs());
-            std::thread::sleep(POLL_INTERVAL);
+            assert!(self.model.elapsed() < until, "timed out: {what}");
+            self.model.wait(POLL_INTERVAL);
         }
     }
 
@@ -223,8 +261,14 @@ impl Etcd {
         let Ok(root) = self.model.root(unit) else { return (None, Value::Null) };
         let name = unit.replace('/', "-");
         let socket = root.join(format!("run/quorate-{name}/admin.sock"));
-        let charm = tree().expect("the suite skips without a charm");
-        let output = Command::new(charm.join("bin/quorate"))
+        if let Some(fake) = &self.fake {
+            let answer = fake.world().admin(&socket, words);
+            return (
+                Some(answer.code.into()),
+                serde_json::from_str(&answer.stdout).unwrap_or_default(),
+            );
+        }
+        let output = Command::new(self.charm().join("bin/quorate"))
             .env_clear()
             .arg("admin")
             .arg("--socket")
@@ -262,13 +306,17 @@ impl Etcd {
     }
 
     /// A client that connects only to `units`.
-    pub fn store_of(&self, units: &[String]) -> Store {
-        Store::new(&units.iter().map(|unit| self.client_url(unit)).collect::<Vec<_>>())
+    pub fn store_of(&self, units: &[String]) -> Store<'_> {
+        let urls: Vec<_> = units.iter().map(|unit| self.client_url(unit)).collect();
+        match &self.fake {
+            Some(fake) => Store::simulated(&self.model, fake, urls),
+            None => Store::new(&urls),
+        }
     }
 
     /// A client that uses all units' client ports.
-    pub fn store(&self) -> Store {
-        Store::new(&self.client_urls())
+    pub fn store(&self) -> Store<'_> {
+        self.store_of(&self.units())
     }
 
     /// Names of the members, sorted, as the unit's agent knows them.
@@ -278,7 +326,12 @@ impl Etcd {
 
     fn diagnostics(&self) -> String {
         let mut text = self.model.status().to_text();
-        let _ = writeln!(text, "\n{}", self.model.journal_text(JOURNAL_LINES));
+        // A simulated wait fills the log with update-status hooks.
+        let lines = if self.fake.is_some() { usize::MAX } else { JOURNAL_LINES };
+        let _ = writeln!(text, "\n{}", self.model.journal_text(lines));
+        if let Some(fake) = &self.fake {
+            return format!("{text}\n== members ==\n{}", fake.world().log.join("\n"));
+        }
         for unit in self.units() {
             let Ok(root) = self.model.root(&unit) else { continue };
             let log = root.join(format!("var/quorate-{}.service.log", unit.replace('/', "-")));

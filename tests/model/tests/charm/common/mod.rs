@@ -14,5 +14,5 @@ pub use client::Store;
 pub use etcdctl::{Etcdctl, SteadyWrites, unpacked, with_files};
 pub use load::{Load, WRITE_MAX};
 pub use provider::{Generation, Provider};
-pub use suite::{Suite, extended_only, is_extended};
+pub use suite::{Suite, extended_only, is_extended, is_simulated};
 pub use tree::tree;

@@ -89,12 +89,6 @@ impl Provider {
         etcd.model.remove_relation(self.relation).unwrap();
     }
 
-    /// `juju integrate` after [`Provider::unrelate`], with a new CA.
-    pub fn relate_again(&mut self, etcd: &Etcd) {
-        self.relation = etcd.model.relate("ca:certificates", "etcd:certificates").unwrap();
-        self.replace_authority();
-    }
-
     fn sign(&self, etcd: &Etcd) {
         let authority = self.authority.borrow();
         let (mut entries, mut errors) = (Vec::new(), Vec::new());

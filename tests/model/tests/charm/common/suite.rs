@@ -12,6 +12,8 @@ const ORDERS_EXTENDED: u64 = 12;
 thread_local! {
     /// The hook order of the fault scenario that this thread runs. It is added to the seed of its model.
     pub(super) static ORDER_OF_CASE: Cell<u64> = const { Cell::new(0) };
+/// Whether this thread deploys the charm in process.
+static IS_SIMULATED: Cell<bool> = const { Cell::new(false) };
 }
 
 /// Adds cases that need the charm to a suite of the harness.
@@ -53,6 +55,27 @@ impl Suite<'_> {
         }
     }
 
+    /// Adds a test whose hooks run in this process, against fake members. It needs no built charm.
+    pub fn simulated(&mut self, name: impl Into<String>, body: impl FnOnce() + Send + 'static) {
+        self.0.blocking_case(name, None, || {
+            IS_SIMULATED.set(true);
+            body();
+            IS_SIMULATED.set(false);
+        });
+    }
+
+    /// Adds a simulated scenario for Juju 3.6 and 4.0. Each runs in one hook order, or in twelve with `QUORATE_EXTENDED=1`.
+    pub fn scenario(&mut self, name: &str, body: fn(Version)) {
+        for juju in [Version::V3_6, Version::V4_0] {
+            self.simulated(format!("{name}_juju_{}", juju.major), move || {
+                for order in (0..if is_extended() { ORDERS_EXTENDED } else { 1 }).rev() {
+                    ORDER_OF_CASE.set(order);
+                    body(juju);
+                }
+            });
+        }
+    }
+
     /// Adds a slow test that runs only with `QUORATE_EXTENDED=1`.
     pub fn extended(&mut self, name: impl Into<String>, body: impl FnOnce() + Send + 'static) {
         self.case_with(name, extended_only(), body);
@@ -62,11 +85,6 @@ impl Suite<'_> {
     pub fn on_both_jujus(&mut self, name: &str, body: fn(Version)) {
         self.case(format!("{name}_juju_3"), move || body(Version::V3_6));
         self.extended(format!("{name}_juju_4"), move || body(Version::V4_0));
-    }
-
-    /// Lists a test as skipped, with the reason.
-    pub fn skipped(&mut self, name: &str, reason: &str) {
-        self.0.blocking_case(name, Some(reason.to_owned()), || ());
     }
 }
 
@@ -78,4 +96,9 @@ pub fn extended_only() -> Result<(), String> {
 /// Whether long tests were asked for.
 pub fn is_extended() -> bool {
     quorate_tests::extended().is_none()
+}
+
+/// Whether the running case was added with [`Suite::simulated`].
+pub fn is_simulated() -> bool {
+    IS_SIMULATED.get()
 }

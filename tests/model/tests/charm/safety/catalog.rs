@@ -1,10 +1,9 @@
 //! What the random operator can choose from, read from the charm's own files.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use serde_json::{Map, Value};
-
-use crate::common::tree;
 
 /// Stands for the backup directory of a run in an option's value.
 pub const BACKUP_DIRECTORY: &str = "$BACKUPS";
@@ -21,9 +20,6 @@ const VALUES: [(&str, &[&str]); 8] = [
     ("quota-backend-bytes", &["67108864", "-1"]),
     ("tls-grace", &["1"]),
 ];
-
-/// Options that are never set: with `auth`, the client that checks the cluster would need a user.
-const LEFT_OUT: [&str; 1] = ["auth"];
 
 /// The options, actions and endpoints of the charm.
 pub struct Catalog {
@@ -44,10 +40,14 @@ pub struct Values {
 }
 
 impl Catalog {
-    /// Reads the charm under test.
-    pub fn read() -> Self {
+    /// Reads the charm's descriptors. Option `auth` needs fake members, because the JSON gateway, through which real
+    /// members are checked, takes no user from a certificate.
+    pub fn read(has_auth: bool) -> Self {
         let yaml = |name: &str| -> Value {
-            let text = std::fs::read_to_string(tree().unwrap().join(name)).unwrap();
+            let text = std::fs::read_to_string(
+                Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(name),
+            )
+            .unwrap();
             serde_yaml::from_str(&text).unwrap()
         };
         let entries = |map: &Value| map.as_object().cloned().unwrap_or_default();
@@ -58,7 +58,7 @@ impl Catalog {
         Self {
             options: entries(&yaml("config.yaml")["options"])
                 .into_iter()
-                .filter(|(name, _)| !LEFT_OUT.contains(&name.as_str()))
+                .filter(|(name, _)| has_auth || name != "auth")
                 .map(option)
                 .collect(),
             actions: entries(&yaml("actions.yaml")).into_iter().map(action).collect(),

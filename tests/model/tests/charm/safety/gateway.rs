@@ -1,6 +1,8 @@
 //! A client of the JSON gateway that uses what the charm publishes at `db`. It starts no process, so it is cheap enough
 //! to run between hooks.
 
+use crate::common::Etcd;
+
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -42,12 +44,23 @@ impl Gateway {
     }
 
     /// Writes a key with an empty value.
-    pub fn put(&self, key: &str) -> Result<(), String> {
-        self.call("/v3/kv/put", &json!({ "key": STANDARD.encode(key) })).map(drop)
+    pub fn put(&self, etcd: &Etcd, key: &str) -> Result<(), String> {
+        match &etcd.fake {
+            Some(fake) => {
+                fake.world().put(&self.url, &self.trust, &self.identity, key, "").map(drop)
+            }
+            None => self.call("/v3/kv/put", &json!({ "key": STANDARD.encode(key) })).map(drop),
+        }
     }
 
     /// The keys that start with `folder/`, by a linearizable read.
-    pub fn keys(&self, folder: &str) -> Result<BTreeSet<String>, String> {
+    pub fn keys(&self, etcd: &Etcd, folder: &str) -> Result<BTreeSet<String>, String> {
+        if let Some(fake) = &etcd.fake {
+            return fake
+                .world()
+                .range(&self.url, &self.trust, &self.identity)
+                .map(|keys| keys.into_keys().collect());
+        }
         let [key, end] = ['/', '0'].map(|last| STANDARD.encode(format!("{folder}{last}")));
         let answer = self.call("/v3/kv/range", &json!({ "key": key, "range_end": end }))?;
         let key = |kv: &Value| {
@@ -57,8 +70,11 @@ impl Gateway {
     }
 
     /// Whether the member answers a request that needs neither a quorum nor a user.
-    pub fn answers(&self) -> bool {
-        self.send(|client| client.get(format!("{}/version", self.url))).is_ok()
+    pub fn answers(&self, etcd: &Etcd) -> bool {
+        match &etcd.fake {
+            Some(fake) => fake.world().answers_anonymous(&self.url),
+            None => self.send(|client| client.get(format!("{}/version", self.url))).is_ok(),
+        }
     }
 
     fn call(&self, path: &str, body: &Value) -> Result<Value, String> {

@@ -1,10 +1,11 @@
 //! The only unit with data is removed during a change of TLS that it cannot follow.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use model::Version;
+use model::{Fault, FaultKind, Version};
+use serde_json::json;
 
-use crate::common::{APP, Etcd, Generation, Provider};
+use crate::common::{APP, Etcd, Generation, Provider, is_extended};
 use crate::safety::invariants::{History, check_hooks};
 
 const OLD: &str = "etcd/0";
@@ -32,21 +33,56 @@ pub fn tls_turned_off(juju: Version) {
     is_handed_over(&etcd, history, None, None);
 }
 
-/// The dying unit remains the Juju leader, the provider is gone and there is no built-in CA. The remedy in the status
-/// works, with a CA that no leader has published.
+/// The dying unit remains the Juju leader, the provider is gone, and option `tls` is off. Its agent restarts, so its `stop`
+/// hook has no peer relation.
 pub fn no_issuer(juju: Version) {
     let (etcd, history) = with_data(juju);
-    let mut provider = with_provider(&etcd);
+    let provider = with_provider(&etcd);
     etcd.model.remove_unit(OLD).unwrap();
     etcd.model.add_units(APP, 1, &[]).unwrap();
     provider.unrelate(&etcd);
-    etcd.eventually("the status names the remedy", || {
+    etcd.eventually("the stop hook runs", || {
         etcd.model.step();
-        let message = etcd.model.status().units[NEW].workload.message.clone();
-        message.ends_with("integrate a certificate provider").then_some(())
+        (etcd.model.status().units[OLD].running == "stop").then_some(())
     });
-    provider.relate_again(&etcd);
+    etcd.model.restart_agent(OLD).unwrap();
+    is_handed_over(&etcd, history, None, None);
+}
+
+/// Another provider with its own CA replaces the first one while the unit is off.
+pub fn provider_replaced(juju: Version, has_goal_state: bool) {
+    let (etcd, history) = with_data(juju);
+    etcd.model.break_tool("goal-state", (!has_goal_state).then_some("saas application not found"));
+    let provider = with_provider(&etcd);
+    etcd.model.kill_machine(OLD).unwrap();
+    provider.replace_authority();
+    etcd.model.remove_unit(OLD).unwrap();
+    etcd.model.add_units(APP, 1, &[]).unwrap();
+    etcd.model.drain().unwrap();
+    provider.answer(&etcd);
+    etcd.model.drain().unwrap();
+    etcd.model.start_machine(OLD).unwrap();
     is_handed_over(&etcd, history, Some(&provider), Some("tls"));
+}
+
+/// The machine loses power at each point of the action that replaces the built-in CA. The member may then have a
+/// certificate from a CA that Juju never committed.
+pub fn power_lost_with_a_new_ca(juju: Version) {
+    for after_tool_calls in (0..100).step_by(if is_extended() { 1 } else { 25 }) {
+        let (etcd, history) = with_data(juju);
+        etcd.model.set_config(APP, &[("tls", "true")]).unwrap();
+        etcd.settle("TLS is on", |etcd| phase(etcd, OLD).as_deref() == Some("tls"));
+        etcd.model.inject(Fault {
+            unit: OLD.into(),
+            hook: None,
+            after_tool_calls,
+            what: FaultKind::KillMachine,
+        });
+        etcd.model.run_action(OLD, "renew-certificates", &json!({ "authority": true })).unwrap();
+        etcd.model.kill_machine(OLD).unwrap();
+        replace_while_off(&etcd);
+        is_handed_over(&etcd, history, None, Some("tls"));
+    }
 }
 
 fn with_data(juju: Version) -> (Etcd, History) {
@@ -82,8 +118,8 @@ fn is_handed_over(
     provider: Option<&Provider>,
     end: Option<&str>,
 ) {
-    let began = Instant::now();
-    while etcd.units().len() > 1 && began.elapsed() < RETRY_MAX && etcd.model.step() {
+    let began = etcd.model.elapsed();
+    while etcd.units().len() > 1 && etcd.model.elapsed() - began < RETRY_MAX && etcd.model.step() {
         provider.iter().for_each(|provider| provider.answer(etcd));
     }
     etcd.settle("the new unit is the only member", |etcd| {

@@ -12,7 +12,9 @@ use crate::safety::gateway::Gateway;
 const FOLDER: &str = "acknowledged";
 
 /// Texts of hook failures that Juju resolves by running the hook again.
-const RETRIED: [&str; 4] = [
+const RETRIED: [&str; 6] = [
+    "killed by a",
+    "connection is shut down",
     "the machine lost power",
     "cannot write relation settings",
     "not the leader",
@@ -31,8 +33,8 @@ impl History {
         let key = format!("{FOLDER}/{}", self.keys.len());
         let mut errors = Vec::new();
         for gateway in published(etcd) {
-            let written = gateway.put(&key).map(|()| self.keys.insert(key.clone()));
-            match written.and_then(|_| self.check(&gateway)) {
+            let written = gateway.put(etcd, &key).map(|()| self.keys.insert(key.clone()));
+            match written.and_then(|_| self.check(etcd, &gateway)) {
                 Ok(()) => return Ok(()),
                 Err(error) => errors.push(error),
             }
@@ -42,12 +44,12 @@ impl History {
 
     /// Checks the writes on every member that a unit publishes.
     pub fn check_everywhere(&self, etcd: &Etcd) -> Result<(), String> {
-        published(etcd).iter().try_for_each(|gateway| self.check(gateway))
+        published(etcd).iter().try_for_each(|gateway| self.check(etcd, gateway))
     }
 
     /// Panics if the member lacks an acknowledged write. An error means that it did not answer.
-    fn check(&self, gateway: &Gateway) -> Result<(), String> {
-        let lost = &self.keys - &gateway.keys(FOLDER)?;
+    fn check(&self, etcd: &Etcd, gateway: &Gateway) -> Result<(), String> {
+        let lost = &self.keys - &gateway.keys(etcd, FOLDER)?;
         assert!(lost.is_empty(), "{} has lost acknowledged writes: {lost:?}", gateway.url);
         Ok(())
     }
@@ -99,7 +101,7 @@ impl Protection {
                     let gateway =
                         Gateway::anonymous(format!("{scheme}://{}:{port}", machine.address));
                     assert!(
-                        !gateway.answers(),
+                        !gateway.answers(etcd),
                         "{:?} answered an anonymous request at {}",
                         machine.units,
                         gateway.url
@@ -114,7 +116,7 @@ fn option(etcd: &Etcd, name: &str) -> String {
     etcd.model.config(APP).unwrap().into_iter().find(|one| one.name == name).unwrap().value
 }
 
-/// Panics if a hook has failed for another reason than a power loss, a change of the Juju leader or a needed vote, or
+/// Panics if a hook has failed for another reason than an injected fault, a change of the Juju leader or a needed vote, or
 /// if an action has crashed.
 pub fn check_hooks(etcd: &Etcd) {
     for entry in etcd.model.journal().iter().filter(|entry| matches!(entry.end, End::Failed(_))) {

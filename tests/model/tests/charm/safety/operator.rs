@@ -2,20 +2,24 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use model::Fault;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::common::{APP, Etcd, Generation, Provider};
+use crate::common::{APP, Etcd, Generation, Provider, is_extended, is_simulated};
 use crate::safety::catalog::{BACKUP_DIRECTORY, Catalog};
 use crate::safety::invariants::{History, Protection, check_hooks};
 use crate::safety::plan::{Plan, Step};
 
 /// The variable that selects one seed, or a range such as `0..200`.
 const VARIABLE: &str = "QUORATE_RANDOM_SEEDS";
-/// The seeds of a normal run.
-const SEEDS: Range<u64> = 0..2;
+/// The seeds that run with real hooks and members.
+pub const REAL_SEEDS: Range<u64> = 0..2;
+/// The seeds that run in process: normally, and with `QUORATE_EXTENDED=1`.
+const SEEDS: Range<u64> = 0..20;
+const SEEDS_EXTENDED: Range<u64> = 0..200;
 /// How long pending hooks may run before the next step. Some wait for minutes for a machine that is off.
 const HOOKS_MAX: Duration = Duration::from_secs(15);
 /// How long a quorum may be unavailable. Covers a restart that is rolled back.
@@ -27,9 +31,11 @@ const CHECK_EVERY: Duration = Duration::from_millis(500);
 /// Interval between update-status hooks while a wait makes no progress.
 const UPDATE_STATUS_EVERY: Duration = Duration::from_secs(3);
 
-/// The seeds to run.
+/// The seeds to run in process.
 pub fn seeds() -> Range<u64> {
-    let Ok(text) = std::env::var(VARIABLE) else { return SEEDS };
+    let Ok(text) = std::env::var(VARIABLE) else {
+        return if is_extended() { SEEDS_EXTENDED } else { SEEDS };
+    };
     let number =
         |text: &str| text.parse::<u64>().unwrap_or_else(|_| panic!("{VARIABLE}: use 17 or 0..200"));
     match text.split_once("..") {
@@ -40,12 +46,12 @@ pub fn seeds() -> Range<u64> {
 
 /// The name of a seed's test.
 pub fn case_name(seed: u64) -> String {
-    format!("random_operator_{seed:03}")
+    format!("random_operator_{seed:04}")
 }
 
-/// Runs one seed. The steps are the same in every run; the timing of parallel hooks is not.
+/// Runs one seed. With real processes, the steps are the same in every run, but the timing of parallel hooks is not.
 pub fn run(seed: u64) {
-    let plan = Plan::new(seed, &Catalog::read());
+    let plan = Plan::new(seed, &Catalog::read(is_simulated()));
     let etcd = Etcd::deployed_on(plan.juju, seed, plan.units, &plan.config);
     etcd.model.deploy_consumer("app", 1).unwrap();
     etcd.model.relate("app:etcd", "etcd:db").unwrap();
@@ -57,7 +63,7 @@ pub fn run(seed: u64) {
         has_quorum: true,
         history: History::default(),
         protection: Protection::default(),
-        checked_at: Instant::now(),
+        checked_at: Duration::ZERO,
         provider: None,
         relations: BTreeMap::new(),
         backups: tempfile::tempdir().unwrap(),
@@ -86,7 +92,7 @@ struct Operator<'a> {
     has_quorum: bool,
     history: History,
     protection: Protection,
-    checked_at: Instant,
+    checked_at: Duration,
     provider: Option<Provider>,
     /// Relation numbers by endpoint.
     relations: BTreeMap<String, u32>,
@@ -116,6 +122,20 @@ impl Operator<'_> {
                 self.has_quorum |= model.status().units.values().all(|unit| unit.is_up);
             }
             Step::MoveLeader(unit) => model.move_leader(unit).unwrap(),
+            // The unit may be gone by now.
+            Step::RestartAgent(unit) => drop(model.restart_agent(unit)),
+            Step::Inject(unit, calls, what) => {
+                model.inject(Fault {
+                    unit: unit.clone(),
+                    hook: None,
+                    after_tool_calls: *calls,
+                    what: what.clone(),
+                });
+            }
+            Step::BreakGoalState => {
+                model.break_tool("goal-state", Some("saas application not found"))
+            }
+            Step::DropGrants(is_dropping) => model.drop_grants(*is_dropping),
             Step::Set(name, value) => {
                 let value = value.replace(BACKUP_DIRECTORY, self.backups.path().to_str().unwrap());
                 model.set_config(APP, &[(name, &value)]).unwrap();
@@ -133,6 +153,9 @@ impl Operator<'_> {
                 model.deploy_consumer(&app, 1).unwrap();
                 let id =
                     model.relate(&format!("{app}:etcd"), &format!("{APP}:{endpoint}")).unwrap();
+                if endpoint == "etcd-client" {
+                    crate::auth::requirer::request(etcd, &app, id);
+                }
                 self.relations.insert(endpoint.clone(), id);
             }
             Step::Unrelate(endpoint) => match self.relations.remove(endpoint) {
@@ -147,6 +170,8 @@ impl Operator<'_> {
     /// No write is made from the backup until all units have followed the restore.
     fn backup_and_restore(&mut self, unit: &str) {
         self.perform(&Step::Set("backup-directory".into(), BACKUP_DIRECTORY.into()));
+        // Faults that wait for a hook must not hit the actions.
+        self.etcd.model.update_status();
         self.becomes_healthy();
         let done = |action: &str, params: Value| {
             let outcome = self.etcd.model.run_action(unit, action, &params).unwrap();
@@ -183,29 +208,31 @@ impl Operator<'_> {
 
     /// Runs hooks until `attempt` succeeds. Panics with its last error after `limit`.
     fn wait(&mut self, limit: Duration, mut attempt: impl FnMut(&mut Self) -> Result<(), String>) {
-        let (began, mut updated) = (Instant::now(), Instant::now());
+        let model = &self.etcd.model;
+        let (began, mut updated) = (model.elapsed(), model.elapsed());
         while let Err(error) = attempt(self) {
-            assert!(began.elapsed() < limit, "after {} s: {error}", limit.as_secs());
-            let next = Instant::now() + CHECK_EVERY;
+            assert!(model.elapsed() - began < limit, "after {} s: {error}", limit.as_secs());
+            let next = model.elapsed() + CHECK_EVERY;
             let mut is_idle = false;
-            while Instant::now() < next && !is_idle {
+            while model.elapsed() < next && !is_idle {
                 is_idle = !self.run_hook();
             }
             // A hook that waits on one machine does not hold back update-status on the others.
-            if updated.elapsed() > if is_idle { UPDATE_STATUS_EVERY } else { HOOKS_MAX } {
-                self.etcd.model.update_status();
-                updated = Instant::now();
+            if model.elapsed() - updated > if is_idle { UPDATE_STATUS_EVERY } else { HOOKS_MAX } {
+                model.update_status();
+                updated = model.elapsed();
             }
-            std::thread::sleep(next.saturating_duration_since(Instant::now()));
+            model.wait(next.saturating_sub(model.elapsed()));
         }
     }
 
     /// Runs `count` hooks, or all. Returns true if none is left.
     fn run_hooks(&mut self, count: Option<u64>) -> bool {
-        let done = || self.etcd.model.journal().len() as u64;
-        let (began, last) = (Instant::now(), count.map(|count| done() + count));
-        while began.elapsed() < HOOKS_MAX
-            && last.is_none_or(|last| (self.etcd.model.journal().len() as u64) < last)
+        let model = &self.etcd.model;
+        let (began, last) =
+            (model.elapsed(), count.map(|count| model.hook_count() + count as usize));
+        while model.elapsed() - began < HOOKS_MAX
+            && last.is_none_or(|last| model.hook_count() < last)
         {
             if !self.run_hook() {
                 return true;
@@ -216,9 +243,10 @@ impl Operator<'_> {
 
     /// Lets hooks advance, and checks the protection meanwhile. Returns false if no hook is pending.
     fn run_hook(&mut self) -> bool {
-        if self.checked_at.elapsed() > CHECK_EVERY {
+        if self.etcd.model.elapsed() - self.checked_at > CHECK_EVERY {
             self.protection.check(self.etcd);
-            self.checked_at = Instant::now();
+            self.provider.iter().for_each(|provider| provider.answer(self.etcd));
+            self.checked_at = self.etcd.model.elapsed();
         }
         if self.etcd.model.step() {
             return true;
@@ -237,7 +265,12 @@ impl Drop for Operator<'_> {
         if std::thread::panicking() {
             let Self { seed, stage, plan, .. } = self;
             eprintln!("seed {seed} failed at {stage}:\n{plan}");
-            eprintln!("replay: {VARIABLE}={seed} cargo xtask test {}", case_name(*seed));
+            if self.etcd.fake.is_some() {
+                eprintln!(
+                    "replay: {VARIABLE}={seed} cargo xtask test charm_simulated::{}",
+                    case_name(*seed)
+                );
+            }
         }
     }
 }

@@ -3,14 +3,16 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use model::Version;
+use model::{FaultKind, Version};
 use serde_json::{Map, Value, json};
 use sha2::{Digest, Sha256};
 
 use crate::safety::catalog::Catalog;
 
-/// Steps of one seed.
+/// Steps of one seed, not counting Juju's faults.
 const STEPS: usize = 6;
+/// Tool calls of an ordinary hook.
+const TOOL_CALLS: u64 = 40;
 /// Units that the application has at most, not counting those being removed.
 const UNITS_MAX: usize = 4;
 /// Hooks that run at most before the next step interrupts them.
@@ -29,6 +31,14 @@ pub enum Step {
     PowerOff(String),
     PowerOn(String),
     MoveLeader(String),
+    /// Restarts Juju's agent on the unit's machine.
+    RestartAgent(String),
+    /// A fault in the unit's next hook, after this many tool calls.
+    Inject(String, u32, FaultKind),
+    /// From now on, `goal-state` fails.
+    BreakGoalState,
+    /// Whether Juju drops the grants of new secrets.
+    DropGrants(bool),
     Set(String, String),
     Reset(String),
     /// The unit, the action and its parameters.
@@ -63,14 +73,19 @@ impl Plan {
         let up = (0..units).map(|number| format!("etcd/{number}")).collect();
         let mut planner =
             Planner { random, catalog, next_unit: units, state: State { up, ..State::default() } };
-        let steps = std::iter::repeat_with(|| planner.step()).flatten().take(STEPS).collect();
+        let juju = if seed.is_multiple_of(2) { Version::V3_6 } else { Version::V4_0 };
+        let mut steps = Vec::new();
+        for _ in 0..STEPS {
+            steps.extend(planner.fault_of(juju).map(|fault| (fault, Some(0))));
+            steps.extend(std::iter::repeat_with(|| planner.step()).flatten().next());
+        }
         let State { off, invalid, related, .. } = planner.state;
         let mut repairs: Vec<Step> = off.into_iter().map(Step::PowerOn).collect();
         repairs.extend(invalid.into_iter().map(Step::Reset));
         // Only the certificate provider answers.
         repairs
             .extend(related.into_iter().filter(|name| name != "certificates").map(Step::Unrelate));
-        let juju = if seed.is_multiple_of(2) { Version::V3_6 } else { Version::V4_0 };
+        repairs.push(Step::DropGrants(false));
         Self { juju, units, config, steps, repairs }
     }
 }
@@ -124,6 +139,21 @@ impl Planner<'_> {
         Some((step, Some(hooks).filter(|hooks| *hooks < HOOKS_BETWEEN_MAX)))
     }
 
+    /// A fault of Juju itself, before every other step.
+    fn fault_of(&mut self, juju: Version) -> Option<Step> {
+        let State { up, removed, .. } = &self.state;
+        let unit = self.random.pick(up.iter().chain(removed))?;
+        let calls = self.random.below(TOOL_CALLS) as u32;
+        match self.random.below(16) {
+            0..=2 => Some(Step::RestartAgent(unit)),
+            3..=5 => Some(Step::Inject(unit, calls, FaultKind::FailTool)),
+            6 => Some(Step::Inject(unit, calls, FaultKind::KillHook)),
+            7 if juju.major == 3 => Some(Step::BreakGoalState),
+            7 => Some(Step::DropGrants(true)),
+            _ => None,
+        }
+    }
+
     fn scale(&mut self) -> Option<Step> {
         let state = &mut self.state;
         let staying: BTreeSet<String> = &(&state.up | &state.off) - &state.removed;
@@ -174,7 +204,13 @@ impl Planner<'_> {
         if kind <= 3 {
             return Some(Step::Set(random.pick(SECURITY)?, random.pick(["true", "false"])?));
         }
-        let name = random.pick(self.catalog.options.keys())?;
+        // Without TLS, this option blocks the application, like an invalid value.
+        if kind == 7 && self.catalog.options.contains_key("auth") {
+            state.set.insert("auth".into());
+            state.invalid.insert("auth".into());
+            return Some(Step::Set("auth".into(), "true".into()));
+        }
+        let name = random.pick(self.catalog.options.keys().filter(|name| *name != "auth"))?;
         let values = &self.catalog.options[&name];
         let value = match kind {
             4 if name != "tls-grace" => values.invalid?.to_owned(),

@@ -3,13 +3,12 @@
 use model::{End, Entry, Options, Version};
 use serde_json::json;
 
-use super::{GRACE, client, is_all_tls, relate_client, trusted};
+use super::{GRACE, is_all_tls, relate_client, trusted};
 use crate::common::{APP, Etcd};
+use crate::safety::invariants::History;
 
-/// The number of seeds in a normal run: one per Juju version.
-pub const SEEDS: u64 = 3;
-/// Seeds of an extended run.
-pub const SEEDS_EXTENDED: u64 = 12;
+/// The number of seeds that run in process. Seed 0 also runs with real processes.
+pub const SEEDS: u64 = 6;
 /// Hooks that run at most between two events.
 const HOOKS_BETWEEN_MAX: u64 = 15;
 
@@ -44,11 +43,12 @@ pub fn life(seed: u64) {
         happens(&etcd, event, &mut random);
     }
     etcd.settle("all units are well and accept TLS only", is_all_tls);
-    client(&etcd).put("seed", &seed.to_string());
+    let mut history = History::default();
+    history.extend(&etcd).unwrap();
     happens(&etcd, Event::RemoveOne, &mut random);
     etcd.settle("all units are well and accept TLS only", is_all_tls);
     etcd.settle("one authority is left", |etcd| trusted(etcd) == 1);
-    assert_eq!(client(&etcd).get("seed"), seed.to_string());
+    history.check_everywhere(&etcd).unwrap();
     hooks_failed_only_for_the_lease(&etcd);
 }
 

@@ -1,0 +1,170 @@
+//! The cases that run hooks in process, against the members of [`crate::fake`].
+
+mod data;
+mod member;
+mod releases;
+mod strict_juju;
+
+use std::fs;
+use std::path::PathBuf;
+
+use model::{Answer, Version};
+use serde_json::Value;
+
+use crate::common::{APP, Etcd, Suite};
+use crate::safety::{handover, operator, refresh, scenarios};
+use crate::{config, faults, leaders, machines, seeds, statuses, tls};
+
+/// The first unit.
+const UNIT: &str = "etcd/0";
+
+pub fn add(suite: &mut Suite<'_>) {
+    suite.simulated(
+        "documented_refresh_is_accepted_from_every_release",
+        refresh::is_accepted_from_every_release,
+    );
+    suite.simulated("juju_without_leader_election_is_refused_by_name", config::old_juju);
+    suite.simulated(
+        "juju_leader_moves_inside_leader_elected",
+        leaders::in_the_middle_of_leader_elected,
+    );
+    suite.simulated("juju_leader_moves_between_hooks", leaders::between_hooks);
+    suite.simulated("juju_leader_moves_after_every_hook", leaders::after_every_hook);
+    suite.simulated(
+        "the_bootstrap_unit_is_removed_during_bootstrap",
+        leaders::bootstrap_unit_removed,
+    );
+    suite.simulated("a_dead_juju_leader_is_replaced_and_cleaned_up", faults::dead_juju_leader);
+    suite.simulated("statuses_follow_the_scale", statuses::scale);
+    suite.simulated("statuses_follow_a_restart_and_tls", statuses::restarts);
+
+    suite.simulated("machines_disk_after_the_service_one_of_three", machines::late_disk_of_three);
+    suite.simulated(
+        "machines_bind_mount_after_the_service_one_of_three",
+        machines::late_directory_of_three,
+    );
+    suite.simulated(
+        "machines_of_three_removed_units_become_a_new_cluster",
+        machines::redeployed_three,
+    );
+    suite.scenario("dead_unit_and_leader_are_removed", faults::dead_unit_and_leader_removed);
+    suite.scenario("member_that_the_quorum_needs_keeps_serving", scenarios::needed_member);
+    suite.scenario("bad_option_does_not_hide_an_outage", scenarios::bad_option_in_an_outage);
+    suite.scenario("replaced_secret_is_not_read_again", scenarios::replaced_secret);
+    suite.scenario("data_is_handed_over_while_tls_is_turned_on", handover::tls_turned_on);
+    suite.scenario("data_is_handed_over_while_tls_is_turned_off", handover::tls_turned_off);
+    suite.scenario("data_is_handed_over_without_issuer_and_peer_relation", handover::no_issuer);
+    suite.scenario("data_is_handed_over_after_the_provider_changed_its_ca", |juju| {
+        handover::provider_replaced(juju, true)
+    });
+    suite.scenario(
+        "data_is_handed_over_after_power_loss_with_a_new_ca",
+        handover::power_lost_with_a_new_ca,
+    );
+    suite.simulated("data_is_handed_over_without_goal_state", || {
+        handover::provider_replaced(Version::V3_6, false)
+    });
+    data::add(suite);
+    member::add(suite);
+    releases::add(suite);
+    strict_juju::add(suite);
+    for place in faults::places() {
+        suite.simulated(
+            format!("hooks_killed_after_{place:02}_tool_calls_are_repeated"),
+            move || faults::killed_hooks(place),
+        );
+    }
+    for seed in 0..seeds::SEEDS {
+        suite.simulated(format!("seed_{seed:02}"), move || seeds::life(seed));
+    }
+    for seed in 0..tls::seeds::SEEDS {
+        suite.simulated(format!("tls_seed_{seed:02}"), move || tls::seeds::life(seed));
+    }
+    for seed in operator::seeds() {
+        suite.simulated(operator::case_name(seed), move || operator::run(seed));
+    }
+}
+
+/// A healthy application on Juju 3.6, with no calls recorded yet.
+fn healthy(count: u32) -> Etcd {
+    let etcd = Etcd::healthy_on(Version::V3_6, 7, count, &[]);
+    etcd.forget_calls();
+    etcd
+}
+
+impl Etcd {
+    fn world(&self) -> std::sync::MutexGuard<'_, crate::fake::World> {
+        self.fake.as_ref().unwrap().world()
+    }
+
+    /// The number of recorded calls that contain `part`.
+    fn calls(&self, part: &str) -> usize {
+        self.world().calls.iter().filter(|call| call.contains(part)).count()
+    }
+
+    fn forget_calls(&self) {
+        self.world().calls.clear();
+    }
+
+    /// Replaces the answer to the calls that contain `part`, or stops replacing it.
+    fn answer(&self, part: &str, answer: Option<Answer>) {
+        match answer {
+            Some(answer) => self.world().answers.insert(part.into(), answer),
+            None => self.world().answers.remove(part),
+        };
+    }
+
+    /// Sets options, and runs the hooks that follow.
+    fn set(&self, config: &[(&str, &str)]) {
+        self.model.set_config(APP, config).unwrap();
+        self.model.drain().unwrap();
+    }
+
+    /// Runs update-status, and the hooks that follow.
+    fn update(&self) {
+        self.model.update_status();
+        self.model.drain().unwrap();
+    }
+
+    /// Runs hooks until one more has failed, and returns its entry and output.
+    fn next_failure(&self) -> String {
+        let before = self.model.hook_count();
+        self.eventually("a hook fails", || {
+            self.model.step();
+            let has_failed =
+                |entry: &model::Entry| !matches!(entry.end, model::End::Done | model::End::Missing);
+            self.model
+                .journal()
+                .into_iter()
+                .skip(before)
+                .find(has_failed)
+                .map(|entry| format!("{entry}: {}", entry.output))
+        })
+    }
+
+    /// Asserts that a unit's `status: message` contains `text`.
+    #[track_caller]
+    fn assert_shows(&self, unit: &str, text: &str) {
+        let model::Status { status, message } = self.model.status().units[unit].status.clone();
+        assert!(format!("{status}: {message}").contains(text), "{unit} shows {status}: {message}");
+    }
+
+    /// A path on the first unit's machine.
+    fn path(&self, path: &str) -> PathBuf {
+        self.model.root(UNIT).unwrap().join(path)
+    }
+
+    /// Edits the first unit's stored state.
+    fn edit_state(&self, edit: impl FnOnce(&mut Value)) {
+        let file = self.path("var/lib/quorate-charm/etcd-0/state.json");
+        let mut state = serde_json::from_slice(&fs::read(&file).unwrap()).unwrap();
+        edit(&mut state);
+        fs::write(file, state.to_string()).unwrap();
+    }
+
+    /// `juju refresh` to the same charm.
+    fn refresh(&self) {
+        self.model.refresh(APP, &self.charm()).unwrap();
+        self.model.drain().unwrap();
+    }
+}

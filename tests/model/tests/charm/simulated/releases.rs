@@ -1,0 +1,214 @@
+//! Which release a unit runs.
+
+use std::fs;
+use std::time::Duration;
+
+use serde_json::json;
+
+use super::{UNIT, healthy};
+use crate::common::{APP, Etcd, Suite};
+use crate::fake::{CRASHING, NEVER_READY, failure};
+
+const HEALTHY: &str = "active: Healthy with 1 known peer";
+const WORKING: &str = "works";
+/// The ID of the release that [`offer`] makes available.
+const OFFERED: &str = "555555555555";
+
+pub fn add(suite: &mut Suite<'_>) {
+    suite.simulated(
+        "release_that_fails_is_rolled_back_and_not_tried_again",
+        release_that_fails_is_rolled_back_and_not_tried_again,
+    );
+    suite.simulated(
+        "release_that_a_failed_hook_left_half_installed_is_rolled_back",
+        release_that_a_failed_hook_left_half_installed_is_rolled_back,
+    );
+    suite.simulated(
+        "source_that_fails_blocks_and_is_retried_later",
+        source_that_fails_blocks_and_is_retried_later,
+    );
+    suite.simulated(
+        "release_of_etcd_is_named_with_what_to_reset",
+        release_of_etcd_is_named_with_what_to_reset,
+    );
+    suite.simulated(
+        "attached_release_runs_only_with_its_checksum_and_is_rarely_fetched",
+        attached_release_runs_only_with_its_checksum_and_is_rarely_fetched,
+    );
+    suite.simulated(
+        "unverified_release_of_an_earlier_charm_keeps_running_with_a_hint",
+        unverified_release_of_an_earlier_charm_keeps_running_with_a_hint,
+    );
+    suite.simulated(
+        "rolled_back_release_is_held_back_until_another_is_configured",
+        rolled_back_release_is_held_back_until_another_is_configured,
+    );
+    suite.simulated(
+        "release_that_failed_on_one_unit_is_tried_on_no_other",
+        release_that_failed_on_one_unit_is_tried_on_no_other,
+    );
+}
+
+/// Makes a release available, and returns its checksum.
+fn offer(etcd: &Etcd, content: &'static str) -> String {
+    let sum = "5".repeat(64);
+    etcd.world().releases.insert(sum.clone(), content);
+    sum
+}
+
+fn choose(etcd: &Etcd, content: &'static str) {
+    etcd.set(&[
+        ("bin-source", "http://releases/quorate.tar.gz"),
+        ("source-sum", &offer(etcd, content)),
+    ]);
+}
+
+fn choose_bundled(etcd: &Etcd) {
+    etcd.set(&[("bin-source", ""), ("source-sum", "")]);
+}
+
+fn attach(etcd: &Etcd) {
+    let file = etcd.path("tmp/release.tar.gz");
+    fs::write(&file, "an archive").unwrap();
+    etcd.model.attach_resource(APP, "release", &file).unwrap();
+    etcd.model.drain().unwrap();
+}
+
+fn running(etcd: &Etcd) -> String {
+    fs::read_link(etcd.path("opt/quorate/etcd-0/current"))
+        .unwrap()
+        .file_name()
+        .unwrap()
+        .to_str()
+        .unwrap()
+        .to_owned()
+}
+
+fn release_that_fails_is_rolled_back_and_not_tried_again() {
+    for (content, seconds_max) in [(NEVER_READY, 80), (CRASHING, 30)] {
+        let etcd = healthy(1);
+        let began = etcd.model.elapsed();
+        choose(&etcd, content);
+        assert!(etcd.model.elapsed() - began < Duration::from_secs(seconds_max), "{content}");
+        etcd.update();
+        etcd.assert_shows(UNIT, &format!("{OFFERED} did not become ready; rolled back to charm-"));
+        assert_eq!((etcd.calls("systemctl start"), etcd.calls("release fetch")), (2, 1));
+        choose_bundled(&etcd);
+        etcd.assert_shows(UNIT, HEALTHY);
+    }
+}
+
+fn release_that_a_failed_hook_left_half_installed_is_rolled_back() {
+    let etcd = healthy(1);
+    etcd.answer("systemctl start", Some(failure(1, "Failed to start")));
+    etcd.model
+        .set_config(APP, &[("bin-source", "http://x/y"), ("source-sum", &offer(&etcd, CRASHING))])
+        .unwrap();
+    etcd.next_failure();
+    assert_eq!(running(&etcd), OFFERED);
+    etcd.answer("systemctl start", None);
+    etcd.model.drain().unwrap();
+    etcd.assert_shows(UNIT, "rolled back to charm-");
+    etcd.store().put("key", "value");
+}
+
+fn source_that_fails_blocks_and_is_retried_later() {
+    for (code, pause_s) in [(3, 60), (4, 3600)] {
+        let etcd = healthy(1);
+        etcd.answer("release fetch", Some(failure(code, "the reason")));
+        choose(&etcd, WORKING);
+        etcd.update();
+        etcd.assert_shows(UNIT, "blocked: cannot install release: the reason");
+        assert_eq!((etcd.calls("release fetch"), etcd.calls("systemctl start")), (1, 0));
+        etcd.model.wait(Duration::from_secs(pause_s));
+        etcd.update();
+        assert_eq!(etcd.calls("release fetch"), 2);
+        choose_bundled(&etcd);
+        choose(&etcd, WORKING);
+        assert_eq!(etcd.calls("release fetch"), 3, "setting the option again retries at once");
+    }
+}
+
+/// Bundles of the earlier charm name archives of etcd.
+fn release_of_etcd_is_named_with_what_to_reset() {
+    let (etcd, sum) = (healthy(1), "7".repeat(64));
+    etcd.set(&[("bin-source", "http://x/etcd-v2.0.11-linux-amd64.tar.gz"), ("source-sum", &sum)]);
+    etcd.assert_shows(UNIT, "bin-source names a release of etcd");
+    etcd.answer("release fetch", Some(failure(7, "etcd")));
+    etcd.set(&[("bin-source", "http://x/y")]);
+    etcd.assert_shows(UNIT, "reset bin-source and source-sum");
+    attach(&etcd);
+    etcd.set(&[("bin-source", "")]);
+    etcd.assert_shows(UNIT, "blocked: resource release is a release of etcd");
+}
+
+/// Each call of `resource-get` leaves a warning on the controller.
+fn attached_release_runs_only_with_its_checksum_and_is_rarely_fetched() {
+    let etcd = healthy(1);
+    attach(&etcd);
+    etcd.update();
+    etcd.assert_shows(
+        UNIT,
+        "the resource release needs its checksum: juju config etcd source-sum=",
+    );
+    assert_eq!((etcd.calls("/0 resource-get"), etcd.calls("systemctl start")), (1, 0));
+    etcd.answer(
+        "resource-get",
+        Some(failure(1, "ERROR could not download resource: no route to host")),
+    );
+    etcd.set(&[("source-sum", &offer(&etcd, WORKING))]);
+    etcd.update();
+    etcd.assert_shows(UNIT, "could not download");
+    etcd.answer("resource-get", None);
+    etcd.becomes_healthy();
+    etcd.update();
+    assert_eq!((running(&etcd).as_str(), etcd.calls("/0 resource-get")), (OFFERED, 3));
+    choose_bundled(&etcd);
+    assert!(running(&etcd).starts_with("charm-"));
+}
+
+/// Earlier charms accepted a resource without a checksum.
+fn unverified_release_of_an_earlier_charm_keeps_running_with_a_hint() {
+    let etcd = healthy(1);
+    attach(&etcd);
+    etcd.set(&[("source-sum", &offer(&etcd, WORKING))]);
+    etcd.edit_state(|state| state["fetched"]["source"] = "resource 10-1.2 any".into());
+    choose_bundled(&etcd);
+    etcd.refresh();
+    etcd.assert_shows(UNIT, "running the resource release without a checksum");
+    etcd.set(&[("source-sum", &"4".repeat(64))]);
+    assert_eq!((running(&etcd).as_str(), etcd.calls("systemctl start")), (OFFERED, 1));
+    choose_bundled(&etcd);
+    assert!(running(&etcd).starts_with("charm-"), "the operator has changed the options");
+}
+
+fn rolled_back_release_is_held_back_until_another_is_configured() {
+    let etcd = healthy(1);
+    let roll_back = || etcd.model.run_action(UNIT, "rollback-release", &json!({})).unwrap();
+    assert!(roll_back().message.contains("no previous release"));
+    choose(&etcd, WORKING);
+    assert_eq!(roll_back().status, "completed");
+    etcd.update();
+    etcd.assert_shows(UNIT, &format!("{HEALTHY}; rollback-release holds {OFFERED} back"));
+    assert_eq!(etcd.calls("systemctl start"), 2);
+    choose_bundled(&etcd);
+    etcd.becomes_healthy();
+}
+
+/// The other units wait for the restart lock with databags that they read before the failure.
+fn release_that_failed_on_one_unit_is_tried_on_no_other() {
+    let etcd = healthy(3);
+    choose(&etcd, NEVER_READY);
+    let has_failed = |unit: &String| etcd.peer_bag(unit).contains_key(hooks::model::trial::FAILED);
+    let (tried, others): (Vec<_>, Vec<_>) = etcd.units().into_iter().partition(has_failed);
+    assert_eq!((tried.len(), etcd.calls("systemctl stop")), (1, 2));
+    others.iter().for_each(|unit| {
+        etcd.assert_shows(unit, &format!("did not become ready on {}, this unit keeps", tried[0]))
+    });
+    let new = etcd.model.add_units(APP, 1, &[]).unwrap().remove(0);
+    etcd.settle("the new unit has joined", |etcd| etcd.member_names(&new).len() == 4);
+    etcd.assert_shows(&new, "did not become ready on");
+    choose_bundled(&etcd);
+    etcd.becomes_healthy();
+    assert!(!etcd.units().iter().any(has_failed));
+}
