@@ -15,7 +15,7 @@ use tokio::time::timeout;
 use super::optional::auth;
 use crate::machine::clock;
 use crate::machine::network::{MachineId, Network};
-use crate::restrictions;
+use crate::{restrictions, trace};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -65,7 +65,12 @@ impl Connection {
         address: SocketAddr,
         window_bytes: u32,
     ) -> Result<Self> {
-        let stream = timeout(CONNECT_TIMEOUT, network.connect(from, address)).await??;
+        let stream = timeout(CONNECT_TIMEOUT, network.clone().connect(from, address)).await??;
+        // The checks attribute each response to `server`, but addresses can be swapped between two attempts to connect.
+        if network.lock().interface(server).ip != address.ip() {
+            trace::count("client connects to an address that has moved");
+            bail!("the address has moved");
+        }
         let mut builder = h2::client::Builder::new();
         // Announcing the default would only lengthen the handshake.
         if window_bytes != DEFAULT_WINDOW_BYTES {
