@@ -7,13 +7,14 @@ use anyhow::{Context, Result, bail};
 use serde::{Deserialize, Serialize};
 use serde_yaml::Value;
 
-/// The hooks with fixed names that the charm may have. Juju 2.9 never runs `secret-changed`.
-const PLAIN_HOOKS: [&str; 9] = [
+/// The hooks with fixed names that the charm may have. Juju 2.9 never runs those of secrets.
+const PLAIN_HOOKS: [&str; 10] = [
     "config-changed",
     "install",
     "leader-elected",
     "remove",
     "secret-changed",
+    "secret-remove",
     "start",
     "stop",
     "update-status",
