@@ -134,9 +134,10 @@ pub fn takes_over() {
     becomes_tls_by(&etcd, &provider);
     client(&etcd).put("key", "value");
     provider.unrelate(&etcd);
-    etcd.settle("the own authority is back", |etcd| {
+    etcd.settle("a new built-in CA has taken over", |etcd| {
         let told = etcd.model.databag("etcd:db", &etcd.units()[0])["client_ca"].clone();
-        is_all_tls(etcd) && told == own
+        assert!(!told.contains(&own), "a retired CA is trusted again");
+        is_all_tls(etcd) && !told.contains(provider.authority_pem().trim())
     });
     assert_eq!(client(&etcd).get("key"), "value");
     assert_eq!(starts(&etcd), starts_before, "certificates change without a restart");
