@@ -425,7 +425,8 @@ fn tidy_unit(state: &mut State, name: &str) {
     let Some(unit) = state.units.get(name) else { return };
     let (is_installed, life) = (unit.is_installed, unit.life);
     let is_charmed = state.apps.get(&unit.app).is_some_and(|app| app.charm.is_some());
-    if life == Lifecycle::Dying && (!is_installed || !is_charmed) {
+    let is_in_hook = state.contexts.values().any(|context| context.unit == name);
+    if life == Lifecycle::Dying && (!is_installed || !is_charmed) && !is_in_hook {
         remove_unit(state, name);
         return;
     }

@@ -140,7 +140,8 @@ impl AppDatabag {
         let mut unneeded = BTreeMap::new();
         for pem in &self.trust {
             let name = fingerprint(pem);
-            if needed.remove(&name).is_some() || of_dying.contains(&name) {
+            // A unit that the Juju leader does not see yet may use any of them.
+            if needed.remove(&name).is_some() || of_dying.contains(&name) || view.has_missing_unit {
                 trust.push(pem.clone());
                 continue;
             }

@@ -31,7 +31,7 @@ pub(super) struct Context<'a> {
     /// Whether option `tls` asks for the built-in CA.
     pub(super) is_own_wanted: bool,
     pub(super) issuer: Option<Issuer>,
-    /// The built-in CA. Read only by the Juju leader and by a unit without a certificate.
+    /// The built-in CA. Read only by the Juju leader and beside a dying member.
     pub(super) built_in: Option<BuiltInCa>,
     /// The credentials in the unit's secret. Read only while the unit has none on its disk.
     pub(super) saved: BTreeMap<String, Credential>,

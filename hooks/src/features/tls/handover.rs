@@ -132,18 +132,24 @@ impl Context<'_> {
         needs: &BTreeMap<String, SubjectNames>,
     ) -> Result<(), Error> {
         let store = &mut decision.store;
-        let has_prospect = match decision.offers.get(MEMBER) {
-            Some(offer) => self.is_trusted_by_dying(store, &fingerprint(&offer.authority)),
-            None => self.issuer == Some(Issuer::Provider),
+        let Some(built_in) = decision.built_in.as_ref().or(self.built_in.as_ref()) else {
+            return Ok(());
         };
-        let is_needed = decision.app_databag.phase.accepts_tls()
-            && store.active(MEMBER).is_none()
-            && self.facts.addresses.peer.is_some();
-        if let Some(built_in) = decision.built_in.as_ref().or(self.built_in.as_ref())
-            && is_needed
-            && !has_prospect
-            && self.is_taking_over()
-        {
+        let is_accepted =
+            |authority: &str| self.is_trusted_by_dying(store, &fingerprint(authority));
+        let has_joined = self.facts.agent.as_ref().is_some_and(|agent| agent.cluster_id.is_some());
+        let has_prospect = match (store.active(MEMBER), decision.offers.get(MEMBER)) {
+            (Some(active), _) => {
+                has_joined
+                    || is_accepted(&active.authority)
+                    || active.authority == built_in.pair.certificate
+            }
+            (None, Some(offer)) => is_accepted(&offer.authority),
+            (None, None) => self.issuer == Some(Issuer::Provider),
+        };
+        let is_needed =
+            decision.app_databag.phase.accepts_tls() && self.facts.addresses.peer.is_some();
+        if is_needed && !has_prospect && self.is_taking_over() {
             let line =
                 "using the built-in CA to replicate the data of a unit that is being removed";
             decision.log.push((Level::Info, line.to_owned()));

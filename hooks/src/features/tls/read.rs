@@ -31,10 +31,18 @@ pub(super) fn read<'a>(
     let read = |id: &RelationId| unless_gone(read_provider(unit, id.clone())).transpose();
     let provider = ids.iter().find_map(read).transpose()?;
     let options = facts.options.as_ref().ok().or(facts.stored.options.as_ref());
+    let is_set = |option: &str| boolean(&facts.config, option, false) == Ok(true);
+    let auth = AuthState::read(&peer.app);
+    // TLS stays on until the Juju leader has disabled authentication, for which it needs a member and so a certificate.
+    let is_needed_by_leader = facts.is_juju_leader
+        && store.active(MEMBER).is_none()
+        && auth.is_some()
+        && !is_set("auth")
+        && ids.is_empty();
     // An invalid option never turns TLS off, also on a unit that has no last good options or older ones.
     let is_own_wanted = options.is_some_and(|options| options.is_tls)
         || AppDatabag::read(&peer.app).phase.accepts_tls()
-            && boolean(&facts.config, "tls", false) == Ok(true);
+            && (is_set("tls") || is_needed_by_leader);
     let provider_state = match &provider {
         Some(_) if store.is_provided() => ProviderState::Issuing,
         Some(provider) => provider.provider_state(),
@@ -47,13 +55,13 @@ pub(super) fn read<'a>(
     if issuer.is_none() && is_empty && AppDatabag::read(&peer.app) == AppDatabag::default() {
         return Ok(None);
     }
-    let auth = AuthState::read(&peer.app);
     let is_client_cert_required = options.is_some_and(|one| one.is_client_cert_demanded);
-    let built_in = match (facts.is_juju_leader, store.active(MEMBER)) {
+    let dying: Vec<_> = dying_members(facts, peer).map(|(_, bag)| UnitDatabag::read(bag)).collect();
+    let built_in = match (facts.is_juju_leader, dying.is_empty()) {
         // A failed read must not be mistaken for a missing CA, or the leader would create a second one.
         (true, _) => secrets.authority.read(unit, Some(peer))?,
-        (false, None) => unit.tolerate(secrets.authority.read(unit, Some(peer))).flatten(),
-        (false, Some(_)) => None,
+        (false, false) => unit.tolerate(secrets.authority.read(unit, Some(peer))).flatten(),
+        (false, true) => None,
     };
     Ok(Some(Context {
         facts,
@@ -65,7 +73,7 @@ pub(super) fn read<'a>(
         issuer,
         built_in,
         saved: if is_empty && issuer.is_some() { secrets.saved(unit)? } else { BTreeMap::new() },
-        dying: dying_members(facts, peer).map(|(_, bag)| UnitDatabag::read(bag)).collect(),
+        dying,
         relations: client_relations(unit, is_client_cert_required, auth.is_some())?,
         auth,
         now_s: facts.now_s.cast_signed(),

@@ -1,6 +1,6 @@
 //! The random operator: carries out the plan of a seed, and checks the invariants after every step.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
@@ -20,6 +20,8 @@ pub const REAL_SEEDS: Range<u64> = 0..2;
 /// The seeds that run in process: normally, and with `QUORATE_EXTENDED=1`.
 const SEEDS: Range<u64> = 0..20;
 const SEEDS_EXTENDED: Range<u64> = 0..200;
+/// Seeds that have found a fault in the charm. They run in addition to the others.
+const REGRESSIONS: [u64; 7] = [102, 123, 221, 240, 325, 1220, 1805];
 /// How long pending hooks may run before the next step. Some wait for minutes for a machine that is off.
 const HOOKS_MAX: Duration = Duration::from_secs(15);
 /// How long a quorum may be unavailable. Covers a restart that is rolled back.
@@ -32,15 +34,15 @@ const CHECK_EVERY: Duration = Duration::from_millis(500);
 const UPDATE_STATUS_EVERY: Duration = Duration::from_secs(3);
 
 /// The seeds to run in process.
-pub fn seeds() -> Range<u64> {
+pub fn seeds() -> BTreeSet<u64> {
     let Ok(text) = std::env::var(VARIABLE) else {
-        return if is_extended() { SEEDS_EXTENDED } else { SEEDS };
+        return if is_extended() { SEEDS_EXTENDED } else { SEEDS }.chain(REGRESSIONS).collect();
     };
     let number =
         |text: &str| text.parse::<u64>().unwrap_or_else(|_| panic!("{VARIABLE}: use 17 or 0..200"));
     match text.split_once("..") {
-        Some((first, end)) => number(first)..number(end),
-        None => number(&text)..number(&text) + 1,
+        Some((first, end)) => (number(first)..number(end)).collect(),
+        None => [number(&text)].into(),
     }
 }
 
@@ -103,6 +105,10 @@ impl Operator<'_> {
     fn perform(&mut self, step: &Step) {
         let (etcd, model) = (self.etcd, &self.etcd.model);
         match step {
+            // A unit that was never installed is removed at once, also while its machine is off.
+            Step::PowerOn(unit) | Step::ForceRemoveUnit(unit) if model.machine(unit).is_err() => {
+                self.has_quorum |= model.status().units.values().all(|unit| unit.is_up);
+            }
             Step::AddUnit => drop(model.add_units(APP, 1, &[]).unwrap()),
             Step::RemoveUnit(unit) => model.remove_unit(unit).unwrap(),
             Step::ForceRemoveUnit(unit) if self.has_quorum => {
