@@ -3,11 +3,13 @@
 mod files;
 mod query;
 mod screen;
+mod since;
 
 use std::collections::BTreeMap;
 use std::os::unix::ffi::OsStrExt;
 use std::path::PathBuf;
 
+use chrono::{DateTime, Utc};
 use clap::{Args, value_parser};
 use client::audit::AuditLine;
 use client::printable::escape;
@@ -40,6 +42,9 @@ pub struct Audit {
     /// Show only requests that deleted keys or may have
     #[arg(long)]
     deletes: bool,
+    /// Show only requests from this time on: a duration such as 2h, an RFC 3339 time, or a date in UTC
+    #[arg(long, value_name = "TIME", value_parser = |text: &str| since::parse(text, Utc::now()))]
+    since: Option<DateTime<Utc>>,
     /// Show this many of the newest requests
     #[arg(long, value_name = "N", default_value_t = 100, value_parser = value_parser!(u32).range(1..=LIMIT_MAX))]
     limit: u32,
@@ -50,8 +55,13 @@ impl Audit {
     pub fn run(self, context: &mut Context) -> Result<(), Failure> {
         context.printer.takes(REPORT)?;
         let key = self.key.map(|key| key.as_os_str().as_bytes().to_vec());
-        let query =
-            Query { key, is_prefix: self.prefix, caller: self.caller, only_deletes: self.deletes };
+        let query = Query {
+            key,
+            is_prefix: self.prefix,
+            caller: self.caller,
+            only_deletes: self.deletes,
+            since: self.since,
+        };
         let mut newest: BTreeMap<_, AuditLine<'static>> = BTreeMap::new();
         let mut matches = 0;
         for file in &self.files {

@@ -1,5 +1,6 @@
 //! Selects audit lines.
 
+use chrono::{DateTime, Utc};
 use client::audit::{AuditKey, AuditLine, KeyAction, OK};
 use client::printable::unescape;
 
@@ -18,6 +19,8 @@ pub struct Query {
     pub caller: Option<String>,
     /// `--deletes`.
     pub only_deletes: bool,
+    /// `--since`. A line whose time cannot be read is kept.
+    pub since: Option<DateTime<Utc>>,
 }
 
 impl Query {
@@ -27,7 +30,10 @@ impl Query {
             [&line.user, &line.certificate].iter().any(|known| unescape(known) == name.as_bytes())
                 || line.address.is_some_and(|address| address.ip().to_string() == *name)
         };
-        if !self.caller.as_ref().is_none_or(is_caller) {
+        let is_before = |since: DateTime<Utc>| {
+            DateTime::parse_from_rfc3339(&line.ts).is_ok_and(|time| time < since)
+        };
+        if !self.caller.as_ref().is_none_or(is_caller) || self.since.is_some_and(is_before) {
             return None;
         }
         if self.key.is_none() && !self.only_deletes {
@@ -125,5 +131,16 @@ mod tests {
             is_refused: true,
             ..deletion("k", "", None)
         }));
+    }
+
+    #[test]
+    fn since_drops_only_earlier_lines() {
+        let query = Query { since: "2026-01-02T03:04:05Z".parse().ok(), ..Query::default() };
+        for (ts, matches) in
+            [("2026-01-02T03:04:04.999Z", false), ("2026-01-02T03:04:05.000Z", true), ("?", true)]
+        {
+            let line = AuditLine { ts: ts.into(), ..AuditLine::default() };
+            assert_eq!(query.narrow(line).is_some(), matches, "{ts}");
+        }
     }
 }
