@@ -29,7 +29,7 @@ pub(crate) fn usage(unit: &Unit, parameters: &Parameters) -> Outcome {
     let total = &answer["total"];
     let prefix_columns = ["live_bytes", "history_bytes", "keys", "leased_keys"];
     Ok(results([
-        ("output", table(&answer["prefixes"], &prefix_columns, "prefix")),
+        ("output", table(&prefixes(&answer), &prefix_columns, "prefix")),
         ("largest-keys", table(&answer["largest_keys"], &["live_bytes"], "key")),
         (
             "most-rewritten-keys",
@@ -39,6 +39,20 @@ pub(crate) fn usage(unit: &Unit, parameters: &Parameters) -> Outcome {
         ("live-bytes", total["live_bytes"].to_string()),
         ("history-bytes", total["history_bytes"].to_string()),
     ]))
+}
+
+/// The prefixes, with a row for the keys that are in none of them, largest first.
+fn prefixes(answer: &Value) -> Value {
+    let bytes = |row: &Value| -> u64 {
+        ["live_bytes", "history_bytes"].iter().filter_map(|field| row[field].as_u64()).sum()
+    };
+    let mut rows = answer["prefixes"].as_array().cloned().unwrap_or_default();
+    let mut unprefixed = answer["unprefixed"].clone();
+    if bytes(&unprefixed) > 0 {
+        unprefixed["name"] = "(no prefix)".into();
+        rows.insert(rows.partition_point(|row| bytes(row) >= bytes(&unprefixed)), unprefixed);
+    }
+    rows.into()
 }
 
 /// Renders numeric fields and the name of each entry. The member has escaped the names.
@@ -59,4 +73,19 @@ fn table(entries: &Value, fields: &[&str], name_title: &str) -> String {
         )
     });
     std::iter::once(titles.to_uppercase()).chain(rows).collect::<Vec<_>>().join("\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn keys_in_no_prefix_get_a_row_unless_the_member_is_older() {
+        let mut answer = json!({ "prefixes": [{ "name": "/a/", "live_bytes": 1 }] });
+        assert_eq!(prefixes(&answer), answer["prefixes"]);
+        answer["unprefixed"] = json!({ "name": "", "live_bytes": 2 });
+        assert_eq!(prefixes(&answer)[0], json!({ "name": "(no prefix)", "live_bytes": 2 }));
+    }
 }

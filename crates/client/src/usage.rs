@@ -19,6 +19,9 @@ pub const DEPTH_MAX: u32 = 16;
 /// The most prefixes that a member reports.
 pub const LIMIT_MAX: u32 = 500;
 
+/// The name of the keys that are in no prefix, such as `session:1`. Every real prefix ends with `/`.
+pub const NO_PREFIX: &str = "(no prefix)";
+
 /// How many prefixes the advice for a NOSPACE alarm names.
 const PREFIXES_NAMED: usize = 3;
 
@@ -65,6 +68,10 @@ pub struct UsageResponse {
     /// The caller's permissions cover only a part of the requested prefix.
     #[prost(bool, tag = "6")]
     pub is_partial: bool,
+    /// The keys without a further `/`-separated level, which are in none of the prefixes. Its name is empty. `None`
+    /// for depth 0, and from earlier releases.
+    #[prost(message, optional, tag = "7")]
+    pub unprefixed: Option<Usage>,
 }
 
 /// The space that one prefix or one key takes.
@@ -118,6 +125,33 @@ impl Usage {
 }
 
 impl UsageResponse {
+    /// Derives `unprefixed` for the response of an earlier release, unless the limit has left out a prefix. The request's
+    /// depth must not have been 0.
+    pub fn infer_unprefixed(&mut self) {
+        if self.unprefixed.is_some() || self.prefixes_omitted > 0 {
+            return;
+        }
+        let is_outermost = |prefix: &&Usage| {
+            !self
+                .prefixes
+                .iter()
+                .any(|it| prefix.name.starts_with(&it.name) && it.name != prefix.name)
+        };
+        let outermost: Vec<_> = self.prefixes.iter().filter(is_outermost).collect();
+        let rest = |count: fn(&Usage) -> u64| {
+            outermost.iter().fold(count(&self.total), |rest, it| rest.saturating_sub(count(it)))
+        };
+        self.unprefixed = Some(Usage {
+            keys: rest(|it| it.keys),
+            live_bytes: rest(|it| it.live_bytes),
+            history_bytes: rest(|it| it.history_bytes),
+            leased_keys: rest(|it| it.leased_keys),
+            revisions: rest(|it| it.revisions),
+            writes: rest(|it| it.writes),
+            ..Usage::default()
+        });
+    }
+
     /// The prefixes with their bytes outside of any other listed prefix, largest first. No byte is counted twice.
     fn disjoint_prefixes(&self) -> Vec<(&[u8], u64)> {
         let mut shares: Vec<_> = self.prefixes.iter().map(|it| (&*it.name, it.bytes())).collect();
@@ -128,13 +162,15 @@ impl UsageResponse {
                 *bytes = bytes.saturating_sub(child.bytes());
             }
         }
+        shares.extend(self.unprefixed.as_ref().map(|it| (NO_PREFIX.as_bytes(), it.bytes())));
         shares.retain(|(_, bytes)| *bytes > 0);
         shares.sort_by_key(|(_, bytes)| Reverse(*bytes));
         shares
     }
 }
 
-/// The three largest disjoint prefixes of both APIs: each with whether it is a v2 path, and its bytes.
+/// The three largest disjoint prefixes of both APIs: each with whether it is a v2 path, and its bytes. The keys in no
+/// prefix count as one, named [`NO_PREFIX`].
 pub fn largest_prefixes<'a>(
     v3: &'a UsageResponse,
     v2: &'a UsageResponse,
@@ -166,5 +202,19 @@ mod tests {
             response.disjoint_prefixes(),
             expected.map(|(name, bytes)| (name.as_bytes(), bytes))
         );
+    }
+
+    #[test]
+    fn keys_in_no_prefix_are_inferred_from_a_complete_list_and_named() {
+        let usage =
+            |name: &str, live_bytes| Usage { name: name.into(), live_bytes, ..Usage::default() };
+        let prefixes = vec![usage("/a/", 30), usage("/a/b/", 30)];
+        let mut response = UsageResponse { total: usage("", 100), prefixes, ..Default::default() };
+        let mut limited = UsageResponse { prefixes_omitted: 1, ..response.clone() };
+        limited.infer_unprefixed();
+        assert_eq!(limited.unprefixed, None);
+        response.infer_unprefixed();
+        let expected = [(NO_PREFIX.as_bytes(), false, 70), (&b"/a/b/"[..], false, 30)];
+        assert_eq!(largest_prefixes(&response, &UsageResponse::default()), expected);
     }
 }

@@ -8,8 +8,8 @@ use clap::{Args, value_parser};
 use client::CallError;
 use client::printable::escape;
 use client::usage::{
-    self, DEPTH_DEFAULT, DEPTH_MAX, LIMIT_DEFAULT, LIMIT_MAX, UsageRequest, UsageResponse,
-    UsageV2Request,
+    self, DEPTH_DEFAULT, DEPTH_MAX, LIMIT_DEFAULT, LIMIT_MAX, NO_PREFIX, UsageRequest,
+    UsageResponse, UsageV2Request,
 };
 
 use crate::cluster::session::Session;
@@ -56,10 +56,13 @@ impl Usage {
         context.printer.takes(REPORT)?;
         let target = context.target().await?;
         let session = target.open().await?;
-        let response = match self.ask(&session).await {
+        let mut response = match self.ask(&session).await {
             Err(error) if is_unsupported(&error) => self.ask_others(&target, &session).await?,
             answer => answer?,
         };
+        if self.depth > 0 {
+            response.infer_unprefixed();
+        }
         match context.printer.format {
             Format::Json => context.printer.json_line(&response)?,
             _ => context.printer.line(show(&response).trim_end())?,
@@ -118,7 +121,16 @@ fn show(response: &UsageResponse) -> String {
         &response.total,
         format!("{} (total)", name(&response.total)).trim_start().to_owned(),
     );
-    let prefixes = response.prefixes.iter().map(|usage| prefix_row(usage, name(usage)));
+    let mut prefixes: Vec<_> =
+        response.prefixes.iter().map(|usage| prefix_row(usage, name(usage))).collect();
+    if let Some(rest) = response.unprefixed.as_ref().filter(|rest| rest.bytes() > 0) {
+        let label = match response.total.name.is_empty() {
+            true => NO_PREFIX.to_owned(),
+            false => format!("{} (no further prefix)", name(&response.total)),
+        };
+        let position = response.prefixes.partition_point(|it| it.bytes() >= rest.bytes());
+        prefixes.insert(position, prefix_row(rest, label));
+    }
     let mut text =
         columns(&PREFIX_COLUMNS, &std::iter::once(total).chain(prefixes).collect::<Vec<_>>());
     if response.prefixes_omitted > 0 {
@@ -141,4 +153,27 @@ fn show(response: &UsageResponse) -> String {
 
 fn name(usage: &usage::Usage) -> String {
     format!("{}{}", escape(&usage.name), if usage.is_truncated { "..." } else { "" })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn keys_in_no_prefix_get_a_row_in_order_of_size() {
+        let row = |name: &str, live_bytes| usage::Usage {
+            name: name.into(),
+            live_bytes,
+            ..Default::default()
+        };
+        let response = UsageResponse {
+            prefixes: vec![row("/big/", 9), row("/small/", 1)],
+            unprefixed: Some(row("", 5)),
+            ..UsageResponse::default()
+        };
+        let text = show(&response);
+        let names: Vec<_> =
+            text.lines().skip(2).take(3).filter_map(|it| it.rsplit("  ").next()).collect();
+        assert_eq!(names, ["/big/", "(no prefix)", "/small/"]);
+    }
 }

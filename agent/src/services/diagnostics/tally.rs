@@ -25,6 +25,8 @@ pub(super) struct UsageTally {
     /// The requested prefix, followed by the open prefixes from the shortest to the longest. Each holds only the keys
     /// that no later entry holds.
     open: Vec<Usage>,
+    /// The keys that opened no prefix.
+    unprefixed: Usage,
     depth: usize,
     name_bytes_max: usize,
     closed: u64,
@@ -48,6 +50,7 @@ impl UsageTally {
         }
         Ok(Self {
             open: vec![Usage { name: request.prefix.clone(), ..Usage::default() }],
+            unprefixed: Usage::default(),
             depth: request.depth as usize,
             name_bytes_max: request.prefix.len() + NAME_BYTES_MAX,
             closed: 0,
@@ -86,6 +89,9 @@ impl UsageTally {
             let Some(end) = name.iter().skip(from).position(|byte| *byte == b'/') else { break };
             self.open.push(Usage { name: name[..=from + end].to_vec(), ..Usage::default() });
         }
+        if self.open.len() == 1 {
+            add(&mut self.unprefixed, &counts(key));
+        }
         add(self.innermost(), &counts(key));
     }
 
@@ -102,6 +108,7 @@ impl UsageTally {
             largest_keys: self.largest_keys.into_sorted(),
             most_rewritten_keys: self.most_rewritten_keys.into_sorted(),
             is_partial: false,
+            unprefixed: (self.depth > 0).then_some(self.unprefixed),
         }
     }
 
@@ -204,6 +211,7 @@ mod tests {
             (all.total.keys, all.total.bytes(), sizes(&all.largest_keys)[0]),
             (6, 63, ("flat", 32))
         );
+        assert_eq!(all.unprefixed.map(|it| (it.keys, it.bytes())), Some((2, 40)), "/k and flat");
         let limited = tally(&keys, "/a/", 2, 1);
         assert_eq!((sizes(&limited.prefixes), limited.prefixes_omitted), (vec![("/a/b/", 4)], 2));
     }
@@ -223,6 +231,11 @@ mod tests {
             depth in 0..4u32,
         ) {
             let response = tally(&keys, &prefix, depth, LIMIT_MAX);
+            if depth > 0 {
+                let mut inferred = UsageResponse { unprefixed: None, ..response.clone() };
+                inferred.infer_unprefixed();
+                prop_assert_eq!(&inferred, &response);
+            }
             for (name, bytes) in sizes(&response.prefixes).into_iter().chain([(&*prefix, response.total.bytes())]) {
                 let below = keys.iter().filter(|(key, _)| key.starts_with(name));
                 prop_assert_eq!(bytes, below.map(|(_, bytes)| bytes).sum::<u64>(), "{}", name);
