@@ -1,4 +1,4 @@
-//! The Top call: one member's recent load by client and by key prefix (docs/formats/diagnostics.md).
+//! The Top call: one member's recent load by client, key prefix and operation (docs/formats/diagnostics.md).
 
 use std::ops::AddAssign;
 
@@ -34,6 +34,38 @@ pub struct TopResponse {
     /// v2 clients and prefixes were left out, because the caller lacks the v2 root role.
     #[prost(bool, tag = "5")]
     pub is_v2_withheld: bool,
+    /// The busiest combinations of operation, client and prefix, in no order; none from earlier releases.
+    #[prost(message, repeated, tag = "6")]
+    pub operations: Vec<OperationLoad>,
+}
+
+/// The load that one client caused with one operation on one prefix.
+#[derive(Clone, PartialEq, Message, Serialize)]
+pub struct OperationLoad {
+    /// The operation, its client and its prefix.
+    #[prost(message, required, tag = "1")]
+    #[serde(flatten)]
+    pub name: OperationName,
+    /// The requests and watches.
+    #[prost(message, required, tag = "2")]
+    #[serde(flatten)]
+    pub load: Load,
+}
+
+/// What a client does, and where.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Message, Serialize)]
+pub struct OperationName {
+    /// As in the audit log: the gRPC method, such as `Range`, or a name such as `V2Put`.
+    #[prost(string, tag = "1")]
+    pub operation: String,
+    /// The client.
+    #[prost(message, required, tag = "2")]
+    #[serde(flatten)]
+    pub client: ClientName,
+    /// `None` for a request that names no key.
+    #[prost(message, optional, tag = "3")]
+    #[serde(flatten)]
+    pub prefix: Option<PrefixName>,
 }
 
 /// The load that one client caused.

@@ -165,7 +165,13 @@ impl<'a> RequestContext<'a> {
             watches: 0,
         };
         let now_ms = self.started_ms.saturating_add(load.time_us / 1000);
-        self.recorder.traffic.record(now_ms, &self.client, self.keys.as_ref(), load);
+        self.recorder.traffic.record(
+            now_ms,
+            &self.client,
+            self.operation,
+            self.keys.as_ref(),
+            load,
+        );
         if let (Some(log), Some(pending)) = (&self.recorder.audit, self.audit.take()) {
             log.finish(&self.client, self.operation, *pending, result);
         }

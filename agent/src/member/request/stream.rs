@@ -76,7 +76,13 @@ impl StreamContext {
 
     fn count(&self, load: Load) {
         let now_ms = host::coarse_clock_ms();
-        self.recorder.traffic.record(now_ms, &self.client, self.keys.as_deref(), load);
+        self.recorder.traffic.record(
+            now_ms,
+            &self.client,
+            self.method.name(),
+            self.keys.as_deref(),
+            load,
+        );
     }
 }
 

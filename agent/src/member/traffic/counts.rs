@@ -1,9 +1,9 @@
-//! The load of one slice of time, by client and by prefix.
+//! The load of one slice of time, by client, prefix and operation.
 
 use std::fmt::Write;
 use std::hash::BuildHasher;
 
-use client::top::{ClientName, Load, PrefixName};
+use client::top::{ClientName, Load, OperationName, PrefixName};
 use foldhash::fast::RandomState;
 
 use super::table::Table;
@@ -15,12 +15,13 @@ const PREFIX_LEVELS: usize = 2;
 /// A prefix is taken from this many bytes of a key.
 const PREFIX_BYTES_MAX: usize = 128;
 
-/// The total load, and its busiest clients and prefixes.
+/// The total load, and its busiest clients, prefixes and operations.
 #[derive(Default)]
 pub(super) struct Counts {
     pub(super) total: Load,
     pub(super) clients: Table<ClientName>,
     pub(super) prefixes: Table<PrefixName>,
+    pub(super) operations: Table<OperationName>,
 }
 
 impl Counts {
@@ -28,6 +29,7 @@ impl Counts {
         &mut self,
         hasher: &RandomState,
         client: &ClientIdentity,
+        operation: &str,
         key: Option<&[u8]>,
         load: Load,
     ) {
@@ -35,8 +37,8 @@ impl Counts {
         let address = client.address.map(|address| address.ip());
         let (user, certificate, user_agent) =
             (client.user_name(), client.certificate(), client.user_agent());
-        let hash = hasher.hash_one((client.api, address, user, certificate, user_agent));
-        self.clients.add(hash, load, |name| {
+        let client_hash = hasher.hash_one((client.api, address, user, certificate, user_agent));
+        let write_client = |name: &mut ClientName| {
             client.api.as_str().clone_into(&mut name.api);
             user.clone_into(&mut name.user);
             certificate.clone_into(&mut name.certificate);
@@ -45,13 +47,25 @@ impl Counts {
             if let Some(address) = address {
                 write!(name.address, "{address}").expect("writing to a string cannot fail");
             }
-        });
-        let Some(key) = key else { return };
+        };
+        self.clients.add(client_hash, load, write_client);
         let is_v2 = client.api == Api::V2;
-        let prefix = prefix_of(key, is_v2);
-        self.prefixes.add(hasher.hash_one((prefix, is_v2)), load, |name| {
-            prefix.clone_into(&mut name.prefix);
+        let prefix = key.map(|key| prefix_of(key, is_v2));
+        let prefix_hash = hasher.hash_one((prefix, is_v2));
+        let write_prefix = |name: &mut PrefixName| {
+            prefix.unwrap_or_default().clone_into(&mut name.prefix);
             name.is_v2 = is_v2;
+        };
+        if prefix.is_some() {
+            self.prefixes.add(prefix_hash, load, write_prefix);
+        }
+        self.operations.add(hasher.hash_one((client_hash, prefix_hash, operation)), load, |name| {
+            operation.clone_into(&mut name.operation);
+            write_client(&mut name.client);
+            match prefix {
+                Some(_) => write_prefix(name.prefix.get_or_insert_default()),
+                None => name.prefix = None,
+            }
         });
     }
 
@@ -59,6 +73,7 @@ impl Counts {
         self.total = Load::default();
         self.clients.clear();
         self.prefixes.clear();
+        self.operations.clear();
     }
 }
 

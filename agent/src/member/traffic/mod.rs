@@ -1,4 +1,4 @@
-//! The load of the last minute by client and by key prefix, in a fixed amount of memory.
+//! The load of the last minute by client, key prefix and operation, in a fixed amount of memory.
 //!
 //! Each thread counts in a shard of its own, so its lock is contended only while a report is made. A shard is a ring of
 //! time slices, and a slice is cleared when it is reused: no task ages the counts.
@@ -66,22 +66,25 @@ impl Default for Traffic {
 }
 
 impl Traffic {
-    /// Adds load for a client, and for the prefix of `keys`. `now_ms` is by the coarse clock.
+    /// Adds load for a client, its operation, and the prefix of `keys`. `now_ms` is by the coarse clock.
     pub fn record(
         &self,
         now_ms: u64,
         client: &ClientIdentity,
+        operation: &str,
         keys: Option<&KeyExcerpt>,
         load: Load,
     ) {
-        self.record_at(self.age_ms(now_ms), client, keys.map(KeyExcerpt::key), load);
+        self.record_at(self.age_ms(now_ms), client, operation, keys.map(KeyExcerpt::key), load);
     }
 
     /// The load of the last minute with the open watches. Blocks for a time that grows with the number of watches.
     pub fn report(&self, watches: &OpenWatches, hub: &Hub, includes_v2: bool) -> TopResponse {
         let mut watching = Counts::default();
         let one = Load { watches: 1, ..Load::default() };
-        watches.visit(hub, |client, key| watching.add(&self.hasher, client, Some(key), one));
+        watches.visit(hub, |client, operation, key| {
+            watching.add(&self.hasher, client, operation, Some(key), one)
+        });
         self.report_at(self.age_ms(host::coarse_clock_ms()), &watching, includes_v2)
     }
 
@@ -89,7 +92,14 @@ impl Traffic {
         now_ms.saturating_sub(self.started_ms)
     }
 
-    fn record_at(&self, age_ms: u64, client: &ClientIdentity, key: Option<&[u8]>, load: Load) {
+    fn record_at(
+        &self,
+        age_ms: u64,
+        client: &ClientIdentity,
+        operation: &str,
+        key: Option<&[u8]>,
+        load: Load,
+    ) {
         let number = age_ms / SLICE_MS;
         let mut slices = self.shards[THREAD.with(|thread| *thread) % self.shards.len()].0.lock();
         let slice = &mut slices[(number % SLICES as u64) as usize];
@@ -97,7 +107,7 @@ impl Traffic {
             slice.number = number;
             slice.counts.clear();
         }
-        slice.counts.add(&self.hasher, client, key, load);
+        slice.counts.add(&self.hasher, client, operation, key, load);
     }
 
     fn report_at(&self, age_ms: u64, watching: &Counts, includes_v2: bool) -> TopResponse {
@@ -142,11 +152,11 @@ mod tests {
             let report = traffic.report_at(age_ms, &Counts::default(), true);
             (report.clients.iter().map(|it| it.load.requests).sum::<u64>(), report.window_ms)
         };
-        traffic.record_at(9_000, &user(Api::Grpc, "a"), None, request());
+        traffic.record_at(9_000, &user(Api::Grpc, "a"), "Status", None, request());
         assert_eq!(requests_at(9_500), (1, 9_500));
         assert_eq!(requests_at(69_999), (1, 69_999));
         assert_eq!(requests_at(70_000), (0, 60_000));
-        traffic.record_at(70_000, &user(Api::Grpc, "a"), None, request());
+        traffic.record_at(70_000, &user(Api::Grpc, "a"), "Status", None, request());
         assert_eq!(requests_at(70_000), (1, 60_000), "the reused slice was cleared");
     }
 
@@ -160,7 +170,7 @@ mod tests {
                 number.to_string()
             };
             let key = format!("/{name}/x/y/z");
-            traffic.record_at(0, &user(Api::Grpc, &name), Some(key.as_bytes()), request());
+            traffic.record_at(0, &user(Api::Grpc, &name), "Put", Some(key.as_bytes()), request());
         }
         let report = traffic.report_at(0, &Counts::default(), true);
         assert_eq!(report.total.requests, 20_000);
@@ -174,11 +184,40 @@ mod tests {
     #[test]
     fn v2_clients_and_prefixes_can_be_withheld() {
         let traffic = Traffic::default();
-        traffic.record_at(0, &user(Api::V2, "a"), Some(b"/a/b"), request());
+        traffic.record_at(0, &user(Api::V2, "a"), "V2Put", Some(b"/a/b"), request());
         let sizes = |includes_v2| {
             let report = traffic.report_at(0, &Counts::default(), includes_v2);
-            (report.clients.len(), report.prefixes.len(), report.is_v2_withheld)
+            (
+                report.clients.len(),
+                report.prefixes.len(),
+                report.operations.len(),
+                report.is_v2_withheld,
+            )
         };
-        assert_eq!([sizes(true), sizes(false)], [(1, 1, false), (0, 0, true)]);
+        assert_eq!([sizes(true), sizes(false)], [(1, 1, 1, false), (0, 0, 0, true)]);
+    }
+
+    #[test]
+    fn load_is_split_by_operation_client_and_prefix() {
+        let traffic = Traffic::default();
+        for (name, operation, key) in [
+            ("a", "Put", Some("/x/1")),
+            ("a", "Put", Some("/x/2")),
+            ("a", "Range", Some("/x/1")),
+            ("b", "Status", None),
+        ] {
+            let key = key.map(str::as_bytes);
+            traffic.record_at(0, &user(Api::Grpc, name), operation, key, request());
+        }
+        let report = traffic.report_at(0, &Counts::default(), true);
+        let rows = report.operations.iter().map(|it| {
+            let prefix = it.name.prefix.as_ref().map(|name| &*name.prefix);
+            (&*it.name.operation, &*it.name.client.user, prefix, it.load.requests)
+        });
+        let mut rows: Vec<_> = rows.collect();
+        rows.sort_unstable();
+        let (a, b, x) = (&b"a"[..], &b"b"[..], Some(&b"/x/"[..]));
+        assert_eq!(rows, [("Put", a, x, 2), ("Range", a, x, 1), ("Status", b, None, 1)]);
+        assert_eq!(report.clients.len(), 2);
     }
 }

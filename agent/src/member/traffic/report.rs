@@ -3,7 +3,9 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use client::top::{ClientLoad, ClientName, Load, PrefixLoad, PrefixName, TopResponse};
+use client::top::{
+    ClientLoad, ClientName, Load, OperationLoad, OperationName, PrefixLoad, PrefixName, TopResponse,
+};
 
 use super::counts::Counts;
 use super::table::{ENTRIES_MAX, Table, weight};
@@ -18,6 +20,7 @@ pub(super) struct Report {
     total: Load,
     clients: Sums<ClientName>,
     prefixes: Sums<PrefixName>,
+    operations: Sums<OperationName>,
 }
 
 impl Report {
@@ -25,10 +28,13 @@ impl Report {
         self.total += counts.total;
         add_table(&mut self.clients, &counts.clients);
         add_table(&mut self.prefixes, &counts.prefixes);
+        add_table(&mut self.operations, &counts.operations);
     }
 
     pub(super) fn into_response(self, window_ms: u64, includes_v2: bool) -> TopResponse {
-        let clients = busiest(self.clients, |client| includes_v2 || client.api != Api::V2.as_str());
+        let is_shown = |client: &ClientName| includes_v2 || client.api != Api::V2.as_str();
+        let clients = busiest(self.clients, is_shown);
+        let operations = busiest(self.operations, |name| is_shown(&name.client));
         let prefixes = busiest(self.prefixes, |prefix| includes_v2 || !prefix.is_v2);
         TopResponse {
             window_ms,
@@ -42,6 +48,10 @@ impl Report {
                 .map(|(prefix, load)| PrefixLoad { prefix, load })
                 .collect(),
             is_v2_withheld: !includes_v2,
+            operations: operations
+                .into_iter()
+                .map(|(name, load)| OperationLoad { name, load })
+                .collect(),
         }
     }
 }

@@ -44,13 +44,15 @@ impl OpenWatches {
         WatchRegistration { watches: self.clone(), number }
     }
 
-    /// Calls `visit` with the client and the first key of every watch.
-    pub(super) fn visit(&self, hub: &Hub, mut visit: impl FnMut(&ClientIdentity, &[u8])) {
+    /// Calls `visit` with the client, the operation and the first key of every watch.
+    pub(super) fn visit(&self, hub: &Hub, mut visit: impl FnMut(&ClientIdentity, &str, &[u8])) {
         let watches: Vec<_> = self.by_number.lock().values().cloned().collect();
         for (client, keys) in watches.iter().map(Arc::as_ref) {
             match keys {
-                WatchedKeys::Stream(stream) => hub.visit_keys(*stream, |key| visit(client, key)),
-                WatchedKeys::V2(path) => visit(client, path.as_bytes()),
+                WatchedKeys::Stream(stream) => {
+                    hub.visit_keys(*stream, |key| visit(client, "Watch", key))
+                }
+                WatchedKeys::V2(path) => visit(client, "V2Get", path.as_bytes()),
             }
         }
     }

@@ -4,12 +4,12 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use clap::ValueEnum;
-use client::top::{ClientLoad, Load, PrefixLoad};
+use client::top::{ClientLoad, Load, OperationLoad, PrefixLoad};
 use serde::Serialize;
 
 use super::poller::MemberReport;
 
-/// The column by which clients and prefixes are sorted, highest first.
+/// The column by which the rows are sorted, highest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum SortKey {
     Requests,
@@ -34,6 +34,10 @@ pub struct ClusterLoad {
     pub prefixes: Vec<PrefixLoad>,
     /// v2 clients and prefixes are missing, because the caller lacks the v2 root role.
     pub is_v2_withheld: bool,
+    /// The busiest combinations of operation, client and prefix.
+    pub operations: Vec<OperationLoad>,
+    /// The members whose requests are missing from `operations`, because they run an earlier release.
+    pub members_without_operations: Vec<String>,
 }
 
 /// One member's part of the load.
@@ -50,11 +54,15 @@ pub struct MemberLoad {
 }
 
 impl ClusterLoad {
-    /// Adds up the reports, and keeps the first `limit` clients and prefixes in the order of `sort`.
+    /// Adds up the reports, and keeps the first `limit` clients, prefixes and operations in the order of `sort`.
     pub fn of(reports: Vec<MemberReport>, sort: SortKey, limit: usize) -> Self {
         let (mut sum, mut clients, mut prefixes) =
             (Self::default(), BTreeMap::new(), BTreeMap::new());
+        let mut operations = BTreeMap::new();
         for (name, report) in reports {
+            if report.as_ref().is_ok_and(|it| it.operations.is_empty() && !it.clients.is_empty()) {
+                sum.members_without_operations.push(name.clone());
+            }
             let total = report.as_ref().ok().map(|report| report.total);
             sum.members.push(MemberLoad {
                 name,
@@ -71,11 +79,18 @@ impl ClusterLoad {
             for PrefixLoad { prefix, load } in report.prefixes {
                 *prefixes.entry(prefix).or_default() += load;
             }
+            for OperationLoad { name, load } in report.operations {
+                *operations.entry(name).or_default() += load;
+            }
         }
         sum.clients =
             sort.first(clients, limit).map(|(client, load)| ClientLoad { client, load }).collect();
         sum.prefixes =
             sort.first(prefixes, limit).map(|(prefix, load)| PrefixLoad { prefix, load }).collect();
+        sum.operations = sort
+            .first(operations, limit)
+            .map(|(name, load)| OperationLoad { name, load })
+            .collect();
         sum
     }
 }
@@ -129,6 +144,7 @@ mod tests {
             load.clients.iter().map(|it| (&*it.client.user, it.load.requests)).collect();
         assert_eq!(clients, [(&b"b"[..], 4)]);
         let screen = crate::commands::top::screen::show(&load);
+        assert!(screen.contains("The operations of m1, m2 are not shown"), "{screen}");
         assert!(
             screen.contains("2 of 3 members")
                 && screen.contains("Not counted: m3: does not support top"),

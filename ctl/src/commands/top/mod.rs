@@ -27,7 +27,7 @@ pub struct Top {
     /// The column to sort by
     #[arg(long, value_enum, default_value_t = SortKey::Requests)]
     sort: SortKey,
-    /// Show this many clients and this many prefixes
+    /// Show this many clients, prefixes and operations
     #[arg(long, value_name = "N", default_value_t = 10)]
     limit: usize,
     /// Ask the --endpoints instead of the members' advertised client URLs

@@ -1,7 +1,8 @@
 //! Renders the output of `top`.
 
 use client::printable::escape;
-use client::top::{ClientLoad, Load, PrefixLoad};
+use client::top::{ClientLoad, ClientName, Load, OperationLoad, PrefixLoad, PrefixName};
+use client::usage::NO_PREFIX;
 
 use super::cluster_load::ClusterLoad;
 use crate::output::Align::{Left, Right};
@@ -18,6 +19,7 @@ const LOAD_COLUMNS: [Column; 6] = [
 const CLIENT_COLUMNS: [Column; 5] =
     [("API", Left), ("USER", Left), ("CERTIFICATE", Left), ("ADDRESS", Left), ("USER AGENT", Left)];
 const PREFIX_COLUMNS: [Column; 1] = [("PREFIX", Left)];
+const OPERATION_COLUMNS: [Column; 2] = [("OPERATION", Left), ("PREFIX", Left)];
 
 /// Renders the whole output.
 pub fn show(load: &ClusterLoad) -> String {
@@ -37,14 +39,37 @@ pub fn show(load: &ClusterLoad) -> String {
     if load.is_v2_withheld {
         text += "v2 clients and prefixes are not shown: give the v2 root user with --v2-user.\n";
     }
+    if !load.members_without_operations.is_empty() {
+        text += &format!(
+            "The operations of {} are not shown: upgrade these members.\n",
+            load.members_without_operations.join(", ")
+        );
+    }
     let clients: Vec<_> = load.clients.iter().map(client_row).collect();
     let prefixes: Vec<_> = load.prefixes.iter().map(prefix_row).collect();
     let clients = columns(&[&LOAD_COLUMNS[..], &CLIENT_COLUMNS].concat(), &clients);
     let prefixes = columns(&[&LOAD_COLUMNS[..], &PREFIX_COLUMNS].concat(), &prefixes);
-    format!("{text}\n{clients}\n{prefixes}")
+    let operations: Vec<_> = load.operations.iter().map(operation_row).collect();
+    let operations =
+        columns(&[&LOAD_COLUMNS[..], &OPERATION_COLUMNS, &CLIENT_COLUMNS].concat(), &operations);
+    format!("{text}\n{clients}\n{prefixes}\n{operations}")
 }
 
 fn client_row(ClientLoad { client, load }: &ClientLoad) -> Vec<String> {
+    cells(load).into_iter().chain(client_cells(client)).collect()
+}
+
+fn prefix_row(PrefixLoad { prefix, load }: &PrefixLoad) -> Vec<String> {
+    cells(load).into_iter().chain([prefix_cell(prefix)]).collect()
+}
+
+fn operation_row(OperationLoad { name, load }: &OperationLoad) -> Vec<String> {
+    let operation = escape(name.operation.as_bytes()).into_owned();
+    let prefix = name.prefix.as_ref().map(prefix_cell).unwrap_or_default();
+    cells(load).into_iter().chain([operation, prefix]).chain(client_cells(&name.client)).collect()
+}
+
+fn client_cells(client: &ClientName) -> [String; 5] {
     let names = [
         client.api.as_bytes(),
         &client.user,
@@ -52,16 +77,15 @@ fn client_row(ClientLoad { client, load }: &ClientLoad) -> Vec<String> {
         client.address.as_bytes(),
         &client.user_agent,
     ];
-    cells(load).into_iter().chain(names.map(|name| escape(name).into_owned())).collect()
+    names.map(|name| escape(name).into_owned())
 }
 
-fn prefix_row(PrefixLoad { prefix, load }: &PrefixLoad) -> Vec<String> {
-    let name = match (prefix.prefix.is_empty(), prefix.is_v2) {
-        (true, _) => "(no prefix)".to_owned(),
+fn prefix_cell(prefix: &PrefixName) -> String {
+    match (prefix.prefix.is_empty(), prefix.is_v2) {
+        (true, _) => NO_PREFIX.to_owned(),
         (false, true) => format!("{} (v2)", escape(&prefix.prefix)),
         (false, false) => escape(&prefix.prefix).into_owned(),
-    };
-    cells(load).into_iter().chain([name]).collect()
+    }
 }
 
 fn cells(load: &Load) -> [String; 6] {
