@@ -4,6 +4,7 @@ use std::io::{self, Write};
 use std::process::ExitCode;
 
 use agent::cli::Request;
+use agent::logging::complain;
 
 /// The commit of this build, or `unknown` outside a git checkout. The macro makes cargo recompile its caller after every
 /// commit, so it must stay out of the libraries.
@@ -41,10 +42,10 @@ fn main() -> ExitCode {
         Ok(Request::Check(config)) => {
             let checked = agent::roles::member::check(&config);
             for warning in config.warnings.iter().chain(checked.iter().flatten()) {
-                eprintln!("quorate: {warning}");
+                complain(warning);
             }
             if let Err(error) = checked {
-                eprintln!("quorate: {error:#}");
+                complain(format_args!("{error:#}"));
                 return ExitCode::FAILURE;
             }
             println!("member {} can start with data in {}", config.name, config.data_dir.display());
@@ -55,7 +56,7 @@ fn main() -> ExitCode {
         Ok(Request::Snapshot(command)) => match command.run() {
             Ok(text) => print(&text),
             Err(error) => {
-                eprintln!("quorate: {error}");
+                complain(error);
                 ExitCode::FAILURE
             }
         },
@@ -67,7 +68,7 @@ fn main() -> ExitCode {
                 ExitCode::SUCCESS
             }
             Err(error) => {
-                eprintln!("quorate: {error}");
+                complain(error);
                 ExitCode::FAILURE
             }
         },
@@ -78,7 +79,7 @@ fn main() -> ExitCode {
         }
         Ok(Request::Start(config)) => agent::roles::member::run(*config),
         Err((error, code)) => {
-            eprintln!("quorate: {error}");
+            complain(error);
             ExitCode::from(code)
         }
     }

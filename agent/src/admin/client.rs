@@ -65,7 +65,7 @@ pub fn run(command: &Command) -> ExitCode {
             if status.is_success() {
                 return ExitCode::SUCCESS;
             }
-            eprintln!("quorate: {}", line(status, &text));
+            crate::logging::complain(line(status, &text));
             ExitCode::from(REFUSED)
         }
         Err(error) => {

@@ -8,6 +8,7 @@ use ::health::{Finding, Verdict, findings};
 use api::ETCD_VERSION;
 use api::etcdserverpb::AlarmMember;
 use client::member_version;
+use client::redact::hide_passwords;
 use raft::{MemberInfo, Operation, Tombstone};
 use serde::Serialize;
 use store::MemberId;
@@ -59,6 +60,8 @@ pub struct Status {
     last_backup: Option<BackupStatus>,
     is_migrating: bool,
     version_notice: Option<String>,
+    desired_size: Option<usize>,
+    size_notice: Option<String>,
 }
 
 #[derive(Debug, Serialize)]
@@ -95,6 +98,24 @@ struct CertificateStatus {
     file: PathBuf,
     not_after_s: i64,
     standing: &'static str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    trusted: Option<Vec<TrustedStatus>>,
+}
+
+/// One certificate of a CA bundle.
+#[derive(Debug, Serialize)]
+struct TrustedStatus {
+    sha256: String,
+    subject: String,
+    not_after_s: i64,
+    is_ca: bool,
+}
+
+impl From<tls::TrustedCertificate> for TrustedStatus {
+    fn from(certificate: tls::TrustedCertificate) -> Self {
+        let tls::TrustedCertificate { sha256, subject, not_after_s, is_ca } = certificate;
+        Self { sha256, subject, not_after_s, is_ca }
+    }
 }
 
 #[derive(Debug, Serialize)]
@@ -138,7 +159,12 @@ pub async fn status(lifecycle: &Arc<Lifecycle>) -> Status {
         began_s: lifecycle.began_s(),
         state: stage.state.as_str(),
         reason: stage.reason,
-        waits: waits.map(|wait| WaitStatus { kind: wait.kind, message: wait.message }).collect(),
+        waits: waits
+            .map(|wait| WaitStatus {
+                kind: wait.kind,
+                message: hide_passwords(&wait.message).into_owned(),
+            })
+            .collect(),
         certificates: lifecycle.certificates().map(|all| certificates(all)).unwrap_or_default(),
         // Read before the problems, so that a reload in between cannot attach its time to older problems.
         certificates_read_ms: lifecycle.certificates().and_then(|all| all.read_ms()),
@@ -163,7 +189,14 @@ pub async fn status(lifecycle: &Arc<Lifecycle>) -> Status {
                 largest_prefixes = diagnostics::largest_prefixes(&member).await;
             }
             let advice = health::advice(&findings, &largest_prefixes);
-            Status { health: Some(Verdict::of(&findings)), advice, largest_prefixes, ..status }
+            let size_notice = findings.iter().find_map(health::size_notice);
+            Status {
+                health: Some(Verdict::of(&findings)),
+                advice,
+                largest_prefixes,
+                size_notice,
+                ..status
+            }
         }
         None => process,
     }
@@ -221,6 +254,7 @@ fn of_member(
         }),
         is_migrating: member.is_migrating(),
         version_notice: member_version::notice(versions.values().cloned()),
+        desired_size: member.size().map(|size| size.desired),
         ..process
     }
 }
@@ -251,6 +285,7 @@ fn certificates(all: &Certificates) -> Vec<CertificateStatus> {
         not_after_s: expiry.not_after_s,
         standing: expiry.standing(now),
         file: expiry.file,
+        trusted: all.trusted(expiry.used).map(|list| list.into_iter().map(Into::into).collect()),
     };
     all.expiries().into_iter().map(status).collect()
 }

@@ -4,6 +4,8 @@ use std::fmt;
 use std::net::IpAddr;
 use std::path::Path;
 
+use client::redact::hide_passwords;
+
 /// The scheme of a URL.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Scheme {
@@ -52,6 +54,7 @@ impl Url {
         if matches!(scheme, Scheme::Unix | Scheme::Unixs) {
             return Ok(Self { host: rest.into(), text, scheme, port: 0 });
         }
+        reject_password(&text)?;
         if rest.contains(['/', '?', '#']) {
             return Err(format!("a URL must not have a path: {text}"));
         }
@@ -73,7 +76,9 @@ impl Url {
         if text.trim().is_empty() {
             return Ok(Vec::new());
         }
-        let mut urls = text.split(',').map(Self::parse).collect::<Result<Vec<_>, _>>()?;
+        let urls = text.split(',').map(Self::parse).collect::<Result<Vec<_>, _>>();
+        // A comma in a password splits its URL, and the error would quote the first part.
+        let mut urls = urls.map_err(|error| reject_password(text).err().unwrap_or(error))?;
         urls.sort();
         urls.dedup();
         Ok(urls)
@@ -164,6 +169,13 @@ impl fmt::Debug for Url {
     }
 }
 
+fn reject_password(text: &str) -> Result<(), String> {
+    match hide_passwords(text) {
+        shown if shown == text => Ok(()),
+        shown => Err(format!("a URL must not have a user name or password: {shown}")),
+    }
+}
+
 fn scheme(text: &str) -> Result<(Scheme, &str), String> {
     let found = text.split_once("://").and_then(|(name, rest)| {
         let is_meant = |scheme: &Scheme| scheme.as_str().eq_ignore_ascii_case(name);
@@ -214,6 +226,14 @@ mod tests {
         ];
         for (text, expected) in cases {
             assert_eq!(Url::parse(text).unwrap_err(), expected);
+        }
+    }
+
+    #[test]
+    fn password_is_rejected_without_being_quoted() {
+        for password in ["s3cret", "s3/cret", "s3,cret"] {
+            let error = Url::parse_list(&format!("http://u:{password}@a:1")).unwrap_err();
+            assert_eq!(error, "a URL must not have a user name or password: http://***@a:1");
         }
     }
 }

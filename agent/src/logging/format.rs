@@ -8,6 +8,7 @@ use std::fmt;
 use std::panic::Location;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use client::redact::hide_passwords;
 use serde_json::{Map, Value};
 use time::OffsetDateTime;
 use tracing::field::{Field, Visit};
@@ -137,7 +138,8 @@ impl Fields {
     }
 
     fn put_text(&mut self, field: &Field, text: String) {
-        let text = cut(text);
+        // Before the cut, which could remove the `@` by which a password is recognized.
+        let text = cut(hide_passwords(&text).into_owned());
         if field.name() == "message" { self.message = text } else { self.put(field, text.into()) }
     }
 }

@@ -79,6 +79,11 @@ pub fn dropped_total() -> u64 {
     INSTALLED.get().map_or(0, Log::dropped_total)
 }
 
+/// Prints one line on stderr, outside of the log, without the passwords of URLs.
+pub fn complain(text: impl std::fmt::Display) {
+    eprintln!("quorate: {}", client::redact::hide_passwords(&text.to_string()));
+}
+
 /// Keeps the sinks' threads; clones share them.
 #[derive(Clone)]
 pub struct Log {

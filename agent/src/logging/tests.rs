@@ -166,3 +166,15 @@ fn stalled_sink_drops_lines_and_never_blocks() {
         .sum();
     assert_eq!(usize::try_from(counted).unwrap(), dropped);
 }
+
+#[test]
+fn password_of_a_url_is_hidden_in_the_message_and_in_fields() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("log");
+    let (log, subscriber) = Log::open(&to_file(&path, LogLevel::Info)).unwrap();
+    let url = "http://u:s3cret@a:2380";
+    with_default(subscriber, || warn!(url, urls = ?[url], "cannot reach {url}"));
+    assert!(log.flush(LIMIT));
+    let text = std::fs::read_to_string(&path).unwrap();
+    assert_eq!(text.matches("http://***@a:2380").count(), 3, "{text}");
+}

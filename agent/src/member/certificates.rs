@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 use tls::make::{self, Usage, Validity};
 use tls::{
     AcceptPolicy, Client, ClientAuth, ClientFiles, Expiry, ExpiryStage, RELOAD_INTERVAL, Reloader,
-    Server, ServerFiles,
+    Server, ServerFiles, TrustedCertificate,
 };
 
 use crate::config::{self, CertificateSource, KeyPair, Url};
@@ -168,6 +168,16 @@ impl Certificates {
             Some(FileExpiry { used: *used, file: file.clone(), not_after_s })
         };
         self.files.iter().filter_map(expiry).collect()
+    }
+
+    /// The certificates that are loaded from a CA bundle; `None` for any other file.
+    pub fn trusted(&self, used: FileUse) -> Option<Vec<TrustedCertificate>> {
+        match used.by {
+            _ if used.as_what == "certificate" => None,
+            "clients" => self.clients.as_ref().map(Server::trusted),
+            "peers" => self.peers.as_ref().map(Server::trusted),
+            _ => self.outgoing.as_ref().map(Client::trusted),
+        }
     }
 
     /// Connections rejected since startup, by port name.

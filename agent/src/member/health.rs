@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use api::etcdserverpb::{AlarmMember, AlarmType};
-use health::{Facts, Finding, Quorum, QuotaUsage, Verdict};
+use client::redact::hide_passwords;
+use health::{ClusterSize, Facts, Finding, Quorum, QuotaUsage, Verdict};
 use raft::MemberInfo;
 use store::MemberId;
 
@@ -42,6 +43,27 @@ pub fn alarm_name(alarm: &AlarmMember) -> &'static str {
     AlarmType::try_from(alarm.alarm).map_or("UNKNOWN", |kind| kind.as_str_name())
 }
 
+/// The conditions of `member` that need an operator, one line each.
+pub fn conditions(member: &Member) -> Vec<String> {
+    let messages = member.node.waits().messages();
+    messages.iter().map(|message| hide_passwords(message).into_owned()).collect()
+}
+
+/// The line for [`Finding::WrongSize`]; `None` for any other finding.
+pub fn size_notice(finding: &Finding<String>) -> Option<String> {
+    let Finding::WrongSize(ClusterSize { voters, desired }) = finding else { return None };
+    Some(match voters < desired {
+        true => format!(
+            "the cluster has {voters} of {desired} desired voters: start or add the missing members, or lower \
+             --cluster-size"
+        ),
+        false => format!(
+            "the cluster has {voters} voters, more than the desired {desired}: remove the extra members \
+             (quorate admin remove), or raise --cluster-size"
+        ),
+    })
+}
+
 /// Collects the view of `member`, with members given by name; `is_ready` is the result of [`is_ready`].
 pub fn facts(member: &Member, is_ready: bool) -> Facts<String> {
     let mut members = member.node.members();
@@ -54,7 +76,7 @@ pub fn facts(member: &Member, is_ready: bool) -> Facts<String> {
         alarms.map(|alarm| name_of(&members, MemberId(alarm.member_id))).collect()
     };
     let usage = member.quota.usage(member.applied.bytes_in_use());
-    let mut local_conditions = member.node.waits().messages();
+    let mut local_conditions = conditions(member);
     let snapshots = SnapshotTransfer::all_of(member);
     local_conditions.extend(snapshots.iter().filter_map(SnapshotTransfer::advice));
     Facts {
@@ -64,6 +86,7 @@ pub fn facts(member: &Member, is_ready: bool) -> Facts<String> {
         no_space: raised(AlarmType::Nospace),
         quotas: vec![(name_of(&members, member.node.member_id()), usage)],
         local_conditions,
+        size: member.size(),
         ..Facts::default()
     }
 }

@@ -148,7 +148,8 @@ impl Lifecycle {
     /// Sets the state and its reason, and notifies [`stages`](Self::stages) subscribers. Logs only changes
     /// without a reason: a caller that gives one logs it at a rate of its own choice.
     pub fn enter(&self, state: State, reason: impl Into<String>) {
-        let stage = Stage { state, reason: reason.into() };
+        let stage =
+            Stage { state, reason: client::redact::hide_passwords(&reason.into()).into_owned() };
         let mut before = state;
         self.stage.send_if_modified(|current| {
             let is_new = *current != stage;

@@ -110,6 +110,8 @@ pub struct Member {
     pub last_backup: last_backup::LastBackup,
     /// `--initial-cluster-token`, if it is set.
     pub cluster_token: Option<String>,
+    /// The platform's view, for [`Self::size`].
+    pub platform: channel::Receiver<raft::Platform>,
     /// The client ports stay closed until authentication is enabled, and health checks fail meanwhile.
     pub awaits_authentication: AtomicBool,
     /// Turns true when the member stops: no new requests, streams end.
@@ -173,6 +175,7 @@ impl Member {
             last_backup: last_backup::LastBackup::default(),
             awaits_authentication: AtomicBool::new(false),
             cluster_token: None,
+            platform: channel::channel(raft::Platform::default()).1,
             stop: channel::Sender::new(false),
         }
     }
@@ -246,6 +249,15 @@ impl Member {
     /// The last backup that was reported to the cluster, with its current age.
     pub fn backup_report(&self) -> Option<client::details::BackupReport> {
         self.last_backup.report(self.cluster_id, certificates::now())
+    }
+
+    /// The number of voters and the desired size; `None` if no size is known.
+    pub fn size(&self) -> Option<::health::ClusterSize> {
+        let voters = self.node.members().iter().filter(|member| member.votes).count();
+        let platform = self.platform.borrow();
+        // A cluster may grow beyond the size of its discovery token.
+        let desired = platform.desired_size.or(platform.bootstrap_size.filter(|it| *it > voters));
+        desired.filter(|it| *it > 0).map(|desired| ::health::ClusterSize { voters, desired })
     }
 
     /// Whether this member votes.

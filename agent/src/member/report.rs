@@ -78,7 +78,7 @@ impl Report {
             quota_bytes: member.quota.bytes(),
             is_disk_full: !member.disk_has_space(),
             certificate_ends_s: ends.min(),
-            waits: member.node.waits().messages().into_iter().take(WAITS_MAX).collect(),
+            waits: super::health::conditions(member).into_iter().take(WAITS_MAX).collect(),
         }
     }
 

@@ -31,6 +31,6 @@ pub fn run(config: &LogConfig, role: impl FnOnce() -> anyhow::Result<()>) -> Exi
 }
 
 fn refuse(error: &anyhow::Error) -> ExitCode {
-    eprintln!("quorate: {error:#}");
+    crate::logging::complain(format_args!("{error:#}"));
     ExitCode::FAILURE
 }

@@ -81,7 +81,9 @@ impl WebClient {
         for _ in 0..=REDIRECTS_MAX {
             let page = self.send(method, &url, headers.clone(), form.unwrap_or_default()).await;
             let page = page.map_err(|error| {
-                format!("{}: {error}", url.authority().map_or("", Authority::as_str))
+                let authority = url.authority().map_or("", Authority::as_str);
+                let host = authority.rsplit_once('@').map_or(authority, |(_, host)| host);
+                format!("{host}: {error}")
             })?;
             let location = page.headers.get(LOCATION).filter(|_| page.status.is_redirection());
             let Some(location) = location else { return Ok(page) };

@@ -484,3 +484,71 @@ async fn usage_is_reported_and_changes_are_audited_with_the_unix_user() {
     assert_eq!([&line["api"], &line["user"], &line["target"]], ["admin", &user, "add user app"]);
     assert!(!text.contains("s3cret") && !text.contains("$2"), "{text}");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn missing_voters_are_a_notice_and_leave_the_cluster_healthy() {
+    let member = TestMember::start_with(&[], |config| config.boot.cluster_size = Some(3)).await;
+    let socket = Socket::open(&member.lifecycle).await;
+    let status = eventually("a verdict", async || {
+        Some(socket.get("/v1/status").await).filter(|status| status["health"] == "healthy")
+    })
+    .await;
+    assert_eq!((&status["desired_size"], &status["advice"]), (&json!(3), &json!([])));
+    let notice = status["size_notice"].as_str().expect("a notice");
+    assert!(notice.contains("1 of 3 desired voters"), "{notice}");
+    member.running.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn status_lists_every_loaded_ca_of_each_port() {
+    use crate::member::certificates::{Certificates, now};
+    use tls::make::{self, Authority, Usage, Validity};
+    let (directory, validity) = (TempDir::new().expect("a directory"), Validity::days(now(), 90));
+    let [clients, peers, next] =
+        ["clients", "peers", "next"].map(|name| Authority::new(name, validity).expect("a CA"));
+    let write = |file: &str, all: &[&Authority]| {
+        let path = directory.path().join(file);
+        let bundle: String = all.iter().map(|ca| ca.cert_pem()).collect();
+        std::fs::write(&path, bundle).expect("written");
+        path.display().to_string()
+    };
+    let pair =
+        make::auto(directory.path(), &["localhost".to_owned()], Usage::Both, validity, now());
+    let pair = pair.expect("a certificate");
+    let mut flags = Vec::new();
+    for (prefix, ca) in [("", write("c.pem", &[&clients])), ("peer-", write("p.pem", &[&peers]))] {
+        flags.push(format!("--{prefix}cert-file={}", pair.cert.display()));
+        flags.push(format!("--{prefix}key-file={}", pair.key.display()));
+        flags.push(format!("--{prefix}trusted-ca-file={ca}"));
+    }
+    let member = TestMember::start(&flags.iter().map(String::as_str).collect::<Vec<_>>()).await;
+    let socket = Socket::open(&member.lifecycle).await;
+    let listed = async || {
+        let status = socket.get("/v1/status").await;
+        let files = status["certificates"].as_array().expect("a list").iter();
+        let bundles = files.filter_map(|file| {
+            let all = file.get("trusted")?.as_array()?.iter().map(|ca| &ca["sha256"]);
+            Some(json!([file["used_by"], all.collect::<Vec<_>>()]))
+        });
+        bundles.collect::<Value>()
+    };
+    let [c, p, n] = [&clients, &peers, &next].map(fingerprint);
+    assert_eq!(listed().await, json!([["clients", [c]], ["peers", [p]], ["outgoing", [p]]]));
+
+    write("p.pem", &[&peers, &next]);
+    let expected = json!([["clients", [c]], ["peers", [p, n]], ["outgoing", [p, n]]]);
+    eventually("the new CA", async || {
+        member.lifecycle.certificates().iter().for_each(|all| Certificates::poll_now(all));
+        (listed().await == expected).then_some(())
+    })
+    .await;
+    member.running.stop().await;
+}
+
+fn fingerprint(ca: &tls::make::Authority) -> String {
+    use base64::prelude::{BASE64_STANDARD, Engine};
+    let body: String = ca.cert_pem().lines().filter(|line| !line.starts_with('-')).collect();
+    let der = BASE64_STANDARD.decode(body).expect("PEM");
+    let digest = ring::digest::digest(&ring::digest::SHA256, &der);
+    digest.as_ref().iter().map(|byte| format!("{byte:02x}")).collect()
+}

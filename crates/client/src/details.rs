@@ -44,6 +44,9 @@ pub struct Details {
     /// The member's Quorate version; empty from release 0.3.
     #[prost(string, tag = "5")]
     pub version: String,
+    /// The number of voters that the member wants the cluster to have; 0 if unknown, and from earlier releases.
+    #[prost(uint32, tag = "6")]
+    pub desired_size: u32,
 }
 
 /// A successful backup. It carries an age and no timestamp, so that the clocks of two machines need not agree.

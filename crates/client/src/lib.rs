@@ -11,7 +11,8 @@
 //! - [`watch`]: the requests of a watch, and where it resumes. [`v2`]: the responses of the v2 API.
 //! - [`details`]: Quorate's extension of the Status RPC. [`member_version`]: how status shows a member's version.
 //! - [`usage`], [`top`]: the messages of Quorate's Diagnostics service. [`audit`]: a line of the audit log.
-//! - [`printable`]: keys and names as text that is safe in logs and terminals.
+//! - [`printable`]: keys and names as text that is safe in logs and terminals. [`redact`]: hides the passwords of URLs.
+//! - [`password_change`]: Quorate's extension of the UserChangePassword RPC.
 
 pub mod audit;
 mod channel;
@@ -27,7 +28,9 @@ pub mod http1;
 mod keepalive;
 pub mod member_version;
 mod method;
+pub mod password_change;
 pub mod printable;
+pub mod redact;
 mod reply;
 mod request;
 mod status;

@@ -16,6 +16,10 @@ const EXPIRY_WARNING_DIVISOR: i64 = 10;
 pub struct Facts<M> {
     /// Whether the cluster can commit.
     pub quorum: Quorum,
+    /// The cluster IDs that members and endpoints have reported, with repetitions.
+    pub cluster_ids: Vec<u64>,
+    /// `None` if no desired size is known.
+    pub size: Option<ClusterSize>,
     /// Voters that are known to be unreachable.
     pub unreachable_voters: Vec<M>,
     /// Learners that are known to be unreachable.
@@ -49,6 +53,15 @@ pub enum Quorum {
     Leaderless,
     /// Too few voters respond, or the observing member cannot complete a linearizable read.
     Lost,
+}
+
+/// The number of voters in relation to the desired size.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ClusterSize {
+    /// The voters in the member list, reachable or not.
+    pub voters: usize,
+    /// `--cluster-size`, or the platform's size.
+    pub desired: usize,
 }
 
 /// A member's database size in relation to its quota.
@@ -95,6 +108,8 @@ impl<M> Default for Facts<M> {
     fn default() -> Self {
         Self {
             quorum: Quorum::Available,
+            cluster_ids: Vec::new(),
+            size: None,
             unreachable_voters: Vec::new(),
             unreachable_learners: Vec::new(),
             corrupt: Vec::new(),

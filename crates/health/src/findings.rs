@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Expiry, Facts, Quorum, QuotaUsage};
+use crate::{ClusterSize, Expiry, Facts, Quorum, QuotaUsage};
 
 /// How many raft entries a member may lag. etcd rejects writes when its applied index is this far behind its commit
 /// index.
@@ -17,6 +17,8 @@ pub enum Finding<M> {
     NoQuorum(Vec<M>),
     /// Enough voters run, but they have not elected a leader.
     NoLeader,
+    /// Members or endpoints belong to separate clusters. Holds the distinct cluster IDs in ascending order.
+    DifferentClusters(Vec<u64>),
     /// The data of these members differs from that of the others.
     Corrupt(Vec<M>),
     /// Writes are refused, because the alarm NOSPACE is active or a quota is exceeded.
@@ -30,6 +32,8 @@ pub enum Finding<M> {
     UnreachableVoters(Vec<M>),
     /// A line of [`Facts::local_conditions`].
     LocalCondition(String),
+    /// There are fewer or more voters than desired. Only a warning, because every scaling passes through this state.
+    WrongSize(ClusterSize),
     /// These learners are unreachable, which does not affect the quorum.
     UnreachableLearners(Vec<M>),
     /// The member refuses writes, because its disk is full.
@@ -74,6 +78,10 @@ pub fn findings<M: Clone>(facts: Facts<M>) -> Vec<Finding<M>> {
         Quorum::Leaderless => found.push(Finding::NoLeader),
         Quorum::Lost => found.push(Finding::NoQuorum(facts.unreachable_voters.clone())),
     }
+    let mut cluster_ids = facts.cluster_ids;
+    cluster_ids.sort_unstable();
+    cluster_ids.dedup();
+    found.extend((cluster_ids.len() > 1).then_some(Finding::DifferentClusters(cluster_ids)));
     found.extend(unless_empty(facts.corrupt).map(Finding::Corrupt));
     let mut low = facts.quotas;
     low.retain(|(_, usage)| usage.is_low());
@@ -83,6 +91,7 @@ pub fn findings<M: Clone>(facts: Facts<M>) -> Vec<Finding<M>> {
     found.extend(unless_empty(facts.unreachable_voters).map(Finding::UnreachableVoters));
     found.extend(facts.local_conditions.into_iter().map(Finding::LocalCondition));
 
+    found.extend(facts.size.filter(|size| size.voters != size.desired).map(Finding::WrongSize));
     found.extend(unless_empty(facts.unreachable_learners).map(Finding::UnreachableLearners));
     found.extend(facts.full_disks.into_iter().map(Finding::DiskFull));
     let conditions = facts.remote_conditions.into_iter();
@@ -116,13 +125,15 @@ impl Verdict {
         match findings.first() {
             Some(Finding::NoQuorum(_) | Finding::NoLeader) => Self::Down,
             Some(
-                Finding::Corrupt(_)
+                Finding::DifferentClusters(_)
+                | Finding::Corrupt(_)
                 | Finding::NoSpace { .. }
                 | Finding::UnreachableVoters(_)
                 | Finding::LocalCondition(_),
             ) => Self::Degraded,
             Some(
-                Finding::UnreachableLearners(_)
+                Finding::WrongSize(_)
+                | Finding::UnreachableLearners(_)
                 | Finding::DiskFull(_)
                 | Finding::RemoteCondition(..)
                 | Finding::Lagging(..)

@@ -11,5 +11,5 @@ mod findings;
 #[cfg(test)]
 mod tests;
 
-pub use facts::{Expiry, Facts, Progress, Quorum, QuotaUsage, Validity};
+pub use facts::{ClusterSize, Expiry, Facts, Progress, Quorum, QuotaUsage, Validity};
 pub use findings::{Finding, Verdict, findings};

@@ -110,3 +110,21 @@ fn unknown_verdict_reads_as_degraded() {
     }
     assert_eq!(read("recovering"), Verdict::Degraded);
 }
+
+#[test]
+fn fewer_or_more_voters_than_desired_are_a_warning() {
+    for voters in 1..=4 {
+        let size = ClusterSize { voters, desired: 3 };
+        let found = findings(Facts::<char> { size: Some(size), ..Facts::default() });
+        assert_eq!(found, Vec::from_iter((voters != 3).then_some(Finding::WrongSize(size))));
+        assert_eq!(Verdict::of(&found), Verdict::Healthy);
+    }
+}
+
+#[test]
+fn different_cluster_ids_degrade_the_cluster() {
+    let found = |cluster_ids| findings(Facts::<char> { cluster_ids, ..Facts::default() });
+    assert_eq!(found(vec![7, 7]), []);
+    assert_eq!(found(vec![7, 5, 7]), [Finding::DifferentClusters(vec![5, 7])]);
+    assert_eq!(Verdict::of(&found(vec![7, 5])), Verdict::Degraded);
+}

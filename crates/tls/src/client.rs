@@ -13,7 +13,9 @@ use crate::contents::{Checksum, Contents};
 use crate::handshake::within;
 use crate::identity::Identity;
 use crate::verifier::{Verifier, server_name};
-use crate::{ClientStream, Error, Expiry, HandshakeError, Policy, Reloaded, sources};
+use crate::{
+    ClientStream, Error, Expiry, HandshakeError, Policy, Reloaded, TrustedCertificate, sources,
+};
 
 /// A TLS client's files and verification settings. The files can be reloaded at run time.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -47,6 +49,7 @@ struct Shared {
 struct Loaded {
     config: Arc<ClientConfig>,
     expiry: Expiry,
+    trusted: Vec<TrustedCertificate>,
     sum: Checksum,
 }
 
@@ -101,6 +104,11 @@ impl Client {
         self.0.loaded.read().expiry
     }
 
+    /// The certificates of the CA file as last loaded; empty without a CA file.
+    pub fn trusted(&self) -> Vec<TrustedCertificate> {
+        self.0.loaded.read().trusted.clone()
+    }
+
     pub(crate) fn watched(&self) -> Vec<PathBuf> {
         let files = &self.0.files;
         let pair = files.cert_and_key.iter().flat_map(|(cert, key)| [cert, key]);
@@ -122,6 +130,7 @@ fn load(files: &ClientFiles, policy: &Policy) -> Result<Loaded, Error> {
     let verifier = Verifier::new(trust, revoked, policy, true)?;
     // The system's CAs are renewed by the OS, so their expiry is not tracked.
     let ca = files.ca.as_ref().and_then(|_| verifier.not_after());
+    let trusted = files.ca.as_ref().map(|_| verifier.trusted()).unwrap_or_default();
     let expiry = Expiry { leaf: identity.as_ref().map(|identity| identity.not_after), ca };
     let builder = ClientConfig::builder_with_provider(policy.provider())
         .with_protocol_versions(&policy.versions())
@@ -139,5 +148,5 @@ fn load(files: &ClientFiles, policy: &Policy) -> Result<Loaded, Error> {
     config.alpn_protocols = policy.alpn_names();
     // On a resumed session the server does not present its certificate again, so it would go unverified.
     config.resumption = Resumption::disabled();
-    Ok(Loaded { config: Arc::new(config), expiry, sum: contents.sum() })
+    Ok(Loaded { config: Arc::new(config), expiry, trusted, sum: contents.sum() })
 }

@@ -13,7 +13,7 @@
 //! - [`Policy`], [`Version`], [`CipherSuite`], [`Alpn`]: protocol settings and allowed peers.
 //! - [`AcceptPolicy`], [`HandshakeSlots`]: which connections a listener accepts, and how many may be pending.
 //! - [`Reloader`]: reloads files that were replaced.
-//! - [`Expiry`]: when the loaded certificates expire.
+//! - [`Expiry`]: when the loaded certificates expire. [`TrustedCertificate`]: what a loaded CA bundle contains.
 //! - [`shared_ca()`]: whether one CA bundle accepts the certificates of another.
 //! - [`pem`]: the project's only PEM parser.
 //! - [`make`]: creates, inspects and compares keys, CSRs, certificates and CAs.
@@ -70,6 +70,8 @@ mod sources;
 mod stream;
 mod trust;
 #[cfg(feature = "connections")]
+mod trusted;
+#[cfg(feature = "connections")]
 mod verifier;
 #[cfg(feature = "connections")]
 mod watch;
@@ -105,3 +107,5 @@ pub use server::{Accepted, ClientAuth, Server, ServerFiles};
 pub use shared_ca::shared_ca;
 #[cfg(feature = "connections")]
 pub use stream::{ClientStream, ServerStream, Stream};
+#[cfg(feature = "connections")]
+pub use trusted::TrustedCertificate;

@@ -17,7 +17,8 @@ use crate::policy::Alpn;
 use crate::refusals::RejectionLog;
 use crate::verifier::Verifier;
 use crate::{
-    Error, Expiry, HandshakeError, PeerCertificate, Policy, Reloaded, ServerStream, sources,
+    Error, Expiry, HandshakeError, PeerCertificate, Policy, Reloaded, ServerStream,
+    TrustedCertificate, sources,
 };
 
 /// A TLS server's files and client authentication mode. The files can be reloaded at run time.
@@ -74,6 +75,7 @@ struct Shared {
 struct Loaded {
     config: Arc<ServerConfig>,
     expiry: Expiry,
+    trusted: Vec<TrustedCertificate>,
     sum: Checksum,
 }
 
@@ -167,6 +169,11 @@ impl Server {
         self.0.loaded.read().expiry
     }
 
+    /// The certificates of the CA file as last loaded; empty without a CA file.
+    pub fn trusted(&self) -> Vec<TrustedCertificate> {
+        self.0.loaded.read().trusted.clone()
+    }
+
     /// Handshakes that failed since the start.
     pub fn refused(&self) -> u64 {
         self.0.refused.load(Ordering::Relaxed)
@@ -189,6 +196,8 @@ fn load(files: &ServerFiles, policy: &Policy) -> Result<Loaded, Error> {
     let identity = Identity::read(&files.cert, &files.key, &mut contents)?;
     let verifier = verifier(files, policy, &mut contents)?;
     let ca = verifier.as_ref().and_then(|verifier| verifier.not_after());
+    let trusted = files.client_ca.as_ref().and(verifier.as_ref()).map(Verifier::trusted);
+    let trusted = trusted.unwrap_or_default();
     let is_asking = verifier.is_some();
     let builder = ServerConfig::builder_with_provider(policy.provider())
         .with_protocol_versions(&policy.versions())
@@ -210,7 +219,7 @@ fn load(files: &ServerFiles, policy: &Policy) -> Result<Loaded, Error> {
         config.send_tls13_tickets = 0;
     }
     let expiry = Expiry { leaf: Some(identity.not_after), ca };
-    Ok(Loaded { config: Arc::new(config), expiry, sum: contents.sum() })
+    Ok(Loaded { config: Arc::new(config), expiry, trusted, sum: contents.sum() })
 }
 
 fn verifier(

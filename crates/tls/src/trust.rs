@@ -76,6 +76,13 @@ impl Trust {
         self.anchors.iter().map(|anchor| anchor.subject.as_ref())
     }
 
+    /// Every certificate of the bundle, in the order of the file.
+    #[cfg(feature = "connections")]
+    pub(crate) fn list(&self) -> Vec<crate::TrustedCertificate> {
+        let all = self.certificates.iter().zip(&self.authorities);
+        all.map(|(der, fields)| crate::TrustedCertificate::of(der, fields)).collect()
+    }
+
     /// The earliest expiry among the CAs. Directly trusted leaves count only in a bundle without a CA.
     #[cfg(feature = "connections")]
     pub(crate) fn not_after(&self) -> Option<i64> {

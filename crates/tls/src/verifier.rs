@@ -12,7 +12,6 @@ use rustls::{
 };
 use webpki::EndEntityCert;
 
-use crate::Policy;
 use crate::crl::Revoked;
 use crate::facts::CertificateFields;
 use crate::handshake::note_refused;
@@ -21,6 +20,7 @@ use crate::leaf::Leaf;
 use crate::make::Usage;
 use crate::provider::provider;
 use crate::trust::{Trust, Untrusted};
+use crate::{Policy, TrustedCertificate};
 
 /// Verifies either client certificates or server certificates.
 #[derive(Debug)]
@@ -68,6 +68,10 @@ impl Verifier {
         let subjects = self.trust.iter().flat_map(Trust::subjects);
         self.hints = subjects.map(DistinguishedName::in_sequence).collect();
         self
+    }
+
+    pub(crate) fn trusted(&self) -> Vec<TrustedCertificate> {
+        self.trust.as_ref().map(Trust::list).unwrap_or_default()
     }
 
     pub(crate) fn not_after(&self) -> Option<i64> {

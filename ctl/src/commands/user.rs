@@ -2,16 +2,20 @@
 
 use api::authpb::UserAddOptions;
 use api::etcdserverpb::{
-    AuthUserAddRequest, AuthUserChangePasswordRequest, AuthUserDeleteRequest, AuthUserGetRequest,
-    AuthUserGrantRoleRequest, AuthUserListRequest, AuthUserRevokeRoleRequest,
+    AuthUserAddRequest, AuthUserDeleteRequest, AuthUserGetRequest, AuthUserGrantRoleRequest,
+    AuthUserListRequest, AuthUserRevokeRoleRequest, AuthenticateRequest,
 };
 use clap::{ArgAction, Args, Subcommand};
+use client::CallError;
+use client::password_change::{NO_PASSWORD_USER, PasswordChangeRequest};
+use prost::Message;
 
 use super::{NoArgs, role, wrong};
+use crate::cluster::session::Session;
 use crate::commands::context::Context;
 use crate::flags::switch;
 use crate::model::failure::Failure;
-use crate::output::BARE;
+use crate::output::{BARE, MESSAGE};
 use crate::process::password;
 use crate::process::program::usage;
 
@@ -156,10 +160,33 @@ impl Passwd {
     async fn run(self, context: &mut Context) -> Result<(), Failure> {
         let [name] = self.names.take("user passwd command requires user name as its argument")?;
         let password = read(&name, self.interactive)?;
-        let hashed_password = String::new();
-        let request = AuthUserChangePasswordRequest { name, password, hashed_password };
-        role::change(context, &request, "Password updated").await
+        context.printer.takes(MESSAGE)?;
+        let session = context.session().await?;
+        let request = PasswordChangeRequest { name, password, wants_effect: true };
+        let mut answer = session.ask(&request).await?;
+        let has_effect = match answer.message.has_effect.take() {
+            Some(has_effect) => has_effect,
+            None => !is_passwordless(&session, &request).await,
+        };
+        if !has_effect {
+            return Err(Failure::Other(format!(
+                "the password has no effect: user {} was added with --no-password, and can authenticate only by \
+                 client certificate; for a login with a password, add another user and grant it the same roles",
+                request.name
+            )));
+        }
+        // The output formats show only etcd's fields.
+        answer.bytes = answer.message.encode_to_vec().into();
+        Ok(context.printer.done(&answer, "Password updated")?)
     }
+}
+
+/// Finds out by a login what etcd and earlier releases do not report. False while authentication is off.
+async fn is_passwordless(session: &Session, change: &PasswordChangeRequest) -> bool {
+    let login =
+        AuthenticateRequest { name: change.name.clone(), password: change.password.clone() };
+    let outcome = session.ask(&login).await;
+    matches!(outcome, Err(CallError::Status { message, .. }) if message == NO_PASSWORD_USER)
 }
 
 fn read(user: &str, interactive: bool) -> Result<String, Failure> {

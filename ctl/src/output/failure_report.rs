@@ -2,6 +2,7 @@
 
 use api::Error as Known;
 use backup::stores::Error;
+use client::redact::hide_passwords;
 use serde_json::{Value, json};
 
 use crate::model::failure::Failure;
@@ -35,6 +36,7 @@ fn report(failure: &Failure) -> Value {
         (_, Some(text)) => ("denied", text),
         _ => ("other", &*message),
     };
+    let [cause, message] = [cause, &message].map(hide_passwords);
     json!({ "error": { "kind": kind, "cause": cause, "message": message } })
 }
 

@@ -210,7 +210,7 @@ pub fn print(text: &str) -> io::Result<()> {
 /// # Errors
 /// When stderr is closed.
 pub fn complain(text: &str) -> io::Result<()> {
-    writeln!(io::stderr(), "{text}")
+    writeln!(io::stderr(), "{}", client::redact::hide_passwords(text))
 }
 
 /// Prints a warning on stderr. A closed stderr does not stop the command.

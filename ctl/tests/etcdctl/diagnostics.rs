@@ -1,4 +1,4 @@
-//! `usage`, `top` and `audit`, which etcdctl does not have.
+//! `status`, `usage`, `top` and `audit`, which etcdctl does not have, and what quoratectl reports that etcdctl does not.
 
 use std::process::{Command, Output};
 
@@ -17,6 +17,20 @@ pub fn add(suite: &mut Suite) {
     );
     suite.on_ours("diagnostics::nospace_advice_names_the_largest_prefixes", None, nospace);
     suite.on_ours("diagnostics::older_members_are_named_and_the_rest_is_shown", None, mixed);
+    suite.on_ours("diagnostics::status_reports_endpoints_of_different_clusters", None, split);
+    suite.on_ours(
+        "diagnostics::status_finds_a_member_that_has_no_client_url_yet",
+        None,
+        unpublished,
+    );
+    suite.on_ours("diagnostics::status_reports_missing_voters", None, missing_voters);
+    suite.case("diagnostics::password_of_a_url_is_never_printed", None, url_passwords);
+    suite.on_ours("diagnostics::passwd_without_effect_fails", None, |server| passwd(server, true));
+    suite.on_references(
+        "diagnostics::passwd_without_effect_fails_on_etcd",
+        |_| None,
+        |server| passwd(server, false),
+    );
     suite.on_references("diagnostics::etcd_is_reported_as_unsupported", |_| None, unsupported);
 }
 
@@ -92,6 +106,10 @@ async fn three_clients(server: Server) {
     };
     assert_eq!(first_user(&top), ("lister".into(), 8.into()), "added up over two members");
     assert_eq!(top["prefixes"][0]["prefix"], "/app/config/");
+    let mut operations = top["operations"].as_array().unwrap().iter();
+    let listing =
+        operations.find(|it| it["user"] == "lister" && it["operation"] == "Range").unwrap();
+    assert_eq!((&listing["prefix"], &listing["requests"]), (&"/app/config/".into(), &8.into()));
     assert_eq!(first_user(&json("top --once --sort bytes")).0, "filler");
     let refused = attempt(&cluster, 0, "--user=lister:password top --once");
     assert!(String::from_utf8_lossy(&refused.stderr).contains("permission denied"), "{refused:?}");
@@ -106,6 +124,8 @@ async fn three_clients(server: Server) {
         (&deletion["user"], &deletion["keys"][0]["deleted"]),
         (&"deleter".into(), &1.into())
     );
+    assert!(run(&cluster, 0, &format!("audit --since 1h {files}")).contains("deleter"));
+    assert_eq!(run(&cluster, 0, &format!("audit --since 9999-01-01 -w json {files}")), "");
     let with_tls_key = Command::new(QUORATECTL)
         .env("ETCDCTL_KEY", "client.key")
         .args(["audit", "audit2.log"])
@@ -116,6 +136,7 @@ async fn three_clients(server: Server) {
     for (line, expected) in [
         ("usage", r"/app/blobs/0\x1b[2J\x0a"),
         ("top --once", "3 of 3 members"),
+        ("top --once", "OPERATION"),
         (&format!("audit {files}"), r"0\x1b[2J\x0a"),
     ] {
         let text = as_user("root", 0, line);
@@ -199,4 +220,95 @@ async fn unsupported(server: Server) {
             "{line}: {error}"
         );
     }
+}
+
+/// Each endpoint lists only itself, and with authentication the second one rejects the token of the first.
+async fn split(server: Server) {
+    let config = || ClusterConfig::of(1).flag("--bcrypt-cost=4");
+    let clusters =
+        [Cluster::start(&server, config()).await, Cluster::start(&server, config()).await];
+    let endpoints = clusters.each_ref().map(|it| it.members[0].client_url()).join(",");
+    let check = |line: &str| {
+        let output = attempt_at(&clusters[0], &endpoints, line);
+        let text = String::from_utf8_lossy(&output.stdout);
+        assert!(
+            output.status.code() == Some(1) && text.contains("different cluster IDs"),
+            "{output:?}"
+        );
+    };
+    check("status");
+    for cluster in &clusters {
+        for line in ["user add root:pw", "user grant-role root root", "auth enable"] {
+            run(cluster, 0, line);
+        }
+    }
+    check("--user=root:pw status");
+}
+
+/// A restored member runs alone, and so cannot publish its client URLs.
+async fn unpublished(server: Server) {
+    let source = Cluster::start(&server, ClusterConfig::of(1)).await;
+    run(&source, 0, "snapshot save saved.db");
+    let mut cluster = Cluster::prepare(&server, ClusterConfig::of(2));
+    let [first, second] = [0, 1].map(|number| cluster.members[number].peer_url());
+    let restore = format!(
+        "snapshot restore saved.db --name=m1 --initial-cluster=m1={first},m2={second} \
+         --initial-advertise-peer-urls={first} --data-dir={}",
+        cluster.members[0].data_dir().display()
+    );
+    run(&source, 0, &restore);
+    cluster.members[0].start();
+    let text = String::from_utf8(attempt(&cluster, 0, "status").stdout).unwrap();
+    assert!(text.contains("1 of 2 voters reachable") && !text.contains("m1 has never"), "{text}");
+}
+
+async fn missing_voters(server: Server) {
+    let cluster = Cluster::start(&server, ClusterConfig::of(1).flag("--cluster-size=3")).await;
+    let output = attempt(&cluster, 0, "status");
+    let text = String::from_utf8_lossy(&output.stdout);
+    assert!(
+        output.status.code() == Some(1) && text.contains("1 of 3 desired voters"),
+        "{output:?}"
+    );
+}
+
+async fn url_passwords() {
+    // The scheme is rejected before any connection is made.
+    let url = "ftp://u:s3cret@127.0.0.1:1";
+    for line in ["get k", "endpoint health -w json"] {
+        let mut command = Command::new(QUORATECTL);
+        command.env_clear().env("QUORATECTL_ERROR_FORMAT", "json");
+        command.args(["--command-timeout=1s", "--endpoints", url]).args(line.split(' '));
+        let text = format!("{:?}", command.output().unwrap());
+        assert!(text.contains("***@") && !text.contains("s3cret"), "{text}");
+    }
+}
+
+/// etcd gives no sign of the missing effect while authentication is off.
+async fn passwd(server: Server, is_ours: bool) {
+    let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
+    let file = cluster.directory().join("password");
+    std::fs::write(&file, "new\n").unwrap();
+    let change = |line: &str| {
+        let mut command = Command::new(QUORATECTL);
+        command.env_clear().stdin(std::fs::File::open(&file).unwrap());
+        command.args([
+            "--command-timeout=60s",
+            "--dial-timeout=60s",
+            "--endpoints",
+            &cluster.members[0].client_url(),
+        ]);
+        let output = command.args(line.split(' ')).arg("--interactive=false").output().unwrap();
+        (output.status.code(), String::from_utf8_lossy(&output.stderr).contains("--no-password"))
+    };
+    for line in ["user add cert --no-password", "user add root:pw", "user grant-role root root"] {
+        run(&cluster, 0, line);
+    }
+    if is_ours {
+        assert_eq!(change("user passwd cert"), (Some(1), true));
+    }
+    run(&cluster, 0, "auth enable");
+    assert_eq!(change("--user=root:pw user passwd cert"), (Some(1), true));
+    assert_eq!(change("--user=root:pw user passwd root"), (Some(0), false));
+    run(&cluster, 0, "--user=root:new get k");
 }

@@ -5,6 +5,7 @@ use std::fmt::{Display, Write};
 
 use bytes::Bytes;
 use client::audit::KeyAction;
+use client::redact::hide_passwords;
 use store::AuthOp;
 use store::v2::Path;
 use transport::rpc::method::Method;
@@ -121,11 +122,11 @@ impl AuditClass {
 }
 
 impl AuditEvent {
-    /// Adds to the target, for example the `kind` "user" with its `name`.
+    /// Adds to the target, for example the `kind` "user" with its `name`. Hides the password of a URL.
     pub fn add_target(&mut self, kind: &str, name: impl Display) {
         if self.target.len() < TARGET_BYTES_MAX {
             let separator = if self.target.is_empty() { "" } else { ", " };
-            write!(self.target, "{separator}{kind} {name}")
+            write!(self.target, "{separator}{kind} {}", hide_passwords(&name.to_string()))
                 .expect("writing to a string cannot fail");
         }
     }

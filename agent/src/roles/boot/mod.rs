@@ -47,7 +47,7 @@ pub fn run(config: Config) -> ExitCode {
 /// Runs a discovery service. In a deis/etcd pod, also creates the configured token.
 pub fn run_discovery(config: Config) -> ExitCode {
     if let Err(error) = deis::make_token(&config) {
-        eprintln!("quorate: {error:#}");
+        crate::logging::complain(format_args!("{error:#}"));
         return EXIT_SETTINGS.into();
     }
     member::run(config)

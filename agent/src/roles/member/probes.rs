@@ -15,6 +15,7 @@ use super::listeners::Sockets;
 use crate::config::Config;
 use crate::member::lifecycle::Lifecycle;
 use crate::roles::bind;
+use crate::routes::http::public_text::public_text;
 use crate::routes::http::{metrics, reply, status};
 use transport::listener::{Acceptor, Listener, Port, Service};
 use transport::rpc::caller::Connection;
@@ -100,7 +101,7 @@ impl Service for StartupProbeService {
             return reply::text(StatusCode::OK, metrics::render_waiting(waits));
         }
         let stage = self.0.stage();
-        let line = format!("{}: {}", stage.state.as_str(), stage.reason);
+        let line = format!("{}: {}", stage.state.as_str(), public_text(&stage.reason));
         reply::error(StatusCode::SERVICE_UNAVAILABLE, line.trim_end_matches(": "))
     }
 }

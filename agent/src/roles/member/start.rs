@@ -121,6 +121,7 @@ pub async fn start(
         return Ok(Started::Left);
     }
     lifecycle.enter(State::Starting, "");
+    let platform = raft.controller_config.platform.clone();
     let node = Node::start(raft, hooks.clone()).await.context("cannot start")?;
     hooks.attach(node.store().clone());
     if config.checks.initial
@@ -138,6 +139,7 @@ pub async fn start(
     let watch_service = WatchService::new(parts.watchers.clone(), source.clone());
     let mut member = Member::new(node, settings::limits(&config), parts, watch_service);
     member.recorder = recorder;
+    member.platform = platform;
     member.cluster_token.clone_from(&config.boot.token);
     member.awaits_authentication = config.auth.root_password.is_some().into();
     let member = Arc::new(member);

@@ -28,7 +28,7 @@ pub fn run(config: &Config, options: &Options) -> ExitCode {
     match recover(config, options) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            eprintln!("quorate: {error:#}");
+            crate::logging::complain(format_args!("{error:#}"));
             ExitCode::FAILURE
         }
     }

@@ -1,18 +1,21 @@
 //! `/debug/vars`: what etcd publishes there about the process, as far as it has a meaning here.
 //! (etcd's `memstats` are those of Go's garbage collector; memory is in `/metrics`.)
 
+use client::redact::{HIDDEN, hide_passwords};
 use http::{Method, Response, StatusCode};
 use serde::Serialize;
 
 use super::reply;
+use crate::config::flags::{self, Kind};
 use crate::member::Member;
 use transport::rpc::response_body::Answer;
 
 /// The path.
 pub const VARS: &str = "/debug/vars";
 
-/// The placeholder for a secret value.
-const HIDDEN: &str = "***";
+/// The flags with free text whose values are shown, apart from files and directories.
+const PUBLIC_TEXTS: [&str; 5] =
+    ["name", "initial-cluster", "auto-compaction-retention", "feature-gates", "log-outputs"];
 
 #[derive(Serialize)]
 struct Vars {
@@ -69,24 +72,37 @@ fn descriptors_max() -> u64 {
     rustix::process::getrlimit(rustix::process::Resource::Nofile).current.unwrap_or(u64::MAX)
 }
 
-/// Values of flags that are passwords are hidden.
+/// Hides the value of every flag that is not known to be harmless: the page needs no credentials, and values name
+/// users, key prefixes, passwords and tokens.
 fn without_secrets(args: impl Iterator<Item = String>) -> Vec<String> {
-    let mut is_secret = false;
+    let mut awaits_value: Option<String> = None;
     let hide = |arg: String| {
-        if std::mem::take(&mut is_secret) {
-            return HIDDEN.to_owned();
+        if let Some(flag) = awaits_value.take() {
+            return shown(&flag, &arg);
         }
-        let (name, value) = match arg.split_once('=') {
-            Some((name, value)) => (name, Some(value)),
-            None => (arg.as_str(), None),
-        };
-        if !(name.starts_with('-') && name.contains("password")) {
+        if !arg.starts_with('-') {
             return arg;
         }
-        is_secret = value.is_none();
-        value.map_or(arg.clone(), |_| format!("{name}={HIDDEN}"))
+        if let Some((flag, value)) = arg.split_once('=') {
+            return format!("{flag}={}", shown(flag, value));
+        }
+        awaits_value = (kind(&arg) != Some(Kind::Bool)).then(|| arg.clone());
+        arg
     };
     args.map(hide).collect()
+}
+
+fn shown(flag: &str, value: &str) -> String {
+    let name = flag.trim_start_matches('-');
+    let is_public = !matches!(kind(flag), None | Some(Kind::Text | Kind::List))
+        || PUBLIC_TEXTS.contains(&name)
+        || name.ends_with("-file")
+        || name.ends_with("-dir");
+    if is_public { hide_passwords(value).into_owned() } else { HIDDEN.to_owned() }
+}
+
+fn kind(flag: &str) -> Option<Kind> {
+    flags::find(flag.trim_start_matches('-')).map(|flag| flag.kind)
 }
 
 #[cfg(test)]
@@ -94,11 +110,27 @@ mod tests {
     use super::*;
 
     #[test]
-    fn passwords_are_hidden() {
-        let args = ["quorate", "--name=a", "--discovery-password=x=y", "--a-password", "z", "--b"];
-        let shown = without_secrets(args.iter().map(|arg| (*arg).to_owned()));
-        let expected =
-            ["quorate", "--name=a", "--discovery-password=***", "--a-password", "***", "--b"];
-        assert_eq!(shown, expected);
+    fn only_harmless_values_are_shown() {
+        let shown = |line: &str| without_secrets(line.split(' ').map(str::to_owned)).join(" ");
+        let harmless =
+            "quorate boot --name=a --enable-v2 --data-dir /d -cluster-size 3 --key-file=k.pem";
+        assert_eq!(shown(harmless), harmless);
+        for flag in [
+            "--discovery-password",
+            "--discovery-user",
+            "--discovery",
+            "--audit-log-prefixes",
+            "--audit-log-users",
+            "--initial-cluster-token",
+            "-witness",
+            "--unknown",
+        ] {
+            assert_eq!(shown(&format!("{flag}=x=y --name a")), format!("{flag}=*** --name a"));
+            assert_eq!(shown(&format!("--enable-v2 {flag} -x")), format!("--enable-v2 {flag} ***"));
+        }
+        assert_eq!(
+            shown("--initial-cluster=a=http://u:p@a:1"),
+            "--initial-cluster=a=http://***@a:1"
+        );
     }
 }

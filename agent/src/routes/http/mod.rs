@@ -8,6 +8,7 @@ mod health;
 pub mod members;
 pub mod metrics;
 mod probes;
+pub mod public_text;
 mod query;
 pub mod reply;
 pub mod status;

@@ -5,6 +5,7 @@ use std::mem;
 use api::Error;
 use api::etcdserverpb::{AuthenticateRequest, AuthenticateResponse};
 use bytes::Bytes;
+use client::password_change::NO_PASSWORD_USER;
 use store::{AuthOp, Op};
 
 use crate::member::auth::authenticator::Issued;
@@ -16,9 +17,6 @@ use transport::rpc::status::Failure;
 /// Users and roles may change while the password is compared; then it is compared again, at most
 /// this often.
 const ATTEMPTS_MAX: usize = 5;
-
-/// etcd's text, returned with gRPC code `Unknown`.
-const NO_PASSWORD: &str = "auth: authentication failed, password was given for no password user";
 
 /// Answers an `AuthenticateRequest`.
 ///
@@ -69,7 +67,7 @@ fn look_up(member: &Member, name: &str) -> Result<StoredPassword, Error> {
         }
         let user = auth.user(name);
         if user.is_some_and(|user| user.no_password) {
-            return Err(Error::Unknown(NO_PASSWORD.to_owned()));
+            return Err(Error::Unknown(NO_PASSWORD_USER.to_owned()));
         }
         let hash = user.map(|user| String::from_utf8_lossy(&user.password.0).into_owned());
         Ok(StoredPassword { hash, revision: auth.revision() })

@@ -4,14 +4,15 @@ use std::mem;
 
 use api::Error;
 use api::etcdserverpb::{
-    AuthUserAddRequest, AuthUserAddResponse, AuthUserChangePasswordRequest,
-    AuthUserChangePasswordResponse, AuthUserDeleteRequest, AuthUserDeleteResponse,
-    AuthUserGetRequest, AuthUserGetResponse, AuthUserGrantRoleRequest, AuthUserGrantRoleResponse,
-    AuthUserListResponse, AuthUserRevokeRoleRequest, AuthUserRevokeRoleResponse,
+    AuthUserAddRequest, AuthUserAddResponse, AuthUserChangePasswordRequest, AuthUserDeleteRequest,
+    AuthUserDeleteResponse, AuthUserGetRequest, AuthUserGetResponse, AuthUserGrantRoleRequest,
+    AuthUserGrantRoleResponse, AuthUserListResponse, AuthUserRevokeRoleRequest,
+    AuthUserRevokeRoleResponse,
 };
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
+use client::password_change::{PasswordChangeRequest, PasswordChangeResponse};
 use store::{AuthOp, PasswordHash};
 
 use super::change::{check_name, propose};
@@ -90,7 +91,7 @@ pub async fn delete(member: &Member, access: &Access, raw: Bytes) -> Result<Fram
 }
 
 /// Answers an `AuthUserChangePasswordRequest`. As in etcd the client's own hash counts when it
-/// sends no password.
+/// sends no password, and the call succeeds without effect for a user without a password.
 ///
 /// # Errors
 /// `UserNotFound`, `Unknown` for a password that is too long, and those of a proposal.
@@ -99,6 +100,9 @@ pub async fn change_password(
     access: &Access,
     raw: Bytes,
 ) -> Result<Frame, Failure> {
+    let PasswordChangeRequest { password, wants_effect, .. } = decode(raw.clone())?;
+    // Wipes this second copy.
+    drop(Password::new(password));
     let mut request: AuthUserChangePasswordRequest = decode(raw)?;
     let given = !request.password.is_empty();
     let password = Password::new(mem::take(&mut request.password));
@@ -114,8 +118,17 @@ pub async fn change_password(
     let name = request.name.clone();
     let op = AuthOp::UserChangePassword { name: request.name, hashed_password };
     let header = propose(member, access, op).await?;
-    tracing::info!(user = name, "changed the password of a user");
-    Ok(Frame::encode(&AuthUserChangePasswordResponse { header }))
+    let has_effect = member.store.read(|store| store.auth().user(&name).map(|it| !it.no_password));
+    if has_effect == Some(false) {
+        tracing::warn!(
+            user = name,
+            "ignored a new password: the user was added with --no-password"
+        );
+    } else {
+        tracing::info!(user = name, "changed the password of a user");
+    }
+    let has_effect = has_effect.filter(|_| wants_effect);
+    Ok(Frame::encode(&PasswordChangeResponse { header, has_effect }))
 }
 
 /// Answers an `AuthUserGrantRoleRequest`.

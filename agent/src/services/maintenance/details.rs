@@ -42,5 +42,6 @@ fn details(member: &Member, access: &Access) -> Details {
         parents: member.node.parents(),
         token_sha256: token_sha256.unwrap_or_default(),
         version: env!("CARGO_PKG_VERSION").to_owned(),
+        desired_size: member.size().map_or(0, |size| size.desired.try_into().unwrap_or(u32::MAX)),
     }
 }

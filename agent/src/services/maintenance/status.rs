@@ -10,7 +10,7 @@ use store::MemberId;
 use super::{details, v2_backup};
 use crate::member::auth::Access;
 use crate::member::database_size::DatabaseSize;
-use crate::member::{Member, decode};
+use crate::member::{Member, decode, health};
 use transport::rpc::caller::Caller;
 use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;
@@ -45,7 +45,7 @@ pub async fn status(
         (owned(store.cluster_version()), owned(store.downgrade_target()))
     });
     let mut errors = errors(status.leader, &alarms);
-    let waits = member.node.waits().messages();
+    let waits = health::conditions(member);
     errors.extend(waits.iter().map(|wait| format!("{OPERATOR_NEEDED}{wait}")));
     let response = StatusResponse {
         header: Some(member.header()),

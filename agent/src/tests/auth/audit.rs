@@ -351,3 +351,18 @@ async fn discovery_token_of_a_refused_request_is_masked_however_its_path_is_enco
     let targets: Vec<_> = lines.filter(|line| line.is_refused).map(|line| line.target).collect();
     assert_eq!(targets, cases.map(|(_, logged)| format!("GET {logged}")));
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn password_in_a_rejected_peer_url_is_not_logged() {
+    let audited = Audited::start(&[]).await;
+    let peer_ur_ls = vec!["http://u:s3cret@127.0.0.1:1".to_owned()];
+    let add = api::etcdserverpb::MemberAddRequest { peer_ur_ls, is_learner: true };
+    let root = audited.world.user("root").await;
+    assert!(root.call::<_, Nothing>(Method::MemberAdd, &add).await.is_err());
+    let text = eventually("the line", async || {
+        Some(audited.text().await).filter(|text| text.contains("@127.0.0.1:1"))
+    })
+    .await;
+    assert!(text.contains("peer URL http://***@") && !text.contains("s3cret"), "{text}");
+    audited.world.stop().await;
+}

@@ -7,6 +7,7 @@ use api::Error;
 use api::etcdserverpb::alarm_request::AlarmAction;
 use api::etcdserverpb::{AlarmMember, RangeRequest};
 use client::CallError;
+use client::redact::hide_passwords;
 use futures::future::join_all;
 
 use super::endpoints;
@@ -42,11 +43,13 @@ pub async fn run(context: &mut Context, cluster: bool) -> Result<(), Failure> {
 }
 
 async fn check(target: &Target, endpoint: &str) -> Health {
-    let endpoint = endpoint.to_owned();
-    let session = match target.at(&endpoint).open().await {
+    let opened = target.at(endpoint).open().await;
+    let endpoint = hide_passwords(endpoint).into_owned();
+    let hidden = |text: String| hide_passwords(&text).into_owned();
+    let session = match opened {
         Ok(session) => session,
         Err(failure) => {
-            let text = failure.to_string();
+            let text = hidden(failure.to_string());
             return Health { endpoint, took: None, error: Some((text.clone(), text)) };
         }
     };
@@ -56,7 +59,7 @@ async fn check(target: &Target, endpoint: &str) -> Health {
     let read = session.ask(&request).await;
     let took = Some(started.elapsed());
     let error = match read {
-        Err(error) if !is_denied(&error) => Some((plain(&error), bare(&error))),
+        Err(error) if !is_denied(&error) => Some((hidden(plain(&error)), hidden(bare(&error)))),
         _ => alarms(&session).await.map(|text| (text.clone(), text)),
     };
     Health { endpoint, took, error }

@@ -4,7 +4,7 @@ use api::etcdserverpb::AlarmType;
 use client::details::MIGRATION_ADVICE;
 use client::printable::escape;
 use client::usage;
-use health::{Facts, Finding, Progress, Quorum, QuotaUsage, Validity};
+use health::{ClusterSize, Facts, Finding, Progress, Quorum, QuotaUsage, Validity};
 
 use super::poller::{ClusterStatus, KeyUsage, MemberStatus};
 use crate::output::size;
@@ -21,6 +21,7 @@ pub fn advise(cluster: &ClusterStatus, now_s: i64) -> Vec<String> {
         findings.into_iter().flat_map(|finding| lines(finding, cluster, now_s)).collect();
     advice.extend(cluster.details().any(|it| it.is_migrating).then(|| MIGRATION_ADVICE.to_owned()));
     advice.extend(cluster.last_backup().and_then(|last| last.advice()).map(str::to_owned));
+    advice.extend(different_sizes(cluster));
     advice.extend(releases(cluster));
     advice
 }
@@ -28,6 +29,11 @@ pub fn advise(cluster: &ClusterStatus, now_s: i64) -> Vec<String> {
 /// The facts for the health rules, with members given by ID.
 fn facts(cluster: &ClusterStatus, now_s: i64) -> Facts<u64> {
     let mut facts = Facts { quorum: quorum(cluster), now_s, ..Facts::default() };
+    facts.cluster_ids = cluster.cluster_ids().into_iter().map(|(_, id)| id).collect();
+    // The leader's size is the one that takes effect.
+    let desired = cluster.leader().and_then(MemberStatus::desired_size);
+    let desired = desired.or_else(|| cluster.members.iter().find_map(MemberStatus::desired_size));
+    facts.size = desired.map(|desired| ClusterSize { voters: voters(cluster).count(), desired });
     for alarm in &cluster.alarms {
         match alarm.alarm() {
             AlarmType::Nospace => facts.no_space.push(alarm.member_id),
@@ -81,12 +87,19 @@ fn lines(finding: Finding<u64>, cluster: &ClusterStatus, now_s: i64) -> Vec<Stri
     match finding {
         Finding::NoQuorum(unreachable) => {
             let voters = voters(cluster).count();
+            let remedy = match cluster.members.iter().any(|seen| seen.other_cluster.is_some()) {
+                true => " in this cluster; resolve the different cluster IDs first",
+                false => {
+                    "; start the others, or if they are permanently lost, see quorate recover --help"
+                }
+            };
             vec![format!(
-                "no quorum: {} of {voters} voters reachable; start the others, or if they are \
-                 permanently lost, see quorate recover --help",
+                "no quorum: {} of {voters} voters reachable{remedy}",
                 voters - unreachable.len()
             )]
         }
+        Finding::DifferentClusters(ids) => vec![different_clusters(&ids, cluster)],
+        Finding::WrongSize(size) => vec![wrong_size(size, when)],
         Finding::NoLeader => {
             vec!["no leader: check that the members reach one another's peer URLs".to_owned()]
         }
@@ -115,6 +128,44 @@ fn lines(finding: Finding<u64>, cluster: &ClusterStatus, now_s: i64) -> Vec<Stri
     }
 }
 
+fn different_clusters(ids: &[u64], cluster: &ClusterStatus) -> String {
+    let reported = cluster.cluster_ids();
+    let group = |id: &u64| {
+        let names = reported.iter().filter(|(_, of)| of == id).map(|(name, _)| &**name);
+        format!("{id:x}: {}", names.collect::<Vec<_>>().join(", "))
+    };
+    format!(
+        "members report different cluster IDs ({}), so they are separate clusters: check the endpoints and client \
+         URLs; then restore all members from the same backup, or keep one cluster and add the other members to it \
+         with empty data directories",
+        ids.iter().map(group).collect::<Vec<_>>().join("; ")
+    )
+}
+
+fn wrong_size(ClusterSize { voters, desired }: ClusterSize, when: &str) -> String {
+    match voters < desired {
+        true => format!(
+            "the cluster has {voters} of {desired} desired voters: {when}start or add the missing members, or lower \
+             --cluster-size"
+        ),
+        false => format!(
+            "the cluster has {voters} voters, more than the desired {desired}: {when}run member remove for the \
+             extra members, or raise --cluster-size"
+        ),
+    }
+}
+
+fn different_sizes(cluster: &ClusterStatus) -> Option<String> {
+    let sizes = cluster.desired_sizes();
+    sizes.windows(2).any(|pair| pair[0].1 != pair[1].1).then(|| {
+        let named: Vec<_> = sizes.iter().map(|(name, size)| format!("{name}: {size}")).collect();
+        format!(
+            "members have different desired sizes ({}): set the same --cluster-size on all",
+            named.join(", ")
+        )
+    })
+}
+
 fn corruption(name: &str, when: &str) -> String {
     format!(
         "data corruption: {name} differs from the other members: {when}remove the member and add it \
@@ -134,7 +185,7 @@ fn quota(name: &str, usage: QuotaUsage) -> String {
     format!("{name} uses {used} of its {quota} quota: compact, or raise --quota-backend-bytes")
 }
 
-/// The end of the advice for a NOSPACE alarm; `None` if no key has a prefix.
+/// The end of the advice for a NOSPACE alarm; `None` if the user may read no key.
 fn largest_prefixes(KeyUsage { v3, v2 }: &KeyUsage) -> Option<String> {
     let name = |(prefix, is_v2, bytes)| {
         format!("{} ({}{})", escape(prefix), if is_v2 { "v2, " } else { "" }, size(bytes))
@@ -151,6 +202,7 @@ fn absence(seen: &MemberStatus, can_remove: bool) -> Option<String> {
     let removal = if can_remove { format!(", or run member remove {id:x}") } else { String::new() };
     match &seen.status {
         Some(Ok(_)) => None,
+        _ if seen.other_cluster.is_some() => None,
         None => Some(format!("{name} has never started: start it{removal}")),
         Some(Err(why)) => Some(format!("{name} is unreachable: start it{removal} ({why})")),
     }
@@ -258,5 +310,40 @@ mod tests {
             assert_eq!(text.contains("member promote"), has_quorum, "{text}");
             assert_eq!(text.contains("quorate recover"), !has_quorum, "{text}");
         }
+    }
+
+    #[test]
+    fn voters_are_compared_with_the_desired_size() {
+        let advice = |sizes: &[u32]| {
+            let member = |(id, desired_size): (u64, &u32)| MemberStatus {
+                details: Some(Details { desired_size: *desired_size, ..Details::default() }),
+                ..seen(id, well(9))
+            };
+            let members = (1..).zip(sizes).map(member).collect();
+            advise(&ClusterStatus { members, ..ClusterStatus::default() }, 0).concat()
+        };
+        for (sizes, expected) in [
+            (&[3][..], "the cluster has 1 of 3 desired voters"),
+            (&[0, 3], "the cluster has 2 of 3 desired voters"),
+            (&[3; 4], "the cluster has 4 voters, more than the desired 3"),
+            (&[3, 3, 5], "members have different desired sizes (m1: 3, m2: 3, m3: 5)"),
+        ] {
+            assert!(advice(sizes).starts_with(expected), "{}", advice(sizes));
+        }
+        assert_eq!([advice(&[3, 0, 3]), advice(&[0, 0])], ["", ""]);
+    }
+
+    #[test]
+    fn members_of_other_clusters_are_named_and_not_counted() {
+        let other = |id, cluster| MemberStatus {
+            other_cluster: Some(cluster),
+            ..seen(id, Some(Err(String::new())))
+        };
+        let members = vec![seen(1, well(9)), other(2, 0xb), other(3, 0xc)];
+        let advice =
+            advise(&ClusterStatus { cluster: 0xa, members, ..ClusterStatus::default() }, 0);
+        assert_eq!(advice.len(), 2, "{advice:?}");
+        assert!(advice[0].starts_with("no quorum: 1 of 3 voters reachable in this cluster"));
+        assert!(advice[1].contains("different cluster IDs (a: m1; b: m2; c: m3)"), "{advice:?}");
     }
 }

@@ -8,6 +8,7 @@ use std::io::IsTerminal;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use clap::Args;
+use client::redact::hide_passwords;
 use tokio::time::sleep;
 
 use super::NoArgs;
@@ -44,6 +45,8 @@ impl Status {
                 Err(failure) if self.watch => format!("{failure}\n"),
                 Err(_) => String::new(),
             };
+            // etcd accepts peer and client URLs with a password.
+            let text = hide_passwords(&text);
             let home =
                 if self.watch && std::io::stdout().is_terminal() { CLEAR_SCREEN } else { "" };
             context.printer.out().write_all(format!("{home}{text}").as_bytes())?;

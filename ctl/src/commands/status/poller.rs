@@ -5,13 +5,14 @@ use std::time::{Duration, Instant};
 
 use api::etcdserverpb::alarm_request::AlarmAction;
 use api::etcdserverpb::{
-    AlarmMember, AlarmType, Member, MemberListRequest, MemberListResponse, StatusResponse,
+    AlarmMember, AlarmType, AuthStatusRequest, Member, MemberListRequest, MemberListResponse,
+    ResponseHeader, StatusRequest, StatusResponse,
 };
 use client::CallError;
 use client::details::{BackupReport, Details, DetailsRequest};
 use client::member_version;
 use client::usage::{DEPTH_DEFAULT, LIMIT_DEFAULT, UsageRequest, UsageResponse, UsageV2Request};
-use futures::future::join_all;
+use futures::future::{join, join_all};
 use prost::Message;
 
 use crate::cluster::metrics;
@@ -38,6 +39,8 @@ pub struct ClusterStatus {
     pub cluster: u64,
     /// All members.
     pub members: Vec<MemberStatus>,
+    /// The `--endpoints` that are no member's client URL, each with the cluster ID that it reported.
+    pub endpoints: Vec<(String, u64)>,
     /// The active alarms.
     pub alarms: Vec<AlarmMember>,
     /// During a NOSPACE alarm, the space taken by the keys that the user may read.
@@ -60,6 +63,8 @@ pub struct MemberStatus {
     pub member: Member,
     /// The member's status response, or the request's error; `None` if the member has never started.
     pub status: Option<Result<StatusResponse, String>>,
+    /// The ID of the cluster that responds at the member's client URL, if it is another one. `status` is then an error.
+    pub other_cluster: Option<u64>,
     /// The earliest expiry of the member's certificates, in seconds since the Unix epoch.
     pub certificate_end_s: Option<i64>,
     /// What Quorate adds to the status; `None` from etcd and from earlier releases.
@@ -76,14 +81,16 @@ pub struct StatusPoller<'a> {
 
 async fn ask_usage(session: &Session) -> Result<KeyUsage, CallError> {
     let query = UsageRequest { prefix: Vec::new(), depth: DEPTH_DEFAULT, limit: LIMIT_DEFAULT };
-    let v3 = session.ask(&query).await?.message;
-    let v2 = match session.ask(&UsageV2Request { query }).await {
+    let mut v3 = session.ask(&query).await?.message;
+    let mut v2 = match session.ask(&UsageV2Request { query }).await {
         Ok(answer) => answer.message,
         Err(error) => {
             let is_partial = matches!(error, CallError::Status { code: PERMISSION_DENIED, .. });
             UsageResponse { is_partial, ..UsageResponse::default() }
         }
     };
+    v3.infer_unprefixed();
+    v2.infer_unprefixed();
     Ok(KeyUsage { v3, v2 })
 }
 
@@ -99,21 +106,14 @@ impl<'a> StatusPoller<'a> {
     /// When no endpoint responds.
     pub async fn facts(&mut self) -> Result<ClusterStatus, Failure> {
         let listed = self.list().await?;
-        for member in &listed.members {
-            self.connect(member).await;
-        }
-        let members = join_all(listed.members.into_iter().map(|member| self.see(member))).await;
+        let cluster = listed.header.unwrap_or_default().cluster_id;
+        let (members, endpoints) = self.see_all(listed.members, cluster).await;
         let any = self.any.as_ref().expect("the member list was fetched");
         let alarms = alarm::ask(any, AlarmAction::Get, AlarmMember::default()).await;
         let alarms = alarms.map(|answer| answer.message.alarms).unwrap_or_default();
         let is_full = alarms.iter().any(|alarm| alarm.alarm() == AlarmType::Nospace);
         let usage = if is_full { self.usage(&members).await } else { None };
-        Ok(ClusterStatus {
-            cluster: listed.header.unwrap_or_default().cluster_id,
-            members,
-            alarms,
-            usage,
-        })
+        Ok(ClusterStatus { cluster, members, endpoints, alarms, usage })
     }
 
     /// `None` if no member supports the call, or the user may read no key.
@@ -142,19 +142,75 @@ impl<'a> StatusPoller<'a> {
         Ok(any.ask(&MemberListRequest { linearizable: false }).await?.message)
     }
 
-    async fn connect(&mut self, member: &Member) {
-        let Some(url) = member.client_ur_ls.first() else { return };
+    async fn connect(&mut self, url: &str) {
         if !self.members.contains_key(url) {
             // Reuse the token: logging in to an unreachable member would wait for the timeout.
             let token = self.any.as_ref().and_then(Session::token);
             let target = Target { login: None, token, ..self.target.at(url) };
             if let Ok(session) = target.open().await {
-                self.members.insert(url.clone(), session);
+                self.members.insert(url.to_owned(), session);
             }
         }
     }
 
-    async fn see(&self, member: Member) -> MemberStatus {
+    /// The status of the members, and the cluster IDs of the endpoints that are none of them.
+    async fn see_all(
+        &mut self,
+        listed: Vec<Member>,
+        cluster: u64,
+    ) -> (Vec<MemberStatus>, Vec<(String, u64)>) {
+        let urls: Vec<_> = listed.iter().filter_map(|it| it.client_ur_ls.first()).collect();
+        // After a split, each endpoint may list only itself.
+        let endpoints = self.target.endpoints.iter();
+        let unlisted: Vec<_> = endpoints.filter(|url| !urls.contains(url)).collect();
+        for url in urls.iter().chain(&unlisted) {
+            self.connect(url).await;
+        }
+        let members = join_all(listed.into_iter().map(|member| self.see(member, cluster)));
+        let headers = join_all(unlisted.iter().map(|url| self.see_endpoint(url)));
+        let (mut members, headers) = join(members, headers).await;
+        let mut endpoints = Vec::new();
+        for (url, header) in unlisted.into_iter().zip(headers) {
+            let Some(ResponseHeader { cluster_id, member_id, .. }) = header else { continue };
+            match members.iter_mut().find(|seen| seen.member.id == member_id) {
+                // The member runs, but cannot publish its client URLs without a quorum, as after a restore.
+                Some(seen) if seen.status.is_none() => {
+                    let member = Member { client_ur_ls: vec![url.clone()], ..seen.member.clone() };
+                    *seen = self.see(member, cluster).await;
+                }
+                Some(seen) if seen.answer().is_some() && cluster_id == cluster => {}
+                _ => endpoints.push((url.clone(), cluster_id)),
+            }
+        }
+        (members, endpoints)
+    }
+
+    async fn see_endpoint(&self, url: &str) -> Option<ResponseHeader> {
+        let status = self.members.get(url)?.ask_within(&StatusRequest {}, RESPONSE_TIMEOUT).await;
+        self.header_at(url, status.as_ref().map(|it| &it.message)).await
+    }
+
+    /// The IDs of whatever responds at `url`, given the outcome of its status request.
+    async fn header_at(
+        &self,
+        url: &str,
+        status: Result<&StatusResponse, &CallError>,
+    ) -> Option<ResponseHeader> {
+        let header = match status {
+            Ok(status) => status.header,
+            // Another cluster rejects this cluster's token, but AuthStatus needs none.
+            Err(CallError::Status { .. }) => {
+                let anonymous = Target { login: None, token: None, ..self.target.at(url) };
+                let session = anonymous.open().await.ok()?;
+                let answer = session.ask_within(&AuthStatusRequest {}, RESPONSE_TIMEOUT).await;
+                answer.ok()?.message.header
+            }
+            Err(_) => None,
+        };
+        header.filter(|header| header.cluster_id != 0)
+    }
+
+    async fn see(&self, member: Member, cluster: u64) -> MemberStatus {
         let Some(url) = member.client_ur_ls.first() else {
             return MemberStatus { member, ..MemberStatus::default() };
         };
@@ -173,6 +229,13 @@ impl<'a> StatusPoller<'a> {
             StatusResponse::decode(answer.bytes)
                 .map_err(|_| CallError::Reply("cannot decode the response"))
         });
+        let header = self.header_at(url, status.as_ref()).await;
+        let other_cluster =
+            header.map(|it| it.cluster_id).filter(|id| *id != cluster && cluster != 0);
+        if other_cluster.is_some() {
+            let status = Some(Err("another cluster".to_owned()));
+            return MemberStatus { member, status, other_cluster, ..MemberStatus::default() };
+        }
         let status = status.map_err(|error| cause(&error));
         let mut certificate_end_s = None;
         if url.starts_with("https://") && status.is_ok() {
@@ -180,7 +243,7 @@ impl<'a> StatusPoller<'a> {
             let first = metrics::values(&page, CERTIFICATES).fold(f64::INFINITY, f64::min);
             certificate_end_s = first.is_finite().then_some(first as i64);
         }
-        MemberStatus { member, status: Some(status), certificate_end_s, details }
+        MemberStatus { member, status: Some(status), other_cluster, certificate_end_s, details }
     }
 }
 
@@ -188,6 +251,11 @@ impl MemberStatus {
     /// The member's status, if it responded.
     pub fn answer(&self) -> Option<&StatusResponse> {
         self.status.as_ref()?.as_ref().ok()
+    }
+
+    /// `None` from etcd, from earlier releases, and from a member without a desired size.
+    pub fn desired_size(&self) -> Option<usize> {
+        Some(self.details.as_ref()?.desired_size as usize).filter(|size| *size > 0)
     }
 
     /// The member's name, or its peer URLs if it has no name yet.
@@ -209,6 +277,21 @@ impl ClusterStatus {
             followers.filter(|status| status.leader == *leader).count()
         })?;
         self.members.iter().find(|seen| seen.member.id == leader)
+    }
+
+    /// Every member and endpoint that responded, with its cluster ID.
+    pub fn cluster_ids(&self) -> Vec<(String, u64)> {
+        let members = self.members.iter().filter_map(|seen| {
+            Some((seen.name(), seen.other_cluster.or(seen.answer().map(|_| self.cluster))?))
+        });
+        members.chain(self.endpoints.iter().cloned()).collect()
+    }
+
+    /// Every member that reports a desired size, with that size.
+    pub fn desired_sizes(&self) -> Vec<(String, usize)> {
+        let sizes =
+            self.members.iter().filter_map(|seen| Some((seen.name(), seen.desired_size()?)));
+        sizes.collect()
     }
 
     /// The details of the members that send any.

@@ -60,7 +60,11 @@ fn row(seen: &MemberStatus, facts: &ClusterStatus, now_s: i64) -> [String; 9] {
     let (name, id) = (seen.name(), seen.member.id);
     let endpoint = seen.member.client_ur_ls.join(",");
     let Some(status) = seen.answer() else {
-        let role = if seen.status.is_some() { "unreachable" } else { "not started" };
+        let role = match (seen.other_cluster, &seen.status) {
+            (Some(_), _) => "other cluster",
+            (None, Some(_)) => "unreachable",
+            (None, None) => "not started",
+        };
         let [version, quorate, size, used, behind, certificate] = [const { String::new() }; 6];
         return [
             name,

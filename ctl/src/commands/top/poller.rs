@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use api::etcdserverpb::MemberListRequest;
 use api::v2_backup::V2Query;
 use client::printable::escape;
+use client::redact::hide_passwords;
 use client::top::{TopRequest, TopResponse};
 use futures::future::join_all;
 
@@ -116,7 +117,7 @@ impl<'a> LoadPoller<'a> {
             Err(error @ client::CallError::Status { .. }) => Err(error.into()),
             Err(error) => Err(Failure::Other(format!(
                 "is unreachable at its client URL ({}); start it, or see --endpoints-only",
-                cause(&error)
+                hide_passwords(&cause(&error))
             ))),
         };
         (Some(session), report)

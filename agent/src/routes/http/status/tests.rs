@@ -211,3 +211,20 @@ fn extreme_numbers_do_not_break_the_page() {
         text_of(&facts);
     }
 }
+
+#[test]
+fn page_warns_of_missing_voters() {
+    let mut facts = facts();
+    facts.view.size = Some(::health::ClusterSize { voters: 3, desired: 5 });
+    let text = text_of(&facts);
+    assert!(text.contains("with warnings") && text.contains("3 of 5 desired voters"), "{text}");
+}
+
+#[test]
+fn page_shows_a_condition_without_its_password_and_token() {
+    let mut facts = facts();
+    facts.view.local_conditions =
+        vec!["the witness token http://u:s3cret@d:1/s3cret is gone".into()];
+    let text = text_of(&facts);
+    assert!(text.contains("http://***@d:1/*** is gone") && !text.contains("s3cret"), "{text}");
+}

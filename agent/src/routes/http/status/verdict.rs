@@ -6,8 +6,9 @@ use health::{Expiry, Finding, Validity};
 
 use super::facts::Facts;
 use super::words;
-use crate::member::health::advice;
+use crate::member::health::{advice, size_notice};
 use crate::member::report::ReportOutcome;
+use crate::routes::http::public_text::public_text;
 
 /// The severity of the verdict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,6 +39,7 @@ impl Verdict {
         let mut advice = advice(&findings, &[]);
         advice.extend(findings.iter().filter_map(warning));
         advice.extend(notices(facts));
+        let advice: Vec<_> = advice.iter().map(|line| public_text(line)).collect();
         let (severity, title) = match health::Verdict::of(&findings) {
             health::Verdict::Healthy if advice.is_empty() => (Severity::Good, "Healthy"),
             health::Verdict::Healthy => (Severity::Warning, "Healthy, with warnings"),
@@ -85,7 +87,7 @@ fn warning(finding: &Finding<String>) -> Option<String> {
             "a certificate of member {member} expires in {}: renew it",
             words::span(*left_s)
         ),
-        _ => return None,
+        _ => return size_notice(finding),
     })
 }
 
