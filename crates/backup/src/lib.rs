@@ -10,6 +10,7 @@
 //! - [`BackupFile`]: reads a backup
 //! - [`Restore`]: builds a data directory from a backup; [`Status`]: summarizes a backup
 //! - [`Change`], [`Trailer`]: the incremental backup format; [`PointInTime`]: the revision to restore to
+//! - [`KeyHistory`]: reads the keys at a point in time
 //! - [`EtcdDir`]: imports the data directory of a stopped etcd
 //! - [`V2Changes`]: v2 keys and users in snapshots and incremental backups
 //! - [`Owner`]: lets root write into another user's directory as that user
@@ -25,6 +26,7 @@ mod etcd_dir;
 mod fill;
 mod increment;
 mod initial_members;
+mod key_history;
 pub mod offline;
 mod owner;
 mod plan;
@@ -47,6 +49,7 @@ pub use etcd_dir::fuzzing;
 pub use etcd_dir::{EtcdDir, ImportError, Imported};
 pub use increment::{AuthState, Change, Trailer};
 pub use initial_members::{InitialCluster, InitialClusterError, InitialMember};
+pub use key_history::KeyHistory;
 pub use owner::Owner;
 pub use read::{AuthSummary, BackupFile, ReadError, Row, Rows};
 pub use restore::{Restore, Restored};

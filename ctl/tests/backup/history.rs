@@ -4,11 +4,11 @@ use quorate_tests::Server;
 
 use crate::backup::fixture::Fixture;
 
-fn grant(fixture: &Fixture, ttl_s: u32) -> String {
+pub fn grant(fixture: &Fixture, ttl_s: u32) -> String {
     fixture.run(&format!("lease grant {ttl_s}")).split(' ').nth(1).unwrap().to_owned()
 }
 
-fn assert_lease(fixture: &Fixture, lease: &str, ttl_s: u32, key: &str) {
+pub fn assert_lease(fixture: &Fixture, lease: &str, ttl_s: u32, key: &str) {
     let told = fixture.run(&format!("lease timetolive {lease} --keys"));
     assert!(told.contains(&format!("TTL({ttl_s}s)")) && told.contains(key), "{told}");
 }

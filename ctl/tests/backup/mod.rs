@@ -7,6 +7,7 @@ mod damage;
 mod encoding;
 mod fixture;
 mod history;
+mod into_cluster;
 mod mock;
 mod model;
 mod races;
@@ -55,6 +56,25 @@ pub fn add(suite: &mut Suite) {
         "boot_restores_with_a_private_key",
         encoding::missing_age(),
         automatic::encrypted,
+    );
+    suite.on_each("into_cluster_undoes_a_deletion_after_showing_it", into_cluster::deletion);
+    suite.on_each("into_cluster_revives_no_expired_lease_unasked", into_cluster::leases);
+    suite.on_each("into_cluster_adapts_to_the_request_limits", into_cluster::limits);
+    suite.on_each("into_cluster_continues_after_a_denied_write", into_cluster::permissions);
+    suite.on_ours(
+        "into_cluster_refuses_wrong_clusters_and_flags",
+        None,
+        into_cluster::other_cluster,
+    );
+    suite.on_ours(
+        "into_cluster_keeps_writes_made_after_the_plan",
+        into_cluster::missing_script(),
+        into_cluster::concurrent_writes,
+    );
+    suite.on_ours(
+        "into_cluster_reads_encrypted_backups",
+        encoding::missing_age(),
+        into_cluster::encrypted,
     );
     let no_mount = quorate_tests::cannot_mount();
     suite.on_ours("a_store_needs_space_for_one_more", no_mount, encoding::space_for_one_more);

@@ -4,6 +4,7 @@ mod automatic;
 mod create;
 mod export;
 mod flags;
+mod into_cluster;
 mod list;
 mod restore;
 mod run;
@@ -25,7 +26,8 @@ pub enum Backup {
     List(flags::Origin),
     /// Read every backup and verify its checksums
     Verify(flags::Origin),
-    /// Restore a member's data directory from the newest backup, or to a given revision or time
+    /// Restore a member's data directory from the newest backup, or to a given revision or time; with --into-cluster,
+    /// write keys back into a running cluster
     Restore(Box<restore::Restore>),
     /// Find the timeline that an automatic restore may take
     #[command(hide = true)]

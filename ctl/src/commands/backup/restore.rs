@@ -6,10 +6,11 @@ use backup::command::MemberFlags;
 use backup::progress;
 use backup::stores::{Download, Downloaded, Entry, Error, Selection, note};
 use backup::{PointInTime, UNKNOWN_LEASE_TTL_S};
-use clap::Args;
+use clap::{Args, Command, FromArgMatches};
 use serde_json::{Value, json};
 
 use super::flags::Origin;
+use super::into_cluster::{self, IntoClusterFlags, Options};
 use crate::commands::context::Context;
 use crate::model::failure::Failure;
 use crate::output::Format;
@@ -21,24 +22,48 @@ pub struct Restore {
     store: Origin,
     #[command(flatten)]
     selection: Selection,
-    /// Directory for downloaded backups; by default on the disk of the data directory
+    /// Directory for downloaded backups; by default on the disk of the data directory, or TMPDIR with --into-cluster
     #[arg(long, value_name = "path")]
     spool_dir: Option<PathBuf>,
     #[command(flatten)]
     member: MemberFlags,
+    #[command(flatten)]
+    into_cluster: IntoClusterFlags,
 }
 
 impl Restore {
-    /// Restores a backup. Writes nothing to the data directory until every checksum has been verified.
+    /// Restores a backup. Writes nothing until every checksum has been verified.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         context.printer.takes(&[Format::Simple, Format::Json])?;
+        match self.into_cluster.options()? {
+            Some(options) => self.restore_keys(&options, context).await,
+            None => self.restore_directory(context).await,
+        }
+    }
+
+    async fn restore_keys(&self, options: &Options, context: &mut Context) -> Result<(), Failure> {
+        if self.member != default_member_flags() {
+            let text = "--into-cluster creates no data directory; remove --data-dir and the other flags of snapshot restore";
+            return Err(Failure::Arguments(text.to_owned()));
+        }
+        let place = self.spool_dir.clone().unwrap_or_else(std::env::temp_dir);
+        let download = Download {
+            store: self.store.open()?,
+            directory: nearest_directory(&place),
+            selection: &self.selection,
+            skip_hash_check: false,
+        };
+        into_cluster::run(options, &download, context).await
+    }
+
+    async fn restore_directory(&self, context: &mut Context) -> Result<(), Failure> {
         let failed = |error: backup::RestoreError| Failure::Other(error.to_string());
         let mut restore = self.member.restore(PathBuf::new()).map_err(failed)?;
         restore.check_directories().map_err(failed)?;
         let place = self.spool_dir.as_ref().unwrap_or(&restore.data_dir);
         let download = Download {
             store: self.store.open()?,
-            directory: place.ancestors().find(|it| it.is_dir()).unwrap_or(Path::new(".")),
+            directory: nearest_directory(place),
             selection: &self.selection,
             skip_hash_check: restore.skip_hash_check,
         };
@@ -81,6 +106,15 @@ impl Restore {
             ),
         })?)
     }
+}
+
+fn nearest_directory(path: &Path) -> &Path {
+    path.ancestors().find(|it| it.is_dir()).unwrap_or(Path::new("."))
+}
+
+fn default_member_flags() -> MemberFlags {
+    let matches = MemberFlags::augment_args(Command::new("restore")).get_matches_from(["restore"]);
+    MemberFlags::from_arg_matches(&matches).expect("no member flag is required")
 }
 
 /// Reports the revisions lost by restoring `used` instead of `wanted`.
