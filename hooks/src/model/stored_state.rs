@@ -86,6 +86,10 @@ pub struct RefusedGeneration {
     /// True if the generation failed because its ports were in use. It is retried when they are free.
     #[serde(default)]
     pub is_for_ports: bool,
+    /// True if the previous generation did not become ready either, for example because another member failed at the
+    /// same time. The generation is retried once, when the member is ready again.
+    #[serde(default)]
+    pub is_inconclusive: bool,
 }
 
 /// A source from which no release could be installed.

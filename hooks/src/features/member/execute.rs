@@ -32,6 +32,10 @@ const CHECK_MAX: Duration = Duration::from_secs(20);
 /// Number of releases kept in addition to the current and the previous one.
 const RELEASES_KEPT: usize = 2;
 
+/// The status while a change waits for its second trial.
+const INCONCLUSIVE: &str = "the member did not become ready before or after a rollback: start the other units; the \
+                            change is then tried again";
+
 /// Applies the plan to this unit's member. Problems that an operator can fix go into the outcome.
 pub(crate) fn execute(
     unit: &Unit,
@@ -40,7 +44,8 @@ pub(crate) fn execute(
     release: &ReleaseChoice,
     stored: &mut StoredState,
 ) -> Result<Outcome, Error> {
-    let mut executor = Executor { unit, facts, release, stored };
+    let is_retry = stored.refused.as_ref().is_some_and(|one| one.is_inconclusive);
+    let mut executor = Executor { unit, facts, release, stored, is_retry };
     let mut outcome = match &plan.member_plan {
         MemberPlan::Leave(why) => executor.leave(*why),
         MemberPlan::StayStopped(why) => executor.stay_stopped(*why),
@@ -67,6 +72,8 @@ pub(super) struct Executor<'a> {
     pub(super) release: &'a ReleaseChoice,
     /// Written before any step that relies on it.
     pub(super) stored: &'a mut StoredState,
+    /// The last trial was inconclusive. A second failure is final, so that a bad change cannot restart the member forever.
+    is_retry: bool,
 }
 
 impl Executor<'_> {
@@ -375,17 +382,24 @@ impl Executor<'_> {
             ),
         };
         self.unit.log(Level::Error, &message);
-        self.stored.refused = Some(RefusedGeneration {
+        let mut refused = RefusedGeneration {
             generation: wanted.clone(),
             change: self.change(&run.settings, wanted),
-            message: message.clone(),
+            message,
             is_for_ports: !taken.is_empty(),
-        });
+            is_inconclusive: false,
+        };
+        self.stored.refused = Some(refused.clone());
         self.unit.save(self.stored)?;
         self.write_generation(&last)?;
         self.unit.service().start()?;
         outcome.agent = self.wait_ready(self.unit.limits.ready_max)?;
-        outcome.problem = Some(message);
+        if !is_ready(outcome.agent.as_ref()) && !refused.is_for_ports && !self.is_retry {
+            refused.is_inconclusive = true;
+            INCONCLUSIVE.clone_into(&mut refused.message);
+            self.stored.refused = Some(refused.clone());
+        }
+        outcome.problem = Some(refused.message);
         outcome.settings = self.last_good(run);
         Ok(outcome)
     }

@@ -24,6 +24,7 @@ impl Executor<'_> {
         if let Some(refused) = &self.stored.refused
             && (refused.generation == *wanted || change.is_some() && refused.change == change)
             && (!refused.is_for_ports || !self.taken_ports(settings).is_empty())
+            && !(refused.is_inconclusive && is_ready(self.facts.agent.as_ref()))
         {
             return Ok(Some(refused.message.clone()));
         }

@@ -67,6 +67,8 @@ pub struct World {
     pub calls: Vec<String>,
     /// Replaces the answer to each call that contains the key, except to those that only report.
     pub answers: BTreeMap<String, Answer>,
+    /// The machine with this root directory loses power at the next call that contains the text.
+    pub power_loss: Option<(&'static str, PathBuf)>,
     /// The content of the executable in the release with this checksum. Other releases cannot be fetched.
     pub releases: BTreeMap<String, &'static str>,
 }
@@ -214,6 +216,10 @@ impl Programs for Machine {
                     line.contains(*part) && name != "status-set" && name != "juju-log"
                 })
                 .map(|(_, answer)| answer.clone());
+            if let Some((_, root)) = world.power_loss.take_if(|(part, _)| line.contains(*part)) {
+                let address = world.addresses[&root].clone();
+                world.set_machine(&root, address, false);
+            }
             world.calls.push(line);
             found
         };

@@ -28,6 +28,10 @@ pub fn add(suite: &mut Suite<'_>) {
         "removed_unit_whose_member_restarts_without_a_quorum_keeps_its_vote",
         removed_unit_whose_member_restarts_without_a_quorum_keeps_its_vote,
     );
+    suite.scenario(
+        "option_is_not_blamed_for_the_power_loss_of_another_unit",
+        option_is_not_blamed_for_the_power_loss_of_another_unit,
+    );
     suite.simulated("failed_start_is_finished_by_the_retry", failed_start_is_finished_by_the_retry);
     suite.simulated(
         "member_that_left_by_hand_is_archived_and_rejoins",
@@ -116,6 +120,25 @@ fn removed_unit_whose_member_restarts_without_a_quorum_keeps_its_vote(juju: Vers
     etcd.model.start_machine("etcd/1").unwrap();
     etcd.settle("one member is left", |etcd| {
         etcd.units().len() == 1 && etcd.what_is_wrong().is_none()
+    });
+}
+
+fn option_is_not_blamed_for_the_power_loss_of_another_unit(juju: Version) {
+    let etcd = Etcd::healthy_on(juju, 7, 2, &[]);
+    etcd.model.set_config(APP, &[("quota-backend-bytes", "4000000")]).unwrap();
+    etcd.world().power_loss =
+        Some(("systemctl stop quorate-etcd-0", etcd.model.root("etcd/1").unwrap()));
+    etcd.eventually("the power is lost", || {
+        etcd.model.step();
+        etcd.world().power_loss.is_none().then_some(())
+    });
+    etcd.model.kill_machine("etcd/1").unwrap();
+    etcd.model.drain().unwrap();
+    etcd.assert_shows(UNIT, "the change is then tried again");
+    etcd.model.start_machine("etcd/1").unwrap();
+    etcd.settle("the option is applied", |etcd| {
+        let settings = fs::read_to_string(etcd.path("etc/quorate/etcd-0/member.env")).unwrap();
+        settings.contains("4000000") && etcd.what_is_wrong().is_none()
     });
 }
 
