@@ -23,6 +23,9 @@ const GRACE: Duration = Duration::from_secs(4);
 /// voter receives its last entries over a slow link.
 const COMMIT_PAUSE_MAX: Duration = Duration::from_secs(1);
 
+/// A member may have forwarded a renewal twice if its response took this long.
+const SLOW_RENEWAL: Duration = Duration::from_secs(1);
+
 #[derive(Default)]
 pub struct LateLeases {
     /// The leader's commit index, and for how long entries have waited behind it.
@@ -32,6 +35,11 @@ pub struct LateLeases {
     /// The renewals of each lease that have had no response. One may still arrive at any time, from a retransmitted
     /// segment or a paused member, so these leases have no known deadline.
     unanswered: BTreeMap<LeaseId, usize>,
+    /// For how long the renewals of each lease have been unanswered in a row. The entry stays from [`SLOW_RENEWAL`] on:
+    /// the first copy of that renewal may be retransmitted to the leader long after the second was answered.
+    waited: BTreeMap<LeaseId, Duration>,
+    /// What the leader had left of each lease at the last check, in milliseconds.
+    remaining_ms: BTreeMap<LeaseId, u64>,
     /// The cluster ID and term when a leader last served.
     last_term: (u64, u64),
     was_interrupted: bool,
@@ -77,6 +85,26 @@ impl LateLeases {
         self.commit_pause.1 >= COMMIT_PAUSE_MAX
     }
 
+    /// Whether the lease has had a slow renewal, and the same leader has more time left for it than `before_ms`.
+    fn is_renewed_by_a_copy(
+        &mut self,
+        cluster: &Cluster,
+        id: LeaseId,
+        before_ms: Option<&u64>,
+    ) -> bool {
+        if self.waited.get(&id).is_none_or(|waited| *waited < SLOW_RENEWAL) {
+            self.waited.remove(&id);
+            return false;
+        }
+        let remaining = |it: &Member| it.lessor.remaining_ms(id).ok().flatten();
+        let now_ms = cluster
+            .leader()
+            .and_then(|leader| cluster.servers[leader].with_member(remaining))
+            .flatten();
+        self.remaining_ms.extend(now_ms.map(|now_ms| (id, now_ms)));
+        now_ms.zip(before_ms).is_some_and(|(now_ms, before_ms)| now_ms > *before_ms)
+    }
+
     /// Counts `period` as time in which a leader has served.
     pub fn check(&mut self, cluster: &Cluster, period: Duration) -> Result<(), String> {
         let Some((term, leases)) = cluster.leader().and_then(|id| {
@@ -105,8 +133,17 @@ impl LateLeases {
         self.served_for = if has_taken_over { Duration::ZERO } else { self.served_for + period };
         let interval = Duration::from_secs(cluster.setup.lease_checkpoint_interval_s.into());
         let before = std::mem::take(&mut self.idle);
+        let remaining_before = std::mem::take(&mut self.remaining_ms);
         for (id, ttl_s) in leases {
             if self.unanswered.get(&id).is_some_and(|count| *count > 0) {
+                *self.waited.entry(id).or_default() += period;
+                continue;
+            }
+            if self.is_renewed_by_a_copy(
+                cluster,
+                id,
+                remaining_before.get(&id).filter(|_| !has_taken_over),
+            ) {
                 continue;
             }
             let idle =
