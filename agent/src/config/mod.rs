@@ -31,7 +31,6 @@ mod settings;
 mod similar;
 pub mod subcommand_help;
 mod substitutes;
-mod text;
 mod types;
 mod url;
 mod usage;
@@ -51,7 +50,6 @@ pub use self::command_line::{help, version};
 pub use self::discovery::{Discovery, DiscoveryKeys};
 pub use self::error::ConfigError;
 pub use self::flags_page::flags_markdown;
-pub use self::text::read as read_text;
 pub use self::types::{
     AutoCompaction, Checks, ClusterState, Config, FeatureGate, InitialMember, JoinSeeds, Keepalive,
     Limits, LogConfig, LogFormat, LogLevel, LogOutput, LogRotation, ProxyMode, ProxySettings,
@@ -60,6 +58,7 @@ pub use self::types::{
 pub use self::url::{Scheme, Url};
 pub use self::usage::usage_error;
 pub use self::value::{boolean, read_count, read_duration};
+pub use bounded::text::read as read_text;
 
 /// The configuration file of the packaged service.
 const PACKAGED_FILE: &str = "/etc/quorate/quorate.yaml";

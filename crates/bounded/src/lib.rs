@@ -4,6 +4,8 @@
 //! is refused at once instead of exhausting memory. Input over the limit is never truncated: it is an error of kind
 //! [`ErrorKind::FileTooLarge`], whose text is a clause that the caller prefixes with the name of the input.
 
+pub mod text;
+
 use std::fs::{self, File};
 use std::io::{self, BufRead, ErrorKind, Read};
 use std::path::Path;

@@ -1,5 +1,5 @@
-//! Text files that people write for a member, as their editors save them: UTF-8, with a byte-order
-//! mark or without, or UTF-16.
+//! Text files that people write, as their editors save them: UTF-8, with a byte-order mark or
+//! without, or UTF-16.
 
 use std::io;
 use std::path::Path;
@@ -14,7 +14,7 @@ const UTF16_BE_BOM: &[u8] = &[0xfe, 0xff];
 /// When it cannot be read, has more than `bytes_max` bytes, or is in none of these encodings: a
 /// clause that says which line is at fault and what to do.
 pub fn read(path: &Path, bytes_max: u64) -> io::Result<String> {
-    decode(bounded::read_file(path, bytes_max)?).map_err(invalid)
+    decode(crate::read_file(path, bytes_max)?).map_err(invalid)
 }
 
 fn invalid(reason: String) -> io::Error {
