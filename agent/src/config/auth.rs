@@ -29,6 +29,8 @@ pub struct AuthSettings {
     pub bcrypt_cost: u32,
     /// If set, the member enables authentication before it serves clients.
     pub root_password: Option<RootPassword>,
+    /// `--backup-cert-cn`; never empty.
+    pub backup_common_name: Option<String>,
 }
 
 /// The password that the user root gets when a member enables authentication. `Debug` does not show it.
@@ -88,7 +90,7 @@ pub struct JwtSettings {
     pub ttl: Duration,
 }
 
-/// Reads the three flags.
+/// Reads the flags.
 pub(super) fn auth(get: &FlagReader<'_>) -> Result<AuthSettings, ConfigError> {
     let text = get.text("auth-token")?;
     let ttl = match get.count("auth-token-ttl")? {
@@ -99,7 +101,8 @@ pub(super) fn auth(get: &FlagReader<'_>) -> Result<AuthSettings, ConfigError> {
         .map_err(|expected| get.settings.invalid("auth-token", expected))?;
     let bcrypt_cost =
         u32::try_from(get.count("bcrypt-cost")?).expect("substitutes.rs limits the bcrypt cost");
-    Ok(AuthSettings { tokens, bcrypt_cost, root_password: None })
+    let backup_common_name = Some(get.text("backup-cert-cn")?).filter(|name| !name.is_empty());
+    Ok(AuthSettings { tokens, bcrypt_cost, root_password: None, backup_common_name })
 }
 
 fn tokens(text: &str, ttl: Duration, warn: &dyn Fn(&str)) -> Result<TokenSettings, String> {

@@ -60,6 +60,8 @@ pub struct Boot {
     pub recovers_after: Option<Duration>,
     /// The store of the cluster's backups.
     pub restore_from: Option<String>,
+    /// A directory that does not exist counts as no store.
+    pub is_restore_from_optional: bool,
     /// The timeline of that store that an operator has chosen.
     pub restore_line: Option<u64>,
     /// The key and credentials for that store.
@@ -229,6 +231,7 @@ pub(super) fn boot(
         token: given("initial-cluster-token"),
         recovers_after: is_auto.then_some(get.positive_duration("quorum-loss-after")?),
         restore_from: given("restore-from"),
+        is_restore_from_optional: get.bool("restore-from-optional")?,
         restore_line: Some(get.count("restore-line")?).filter(|line| *line > 0),
         restore_access: StoreAccess {
             identity_file: given("restore-identity-file").map(PathBuf::from),

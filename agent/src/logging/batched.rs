@@ -3,7 +3,7 @@
 
 use std::fs::{File, OpenOptions};
 use std::io;
-use std::os::unix::fs::OpenOptionsExt;
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -71,7 +71,12 @@ impl BatchedLog {
             LogOutput::File(path) if path.symlink_metadata().is_ok() => {
                 open_private(path).map(drop)
             }
-            LogOutput::File(path) => open_private(path).and_then(|_| std::fs::remove_file(path)),
+            LogOutput::File(path) => {
+                let directory = linux::files::directory_of(path);
+                let is_new = !directory.exists();
+                open_private(path).and_then(|_| std::fs::remove_file(path))?;
+                if is_new { std::fs::remove_dir(directory) } else { Ok(()) }
+            }
         }
     }
 
@@ -94,7 +99,12 @@ impl BatchedLog {
     }
 }
 
+/// Creates the file's directory too, but no further parents: those may be on a disk that is not mounted.
 fn open_private(path: &Path) -> io::Result<File> {
+    match std::fs::DirBuilder::new().mode(0o700).create(linux::files::directory_of(path)) {
+        Err(error) if !linux::files::directory_of(path).exists() => return Err(error),
+        _ => {}
+    }
     OpenOptions::new().create(true).append(true).mode(0o600).open(path)
 }
 
@@ -118,6 +128,16 @@ mod tests {
     use std::os::unix::fs::PermissionsExt;
 
     use super::*;
+
+    #[test]
+    fn start_creates_one_missing_directory_and_a_check_leaves_none() {
+        let directory = tempfile::tempdir().unwrap();
+        let output = |path| LogOutput::File(directory.path().join(path));
+        BatchedLog::check(&output("new/audit.log")).unwrap();
+        assert!(!directory.path().join("new").exists());
+        BatchedLog::check(&output("unmounted/new/audit.log")).unwrap_err();
+        open_private(&directory.path().join("new/audit.log")).unwrap();
+    }
 
     #[test]
     fn files_stay_private_across_rotation() {

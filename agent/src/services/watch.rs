@@ -38,6 +38,8 @@ pub async fn open(
         client.user =
             auth::identify(member, &credentials).await.ok().and_then(|access| access.user());
     }
+    let credentials =
+        auth::backup_credentials(member, Method::Watch, &credentials).unwrap_or(credentials);
     let watching = WatchPermissions {
         member: member.clone(),
         client: client.detached(),

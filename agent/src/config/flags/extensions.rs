@@ -27,6 +27,9 @@ pub(super) const FLAGS: &[Flag] = &[
         "Rotation of the audit log file, in the format of --log-rotation-config-json."),
     Flag::new("audit-log-users", Kind::List, "", Works,
         "Audit reads and writes only for these users. Empty means all callers."),
+    Flag::new("backup-cert-cn", Kind::Text, "", Works,
+        "Common name of the client certificates that may take backups without being a user. They can read all \
+         keys and users, and change nothing."),
     Flag::new("bootstrap-policy",
         Kind::Choice(&["unanimous", "majority", "witness", "force", "never"]), "unanimous", Works,
         "Which members must confirm that they have no data before a new cluster is bootstrapped: every \
@@ -61,6 +64,9 @@ pub(super) const FLAGS: &[Flag] = &[
     Flag::new("restore-from", Kind::Text, "", Works,
         "Backup store of this cluster. If it contains a backup, quorate boot does not bootstrap an empty \
          cluster, and --quorum-loss-policy auto restores the newest backup."),
+    Flag::new("restore-from-optional", Kind::Bool, "false", Works,
+        "Ignore --restore-from if it is an absolute path that does not exist. Without this flag an empty member \
+         waits for that directory."),
     Flag::new("restore-file", Kind::Text, "", Works,
         "Path outside the data directory. If a snapshot is there at the start, quorate boot restores it into an \
          empty data directory as a new cluster, and deletes it."),

@@ -22,6 +22,7 @@ pub struct Authenticator {
     settled: AtomicU64,
     /// Passwords, which are hashed and compared on threads of their own.
     pub passwords: Passwords,
+    backup_common_name: Option<String>,
 }
 
 enum Tokens {
@@ -65,7 +66,13 @@ impl Authenticator {
             sessions: Sessions::default(),
             settled: AtomicU64::new(0),
             passwords: Passwords::new(settings.bcrypt_cost),
+            backup_common_name: settings.backup_common_name.clone(),
         })
+    }
+
+    /// Whether a client certificate with this common name may take backups.
+    pub fn is_backup_certificate(&self, common_name: &str) -> bool {
+        self.backup_common_name.as_deref() == Some(common_name)
     }
 
     /// Updates tokens and sessions for an applied auth change. Called before watchers are notified, so that

@@ -14,6 +14,7 @@
 
 mod access;
 pub mod authenticator;
+mod backup_certificate;
 mod credentials;
 mod jwt;
 pub mod passwords;
@@ -26,6 +27,7 @@ use api::Error;
 
 pub use access::Access;
 pub use authenticator::Authenticator;
+pub use backup_certificate::backup_credentials;
 pub use credentials::Credentials;
 pub use jwt::KeyError;
 pub use read_permit::Permit;
@@ -63,6 +65,10 @@ pub async fn admit(
         Err(_) => Box::pin(identify(member, &credentials)).await?,
     };
     client.user = access.user();
+    let access = match backup_credentials(member, method, &credentials) {
+        Some(root) => identify_now(member, &root)?,
+        None => access,
+    };
     match required {
         RequiredRole::Public | RequiredRole::PerMessage => {}
         RequiredRole::AnyUser => {

@@ -117,6 +117,7 @@ impl Boot {
             backups: boot
                 .restore_from
                 .clone()
+                .filter(|at| !(boot.is_restore_from_optional && is_missing_directory(at)))
                 .map(|at| Arc::new(BackupStore::new(at, &self.config)) as Arc<dyn Backups>),
             restore: None,
             recovers_after: boot.recovers_after.filter(|_| !boot.is_paused),
@@ -279,4 +280,9 @@ impl Supervisor for Boot {
     fn time_to_leave(&self) -> BoxFuture<'_, Option<Duration>> {
         Box::pin(self.platform.time_to_leave())
     }
+}
+
+/// An I/O error does not show that the directory is missing.
+fn is_missing_directory(store: &str) -> bool {
+    store.starts_with('/') && std::fs::exists(store).is_ok_and(|exists| !exists)
 }

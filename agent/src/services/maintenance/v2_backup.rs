@@ -14,7 +14,8 @@ use crate::member::auth::passwords::Password;
 use crate::services::v2::auth::{self, BasicLogin};
 use crate::services::v2::{Permission, Principal};
 
-/// The caller as a v2 user, if it is one with the root role and v2 authentication is on.
+/// The caller as a v2 user, if it is one with the root role and v2 authentication is on. The backup certificate counts
+/// as the user root, so use the result only to read.
 pub(in crate::services) async fn v2_root(
     member: &Member,
     caller: &Caller<'_>,
@@ -27,6 +28,8 @@ pub(in crate::services) async fn v2_root(
         .then(|| BasicLogin::User(query.user.clone(), Password::new(query.password.clone())));
     // A gateway connection may carry requests of many users.
     let name = caller.connection.common_name.clone().filter(|_| caller.entry != Entry::Gateway);
+    let is_backup = |name: &str| member.authenticator.is_backup_certificate(name);
+    let name = name.map(|name| if is_backup(&name) { store::ROOT.into() } else { name });
     for login in [name.map(BasicLogin::Certificate), password].into_iter().flatten() {
         let Some(user) = login.user(member).await else { continue };
         let principal = Principal::User { name: user.user, password_hash: user.password };

@@ -1,5 +1,6 @@
 //! Login, and token validity.
 
+use api::etcdserverpb::request_op::Request;
 use api::etcdserverpb::{
     AuthDisableRequest, AuthDisableResponse, AuthEnableRequest, AuthEnableResponse,
     AuthStatusRequest, AuthStatusResponse, AuthUserChangePasswordRequest,
@@ -8,7 +9,7 @@ use api::etcdserverpb::{
 };
 use http::HeaderMap;
 
-use super::world::{AuthFixture, DENIED, INVALID_TOKEN, USER_EMPTY, text};
+use super::world::{AuthFixture, DENIED, INVALID_TOKEN, USER_EMPTY, put, text};
 use crate::tests::client::Refusal;
 use transport::rpc::caller::Entry;
 use transport::rpc::method::Method;
@@ -210,5 +211,27 @@ async fn user_and_role_lists_are_sorted_and_require_root() {
     assert_eq!(alice.refused(Method::UserList, &AuthUserListRequest {}).await, DENIED);
     let other = AuthUserGetRequest { name: "idle".to_owned() };
     assert_eq!(alice.refused(Method::UserGet, &other).await, DENIED);
+    world.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn backup_certificate_reads_everything_and_changes_nothing() {
+    let world = AuthFixture::with_users(&["--backup-cert-cn=saver"]).await;
+    let (saver, list) = (world.with_certificate("saver", Entry::Grpc), AuthUserListRequest {});
+    saver.range("\0", "\0").await.expect("every key is readable");
+    let users: AuthUserListResponse = saver.call(Method::UserList, &list).await.expect("listed");
+    assert_eq!(users.users.len(), 3);
+    let mut watch = saver.watch().await;
+    watch.create("\0", "\0").await;
+    assert!(!watch.watched().await.canceled);
+
+    assert_eq!(text(saver.put("w/a").await), DENIED);
+    assert_eq!(text(saver.txn(vec![Request::RequestPut(put("w/a"))]).await), DENIED);
+    saver.lease(7).await.expect_err("it is not a user");
+    saver.refused(Method::AuthDisable, &AuthDisableRequest {}).await;
+    saver.refused(Method::UserDelete, &AuthUserDeleteRequest { name: "idle".to_owned() }).await;
+    assert_eq!(text(world.with_certificate("saver", Entry::Gateway).get("a").await), USER_EMPTY);
+    assert_eq!(text(world.with_certificate("other", Entry::Grpc).get("a").await), DENIED);
+    drop(watch);
     world.stop().await;
 }
