@@ -39,8 +39,8 @@ gateway:
   quick: [ours::as_etcd::keys]
   paths: [tests/tests/gateway, agent/src/routes/json]
 installed:
-  needs: [package, systemd]
-  paths: [tests/tests/installed, xtask/src/release, deploy/debian, deploy/quorate.service, deploy/quorate-backup.service, deploy/quorate.yaml, README.md, docs/getting-started.md, docs/cluster.md]
+  needs: [package, systemd, minio, age, newest-release]
+  paths: [tests/tests/installed, ctl/src/commands/cluster, ctl/src/commands/tls, docs/install.md, xtask/src/release, deploy/debian, deploy/quorate.service, deploy/quorate-backup.service, deploy/quorate.yaml, README.md, docs/getting-started.md, docs/cluster.md]
 manifests:
   needs: [helm, kubectl, schemas]
   paths: [tests/tests/manifests, deploy/helm, deploy/kubernetes]

@@ -25,14 +25,15 @@ struct Tool {
 }
 
 /// Where a package comes from, with the directory it gets below the target directory.
-#[derive(PartialEq)]
 enum Source {
     Debian,
+    /// For a package that would start a service or change who may log in.
+    DebianUnpacked(&'static str),
     CondaForge(&'static str),
     PyPi(&'static str),
 }
 
-const TOOLS: [Tool; 15] = [
+const TOOLS: [Tool; 17] = [
     Tool {
         executable: "etcdctl",
         variable: Some("QUORATE_TEST_ETCDCTL"),
@@ -73,6 +74,20 @@ const TOOLS: [Tool; 15] = [
         variable: None,
         source: Source::Debian,
         package: "openssh-client",
+        need: Need::Systemd,
+    },
+    Tool {
+        executable: "usr/sbin/sshd",
+        variable: None,
+        source: Source::DebianUnpacked("host-tools"),
+        package: "openssh-server",
+        need: Need::Systemd,
+    },
+    Tool {
+        executable: "usr/bin/sudo",
+        variable: None,
+        source: Source::DebianUnpacked("host-tools"),
+        package: "sudo",
         need: Need::Systemd,
     },
     Tool {
@@ -160,7 +175,8 @@ pub(crate) fn provide(needs: &BTreeSet<Need>) -> Result<()> {
     let tools = TOOLS.iter().chain(on_path("docker").map(|_| &BUSYBOX));
     let missing: Vec<&Tool> =
         tools.filter(|tool| needs.contains(&tool.need) && !tool.is_there()).collect();
-    if missing.iter().any(|tool| tool.source == Source::Debian) {
+    if missing.iter().any(|tool| matches!(tool.source, Source::Debian | Source::DebianUnpacked(_)))
+    {
         update_index();
     }
     let is_required = env::var_os(REQUIRE_TOOLS).is_some_and(|value| value == "1");
@@ -200,7 +216,7 @@ impl Tool {
     fn is_there(&self) -> bool {
         let is_installed = match self.source {
             Source::Debian => on_path(self.executable).is_some(),
-            Source::CondaForge(place) | Source::PyPi(place) => {
+            Source::DebianUnpacked(place) | Source::CondaForge(place) | Source::PyPi(place) => {
                 target_dir().join(place).join(self.executable).is_file()
             }
         };
@@ -212,6 +228,7 @@ impl Tool {
             Source::Debian => {
                 return apt(&["install", "--yes", "--no-install-recommends", self.package]);
             }
+            Source::DebianUnpacked(place) => return unpack(self.package, place),
             Source::CondaForge(place) => (
                 "micromamba",
                 "create --yes --quiet --override-channels --channel=conda-forge --prefix",
@@ -226,6 +243,25 @@ impl Tool {
         command.args(args.split(' ')).arg(target_dir().join(place)).arg(self.package);
         must(command.stdin(Stdio::null()))
     }
+}
+
+/// Unpacks a package, and those of its dependencies that this machine lacks, below the target directory.
+fn unpack(package: &str, place: &str) -> Result<()> {
+    let downloads = tempfile::tempdir()?;
+    fs::create_dir(downloads.path().join("partial"))?;
+    fs::create_dir_all(target_dir().join(place))?;
+    let cache = format!("Dir::Cache::archives={}", downloads.path().display());
+    let flags = ["install", "--yes", "--no-install-recommends", "--reinstall", "--download-only"];
+    apt(&[&flags[..], &["-o", &cache, package]].concat())?;
+    for entry in fs::read_dir(downloads.path())? {
+        let path = entry?.path();
+        if path.extension().is_some_and(|extension| extension == "deb") {
+            must(
+                Command::new("dpkg-deb").arg("--extract").arg(path).arg(target_dir().join(place)),
+            )?;
+        }
+    }
+    Ok(())
 }
 
 /// Runs `apt-get update`. A failure is only a warning: a stale index may still list the packages.

@@ -5,6 +5,7 @@ mod audit;
 mod auth;
 mod backup;
 mod check;
+mod cluster;
 mod compaction;
 pub mod context;
 mod defrag;
@@ -94,6 +95,9 @@ pub enum Command {
     ///
     /// Shows members, leader, lag, database sizes, alarms and certificate expiry. Exits with 0 if no action is needed.
     Status(status::Status),
+    /// Set up and operate a cluster on plain hosts, over ssh
+    #[command(subcommand)]
+    Cluster(Box<cluster::Cluster>),
     /// Show which prefixes and keys take the most space, like du
     ///
     /// The member adds up the sizes, so no value is transferred. Only keys that the user may read are counted. LIVE is
@@ -191,6 +195,7 @@ impl Command {
             Self::Elect(command) => command.run(context).await,
             Self::Member(command) => command.run(context).await,
             Self::Status(command) => command.run(context).await,
+            Self::Cluster(command) => command.run(context).await,
             Self::Usage(command) => command.run(context).await,
             Self::Top(command) => command.run(context).await,
             Self::Audit(command) => command.run(context),

@@ -1,4 +1,4 @@
-//! Runs the commands of the README, the getting-started page and the three-host guide as they are printed.
+//! Runs the commands of the README, the getting-started page and the guides for hosts as they are printed.
 
 use std::time::Duration;
 
@@ -7,11 +7,7 @@ use serde_json::Value;
 
 use crate::installed::lab::{Lab, missing_hosts, missing_workstation};
 
-/// The guide's three hosts, and the one that it adds later.
-const HOSTS: [&str; 4] = ["10.0.0.1", "10.0.0.2", "10.0.0.3", "10.0.0.4"];
-
-/// The most commands that the guide may take to a finished cluster.
-const GUIDE_COMMANDS_MAX: usize = 15;
+const HOSTS: [&str; 3] = ["10.0.0.1", "10.0.0.2", "10.0.0.3"];
 
 const REJOIN_TIMEOUT: Duration = Duration::from_secs(90);
 
@@ -20,6 +16,7 @@ pub fn add(suite: &mut Suite) {
     suite.case("guide_readme_runs_as_printed", missing_workstation().or_else(no_etcdctl), readme);
     suite.case("guide_getting_started_runs_as_printed", missing_workstation(), getting_started);
     suite.case("guide_for_three_hosts_runs_as_printed", missing_hosts(), three_hosts);
+    suite.case("guide_for_own_tools_runs_as_printed", missing_hosts(), own_tools);
 }
 
 async fn readme() {
@@ -54,31 +51,59 @@ async fn getting_started() {
 }
 
 async fn three_hosts() {
-    let page = PrintedCommands::of("docs/cluster.md");
-    let steps = page.under("Step ");
-    assert!(steps.lines().count() <= GUIDE_COMMANDS_MAX, "{steps}");
-    let lab = Lab::start(&HOSTS).await;
-    lab.run(&steps);
+    let (page, lab) = (PrintedCommands::of("docs/cluster.md"), Lab::start(&HOSTS).await);
+    let recipe = |heading| lab.run(&format!("source tls/root.env\n{}", page.under(heading)));
+    let output = lab.run(&page.under("Set up a cluster"));
+    assert!(output.contains("is healthy") && output.contains("Nothing to do"), "{output}");
     assert_eq!(voters(&lab).unwrap().len(), 3);
     accepts_only_tls_with_a_certificate(&lab);
-
-    let session = format!("{}\nsource tls/root.env\n", steps.lines().next().unwrap());
-    lab.run(&(session.clone() + &page.under("Give an application access")));
+    recipe("Give an application access");
     requires_a_user_with_permission(&lab);
-    lab.run(&(session.clone() + &page.under("Renew the certificates")));
+    assert!(recipe("Monitor with Prometheus").contains("etcd_server_has_leader 1"));
+
+    let before = fingerprint(&lab);
+    assert_eq!(recipe("Add, remove or replace").matches("Nothing to change").count(), 2);
+    recipe("Renew the certificates");
+    assert!(recipe("Recover from quorum loss").contains("nothing to recover"));
+    assert_eq!(fingerprint(&lab), before);
+    recipe("Rotate the CAs");
+    recipe("Restart the members");
     every_host_has_a_backup(&lab).await;
     wiped_member_rejoins(&lab).await;
 
-    lab.run(&(session + &page.under("Add a member")));
-    let has_four = async || voters(&lab).filter(|voters| voters.len() == 4);
-    eventually_within(REJOIN_TIMEOUT, "the fourth member votes", has_four).await;
+    recipe("Restore a backup");
+    requires_a_user_with_permission(&lab);
     upgrade_restarts_and_removal_stops_both_services(&lab);
+}
+
+/// The files of the workstation and of the hosts with their times, and the services' process IDs.
+fn fingerprint(lab: &Lab) -> String {
+    let list = r"-type f -printf '%p %T@\n'";
+    let on_host =
+        format!("find /etc/quorate {list}; systemctl show -p MainPID quorate quorate-backup");
+    let hosts = HOSTS.map(|host| format!("ssh root@{host} \"{on_host}\"\n")).concat();
+    lab.run(&format!("find cluster.yaml tls {list}\n{hosts}"))
+}
+
+async fn own_tools() {
+    let lab = Lab::start(&HOSTS).await;
+    lab.run("cargo install --locked --path ctl; cargo xtask release");
+    lab.run(&PrintedCommands::of("docs/install.md").under("Set up hosts with your own tools"));
+    accepts_only_tls_with_a_certificate(&lab);
+    let access = PrintedCommands::of("docs/cluster.md").under("Give an application access");
+    lab.run(&format!("source tls/root.env\n{access}"));
+    requires_a_user_with_permission(&lab);
+    lab.run(
+        &HOSTS.map(|host| format!("ssh root@{host} systemctl restart quorate-backup\n")).concat(),
+    );
+    every_host_has_a_backup(&lab).await;
+    wiped_member_rejoins(&lab).await;
 }
 
 fn accepts_only_tls_with_a_certificate(lab: &Lab) {
     let get = |arguments: &str| lab.try_run(&format!("curl --fail --silent {arguments}/version"));
     let root = "--cert tls/root.pem --key tls/root.key";
-    for host in &HOSTS[..3] {
+    for host in HOSTS {
         get(&format!("--cacert tls/ca.pem {root} https://{host}:2379")).unwrap();
         get(&format!("--cacert tls/ca.pem https://{host}:2379")).unwrap_err();
         get(&format!("http://{host}:2379")).unwrap_err();
@@ -90,7 +115,7 @@ fn accepts_only_tls_with_a_certificate(lab: &Lab) {
             lab.try_run(&format!("ssh root@{} '{command}'", HOSTS[0]))
         };
         as_peer("peer").unwrap();
-        as_peer("root").unwrap_err();
+        as_peer("backup").unwrap_err();
     }
 }
 
@@ -117,7 +142,7 @@ fn requires_a_user_with_permission(lab: &Lab) {
 
 /// The backup services were restarted after the first write, so their newest backup has it.
 async fn every_host_has_a_backup(lab: &Lab) {
-    for host in &HOSTS[..3] {
+    for host in HOSTS {
         let list =
             format!("ssh root@{host} quoratectl backup list --from /var/backups/quorate -w json");
         let has_write = |listed: &String| listed.contains(r#""revision":2"#);
@@ -142,8 +167,9 @@ async fn wiped_member_rejoins(lab: &Lab) {
 }
 
 fn upgrade_restarts_and_removal_stops_both_services(lab: &Lab) {
-    let on_host = |command: &str| lab.run(&format!("ssh root@{} {command}", HOSTS[3]));
+    let on_host = |command: &str| lab.run(&format!("ssh root@{} {command}", HOSTS[2]));
     let pids = || on_host("systemctl show --property=MainPID --value quorate quorate-backup");
+    lab.run(&format!("scp target/release-archive/*.deb root@{}:quorate.deb", HOSTS[2]));
     let before = pids();
     on_host("QUORATE_START=false dpkg --install quorate.deb");
     let after = pids();
@@ -155,7 +181,7 @@ fn upgrade_restarts_and_removal_stops_both_services(lab: &Lab) {
 }
 
 /// The sorted IDs of the started voters, if the cluster responds.
-fn voters(lab: &Lab) -> Option<Vec<u64>> {
+pub fn voters(lab: &Lab) -> Option<Vec<u64>> {
     let list = lab.try_run("source tls/root.env; quoratectl member list -w json").ok()?;
     let list: Value = serde_json::from_str(&list).unwrap();
     let members = list["members"].as_array().unwrap().iter();

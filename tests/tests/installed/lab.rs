@@ -1,6 +1,6 @@
 //! An operator's workstation and empty hosts, each in namespaces of its own, on a private network.
 //!
-//! The hosts run the real systemd, apt and dpkg. `ssh` and `cargo` are stand-ins; the scripts in `lab/` describe them.
+//! The hosts run the real systemd, sshd, sudo, apt and dpkg. Only `cargo` is a stand-in; the scripts in `lab/` describe it.
 
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader};
@@ -17,7 +17,7 @@ const SCRIPTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/installed/lab"
 const CHECKOUT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 
 /// Ends a script that waits forever, so that the test fails with the script's output.
-const SCRIPT_TIMEOUT: &str = "150s";
+const SCRIPT_TIMEOUT: &str = "300s";
 
 /// The namespaces of the workstation, as flags of `unshare` and `nsenter`.
 const NAMESPACES: [&str; 3] = ["--mount", "--net", "--pid"];
@@ -40,7 +40,19 @@ pub fn missing_hosts() -> Option<String> {
     system::missing()
         .or_else(missing_workstation)
         .or_else(|| missing_program(&["apt-get", "deb-systemd-helper", "scp", "systemctl"]))
+        .or_else(no_sshd)
         .or_else(no_cgroup)
+}
+
+/// Where `cargo xtask test --all` unpacks the programs that only the hosts get.
+fn host_tools() -> PathBuf {
+    Path::new(env!("CARGO_TARGET_TMPDIR")).with_file_name("host-tools")
+}
+
+fn no_sshd() -> Option<String> {
+    let is_there =
+        ["usr/sbin/sshd", "usr/bin/sudo"].iter().all(|path| host_tools().join(path).exists());
+    (!is_there).then(|| "no sshd and sudo for the hosts; run cargo xtask test --all".to_owned())
 }
 
 fn missing_program(names: &[&str]) -> Option<String> {
@@ -117,7 +129,8 @@ impl Lab {
 impl Drop for Lab {
     fn drop(&mut self) {
         for address in self.addresses.iter().filter(|_| std::thread::panicking()) {
-            let journal = self.try_run(&format!("ssh root@{address} journalctl --lines=30"));
+            let journal =
+                self.try_run(&format!("ssh root@{address} journalctl --unit=quorate* --lines=30"));
             eprintln!("--- {address}\n{}", journal.unwrap_or_else(|output| output));
         }
         // Closes the workstation's standard input, and returns when all its processes are gone.
@@ -133,7 +146,7 @@ fn command(name: &str, lab: &Path) -> Command {
     let mut command = Command::new(program(name).unwrap());
     let path = format!("{SCRIPTS}:{0}/home/.cargo/bin:{0}/bin:/usr/sbin:/usr/bin", lab.display());
     command.env_clear().env("PATH", path).env("HOME", lab.join("home"));
-    command.env("LAB", lab).env("LAB_CHECKOUT", CHECKOUT);
+    command.env("LAB", lab).env("LAB_CHECKOUT", CHECKOUT).env("LAB_HOST_TOOLS", host_tools());
     command.env("LAB_PROGRAMS", Server::ours().unwrap().path.parent().unwrap());
     command.envs(std::env::var_os(system::PACKAGE).map(|package| (system::PACKAGE, package)));
     command

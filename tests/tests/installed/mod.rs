@@ -3,6 +3,7 @@
 
 mod beside_etcd;
 mod guides;
+mod hosts;
 mod lab;
 mod life;
 mod system;
@@ -12,5 +13,6 @@ use quorate_tests::Suite;
 pub fn add(suite: &mut Suite) {
     beside_etcd::add(suite);
     guides::add(suite);
+    hosts::add(suite);
     life::add(suite);
 }

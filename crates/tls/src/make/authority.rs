@@ -2,7 +2,10 @@
 
 use std::fmt;
 
-use rcgen::{BasicConstraints, IsCa, Issuer, KeyPair, KeyUsagePurpose};
+use rcgen::{
+    BasicConstraints, CertificateRevocationListParams, IsCa, Issuer, KeyIdMethod, KeyPair,
+    KeyUsagePurpose, RevokedCertParams, SerialNumber,
+};
 
 use super::pair::{generate, key};
 use super::{Pair, Usage, Validity, inspect, matches, request, subject};
@@ -104,6 +107,32 @@ impl Authority {
         Ok(Pair { cert_pem: certificate.pem(), key_pem: key.serialize_pem() })
     }
 
+    /// Makes a CRL that lists `serials`, each in hexadecimal as [`inspect`] returns it.
+    ///
+    /// # Errors
+    ///
+    /// [`Error::Material`] if a serial number or the validity period is invalid.
+    pub fn revocation_list(&self, serials: &[&str], validity: Validity) -> Result<String, Error> {
+        let this_update = subject::time(validity.not_before)?;
+        let revoked = serials.iter().map(|serial| {
+            Ok(RevokedCertParams {
+                serial_number: parse_serial(serial)?,
+                revocation_time: this_update,
+                reason_code: None,
+                invalidity_date: None,
+            })
+        });
+        let params = CertificateRevocationListParams {
+            this_update,
+            next_update: subject::time(validity.not_after)?,
+            crl_number: validity.not_before.unsigned_abs().into(),
+            issuing_distribution_point: None,
+            revoked_certs: revoked.collect::<Result<_, Error>>()?,
+            key_identifier_method: KeyIdMethod::Sha256,
+        };
+        params.signed_by(&self.issuer).and_then(|list| list.pem()).map_err(subject::cannot("a CRL"))
+    }
+
     /// Issues a certificate for a CSR after checking the CSR's signature. Only the key, common name and SANs come from
     /// the CSR; the CA sets the usage and validity. The caller must first check that the requester is entitled to those
     /// names ([`super::requested`]).
@@ -128,4 +157,10 @@ impl Authority {
             request.signed_by(&self.issuer).map_err(subject::cannot("a certificate"))?;
         Ok(certificate.pem())
     }
+}
+
+fn parse_serial(text: &str) -> Result<SerialNumber, Error> {
+    let byte = |at| u8::from_str_radix(text.get(at..at + 2)?, 16).ok();
+    let bytes: Option<Vec<u8>> = (0..text.len()).step_by(2).map(byte).collect();
+    bytes.map(Into::into).ok_or_else(|| Error::Material(format!("{text:?} is not a serial number")))
 }

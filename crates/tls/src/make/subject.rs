@@ -50,11 +50,6 @@ fn san(name: &str) -> Result<SanType, Error> {
 
 /// Sets the validity period and a random serial number.
 pub(super) fn valid(params: &mut CertificateParams, validity: Validity) -> Result<(), Error> {
-    let time = |second: i64| {
-        OffsetDateTime::from_unix_timestamp(second).map_err(|_| {
-            Error::Material(format!("timestamp {second} is out of range for a certificate"))
-        })
-    };
     if validity.not_before >= validity.not_after {
         return Err(Error::Material(format!(
             "a certificate cannot expire ({}) before it becomes valid ({})",
@@ -65,6 +60,12 @@ pub(super) fn valid(params: &mut CertificateParams, validity: Validity) -> Resul
     params.not_before = time(validity.not_before)?;
     params.not_after = time(validity.not_after)?;
     Ok(())
+}
+
+pub(super) fn time(second: i64) -> Result<OffsetDateTime, Error> {
+    OffsetDateTime::from_unix_timestamp(second).map_err(|_| {
+        Error::Material(format!("timestamp {second} is out of range for a certificate"))
+    })
 }
 
 /// Sets the key usage and extended key usage.

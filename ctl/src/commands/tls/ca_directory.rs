@@ -1,15 +1,25 @@
-//! A directory with one CA and its certificates: `ca.pem`, `ca.key`, and such a pair for each name.
+//! A directory with one CA and its certificates: `ca.pem`, `ca.key`, such a pair for each name, and `crl.pem`.
+//!
+//! During a rotation `ca.pem` holds several CA certificates. The one that matches `ca.key` signs, so one rename
+//! switches the CA.
 
-use std::fs::{self, DirBuilder};
-use std::os::unix::fs::DirBuilderExt;
+use std::fs;
 use std::path::{Path, PathBuf};
 
 use tls::ExpiryStage;
-use tls::make::{Authority, Pair, Request, Usage, Validity, inspect};
+use tls::make::{
+    Authority, Inspected, Pair, Request, Usage, Validity, inspect, matches, verify_chain,
+};
 
+use super::files::{self, PRIVATE, PUBLIC};
+use super::ledger::Ledger;
 use crate::model::failure::{Failure, without_errno};
 
 const CA_FILE_STEM: &str = "ca";
+const CRL_FILE_STEM: &str = "crl";
+
+/// The key of a CA that is trusted already and does not sign yet.
+const NEXT_KEY_FILE: &str = "ca.key.next";
 
 const CA_VALIDITY_YEARS: u32 = 10;
 
@@ -46,7 +56,8 @@ impl CaDirectory {
     /// When the CA's files are missing or invalid.
     pub fn open(directory: &Path, now_s: i64) -> Result<Self, Failure> {
         let (cert, key) = paths(directory, CA_FILE_STEM);
-        let authority = Authority::from_pem(&read(&cert)?, &read(&key)?);
+        let (bundle, key) = (read(&cert)?, read(&key)?);
+        let authority = Authority::from_pem(certificate_of(&bundle, &key).unwrap_or(&bundle), &key);
         Ok(Self { directory: directory.to_owned(), authority: authority.map_err(other)?, now_s })
     }
 
@@ -59,10 +70,8 @@ impl CaDirectory {
             return Self::open(directory, now_s);
         }
         let (cert, key) = paths(directory, CA_FILE_STEM);
-        let made = DirBuilder::new().recursive(true).mode(0o700).create(directory);
-        made.map_err(|error| at(directory, &error))?;
-        let validity = Validity::years(now_s, CA_VALIDITY_YEARS);
-        let authority = Authority::new(common_name, validity).map_err(other)?;
+        files::create_directory(directory).map_err(|error| at(directory, &error))?;
+        let authority = new_authority(common_name, now_s)?;
         let pair = Pair {
             cert_pem: authority.cert_pem().to_owned(),
             key_pem: authority.key_pem().to_owned(),
@@ -71,35 +80,104 @@ impl CaDirectory {
         Ok(Self { directory: directory.to_owned(), authority, now_s })
     }
 
-    /// Issues a certificate, replacing any of the same name.
+    /// Issues a certificate as `name`.pem, replacing any of that name. With `hosts` it is a member's, else a client's.
     ///
     /// # Errors
     /// When `name` is not usable as a file name, or a host is not a valid SAN.
     pub fn issue(
         &self,
         name: &str,
+        common_name: &str,
         hosts: &[String],
-        usage: Usage,
         days: u32,
     ) -> Result<Files, Failure> {
-        if name == CA_FILE_STEM || name.is_empty() || name.starts_with('.') || name.contains('/') {
-            let text = format!("{name:?} is not a valid certificate name: choose another");
-            return Err(Failure::Arguments(text));
-        }
+        let (cert, key) = self.record_present(name)?;
         let request = Request {
-            common_name: name.to_owned(),
+            common_name: common_name.to_owned(),
             sans: hosts.to_vec(),
-            usage,
+            usage: if hosts.is_empty() { Usage::Client } else { Usage::Both },
             validity: Validity::days(self.now_s, days),
         };
-        let (cert, key) = paths(&self.directory, name);
-        self.authority.issue(&request).and_then(|pair| pair.write(&cert, &key)).map_err(other)?;
+        let pair = self.authority.issue(&request).map_err(other)?;
+        self.ledger().record(name, &pair.cert_pem)?;
+        pair.write(&cert, &key).map_err(other)?;
+        self.files(name)
+    }
+
+    /// The absolute paths of an issued certificate's files.
+    ///
+    /// # Errors
+    /// When a file is missing.
+    pub fn files(&self, name: &str) -> Result<Files, Failure> {
         let whole = |path: &Path| {
             let path = fs::canonicalize(path).map_err(|error| at(path, &error))?;
             Ok::<_, Failure>(path.display().to_string())
         };
+        let (cert, key) = paths(&self.directory, name);
         let ca = whole(&paths(&self.directory, CA_FILE_STEM).0)?;
         Ok(Files { cert: whole(&cert)?, key: whole(&key)?, ca })
+    }
+
+    /// Whether `name` has a certificate for `hosts` and of `days` that is trusted and not due for renewal.
+    pub fn is_current(&self, name: &str, hosts: &[String], days: u32) -> bool {
+        let (cert, key) = paths(&self.directory, name);
+        let (Ok(cert), Ok(key)) = (read(&cert), read(&key)) else { return false };
+        let Ok(found) = inspect(&cert) else { return false };
+        let (validity, wanted) = (validity(&found), Validity::days(0, days));
+        let has_san = |host: &String| found.sans.iter().any(|san| is_same_host(san, host));
+        hosts.iter().all(has_san)
+            && validity.not_after - validity.not_before == wanted.not_after - wanted.not_before
+            && !is_due(validity, self.now_s)
+            && matches(&cert, &key)
+            && self.has_issued(&cert)
+            && !self.ledger().is_revoked(&cert)
+    }
+
+    /// Whether a CA in `ca.pem` signed this certificate, which may have expired since.
+    pub fn has_issued(&self, cert_pem: &str) -> bool {
+        self.bundle().is_ok_and(|bundle| is_signed_by(cert_pem, &bundle))
+    }
+
+    /// The text of `ca.pem`.
+    ///
+    /// # Errors
+    /// When the file cannot be read.
+    pub fn bundle(&self) -> Result<String, Failure> {
+        read(&paths(&self.directory, CA_FILE_STEM).0)
+    }
+
+    /// The record of issued and revoked certificates.
+    pub fn ledger(&self) -> Ledger<'_> {
+        Ledger { directory: &self.directory, now_s: self.now_s }
+    }
+
+    /// Revokes every unexpired certificate of `name`, and deletes its pair. Returns the number of certificates.
+    ///
+    /// # Errors
+    /// When `name` is invalid, or a file cannot be written.
+    pub fn revoke(&self, name: &str) -> Result<usize, Failure> {
+        let (cert, key) = self.record_present(name)?;
+        let count = self.ledger().revoke(name)?;
+        self.write_crl()?;
+        files::remove(&key)?;
+        files::remove(&cert).map(|()| count)
+    }
+
+    /// The path of the CRL, which [`Self::write_crl`] creates.
+    pub fn crl_path(&self) -> PathBuf {
+        paths(&self.directory, CRL_FILE_STEM).0
+    }
+
+    /// Writes the CRL from the record.
+    ///
+    /// # Errors
+    /// When the record cannot be read, or the CRL cannot be written.
+    pub fn write_crl(&self) -> Result<(), Failure> {
+        let revoked = self.ledger().revoked()?;
+        let serials: Vec<&str> = revoked.iter().map(|found| found.serial.as_str()).collect();
+        let validity = Validity::years(self.now_s, CA_VALIDITY_YEARS);
+        let list = self.authority.revocation_list(&serials, validity).map_err(other)?;
+        files::replace(&self.crl_path(), &list, PUBLIC)
     }
 
     /// Renews the certificates that are due, or all if `all` is set. Returns their names.
@@ -107,18 +185,56 @@ impl CaDirectory {
     /// # Errors
     /// When a certificate cannot be read or written.
     pub fn renew(&self, days: u32, all: bool) -> Result<Vec<String>, Failure> {
-        let mut renewed = Vec::new();
-        for name in self.names()? {
-            let found = inspect(&read(&paths(&self.directory, &name).0)?).map_err(other)?;
-            let validity = Validity { not_before: found.not_before, not_after: found.not_after };
-            if all || is_due(validity, self.now_s) {
-                // Only member certificates have SANs.
-                let usage = if found.sans.is_empty() { Usage::Client } else { Usage::Both };
-                self.issue(&name, &found.sans, usage, days)?;
-                renewed.push(name);
-            }
+        self.issue_again(days, |_, found| all || is_due(validity(found), self.now_s))
+    }
+
+    /// Issues again the chosen certificates that another CA than the signing one has issued. Returns their names.
+    ///
+    /// # Errors
+    /// When a certificate cannot be read or written.
+    pub fn reissue(
+        &self,
+        days: u32,
+        is_chosen: impl Fn(&Inspected) -> bool,
+    ) -> Result<Vec<String>, Failure> {
+        let own = self.authority.cert_pem();
+        self.issue_again(days, |cert, found| is_chosen(found) && !is_signed_by(cert, own))
+    }
+
+    /// Adds a new CA to `ca.pem`, unless one already waits to sign.
+    ///
+    /// # Errors
+    /// When a file cannot be read or written.
+    pub fn add_next_ca(&self, common_name: &str) -> Result<(), Failure> {
+        let (bundle, next_key) = (self.bundle()?, self.directory.join(NEXT_KEY_FILE));
+        let waiting = files::read_if_present(&next_key)?;
+        if waiting.is_some_and(|key| certificate_of(&bundle, &key).is_some()) {
+            return Ok(());
         }
-        Ok(renewed)
+        let next = new_authority(common_name, self.now_s)?;
+        files::replace(&next_key, next.key_pem(), PRIVATE)?;
+        let both = format!("{}\n{}", bundle.trim_end(), next.cert_pem());
+        files::replace(&paths(&self.directory, CA_FILE_STEM).0, &both, PUBLIC)
+    }
+
+    /// Lets the CA of [`Self::add_next_ca`] sign from now on. The old CA's key is gone afterwards.
+    ///
+    /// # Errors
+    /// When the key cannot be renamed.
+    pub fn switch_to_next_ca(self) -> Result<(), Failure> {
+        let next_key = self.directory.join(NEXT_KEY_FILE);
+        linux::files::rename(&next_key, &paths(&self.directory, CA_FILE_STEM).1)
+            .map_err(|error| files::failed("rename", &next_key, &error))
+    }
+
+    /// Leaves only the signing CA in `ca.pem`.
+    ///
+    /// # Errors
+    /// When a file cannot be written.
+    pub fn drop_other_cas(&self) -> Result<(), Failure> {
+        let own = format!("{}\n", self.authority.cert_pem().trim());
+        files::replace(&paths(&self.directory, CA_FILE_STEM).0, &own, PUBLIC)?;
+        self.write_crl()
     }
 
     /// One line per certificate, starting with the CA's.
@@ -137,6 +253,37 @@ impl CaDirectory {
         lines.collect()
     }
 
+    fn issue_again(
+        &self,
+        days: u32,
+        is_chosen: impl Fn(&str, &Inspected) -> bool,
+    ) -> Result<Vec<String>, Failure> {
+        let mut issued = Vec::new();
+        for name in self.names()? {
+            let cert = read(&paths(&self.directory, &name).0)?;
+            let found = inspect(&cert).map_err(other)?;
+            if is_chosen(&cert, &found) {
+                self.issue(&name, found.common_name.as_ref().unwrap_or(&name), &found.sans, days)?;
+                issued.push(name);
+            }
+        }
+        Ok(issued)
+    }
+
+    /// Checks `name`, and records its present certificate, which an earlier release may have issued. Returns its paths.
+    fn record_present(&self, name: &str) -> Result<(PathBuf, PathBuf), Failure> {
+        let is_reserved = [CA_FILE_STEM, CRL_FILE_STEM, ""].contains(&name);
+        if is_reserved || name.starts_with('.') || name.contains('/') {
+            let text = format!("{name:?} is not a valid certificate name: choose another");
+            return Err(Failure::Arguments(text));
+        }
+        let (cert, key) = paths(&self.directory, name);
+        if let Some(present) = files::read_if_present(&cert)? {
+            self.ledger().record(name, &present)?;
+        }
+        Ok((cert, key))
+    }
+
     /// The names of the issued certificates, sorted.
     fn names(&self) -> Result<Vec<String>, Failure> {
         let entries = fs::read_dir(&self.directory).map_err(|error| at(&self.directory, &error))?;
@@ -148,6 +295,30 @@ impl CaDirectory {
         names.sort_unstable();
         Ok(names)
     }
+}
+
+fn new_authority(common_name: &str, now_s: i64) -> Result<Authority, Failure> {
+    Authority::new(common_name, Validity::years(now_s, CA_VALIDITY_YEARS)).map_err(other)
+}
+
+/// The certificate in `bundle` that belongs to the key.
+fn certificate_of<'a>(bundle: &'a str, key_pem: &str) -> Option<&'a str> {
+    bundle.split_inclusive("-----END CERTIFICATE-----").find(|cert| matches(cert, key_pem))
+}
+
+fn is_signed_by(cert_pem: &str, bundle: &str) -> bool {
+    let issued_s = |found: Inspected| found.not_before + tls::make::CLOCK_SKEW_S;
+    inspect(cert_pem)
+        .is_ok_and(|found| verify_chain(cert_pem, bundle, Usage::Client, issued_s(found)).is_ok())
+}
+
+fn is_same_host(one: &str, other: &str) -> bool {
+    let address = |text: &str| text.parse::<std::net::IpAddr>().ok();
+    one.eq_ignore_ascii_case(other) || address(one).is_some_and(|one| Some(one) == address(other))
+}
+
+fn validity(found: &Inspected) -> Validity {
+    Validity { not_before: found.not_before, not_after: found.not_after }
 }
 
 fn paths(directory: &Path, name: &str) -> (PathBuf, PathBuf) {
@@ -196,9 +367,9 @@ mod tests {
         assert!(CaDirectory::open(&path, NOW_S).is_err());
         let ca = CaDirectory::open_or_make(&path, "test", NOW_S).unwrap();
         let hosts = ["localhost".to_owned(), "10.0.0.1".to_owned()];
-        let files = ca.issue("m1", &hosts, Usage::Both, 10).unwrap();
-        ca.issue("root", &[], Usage::Client, 100).unwrap();
-        assert!(ca.issue("ca", &[], Usage::Client, 100).is_err());
+        let files = ca.issue("m1", "m1", &hosts, 10).unwrap();
+        ca.issue("root", "root", &[], 100).unwrap();
+        assert!(ca.issue("ca", "ca", &[], 100).is_err());
         let before = fs::read_to_string(&files.cert).unwrap();
         let ca = CaDirectory::open_or_make(&path, "test", NOW_S).unwrap();
         assert_eq!(ca.renew(365, false).unwrap(), ["m1"]);
@@ -208,5 +379,44 @@ mod tests {
         assert_eq!(list[2], "root: 100 days left");
         let later = CaDirectory::open(&path, NOW_S + 1).unwrap();
         assert_eq!(later.list().unwrap()[2], "root: 99 days left");
+    }
+
+    #[test]
+    fn revocation_covers_replaced_certificates_until_they_expire() {
+        let directory = tempfile::tempdir().unwrap();
+        let ca = CaDirectory::open_or_make(directory.path(), "test", NOW_S).unwrap();
+        let issue = |name, days| read(Path::new(&ca.issue(name, name, &[], days).unwrap().cert));
+        let [first, second, other] = [("app", 40), ("app", 100), ("other", 100)]
+            .map(|(name, days)| issue(name, days).unwrap());
+        assert_eq!(ca.revoke("app").unwrap(), 2);
+        assert_eq!(
+            [&first, &second, &other].map(|it| ca.ledger().is_revoked(it)),
+            [true, true, false]
+        );
+        assert!(!ca.is_current("app", &[], 100) && ca.is_current("other", &[], 100));
+        let later = CaDirectory::open(directory.path(), NOW_S + 41 * DAY_S).unwrap();
+        assert_eq!(later.ledger().revoked().unwrap(), [inspect(&second).unwrap()]);
+        assert!(ca.revoke("../other").is_err());
+    }
+
+    #[test]
+    fn rotation_trusts_the_new_ca_before_it_signs_and_the_old_one_until_the_end() {
+        let directory = tempfile::tempdir().unwrap();
+        let open = || CaDirectory::open_or_make(directory.path(), "test", NOW_S).unwrap();
+        let app = || read(&directory.path().join("app.pem")).unwrap();
+        open().issue("app", "user", &[], 100).unwrap();
+        let old = app();
+        open().add_next_ca("next").unwrap();
+        let both = open().bundle().unwrap();
+        open().add_next_ca("again").unwrap();
+        assert_eq!(open().bundle().unwrap(), both);
+        assert!(open().reissue(100, |_| true).unwrap().is_empty(), "the old CA still signs");
+
+        open().switch_to_next_ca().unwrap();
+        assert_eq!(open().reissue(100, |_| true).unwrap(), ["app"]);
+        assert_eq!(inspect(&app()).unwrap().common_name.unwrap(), "user");
+        assert!(open().has_issued(&old) && open().has_issued(&app()));
+        open().drop_other_cas().unwrap();
+        assert!(!open().has_issued(&old) && open().has_issued(&app()));
     }
 }

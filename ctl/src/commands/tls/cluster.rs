@@ -1,231 +1,162 @@
 //! `tls cluster`: the certificates and settings of a whole cluster, as one directory per host.
 //!
-//! A host's directory is the content of its `/etc/quorate`. It never holds a CA key or another member's key.
+//! A host's directory is the content of its `/etc/quorate`. Its `quorate.yaml` and `backup.env` belong to the operator
+//! once they exist: a later run changes only the lines that follow from the list of members.
 
-use std::fs::{self, DirBuilder};
-use std::net::{IpAddr, Ipv6Addr};
-use std::os::unix::fs::DirBuilderExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+
+use serde_yaml::Value;
 
 use super::ca_directory::Files;
-use super::pki::Pki;
-use super::with_loopback;
-use crate::commands::wrong;
-use crate::model::failure::{Failure, without_errno};
+use super::files::{self, PRIVATE, PUBLIC};
+use super::host_files::{self, LOCAL_STORE, yaml};
+use super::member::{self, Member};
+use super::pki::{Pki, ROOT};
+use crate::model::failure::Failure;
 
-/// The user that operators and the backup service authenticate as.
-const ROOT: &str = "root";
+const SETTINGS_FILE: &str = "quorate.yaml";
+const BACKUP_FILE: &str = "backup.env";
 
-/// The largest cluster that a member's `--cluster-size` accepts.
-const MEMBERS_MAX: usize = 7;
+const SETTINGS_HEADER: &str =
+    "# Written by quoratectl tls cluster, which keeps your edits. quorate(1) lists all settings.\n";
 
-/// The longest common name that X.509 allows.
-const NAME_BYTES_MAX: usize = 64;
+const BACKUP_HEADER: &str = "\
+# Written by quoratectl tls cluster, which keeps your edits. Each host backs up the cluster to its own disk. For a shared
+# bucket, set STORE=s3://bucket/prefix and BACKUP_FLAGS=--only-leader, and add AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+";
 
-const CLIENT_PORT: u16 = 2379;
-const PEER_PORT: u16 = 2380;
-
-const PUBLIC: u32 = 0o644;
-const PRIVATE: u32 = 0o600;
-
-/// One `[NAME=]HOST` argument. Both parts are safe in file names, YAML, URLs and shell words.
-#[derive(Debug)]
-struct Member {
-    name: String,
-    host: String,
-}
+/// The settings that a new host does not take over from another host.
+const ADDRESS_KEYS: [&str; 2] = ["advertise-client-urls", "initial-advertise-peer-urls"];
 
 /// Issues all certificates, and writes `hosts/HOST/` and `root.env` in `directory`. Returns the lines to print.
 ///
 /// # Errors
 /// When a member is invalid or repeated, the directory has no peer CA, or a file cannot be written.
 pub fn write(directory: &Path, words: &[String], days: u32) -> Result<Vec<String>, Failure> {
-    let members = members(words)?;
+    let members: Vec<Member> =
+        words.iter().map(|word| Member::parse(word)).collect::<Result<_, _>>()?;
+    member::check_list(&members)?;
     let pki = Pki::open_or_make(directory, false)?;
-    if !pki.has_peer_ca() {
-        return Err(Failure::Other(format!(
-            "{} has one CA for clients and peers; choose a new --dir, or add a peer CA with tls \
-             member --separate-peer-ca",
-            directory.display()
-        )));
-    }
+    pki.peers()?;
     let root = pki.issue_client(ROOT, days)?;
+    let place = |member: &Member| directory.join("hosts").join(&member.address);
+    let template = members.iter().map(place).find(|place| place.join(SETTINGS_FILE).exists());
     let mut lines = Vec::new();
     for member in &members {
-        let issued = pki.issue_member(&member.name, &with_loopback(&[&member.host]), days)?;
-        let peer = issued.peer.expect("the directory has a peer CA");
-        let place = directory.join("hosts").join(&member.host);
-        copy_certificates(&place.join("tls"), &issued.server, &peer, &root)?;
-        replace(&place.join("quorate.yaml"), member.settings(&members).as_bytes(), PUBLIC)?;
-        replace(&place.join("backup.env"), backup_settings().as_bytes(), PRIVATE)?;
-        lines.push(format!("{}: copy its content to /etc/quorate on that host", place.display()));
+        let host = HostDirectory { place: place(member), template: template.as_deref() };
+        pki.issue_host(member, days, true)?;
+        for (name, content) in pki.host_files(member)? {
+            let mode = if name.ends_with(".key") { PRIVATE } else { PUBLIC };
+            files::replace(&host.place.join(name), &content, mode)?;
+        }
+        files::replace(&host.place.join("seeds"), &host_files::seeds(member, &members), PUBLIC)?;
+        lines.push(format!(
+            "{}: copy its content to /etc/quorate on that host",
+            host.place.display()
+        ));
+        let notes = [host.write_settings(member, &members)?, host.write_backup_settings(&root)?];
+        lines.extend(notes.concat().iter().map(|note| format!("  {note}")));
     }
     let environment = directory.join("root.env");
-    replace(&environment, client_settings(&members, &root).as_bytes(), PRIVATE)?;
+    host_files::write_root_environment(&environment, &members, &root)?;
     lines.push(format!("{}: source it to connect as root", environment.display()));
     Ok(lines)
 }
 
-fn members(words: &[String]) -> Result<Vec<Member>, Failure> {
-    if !(1..=MEMBERS_MAX).contains(&words.len()) {
-        return Err(wrong(format!(
-            "tls cluster requires 1 to {MEMBERS_MAX} members, each as HOST or NAME=HOST"
-        )));
-    }
-    let mut members: Vec<Member> = Vec::new();
-    for word in words {
-        let member = Member::parse(word)?;
-        let repeats = |other: &Member| {
-            other.name.eq_ignore_ascii_case(&member.name) || other.url(0) == member.url(0)
+struct HostDirectory<'a> {
+    place: PathBuf,
+    /// The directory of the first host that existed before this run. A new host starts with its edits.
+    template: Option<&'a Path>,
+}
+
+impl HostDirectory<'_> {
+    /// Returns notes for the operator.
+    fn write_settings(&self, member: &Member, all: &[Member]) -> Result<Vec<String>, Failure> {
+        let mut wanted = host_files::settings(member, all.len());
+        wanted.insert("initial-cluster".into(), host_files::initial_cluster(all).into());
+        // Members that have lost all data directories then wait instead of bootstrapping an empty cluster.
+        wanted.insert("restore-from".into(), LOCAL_STORE.into());
+        wanted.insert("restore-from-optional".into(), true.into());
+        let path = self.place.join(SETTINGS_FILE);
+        let Some(source) = self.source(SETTINGS_FILE) else {
+            let text = SETTINGS_HEADER.to_owned() + &yaml(&wanted);
+            return files::replace(&path, &text, PUBLIC).map(|()| Vec::new());
         };
-        if members.iter().any(repeats) {
-            return Err(wrong(format!("{word:?} repeats the name or host of another member")));
+        let mut text = files::read(&source)?;
+        let present = host_files::parse_settings(&text)
+            .map_err(|error| Failure::Other(format!("{}: {error}", source.display())))?;
+        let listed = present.get("initial-cluster").and_then(Value::as_str);
+        let listed = listed.map(|list| Value::from(list.split(',').count()));
+        let mut keys = vec!["name", "initial-cluster"];
+        keys.extend((present.get("cluster-size") == listed.as_ref()).then_some("cluster-size"));
+        keys.extend(ADDRESS_KEYS.iter().filter(|_| source != path));
+        keys.retain(|key| present.get(key).is_some_and(|value| *value != wanted[key]));
+        for key in &keys {
+            text = with_setting(&text, key, &wanted[key]).ok_or_else(|| {
+                let file = source.display();
+                Failure::Other(format!(
+                    "cannot update {key} in {file}; start its line with \"{key}:\""
+                ))
+            })?;
         }
-        members.push(member);
-    }
-    Ok(members)
-}
+        files::replace(&path, &text, PUBLIC)?;
 
-impl Member {
-    fn parse(word: &str) -> Result<Self, Failure> {
-        let (name, host) = word.split_once('=').unwrap_or((word, word));
-        let is_host = match host.parse::<IpAddr>() {
-            Ok(address) => !address.is_unspecified(),
-            Err(_) => is_dns_name(host),
+        let mut notes = Vec::new();
+        if source != path {
+            notes.push(format!("its settings are those of {}, with your edits", source.display()));
+        } else if !keys.is_empty() {
+            notes.push(format!("{} changed: restart that member", keys.join(" and ")));
+        }
+        let lacking: Vec<&str> = wanted.keys().filter_map(Value::as_str).collect();
+        let lacking: Vec<&str> =
+            lacking.into_iter().filter(|key| !text.contains(&format!("{key}:"))).collect();
+        if !lacking.is_empty() {
+            notes.push(format!("{SETTINGS_FILE} lacks the recommended {}", lacking.join(", ")));
+        }
+        Ok(notes)
+    }
+
+    /// Returns notes for the operator.
+    fn write_backup_settings(&self, root: &Files) -> Result<Vec<String>, Failure> {
+        let variables = host_files::backup_variables(LOCAL_STORE, &[]);
+        let text = match self.source(BACKUP_FILE) {
+            Some(source) => files::read(&source)?,
+            None => BACKUP_HEADER.to_owned() + &host_files::environment_file(&variables),
         };
-        if !is_host {
-            return Err(wrong(format!(
-                "{host:?} is not a host's DNS name or IP address; give it without a user, scheme or port"
-            )));
+        files::replace(&self.place.join(BACKUP_FILE), &text, PRIVATE)?;
+        let (cert, key) = (self.place.join("tls/root.pem"), self.place.join("tls/root.key"));
+        if !text.contains("tls/root.key") {
+            return files::remove(&key).and(files::remove(&cert)).map(|()| Vec::new());
         }
-        let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_.:".contains(letter);
-        // The name is the CN of a certificate that the client port accepts, so `root` would be that user.
-        let is_reserved = [ROOT, "ca"].iter().any(|taken| name.eq_ignore_ascii_case(taken));
-        let fits = (1..=NAME_BYTES_MAX).contains(&name.len()) && !name.starts_with('.');
-        if is_reserved || !fits || !name.chars().all(is_plain) {
-            return Err(wrong(format!(
-                "{name:?} cannot be a member's name; use NAME={host}, with up to {NAME_BYTES_MAX} \
-                 letters, digits and dashes, other than root and ca"
-            )));
-        }
-        Ok(Self { name: name.to_owned(), host: host.to_owned() })
+        files::replace(&cert, &files::read(Path::new(&root.cert))?, PUBLIC)?;
+        files::replace(&key, &files::read(Path::new(&root.key))?, PRIVATE)?;
+        Ok(vec![format!(
+            "it holds root's key, because {BACKUP_FILE} uses it; set backup-cert-cn: quorate-backup, and use \
+             backup.pem and backup.key instead"
+        )])
     }
 
-    fn url(&self, port: u16) -> String {
-        match self.host.parse::<Ipv6Addr>() {
-            Ok(address) => format!("https://[{address}]:{port}"),
-            Err(_) => format!("https://{}:{port}", self.host.to_ascii_lowercase()),
-        }
-    }
-
-    /// The member's `quorate.yaml`.
-    fn settings(&self, all: &[Self]) -> String {
-        let listed = all.iter().map(|member| format!("{}={}", member.name, member.url(PEER_PORT)));
-        format!(
-            "\
-# Written by quoratectl tls cluster. quorate(1) lists all settings.
-name: \"{name}\"
-data-dir: /var/lib/quorate
-admin-socket: /var/lib/quorate/admin.sock
-self-healing: true
-initial-cluster: \"{cluster}\"
-listen-client-urls: https://0.0.0.0:{CLIENT_PORT}
-advertise-client-urls: \"{client}\"
-listen-peer-urls: https://0.0.0.0:{PEER_PORT}
-initial-advertise-peer-urls: \"{peer}\"
-client-transport-security:
-  cert-file: /etc/quorate/tls/server.pem
-  key-file: /etc/quorate/tls/server.key
-  trusted-ca-file: /etc/quorate/tls/ca.pem
-  client-cert-auth: true
-peer-transport-security:
-  cert-file: /etc/quorate/tls/peer.pem
-  key-file: /etc/quorate/tls/peer.key
-  trusted-ca-file: /etc/quorate/tls/peer-ca.pem
-  client-cert-auth: true
-",
-            name = self.name,
-            cluster = listed.collect::<Vec<_>>().join(","),
-            client = self.url(CLIENT_PORT),
-            peer = self.url(PEER_PORT),
-        )
+    /// This host's file, or else the template's.
+    fn source(&self, name: &str) -> Option<PathBuf> {
+        let places = std::iter::once(self.place.as_path()).chain(self.template);
+        places.map(|place| place.join(name)).find(|path| path.exists())
     }
 }
 
-/// The environment file of `quorate-backup.service`.
-fn backup_settings() -> String {
-    format!(
-            "\
-# Written by quoratectl tls cluster. Each host backs up the cluster to its own disk. For a shared bucket, set
-# STORE=s3://bucket/prefix and BACKUP_FLAGS=--only-leader, and add AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
-STORE=/var/backups/quorate
-BACKUP_FLAGS=
-ETCDCTL_ENDPOINTS=https://127.0.0.1:{CLIENT_PORT}
-ETCDCTL_CACERT=/etc/quorate/tls/ca.pem
-ETCDCTL_CERT=/etc/quorate/tls/root.pem
-ETCDCTL_KEY=/etc/quorate/tls/root.key
-"
-        )
-}
-
-/// Whether the text is a DNS name. A numeric last label is a mistyped IP address.
-fn is_dns_name(text: &str) -> bool {
-    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || letter == '-';
-    let is_label = |label: &str| {
-        (1..=63).contains(&label.len()) && !label.starts_with('-') && label.chars().all(is_plain)
-    };
-    let last = text.rsplit('.').next().unwrap_or(text);
-    text.len() <= 253 && text.split('.').all(is_label) && last.parse::<u64>().is_err()
-}
-
-/// Shell commands that point etcdctl and quoratectl to the cluster, as root.
-fn client_settings(members: &[Member], root: &Files) -> String {
-    let endpoints: Vec<String> = members.iter().map(|member| member.url(CLIENT_PORT)).collect();
-    let settings = [
-        ("ENDPOINTS", &endpoints.join(",")),
-        ("CACERT", &root.ca),
-        ("CERT", &root.cert),
-        ("KEY", &root.key),
-    ];
-    let export = |(name, value): (&str, &String)| {
-        format!("export ETCDCTL_{name}='{}'\n", value.replace('\'', r"'\''"))
-    };
-    settings.map(export).concat()
-}
-
-fn copy_certificates(to: &Path, server: &Files, peer: &Files, root: &Files) -> Result<(), Failure> {
-    for (from, name, mode) in [
-        (&server.ca, "ca.pem", PUBLIC),
-        (&server.cert, "server.pem", PUBLIC),
-        (&server.key, "server.key", PRIVATE),
-        (&peer.ca, "peer-ca.pem", PUBLIC),
-        (&peer.cert, "peer.pem", PUBLIC),
-        (&peer.key, "peer.key", PRIVATE),
-        (&root.cert, "root.pem", PUBLIC),
-        (&root.key, "root.key", PRIVATE),
-    ] {
-        let content = fs::read(from).map_err(|error| failed("read", Path::new(from), &error))?;
-        replace(&to.join(name), &content, mode)?;
-    }
-    Ok(())
-}
-
-/// Writes a file atomically and durably, and creates its directory with mode 0700.
-fn replace(path: &Path, content: &[u8], mode: u32) -> Result<(), Failure> {
-    let write = || {
-        DirBuilder::new().recursive(true).mode(0o700).create(linux::files::directory_of(path))?;
-        linux::files::replace(path, content, linux::files::Access::Exact { mode, group: None })
-    };
-    write().map_err(|error| failed("write", path, &error))
-}
-
-fn failed(verb: &str, path: &Path, error: &std::io::Error) -> Failure {
-    let cause = without_errno(&error.to_string());
-    Failure::Other(format!("cannot {verb} {}: {cause}", path.display()))
+/// Replaces the value of a top-level key, which may span lines, and keeps all other text.
+fn with_setting(text: &str, key: &str, value: &Value) -> Option<String> {
+    let lines: Vec<&str> = text.split_inclusive('\n').collect();
+    let has_key =
+        |line: &&str| line.strip_prefix(key).is_some_and(|rest| rest.trim_start().starts_with(':'));
+    let first = lines.iter().rposition(has_key)?;
+    let continued = lines[first + 1..].iter().take_while(|line| line.starts_with([' ', '-']));
+    let end = first + 1 + continued.count();
+    Some(format!("{}{key}: {}{}", lines[..first].concat(), yaml(value), lines[end..].concat()))
 }
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
     use std::os::unix::fs::PermissionsExt;
 
     use super::*;
@@ -248,7 +179,9 @@ mod tests {
         let cluster = "m1=https://a.example.com:2380,fd00::2=https://[fd00::2]:2380";
         assert!(read("hosts/a.example.com/quorate.yaml").contains(cluster));
 
-        let foreign = ["ca.key", "peer/ca.key", "m1.key", "peer/m1.key"].map(read);
+        let foreign =
+            ["ca.key", "peer/ca.key", "root.key", "m1.key", "peer/m1.key", "m1.backup.key"]
+                .map(read);
         for entry in fs::read_dir(directory.path().join("hosts/fd00::2/tls")).unwrap() {
             let path = entry.unwrap().path();
             let content = fs::read_to_string(&path).unwrap();
@@ -256,6 +189,45 @@ mod tests {
             let is_private = fs::metadata(&path).unwrap().permissions().mode() & 0o077 == 0;
             assert_eq!(is_private, content.contains("PRIVATE KEY"), "{path:?}");
         }
+    }
+
+    #[test]
+    fn edits_stay_and_reach_a_new_host() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = |host: &str, file: &str| directory.path().join("hosts").join(host).join(file);
+        let read = |host, file| fs::read_to_string(path(host, file)).unwrap();
+        write(directory.path(), &words("a b c"), 10).unwrap();
+        let edited = read("a", "quorate.yaml").replace("audit-log:", "#audit-log:");
+        fs::write(path("a", "quorate.yaml"), edited + "log-level: info\n# Why.\nlog-level: warn\n")
+            .unwrap();
+        let backups = read("a", "backup.env").replace("FLAGS=", "FLAGS=--encrypt-to key");
+        fs::write(path("a", "backup.env"), &backups).unwrap();
+
+        write(directory.path(), &words("a b c m4=d"), 10).unwrap();
+        for (host, name) in [("a", "a"), ("d", "m4")] {
+            let text = read(host, "quorate.yaml");
+            assert!(text.contains("#audit-log") && text.ends_with("# Why.\nlog-level: warn\n"));
+            let settings = host_files::parse_settings(&text).unwrap();
+            assert_eq!(settings["name"], name);
+            assert_eq!(settings["advertise-client-urls"], format!("https://{host}:2379"));
+            assert_eq!(settings["cluster-size"], 4);
+            assert!(settings["initial-cluster"].as_str().unwrap().ends_with("m4=https://d:2380"));
+            assert_eq!(read(host, "backup.env"), backups);
+        }
+        assert!(!read("b", "quorate.yaml").contains("log-level"));
+    }
+
+    /// Earlier releases wrote a `backup.env` that uses root's certificate.
+    #[test]
+    fn backups_that_run_as_root_still_get_a_renewed_certificate() {
+        let directory = tempfile::tempdir().unwrap();
+        let host = directory.path().join("hosts/a");
+        files::replace(&host.join("backup.env"), "ETCDCTL_KEY=/etc/quorate/tls/root.key", PRIVATE)
+            .unwrap();
+        let lines = write(directory.path(), &words("a"), 10).unwrap().join("\n");
+        let key = |path: &Path| fs::read(path.join("root.key")).unwrap();
+        assert_eq!(key(&host.join("tls")), key(directory.path()));
+        assert!(lines.contains("holds root's key"), "{lines}");
     }
 
     #[test]

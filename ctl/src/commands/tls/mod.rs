@@ -2,7 +2,11 @@
 
 mod ca_directory;
 mod cluster;
-mod pki;
+pub mod files;
+pub mod host_files;
+mod ledger;
+pub mod member;
+pub mod pki;
 
 use std::path::PathBuf;
 
@@ -33,6 +37,8 @@ pub enum Tls {
     Client(New),
     /// Renew certificates with a third of their validity or 30 days left; running members reload them automatically
     Renew(Renew),
+    /// Revoke all certificates of a member or client, and update the CRLs
+    Revoke(Revoke),
     /// List the certificates and their expiry
     List(List),
 }
@@ -82,6 +88,15 @@ pub struct Renew {
     place: DirFlag,
 }
 
+/// The arguments of `tls revoke`.
+#[derive(Args, Debug)]
+pub struct Revoke {
+    /// Name of the member or client
+    name: String,
+    #[command(flatten)]
+    place: DirFlag,
+}
+
 /// The flags of `tls list`.
 #[derive(Args, Debug)]
 pub struct List {
@@ -111,6 +126,7 @@ impl Tls {
                 };
                 lines.iter().try_for_each(|line| Ok(context.printer.line(line)?))
             }
+            Self::Revoke(command) => revoke(context, &command),
             Self::List(command) => {
                 command.nothing.checked("tls list command accepts no arguments")?;
                 for line in Pki::open(&command.place.dir)?.for_each_ca(CaDirectory::list)? {
@@ -153,6 +169,16 @@ fn member(context: &mut Context, command: &NewMember) -> Result<(), Failure> {
         }
     }
     Ok(())
+}
+
+fn revoke(context: &mut Context, Revoke { name, place }: &Revoke) -> Result<(), Failure> {
+    match Pki::open(&place.dir)?.revoke(name)? {
+        0 => Err(Failure::Other(format!("{name:?} has no valid certificate (see tls list)"))),
+        count => Ok(context.printer.line(&format!(
+            "revoked the certificates of {name:?} ({count}); they work until the members have the new CRLs: run \
+             cluster up, or copy crl.pem and peer/crl.pem to the hosts"
+        ))?),
+    }
 }
 
 /// The SANs of a member on these hosts.

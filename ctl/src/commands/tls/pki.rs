@@ -6,11 +6,19 @@
 
 use std::path::Path;
 
-use tls::make::Usage;
-
 use super::ca_directory::{CaDirectory, Files};
+use super::files;
+use super::host_files::HostFiles;
+use super::member::Member;
+use super::with_loopback;
 use crate::commands::status::now_s;
 use crate::model::failure::Failure;
+
+/// The user that operators authenticate as.
+pub const ROOT: &str = "root";
+
+/// The common name of the hosts' backup certificates, and the members' `--backup-cert-cn`.
+pub const BACKUP_COMMON_NAME: &str = "quorate-backup";
 
 const PEER_DIRECTORY: &str = "peer";
 const CLIENT_CA_NAME: &str = "quoratectl";
@@ -30,6 +38,8 @@ pub struct MemberFiles {
     /// The certificate for the peer port; `None` when the directory has no peer CA.
     pub peer: Option<Files>,
 }
+
+type Wanted<'a> = (&'a CaDirectory, String, &'a str, Vec<String>);
 
 impl Pki {
     /// Opens existing CAs.
@@ -58,9 +68,118 @@ impl Pki {
         Self::open(directory)
     }
 
-    /// Whether peers have a CA of their own.
-    pub fn has_peer_ca(&self) -> bool {
-        self.peers.is_some()
+    /// The client CA.
+    pub fn clients(&self) -> &CaDirectory {
+        &self.clients
+    }
+
+    /// The peer CA.
+    ///
+    /// # Errors
+    /// When the directory has only one CA.
+    pub fn peers(&self) -> Result<&CaDirectory, Failure> {
+        self.peers.as_ref().ok_or_else(|| {
+            Failure::Other(
+                "the certificate directory has one CA for clients and peers; choose a new --dir, or add a peer CA \
+                 with tls member --separate-peer-ca"
+                    .to_owned(),
+            )
+        })
+    }
+
+    /// Issues a host's three certificates: all of them, or only those that are missing or due.
+    ///
+    /// # Errors
+    /// As [`CaDirectory::issue`] and [`Self::peers`].
+    pub fn issue_host(&self, member: &Member, days: u32, all: bool) -> Result<(), Failure> {
+        for (ca, name, common_name, hosts) in self.certificates_of(member)? {
+            if all || !ca.is_current(&name, &hosts, days) {
+                ca.issue(&name, common_name, &hosts, days)?;
+            }
+            if !ca.crl_path().exists() {
+                ca.write_crl()?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether [`Self::issue_host`] has nothing to do.
+    pub fn is_host_current(&self, member: &Member, days: u32) -> bool {
+        self.certificates_of(member).is_ok_and(|all| {
+            all.iter().all(|(ca, name, _, hosts)| {
+                ca.is_current(name, hosts, days) && ca.crl_path().exists()
+            })
+        })
+    }
+
+    /// The CA, file name, common name and SANs of each certificate of a host.
+    fn certificates_of<'a>(&'a self, member: &'a Member) -> Result<[Wanted<'a>; 3], Failure> {
+        let (name, hosts) = (&member.name, with_loopback(&[&member.address]));
+        Ok([
+            (&self.clients, name.clone(), name, hosts.clone()),
+            (self.peers()?, name.clone(), name, hosts),
+            (&self.clients, backup_name(name), BACKUP_COMMON_NAME, Vec::new()),
+        ])
+    }
+
+    /// The content of a host's `/etc/quorate/tls`.
+    ///
+    /// # Errors
+    /// When its certificates have not been issued.
+    pub fn host_files(&self, member: &Member) -> Result<HostFiles, Failure> {
+        let server = self.clients.files(&member.name)?;
+        let peer = self.peers()?.files(&member.name)?;
+        let backup = self.clients.files(&backup_name(&member.name))?;
+        let sources = [
+            ("tls/ca.pem", server.ca.into()),
+            ("tls/crl.pem", self.clients.crl_path()),
+            ("tls/server.pem", server.cert.into()),
+            ("tls/server.key", server.key.into()),
+            ("tls/peer-ca.pem", peer.ca.into()),
+            ("tls/peer-crl.pem", self.peers()?.crl_path()),
+            ("tls/peer.pem", peer.cert.into()),
+            ("tls/peer.key", peer.key.into()),
+            ("tls/backup.pem", backup.cert.into()),
+            ("tls/backup.key", backup.key.into()),
+        ];
+        sources.into_iter().map(|(name, path)| Ok((name, files::read(&path)?))).collect()
+    }
+
+    /// Revokes all certificates of a member or client, and returns their number.
+    ///
+    /// # Errors
+    /// As [`CaDirectory::revoke`].
+    pub fn revoke(&self, name: &str) -> Result<usize, Failure> {
+        let of_peer = self.peers.as_ref().map_or(Ok(0), |peers| peers.revoke(name))?;
+        Ok(of_peer + self.clients.revoke(name)? + self.clients.revoke(&backup_name(name))?)
+    }
+
+    /// One line for each revoked certificate: its serial number and its expiry, which a CRL does not tell.
+    ///
+    /// # Errors
+    /// When the records cannot be read.
+    pub fn revocations(&self) -> Result<String, Failure> {
+        let all = [self.clients.ledger().revoked()?, self.peers()?.ledger().revoked()?].concat();
+        Ok(all.iter().map(|found| format!("{} {}\n", found.serial, found.not_after)).collect())
+    }
+
+    /// Adds a new CA to both bundles.
+    ///
+    /// # Errors
+    /// As [`CaDirectory::add_next_ca`].
+    pub fn add_next_cas(&self) -> Result<(), Failure> {
+        // Some clients try only the first CA with the issuer's name.
+        let time = chrono::DateTime::from_timestamp(now_s(), 0).unwrap_or_default();
+        self.clients.add_next_ca(&format!("{CLIENT_CA_NAME} {time}"))?;
+        self.peers()?.add_next_ca(&format!("{PEER_CA_NAME} {time}"))
+    }
+
+    /// Lets the CAs of [`Self::add_next_cas`] sign from now on.
+    ///
+    /// # Errors
+    /// As [`CaDirectory::switch_to_next_ca`].
+    pub fn switch_to_next_cas(self) -> Result<(), Failure> {
+        self.peers.into_iter().chain([self.clients]).try_for_each(CaDirectory::switch_to_next_ca)
     }
 
     /// Issues a member's certificates, replacing those of the same name.
@@ -73,7 +192,7 @@ impl Pki {
         hosts: &[String],
         days: u32,
     ) -> Result<MemberFiles, Failure> {
-        let issue = |ca: &CaDirectory| ca.issue(name, hosts, Usage::Both, days);
+        let issue = |ca: &CaDirectory| ca.issue(name, name, hosts, days);
         Ok(MemberFiles {
             server: issue(&self.clients)?,
             peer: self.peers.as_ref().map(issue).transpose()?,
@@ -85,7 +204,7 @@ impl Pki {
     /// # Errors
     /// As [`CaDirectory::issue`].
     pub fn issue_client(&self, name: &str, days: u32) -> Result<Files, Failure> {
-        self.clients.issue(name, &[], Usage::Client, days)
+        self.clients.issue(name, name, &[], days)
     }
 
     /// Collects the lines of both CAs. Each starts with a name; the peer CA's get `peer/` in front.
@@ -104,8 +223,15 @@ impl Pki {
     }
 }
 
+/// The file name of a host's backup certificate.
+fn backup_name(member: &str) -> String {
+    format!("{member}.backup")
+}
+
 #[cfg(test)]
 mod tests {
+    use tls::make::Usage;
+
     use super::*;
 
     fn accepts(port: &Files, client: &Files) -> bool {
