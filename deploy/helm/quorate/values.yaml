@@ -32,6 +32,9 @@ image:
 ## Members
 
 replicaCount: 3
+# Quorate only. Select pods without the label app.kubernetes.io/component, as Bitnami's chart 8 does. helm upgrade keeps
+# the running selector by itself; helm template and Argo CD need this value to take over such a StatefulSet.
+shortSelector: false
 # By default NAME.NAMESPACE. It cannot change while the claims exist.
 initialClusterToken: ""
 # With "existing", members without data never bootstrap: they wait for a restore.
@@ -142,7 +145,9 @@ disasterRecovery:
   enabled: false
   cronjob:
     schedule: "*/30 * * * *"
-    # Backups to keep besides the newest.
+    # Quorate only. When to take incremental backups between the full ones, for example "* * * * *".
+    incrementalSchedule: ""
+    # Full backups to keep besides the newest, each with its incremental backups.
     snapshotHistoryLimit: 1
     # Finished jobs to keep.
     historyLimit: 1

@@ -9,7 +9,7 @@ use crate::manifests::rendered::{Rendered, items};
 use crate::manifests::{rules, schemas};
 
 /// The cases that need only Helm.
-pub const CASES: [(&str, fn()); 11] = [
+pub const CASES: [(&str, fn()); 15] = [
     ("passes_helm_lint", passes_helm_lint),
     ("has_bitnamis_names_ports_and_secret_keys", has_bitnamis_names_ports_and_secret_keys),
     ("renders_the_same_every_time", renders_the_same_every_time),
@@ -18,6 +18,16 @@ pub const CASES: [(&str, fn()); 11] = [
     ("has_the_documented_alerts", has_the_documented_alerts),
     ("writes_an_audit_log_only_on_request", writes_an_audit_log_only_on_request),
     ("refuses_unsafe_values_by_name", refuses_unsafe_values_by_name),
+    (
+        "keeps_the_users_registry_and_tag_below_a_parent",
+        keeps_the_users_registry_and_tag_below_a_parent,
+    ),
+    ("can_be_synced_over_bitnamis_objects", can_be_synced_over_bitnamis_objects),
+    (
+        "takes_bitnamis_defaults_and_a_password_of_digits",
+        takes_bitnamis_defaults_and_a_password_of_digits,
+    ),
+    ("schedules_incremental_backups_on_request", schedules_incremental_backups_on_request),
     ("takes_the_values_of_milvus", takes_the_values_of_milvus),
     ("takes_the_values_of_apisix", takes_the_values_of_apisix),
     ("takes_the_values_of_mayastor", takes_the_values_of_mayastor),
@@ -38,7 +48,6 @@ const REFUSED: [&[(&str, &str)]; 3] = [
         ("command={etcd}", "command"),
         ("customLivenessProbe.exec.command={/opt/bitnami/scripts/a.sh}", "customLivenessProbe"),
         ("podManagementPolicy=OrderedReady", "podManagementPolicy"),
-        ("automountServiceAccountToken=false", "automountServiceAccountToken"),
         ("serviceAccount.create=false", "serviceAccount.create"),
         ("extraEnvVars[0].name=ETCD_CFG_CERT_FILE", "extraEnvVars"),
         ("startFromSnapshot.enabled=true", "startFromSnapshot.snapshotFilename"),
@@ -141,7 +150,7 @@ fn keeps_witness_and_password_with_the_claims() {
                    persistentVolumeClaimRetentionPolicy.whenDeleted=Delete";
     for (flags, is_kept) in [(&[PASSWORD][..], true), (&[PASSWORD, deleted], false)] {
         let it = render(flags);
-        for object in [it.one("ConfigMap"), it.one("Secret")] {
+        for object in [it.one("ConfigMap"), named(&it, "Secret", "x-etcd")] {
             let policy = &object["metadata"]["annotations"]["helm.sh/resource-policy"];
             assert_eq!(policy == "keep", is_kept, "{object}");
         }
@@ -191,6 +200,59 @@ fn refuses_unsafe_values_by_name() {
     }
 }
 
+fn keeps_the_users_registry_and_tag_below_a_parent() {
+    let ours = concat!("quorate:", env!("CARGO_PKG_VERSION"));
+    for (values, image) in [
+        ("image.registry=docker.io,image.tag=latest", ours.to_owned()),
+        ("image.tag=3.5.18-r1,image.digest=sha256:00", ours.to_owned()),
+        ("image.registry=registry.example,image.tag=v3.6.4", format!("registry.example/{ours}")),
+        ("image.registry=docker.io,image.tag=0.9.0", "quorate:0.9.0".to_owned()),
+    ] {
+        let it = render(&[NO_AUTH, &format!("--set=image.repository=bitnami/etcd,{values}")]);
+        assert_eq!(it.container()["image"], image, "{values}");
+    }
+}
+
+fn can_be_synced_over_bitnamis_objects() {
+    let it = render(&[NO_AUTH, "--set=shortSelector=true"]);
+    let selector = json!({"app.kubernetes.io/name": "etcd", "app.kubernetes.io/instance": "x"});
+    assert_eq!(it.workload()["spec"]["selector"]["matchLabels"], selector);
+    let placeholder = named(&it, "Secret", "x-etcd-jwt-token");
+    assert!(placeholder["type"].as_str().is_some_and(|kind| kind != "Opaque"), "{placeholder}");
+    let own_key = render(&[NO_AUTH, "--set=auth.token.privateKey.existingSecret=x-etcd-jwt-token"]);
+    assert_eq!(own_key.all("Secret").count(), 0);
+}
+
+/// `--set-json` gives a float, as a values file does.
+fn takes_bitnamis_defaults_and_a_password_of_digits() {
+    let it = render(&[
+        "--set=automountServiceAccountToken=false",
+        "--set-json=auth.rbac.rootPassword=123456789",
+    ]);
+    assert_eq!(named(&it, "Secret", "x-etcd")["data"]["etcd-root-password"], "MTIzNDU2Nzg5");
+    assert_eq!(it.pod()["automountServiceAccountToken"], false);
+    let mounts = items(&it.container()["volumeMounts"]);
+    assert!(
+        mounts
+            .iter()
+            .any(|mount| mount["mountPath"] == "/var/run/secrets/kubernetes.io/serviceaccount")
+    );
+}
+
+fn schedules_incremental_backups_on_request() {
+    let values =
+        "--set=disasterRecovery.enabled=true,disasterRecovery.cronjob.incrementalSchedule=@hourly";
+    let it = render(&[NO_AUTH, values]);
+    let job = |name| {
+        let spec = &named(&it, "CronJob", name)["spec"];
+        let words =
+            items(&spec["jobTemplate"]["spec"]["template"]["spec"]["containers"][0]["args"]);
+        json!([spec["schedule"], words.iter().any(|word| word == "--incremental")])
+    };
+    assert_eq!(job("x-etcd-snapshotter"), json!(["*/30 * * * *", false]));
+    assert_eq!(job("x-etcd-incremental"), json!(["@hourly", true]));
+}
+
 fn takes_the_values_of_milvus() {
     let it = dependant("milvus", ["revision", "1000"]);
     let environment = it.environment();
@@ -228,13 +290,13 @@ fn takes_the_values_of_mayastor() {
 /// Renders the chart inside a parent, and checks what all parents rely on.
 fn dependant(parent: &str, compaction: [&str; 2]) -> Rendered {
     let it = render_embedded(parent);
-    let read = json!({"kind": "Parent", "name": "x-etcd", "port": 2379, "domain": "cluster.local"});
+    let read = json!({"kind": "Parent", "name": "x-etcd", "secret": "x-etcd", "port": 2379, "domain": "cluster.local"});
     assert_eq!(*it.one("Parent"), read);
     assert_eq!(named(&it, "Service", "x-etcd")["spec"]["ports"][0]["port"], 2379);
     assert_eq!(it.workload()["spec"]["serviceName"], "x-etcd-headless");
     assert_eq!(it.workload()["spec"]["replicas"], 3);
     assert_eq!(it.container()["image"], concat!("quorate:", env!("CARGO_PKG_VERSION")));
-    assert_eq!(it.all("Secret").count(), 0, "these parents use no authentication");
+    assert!(it.one("Secret")["data"].is_null(), "these parents use no authentication");
     let environment = it.environment();
     assert!(!environment.contains_key("ETCD_ROOT_PASSWORD_FILE"));
     let setting = |name| environment[&*format!("ETCD_AUTO_COMPACTION_{name}")].clone();

@@ -51,6 +51,7 @@ pub fn render_embedded(name: &str) -> Rendered {
         "templates/parent.yaml",
         r#"kind: Parent
 name: {{ template "common.names.fullname" .Subcharts.etcd }}
+secret: {{ include "etcd.secretName" .Subcharts.etcd }}
 port: {{ .Values.etcd.service.port }}
 domain: {{ .Values.etcd.clusterDomain }}"#,
     );

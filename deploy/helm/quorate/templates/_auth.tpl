@@ -25,6 +25,17 @@ The namespace is tried first because its user may be unable to read anything els
 {{- include "quorate.render" (list . (.Values.auth.rbac.existingSecret | default (include "quorate.fullname" .))) -}}
 {{- end -}}
 
+{{/* Parent charts call this with .Subcharts.etcd. */}}
+{{- define "etcd.secretName" -}}
+{{- include "quorate.passwordSecret" . -}}
+{{- end -}}
+
+{{/* Helm reads a password of digits as a number, and would print a long one as 1e+06. */}}
+{{- define "quorate.rootPassword" -}}
+{{- $password := .Values.auth.rbac.rootPassword | default "" -}}
+{{- kindIs "string" $password | ternary $password (int64 $password) -}}
+{{- end -}}
+
 {{- define "quorate.passwordKey" -}}
 {{- and .Values.auth.rbac.existingSecret .Values.auth.rbac.existingSecretPasswordKey | default "etcd-root-password" -}}
 {{- end -}}

@@ -24,9 +24,6 @@ command: members must run in self-healing mode; pass flags in args or extraEnvVa
 {{- if ne (.Values.podManagementPolicy | default "Parallel") "Parallel" }}
 podManagementPolicy: after a full restart the first pod would wait for a quorum forever; use Parallel
 {{- end }}
-{{- if eq (toString .Values.automountServiceAccountToken) "false" }}
-automountServiceAccountToken: members need the token to read their StatefulSet and witness; remove this value
-{{- end }}
 {{- if not (or .Values.serviceAccount.create .Values.serviceAccount.name) }}
 serviceAccount.create: every pod with the default service account could change the witness; enable it, or set serviceAccount.name
 {{- end }}
@@ -50,7 +47,7 @@ auth.rbac.allowNoneAuthentication: it is false, but authentication is off; set a
 {{- else if $rbac.existingSecret }}
 {{- else if $rbac.rootPassword }}
 {{- $stored := get (include "quorate.storedSecret" (list . "") | fromYaml) "etcd-root-password" }}
-{{- if and $stored (ne (b64dec $stored) $rbac.rootPassword) }}
+{{- if and $stored (ne (b64dec $stored) (include "quorate.rootPassword" .)) }}
 auth.rbac.rootPassword: it differs from the Secret {{ include "quorate.fullname" . }}, and does not change the password of an existing cluster; run `etcdctl user passwd root`, delete the Secret, and try again
 {{- end }}
 {{- else if not (include "quorate.seesCluster" .) }}
@@ -80,6 +77,17 @@ auth.{{ $side }}.certManager.issuerRef: TLS is off; set auth.{{ $side }}.secureT
 {{- end }}
 {{- if and (eq $source "generated") (not (include "quorate.seesCluster" $)) }}
 auth.{{ $side }}.existingSecret: without access to Kubernetes (helm template, Argo CD) a generated certificate would change at each render; set it, or auth.{{ $side }}.certManager.issuerRef
+{{- end }}
+{{- end }}
+{{- if eq (include "quorate.tls" (list . "client") | fromYaml).source "generated" }}
+{{- with get (include "quorate.storedSecret" (list . "-client-tls") | fromYaml) "tls.crt" }}
+{{- /* DER has a DNS name as its length and its text. */}}
+{{- $der := regexReplaceAll "-----[A-Z ]+-----|\\s" (b64dec .) "" | b64dec }}
+{{- range $name := $.Values.auth.client.extraDnsNames }}
+{{- if not (contains (printf "%c%s" (len $name) $name) $der) }}
+auth.client.extraDnsNames: the generated certificate lacks {{ $name }}, and its CA's key was not kept; delete the Secret {{ include "quorate.fullname" $ }}-client-tls to get a new CA, and give that to all clients
+{{- end }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- $client := .Values.auth.client.certManager.issuerRef | default dict }}
@@ -128,6 +136,8 @@ backupStore.identityFilename: it names a key of backupStore.existingSecret; set 
 {{- if not $env.ETCD_WITNESS }}
 {{- if or (gt (int .spec.replicas) 1) (not .spec.volumeClaimTemplates) }}
 StatefulSet {{ .metadata.name }} runs etcd, which cannot share a cluster with Quorate; see "Migrate from Bitnami's chart" in docs/helm.md
+{{- else if gt (int $.Values.replicaCount) 1 }}
+replicaCount: new pods would wait for etcd, and the rollout for them; upgrade with replicaCount=1 first, as "Migrate from Bitnami's chart" in docs/helm.md describes
 {{- end }}
 {{- else if and (gt (int .spec.replicas) 1) (ne (hasPrefix "https:" $env.ETCD_LISTEN_PEER_URLS) $.Values.auth.peer.secureTransport) }}
 auth.peer.secureTransport: a restarted member could not reach the others; keep this value, or restore a snapshot into a new release

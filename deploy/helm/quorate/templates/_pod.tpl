@@ -5,8 +5,16 @@
 {{- if regexMatch "(^|/)(bitnami[a-z]*|milvusdb|openebs)/etcd$" .Values.image.repository }}true{{ end -}}
 {{- end -}}
 
+{{/* Beside such a repository, Docker Hub, a tag of etcd and a digest are the parent's too. Others are the user's. */}}
 {{- define "quorate.image" -}}
-{{- $image := include "quorate.namesEtcdImage" . | empty | ternary .Values.image (dict "repository" "quorate") -}}
+{{- $image := .Values.image -}}
+{{- if include "quorate.namesEtcdImage" . -}}
+{{- $registry := $image.registry | default "" -}}
+{{- $tag := $image.tag | default "" | toString -}}
+{{- $image = dict "repository" "quorate"
+  "registry" (regexMatch "(^|\\.)docker\\.io$" $registry | ternary "" $registry)
+  "tag" (regexMatch "^(latest$|v?3([.-]|$))" $tag | ternary "" $tag) -}}
+{{- end -}}
 {{- $registry := .Values.global.imageRegistry | default $image.registry -}}
 {{- with $registry }}{{ . }}/{{ end }}{{ $image.repository -}}
 {{- if $image.digest }}@{{ $image.digest }}{{ else }}:{{ $image.tag | default .Chart.AppVersion }}{{ end -}}

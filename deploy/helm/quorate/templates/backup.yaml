@@ -2,12 +2,18 @@
 {{- $job := .Values.disasterRecovery.cronjob }}
 {{- $claim := .Values.disasterRecovery.pvc }}
 {{- $store := .Values.backupStore }}
+{{- /* The name of a CronJob has at most 52 characters. */}}
+{{- $names := dict
+  "full" (print (include "quorate.fullname" .) "-snapshotter" | trunc 52 | trimSuffix "-")
+  "incremental" (print (include "quorate.fullname" . | trunc 40 | trimSuffix "-") "-incremental") }}
+{{- range $kind, $schedule := dict "full" $job.schedule "incremental" $job.incrementalSchedule }}
+{{- with and $schedule $ }}
+---
 apiVersion: batch/v1
 kind: CronJob
-{{- /* The name of a CronJob has at most 52 characters. */}}
-{{ include "quorate.metadata" (dict "root" . "name" (print (include "quorate.fullname" .) "-snapshotter" | trunc 52 | trimSuffix "-")) }}
+{{ include "quorate.metadata" (dict "root" . "name" (get $names $kind)) }}
 spec:
-  schedule: {{ quote $job.schedule }}
+  schedule: {{ quote $schedule }}
   concurrencyPolicy: Forbid
   successfulJobsHistoryLimit: {{ $job.historyLimit }}
   jobTemplate:
@@ -31,6 +37,9 @@ spec:
               command: [quoratectl, backup, create]
               args:
                 - {{ print "--to=" (include "quorate.backupStore" .) | quote }}
+                {{- if eq $kind "incremental" }}
+                - --incremental
+                {{- end }}
                 - --keep={{ add1 $job.snapshotHistoryLimit }}
                 {{- range $store.encryptTo }}
                 - {{ print "--encrypt-to=" . | quote }}
@@ -52,6 +61,8 @@ spec:
             - {name: spool, emptyDir: {}}
             {{- include "quorate.tlsVolume" (list . "client") | indent 12 }}
             {{- include "quorate.backupVolumes" . | indent 12 }}
+{{- end }}
+{{- end }}
 {{- if and (include "quorate.hasBackupClaim" .) (not $claim.existingClaim) }}
 ---
 apiVersion: v1

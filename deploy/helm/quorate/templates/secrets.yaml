@@ -7,7 +7,7 @@ apiVersion: v1
 kind: Secret
 {{ include "quorate.metadata" (dict "root" . "annotations" (include "quorate.keepWithClaims" .)) }}
 data:
-  etcd-root-password: {{ $rbac.rootPassword | default (b64dec $stored) | default (randAlphaNum 32) | b64enc | quote }}
+  etcd-root-password: {{ include "quorate.rootPassword" . | default (b64dec $stored) | default (randAlphaNum 32) | b64enc | quote }}
 {{- end }}
 {{- $key := .Values.auth.token.privateKey }}
 {{- if and (include "quorate.hasJwt" .) (not $key.existingSecret) }}
@@ -18,4 +18,12 @@ kind: Secret
 {{ include "quorate.metadata" (dict "root" . "suffix" "-jwt-token") }}
 data:
   {{ $key.filename }}: {{ if $stored }}{{ $stored }}{{ else }}{{ genPrivateKey "rsa" | b64enc }}{{ end }}
+{{- else if not (or $key.existingSecret (include "quorate.seesCluster" .)) }}
+---
+# The pods of Bitnami's chart mount a Secret of this name. A Secret's type cannot change, so a sync over them
+# fails here, and neither prunes nor empties their key.
+apiVersion: v1
+kind: Secret
+{{ include "quorate.metadata" (dict "root" . "suffix" "-jwt-token") }}
+type: quorate/placeholder-see-migration-in-docs-helm.md
 {{- end }}

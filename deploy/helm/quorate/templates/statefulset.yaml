@@ -1,6 +1,10 @@
 {{- include "quorate.check" . -}}
 {{- $name := include "quorate.fullname" . -}}
 {{- $selector := include "quorate.selector" . | fromYaml | merge (dict "app.kubernetes.io/component" "etcd") -}}
+{{- /* A selector cannot change, and that of Bitnami's chart 8 lacks the component. */ -}}
+{{- $running := lookup "apps/v1" "StatefulSet" (include "quorate.namespace" .) $name -}}
+{{- $matched := dig "spec" "selector" "matchLabels" dict $running | default (.Values.shortSelector | default false | ternary (include "quorate.selector" . | fromYaml) $selector) -}}
+{{- $mountsToken := ne (toString .Values.automountServiceAccountToken) "false" -}}
 {{- $hasPasswordFile := and (include "quorate.hasAuth" .) .Values.usePasswordFiles -}}
 {{- $snapshotClaim := and .Values.startFromSnapshot.enabled .Values.startFromSnapshot.existingClaim -}}
 {{- /* The kubelet cannot mount one claim as two volumes of a pod. */ -}}
@@ -18,16 +22,16 @@ spec:
   persistentVolumeClaimRetentionPolicy: {{- pick .Values.persistentVolumeClaimRetentionPolicy "whenDeleted" "whenScaled" | toYaml | nindent 4 }}
   {{- end }}
   selector:
-    matchLabels: {{- toYaml $selector | nindent 6 }}
+    matchLabels: {{- toYaml $matched | nindent 6 }}
   template:
     metadata:
-      labels: {{- include "quorate.merge" (list . $selector .Values.podLabels .Values.commonLabels) | nindent 8 }}
+      labels: {{- include "quorate.merge" (list . $matched $selector .Values.podLabels .Values.commonLabels) | nindent 8 }}
       annotations:
         {{- $default := dict "kubectl.kubernetes.io/default-container" "etcd" }}
         {{- include "quorate.merge" (list . .Values.podAnnotations (and .Values.metrics.enabled .Values.metrics.podAnnotations) $default) | nindent 8 }}
     spec:
       serviceAccountName: {{ include "quorate.serviceAccountName" . | quote }}
-      automountServiceAccountToken: true
+      automountServiceAccountToken: {{ $mountsToken }}
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds | default 95 }}
       {{- include "quorate.podBasics" . | nindent 6 }}
       {{- with .Values.affinity | default (include "quorate.affinity" . | fromYaml) }}
@@ -82,6 +86,9 @@ spec:
           resources: {{- include "quorate.resources" .Values | nindent 12 }}
           volumeMounts:
             - {name: data, mountPath: /bitnami/etcd}
+            {{- if not $mountsToken }}
+            - {name: service-account, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
+            {{- end }}
             {{- if $hasPasswordFile }}
             - {name: password, mountPath: /opt/bitnami/etcd/secrets, readOnly: true}
             {{- end }}
@@ -103,6 +110,15 @@ spec:
       volumes:
         {{- if not .Values.persistence.enabled }}
         - {name: data, emptyDir: {}}
+        {{- end }}
+        {{- if not $mountsToken }}
+        # The member reads its StatefulSet and witness. Other containers get no token.
+        - name: service-account
+          projected:
+            sources:
+              - serviceAccountToken: {path: token}
+              - configMap: {name: kube-root-ca.crt}
+              - downwardAPI: {items: [{path: namespace, fieldRef: {fieldPath: metadata.namespace}}]}
         {{- end }}
         {{- if $hasPasswordFile }}
         {{- include "quorate.secretVolume" (list . "password" (include "quorate.passwordSecret" .)) | nindent 8 }}

@@ -120,7 +120,8 @@ impl Workload {
 fn write_secret(secret: &Value) {
     let directory = secret_directory(&read::<String>(&secret["metadata"]["name"]));
     fs::create_dir_all(&directory).unwrap();
-    for (key, value) in read::<HashMap<String, String>>(&secret["data"]) {
+    for (key, value) in read::<Option<HashMap<String, String>>>(&secret["data"]).unwrap_or_default()
+    {
         fs::write(format!("{directory}/{key}"), BASE64_STANDARD.decode(value).unwrap()).unwrap();
     }
 }
