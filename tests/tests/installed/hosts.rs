@@ -235,11 +235,16 @@ async fn mistakes() {
     lab.run(&format!(
         "{TOOLS}; printf 'Host db3\\nHostName 10.0.0.3\\n' >>.ssh/config\n\
          ssh root@10.0.0.1 systemd-run --unit=etcd sleep infinity\n\
-         ssh root@10.0.0.2 systemd-run --unit=other /usr/sbin/sshd -D -p 2380"
+         ssh root@10.0.0.2 systemd-run --unit=other /usr/sbin/sshd -D -p 2380\n\
+         ssh root@10.0.0.3 'mkdir /var/lib/quorate; mount -t tmpfs -o size=9m small /var/lib/quorate\n\
+         echo /usr/bin/date -d 1hour +%s >/usr/sbin/date; chmod +x /usr/sbin/date'"
     ));
     let first_run = "quoratectl cluster up m1=10.0.0.1 root@10.0.0.2 db3";
     let output = lab.refuses(&format!("{first_run} 10.0.0.9"), "etcd.service");
-    assert!(output.contains("2380 is in use") && output.contains("No route to host"), "{output}");
+    for problem in ["2380 is in use", "free disk space", "s ahead of", "No route to host"] {
+        assert!(output.contains(problem), "{output}");
+    }
+    lab.run("ssh root@10.0.0.3 'umount /var/lib/quorate && rm /usr/sbin/date'");
     lab.run("ssh root@10.0.0.1 systemctl stop etcd; ssh root@10.0.0.2 systemctl stop other");
     assert!(lab.run(&format!("{first_run} --dry-run")).contains("db3 (10.0.0.3): install"));
     lab.run(&format!("test ! -e cluster.yaml -a ! -e tls; {first_run}"));

@@ -67,7 +67,7 @@ pub struct ClusterFile {
     #[serde(default = "enabled")]
     pub authentication: bool,
     /// The validity of the hosts' and root's certificates.
-    #[serde(default = "one_year")]
+    #[serde(default = "one_year", deserialize_with = "number")]
     pub certificate_days: u32,
     /// Scheduled backups.
     #[serde(default, deserialize_with = "or_default")]
@@ -126,7 +126,8 @@ impl ClusterFile {
     /// As [`Self::check`], and when the text has another structure.
     pub fn parse(text: &str) -> Result<Self, Failure> {
         let invalid = |error: &dyn std::fmt::Display| Failure::Input(format!("{NAME}: {error}"));
-        let mut file: Self = serde_yaml::from_str(text).map_err(|error| invalid(&error))?;
+        let mut file: Self = serde_yaml::from_str(text)
+            .map_err(|error| invalid(&format!("{error}{}", remedy(text))))?;
         file.settings = in_lower_case(file.settings);
         file.check().map_err(|error| invalid(&error))?;
         Ok(file)
@@ -278,6 +279,24 @@ fn in_lower_case(settings: Mapping) -> Mapping {
     settings.into_iter().map(|(key, value)| (lower(key), value)).collect()
 }
 
+/// What to do about the mistakes that cannot be seen, and that the parser describes worst.
+fn remedy(text: &str) -> &'static str {
+    match () {
+        () if text.contains('\u{a0}') => "; replace the no-break spaces with normal spaces",
+        () if text.lines().any(|line| line.starts_with('\t')) => {
+            "; indent with spaces, not with tabs"
+        }
+        () => "",
+    }
+}
+
+/// A number, with or without quotes.
+fn number<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u32, D::Error> {
+    let text = String::deserialize(deserializer)?;
+    text.parse()
+        .map_err(|_| de::Error::custom(format!("certificate-days is {text:?}, not a whole number")))
+}
+
 fn enabled() -> bool {
     true
 }
@@ -324,6 +343,9 @@ mod tests {
         for (text, part) in [
             ("", "hosts"),
             ("hosts: []", "1 to 7"),
+            ("hosts:\n\t- a", "not with tabs"),
+            ("hosts: [a]\nbackup:\u{a0}{}\nsettings: {}", "no-break"),
+            ("hosts: [a]\ncertificate-days: '7'", "from 60"),
             ("hosts: [a, A]", "repeats"),
             ("hosts: ['a; reboot']", "not a host"),
             ("hosts: [-v@a]", "ssh destination"),
