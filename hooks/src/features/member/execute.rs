@@ -263,12 +263,12 @@ impl Executor<'_> {
         }
         if lock == RestartLock::NotNeeded {
             let change = self.change(&run.settings, wanted);
+            let is_new = self.stored.running.as_ref().is_some_and(|running| running != wanted);
             let outcome = self.switch_generation(run, wanted, step, outcome)?;
-            // A hook that was killed during this change has left its locks.
-            if let Some(change) =
-                change.filter(|_| is_ready(outcome.agent.as_ref()) && self.stored.refused.is_none())
-            {
-                end_trial(&self.unit.agent(), &change);
+            // A hook that was killed during this restart has left its locks.
+            let has_succeeded = is_ready(outcome.agent.as_ref()) && self.stored.refused.is_none();
+            if has_succeeded && (is_new || change.is_some()) {
+                change.iter().for_each(|change| end_trial(&self.unit.agent(), change));
                 restart::release_lock(self.unit);
             }
             return Ok(outcome);

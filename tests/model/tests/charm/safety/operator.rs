@@ -21,7 +21,7 @@ pub const REAL_SEEDS: Range<u64> = 0..2;
 const SEEDS: Range<u64> = 0..20;
 const SEEDS_EXTENDED: Range<u64> = 0..200;
 /// Seeds that have found a fault in the charm. They run in addition to the others.
-const REGRESSIONS: [u64; 7] = [102, 123, 221, 240, 325, 1220, 1805];
+const REGRESSIONS: [u64; 9] = [102, 123, 196, 221, 240, 325, 1220, 1566, 1805];
 /// How long pending hooks may run before the next step. Some wait for minutes for a machine that is off.
 const HOOKS_MAX: Duration = Duration::from_secs(15);
 /// How long a quorum may be unavailable. Covers a restart that is rolled back.
