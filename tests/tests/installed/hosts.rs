@@ -72,7 +72,7 @@ async fn membership() {
 
     lab.run("touch writing; flock writer.lock writer &>writer.log &");
     lab.run("ip link set host4 down");
-    lab.refuses("quoratectl cluster up", "take it out of the hosts");
+    lab.refuses("quoratectl cluster up", "remove it from the list of hosts");
     lab.apply(&[1, 5, 6]);
     let members = voters(&lab);
     lab.run("ip link set host4 up");

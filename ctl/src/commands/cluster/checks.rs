@@ -25,7 +25,8 @@ const FREE_BYTES_MIN: u64 = 1 << 30;
 /// # Errors
 /// One line for each problem.
 pub async fn check_hosts(deployment: &Deployment, survey: &Survey) -> Result<(), Failure> {
-    let unreachable = |failure| format!("{failure}; start that host, or take it out of the hosts");
+    let unreachable =
+        |failure| format!("{failure}; start that host, or remove it from the list of hosts");
     let mut problems: Vec<String> = survey.failures.iter().map(unreachable).collect();
     let wanted =
         Vec::from_iter(survey.reports.iter().filter(|it| deployment.wants(&it.host.member)));
