@@ -123,7 +123,11 @@ impl Executor<'_> {
         let written_ms = host.call(&["copy"]).files(self.reloadable_files(host)?).run().await?;
         let written_ms = written_ms.trim().parse().unwrap_or(u64::MAX);
         let loaded = waits::until(RELOAD_MAX, async || {
-            let status = Facts::of_member(host).await?.status.unwrap_or_default();
+            let facts = Facts::of_member(host).await?;
+            if facts.status.is_none() && facts.property("service", "ActiveState") == "active" {
+                return Ok(Err("its admin socket does not respond".to_owned()));
+            }
+            let status = facts.status.unwrap_or_default();
             Ok(match (status.certificates_read_ms, status.certificate_problems.first()) {
                 (_, Some(problem)) => Err(printable(problem)),
                 (Some(read_ms), None) if read_ms < written_ms => {

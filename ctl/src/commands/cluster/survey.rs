@@ -119,6 +119,12 @@ impl Survey {
                 (report.facts.field("tls/root.pem"), pki.as_ref().map(Pki::clients));
             clients.is_some_and(|ca| ca.has_issued(cert) && !ca.ledger().is_revoked(cert))
         };
+        let is_unknown = self.view().is_some() && self.has_authentication().is_none();
+        if deployment.file.authentication && is_unknown {
+            let text = "no member reports whether authentication is enabled; check sudo quorate admin auth on a \
+                        host, and run the command again";
+            return Err(Failure::Other(text.to_owned()));
+        }
         let keeps_history = |report: &Report| {
             report.facts.has("database")
                 && report.facts.settings().is_some_and(|it| !it.contains_key(RETENTION))
