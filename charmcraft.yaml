@@ -4,7 +4,7 @@
 type: charm
 
 links:
-  documentation: https://github.com/quorate/quorate/blob/main/docs/charm.md
+  documentation: https://github.com/quorate/quorate/blob/main/docs/guide/juju.md
   issues: https://github.com/quorate/quorate/issues
   source: https://github.com/quorate/quorate
 

@@ -10,7 +10,7 @@ RUN sh deploy/image/assemble.sh target/dist target/notices /image && chown 65532
 
 FROM scratch
 COPY --from=build /image /
-# No USER: a member drops root privileges itself, unless its data or keys need root (docs/docker.md).
+# No USER: a member drops root privileges itself, unless its data or keys need root (docs/reference/image.md).
 ENV PATH=/usr/local/bin:/bin ETCD_ADMIN_SOCKET=/dev/shm/quorate.sock QUORATE_UID=65532
 WORKDIR /
 EXPOSE 2379 2380 2381 4100

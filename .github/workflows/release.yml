@@ -82,6 +82,6 @@ jobs:
           PRERELEASE: ${{ contains(github.ref_name, '-') }}
         run: |
           source=$GITHUB_SERVER_URL/$GH_REPO/blob/$GITHUB_REF_NAME
-          notes="[Changelog]($source/CHANGELOG.md), [install]($source/docs/install.md), [upgrade]($source/docs/upgrade.md)"
+          notes="[Changelog]($source/CHANGELOG.md), [install]($source/docs/guide/install.md), [upgrade]($source/docs/guide/upgrade.md)"
           gh release create "$GITHUB_REF_NAME" target/publish/all/* --verify-tag --prerelease="$PRERELEASE" \
             --title "Quorate ${GITHUB_REF_NAME#v}" --notes "$notes"

@@ -11,7 +11,7 @@ use crate::outcome::{Failure, Outcome, refused, results};
 use crate::refresh::refresh;
 
 /// Where to read on when the agent cannot recover while it runs.
-const BY_HAND: &str = "see \"With Juju\" in docs/recovery.md";
+const BY_HAND: &str = "see \"With Juju\" in docs/guide/recovery.md";
 
 /// Ends the token while the unreachable units may have a quorum. With it the operator states that they are stopped.
 const OTHERS_STOPPED: &str = "-others-are-stopped";
@@ -39,7 +39,7 @@ pub(crate) fn rebuild_cluster(unit: &Unit, parameters: &Parameters) -> Outcome {
     if is_serving.transpose()? != Some(true) {
         return Err(Failure::new(format!(
             "the member was recovered as cluster {cluster_id} but does not serve: see journalctl -u {}, and \
-             \"If the lost members come back\" in docs/recovery.md",
+             \"If the lost members come back\" in docs/guide/recovery.md",
             unit.paths.service()
         )));
     }
@@ -245,7 +245,7 @@ mod tests {
         assert_eq!(message(&healthy), "nothing was changed: a quorum");
         let mut rolled_back = plan();
         rolled_back.members[1].state = "rolled-back".into();
-        assert!(message(&rolled_back).ends_with("docs/recovery.md"));
+        assert!(message(&rolled_back).ends_with("docs/guide/recovery.md"));
     }
 
     #[test]

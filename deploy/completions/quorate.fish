@@ -100,7 +100,7 @@ complete -c quorate -n "__fish_quorate_needs_command" -l value-cache-bytes -d 'M
 complete -c quorate -n "__fish_quorate_needs_command" -l witness -d 'Where quorate boot records that the cluster exists: file:PATH, kubernetes:CONFIGMAP or a discovery URL. The witness does not vote. Implied by --discovery.' -r -f
 complete -c quorate -n "__fish_quorate_needs_command" -l metrics -d 'Whether /metrics includes histograms per gRPC method.' -r -f -a "basic\t''
 extensive\t''"
-complete -c quorate -n "__fish_quorate_needs_command" -l listen-metrics-urls -d 'Additional URLs that serve only /metrics and the health endpoints.' -r -f
+complete -c quorate -n "__fish_quorate_needs_command" -l listen-metrics-urls -d 'Additional URLs that serve only /metrics, the health endpoints and the status page.' -r -f
 complete -c quorate -n "__fish_quorate_needs_command" -l log-outputs -d 'Log destinations: stderr, stdout, systemd/journal or file paths; default means stderr.' -r -f
 complete -c quorate -n "__fish_quorate_needs_command" -l log-level -d 'Minimum level of messages to log.' -r -f -a "debug\t''
 info\t''
@@ -254,7 +254,7 @@ complete -c quorate -n "__fish_quorate_using_subcommand boot" -l value-cache-byt
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l witness -d 'Where quorate boot records that the cluster exists: file:PATH, kubernetes:CONFIGMAP or a discovery URL. The witness does not vote. Implied by --discovery.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l metrics -d 'Whether /metrics includes histograms per gRPC method.' -r -f -a "basic\t''
 extensive\t''"
-complete -c quorate -n "__fish_quorate_using_subcommand boot" -l listen-metrics-urls -d 'Additional URLs that serve only /metrics and the health endpoints.' -r -f
+complete -c quorate -n "__fish_quorate_using_subcommand boot" -l listen-metrics-urls -d 'Additional URLs that serve only /metrics, the health endpoints and the status page.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l log-outputs -d 'Log destinations: stderr, stdout, systemd/journal or file paths; default means stderr.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l log-level -d 'Minimum level of messages to log.' -r -f -a "debug\t''
 info\t''
@@ -399,7 +399,7 @@ complete -c quorate -n "__fish_quorate_using_subcommand check" -l value-cache-by
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l witness -d 'Where quorate boot records that the cluster exists: file:PATH, kubernetes:CONFIGMAP or a discovery URL. The witness does not vote. Implied by --discovery.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l metrics -d 'Whether /metrics includes histograms per gRPC method.' -r -f -a "basic\t''
 extensive\t''"
-complete -c quorate -n "__fish_quorate_using_subcommand check" -l listen-metrics-urls -d 'Additional URLs that serve only /metrics and the health endpoints.' -r -f
+complete -c quorate -n "__fish_quorate_using_subcommand check" -l listen-metrics-urls -d 'Additional URLs that serve only /metrics, the health endpoints and the status page.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l log-outputs -d 'Log destinations: stderr, stdout, systemd/journal or file paths; default means stderr.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l log-level -d 'Minimum level of messages to log.' -r -f -a "debug\t''
 info\t''
@@ -519,7 +519,7 @@ complete -c quorate -n "__fish_quorate_using_subcommand admin; and __fish_seen_s
 complete -c quorate -n "__fish_quorate_using_subcommand admin; and __fish_seen_subcommand_from reset-password" -l timeout-s -d 'Seconds to wait for the response. The operation may continue after the timeout' -r
 complete -c quorate -n "__fish_quorate_using_subcommand admin; and __fish_seen_subcommand_from reset-password" -l v2 -d 'Reset the password of a v2 API user'
 complete -c quorate -n "__fish_quorate_using_subcommand admin; and __fish_seen_subcommand_from reset-password" -s h -l help -d 'Print help'
-complete -c quorate -n "__fish_quorate_using_subcommand admin; and __fish_seen_subcommand_from auth" -l changes -d 'A JSON file with the list of changes to apply; see docs/admin.md' -r
+complete -c quorate -n "__fish_quorate_using_subcommand admin; and __fish_seen_subcommand_from auth" -l changes -d 'A JSON file with the list of changes to apply; see docs/reference/admin.md' -r
 complete -c quorate -n "__fish_quorate_using_subcommand admin; and __fish_seen_subcommand_from auth" -l socket -d 'The member\'s --admin-socket. Default: ETCD_ADMIN_SOCKET, else admin-socket in /etc/quorate/quorate.yaml' -r -F
 complete -c quorate -n "__fish_quorate_using_subcommand admin; and __fish_seen_subcommand_from auth" -l timeout-s -d 'Seconds to wait for the response. The operation may continue after the timeout' -r
 complete -c quorate -n "__fish_quorate_using_subcommand admin; and __fish_seen_subcommand_from auth" -s h -l help -d 'Print help'
@@ -614,7 +614,7 @@ complete -c quorate -n "__fish_quorate_using_subcommand recover" -l value-cache-
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l witness -d 'Where quorate boot records that the cluster exists: file:PATH, kubernetes:CONFIGMAP or a discovery URL. The witness does not vote. Implied by --discovery.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l metrics -d 'Whether /metrics includes histograms per gRPC method.' -r -f -a "basic\t''
 extensive\t''"
-complete -c quorate -n "__fish_quorate_using_subcommand recover" -l listen-metrics-urls -d 'Additional URLs that serve only /metrics and the health endpoints.' -r -f
+complete -c quorate -n "__fish_quorate_using_subcommand recover" -l listen-metrics-urls -d 'Additional URLs that serve only /metrics, the health endpoints and the status page.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l log-outputs -d 'Log destinations: stderr, stdout, systemd/journal or file paths; default means stderr.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l log-level -d 'Minimum level of messages to log.' -r -f -a "debug\t''
 info\t''
@@ -761,7 +761,7 @@ complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l value-cach
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l witness -d 'Where quorate boot records that the cluster exists: file:PATH, kubernetes:CONFIGMAP or a discovery URL. The witness does not vote. Implied by --discovery.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l metrics -d 'Whether /metrics includes histograms per gRPC method.' -r -f -a "basic\t''
 extensive\t''"
-complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l listen-metrics-urls -d 'Additional URLs that serve only /metrics and the health endpoints.' -r -f
+complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l listen-metrics-urls -d 'Additional URLs that serve only /metrics, the health endpoints and the status page.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l log-outputs -d 'Log destinations: stderr, stdout, systemd/journal or file paths; default means stderr.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l log-level -d 'Minimum level of messages to log.' -r -f -a "debug\t''
 info\t''

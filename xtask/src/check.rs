@@ -147,7 +147,7 @@ mod tests {
         }
         assert!(!of_store.contains("quorate-api") && !of_store.contains("quorate-juju"));
         assert_eq!(names(&["tests/model/src/lib.rs"]), ["quorate-model"].into());
-        assert!(names(&["docs/flags.md"]).is_superset(&READ_OTHER_FILES.into()));
+        assert!(names(&["docs/reference/flags.md"]).is_superset(&READ_OTHER_FILES.into()));
         assert_eq!(names(&["Cargo.lock"]).len(), packages.len());
         assert!(names(&[]).is_empty());
     }

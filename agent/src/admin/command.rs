@@ -121,7 +121,7 @@ enum AdminCommand {
     },
     /// List the v3 users and roles, or change them. Needs no credentials.
     Auth {
-        /// A JSON file with the list of changes to apply; see docs/admin.md.
+        /// A JSON file with the list of changes to apply; see docs/reference/admin.md.
         #[arg(long, value_name = "file", value_parser = read_changes)]
         changes: Option<Value>,
     },

@@ -2,7 +2,7 @@
 //!
 //! The socket is served for the whole life of the process, even when no member is running. Only root and
 //! the process's own user may connect. Handlers reach the store only through the same code as the client
-//! services. docs/admin.md describes every path.
+//! services. docs/reference/admin.md describes every path.
 //!
 //! - [`Server`]: the socket, and the connections it takes
 //! - [`Command`]: the other end, `quorate admin`

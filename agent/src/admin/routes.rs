@@ -87,7 +87,7 @@ const ROUTES: &[(&str, &[(Method, Call)])] = &[
 pub async fn answer(lifecycle: &Arc<Lifecycle>, uid: u32, request: Request<Incoming>) -> Reply {
     let path = request.uri().path();
     let Some((_, methods)) = ROUTES.iter().find(|(known, _)| *known == path) else {
-        let error = format!("unknown path {path}; docs/admin.md lists the paths");
+        let error = format!("unknown path {path}; docs/reference/admin.md lists the paths");
         return response::of::<()>(Err(AdminError::new(
             StatusCode::NOT_FOUND,
             "unknown-path",

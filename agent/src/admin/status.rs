@@ -22,7 +22,7 @@ use crate::member::report;
 use crate::member::transfers::SnapshotTransfer;
 use crate::services::diagnostics;
 
-/// The status response; docs/admin.md describes each field.
+/// The status response; docs/reference/admin.md describes each field.
 #[derive(Debug, Default, Serialize)]
 pub struct Status {
     name: String,

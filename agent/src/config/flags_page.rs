@@ -1,4 +1,4 @@
-//! docs/flags.md, from the tables.
+//! docs/reference/flags.md, from the tables.
 
 use std::fmt::Write;
 

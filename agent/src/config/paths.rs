@@ -2,7 +2,7 @@
 
 use std::path::{Component, Path, PathBuf};
 
-/// The folder in a data directory that a member makes, archives and deletes; docs/formats/identity.md.
+/// The folder in a data directory that a member makes, archives and deletes; docs/design/formats/identity.md.
 const MEMBER: &str = "member";
 
 /// Strips an optional `unix://` prefix from a socket path.

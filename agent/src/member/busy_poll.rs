@@ -1,7 +1,7 @@
 //! Busy-polls for the next write of a single sequential client.
 //!
 //! A client that writes in a loop sends its next request within about 60 us. A thread that sleeps meanwhile
-//! wakes on a halted CPU with cold caches, which costs that client 10% or more (docs/decisions/0015). So
+//! wakes on a halted CPU with cold caches, which costs that client 10% or more (docs/design/decisions/0015). So
 //! the thread that responded polls its sockets without sleeping, for at most [`POLL_MAX`], and only if the
 //! previous write arrived that quickly. Other tasks run first, and there is no polling while other writes
 //! are in flight.

@@ -1,6 +1,6 @@
 //! Requests between members other than raft messages.
 
-/// A request type and its wire number (docs/formats/peer.md). Each handler lives with its feature.
+/// A request type and its wire number (docs/design/formats/peer.md). Each handler lives with its feature.
 /// The crate `raft` answers number 18.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]

@@ -1,6 +1,6 @@
 //! A member's status report, which any member can fetch for its status page.
 //!
-//! Sent between members as JSON (docs/formats/peer.md): later releases may add fields, and earlier ones
+//! Sent between members as JSON (docs/design/formats/peer.md): later releases may add fields, and earlier ones
 //! ignore unknown fields.
 
 use std::time::Duration;

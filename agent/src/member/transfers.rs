@@ -9,7 +9,7 @@ use super::health::name_of;
 /// A smaller transfer is over before anybody could act on it, so it does not change the health verdict.
 const NOTABLE_BYTES_MIN: u64 = 64 << 20;
 
-/// One transfer in progress; docs/admin.md describes the fields.
+/// One transfer in progress; docs/reference/admin.md describes the fields.
 #[derive(Debug, Serialize)]
 pub struct SnapshotTransfer {
     peer: String,

@@ -1,4 +1,4 @@
-//! Metrics with etcd's names, cheap to update and encoded only at scrape time. docs/metrics.md lists them,
+//! Metrics with etcd's names, cheap to update and encoded only at scrape time. docs/reference/metrics.md lists them,
 //! and a test compares it with what a member exports. After adding a metric, run `cargo xtask docs`.
 
 mod apply;

@@ -1,4 +1,4 @@
-//! Extensions of the Status and Snapshot RPCs through which backups reach v2 data (docs/formats/backup.md).
+//! Extensions of the Status and Snapshot RPCs through which backups reach v2 data (docs/design/formats/backup.md).
 //!
 //! etcd and earlier releases skip the unknown field. They return an ordinary status, and a snapshot without v2 data.
 

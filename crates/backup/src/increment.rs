@@ -1,5 +1,5 @@
 //! The incremental backup file: the events of whole revisions, then a trailer with the state that has no revision.
-//! Consecutive files may be concatenated. docs/formats/backup-store.md has the byte layout.
+//! Consecutive files may be concatenated. docs/design/formats/backup-store.md has the byte layout.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read, Seek, Write};

@@ -3,7 +3,7 @@
 //!
 //! The Snapshot RPC writes backups. `quorate snapshot` and the import of an etcd data directory read them. This crate
 //! must never write into a non-empty location, leave an incomplete directory that looks complete, or accept a wrong
-//! checksum unless told to. docs/formats/backup.md lists the buckets; this crate's DESIGN.md describes what is read
+//! checksum unless told to. docs/design/formats/backup.md lists the buckets; this crate's DESIGN.md describes what is read
 //! from etcd's data directory.
 //!
 //! - [`write()`]: writes a member's state to a file

@@ -1,4 +1,4 @@
-//! The byte layout of pages, elements and meta pages, as specified in docs/formats/bolt.md.
+//! The byte layout of pages, elements and meta pages, as specified in docs/design/formats/bolt.md.
 
 use std::fmt;
 

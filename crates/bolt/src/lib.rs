@@ -3,8 +3,8 @@
 //! The Snapshot RPC and the import use this crate. It handles buckets, keys and values, and knows nothing about what
 //! etcd stores in them. It must never write a file that fails bbolt's checks, and never trust a file it reads: lengths
 //! and page numbers are checked against the file size, and key order and tree depth bound the work. Files are never
-//! modified in place: they are either written once, sequentially, or read. docs/formats/bolt.md specifies the format,
-//! and docs/decisions/0013-own-bolt-file.md explains why we have our own implementation.
+//! modified in place: they are either written once, sequentially, or read. docs/design/formats/bolt.md specifies the format,
+//! and docs/design/decisions/0013-own-bolt-file.md explains why we have our own implementation.
 //!
 //! - [`Writer`], [`BucketWriter`]: write a file from sorted pairs, page by page.
 //! - [`Reader`], [`Bucket`]: iterate over a bucket in key order, with one page in memory per tree level.

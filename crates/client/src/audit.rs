@@ -1,4 +1,4 @@
-//! A line of the audit log, as members write it and `quoratectl audit` reads it (docs/audit.md).
+//! A line of the audit log, as members write it and `quoratectl audit` reads it (docs/reference/audit.md).
 //!
 //! Every text that a client can choose is [escaped](crate::printable).
 

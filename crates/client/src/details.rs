@@ -1,4 +1,4 @@
-//! Quorate's extension of the Status RPC (docs/formats/status.md).
+//! Quorate's extension of the Status RPC (docs/design/formats/status.md).
 //!
 //! The field numbers are far above etcd's, so etcd and earlier releases ignore the request's fields and send none of the
 //! response's. A member adds its fields only when asked, so other clients receive exactly etcd's message.

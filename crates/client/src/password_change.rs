@@ -1,4 +1,4 @@
-//! Quorate's extension of the UserChangePassword RPC (docs/formats/status.md).
+//! Quorate's extension of the UserChangePassword RPC (docs/design/formats/status.md).
 //!
 //! As in etcd, the call succeeds without effect for a user that was added with `--no-password`. A member tells a client
 //! that asks; etcd and earlier releases ignore the request's extra field.

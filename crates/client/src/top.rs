@@ -1,4 +1,4 @@
-//! The Top call: one member's recent load by client, key prefix and operation (docs/formats/diagnostics.md).
+//! The Top call: one member's recent load by client, key prefix and operation (docs/design/formats/diagnostics.md).
 
 use std::ops::AddAssign;
 

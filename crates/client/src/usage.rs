@@ -1,4 +1,4 @@
-//! The Usage and UsageV2 calls: space by key prefix (docs/formats/diagnostics.md).
+//! The Usage and UsageV2 calls: space by key prefix (docs/design/formats/diagnostics.md).
 
 use std::cmp::Reverse;
 

@@ -4,7 +4,7 @@
 //! [`Verdict::of`] sums the findings up. [`QuotaUsage`] and [`Validity`] hold the thresholds for quotas and certificates.
 //!
 //! The crate does no I/O, reads no clock and depends only on serde, because every hook of the charm links it
-//! (docs/decisions/0022-one-list-of-health-findings.md).
+//! (docs/design/decisions/0022-one-list-of-health-findings.md).
 
 mod facts;
 mod findings;

@@ -5,7 +5,7 @@
 
 #[cfg(not(target_os = "linux"))]
 compile_error!(
-    "Quorate requires Linux. Build and run it on a Linux machine, or in a Linux VM or container (docs/docker.md)."
+    "Quorate requires Linux. Build and run it on a Linux machine, or in a Linux VM or container (docs/guide/docker.md)."
 );
 
 pub mod files;

@@ -3,7 +3,7 @@
 //! `raft` calls this crate, which depends only on `store` and implements [`store::History`]. It must never
 //! acknowledge data that is not fsynced, repair damage silently, or delete data that it cannot replace. Everything
 //! here blocks on I/O, in its own threads; calls that are safe on an async thread say so. Formats are in
-//! docs/formats, and design decisions in this crate's DESIGN.md.
+//! docs/design/formats, and design decisions in this crate's DESIGN.md.
 //!
 //! - [`Log`]: votes and entries, synced before they are acknowledged.
 //! - [`Backend`]: rows, leases, alarms and the applied position, written asynchronously to client responses.
@@ -16,7 +16,7 @@
 
 /// The remedy for data that cannot be used. An error cannot know whether the data is the last copy.
 const REPLACE_IF_QUORUM: &str = "if the other members have a quorum, replace this member (remove it, then add it again with \
-    an empty data directory); otherwise keep its files and see docs/recovery.md";
+    an empty data directory); otherwise keep its files and see docs/guide/recovery.md";
 
 mod backend;
 #[cfg(test)]

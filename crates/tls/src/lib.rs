@@ -1,7 +1,7 @@
 //! Certificates and TLS: load, reload while running, verify, make.
 //!
 //! This is the only crate that uses rustls directly, so all programs share one crypto provider ([`install_provider`],
-//! docs/decisions/0009), one set of certificate rules and the same error messages. It must never fall back to something
+//! docs/design/decisions/0009), one set of certificate rules and the same error messages. It must never fall back to something
 //! weaker: if a file is missing, half written or mismatched, the previous configuration stays in use, and a handshake
 //! that fails any check closes the connection. It must never write a key that other users can read, or put a key into a
 //! log or an error.

@@ -1,4 +1,4 @@
-//! The one provider of cryptography: ring (docs/decisions/0009).
+//! The one provider of cryptography: ring (docs/design/decisions/0009).
 
 use std::sync::{Arc, LazyLock};
 

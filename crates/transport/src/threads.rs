@@ -4,7 +4,7 @@
 //! write crosses no thread but the log's. Each further thread has a runtime of its own, and a new
 //! connection goes to the thread with the fewest: nothing is stolen, no lock is shared between
 //! them, and a busy machine uses all its cores. Measured on two cores against one runtime with two
-//! work-stealing threads: docs/decisions/0007-one-runtime-per-thread.md.
+//! work-stealing threads: docs/design/decisions/0007-one-runtime-per-thread.md.
 
 use std::future::Future;
 use std::io;

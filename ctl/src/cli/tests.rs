@@ -14,7 +14,7 @@ const GLOBAL: &str = "endpoints:s debug:b write-out:s w:s hex:b dial-timeout:d c
     discovery-srv:s d:s discovery-srv-name:s";
 
 /// The commands of etcdctl and etcdutl from 3.4 to 3.7: name, arguments, flags.
-/// The two commands that docs/quoratectl.md lists as missing are left out.
+/// The two commands that docs/reference/quoratectl.md lists as missing are left out.
 const COMMANDS: &[(&str, &str, &str)] = &[
     ("alarm disarm", "", ""),
     ("alarm list", "", ""),

@@ -1,5 +1,5 @@
 # Values have the names of Bitnami's etcd chart unless they are marked "Quorate only". Unknown values are tolerated.
-# docs/helm.md lists the differences. Labels, annotations and lists of Kubernetes objects may contain templates.
+# docs/reference/chart.md lists the differences. Labels, annotations and lists of Kubernetes objects may contain templates.
 
 global:
   imageRegistry: ""
@@ -43,14 +43,14 @@ initialClusterState: ""
 autoCompactionMode: ""
 autoCompactionRetention: ""
 logLevel: info
-# One JSON line on stdout for each write, administrative change and refused request; see docs/audit.md.
+# One JSON line on stdout for each write, administrative change and refused request; see docs/reference/audit.md.
 auditLog:
   enabled: false
   reads: false
   # Limit the logged reads and writes to these key prefixes and users.
   prefixes: []
   users: []
-# Any flag of docs/flags.md. A variable here replaces the chart's variable of the same name.
+# Any flag of docs/reference/flags.md. A variable here replaces the chart's variable of the same name.
 extraEnvVars: []
 extraEnvVarsCM: ""
 extraEnvVarsSecret: ""
@@ -168,7 +168,7 @@ disasterRecovery:
     # Quorate only.
     accessModes: [ReadWriteMany]
 
-# Quorate only. See docs/backup.md.
+# Quorate only. See docs/guide/backup.md.
 backupStore:
   # s3://bucket/prefix, az://container/prefix or gs://bucket/prefix, instead of disasterRecovery.pvc.
   url: ""

@@ -1,4 +1,4 @@
-# Three members with a small volume each. Runs on a single-node Kubernetes cluster; see docs/kubernetes.md.
+# Three members with a small volume each. Runs on a single-node Kubernetes cluster; see docs/guide/kubernetes.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

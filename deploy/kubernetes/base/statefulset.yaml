@@ -100,7 +100,7 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 3
-          # The value cache takes a quarter of the memory limit; docs/kubernetes.md has the sizing.
+          # The value cache takes a quarter of the memory limit; docs/reference/kubernetes.md has the sizing.
           # No CPU limit: a throttled leader misses heartbeats.
           resources:
             requests: {cpu: 100m, memory: 256Mi}

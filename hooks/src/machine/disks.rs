@@ -11,7 +11,7 @@ use crate::model::data::{ARCHIVE_INFIX, Capacity, DataDir, Disk, Owner, Storage,
 use crate::model::error::FileError;
 use crate::model::paths::Paths;
 
-/// The member's subdirectory of the data directory (docs/formats/identity.md).
+/// The member's subdirectory of the data directory (docs/design/formats/identity.md).
 const MEMBER: &str = "member";
 
 /// Name of the owner marker inside an archived directory.

@@ -4,7 +4,7 @@ use serde::Deserialize;
 
 use super::agent::unit_text;
 
-/// The agent's comparison of the survivors; see `GET /v1/recovery` in docs/admin.md.
+/// The agent's comparison of the survivors; see `GET /v1/recovery` in docs/reference/admin.md.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(default)]
 pub struct RecoveryPlan {

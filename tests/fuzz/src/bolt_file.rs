@@ -1,4 +1,4 @@
-//! bbolt files (docs/formats/bolt.md), and etcd's buckets in them.
+//! bbolt files (docs/design/formats/bolt.md), and etcd's buckets in them.
 //!
 //! Each piece is a page without its trailing zeros. The checksum of a meta page is repaired unless it is zero.
 

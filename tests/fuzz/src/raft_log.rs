@@ -1,4 +1,4 @@
-//! Segments of the raft log (docs/formats/log.md): recovery, reading, and appending after recovery.
+//! Segments of the raft log (docs/design/formats/log.md): recovery, reading, and appending after recovery.
 //!
 //! Each piece is a segment file; an empty one is a missing file. Checksums are repaired, except in records whose
 //! checksum field is zero.

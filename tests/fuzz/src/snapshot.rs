@@ -1,4 +1,4 @@
-//! The snapshot that a member receives from the leader (docs/formats/snapshot.md): received, installed, loaded and used.
+//! The snapshot that a member receives from the leader (docs/design/formats/snapshot.md): received, installed, loaded and used.
 //!
 //! Each piece is a record's kind and payload; an empty one ends a chunk. Lengths, checksums and the trailer are
 //! computed. A record of the kind [`UNFRAMED`] goes into the chunk as it is.

@@ -1,7 +1,7 @@
 //! Checks that a lease expires at most one checkpoint interval late, also across elections and restarts, and on time
 //! under one leader.
 //!
-//! Only time in which a leader serves with a quorum counts. The count starts again wherever docs/leases.md allows a lease its
+//! Only time in which a leader serves with a quorum counts. The count starts again wherever docs/reference/leases.md allows a lease its
 //! whole TTL again.
 
 use std::collections::BTreeMap;

@@ -1,5 +1,5 @@
 //! The deterministic simulator: whole clusters of real members under random faults, in simulated time.
-//! docs/simulator.md explains how to use it and what it does not cover.
+//! docs/design/simulator.md explains how to use it and what it does not cover.
 //!
 //! | Layer | Holds |
 //! |---|---|

@@ -44,14 +44,14 @@ async fn readme() {
 
 async fn getting_started() {
     let lab = Lab::start(&[]).await;
-    let output = lab.run(&PrintedCommands::of("docs/getting-started.md").script());
+    let output = lab.run(&PrintedCommands::of("docs/guide/getting-started.md").script());
     // Read from the new cluster, without member a, and from a after its disk was lost.
     assert_eq!(output.matches("greeting\nhello\n").count(), 3, "{output}");
     assert_eq!(lab.run("ls -d tour/*.etcd"), "tour/a.etcd\ntour/b.etcd\ntour/c.etcd\n");
 }
 
 async fn three_hosts() {
-    let (page, lab) = (PrintedCommands::of("docs/cluster.md"), Lab::start(&HOSTS).await);
+    let (page, lab) = (PrintedCommands::of("docs/guide/hosts.md"), Lab::start(&HOSTS).await);
     let recipe = |heading| lab.run(&format!("source tls/root.env\n{}", page.under(heading)));
     let output = lab.run(&page.under("Set up a cluster"));
     assert!(output.contains("is healthy") && output.contains("Nothing to do"), "{output}");
@@ -88,9 +88,11 @@ fn fingerprint(lab: &Lab) -> String {
 async fn own_tools() {
     let lab = Lab::start(&HOSTS).await;
     lab.run("cargo install --locked --path ctl; cargo xtask release");
-    lab.run(&PrintedCommands::of("docs/install.md").under("Set up hosts with your own tools"));
+    lab.run(
+        &PrintedCommands::of("docs/guide/install.md").under("Set up hosts with your own tools"),
+    );
     accepts_only_tls_with_a_certificate(&lab);
-    let access = PrintedCommands::of("docs/cluster.md").under("Give an application access");
+    let access = PrintedCommands::of("docs/guide/hosts.md").under("Give an application access");
     lab.run(&format!("source tls/root.env\n{access}"));
     requires_a_user_with_permission(&lab);
     lab.run(

@@ -190,7 +190,8 @@ async fn kills() {
 async fn adoption() {
     let lab = Lab::start(&HOSTS[..3]).await;
     let earlier = PathBuf::from(std::env::var_os(EARLIER_BINARY).unwrap());
-    let by_hand = PrintedCommands::of("docs/install.md").under("Set up hosts with your own tools");
+    let by_hand =
+        PrintedCommands::of("docs/guide/install.md").under("Set up hosts with your own tools");
     lab.run(&format!(
         "mkdir -p target/release-archive; dpkg-deb --raw-extract $QUORATE_TEST_PACKAGE earlier\n\
          cp {0}/quorate {0}/quoratectl earlier/usr/bin; PATH=$PWD/earlier/usr/bin:$PATH\n\
@@ -203,7 +204,7 @@ async fn adoption() {
     lab.start_writer().await;
     let members = voters(&lab);
     lab.refuses(FIRST_RUN, "root's certificate is revoked");
-    let output = lab.run(&PrintedCommands::of("docs/cluster.md").under("Adopt a cluster"));
+    let output = lab.run(&PrintedCommands::of("docs/guide/hosts.md").under("Adopt a cluster"));
     assert_eq!(output.matches(env!("CARGO_PKG_VERSION")).count(), 3, "{output}");
     assert_eq!(voters(&lab), members);
     lab.run("ssh root@10.0.0.2 'cd /etc/quorate && grep warn quorate.yaml && grep keep=9 backup.env && ! ls tls/root.*'");
@@ -341,7 +342,7 @@ impl Lab {
     }
 
     async fn start_writer(&self) {
-        let access = PrintedCommands::of("docs/cluster.md").under("Give an application access");
+        let access = PrintedCommands::of("docs/guide/hosts.md").under("Give an application access");
         self.run(&format!("source tls/root.env\n{access}"));
         self.hand_over_certificates();
         self.run("touch acknowledged failed writing; flock writer.lock writer &>writer.log &");

@@ -1,4 +1,4 @@
-//! Prints how fast a migration is in both directions; docs/performance.md has the command.
+//! Prints how fast a migration is in both directions; docs/design/performance.md has the command.
 
 use std::time::Instant;
 

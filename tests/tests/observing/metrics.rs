@@ -9,7 +9,7 @@ use crate::observing::put;
 /// Prefixes of the Go runtime's and the Go Prometheus client's metrics.
 const GO_PREFIXES: [&str; 2] = ["go_", "promhttp_"];
 
-const DOCUMENT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/metrics.md");
+const DOCUMENT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/metrics.md");
 
 pub fn add(suite: &mut Suite) {
     let name = "metric_types_labels_and_buckets_match_etcd";
@@ -89,7 +89,10 @@ async fn every_metric_is_documented(etcd: Server) {
         if GO_PREFIXES.iter().any(|prefix| name.starts_with(prefix)) {
             continue;
         }
-        assert!(document.contains(&format!("| `{name}` |")), "{name} is not in docs/metrics.md");
+        assert!(
+            document.contains(&format!("| `{name}` |")),
+            "{name} is not in docs/reference/metrics.md"
+        );
     }
 }
 

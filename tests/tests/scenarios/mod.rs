@@ -1,5 +1,5 @@
 //! The failures that a cluster of `quorate boot` must survive, as the numbered list of
-//! docs/scenarios.md.
+//! docs/design/scenarios.md.
 //!
 //! Each case runs in namespaces of its own and gets a [`kubelet::Kubelet`]. A client writes through
 //! every member while the case runs, and its history is checked when the case returns.

@@ -271,9 +271,9 @@ fn a_packed_manifest_names_one_architecture() {
     assert!(descriptors::manifest_for(&root(), "s390x").is_err());
 }
 
-/// Rows of the first table below a heading of docs/charm.md, cells without their back-quotes.
+/// Rows of the first table below a heading of docs/guide/juju.md, cells without their back-quotes.
 fn table(heading: &str) -> BTreeMap<String, Vec<String>> {
-    let page = fs::read_to_string(root().join("docs/charm.md")).unwrap();
+    let page = fs::read_to_string(root().join("docs/guide/juju.md")).unwrap();
     let below = page.split_once(&format!("\n## {heading}\n")).expect(heading).1;
     let rows = below.lines().skip_while(|line| !line.starts_with("| `"));
     rows.take_while(|line| line.starts_with('|'))
@@ -304,11 +304,11 @@ fn the_page_lists_the_options_with_type_and_default() {
 
 #[test]
 fn options_of_the_earlier_charms_have_no_default_and_are_on_the_page() {
-    let page = fs::read_to_string(root().join("docs/charm.md")).unwrap();
+    let page = fs::read_to_string(root().join("docs/guide/juju.md")).unwrap();
     for (name, option) in all_options().iter().filter(|(_, option)| is_of_earlier_charms(option)) {
         assert!(OPTION_TYPES.contains(&text(option, "type")), "option {name}: type");
         assert!(!option.contains_key("default"), "option {name} would always count as set");
-        assert!(page.contains(&format!("`{name}`")), "option {name} is not in docs/charm.md");
+        assert!(page.contains(&format!("`{name}`")), "option {name} is not in docs/guide/juju.md");
     }
 }
 

@@ -81,13 +81,16 @@ fn built(programs: &Programs, folder: &str, completions: [&str; 3]) -> Vec<File>
     executables.into_iter().chain(scripts.map(|(path, script)| File::plain(path, script))).collect()
 }
 
-/// The pages that the README names, as `docs/flags.md`; those for developers are in folders there.
+/// The manual, without the decision records and formats.
 fn pages() -> Result<Vec<String>> {
     let mut pages = Vec::new();
-    for entry in fs::read_dir(root().join("docs")).context("cannot list docs")? {
-        let entry = entry?;
-        if entry.file_type()?.is_file() {
-            pages.push(format!("docs/{}", entry.file_name().to_string_lossy()));
+    for folder in ["docs", "docs/guide", "docs/reference", "docs/design"] {
+        let entries = fs::read_dir(root().join(folder));
+        for entry in entries.with_context(|| format!("cannot list {folder}"))? {
+            let entry = entry?;
+            if entry.file_type()?.is_file() {
+                pages.push(format!("{folder}/{}", entry.file_name().to_string_lossy()));
+            }
         }
     }
     pages.sort();

@@ -131,7 +131,7 @@ mod tests {
             ("./etc/quorate/quorate.yaml", 0o644),
             ("./usr/share/doc/quorate/copyright", 0o644),
             ("./usr/share/doc/quorate/THIRD-PARTY-NOTICES", 0o644),
-            ("./usr/share/doc/quorate/docs/flags.md", 0o644),
+            ("./usr/share/doc/quorate/docs/reference/flags.md", 0o644),
             ("./usr/share/doc/quorate/examples/quorate-backup.service", 0o644),
             ("./usr/share/man/man1/quorate.1.gz", 0o644),
             ("./usr/share/bash-completion/completions/quorate", 0o644),

@@ -1,4 +1,4 @@
-//! The whole list of failure scenarios, and its table in docs/scenarios.md.
+//! The whole list of failure scenarios, and its table in docs/design/scenarios.md.
 //!
 //! The `scenarios` suite owns the list. It writes the list and each case's measurements to a directory.
 
@@ -16,7 +16,7 @@ use crate::step::{has_cargo, must, root, target_dir};
 use crate::test::{self, Plan, Prepared, Report};
 use table::{List, Outcome};
 
-const PAGE: &str = "docs/scenarios.md";
+const PAGE: &str = "docs/design/scenarios.md";
 /// Everything after this line of the page is generated.
 const MARKER: &str = "<!-- Written by `cargo xtask scenarios` from here on. -->\n";
 const LISTING: &str = "test(=scenarios::every_row_has_a_test_or_a_reason)";

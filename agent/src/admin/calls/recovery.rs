@@ -18,7 +18,7 @@ use crate::member::lifecycle::Lifecycle;
 /// The largest revision bump, as in `quorate recover`.
 const BUMP_REVISION_MAX: i64 = 1 << 52;
 
-/// The comparison of the survivors; docs/admin.md describes each field.
+/// The comparison of the survivors; docs/reference/admin.md describes each field.
 #[derive(Serialize)]
 pub struct PlanResponse {
     verdict: &'static str,

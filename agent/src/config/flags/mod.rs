@@ -1,5 +1,5 @@
 //! Every flag there is, as data: the command line, the environment, the file, the help text and
-//! docs/flags.md are all made from these tables, so they cannot disagree.
+//! docs/reference/flags.md are all made from these tables, so they cannot disagree.
 
 mod clustering;
 mod earlier_releases;

@@ -14,7 +14,7 @@ pub(super) const MONITORING: &[Flag] = &[
     Flag::new("metrics", Kind::Choice(&["basic", "extensive"]), "basic", Works,
         "Whether /metrics includes histograms per gRPC method."),
     Flag::new("listen-metrics-urls", Kind::Urls, "", Works,
-        "Additional URLs that serve only /metrics and the health endpoints."),
+        "Additional URLs that serve only /metrics, the health endpoints and the status page."),
 ];
 
 #[rustfmt::skip]

@@ -1,4 +1,4 @@
-//! The audit log: one JSON line for each write, administrative change and refused request (docs/audit.md).
+//! The audit log: one JSON line for each write, administrative change and refused request (docs/reference/audit.md).
 //!
 //! The member that serves a request writes its line, so the members' logs together describe the cluster. A line is built
 //! from keys and names only; no value, password or token reaches this module's output. Logging never waits.

@@ -3,7 +3,7 @@
 //! A single token expires when it is idle or its TTL ends; requests started with it continue. All tokens of
 //! a user are revoked ("void") when the user is deleted, the password changes, authentication is disabled,
 //! or a snapshot skips over auth changes. Requests started with them then end too, however late this member
-//! learns of the revocation (docs/decisions/0011).
+//! learns of the revocation (docs/design/decisions/0011).
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};

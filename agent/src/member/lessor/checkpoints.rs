@@ -1,4 +1,4 @@
-//! The leader's side of lease checkpoints: restoring, writing and clearing them. docs/leases.md has the rules.
+//! The leader's side of lease checkpoints: restoring, writing and clearing them. docs/reference/leases.md has the rules.
 
 use std::time::Duration;
 

@@ -35,7 +35,7 @@ pub async fn import(config: &Config, lifecycle: &Lifecycle) -> anyhow::Result<bo
         from_log = imported.replayed,
         kept = %imported.kept.display(),
         "imported the etcd data; delete the archived etcd files once you no longer need to roll back \
-         (see \"Delete an archive\" in docs/operations.md)"
+         (see \"Delete an archive\" in docs/reference/storage.md)"
     );
     for warning in imported.warnings {
         tracing::warn!("{warning}");

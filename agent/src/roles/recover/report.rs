@@ -77,7 +77,7 @@ pub fn done(recovered: &Recovered) -> String {
     format!(
         "\nThis member is now the only member of cluster {:016x}, at revision {} (it was {}).\nThe old data \
          is archived in {}.\nOnce the cluster is healthy, delete the archive: see \"Delete an archive\" in \
-         docs/operations.md.\n{NEXT}",
+         docs/reference/storage.md.\n{NEXT}",
         recovered.cluster,
         recovered.revision,
         recovered.last_revision,

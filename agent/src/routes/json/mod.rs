@@ -1,4 +1,4 @@
-//! The JSON gateway: etcd's API as JSON over HTTP under `/v3/` (docs/gateway.md).
+//! The JSON gateway: etcd's API as JSON over HTTP under `/v3/` (docs/reference/gateway.md).
 //!
 //! A request is converted to protobuf and passed to the gRPC handlers, and the response is converted back
 //! as it is sent. So each call has one implementation and one permission check, and no loopback connection

@@ -1,4 +1,4 @@
-//! Quorate's Diagnostics service: what fills the store, and who loads the member (docs/formats/diagnostics.md).
+//! Quorate's Diagnostics service: what fills the store, and who loads the member (docs/design/formats/diagnostics.md).
 //!
 //! Every call is answered from this member's own state, so it works without a quorum.
 

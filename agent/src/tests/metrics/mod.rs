@@ -1,4 +1,4 @@
-//! Checks docs/metrics.md against a member's `/metrics`, and both against etcd's metric names.
+//! Checks docs/reference/metrics.md against a member's `/metrics`, and both against etcd's metric names.
 
 mod absent;
 mod counters;
@@ -19,7 +19,7 @@ use self::absent::ABSENT;
 use super::client::{TestMember, eventually};
 use crate::routes::http::metrics::PeerCollector;
 
-const PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/metrics.md");
+const PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/metrics.md");
 
 /// The prefix of each table row.
 const ROW: &str = "| `";
@@ -34,7 +34,10 @@ async fn metrics_doc_matches_the_exported_metrics() {
         return;
     }
     let documented = rows(&document).fold(String::new(), |text, row| text + row + "\n");
-    assert_eq!(documented, expected, "docs/metrics.md is out of date: run cargo xtask docs");
+    assert_eq!(
+        documented, expected,
+        "docs/reference/metrics.md is out of date: run cargo xtask docs"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

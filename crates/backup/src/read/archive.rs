@@ -22,7 +22,7 @@ const RESERVE_BYTES: u64 = 16 << 20;
 
 /// Covers both meta pages of a bolt file with the largest page size.
 const START_BYTES: u64 = (64 << 10) + 128;
-/// Offsets in a meta page (docs/formats/bolt.md).
+/// Offsets in a meta page (docs/design/formats/bolt.md).
 const MAGIC_AT: usize = 16;
 const PAGE_BYTES_AT: usize = 24;
 const PAGES_AT: usize = 56;

@@ -1,5 +1,5 @@
 //! Full and incremental backups in a directory or a bucket: capture, schedule, retention and download
-//! (docs/formats/backup-store.md). `quoratectl backup` is the caller.
+//! (docs/design/formats/backup-store.md). `quoratectl backup` is the caller.
 //!
 //! A backup refers to its parent by checksum, and objects are never modified. Writers therefore need no lock: two
 //! concurrent writers create two branches, and each can be restored.

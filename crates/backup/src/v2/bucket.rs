@@ -1,4 +1,4 @@
-//! The bucket `quorate_v2` of a snapshot file (docs/formats/backup.md). etcd ignores it.
+//! The bucket `quorate_v2` of a snapshot file (docs/design/formats/backup.md). etcd ignores it.
 
 use std::io::{Seek, Write};
 

@@ -34,7 +34,7 @@ pub struct V2Changes {
     pub is_delta: bool,
     #[prost(message, repeated, tag = "4")]
     pub(crate) nodes: Vec<StoredNode>,
-    /// Encoded as in docs/formats/command.md.
+    /// Encoded as in docs/design/formats/command.md.
     #[prost(bytes = "vec", repeated, tag = "5")]
     pub(crate) events: Vec<Vec<u8>>,
 }
@@ -43,7 +43,7 @@ pub struct V2Changes {
 pub(crate) struct StoredNode {
     #[prost(string, tag = "1")]
     pub path: String,
-    /// Encoded as in docs/formats/command.md.
+    /// Encoded as in docs/design/formats/command.md.
     #[prost(bytes = "vec", tag = "2")]
     pub node: Vec<u8>,
 }

@@ -137,7 +137,7 @@ pub enum StartError {
     #[error(
         "{running} members of the original cluster are running again and form a quorum, so that cluster may \
          have accepted writes since the recovery. To keep the recovered cluster, stop those members and \
-         start this one; to keep the original cluster, see \"Undo a recovery\" in docs/recovery.md"
+         start this one; to keep the original cluster, see \"Undo a recovery\" in docs/guide/recovery.md"
     )]
     OriginalClusterRunning {
         /// How many members of the original cluster are running.

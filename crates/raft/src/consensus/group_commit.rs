@@ -1,7 +1,7 @@
 //! Group commit: proposals of concurrent clients are appended to the log together.
 //!
 //! A replication round costs every member an fsync and several wake-ups, whether it carries one command or fifty.
-//! The leader therefore delays proposals briefly while it expects more (docs/decisions/0019).
+//! The leader therefore delays proposals briefly while it expects more (docs/design/decisions/0019).
 
 mod pace;
 

@@ -30,7 +30,7 @@ pub(crate) async fn watch_first_sync(controller: Arc<Controller>, seeds: SeedSou
                 format!(
                     "the leader's snapshot has failed repeatedly; check the network and the disk space of \
                      {path}, where old member.old-* archives can be deleted (see \"Delete an archive\" in \
-                     docs/operations.md)"
+                     docs/reference/storage.md)"
                 ),
             );
         }

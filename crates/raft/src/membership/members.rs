@@ -1,7 +1,7 @@
 //! Membership changes. Only the leader makes them, one at a time; other members forward the request.
 //!
 //! Adding a voter never causes quorum loss. The new member votes immediately if that cannot affect the quorum.
-//! Otherwise it joins as a learner and is promoted automatically (docs/decisions/0004). Clients see it as the voter
+//! Otherwise it joins as a learner and is promoted automatically (docs/design/decisions/0004). Clients see it as the voter
 //! it is going to be.
 
 use std::collections::{BTreeMap, BTreeSet};

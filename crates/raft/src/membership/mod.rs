@@ -1,5 +1,5 @@
 //! The membership controller. It runs on the leader and performs one membership operation at a time, recording each
-//! in the log before it acts (self-healing by join requests; docs/decisions/0008).
+//! in the log before it acts (self-healing by join requests; docs/design/decisions/0008).
 //!
 //! - [`step`]: what an open operation needs next, a pure function.
 //! - [`admission`], [`quorum`]: whether a join request is granted and a removal is safe, pure functions.

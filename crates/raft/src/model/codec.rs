@@ -1,7 +1,7 @@
 //! The encoding of everything raft puts on disk or on the wire, apart from commands.
 //!
 //! Integers are little endian; lists and byte strings are preceded by their length in 4 bytes;
-//! optional parts by a byte 0 or 1. Layouts: docs/formats/peer.md.
+//! optional parts by a byte 0 or 1. Layouts: docs/design/formats/peer.md.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! The marker: a witness's record that a cluster exists. The format is in docs/formats/boot.md.
+//! The marker: a witness's record that a cluster exists. The format is in docs/design/formats/boot.md.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,7 +1,7 @@
 //! What a member may do now: its restrictions, and the table that says which actions each one allows.
 //!
 //! The code that detects a condition records a [`Restriction`]. The code that acts asks for an [`Action`], and never
-//! looks at a restriction. The table in docs/self-healing.md is generated from [`Restriction::verdict`].
+//! looks at a restriction. The table in docs/design/self-healing.md is generated from [`Restriction::verdict`].
 
 #[cfg(test)]
 mod tests;

@@ -117,7 +117,7 @@ impl ForkStatus {
         Some(format!(
             "the histories of this member and member {peer} have forked at log index {index}, probably because a \
              disk was rolled back; the side with a quorum continues, so start any stopped members, and see \
-             \"Resolve a forked history\" in docs/recovery.md"
+             \"Resolve a forked history\" in docs/guide/recovery.md"
         ))
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! A connection opens with eight fixed bytes and a [`message::Hello`] that names both ends, the cluster and the
 //! sender's incarnation. No request is served before that has been verified. Both sides then exchange frames.
-//! Layout: docs/formats/peer.md. The port also serves HTTP pages; see `web`.
+//! Layout: docs/design/formats/peer.md. The port also serves HTTP pages; see `web`.
 
 pub(crate) mod connection;
 mod dial;

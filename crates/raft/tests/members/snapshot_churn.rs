@@ -31,7 +31,7 @@ const REPLACED_MIN: u64 = 2;
 type Cut = watch::Sender<Option<u64>>;
 
 /// The length of a connection's opening bytes, up to the IDs of both ends: preface, header and handshake. See
-/// docs/formats/peer.md.
+/// docs/design/formats/peer.md.
 const OPENING_BYTES: usize = 65;
 const FROM_AT: usize = 33;
 const TO_AT: usize = 57;

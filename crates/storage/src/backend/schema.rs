@@ -1,4 +1,4 @@
-//! The tables, as docs/formats/database.md draws them, and how a connection is set up.
+//! The tables, as docs/design/formats/database.md draws them, and how a connection is set up.
 
 use std::path::Path;
 use std::time::Duration;

@@ -2,14 +2,14 @@
 //!
 //! ```text
 //! member/lock         locked while a process uses the directory
-//! member/identity     cluster, member and incarnation; docs/formats/identity.md
-//! member/pins         incarnations of peers; docs/formats/identity.md
-//! member/claim        the incarnation for join requests; docs/formats/identity.md
-//! member/founder      the incarnation for bootstrapping; docs/formats/identity.md
+//! member/identity     cluster, member and incarnation; docs/design/formats/identity.md
+//! member/pins         incarnations of peers; docs/design/formats/identity.md
+//! member/claim        the incarnation for join requests; docs/design/formats/identity.md
+//! member/founder      the incarnation for bootstrapping; docs/design/formats/identity.md
 //! member/acknowledged, addresses  cached information about peers; notes.rs
 //! member/wal/         the raft log, or a link to where it is; log_location.rs
 //! member/snap/        the database
-//! member/heir, parent the clusters after and before a recovery; docs/formats/identity.md
+//! member/heir, parent the clusters after and before a recovery; docs/design/formats/identity.md
 //! member/owner, genesis, reseed, quarantine  of `quorate boot`; record.rs
 //! member.old-*/       archived data of removed members; archive.rs
 //! member.etcd-*/      archived data of an imported etcd member; staged.rs

@@ -1,4 +1,4 @@
-//! What a member remembers of its peers and can learn again; docs/formats/identity.md.
+//! What a member remembers of its peers and can learn again; docs/design/formats/identity.md.
 
 use super::{DataDir, DataDirError, MEMBER, sealed};
 

@@ -1,4 +1,4 @@
-//! Records and segment headers, byte by byte as docs/formats/log.md draws them.
+//! Records and segment headers, byte by byte as docs/design/formats/log.md draws them.
 
 use bytes::Bytes;
 

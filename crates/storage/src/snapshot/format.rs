@@ -1,4 +1,4 @@
-//! Chunks and records of a snapshot, byte by byte as docs/formats/snapshot.md draws them.
+//! Chunks and records of a snapshot, byte by byte as docs/design/formats/snapshot.md draws them.
 
 use bytes::{Buf, BufMut, Bytes};
 

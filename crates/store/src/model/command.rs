@@ -78,7 +78,7 @@ pub enum Op {
     /// The leader decides the cluster version.
     ClusterVersion(String),
     /// The leader records an intended membership change. Opaque to the store, whose state does not change; the raft
-    /// layer keeps the record with the membership (docs/formats/peer.md).
+    /// layer keeps the record with the membership (docs/design/formats/peer.md).
     MembershipRecord(Bytes),
     /// Change users or roles, or register a token.
     Auth(AuthOp),
@@ -116,7 +116,7 @@ pub enum CommandKind {
     Auth = 11,
     /// Body: the target version as UTF-8; empty for none.
     Downgrade = 12,
-    /// Body: an encoded v2 request (docs/formats/command.md). Members running release 0.1 do not know this kind.
+    /// Body: an encoded v2 request (docs/design/formats/command.md). Members running release 0.1 do not know this kind.
     V2 = 13,
 }
 

@@ -2,7 +2,7 @@
 //!
 //! A record is the encoded `mvccpb.KeyValue`. It is made once, when the write is applied, and the
 //! same bytes are the row on disk, the item of a range, the body of a watch event and the unit of
-//! a snapshot: nothing is encoded twice (docs/decisions/0002-records-are-encoded-once.md).
+//! a snapshot: nothing is encoded twice (docs/design/decisions/0002-records-are-encoded-once.md).
 
 use std::fmt;
 use std::sync::Arc;

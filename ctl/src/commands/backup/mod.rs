@@ -1,4 +1,4 @@
-//! `backup`: full and incremental backups in a directory or a bucket (docs/formats/backup-store.md).
+//! `backup`: full and incremental backups in a directory or a bucket (docs/design/formats/backup-store.md).
 
 mod automatic;
 mod create;

@@ -29,7 +29,7 @@ serviceAccount.create: every pod with the default service account could change t
 {{- end }}
 {{- range include "quorate.render" (list . (.Values.extraEnvVars | default list)) | fromYamlArray }}
 {{- if regexMatch "^ETCD_(CFG_.*|CONFIG_FILE|START_FROM_SNAPSHOT|DISASTER_RECOVERY|NAME|DATA_DIR|WITNESS|KUBERNETES_STATEFULSET)$" .name }}
-extraEnvVars: {{ .name }} is not supported in this chart; use the chart's values, or a variable from docs/flags.md
+extraEnvVars: {{ .name }} is not supported in this chart; use the chart's values, or a variable from docs/reference/flags.md
 {{- end }}
 {{- end }}
 {{- if gt (len (include "quorate.fullname" .)) 52 }}
@@ -135,9 +135,9 @@ backupStore.identityFilename: it names a key of backupStore.existingSecret; set 
 {{- range .spec.template.spec.containers }}{{ range .env }}{{ $_ := set $env .name (toString .value) }}{{ end }}{{ end }}
 {{- if not $env.ETCD_WITNESS }}
 {{- if or (gt (int .spec.replicas) 1) (not .spec.volumeClaimTemplates) }}
-StatefulSet {{ .metadata.name }} runs etcd, which cannot share a cluster with Quorate; see "Migrate from Bitnami's chart" in docs/helm.md
+StatefulSet {{ .metadata.name }} runs etcd, which cannot share a cluster with Quorate; see docs/guide/migrate-bitnami.md
 {{- else if gt (int $.Values.replicaCount) 1 }}
-replicaCount: new pods would wait for etcd, and the rollout for them; upgrade with replicaCount=1 first, as "Migrate from Bitnami's chart" in docs/helm.md describes
+replicaCount: new pods would wait for etcd, and the rollout for them; upgrade with replicaCount=1 first, as docs/guide/migrate-bitnami.md describes
 {{- end }}
 {{- else if and (gt (int .spec.replicas) 1) (ne (hasPrefix "https:" $env.ETCD_LISTEN_PEER_URLS) $.Values.auth.peer.secureTransport) }}
 auth.peer.secureTransport: a restarted member could not reach the others; keep this value, or restore a snapshot into a new release

@@ -25,5 +25,5 @@ data:
 apiVersion: v1
 kind: Secret
 {{ include "quorate.metadata" (dict "root" . "suffix" "-jwt-token") }}
-type: quorate/placeholder-see-migration-in-docs-helm.md
+type: quorate/placeholder-see-docs-guide-migrate-bitnami.md
 {{- end }}

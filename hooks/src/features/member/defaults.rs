@@ -33,7 +33,7 @@ impl Capacity {
     }
 }
 
-/// A member needs three times its quota plus 1 GiB (docs/install.md). On a small disk, the log is smaller too.
+/// A member needs three times its quota plus 1 GiB (docs/reference/sizing.md). On a small disk, the log is smaller too.
 fn quota_for_disk(bytes: u64) -> u64 {
     (bytes.saturating_sub(GIB) / 3).max(bytes / 8)
 }

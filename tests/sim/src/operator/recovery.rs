@@ -1,4 +1,4 @@
-//! Recovers from quorum loss in the two ways of docs/recovery.md.
+//! Recovers from quorum loss in the two ways of docs/guide/recovery.md.
 
 use std::cell::Cell;
 use std::cmp::Reverse;

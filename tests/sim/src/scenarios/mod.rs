@@ -1,4 +1,4 @@
-//! Scripted runs: rows of docs/scenarios.md, and regression tests. Each asserts its end state, and then the promises of every run.
+//! Scripted runs: rows of docs/design/scenarios.md, and regression tests. Each asserts its end state, and then the promises of every run.
 
 mod disks;
 mod elections;

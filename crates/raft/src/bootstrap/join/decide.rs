@@ -1,6 +1,6 @@
 //! The next action for a data directory: a pure function of its state and of the peers, witness and platform.
 //!
-//! The first matching rule applies; the numbers are those in docs/self-healing-reference.md. A missing response
+//! The first matching rule applies; the numbers are those in docs/reference/self-healing.md. A missing response
 //! never counts as proof that a member does not exist.
 //!
 //! - [`mod@used`]: a directory that has or had a member, rules 2 to 11.

@@ -49,7 +49,7 @@ impl JoinProcedure<'_> {
             return Ok(RoundOutcome::after(format!(
                 "not enough disk space in {} for the data of cluster {cluster:x}; enlarge the disk, or \
                  move old data (member, member.old-*) elsewhere; with a mount or link at or in member, see \
-                 \"Separate disks\" in docs/operations.md first",
+                 \"Separate disks\" in docs/reference/storage.md first",
                 directory.path().display()
             )));
         }

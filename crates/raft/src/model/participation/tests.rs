@@ -3,7 +3,7 @@ use std::fs;
 
 use super::*;
 
-const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/self-healing.md");
+const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/design/self-healing.md");
 const TABLE_HEAD: &str = "| The member | Does not |\n|---|---|\n";
 
 fn describe_restriction(restriction: Restriction) -> &'static str {
@@ -74,7 +74,7 @@ fn manual_has_the_participation_table() {
     }
     assert!(
         page == wanted,
-        "docs/self-healing.md is outdated; run `cargo xtask docs`:\n{}",
+        "docs/design/self-healing.md is outdated; run `cargo xtask docs`:\n{}",
         table()
     );
 }

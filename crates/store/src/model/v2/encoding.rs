@@ -1,4 +1,4 @@
-//! Requests, nodes and events as bytes, for the log, the database and snapshots (docs/formats/command.md,
+//! Requests, nodes and events as bytes, for the log, the database and snapshots (docs/design/formats/command.md,
 //! "v2").
 //!
 //! Numbers are little endian; a text starts with its length in 4 bytes, an optional part with a byte 0 or 1.

@@ -50,7 +50,7 @@ impl PartialEq for Digest {
     }
 }
 
-/// Members exchange sums of this value, so a change needs a new peer request (docs/formats/peer.md).
+/// Members exchange sums of this value, so a change needs a new peer request (docs/design/formats/peer.md).
 fn hash(path: &Path, node: &Node) -> u32 {
     let expires = node.expires.map_or(0, |end| end.0.cast_unsigned());
     let length = node.value().map_or(u64::MAX, |value| value.len() as u64);

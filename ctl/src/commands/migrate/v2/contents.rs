@@ -154,7 +154,7 @@ impl Contents {
             }
         }
         if !admits_guests {
-            // The source ignores this role (docs/v2.md), and the target would not.
+            // The source ignores this role (docs/reference/v2.md), and the target would not.
             contents.roles.remove("guest");
         }
         Ok(contents)

@@ -1,4 +1,4 @@
-//! `quorate admin`, as docs/admin.md describes it.
+//! `quorate admin`, as docs/reference/admin.md describes it.
 
 use std::fs;
 use std::path::Path;

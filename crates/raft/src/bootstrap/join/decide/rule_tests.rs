@@ -1,4 +1,4 @@
-//! The rules of docs/self-healing-reference.md, by number, for member `a` of the initial members `a`, `b` and `c`.
+//! The rules of docs/reference/self-healing.md, by number, for member `a` of the initial members `a`, `b` and `c`.
 //! The first two are in `refusal`.
 
 use super::tests::{INITIAL_MEMBER, answer};
