@@ -56,7 +56,7 @@ enum Command {
     /// incremental.
     #[command(after_help = "Examples:\n  cargo xtask check\n  cargo xtask check --since HEAD~3")]
     Check(check::Options),
-    /// Run all failure scenarios, and write their results into docs/design/scenarios.md (needs root).
+    /// Run all failure scenarios, print their results, and list them in docs/design/scenarios.md (needs root).
     Scenarios(scenarios::Options),
     /// Run whole clusters under random faults in the deterministic simulator.
     #[command(

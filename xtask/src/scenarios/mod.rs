@@ -23,7 +23,7 @@ const LISTING: &str = "test(=scenarios::every_row_has_a_test_or_a_reason)";
 
 #[derive(Args)]
 pub(crate) struct Options {
-    /// Run only these rows, and rewrite only their lines of the table.
+    /// Run only these rows.
     #[arg(value_name = "ROW")]
     rows: Vec<u8>,
 }
@@ -42,13 +42,14 @@ pub(crate) fn run(options: &Options) -> Result<ExitCode> {
     };
     must(&mut nextest(LISTING))?;
     let mut list: List = read(results.path(), "list")?;
+    write_page(&list)?;
     list.select(&options.rows)?;
     let tests = list.entries.iter().filter_map(|entry| entry.test.as_ref());
     let filters = tests.map(|test| format!(" | test(={test})"));
     let filter = format!("{LISTING}{}", filters.collect::<String>());
     let (code, report) = Report::of_run(&mut nextest(&filter))?;
     add_outcomes(&mut list, &report.context("the test runner wrote no report")?, results.path());
-    write_page(&list)?;
+    print!("{}", list.report());
     let mut missing = list.entries.iter().filter(|entry| entry.is_missing());
     if let Some(entry) = missing.next() {
         anyhow::bail!("a test of row {} was skipped or has been renamed", entry.row);
@@ -72,14 +73,9 @@ fn add_outcomes(list: &mut List, report: &Report, results: &Path) {
 
 fn write_page(list: &List) -> Result<()> {
     let page = fs::read_to_string(root().join(PAGE)).context(PAGE)?;
-    let (text, before) =
+    let (text, _) =
         page.split_once(MARKER).with_context(|| format!("{PAGE} lacks {}", MARKER.trim()))?;
-    let cores = std::thread::available_parallelism()?;
-    let processors = fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
-    let model = processors.lines().find_map(|line| line.strip_prefix("model name\t: "));
-    let machine = format!("{cores} cores ({})", model.unwrap_or(std::env::consts::ARCH));
-    let tables = list.tables(before);
-    fs::write(root().join(PAGE), format!("{text}{MARKER}\nMeasured on {machine}.\n{tables}"))?;
+    fs::write(root().join(PAGE), format!("{text}{MARKER}{}", list.tables()))?;
     eprintln!("wrote {PAGE}");
     Ok(())
 }

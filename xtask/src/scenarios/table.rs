@@ -3,7 +3,7 @@
 use anyhow::{Result, ensure};
 use serde::Deserialize;
 
-const HEADER: &str = "| row | fault | end state | target | result |\n|---|---|---|---|---|\n";
+const HEADER: &str = "| row | fault | end state | target | notes |\n|---|---|---|---|---|\n";
 
 #[derive(Deserialize)]
 pub(super) struct List {
@@ -56,29 +56,33 @@ impl List {
         Ok(())
     }
 
-    /// A row that was not selected keeps the line it has in `before`.
-    pub fn tables(&self, before: &str) -> String {
+    /// The rows with their notes, for the manual. It does not depend on a run.
+    pub fn tables(&self) -> String {
         let sections = self.rows.chunk_by(|one, next| one.section == next.section);
         let table = |rows: &[Row]| {
-            let lines: String = rows.iter().map(|row| self.line(row, before) + "\n").collect();
+            let lines: String = rows.iter().map(|row| self.line(row)).collect();
             format!("\n### {}\n\n{HEADER}{lines}", rows[0].section)
         };
         sections.map(table).collect()
     }
 
-    fn line(&self, row: &Row, before: &str) -> String {
-        let number = format!("| {}{} |", row.row, if row.is_simulated { " sim" } else { "" });
-        let entries: Vec<_> = self.entries.iter().filter(|entry| entry.row == row.row).collect();
-        let mut parts = results(&entries);
-        if entries.is_empty() {
-            match before.lines().find(|line| line.starts_with(&number)) {
-                Some(line) => return line.to_owned(),
-                None => parts.push("Not run.".to_owned()),
-            }
-        }
+    /// One line with the outcome of each selected row.
+    pub fn report(&self) -> String {
+        let line = |row: &Row| {
+            let entries: Vec<_> = self.entries.iter().filter(|it| it.row == row.row).collect();
+            let text = format!("{}. {}: {}\n", row.row, row.cells[0], results(&entries).join(" "));
+            (!entries.is_empty()).then_some(text)
+        };
+        self.rows.iter().filter_map(line).collect()
+    }
+
+    fn line(&self, row: &Row) -> String {
+        let untested = self.entries.iter().filter(|it| it.row == row.row && it.test.is_none());
+        let mut parts = results(&untested.collect::<Vec<_>>());
         let notes = self.notes.iter().filter(|(of, _)| *of == row.row);
         parts.extend(notes.map(|(_, note)| format!("{}.", note.trim_end_matches('.'))));
-        format!("{number} {} | {} |", row.cells.join(" | "), parts.join(" "))
+        let mark = if row.is_simulated { " sim" } else { "" };
+        format!("| {}{mark} | {} | {} |\n", row.row, row.cells.join(" | "), parts.join(" "))
     }
 }
 
@@ -154,13 +158,13 @@ mod tests {
         let report = crate::test::Report::parse(report).unwrap();
         super::super::add_outcomes(&mut list, &report, results.path());
         assert_eq!(
-            list.tables("| 3 | old |\n| 4 | old |").lines().skip(5).collect::<Vec<_>>(),
+            list.report().lines().collect::<Vec<_>>(),
             [
-                "| 1 sim | f | e | b | 2 cases passed: back 2.0 s, gap 0.5 s. Note. |",
-                "| 2 | f | e | b | **Failed:** `bad`. Passed in `other`. |",
-                "| 3 | f | e | b | Not run: `gone`. |",
-                "| 4 | old |",
+                "1. f: 2 cases passed: back 2.0 s, gap 0.5 s.",
+                "2. f: **Failed:** `bad`. Passed in `other`.",
+                "3. f: Not run: `gone`.",
             ]
         );
+        assert_eq!(list.tables().lines().nth(5), Some("| 1 sim | f | e | b | Note. |"));
     }
 }
