@@ -40,7 +40,7 @@ gateway:
   paths: [tests/tests/gateway, agent/src/routes/json]
 installed:
   needs: [package, systemd, minio, age, newest-release]
-  paths: [tests/tests/installed, ctl/src/commands/cluster, ctl/src/commands/tls, docs/guide/install.md, xtask/src/release, deploy/debian, deploy/quorate.service, deploy/quorate-backup.service, deploy/quorate.yaml, README.md, docs/guide/getting-started.md, docs/guide/hosts.md]
+  paths: [tests/tests/installed, ctl/src/commands/cluster, ctl/src/commands/tls, xtask/src/release, deploy/debian, deploy/quorate.service, deploy/quorate-backup.service, deploy/quorate.yaml, README.md, docs/guide, tests/guide.txt]
 manifests:
   needs: [helm, kubectl, schemas]
   paths: [tests/tests/manifests, deploy/helm, deploy/kubernetes]

@@ -16,8 +16,8 @@ impl PrintedCommands {
         let (mut blocks, mut heading) = (Vec::new(), "");
         let mut lines = text.lines();
         while let Some(line) = lines.next() {
-            if let Some(language) = line.strip_prefix("```") {
-                let block = lines.by_ref().take_while(|line| *line != "```");
+            if let Some(language) = line.trim_start().strip_prefix("```") {
+                let block = lines.by_ref().take_while(|line| line.trim_start() != "```");
                 let block: String = block.map(|line| format!("{line}\n")).collect();
                 if language == "sh" {
                     blocks.push((heading.to_owned(), block));
@@ -35,6 +35,13 @@ impl PrintedCommands {
         let script: String = blocks.map(|(_, block)| block.as_str()).collect();
         assert!(!script.is_empty(), "no commands under a heading that starts with {prefix:?}");
         script
+    }
+
+    /// Each heading that has blocks, with those blocks as one script.
+    pub(crate) fn sections(&self) -> impl Iterator<Item = (&str, String)> {
+        self.blocks.chunk_by(|one, next| one.0 == next.0).map(|blocks| {
+            (blocks[0].0.as_str(), blocks.iter().map(|(_, block)| block.as_str()).collect())
+        })
     }
 
     /// All blocks, as one script.

@@ -7,7 +7,7 @@ use anyhow::{Result, ensure};
 use crate::step::{cargo, must, output};
 
 /// The package, its cargo target flag, and the tests that write its pages.
-const PAGES: [(&str, &str, &[&str]); 3] = [
+const PAGES: [(&str, &str, &[&str]); 4] = [
     (
         "quorate",
         "--lib",
@@ -19,7 +19,8 @@ const PAGES: [(&str, &str, &[&str]); 3] = [
         ],
     ),
     ("quorate-raft", "--lib", &["manual_has_the_participation_table"]),
-    ("quorate-ctl", "--lib", &["checked_in_man_page_is_up_to_date"]),
+    ("quorate-ctl", "--lib", &["checked_in_man_page_is_up_to_date", "commands_page_is_up_to_date"]),
+    ("xtask", "--test=manual", &["charm_page_is_up_to_date", "chart_page_is_up_to_date"]),
 ];
 
 pub(crate) fn run() -> Result<ExitCode> {

@@ -1,15 +1,22 @@
-//! Runs the commands of the README, the getting-started page and the guides for hosts as they are printed.
+//! Runs the commands of the README and of the guide as they are printed. `tests/guide.txt` assigns the sections.
 
 use std::time::Duration;
 
-use quorate_tests::{PrintedCommands, Suite, etcdctl, eventually, eventually_within};
+use quorate_tests::{PrintedCommands, Recipes, Suite, etcdctl, eventually, eventually_within};
 use serde_json::Value;
 
+use crate::installed::by_hand;
 use crate::installed::lab::{Lab, missing_hosts, missing_workstation};
 
-const HOSTS: [&str; 3] = ["10.0.0.1", "10.0.0.2", "10.0.0.3"];
+pub const HOSTS: [&str; 3] = ["10.0.0.1", "10.0.0.2", "10.0.0.3"];
 
-const REJOIN_TIMEOUT: Duration = Duration::from_secs(90);
+/// [`HOSTS`], and the host that replaces the third.
+const WITH_SPARE: [&str; 4] = ["10.0.0.1", "10.0.0.2", "10.0.0.3", "10.0.0.4"];
+
+pub const REJOIN_TIMEOUT: Duration = Duration::from_secs(90);
+
+/// The output of `get` for the key that the guide writes.
+pub const GREETING: &str = "app/greeting\nhello\n";
 
 pub fn add(suite: &mut Suite) {
     let no_etcdctl = || etcdctl().is_none().then(|| "no etcdctl on this machine".to_owned());
@@ -36,44 +43,97 @@ async fn readme() {
             line => output += &lab.run(line),
         }
     }
-    for expected in ["OK\ngreeting\nhello\n", "IS LEADER", r#""health":"true""#] {
-        assert!(output.contains(expected), "no {expected:?} in {output}");
-    }
+    assert_has(&output, &["OK\ngreeting\nhello\n", "IS LEADER", r#""health":"true""#]);
     lab.run("test -d default.etcd; curl --fail --silent http://127.0.0.1:2379/status/");
 }
 
 async fn getting_started() {
     let lab = Lab::start(&[]).await;
-    let output = lab.run(&PrintedCommands::of("docs/guide/getting-started.md").script());
+    let mut guide = Recipes::of("tour");
+    let steps = ["Install", "Run three", "Write and read", "Lose a member", "Stop the cluster"];
+    let output = lab.run(&steps.map(|step| guide.take(step)).concat());
     // Read from the new cluster, without member a, and from a after its disk was lost.
     assert_eq!(output.matches("greeting\nhello\n").count(), 3, "{output}");
     assert_eq!(lab.run("ls -d tour/*.etcd"), "tour/a.etcd\ntour/b.etcd\ntour/c.etcd\n");
 }
 
 async fn three_hosts() {
-    let (page, lab) = (PrintedCommands::of("docs/guide/hosts.md"), Lab::start(&HOSTS).await);
-    let recipe = |heading| lab.run(&format!("source tls/root.env\n{}", page.under(heading)));
-    let output = lab.run(&page.under("Set up a cluster"));
-    assert!(output.contains("is healthy") && output.contains("Nothing to do"), "{output}");
-    assert_eq!(voters(&lab).unwrap().len(), 3);
-    accepts_only_tls_with_a_certificate(&lab);
-    recipe("Give an application access");
-    requires_a_user_with_permission(&lab);
-    assert!(recipe("Monitor with Prometheus").contains("etcd_server_has_leader 1"));
+    let (guide, lab) = (&mut Recipes::of("three hosts"), &Lab::start(&WITH_SPARE).await);
+    assert_has(&lab.run(&guide.take("Set up a cluster")), &["is healthy", "Nothing to do"]);
+    assert_eq!(voters(lab).unwrap().len(), 3);
+    accepts_only_tls_with_a_certificate(lab);
+    lab.run_as_root(&guide.take("Give an application access"));
+    requires_a_user_with_permission(lab);
+    assert_has(&lab.run(&guide.take("Scrape hosts")), &["etcd_server_has_leader 1"]);
+    assert_has(&lab.run_as_root(&guide.take("Check the cluster")), &["app/", "3 of 3 members"]);
+    assert_has(&lab.run_on(HOSTS[0], &guide.take("Inspect a member")), &[r#""state":"member""#]);
 
-    let before = fingerprint(&lab);
-    assert_eq!(recipe("Add, remove or replace").matches("Nothing to change").count(), 2);
-    recipe("Renew the certificates");
-    assert!(recipe("Recover from quorum loss").contains("nothing to recover"));
-    assert_eq!(fingerprint(&lab), before);
-    recipe("Rotate the CAs");
-    recipe("Restart the members");
-    every_host_has_a_backup(&lab).await;
-    wiped_member_rejoins(&lab).await;
+    let before = fingerprint(lab);
+    assert_eq!(lab.run(&guide.take("Change a setting")).matches("Nothing to change").count(), 2);
+    lab.run(&guide.take("Renew the certificates"));
+    assert_has(&lab.run(&guide.take("recovery.md")), &["nothing to recover"]);
+    assert_eq!(fingerprint(lab), before);
+    lab.run(&guide.take("Rotate the CAs"));
+    lab.run(&guide.take("Restart the members"));
+    every_host_has_a_backup(lab).await;
+    wiped_member_rejoins(lab).await;
 
-    recipe("Restore a backup");
-    requires_a_user_with_permission(&lab);
-    upgrade_restarts_and_removal_stops_both_services(&lab);
+    let time = lab.run("date -u +%FT%T.%3NZ");
+    deletion_is_traced_and_undone(lab, guide).await;
+    earlier_time_is_restored(lab, guide, time.trim()).await;
+    package_is_upgraded(lab, guide);
+    upgrade_restarts_and_removal_stops_both_services(lab);
+    dead_host_is_replaced(lab, guide);
+    requires_a_user_with_permission(lab);
+    assert_has(&lab.run_on(HOSTS[0], &guide.take("Disk full")), &["app/", r#"{"revision":"#]);
+    lab.run_as_root(&format!("cp tls/app.* .\n{}", guide.take("Revoke a certificate")));
+    let as_app = "source tls/root.env; quoratectl get app/greeting --cert app.pem --key app.key";
+    assert_has(&lab.try_run(as_app).unwrap_err(), &["certificate"]);
+}
+
+async fn deletion_is_traced_and_undone(lab: &Lab, guide: &mut Recipes) {
+    lab.run_as_root("quoratectl del --prefix app/ --cert tls/app.pem --key tls/app.key");
+    let search = guide.take("audit.md");
+    let found = lab.until(&format!("{{ {search} }} | grep DeleteRange")).await;
+    assert_has(&found, &[" app ", "10.0.0.100"]);
+    assert_has(&lab.try_run(&guide.take("Find the revision")).unwrap_err(), &["--revision 2"]);
+    lab.run_as_root(&guide.take("Write the keys back"));
+    assert_eq!(lab.run_as_root("quoratectl get app/greeting"), GREETING);
+}
+
+async fn earlier_time_is_restored(lab: &Lab, guide: &mut Recipes, time: &str) {
+    lab.run_as_root("quoratectl put app/greeting wrong");
+    lab.run_on(HOSTS[0], "sudo systemctl restart quorate-backup");
+    let list = "ssh root@10.0.0.1 quoratectl backup list --from /var/backups/quorate -w json";
+    lab.until(&format!(r#"{list} | grep '"revision":5'"#)).await;
+    assert_has(&lab.run(&guide.take("Schedule backups")), &["LINE"]);
+    lab.run(&guide.take("Restore to a point").replace("2026-01-31T12:00:00Z", time));
+    assert_eq!(lab.run_as_root("quoratectl get app/greeting"), GREETING);
+}
+
+fn package_is_upgraded(lab: &Lab, guide: &mut Recipes) {
+    let pids = || HOSTS.map(|host| lab.run_on(host, "sudo systemctl show -p MainPID quorate"));
+    let before = pids();
+    // dpkg ignores the added member, which gives the package another checksum.
+    lab.run("cp target/release-archive/*.deb new.deb; echo x >_new; ar qS new.deb _new");
+    lab.run("sed -i 's/^package:.*/package: new.deb/' cluster.yaml");
+    assert_has(&lab.run(&guide.take("upgrade.md")), &["QUORATE"]);
+    assert!(pids().iter().zip(&before).all(|(now, then)| now != then), "{before:?}");
+}
+
+fn dead_host_is_replaced(lab: &Lab, guide: &mut Recipes) {
+    lab.run("ip link set host3 down; sed -i s/10.0.0.3/10.0.0.4/ cluster.yaml");
+    lab.run(&guide.take("members.md"));
+    assert_eq!(voters(lab).unwrap().len(), 3);
+    let members = lab.run_as_root("quoratectl member list");
+    assert!(members.contains("10.0.0.4") && !members.contains("10.0.0.3"), "{members}");
+}
+
+#[track_caller]
+pub fn assert_has(output: &str, expected: &[&str]) {
+    for text in expected {
+        assert!(output.contains(text), "no {text:?} in {output}");
+    }
 }
 
 /// The files of the workstation and of the hosts with their times, and the services' process IDs.
@@ -86,20 +146,18 @@ fn fingerprint(lab: &Lab) -> String {
 }
 
 async fn own_tools() {
-    let lab = Lab::start(&HOSTS).await;
+    let (mut guide, lab) = (Recipes::of("own tools"), Lab::start(&HOSTS).await);
     lab.run("cargo install --locked --path ctl; cargo xtask release");
-    lab.run(
-        &PrintedCommands::of("docs/guide/install.md").under("Set up hosts with your own tools"),
-    );
+    lab.run(&guide.take("Set up hosts"));
     accepts_only_tls_with_a_certificate(&lab);
-    let access = PrintedCommands::of("docs/guide/hosts.md").under("Give an application access");
-    lab.run(&format!("source tls/root.env\n{access}"));
+    lab.run_as_root(&guide.take("Give an application access"));
     requires_a_user_with_permission(&lab);
     lab.run(
         &HOSTS.map(|host| format!("ssh root@{host} systemctl restart quorate-backup\n")).concat(),
     );
     every_host_has_a_backup(&lab).await;
     wiped_member_rejoins(&lab).await;
+    by_hand::repair(&lab, &mut guide).await;
 }
 
 fn accepts_only_tls_with_a_certificate(lab: &Lab) {

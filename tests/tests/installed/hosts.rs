@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use quorate_tests::{PrintedCommands, Suite, etcdctl, eventually, eventually_within};
+use quorate_tests::{PrintedCommands, Recipes, Suite, etcdctl, eventually, eventually_within};
 
 use crate::installed::guides::voters;
 use crate::installed::lab::{Lab, missing_hosts};
@@ -204,7 +204,7 @@ async fn adoption() {
     lab.start_writer().await;
     let members = voters(&lab);
     lab.refuses(FIRST_RUN, "root's certificate is revoked");
-    let output = lab.run(&PrintedCommands::of("docs/guide/hosts.md").under("Adopt a cluster"));
+    let output = lab.run(&Recipes::of("adoption").take("Adopt a cluster"));
     assert_eq!(output.matches(env!("CARGO_PKG_VERSION")).count(), 3, "{output}");
     assert_eq!(voters(&lab), members);
     lab.run("ssh root@10.0.0.2 'cd /etc/quorate && grep warn quorate.yaml && grep keep=9 backup.env && ! ls tls/root.*'");

@@ -111,6 +111,28 @@ impl Lab {
         self.try_run(script).unwrap_or_else(|output| panic!("{script}\nfailed:\n{output}"))
     }
 
+    /// Like [`Self::run`], with the cluster's endpoints and the certificate of its user root.
+    pub fn run_as_root(&self, script: &str) -> String {
+        self.run(&format!("source tls/root.env\n{script}"))
+    }
+
+    /// Runs a script on a host, as a user who has sudo.
+    pub fn run_on(&self, host: &str, script: &str) -> String {
+        let quoted = |text: &str| format!("'{}'", text.replace('\'', r"'\''"));
+        let command = format!("bash -euo pipefail -c {}", quoted(script));
+        self.run(&format!("ssh {host} {}", quoted(&command)))
+    }
+
+    /// Starts a script that keeps its terminal, with its output in the file `log`.
+    pub fn spawn(&self, script: &str, log: &str) {
+        self.run(&format!("{{\n{script}\n}} &>{log} &"));
+    }
+
+    /// Repeats a script until it succeeds, and returns its output.
+    pub async fn until(&self, script: &str) -> String {
+        eventually(script, async || self.try_run(script).ok()).await
+    }
+
     /// Runs a script in bash, which stops at the first failing command. Both streams are in the result.
     pub fn try_run(&self, script: &str) -> Result<String, String> {
         // Not a pipe, which the script's background processes would keep open.

@@ -2,6 +2,8 @@
 //! documentation's guides, run as printed.
 
 mod beside_etcd;
+mod by_hand;
+mod from_etcd;
 mod guides;
 mod hosts;
 mod lab;
@@ -12,6 +14,8 @@ use quorate_tests::Suite;
 
 pub fn add(suite: &mut Suite) {
     beside_etcd::add(suite);
+    by_hand::add(suite);
+    from_etcd::add(suite);
     guides::add(suite);
     hosts::add(suite);
     life::add(suite);

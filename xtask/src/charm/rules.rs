@@ -271,9 +271,9 @@ fn a_packed_manifest_names_one_architecture() {
     assert!(descriptors::manifest_for(&root(), "s390x").is_err());
 }
 
-/// Rows of the first table below a heading of docs/guide/juju.md, cells without their back-quotes.
+/// Rows of the first table below a heading of docs/reference/charm.md, cells without their back-quotes.
 fn table(heading: &str) -> BTreeMap<String, Vec<String>> {
-    let page = fs::read_to_string(root().join("docs/guide/juju.md")).unwrap();
+    let page = fs::read_to_string(root().join("docs/reference/charm.md")).unwrap();
     let below = page.split_once(&format!("\n## {heading}\n")).expect(heading).1;
     let rows = below.lines().skip_while(|line| !line.starts_with("| `"));
     rows.take_while(|line| line.starts_with('|'))
@@ -286,41 +286,11 @@ fn table(heading: &str) -> BTreeMap<String, Vec<String>> {
 }
 
 #[test]
-fn the_page_lists_the_options_with_type_and_default() {
-    let plain = |value: &Value| match value {
-        Value::String(text) => text.clone(),
-        other => serde_yaml::to_string(other).unwrap().trim().to_owned(),
-    };
-    let declared: BTreeMap<_, _> = options()
-        .into_iter()
-        .map(|(name, option)| {
-            (name, vec![text(&option, "type").to_owned(), plain(&option["default"])])
-        })
-        .collect();
-    let documented: BTreeMap<_, _> =
-        table("Options").into_iter().map(|(name, cells)| (name, cells[..2].to_vec())).collect();
-    assert_eq!(documented, declared);
-}
-
-#[test]
-fn options_of_the_earlier_charms_have_no_default_and_are_on_the_page() {
-    let page = fs::read_to_string(root().join("docs/guide/juju.md")).unwrap();
+fn options_of_the_earlier_charms_have_no_default() {
     for (name, option) in all_options().iter().filter(|(_, option)| is_of_earlier_charms(option)) {
         assert!(OPTION_TYPES.contains(&text(option, "type")), "option {name}: type");
         assert!(!option.contains_key("default"), "option {name} would always count as set");
-        assert!(page.contains(&format!("`{name}`")), "option {name} is not in docs/guide/juju.md");
     }
-}
-
-#[test]
-fn the_page_lists_the_actions_with_their_parameters() {
-    let declared: BTreeMap<_, _> = actions()
-        .into_iter()
-        .map(|(name, action)| (name, keys(&section(&action, "params")).join(", ")))
-        .collect();
-    let documented: BTreeMap<_, _> =
-        table("Actions").into_iter().map(|(name, cells)| (name, cells[0].clone())).collect();
-    assert_eq!(documented, declared);
 }
 
 #[test]

@@ -84,7 +84,7 @@ pub async fn restores(kubelet: Kubelet) {
     holds(1, "nothing is restored", async || !first.log().contains("restored")).await;
     set.healthy().await;
 
-    // The procedure of docs/guide/kubernetes.md for the loss of all claims.
+    // The procedure of docs/guide/backup.md for the loss of all claims.
     let revision = first.header().await.revision;
     run(first, "etcdctl snapshot save /bitnami/etcd/backup.db").await;
     set.delete(&set.pods).await;

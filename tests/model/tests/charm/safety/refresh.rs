@@ -27,7 +27,7 @@ pub fn earlier_charm(variable: &str) -> Result<PathBuf, String> {
 
 /// Runs the `juju refresh` command of the manual. Its resources are empty files in `dir`.
 fn refresh_as_documented(model: &Model, charm: &Path, dir: &Path) -> model::Result<()> {
-    let manual = include_str!("../../../../../docs/guide/juju.md");
+    let manual = include_str!("../../../../../docs/guide/upgrade.md");
     let command = manual.lines().find(|line| line.starts_with("juju refresh ")).unwrap();
     let mut resources = Vec::new();
     for flag in command.split("--resource ").skip(1) {

@@ -1,0 +1,45 @@
+//! The guide's three ways to migrate, from a real etcd on the workstation.
+
+use quorate_tests::{Recipes, Server, Suite, etcdctl};
+
+use crate::installed::guides::{GREETING, assert_has};
+use crate::installed::lab::{Lab, missing_hosts};
+
+const NEW_HOSTS: [&str; 3] = ["10.0.0.11", "10.0.0.12", "10.0.0.13"];
+
+pub fn add(suite: &mut Suite) {
+    let no_etcd = || {
+        let is_missing = Server::references().is_empty() || etcdctl().is_none();
+        is_missing.then(|| "no etcd and etcdctl on this machine".to_owned())
+    };
+    suite.case("guide_for_migration_runs_as_printed", missing_hosts().or_else(no_etcd), migration);
+}
+
+async fn migration() {
+    let (mut guide, lab) = (Recipes::of("migration"), Lab::start(&NEW_HOSTS).await);
+    lab.run(&format!(
+        "cargo install --locked --path agent; cargo install --locked --path ctl; cargo xtask release\n\
+         ip address add 10.0.0.1 dev lo; ip address add 10.0.0.21 dev lo; url=http://10.0.0.1:2379\n\
+         flock -F etcd.lock {} --listen-client-urls $url --advertise-client-urls $url &>etcd.log &\n\
+         echo $! >etcd.pid",
+        Server::references()[0].path.display()
+    ));
+    lab.until("etcdctl --endpoints 10.0.0.1:2379 put app/greeting hello").await;
+
+    lab.run(&guide.take("A cluster of etcd"));
+    assert_eq!(lab.run_as_root("quoratectl get app/greeting"), GREETING);
+
+    lab.spawn(&guide.take("Start the copy"), "migrate.log");
+    lab.until("grep waiting migrate.log").await;
+    lab.run("etcdctl --endpoints 10.0.0.1:2379 put later x");
+    lab.spawn(&guide.take("Start the new member"), "m1.log");
+    lab.until("grep 'caught up' migrate.log").await;
+    assert_has(&lab.run(&guide.take("Switch")), &["switch the clients to the target now"]);
+    assert_eq!(lab.run("etcdctl --endpoints 10.0.0.21:2379 get later"), "later\nx\n");
+
+    lab.run("kill $(cat etcd.pid); flock etcd.lock true");
+    // The workstation has this machine's /var.
+    let import = guide.take("A single etcd").replace("/var/lib/etcd", "default.etcd");
+    lab.spawn(&import, "import.log");
+    assert_eq!(lab.until("quoratectl get app/greeting").await, GREETING);
+}

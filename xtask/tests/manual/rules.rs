@@ -1,0 +1,66 @@
+//! Rules that keep the manual short and about the present.
+
+use crate::tree::{pages, prose, read};
+
+const GUIDE_WORDS_MAX: usize = 15_000;
+/// A densely printed page.
+const PAGE_WORDS_MAX: usize = 600;
+
+fn words(text: &str) -> usize {
+    text.split_whitespace().count()
+}
+
+fn guide() -> impl Iterator<Item = (String, String)> {
+    pages().filter(|(name, _)| name.starts_with("docs/guide/"))
+}
+
+#[test]
+fn guide_is_within_its_size() {
+    let count: usize = guide().map(|(_, text)| words(&text)).sum();
+    assert!((1..=GUIDE_WORDS_MAX).contains(&count), "the guide has {count} words");
+}
+
+#[test]
+fn rules_of_self_healing_fit_two_pages() {
+    assert!(words(&read("docs/design/self-healing.md")) <= 2 * PAGE_WORDS_MAX);
+}
+
+#[test]
+fn changelog_has_at_most_a_page_for_each_version() {
+    for version in read("CHANGELOG.md").split("\n## ") {
+        let (title, count) = (version.lines().next().unwrap(), words(version));
+        assert!(count <= PAGE_WORDS_MAX, "{title} has {count} words");
+    }
+}
+
+/// Commands in a block with another label would escape `tests/guide.txt`.
+#[test]
+fn code_blocks_of_the_guide_have_a_known_language() {
+    for (name, text) in guide() {
+        for block in text.split("```").skip(1).step_by(2) {
+            let language = block.lines().next().unwrap();
+            assert!(["sh", "yaml", "json", "text"].contains(&language), "{name}: {block}");
+        }
+    }
+}
+
+#[test]
+fn only_the_table_of_versions_names_commits() {
+    for (name, text) in pages() {
+        for paragraph in prose(&text).split("\n\n") {
+            let is_table =
+                name == "docs/guide/upgrade.md" && paragraph.starts_with("| Release | Commit |");
+            let lines = paragraph.lines().filter(|line| !line.starts_with("    "));
+            let mut words = lines.flat_map(|line| line.split(|c: char| !c.is_alphanumeric()));
+            assert_eq!(words.any(is_commit), is_table, "{name}: {paragraph}");
+        }
+    }
+}
+
+/// Member and cluster IDs have 16 digits.
+fn is_commit(word: &str) -> bool {
+    matches!(word.len(), 7..=12 | 40)
+        && word.chars().all(|c| matches!(c, '0'..='9' | 'a'..='f'))
+        && word.contains(char::is_numeric)
+        && word.contains(char::is_alphabetic)
+}
