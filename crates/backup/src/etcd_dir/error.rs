@@ -29,6 +29,13 @@ pub enum ImportError {
     /// The member belongs to a multi-member cluster, which cannot be imported in place.
     #[error(transparent)]
     MultiMember(Box<MultiMember>),
+    /// The member was removed, so importing its data would start a second cluster with the same ID.
+    #[error(
+        "data directory {} holds the outdated data of a member that was removed from its etcd cluster; move it \
+         away to join a cluster, or convert its member/snap/db with quorate snapshot restore",
+        .0.display()
+    )]
+    Removed(PathBuf),
     /// No WAL segments were found.
     #[error(
         "data directory {} holds the data of an etcd member, but not its WAL; pass the --wal-dir that etcd \

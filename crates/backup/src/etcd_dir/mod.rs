@@ -46,6 +46,10 @@ use crate::records::StoredMember;
 use crate::source::Source;
 use crate::v2::V2Summary;
 
+/// `quoratectl takeover` creates this file in `member` once it has stopped all other members for good. Of two voters,
+/// each has every acknowledged write in its WAL.
+const SURVIVOR: &str = "survivor";
+
 /// An etcd data directory, holding the same lock that a running etcd takes.
 pub struct EtcdDir {
     path: PathBuf,
@@ -94,7 +98,9 @@ impl EtcdDir {
         let mut data = data.ok_or_else(|| ImportError::NoLog(path.to_owned()))?;
         let own = own(&database, &data, peer_urls)?;
         let restored = restored::members(&data.log).filter(|members| members.len() > 1);
-        if data.members.len() > 1 && restored.is_none() {
+        let voters = data.members.values().filter(|it| !it.is_learner).count();
+        let is_survivor = voters == 2 && !own.is_learner && member.join(SURVIVOR).exists();
+        if data.members.len() > 1 && restored.is_none() && !is_survivor {
             let wal_flag = wal_dir.map(|it| format!(" --etcd-wal-dir {}", it.display()));
             return Err(ImportError::MultiMember(Box::new(MultiMember {
                 path: path.to_owned(),
@@ -104,6 +110,9 @@ impl EtcdDir {
                 members: data.members.len(),
                 end: data.end(),
             })));
+        }
+        if !data.members.is_empty() && !data.members.contains_key(&data.log.member) {
+            return Err(ImportError::Removed(path.to_owned()));
         }
         // Here and not in the import, so that `quorate check` reports it too.
         let free_bytes = disk_space::bytes_free(path)?.saturating_sub(data.log.pending_bytes());

@@ -246,3 +246,36 @@ fn commands_keep_their_user_and_v2_requests_are_skipped() {
     assert!(command_of(id, Bytes::from_static(bare)).is_none());
     assert!(command_of(id, Bytes::new()).is_none());
 }
+
+/// The refusal, if any, for member 7 after these membership changes.
+fn refusal(changes: &[(i32, u64)], is_marked: bool) -> Option<ImportError> {
+    let mut written = WalBuilder::new();
+    (2..).zip(changes).for_each(|(index, (kind, member))| written.change(index, *kind, *member));
+    let place = tempfile::tempdir().unwrap();
+    let [wal, snap] = ["member/wal", "member/snap"].map(|it| place.path().join(it));
+    [&wal, &snap].into_iter().try_for_each(fs::create_dir_all).unwrap();
+    fs::write(wal.join(format!("{0:016x}-{0:016x}.wal", 0)), &written.segments[0]).unwrap();
+    let mut database = bolt::Writer::new(File::create(snap.join("db")).unwrap()).unwrap();
+    for name in ["key", "meta"] {
+        database.bucket(name.as_bytes()).unwrap().finish().unwrap();
+    }
+    database.finish().unwrap();
+    if is_marked {
+        fs::write(place.path().join("member").join(SURVIVOR), "").unwrap();
+    }
+    EtcdDir::find(place.path(), None, &[]).err()
+}
+
+/// The last member that a shrinking cluster removes sees one member left, and used to take that for itself.
+#[test]
+fn removed_member_is_not_imported_as_a_single_member() {
+    assert_eq!(refusal(&[(0, 8), (REMOVE, 8)], false).map(|it| it.to_string()), None);
+    assert!(matches!(refusal(&[(0, 8), (REMOVE, 7)], false), Some(ImportError::Removed(_))));
+}
+
+#[test]
+fn survivor_is_imported_only_if_marked_and_one_of_two() {
+    assert!(refusal(&[(0, 8)], true).is_none());
+    assert!(matches!(refusal(&[(0, 8)], false), Some(ImportError::MultiMember(_))));
+    assert!(matches!(refusal(&[(0, 8), (0, 9)], true), Some(ImportError::MultiMember(_))));
+}
