@@ -16,6 +16,7 @@ mod build;
 mod certificates;
 pub(crate) mod command_line;
 mod default_cluster;
+mod defaults_file;
 mod discovery;
 mod environment;
 mod error;
@@ -108,6 +109,7 @@ pub fn load(
             None => environment::merge(line, environment)?,
         };
     bitnami.add_defaults(&mut settings)?;
+    defaults_file::add(&mut settings, environment, read_file)?;
     let mut config = build::build(settings, read_file)?;
     bitnami.complete(&mut config)?;
     Ok(Parsed::Config(Box::new(config)))

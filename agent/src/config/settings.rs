@@ -60,6 +60,13 @@ impl Settings {
         }
     }
 
+    /// Takes the warnings of `defaults`, and its settings that are not given here.
+    pub(super) fn fill_from(&mut self, mut defaults: Self) {
+        defaults.given.append(&mut self.given);
+        self.given = defaults.given;
+        self.warnings.append(&mut defaults.warnings);
+    }
+
     /// Replaces the value of a flag that was given.
     pub(super) fn replace(&mut self, flag: &str, text: &str) {
         if let Some(setting) = self.given.get_mut(flag) {
@@ -87,7 +94,7 @@ impl Settings {
         self.given.contains_key(flag)
     }
 
-    /// Whether the settings come from a file; then none come from elsewhere.
+    /// Whether the settings come from a file.
     pub(super) fn are_from_file(&self) -> bool {
         self.given.values().any(|setting| matches!(setting.source, Source::Key { .. }))
     }

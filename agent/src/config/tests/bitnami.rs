@@ -111,3 +111,29 @@ fn variables_of_the_chart_are_recognized() {
     let [warning] = &config.warnings[..] else { panic!("{:?}", config.warnings) };
     assert!(warning.contains("--restore-from"), "{warning}");
 }
+
+const DEFAULTS: (&str, &str) = ("QUORATE_DEFAULTS_DIR", "/conf");
+
+#[test]
+fn charts_configuration_adds_to_the_variables() {
+    for path in ["/conf/etcd.yaml", "/conf/etcd.conf.yml"] {
+        let file = "name: file\ndata-dir: /d\ninitial-cluster: file=http://a:1";
+        let config = config(&[], &[DEFAULTS, ("ETCD_NAME", "pod")], &[(path, file)]);
+        assert_eq!((&*config.name, config.data_dir.to_str()), ("pod", Some("/d")));
+        assert_eq!(config.warnings.iter().filter(|it| it.contains("is ignored")).count(), 2);
+    }
+}
+
+#[test]
+fn charts_configuration_never_loses_its_data_directory_or_tls() {
+    let variables =
+        [DEFAULTS, ("ETCD_DATA_DIR", "/d"), ("ETCD_LISTEN_PEER_URLS", "http://0.0.0.0:1")];
+    for (file, expected) in [
+        (("/conf/etcd.yaml", "data-dir: /other"), "contradicts environment variable ETCD_DATA_DIR"),
+        (("/conf/etcd.yaml", "listen-peer-urls: https://0.0.0.0:1"), "contradicts"),
+        (("/conf/other.yaml", ""), "has no etcd.yaml or etcd.conf.yml"),
+    ] {
+        let (line, _) = refused(&[], &variables, &[file]);
+        assert!(line.contains(expected), "{line}");
+    }
+}
