@@ -10,5 +10,6 @@ pub mod latency_samples;
 pub mod leader_log;
 pub mod lease_expiry;
 pub mod quota_alarm;
+pub mod root_password;
 pub mod stale_alarms;
 pub mod v2_expiry;

@@ -33,23 +33,39 @@ pub struct AuthSettings {
     pub backup_common_name: Option<String>,
 }
 
+/// Leaves space for line ends and for UTF-16.
+const PASSWORD_FILE_BYTES_MAX: u64 = 4096;
+
 /// The password that the user root gets when a member enables authentication. `Debug` does not show it.
 #[derive(Clone, PartialEq, Eq)]
 pub struct RootPassword {
     text: Zeroizing<String>,
-    /// The password came from a file, which the process reads again whenever it restarts itself.
-    pub is_from_file: bool,
+    /// The password's file, which the process reads again whenever it restarts itself.
+    pub file: Option<PathBuf>,
+    /// When this password changes, root's changes too.
+    pub is_followed: bool,
 }
 
 impl RootPassword {
     /// Fails, with the reason and the remedy, for a password that bcrypt would truncate.
-    pub(super) fn new(text: String, is_from_file: bool) -> Result<Self, String> {
+    pub(crate) fn new(text: String, file: Option<PathBuf>) -> Result<Self, String> {
         if text.len() > PASSWORD_BYTES_MAX {
             return Err(format!(
                 "the password is longer than {PASSWORD_BYTES_MAX} bytes; use a shorter password"
             ));
         }
-        Ok(Self { text: Zeroizing::new(text), is_from_file })
+        Ok(Self { text: Zeroizing::new(text), file, is_followed: false })
+    }
+
+    /// The password that the file holds now, or the reason why it holds none. Blocks.
+    pub(crate) fn reread(self) -> Result<Self, String> {
+        let Some(path) = &self.file else { return Ok(self) };
+        let text = super::read_text(path, PASSWORD_FILE_BYTES_MAX).map(Zeroizing::new);
+        let text = text.map_err(|error| format!("cannot read {}: {error}", path.display()))?;
+        match super::environment::text(&text) {
+            "" => Err(format!("{} is empty; write the password into it", path.display())),
+            text => Self::new(text.to_owned(), self.file),
+        }
     }
 
     /// The plaintext password. Use only for hashing.

@@ -18,6 +18,8 @@ pub const ROOT_PASSWORD: &str = "ETCD_ROOT_PASSWORD";
 /// The configuration file that applies in the image when none is named.
 pub const IMAGE_CONFIG_FILE: &str = "/opt/bitnami/etcd/conf/etcd.yaml";
 
+/// Set by the chart.
+const FOLLOW_PASSWORD: &str = "QUORATE_FOLLOW_ROOT_PASSWORD";
 const ALLOW_NONE: &str = "ALLOW_NONE_AUTHENTICATION";
 const FROM_SNAPSHOT: &str = "ETCD_START_FROM_SNAPSHOT";
 const SNAPSHOT_NAME: &str = "ETCD_INIT_SNAPSHOT_FILENAME";
@@ -123,12 +125,13 @@ impl Bitnami<'_> {
 
     fn root_password(&self) -> Result<Option<RootPassword>, ConfigError> {
         let Some(text) = self.value(ROOT_PASSWORD)? else { return Ok(None) };
-        let is_from_file = self.variable(&format!("{ROOT_PASSWORD}_FILE")).is_some();
-        let suffix = if is_from_file { "_FILE" } else { "" };
+        let file = self.variable(&format!("{ROOT_PASSWORD}_FILE")).map(PathBuf::from);
+        let suffix = if file.is_some() { "_FILE" } else { "" };
         let place = format!("environment variable {ROOT_PASSWORD}{suffix}");
-        RootPassword::new(text, is_from_file)
-            .map(Some)
-            .map_err(|reason| ConfigError::Unavailable { place, reason })
+        let mut password = RootPassword::new(text, file)
+            .map_err(|reason| ConfigError::Unavailable { place, reason })?;
+        password.is_followed = self.is_on(FOLLOW_PASSWORD)?;
+        Ok(Some(password))
     }
 
     fn initial_snapshot(&self) -> Result<Option<PathBuf>, ConfigError> {

@@ -79,7 +79,7 @@ fn may_need_root(config: &Config) -> Option<&'static str> {
     let uses = [
         (has_key_files(config), "reading certificates and keys"),
         (has_config_file, "--config-file"),
-        (config.auth.root_password.iter().any(|it| it.is_from_file), "ETCD_ROOT_PASSWORD_FILE"),
+        (config.auth.root_password.iter().any(|it| it.file.is_some()), "ETCD_ROOT_PASSWORD_FILE"),
         (config.initial_snapshot.is_some(), "ETCD_START_FROM_SNAPSHOT"),
         (is_privileged, "a unix socket or a port below 1024"),
         (!admin_directory.is_none_or(is_open), "--admin-socket"),

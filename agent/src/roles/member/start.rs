@@ -203,6 +203,9 @@ fn spawn_background_tasks(tasks: &mut JoinSet<()>, member: &Arc<Member>, config:
     tasks.spawn_boxed(disk_full::run(member.clone()));
     tasks.spawn_boxed(v2_expiry::run(member.clone()));
     tasks.spawn_boxed(cluster_version::run_monitor(member.clone(), config.downgrade_check));
+    if let Some(password) = config.auth.root_password.clone().filter(|it| it.is_followed) {
+        tasks.spawn_boxed(crate::background::root_password::run(member.clone(), password));
+    }
 }
 
 fn checkpoint_settings(config: &Config) -> Option<CheckpointSettings> {

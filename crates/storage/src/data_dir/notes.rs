@@ -17,6 +17,8 @@ pub enum Note {
     History,
     /// Which peers ran release 0.1 at their last handshake.
     Releases,
+    /// A hash of the root password that the member last saw in its Secret.
+    RootPassword,
 }
 
 impl Note {
@@ -28,6 +30,7 @@ impl Note {
             Self::Peers => "peers",
             Self::History => "history",
             Self::Releases => "releases",
+            Self::RootPassword => "root-password",
         }
     }
 
