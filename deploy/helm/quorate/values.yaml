@@ -55,6 +55,11 @@ extraEnvVars: []
 extraEnvVarsCM: ""
 extraEnvVarsSecret: ""
 args: []
+# More flags, as an etcd configuration file. The chart's variables take precedence, and members log each key that they
+# ignore. They refuse to start if the file has another data directory or CA, or TLS that the values lack.
+configuration: ""
+# A ConfigMap with that file as etcd.conf.yml or etcd.yaml, instead of configuration. Restart the pods after a change.
+existingConfigmap: ""
 
 # Quorate only.
 quorumLoss:
@@ -78,6 +83,9 @@ auth:
     existingSecret: ""
     # By default etcd-root-password.
     existingSecretPasswordKey: ""
+    # Quorate only. When the Secret changes, root gets its password; without usePasswordFiles, at the next restart. A password
+    # set with etcdctl stays until the Secret changes, and members report the difference.
+    followSecret: true
   token:
     enabled: true
     # jwt or simple. By default jwt, but simple under `helm template` without privateKey.existingSecret.
@@ -326,6 +334,7 @@ pdb:
   maxUnavailable: ""
 
 serviceAccount:
+  # false needs a name; without one the account is still created.
   create: true
   name: ""
   annotations: {}

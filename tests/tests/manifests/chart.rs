@@ -9,7 +9,13 @@ use crate::manifests::rendered::{Rendered, items};
 use crate::manifests::{rules, schemas};
 
 /// The cases that need only Helm.
-pub const CASES: [(&str, fn()); 15] = [
+pub const CASES: [(&str, fn()); 18] = [
+    ("mounts_the_configuration", mounts_the_configuration),
+    (
+        "fills_in_the_defaults_that_reused_values_lack",
+        fills_in_the_defaults_that_reused_values_lack,
+    ),
+    ("never_gives_its_role_to_the_default_account", never_gives_its_role_to_the_default_account),
     ("passes_helm_lint", passes_helm_lint),
     ("has_bitnamis_names_ports_and_secret_keys", has_bitnamis_names_ports_and_secret_keys),
     ("renders_the_same_every_time", renders_the_same_every_time),
@@ -44,11 +50,9 @@ const REFUSED: [&[(&str, &str)]; 3] = [
         ("auth.client.secureTransport=true", "auth.client.existingSecret"),
         ("auth.peer.enableAuthentication=true", "auth.peer.enableAuthentication"),
         ("configuration=a", "configuration"),
-        ("existingConfigmap=a", "existingConfigmap"),
         ("command={etcd}", "command"),
         ("customLivenessProbe.exec.command={/opt/bitnami/scripts/a.sh}", "customLivenessProbe"),
         ("podManagementPolicy=OrderedReady", "podManagementPolicy"),
-        ("serviceAccount.create=false", "serviceAccount.create"),
         ("extraEnvVars[0].name=ETCD_CFG_CERT_FILE", "extraEnvVars"),
         ("startFromSnapshot.enabled=true", "startFromSnapshot.snapshotFilename"),
         ("backupStore.url=s3://bucket", "backupStore.url"),
@@ -226,7 +230,8 @@ fn can_be_synced_over_bitnamis_objects() {
 /// `--set-json` gives a float, as a values file does.
 fn takes_bitnamis_defaults_and_a_password_of_digits() {
     let it = render(&[
-        "--set=automountServiceAccountToken=false",
+        &values("bitnami"),
+        "--set=auth.token.privateKey.existingSecret=x-etcd-jwt-token",
         "--set-json=auth.rbac.rootPassword=123456789",
     ]);
     assert_eq!(named(&it, "Secret", "x-etcd")["data"]["etcd-root-password"], "MTIzNDU2Nzg5");
@@ -237,6 +242,41 @@ fn takes_bitnamis_defaults_and_a_password_of_digits() {
             .iter()
             .any(|mount| mount["mountPath"] == "/var/run/secrets/kubernetes.io/serviceaccount")
     );
+}
+
+fn mounts_the_configuration() {
+    let source = |it: &Rendered| {
+        assert!(it.environment().contains_key("QUORATE_DEFAULTS_DIR"));
+        items(&it.pod()["volumes"]).iter().find_map(|it| it["configMap"].get("name").cloned())
+    };
+    let [first, second] =
+        [1, 2].map(|it| render(&[NO_AUTH, &format!("--set=configuration=max-txn-ops: {it}")]));
+    assert_eq!(source(&first), Some(json!("x-etcd-configuration")));
+    let data = &named(&first, "ConfigMap", "x-etcd-configuration")["data"];
+    assert_eq!(data["etcd.conf.yml"], "max-txn-ops: 1");
+    assert_ne!(first.workload(), second.workload(), "a change must restart the pods");
+    assert_eq!(source(&render(&[NO_AUTH, "--set=existingConfigmap=own"])), Some(json!("own")));
+}
+
+/// `--reuse-values` replaces values.yaml with the former chart's. Null removes a default in the same way.
+fn fills_in_the_defaults_that_reused_values_lack() {
+    let read = |path| -> Value {
+        let text = std::fs::read_to_string(format!("{CHART}/{path}")).expect("it exists");
+        serde_yaml::from_str(&text).expect("YAML")
+    };
+    assert!(
+        read("files/defaults.yaml") == read("values.yaml"),
+        "in deploy/helm/quorate, run: grep -vE '^ *(#|$)' values.yaml >files/defaults.yaml"
+    );
+    let lacking = "--set=quorumLoss=null,backupStore=null,auth.peer.certManager=null,pdb=null";
+    assert_eq!(render(&[NO_AUTH, lacking]).objects, render(&[NO_AUTH]).objects);
+}
+
+/// Bitnami's chart 8 creates no service account by default.
+fn never_gives_its_role_to_the_default_account() {
+    let it = render(&[NO_AUTH, "--set=serviceAccount.create=false"]);
+    assert_eq!(it.one("ServiceAccount")["metadata"]["name"], "x-etcd");
+    assert_eq!(it.one("RoleBinding")["subjects"][0]["name"], "x-etcd");
 }
 
 fn schedules_incremental_backups_on_request() {

@@ -8,9 +8,9 @@
 {{- end -}}
 
 {{- define "quorate.checkPod" -}}
-{{- range $key := list "configuration" "existingConfigmap" }}
-{{- if get $.Values $key }}
-{{ $key }}: a configuration file would replace all of the chart's settings; pass the flags in extraEnvVars
+{{- with .Values.configuration }}
+{{- with (include "quorate.render" (list $ .) | fromYaml).Error }}
+configuration: expected YAML with flag names as keys, such as "max-txn-ops: 256" ({{ . }})
 {{- end }}
 {{- end }}
 {{- if .Values.command }}
@@ -23,9 +23,6 @@ command: members must run in self-healing mode; pass flags in args or extraEnvVa
 {{- end }}
 {{- if ne (.Values.podManagementPolicy | default "Parallel") "Parallel" }}
 podManagementPolicy: after a full restart the first pod would wait for a quorum forever; use Parallel
-{{- end }}
-{{- if not (or .Values.serviceAccount.create .Values.serviceAccount.name) }}
-serviceAccount.create: every pod with the default service account could change the witness; enable it, or set serviceAccount.name
 {{- end }}
 {{- range include "quorate.render" (list . (.Values.extraEnvVars | default list)) | fromYamlArray }}
 {{- if regexMatch "^ETCD_(CFG_.*|CONFIG_FILE|START_FROM_SNAPSHOT|DISASTER_RECOVERY|NAME|DATA_DIR|WITNESS|KUBERNETES_STATEFULSET)$" .name }}
@@ -48,7 +45,7 @@ auth.rbac.allowNoneAuthentication: it is false, but authentication is off; set a
 {{- else if $rbac.rootPassword }}
 {{- $stored := get (include "quorate.storedSecret" (list . "") | fromYaml) "etcd-root-password" }}
 {{- if and $stored (ne (b64dec $stored) (include "quorate.rootPassword" .)) }}
-auth.rbac.rootPassword: it differs from the Secret {{ include "quorate.fullname" . }}, and does not change the password of an existing cluster; run `etcdctl user passwd root`, delete the Secret, and try again
+auth.rbac.rootPassword: it differs from the Secret {{ include "quorate.fullname" . }}, which clients may use; to change the password, run `etcdctl user passwd root`, delete the Secret, and try again
 {{- end }}
 {{- else if not (include "quorate.seesCluster" .) }}
 auth.rbac.rootPassword: without access to Kubernetes (helm template, Argo CD) a generated password would change at each render; set it, auth.rbac.existingSecret or auth.rbac.create=false
@@ -133,12 +130,19 @@ backupStore.identityFilename: it names a key of backupStore.existingSecret; set 
 {{- with lookup "apps/v1" "StatefulSet" (include "quorate.namespace" .) (include "quorate.fullname" .) }}
 {{- $env := dict }}
 {{- range .spec.template.spec.containers }}{{ range .env }}{{ $_ := set $env .name (toString .value) }}{{ end }}{{ end }}
-{{- if not $env.ETCD_WITNESS }}
-{{- if or (gt (int .spec.replicas) 1) (not .spec.volumeClaimTemplates) }}
-StatefulSet {{ .metadata.name }} runs etcd, which cannot share a cluster with Quorate; see docs/guide/migrate-bitnami.md
-{{- else if gt (int $.Values.replicaCount) 1 }}
-replicaCount: new pods would wait for etcd, and the rollout for them; upgrade with replicaCount=1 first, as docs/guide/migrate-bitnami.md describes
+{{- $step := (dig "metadata" "annotations" "quorate/takeover" "{}" . | fromJson).step }}
+{{- if has $step (list "apply" "cancel") }}
+{{- $held := dig "spec" "updateStrategy" "rollingUpdate" "partition" 1 . | int }}
+{{- if lt (int $.Values.replicaCount) $held }}
+replicaCount: fewer pods could cost etcd its quorum; keep {{ $held }} until the takeover is complete
 {{- end }}
+{{- if or (ne $.Values.updateStrategy.type "RollingUpdate") $.Values.updateStrategy.rollingUpdate }}
+updateStrategy: it would release the held rollout; remove this value until the takeover is complete
+{{- end }}
+{{- else if $step }}
+StatefulSet {{ .metadata.name }} has an unfinished takeover; run `quoratectl takeover` again, as docs/guide/migrate-bitnami.md describes
+{{- else if not $env.ETCD_WITNESS }}
+StatefulSet {{ .metadata.name }} runs etcd; put `quoratectl takeover -n {{ .metadata.namespace }} {{ .metadata.name }} --` before this command, as docs/guide/migrate-bitnami.md describes
 {{- else if and (gt (int .spec.replicas) 1) (ne (hasPrefix "https:" $env.ETCD_LISTEN_PEER_URLS) $.Values.auth.peer.secureTransport) }}
 auth.peer.secureTransport: a restarted member could not reach the others; keep this value, or restore a snapshot into a new release
 {{- end }}

@@ -5,6 +5,13 @@
 {{- .Values.quorumLoss.policy | default ($isAuto | ternary "auto" "manual") -}}
 {{- end -}}
 
+{{/* The name of the ConfigMap with the configuration file, if there is one. */}}
+{{- define "quorate.configurationMap" -}}
+{{- if .Values.existingConfigmap }}{{ include "quorate.render" (list . .Values.existingConfigmap) }}
+{{- else if .Values.configuration }}{{ include "quorate.fullname" . }}-configuration
+{{- end -}}
+{{- end -}}
+
 {{/* Server-side apply rejects a repeated name, so extraEnvVars replaces variables instead of shadowing them. */}}
 {{- define "quorate.memberEnv" -}}
 {{- $extra := include "quorate.render" (list . (.Values.extraEnvVars | default list)) | fromYamlArray -}}
@@ -40,7 +47,13 @@
 - {name: ETCD_LISTEN_METRICS_URLS, value: "http://0.0.0.0:{{ $ports.metrics }}"}
 - {name: ETCD_ADVERTISE_CLIENT_URLS, value: "{{ $client }}://{{ $host }}:{{ $ports.client }}"}
 - {name: ETCD_INITIAL_ADVERTISE_PEER_URLS, value: "{{ $peer }}://{{ $host }}:{{ $ports.peer }}"}
+{{- $hasFile := include "quorate.configurationMap" . }}
+{{- if $hasFile }}
+- {name: QUORATE_DEFAULTS_DIR, value: /etc/quorate/configuration}
+{{- end }}
+{{- if or (not $hasFile) .Values.image.debug (ne .Values.logLevel "info") }}
 - {name: ETCD_LOG_LEVEL, value: {{ if .Values.image.debug }}debug{{ else }}{{ .Values.logLevel }}{{ end }}}
+{{- end }}
 {{- if (.Values.auditLog).enabled }}
 - {name: ETCD_AUDIT_LOG, value: stdout}
 - {name: ETCD_AUDIT_LOG_READS, value: {{ .Values.auditLog.reads | default false | quote }}}
@@ -79,6 +92,9 @@
 - name: ETCD_ROOT_PASSWORD
   valueFrom:
     {{ include "quorate.passwordReference" . }}
+{{- end }}
+{{- if and (include "quorate.hasAuth" .) (ne (toString .Values.auth.rbac.followSecret) "false") }}
+- {name: QUORATE_FOLLOW_ROOT_PASSWORD, value: "true"}
 {{- end }}
 {{- if include "quorate.hasJwt" . }}
 {{- with .Values.auth.token }}

@@ -1,3 +1,4 @@
+{{- include "quorate.defaults" . -}}
 {{- if .Values.disasterRecovery.enabled }}
 {{- $job := .Values.disasterRecovery.cronjob }}
 {{- $claim := .Values.disasterRecovery.pvc }}

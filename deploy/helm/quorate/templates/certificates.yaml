@@ -1,3 +1,4 @@
+{{- include "quorate.defaults" . -}}
 {{- range $side := list "client" "peer" }}
 {{- $tls := include "quorate.tls" (list $ $side) | fromYaml }}
 {{- $suffix := printf "-%s-tls" $side }}

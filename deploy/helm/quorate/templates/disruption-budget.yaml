@@ -1,3 +1,4 @@
+{{- include "quorate.defaults" . -}}
 {{- if .Values.pdb.create }}
 apiVersion: policy/v1
 kind: PodDisruptionBudget

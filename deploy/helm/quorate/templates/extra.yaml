@@ -1,3 +1,4 @@
+{{- include "quorate.defaults" . -}}
 {{- range .Values.extraDeploy }}
 ---
 {{ include "quorate.render" (list $ .) }}

@@ -1,3 +1,4 @@
+{{- include "quorate.defaults" . -}}
 {{- $monitor := .Values.metrics.podMonitor }}
 {{- if $monitor.enabled }}
 ---

@@ -1,3 +1,4 @@
+{{- include "quorate.defaults" . -}}
 {{- $policy := .Values.networkPolicy }}
 {{- if $policy.enabled }}
 {{- $members := dict "podSelector" (dict "matchLabels" (include "quorate.selector" . | fromYaml)) }}

@@ -1,7 +1,9 @@
+{{- include "quorate.defaults" . -}}
 {{- $name := include "quorate.fullname" . -}}
 {{- $account := include "quorate.serviceAccountName" . -}}
 {{- with .Values.serviceAccount }}
-{{- if .create }}
+{{- /* With the default service account, every pod of the namespace could change the witness. */}}
+{{- if or .create (not .name) }}
 apiVersion: v1
 kind: ServiceAccount
 {{ include "quorate.metadata" (dict "root" $ "name" $account "labels" .labels "annotations" .annotations) }}

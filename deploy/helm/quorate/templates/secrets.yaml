@@ -1,3 +1,4 @@
+{{- include "quorate.defaults" . -}}
 {{- $rbac := .Values.auth.rbac }}
 {{- if and (include "quorate.hasAuth" .) (not $rbac.existingSecret) }}
 {{- $stored := get (include "quorate.storedSecret" (list . "") | fromYaml) "etcd-root-password" }}
@@ -10,8 +11,9 @@ data:
   etcd-root-password: {{ include "quorate.rootPassword" . | default (b64dec $stored) | default (randAlphaNum 32) | b64enc | quote }}
 {{- end }}
 {{- $key := .Values.auth.token.privateKey }}
-{{- if and (include "quorate.hasJwt" .) (not $key.existingSecret) }}
 {{- $stored := get (include "quorate.storedSecret" (list . "-jwt-token") | fromYaml) $key.filename }}
+{{- /* A stored key stays without authentication too: etcd's pods mount it during a takeover. */}}
+{{- if and (or $stored (include "quorate.hasJwt" .)) (not $key.existingSecret) }}
 ---
 apiVersion: v1
 kind: Secret
@@ -21,9 +23,9 @@ data:
 {{- else if not (or $key.existingSecret (include "quorate.seesCluster" .)) }}
 ---
 # The pods of Bitnami's chart mount a Secret of this name. A Secret's type cannot change, so a sync over them
-# fails here, and neither prunes nor empties their key.
+# fails here, and neither prunes nor empties their key. The early wave stops Argo CD before it changes the StatefulSet.
 apiVersion: v1
 kind: Secret
-{{ include "quorate.metadata" (dict "root" . "suffix" "-jwt-token") }}
+{{ include "quorate.metadata" (dict "root" . "suffix" "-jwt-token" "annotations" (dict "argocd.argoproj.io/sync-wave" "-1")) }}
 type: quorate/placeholder-see-docs-guide-migrate-bitnami.md
 {{- end }}

@@ -1,3 +1,4 @@
+{{- include "quorate.defaults" . -}}
 {{- $service := .Values.service -}}
 {{- $portName := dict
   "client" ($service.clientPortNameOverride | default "client")

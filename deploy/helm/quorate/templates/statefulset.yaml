@@ -1,3 +1,4 @@
+{{- include "quorate.defaults" . -}}
 {{- include "quorate.check" . -}}
 {{- $name := include "quorate.fullname" . -}}
 {{- $selector := include "quorate.selector" . | fromYaml | merge (dict "app.kubernetes.io/component" "etcd") -}}
@@ -28,6 +29,9 @@ spec:
       labels: {{- include "quorate.merge" (list . $matched $selector .Values.podLabels .Values.commonLabels) | nindent 8 }}
       annotations:
         {{- $default := dict "kubectl.kubernetes.io/default-container" "etcd" }}
+        {{- with .Values.configuration }}
+        {{- $_ := set $default "checksum/configuration" (include "quorate.render" (list $ .) | sha256sum) }}
+        {{- end }}
         {{- include "quorate.merge" (list . .Values.podAnnotations (and .Values.metrics.enabled .Values.metrics.podAnnotations) $default) | nindent 8 }}
     spec:
       serviceAccountName: {{ include "quorate.serviceAccountName" . | quote }}
@@ -89,6 +93,9 @@ spec:
             {{- if not $mountsToken }}
             - {name: service-account, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
             {{- end }}
+            {{- if include "quorate.configurationMap" . }}
+            - {name: configuration, mountPath: /etc/quorate/configuration, readOnly: true}
+            {{- end }}
             {{- if $hasPasswordFile }}
             - {name: password, mountPath: /opt/bitnami/etcd/secrets, readOnly: true}
             {{- end }}
@@ -110,6 +117,11 @@ spec:
       volumes:
         {{- if not .Values.persistence.enabled }}
         - {name: data, emptyDir: {}}
+        {{- end }}
+        # quoratectl takeover mounts this empty volume. Kubernetes then rejects a rollback to Bitnami's chart, which lacks it.
+        - {name: to-return-to-etcd-run-quoratectl-takeover-undo, downwardAPI: {defaultMode: 292}}
+        {{- with include "quorate.configurationMap" . }}
+        - {name: configuration, configMap: {name: {{ quote . }}}}
         {{- end }}
         {{- if not $mountsToken }}
         # The member reads its StatefulSet and witness. Other containers get no token.

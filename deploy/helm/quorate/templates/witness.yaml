@@ -1,3 +1,4 @@
+{{- include "quorate.defaults" . -}}
 # The members record here that their cluster was bootstrapped. The chart sets no data, so an upgrade or a sync
 # keeps what they wrote.
 apiVersion: v1

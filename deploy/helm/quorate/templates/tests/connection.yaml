@@ -1,3 +1,4 @@
+{{- include "quorate.defaults" . -}}
 {{- $hook := dict "helm.sh/hook" "test" "helm.sh/hook-delete-policy" "before-hook-creation" -}}
 {{- $hasTls := (include "quorate.tls" (list . "client") | fromYaml).secret -}}
 apiVersion: v1
