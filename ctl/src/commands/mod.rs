@@ -26,6 +26,7 @@ mod recover;
 mod role;
 mod snapshot;
 mod status;
+mod takeover;
 mod tls;
 mod tool;
 mod top;
@@ -149,6 +150,11 @@ pub enum Command {
     /// If the target is not running, saves a snapshot to start it from. Then replays every revision and reports the
     /// lag. Rerun the same command to resume. To switch over, stop the clients and run it with --finish.
     Migrate(Box<migrate::Migrate>),
+    /// Replace the etcd of Bitnami's Helm chart with Quorate, or go back, while clients keep running
+    ///
+    /// Saves a snapshot, runs the command after -- with the rollout held, shrinks the cluster to one member, converts
+    /// that member, and grows the cluster again. Rerun the same command to resume. Needs kubectl.
+    Takeover(takeover::Takeover),
     /// Enable or disable authentication
     #[command(subcommand, alias = "au")]
     Auth(auth::Auth),
@@ -210,6 +216,7 @@ impl Command {
             Self::Recover(command) => command.run(),
             Self::MakeMirror(command) => command.run(context).await,
             Self::Migrate(command) => command.run(context).await,
+            Self::Takeover(command) => command.run(context).await,
             Self::Auth(command) => command.run(context).await,
             Self::User(command) => command.run(context).await,
             Self::Role(command) => command.run(context).await,

@@ -1,0 +1,142 @@
+//! The conditions under which a takeover is refused before it removes a member.
+
+use serde_json::{Value, json};
+
+use super::template::{self, VOLUME, container, items, named, text, variable};
+use super::workload::{Workload, require};
+use crate::model::failure::Failure;
+
+/// Helm's flags that wait for the held rollout, or replace the StatefulSet together with the hold.
+const REFUSED_FLAGS: [&str; 5] =
+    ["--wait", "--atomic", "--rollback-on-failure", "--force", "--force-replace"];
+
+/// A conversion writes a snapshot and a new database beside the old one.
+const DATABASE_COPIES: u64 = 2;
+/// Two WAL segments of etcd, and one to spare.
+const WAL_KIB: u64 = 192 << 10;
+
+pub fn apply_command(words: &[String]) -> Result<(), Failure> {
+    let is_refused = |word: &&String| {
+        let (flag, value) = word.split_once('=').unwrap_or((word, ""));
+        REFUSED_FLAGS.contains(&flag) && !["false", "hookOnly"].contains(&value)
+    };
+    words.iter().find(is_refused).map_or(Ok(()), |flag| {
+        Err(Failure::Arguments(format!(
+            "{flag} does not work while takeover holds the rollout; remove it from the command"
+        )))
+    })
+}
+
+/// A hold recreates deleted pods from the current revision, so all pods must have that revision.
+pub fn is_settled(set: &Value) -> Result<(), Failure> {
+    let (name, status) = (text(&set["metadata"]["name"]), &set["status"]);
+    require(
+        set["spec"]["updateStrategy"]["type"] == "RollingUpdate",
+        format!("{name} has the update strategy OnDelete; set updateStrategy.type=RollingUpdate"),
+    )?;
+    require(
+        status["readyReplicas"] == template::replicas(set)
+            && status["currentRevision"] == status["updateRevision"],
+        format!(
+            "{name} has pods that are not ready or not up to date; finish or revert its rollout first"
+        ),
+    )
+}
+
+pub async fn can_convert(workload: &Workload, set: &Value) -> Result<(), Failure> {
+    let (name, spec) = (&workload.name, template::pod_spec(set));
+    let claims = items(&set["spec"]["volumeClaimTemplates"]);
+    require(
+        claims.iter().any(|it| it["metadata"]["name"] == "data")
+            && variable(spec, "ETCD_DATA_DIR")["value"] == format!("{VOLUME}/data")
+            && set["spec"]["podManagementPolicy"] == "Parallel",
+        format!(
+            "{name} does not keep {VOLUME}/data on claims, or does not start its pods in parallel; \
+             install a new release with startFromSnapshot instead"
+        ),
+    )?;
+    let (members, pods) = (workload.peers().await?.len() as u64 + 1, template::replicas(set));
+    require(
+        members == pods,
+        format!("{name} has {pods} pods but {members} members; correct that with etcdctl member"),
+    )?;
+    require(
+        pods == 1 || variable(spec, "ETCD_DISASTER_RECOVERY")["value"] != "yes",
+        format!(
+            "a pod that restarts while the cluster shrinks would replace its data with an old snapshot; \
+             first run kubectl set env statefulset/{name} ETCD_DISASTER_RECOVERY=no"
+        ),
+    )?;
+    let alarms = workload.in_pod(0, &["ctl", "alarm", "list"]).await?;
+    let alarms = alarms.trim();
+    require(alarms.is_empty(), format!("{name} has an alarm: {alarms}; resolve it first"))?;
+    disk_space(name, &workload.in_pod(0, &["space"]).await?)
+}
+
+fn disk_space(name: &str, report: &str) -> Result<(), Failure> {
+    let numbers = Vec::from_iter(report.split_whitespace().map(str::parse::<u64>));
+    let [Ok(used_kib), Ok(free_kib)] = numbers[..] else {
+        return Err(Failure::Other(format!("cannot read the free space of {name}-0: {report}")));
+    };
+    let (needed_mib, free_mib) = ((DATABASE_COPIES * used_kib + WAL_KIB) >> 10, free_kib >> 10);
+    require(
+        free_mib >= needed_mib,
+        format!(
+            "data-{name}-0 has {free_mib} MiB free and needs {needed_mib} MiB; expand the claim, or \
+             compact and defragment"
+        ),
+    )
+}
+
+/// Forgotten values must neither open the store nor lock out its clients.
+pub fn same_access(old: &Value, new: &Value) -> Result<(), Failure> {
+    access(old).iter().zip(access(new)).try_for_each(|((value, old), (_, new))| {
+        let remedy = "keep the release's values until the takeover is complete";
+        require(*old == new, format!("{value} would change from {old} to {new}; {remedy}"))
+    })
+}
+
+/// The chart's values that decide who can connect, as far as a pod's spec shows them.
+fn access(spec: &Value) -> [(&'static str, Value); 6] {
+    let has = |name| !variable(spec, name).is_null();
+    let is_tls = |name| text(&variable(spec, name)["value"]).starts_with("https:");
+    let secret = |directory| {
+        let mut mounts = items(&container(spec)["volumeMounts"]).iter();
+        let mount = mounts.find(|it| text(&it["mountPath"]).contains(directory));
+        json!(mount.map(|it| &named(&spec["volumes"], text(&it["name"]))["secret"]["secretName"]))
+    };
+    [
+        ("auth.rbac.create", json!(has("ETCD_ROOT_PASSWORD") || has("ETCD_ROOT_PASSWORD_FILE"))),
+        ("auth.client.secureTransport", json!(is_tls("ETCD_LISTEN_CLIENT_URLS"))),
+        ("auth.client.enableAuthentication", json!(has("ETCD_TRUSTED_CA_FILE"))),
+        ("auth.client.existingSecret", secret("/certs/client")),
+        ("auth.peer.secureTransport", json!(is_tls("ETCD_LISTEN_PEER_URLS"))),
+        ("auth.peer.existingSecret", secret("/certs/peer")),
+    ]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn flags_that_defeat_the_hold_are_refused() {
+        let flags = ["--atomic", "--wait=true", "--force", "--wait=false", "--force-conflicts"];
+        let accepted = flags.map(|flag| apply_command(&[flag.to_owned()]).is_ok());
+        assert_eq!(accepted, [false, false, false, true, true]);
+    }
+
+    #[test]
+    fn small_or_unknown_free_space_is_refused() {
+        let reports = ["1048576 2293760\n", "1048576 2293759\n", "1048576 -", ""];
+        assert_eq!(reports.map(|it| disk_space("x", it).is_ok()), [true, false, false, false]);
+    }
+
+    #[test]
+    fn forgotten_security_value_is_named() {
+        let with = |name| json!({"containers": [{"name": "etcd", "env": [{"name": name}]}]});
+        assert!(same_access(&with("ETCD_ROOT_PASSWORD"), &with("ETCD_ROOT_PASSWORD_FILE")).is_ok());
+        let error = same_access(&with("ETCD_TRUSTED_CA_FILE"), &with("A")).unwrap_err().to_string();
+        assert!(error.starts_with("auth.client.enableAuthentication would change from true"));
+    }
+}

@@ -1,0 +1,46 @@
+# Runs one of these functions in a member's container, with Bitnami's image or Quorate's.
+set -e
+cd /bitnami/etcd
+
+# etcdctl as root, over loopback, which the member's certificate may not name.
+ctl() {
+    unset ETCDCTL_ENDPOINTS ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY ETCDCTL_INSECURE_SKIP_TLS_VERIFY
+    url=${ETCD_LISTEN_CLIENT_URLS%%,*}
+    case $url in https:*)
+        set -- --insecure-transport=false --insecure-skip-tls-verify "$@"
+        [ -z "$ETCD_TRUSTED_CA_FILE" ] || set -- --cert="$ETCD_CERT_FILE" --key="$ETCD_KEY_FILE" "$@"
+    esac
+    [ -z "$ETCD_ROOT_PASSWORD_FILE" ] || ETCD_ROOT_PASSWORD=$(cat "$ETCD_ROOT_PASSWORD_FILE")
+    [ -z "$ETCD_ROOT_PASSWORD" ] || export ETCDCTL_USER=root ETCDCTL_PASSWORD="$ETCD_ROOT_PASSWORD"
+    ETCDCTL_API=3 etcdctl --endpoints="${url%%:*}://127.0.0.1:${url##*:}" --dial-timeout=10s "$@"
+}
+
+# The process ID keeps an interrupted run, which continues in the pod, away from this run's file.
+snapshot() {
+    rm -f takeover-*.db takeover-*.db.part
+    ctl snapshot save takeover-$$.db >/dev/null
+    exec <takeover-$$.db
+    rm takeover-$$.db
+    cat
+}
+
+# Prints the size of the database and the free space, in KiB.
+space() {
+    [ -z "$ETCD_WAL_DIR" ] || { echo "ETCD_WAL_DIR is set; use quoratectl migrate instead" >&2; exit 1; }
+    used=$(du -sk data/member/snap)
+    set -- $(df -Pk . | tail -n 1)
+    echo "${used%%[!0-9]*} $4"
+}
+
+# Tells Quorate's import and start_etcd.sh that the other voter is stopped for good.
+mark_survivor() {
+    : >data/member/survivor
+}
+
+# add_learner POD
+add_learner() {
+    url=$ETCD_INITIAL_ADVERTISE_PEER_URLS
+    ctl member add "$1" --learner --peer-urls="${url%%:*}://$1.${url#*.}"
+}
+
+"$@"

@@ -1,0 +1,117 @@
+//! Requests to the members, through the `etcdctl` in their pods. Passwords and keys never leave a pod.
+
+use std::path::Path;
+
+use bytes::BytesMut;
+use serde_json::Value;
+use tokio::io::AsyncReadExt;
+
+use super::kubectl::{finish, parse};
+use super::template::{CONTAINER, items, text};
+use super::workload::{Workload, require};
+use crate::commands::snapshot::PartialFile;
+use crate::model::failure::Failure;
+
+const CHUNK_BYTES: usize = 1 << 16;
+
+/// A member other than pod 0.
+pub struct Peer {
+    /// In hexadecimal, as etcdctl takes it.
+    pub id: String,
+    pub ordinal: u64,
+    pub is_learner: bool,
+}
+
+impl Workload {
+    /// Calls a function of `in_pod.sh`.
+    pub async fn in_pod(&self, ordinal: u64, words: &[&str]) -> Result<String, Failure> {
+        let pod = self.pod_name(ordinal);
+        let outcome = self.kubectl.run(&exec(&pod, words)).await;
+        outcome.map_err(|error| {
+            let is_password = error.to_string().contains("authentication failed");
+            let hint = if is_password { "; put root's password into the pod's Secret" } else { "" };
+            Failure::Other(format!("in {pod}: {error}{hint}"))
+        })
+    }
+
+    /// The members besides pod 0. Fails if one of them is not a pod of the StatefulSet.
+    pub async fn peers(&self) -> Result<Vec<Peer>, Failure> {
+        let list = parse(&self.in_pod(0, &["ctl", "member", "list", "-w=json"]).await?)?;
+        require(list["members"].is_array(), "etcdctl member list printed no members")?;
+        let others = items(&list["members"]).iter();
+        let others = others.filter(|it| it["ID"] != list["header"]["member_id"]);
+        others.map(|member| peer(&self.name, member)).collect()
+    }
+
+    pub async fn status(&self) -> Result<Value, Failure> {
+        let list = parse(&self.in_pod(0, &["ctl", "endpoint", "status", "-w=json"]).await?)?;
+        Ok(list[0]["Status"].clone())
+    }
+
+    /// Transfers leadership to pod 0, so that no removal causes an election.
+    pub async fn move_leader(&self) -> Result<(), Failure> {
+        let (status, peers) = (self.status().await?, self.peers().await?);
+        if let Some(leader) = peers.iter().find(|it| it.id == hex(&status["leader"])) {
+            let own = hex(&status["header"]["member_id"]);
+            self.in_pod(leader.ordinal, &["ctl", "move-leader", &own]).await?;
+        }
+        Ok(())
+    }
+
+    /// Downloads a snapshot of pod 0, and verifies its checksum.
+    pub async fn save_snapshot(&self, path: &Path) -> Result<(), Failure> {
+        let mut file = PartialFile::create(path).map_err(Failure::Other)?.writer();
+        let bar = backup::progress::bytes(self.status().await?["dbSize"].as_u64().unwrap_or(0));
+        let mut child = self.kubectl.spawn(&exec(&self.pod_name(0), &["snapshot"]))?;
+        let mut stream = child.stdout.take().expect("it is piped");
+        loop {
+            let mut chunk = BytesMut::with_capacity(CHUNK_BYTES);
+            bar.inc(stream.read_buf(&mut chunk).await? as u64);
+            if chunk.is_empty() {
+                finish(child, "").await?;
+                break;
+            }
+            if !file.write(chunk.freeze()).await {
+                break;
+            }
+        }
+        bar.finish_and_clear();
+        file.finish().await?.map_err(Failure::Other)
+    }
+}
+
+fn exec<'a>(pod: &'a str, words: &[&'a str]) -> Vec<&'a str> {
+    [&["exec", pod, "-c", CONTAINER, "--", "sh", "-c", include_str!("in_pod.sh"), "sh"], words]
+        .concat()
+}
+
+/// A member that has not started has no name, so its URL identifies the pod.
+fn peer(set: &str, member: &Value) -> Result<Peer, Failure> {
+    let (id, url) = (hex(&member["ID"]), text(&member["peerURLs"][0]));
+    let host = url.split_once(&format!("://{set}-")).and_then(|(_, it)| it.split_once('.'));
+    match host.and_then(|(ordinal, _)| ordinal.parse().ok()) {
+        Some(ordinal @ 1..) => Ok(Peer { id, ordinal, is_learner: member["isLearner"] == true }),
+        _ => Err(Failure::Other(format!(
+            "member {id} at {url} is not a pod of {set}; remove it with etcdctl member remove"
+        ))),
+    }
+}
+
+fn hex(id: &Value) -> String {
+    format!("{:x}", id.as_u64().unwrap_or_default())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn member_outside_the_stateful_set_is_refused() {
+        let at = |url| peer("x", &serde_json::json!({"ID": u64::MAX, "peerURLs": [url]}));
+        let own = at("https://x-12.x-headless:2380").unwrap();
+        assert_eq!((&*own.id, own.ordinal), ("ffffffffffffffff", 12));
+        for url in ["http://10.0.0.1:2380", "http://x-y-1.z:2380", "http://x-0.other:2380"] {
+            assert!(at(url).is_err(), "{url}");
+        }
+    }
+}

@@ -1,0 +1,282 @@
+//! The steps of a takeover. Each can be repeated from any point within it.
+
+use serde_json::{Value, json};
+use tokio::process::Command;
+use tokio::time::timeout;
+
+use super::kubectl::{finish, parse};
+use super::record::{Record, Server, Step};
+use super::template::{self, items, pod_spec, remove, text};
+use super::workload::{REVISION_LABEL, Workload, describe, require};
+use super::{Takeover, checks, helper_pod};
+use crate::model::failure::Failure;
+use crate::output::{complain, warn};
+
+pub async fn run(flags: &Takeover, workload: &Workload, record: &Record) -> Result<(), Failure> {
+    if !matches!(record.step, Step::Snapshot | Step::Hold | Step::Apply | Step::Cancel) {
+        has_chart(workload, record.target).await?;
+    }
+    match record.step {
+        Step::Snapshot => snapshot(flags, workload).await,
+        Step::Hold => hold(workload, record).await,
+        Step::Apply => {
+            apply(flags, workload, record.target).await?;
+            test_chart(workload, record).await
+        }
+        Step::Shrink => shrink(workload, record).await,
+        Step::Archive => archive(workload).await,
+        Step::Switch => switch(workload, record).await,
+        Step::Grow => grow(workload, record.target).await,
+        Step::Release => {
+            keep_pods(workload).await?;
+            release(workload, record.target).await
+        }
+        Step::Cancel => cancel(flags, workload, record.target).await,
+    }
+}
+
+async fn snapshot(flags: &Takeover, workload: &Workload) -> Result<(), Failure> {
+    let now = chrono::DateTime::<chrono::Utc>::from(std::time::SystemTime::now());
+    let name = format!("{}-{}.db", workload.name, now.format("%Y%m%dT%H%M%SZ"));
+    let path = flags.snapshot_dir.join(name);
+    let late = |_| Failure::Other("the snapshot did not finish in time; raise --wait".to_owned());
+    timeout(workload.wait, workload.save_snapshot(&path)).await.map_err(late)??;
+    Ok(complain(&format!("      saved {}", path.display()))?)
+}
+
+async fn hold(workload: &Workload, record: &Record) -> Result<(), Failure> {
+    // Quorate's members shrink now, while they still have their Role. After a mere removal they would rejoin.
+    if !record.is_alone && template::server(&workload.pod(0).await?["spec"]) == Server::Quorate {
+        workload.change(|set| set["spec"]["replicas"] = 1.into()).await?;
+        workload.until("the other members to leave", async || is_alone(workload).await).await?;
+    }
+    let mut running = workload.replicas().await?;
+    while running > 1 && template::is_gated(&workload.pod(running - 1).await?["spec"]) {
+        running -= 1;
+    }
+    workload.change(|set| template::hold(set, running)).await?;
+    let is_gated = template::is_gated(pod_spec(&workload.stateful_set().await?));
+    require(is_gated, "Kubernetes dropped the scheduling gate; upgrade it to 1.27 or later")?;
+    if record.target == Server::Etcd {
+        return Ok(());
+    }
+    // `helm template` cannot render etcd's token key again, so a sync would prune it.
+    let keep = |secret: &mut Value| {
+        let annotations = &mut secret["metadata"]["annotations"];
+        annotations["argocd.argoproj.io/sync-options"] = "Prune=false".into();
+        remove(annotations, "kubectl.kubernetes.io/last-applied-configuration");
+    };
+    workload.kubectl.change("secret", &format!("{}-jwt-token", workload.name), keep).await
+}
+
+/// The command's arguments may contain a password, so no message repeats them.
+async fn apply(flags: &Takeover, workload: &Workload, target: Server) -> Result<(), Failure> {
+    let Some((program, arguments)) = flags.apply.split_first() else {
+        complain(&format!("      apply or sync the chart of {target} now"))?;
+        return workload.until("the sync", async || has_chart(workload, target).await).await;
+    };
+    let mut command = Command::new(program);
+    let status = timeout(workload.wait, command.args(arguments).kill_on_drop(true).status()).await;
+    let problem = match status {
+        Ok(Ok(status)) if status.success() => return has_chart(workload, target).await,
+        Ok(Ok(status)) => format!("failed ({status}); see docs/guide/migrate-bitnami.md"),
+        Ok(Err(error)) => format!("cannot be run: {error}"),
+        Err(_) => "did not finish within --wait; it must not wait for the rollout".to_owned(),
+    };
+    Err(Failure::Other(format!("{program} {problem}")))
+}
+
+async fn has_chart(workload: &Workload, target: Server) -> Result<(), Failure> {
+    let (name, found) =
+        (&workload.name, template::server(pod_spec(&workload.stateful_set().await?)));
+    let remedy = format!("apply the chart of {target} to this release");
+    require(found == target, format!("{name} has the template of {found}; {remedy}"))
+}
+
+async fn test_chart(workload: &Workload, record: &Record) -> Result<(), Failure> {
+    let (set, first) = (workload.stateful_set().await?, workload.pod(0).await?);
+    let held = set["spec"]["updateStrategy"]["rollingUpdate"]["partition"].as_u64().unwrap_or(0);
+    require(
+        held > 0 && template::is_gated(pod_spec(&set)),
+        "the chart has released the held rollout; remove updateStrategy, and do not replace the StatefulSet",
+    )?;
+    if template::replicas(&set) < held {
+        workload.change(|set| set["spec"]["replicas"] = held.into()).await?;
+        return Err(Failure::Other(format!("replicaCount would stop members; set it to {held}")));
+    }
+    if !first.is_null() {
+        checks::same_access(&first["spec"], pod_spec(&set))?;
+    }
+    let has_command = template::container(pod_spec(&set))["command"].is_array();
+    require(
+        record.target == Server::Quorate || !has_command,
+        "etcd's container has its own command; remove that value until etcd runs",
+    )?;
+    let output = helper_pod::test_template(workload).await?;
+    let serves = !record.is_alone && template::server(&first["spec"]) == Server::Quorate;
+    if serves && output.contains("etcd Version: 3.6.") {
+        workload.until("the storage version 3.6", async || downgrade(workload).await).await?;
+    }
+    Ok(())
+}
+
+/// etcd 3.6 refuses a snapshot of a later storage version. Earlier releases do not look at it.
+async fn downgrade(workload: &Workload) -> Result<(), Failure> {
+    let version = workload.status().await?["storageVersion"].clone();
+    if text(&version).starts_with("3.6") {
+        return Ok(());
+    }
+    workload.in_pod(0, &["ctl", "downgrade", "enable", "3.6"]).await?;
+    Err(Failure::Other(format!("it is {version}")))
+}
+
+async fn shrink(workload: &Workload, record: &Record) -> Result<(), Failure> {
+    workload.pin_service().await?;
+    if record.is_alone {
+        return Ok(());
+    }
+    if let Err(error) = workload.move_leader().await {
+        warn(&format!("cannot transfer leadership, so clients will see an election: {error}"));
+    }
+    for ordinal in (1..workload.replicas().await?).rev() {
+        if !template::is_gated(&workload.pod(ordinal).await?["spec"]) {
+            remove_pod(workload, ordinal).await?;
+        }
+    }
+    let runs_etcd = template::server(&workload.pod(0).await?["spec"]) == Server::Etcd;
+    match is_alone(workload).await {
+        // If the scripts were faster, etcd has lost its quorum. Each of two voters has every acknowledged write.
+        Err(error) if runs_etcd => {
+            warn(&format!("pod 1 may have added itself again; continuing without it: {error}"));
+            workload.in_pod(0, &["mark_survivor"]).await.map(drop)
+        }
+        outcome => outcome,
+    }
+}
+
+/// Bitnami's scripts add a removed member again when its container restarts. So the kubectl processes that replace
+/// the pod with a gated one are started beforehand, and only wait for their input.
+async fn remove_pod(workload: &Workload, ordinal: u64) -> Result<(), Failure> {
+    let name = workload.pod_name(ordinal);
+    let pod = json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}}).to_string();
+    let partition =
+        json!({"spec": {"updateStrategy": {"rollingUpdate": {"partition": ordinal}}}}).to_string();
+    let gate = workload.kubectl.spawn_patch("statefulset", &workload.name)?;
+    let delete = workload.kubectl.spawn(&[
+        "delete",
+        "-f=-",
+        "--grace-period=1",
+        "--wait=false",
+        "--ignore-not-found",
+    ])?;
+    let remove = async || remove_members_from(workload, ordinal).await;
+    workload.until(&format!("the removal of {name}"), remove).await?;
+    tokio::try_join!(finish(delete, &pod), finish(gate, &partition))?;
+    workload.update_pod(ordinal).await
+}
+
+/// etcd itself rejects a removal that would cost the quorum.
+async fn remove_members_from(workload: &Workload, ordinal: u64) -> Result<(), Failure> {
+    let mut peers = workload.peers().await?;
+    peers.sort_by_key(|it| it.ordinal);
+    for peer in peers.iter().rev().filter(|it| it.ordinal >= ordinal) {
+        workload.in_pod(0, &["ctl", "member", "remove", &peer.id]).await?;
+    }
+    Ok(())
+}
+
+async fn is_alone(workload: &Workload) -> Result<(), Failure> {
+    let members = workload.peers().await?.len() + 1;
+    require(members == 1, format!("the cluster has {members} members; keep automatic syncs paused"))
+}
+
+/// Includes the claims above `replicas`, which a later scale-out would use.
+async fn archive(workload: &Workload) -> Result<(), Failure> {
+    let claims = parse(&workload.kubectl.run(&["get", "pvc", "-o=json"]).await?)?;
+    let prefix = format!("data-{}-", workload.name);
+    for claim in items(&claims["items"]).iter().filter(|it| it["status"]["phase"] == "Bound") {
+        let ordinal = text(&claim["metadata"]["name"]).strip_prefix(&prefix).map(str::parse);
+        if let Some(Ok(ordinal @ 1..)) = ordinal {
+            helper_pod::archive(workload, ordinal).await?;
+        }
+    }
+    // The witness of an earlier attempt would make the converted member foreign.
+    let witness = format!("{}-witness", workload.name);
+    workload.kubectl.change("configmap", &witness, |it| remove(it, "data")).await
+}
+
+async fn switch(workload: &Workload, record: &Record) -> Result<(), Failure> {
+    workload.change(|set| template::convert(set, &record.image)).await?;
+    workload.update_pod(0).await?;
+    let serves = async || {
+        let pod = workload.pod(0).await?;
+        let status = template::named(&pod["status"]["containerStatuses"], template::CONTAINER);
+        require(status["state"]["running"].is_object(), describe(&pod))?;
+        workload.in_pod(0, &["ctl", "endpoint", "health"]).await.map(drop)
+    };
+    workload.until(&format!("{} to serve", record.target), serves).await
+}
+
+async fn grow(workload: &Workload, target: Server) -> Result<(), Failure> {
+    for ordinal in 1..workload.replicas().await? {
+        match target {
+            Server::Quorate => workload.update_pod(ordinal).await?,
+            Server::Etcd => {
+                let what = format!("{} to join", workload.pod_name(ordinal));
+                workload.until(&what, async || join_etcd(workload, ordinal).await).await?;
+            }
+        }
+    }
+    workload.until_ready().await
+}
+
+/// A learner does not count towards the quorum, so clients do not wait for its pod.
+async fn join_etcd(workload: &Workload, ordinal: u64) -> Result<(), Failure> {
+    let Some(peer) = workload.peers().await?.into_iter().find(|it| it.ordinal == ordinal) else {
+        workload.in_pod(0, &["add_learner", &workload.pod_name(ordinal)]).await?;
+        return Err(Failure::Other("it has not started".to_owned()));
+    };
+    if peer.is_learner {
+        workload.update_pod(ordinal).await?;
+        workload.in_pod(0, &["ctl", "member", "promote", &peer.id]).await?;
+    }
+    Ok(())
+}
+
+/// Marks the pods as up to date. They differ from the final template only by the conversion, which does nothing when
+/// it runs again, and restarting a single member would pause its clients a second time.
+async fn keep_pods(workload: &Workload) -> Result<(), Failure> {
+    workload.change(template::finalize).await?;
+    let label = format!("{REVISION_LABEL}={}", workload.revision().await?);
+    for ordinal in 0..workload.replicas().await? {
+        let pod = workload.pod_name(ordinal);
+        workload.kubectl.run(&["label", "--overwrite", "pod", &pod, &label]).await?;
+    }
+    let is_seen = async || {
+        let set = workload.stateful_set().await?;
+        require(set["status"]["updatedReplicas"] == template::replicas(&set), "a pod is outdated")
+    };
+    workload.until("the StatefulSet's controller", is_seen).await
+}
+
+async fn cancel(flags: &Takeover, workload: &Workload, target: Server) -> Result<(), Failure> {
+    helper_pod::delete_all(workload).await?;
+    apply(flags, workload, target).await?;
+    workload.change(template::finalize).await?;
+    for ordinal in 0..workload.replicas().await? {
+        if workload.is_stopped(ordinal).await? {
+            workload.update_pod(ordinal).await?;
+        }
+    }
+    workload.until_ready().await?;
+    release(workload, target).await
+}
+
+async fn release(workload: &Workload, target: Server) -> Result<(), Failure> {
+    workload.change(|set| set["spec"]["updateStrategy"] = json!({"type": "RollingUpdate"})).await?;
+    if target == Server::Etcd {
+        let witness = format!("{}-witness", workload.name);
+        workload.kubectl.run(&["delete", "configmap", &witness, "--ignore-not-found"]).await?;
+    }
+    workload.unpin_service().await
+}
