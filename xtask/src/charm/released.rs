@@ -1,7 +1,7 @@
 //! Builds the charms of released versions from git history, for the upgrade tests.
 
-use std::fs;
 use std::path::{Path, PathBuf};
+use std::{env, fs};
 
 use anyhow::{Context, Result};
 
@@ -17,13 +17,14 @@ pub(crate) const RELEASE_0_2: &str = "b4fc9add355b724af2e9a26e94a8f4b5caa2f9f7";
 
 /// The unpacked charm of the release at `commit`, with its `quorate` and `quoratectl` in `bin`. It is built once.
 pub(crate) fn of_release(commit: &str) -> Result<PathBuf> {
-    let released = target_dir().join("released");
+    let released = cache_dir().join("released");
     let charm = released.join(commit);
     if charm.exists() {
         return Ok(charm);
     }
     eprintln!(
-        "building release {commit:.8} for the upgrade tests; this takes minutes, but only once"
+        "building release {commit:.8} for the upgrade tests; this takes minutes, and is kept in {}",
+        released.display()
     );
     fs::create_dir_all(&released)?;
     let source = tempfile::tempdir_in(&released)?;
@@ -45,6 +46,13 @@ pub(crate) fn of_release(commit: &str) -> Result<PathBuf> {
     let built = Executables { hooks, actions, launcher, member, tool, program };
     tree::write(&plan::deployable(source, &built), &charm)?;
     Ok(charm)
+}
+
+/// A release never changes, so all of a user's checkouts share its build.
+fn cache_dir() -> PathBuf {
+    let absolute = |name| env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
+    let cache = absolute("XDG_CACHE_HOME").or_else(|| Some(absolute("HOME")?.join(".cache")));
+    cache.map_or_else(target_dir, |cache| cache.join("quorate"))
 }
 
 fn extract(commit: &str, directory: &Path) -> Result<()> {
