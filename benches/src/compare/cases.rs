@@ -8,7 +8,7 @@ use crate::load::{Case, Keyspace, Limit, Order, Workload};
 
 /// The key size in all cases.
 pub const KEY_BYTES: usize = 8;
-/// The value size in all cases, with keys of [`KEY_BYTES`].
+/// The value size in most cases, with keys of [`KEY_BYTES`].
 pub const VALUE_BYTES: usize = 256;
 
 /// How long the load runs before measuring starts.
@@ -35,6 +35,9 @@ pub struct Spec {
     rate: Rate,
     /// The number of background clients that repeatedly list all keys.
     listers: usize,
+    /// Whether the first connection goes to a follower instead of the leader.
+    is_on_follower: bool,
+    value_bytes: usize,
     /// Server CPU per operation.
     pub cpu: Option<Bar>,
     /// Operations per second.
@@ -60,6 +63,8 @@ const BASE: Spec = Spec {
     clients: 100,
     rate: Rate::Closed,
     listers: 0,
+    is_on_follower: false,
+    value_bytes: VALUE_BYTES,
     cpu: CPU_WRITE,
     throughput: None,
     p50: None,
@@ -70,7 +75,7 @@ const GET: Spec = Spec { case: Case::Get { serializable: false }, cpu: CPU_GET, 
 const ONE: Spec = Spec { connections: 1, clients: 1, p50: NO_WORSE, ..BASE };
 const STREAM: Spec = Spec { cpu: CPU_STREAM, ..BASE };
 
-const SPECS: [Spec; 14] = [
+const SPECS: [Spec; 17] = [
     Spec { name: "put-1", label: "put 1 conn 1 client", p50: Some(Bar::new(1.0, 0.8)), ..ONE },
     Spec { name: "put-100", label: "put 10 conns 100 clients", throughput: THROUGHPUT, ..BASE },
     Spec {
@@ -90,6 +95,29 @@ const SPECS: [Spec; 14] = [
     },
     Spec { name: "get-1", label: "get linearizable 1 client", case: GET.case, cpu: None, ..ONE },
     Spec { name: "get-100", label: "get linearizable 100 clients", throughput: THROUGHPUT, ..GET },
+    Spec {
+        name: "put-follower-1",
+        label: "put 1 client on a follower",
+        is_on_follower: true,
+        ..ONE
+    },
+    Spec {
+        name: "get-follower-1",
+        label: "get linearizable 1 client on a follower",
+        is_on_follower: true,
+        case: GET.case,
+        cpu: None,
+        ..ONE
+    },
+    Spec {
+        name: "put-64k",
+        label: "put of 64 KiB, 30 clients",
+        clients: 30,
+        value_bytes: 64 << 10,
+        cpu: None,
+        throughput: NO_WORSE,
+        ..BASE
+    },
     Spec {
         name: "get-serializable-100",
         label: "get serializable 100 clients",
@@ -158,7 +186,7 @@ const OTHERS: [&str; 8] =
     ["stalls", "footprint", "million", "restart", "put-snapshot", "failover", "audit", "usage"];
 
 /// The cases that run only when they are named, because they need much time and disk space.
-pub const ON_REQUEST: [&str; 2] = ["large", "soak"];
+pub const ON_REQUEST: [&str; 3] = ["large", "soak", "restart-cold"];
 
 /// What `--cases` may name.
 pub fn names() -> impl Iterator<Item = &'static str> {
@@ -184,8 +212,15 @@ impl Spec {
     }
 
     /// This case's workload against `endpoints`.
-    pub fn workload(&self, options: &Options, endpoints: Vec<String>) -> Workload {
+    pub fn workload(&self, options: &Options, mut endpoints: Vec<String>) -> Workload {
+        endpoints.rotate_left(usize::from(self.is_on_follower));
+        let mut base = base(endpoints, options.keys);
+        if self.value_bytes != VALUE_BYTES {
+            // Keys that the other cases do not read.
+            (base.keyspace.prefix, base.keyspace.count) = ("z".to_owned(), 100);
+        }
         Workload {
+            value_bytes: self.value_bytes,
             case: self.case,
             connections: self.connections,
             clients: self.clients,
@@ -195,7 +230,7 @@ impl Spec {
                 Rate::Fixed(rate) => Some(rate),
                 Rate::Offered => Some(options.offered),
             },
-            ..base(endpoints, options.keys)
+            ..base
         }
     }
 }

@@ -8,10 +8,11 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, bail};
 
-use crate::compare::client;
+use crate::compare::distance::Forwarder;
 use crate::compare::options::Bench;
 use crate::compare::processes::Processes;
 use crate::compare::server::Server;
+use crate::compare::{client, slow_disk};
 use crate::process::{self, Memory, Usage};
 
 /// The time allowed from start to healthy, even for a member that receives many gigabytes.
@@ -42,6 +43,8 @@ pub struct Cluster {
     pub server: Server,
     members: Vec<Member>,
     processes: Processes,
+    sync_delay: Duration,
+    _forwarders: Vec<Forwarder>,
 }
 
 impl Cluster {
@@ -72,8 +75,15 @@ impl Cluster {
     fn new(bench: &Bench, server: &Server, members: usize) -> Result<Self> {
         let directory = tempfile::Builder::new().prefix("cluster-").tempdir_in(&bench.directory)?;
         let directory = directory.keep(); // removed with the whole working directory
-        let ports = free_ports(2 * members)?;
-        let (client_ports, peer_ports) = ports.split_at(members);
+        let ports = free_ports(3 * members)?;
+        let [client_ports, listen_ports, forwarder_ports] =
+            [0, 1, 2].map(|part| &ports[part * members..][..members]);
+        let round_trip = Duration::from_millis(bench.options.round_trip_ms);
+        let peer_ports = if round_trip.is_zero() { listen_ports } else { forwarder_ports };
+        let peers = peer_ports.iter().copied().zip(listen_ports.iter().copied());
+        let forwarded = peers.clone().filter(|(from, to)| from != to);
+        let forwarders = forwarded.map(|(from, to)| Forwarder::start(from, to, round_trip));
+        let _forwarders = forwarders.collect::<Result<_, _>>()?;
         let names = (1..=members).map(|number| format!("m{number}"));
         let initial: Vec<String> = names
             .clone()
@@ -81,13 +91,14 @@ impl Cluster {
             .map(|(name, port)| format!("{name}=http://127.0.0.1:{port}"))
             .collect();
         let members = names
-            .zip(client_ports.iter().zip(peer_ports))
-            .map(|(name, (&client, &peer))| {
+            .zip(client_ports.iter().zip(peers))
+            .map(|(name, (&client, peer))| {
                 Member::new(&directory, &name, client, peer, &initial.join(","))
             })
             .collect();
         let (server, processes) = (server.clone(), bench.processes.clone());
-        Ok(Self { server, members, processes })
+        let sync_delay = Duration::from_millis(bench.options.fsync_ms);
+        Ok(Self { server, members, processes, sync_delay, _forwarders })
     }
 
     /// The client endpoints, the leader's first, so that a load with few connections goes to the leader.
@@ -108,7 +119,7 @@ impl Cluster {
     pub fn start_members(&mut self) -> Result<Duration> {
         let started = Instant::now();
         for member in self.members.iter_mut().filter(|member| member.pid.is_none()) {
-            member.pid = Some(member.spawn(&self.server, &self.processes)?);
+            member.pid = Some(member.spawn(&self.server, &self.processes, self.sync_delay)?);
         }
         self.wait_healthy()?;
         Ok(started.elapsed())
@@ -281,7 +292,13 @@ impl Drop for Cluster {
 }
 
 impl Member {
-    fn new(directory: &Path, name: &str, client: u16, peer: u16, initial_cluster: &str) -> Self {
+    fn new(
+        directory: &Path,
+        name: &str,
+        client: u16,
+        (peer, listen): (u16, u16),
+        initial_cluster: &str,
+    ) -> Self {
         let endpoint = format!("127.0.0.1:{client}");
         let (directory, peer_url) = (directory.join(name), format!("http://127.0.0.1:{peer}"));
         let arguments = [
@@ -289,7 +306,7 @@ impl Member {
             ("--data-dir", directory.display().to_string()),
             ("--listen-client-urls", format!("http://{endpoint}")),
             ("--advertise-client-urls", format!("http://{endpoint}")),
-            ("--listen-peer-urls", peer_url.clone()),
+            ("--listen-peer-urls", format!("http://127.0.0.1:{listen}")),
             ("--initial-advertise-peer-urls", peer_url.clone()),
             ("--initial-cluster", initial_cluster.to_owned()),
             ("--initial-cluster-state", "new".to_owned()),
@@ -304,16 +321,22 @@ impl Member {
         self.directory.with_extension("log")
     }
 
-    fn spawn(&self, server: &Server, processes: &Processes) -> Result<u32> {
+    fn spawn(&self, server: &Server, processes: &Processes, sync_delay: Duration) -> Result<u32> {
         let log = File::options().create(true).append(true).open(self.log())?;
-        let mut command = Command::new(&server.program);
+        let mut command = match sync_delay.is_zero() {
+            true => Command::new(&server.program),
+            false => slow_disk::command(&server.program, sync_delay),
+        };
         command.args(&self.arguments);
         // etcd refuses a variable beside its flag.
         if !self.arguments.iter().any(|argument| argument == LARGE_QUOTA) {
             command.env(QUOTA.0, QUOTA.1);
         }
         command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log);
-        processes.spawn(&mut command)
+        match sync_delay.is_zero() {
+            true => processes.spawn(&mut command),
+            false => slow_disk::without_direct_io(|| processes.spawn(&mut command)),
+        }
     }
 }
 

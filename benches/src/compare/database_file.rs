@@ -31,6 +31,16 @@ pub fn find(directory: &Path) -> Result<PathBuf> {
     None.with_context(|| format!("no database in {}", directory.display()))
 }
 
+/// Removes a file from the page cache.
+///
+/// # Errors
+/// On an I/O error.
+pub fn uncache(path: &Path) -> Result<()> {
+    let file = File::open(path)?;
+    file.sync_all()?;
+    Ok(rustix::fs::fadvise(&file, 0, None, rustix::fs::Advice::DontNeed)?)
+}
+
 /// Copies a file and syncs the copy. Returns the seconds taken.
 ///
 /// # Errors

@@ -47,10 +47,17 @@ pub struct Options {
     /// Cluster sizes, each measured by itself.
     #[arg(long, value_delimiter = ',', default_value = "1,3")]
     pub members: Vec<usize>,
+    /// Milliseconds added to every round trip between members. Clients are not delayed.
+    #[arg(long, default_value_t = 0, value_parser = clap::value_parser!(u64).range(..=200))]
+    pub round_trip_ms: u64,
+    /// Milliseconds added to every fsync of a server. Needs strace.
+    #[arg(long, default_value_t = 0, value_parser = clap::value_parser!(u64).range(..=200))]
+    pub fsync_ms: u64,
     /// Cases to run, by name; without it all: put-1, put-100, put-1000, txn-100, get-1, get-100,
+    /// put-follower-1, get-follower-1, put-64k,
     /// get-serializable-100, list-1000, mixed-100, keepalive-100, watch-latency, watch-fanout,
     /// watch-lists, put-offered, stalls, footprint, million, restart, put-snapshot, failover, audit, usage.
-    /// Only when named: large, soak.
+    /// Only when named: large, soak, restart-cold.
     #[arg(long, value_delimiter = ',')]
     pub cases: Vec<String>,
     /// Measurement rounds per case and server.
@@ -75,7 +82,7 @@ pub struct Options {
     /// restart.
     #[arg(long, default_value_t = 60.0)]
     pub stall_seconds: f64,
-    /// Gigabytes of values in the cases `large` and `soak`. Three members need five times as much disk space.
+    /// Gigabytes of values in the cases `large`, `soak` and `restart-cold`. Three members need five times as much disk space.
     #[arg(long, default_value_t = 2.0)]
     pub gigabytes: f64,
     /// Minutes that the case `soak` runs.
@@ -95,6 +102,7 @@ pub struct Options {
 const EXAMPLES: &str = "Examples:
   compare                                              all cases, about 70 minutes
   compare --members 1 --cases put-100,get-100          two cases
+  compare --members 3 --round-trip-ms 2 --fsync-ms 2   zones and disks as in a cloud
   compare --rounds 3 --seconds 2 --json figures.json
   compare --members 3 --cases large --gigabytes 10     compaction and replacement
   compare --servers etcd34,etcd35                      without Quorate

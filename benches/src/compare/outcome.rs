@@ -56,6 +56,10 @@ pub struct Outcome {
     pub seconds: f64,
     /// Whether the servers had their turns at the same time.
     pub together: bool,
+    /// Added to every round trip between members.
+    pub round_trip_ms: u64,
+    /// Added to every fsync of a server.
+    pub fsync_ms: u64,
     /// The results of the load cases.
     pub cases: Vec<CaseOutcome>,
     /// All figures that are compared, those of the cases included.
@@ -76,6 +80,8 @@ impl Outcome {
             rounds: bench.options.rounds,
             seconds: bench.options.seconds,
             together: bench.options.together,
+            round_trip_ms: bench.options.round_trip_ms,
+            fsync_ms: bench.options.fsync_ms,
             cases: Vec::new(),
             figures: Vec::new(),
         })

@@ -3,12 +3,13 @@
 use anyhow::Result;
 
 use crate::compare::bars::Bar;
-use crate::compare::cases;
 use crate::compare::cluster::Cluster;
 use crate::compare::footprint::Values;
 use crate::compare::options::Bench;
 use crate::compare::outcome::Outcome;
 use crate::compare::rounds::load_keys;
+use crate::compare::server::ServerKind;
+use crate::compare::{cases, database_file, large};
 
 const RESTART: Option<Bar> = Some(Bar::new(0.7, 0.15));
 
@@ -32,5 +33,34 @@ pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<()> {
         }
     }
     outcome.add(1, &format!("{keys} keys"), "restart to healthy, ms", times, RESTART);
+    Ok(())
+}
+
+/// Like [`run`] with gigabytes of values, after SIGKILL, and with the database out of the page cache. An earlier build
+/// starts on the data that ours has written, as after a rollback.
+///
+/// # Errors
+/// As [`run`].
+pub fn run_cold(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<()> {
+    if members != 1 || !bench.options.wants("restart-cold") {
+        return Ok(());
+    }
+    let (gigabytes, mut times) = (bench.options.gigabytes, Values::new());
+    for servers in bench.servers.chunk_by(|_, next| next.kind == ServerKind::Earlier) {
+        bench.say(format!("{}: restart on {gigabytes} GB", servers[0].kind.label()));
+        let mut cluster = Cluster::start_large(bench, &servers[0], 1)?;
+        let endpoints = cluster.endpoints()?;
+        load_keys(
+            &cluster,
+            &cases::bulk_by_size(endpoints.clone(), gigabytes, large::VALUE_BYTES),
+        )?;
+        for server in servers.iter().cycle().take(servers.len() * bench.options.repeats()) {
+            cluster.killer(&endpoints[0])?();
+            database_file::uncache(&database_file::find(&cluster.directory(&endpoints[0])?)?)?;
+            cluster.server = server.clone();
+            times.entry(server.kind).or_default().push(cluster.start_members()?.as_secs_f64());
+        }
+    }
+    outcome.add(1, &format!("{gigabytes} GB"), "cold restart to healthy, s", times, RESTART);
     Ok(())
 }

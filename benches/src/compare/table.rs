@@ -33,6 +33,8 @@ fn write_head(text: &mut String, outcome: &Outcome) -> std::fmt::Result {
     for (kind, version) in &outcome.servers {
         writeln!(text, "- {}: {version}", kind.label())?;
     }
+    let Outcome { round_trip_ms, fsync_ms, .. } = outcome;
+    writeln!(text, "- added: {round_trip_ms} ms between members, {fsync_ms} ms to each fsync")?;
     if let Some(disk) = &outcome.disk_alone {
         let (rate, tail, longest) = (disk.per_s, disk.p999_us, disk.max_us);
         writeln!(
