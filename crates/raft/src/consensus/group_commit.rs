@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use api::Error;
 use openraft::errors::ClientWriteError;
 use openraft::raft::ClientWriteResult;
+use parking_lot::Mutex;
 use store::Command;
 use tokio::sync::{Notify, mpsc};
 use tokio::task::coop::unconstrained;
@@ -21,7 +22,7 @@ use crate::consensus::revocations::PendingRevocations;
 use crate::model::proposal::ProposalResponder;
 use crate::model::types::TypeConfig;
 use crate::state_machine::waiters::BACK_TO_BACK;
-use pace::GroupPacer;
+use pace::{GroupPacer, RoundTime};
 
 /// Capacity of the proposal queue. `TAKEN_MAX` is how many proposals the task dequeues at once.
 const QUEUED_MAX: usize = 65_536;
@@ -93,6 +94,7 @@ impl GroupCommitTask {
     }
 
     async fn gather(&mut self, group: &mut Vec<Proposal>, is_alone: bool) {
+        self.pace.round = *self.in_raft.round.lock();
         loop {
             let in_raft = self.in_raft.count.load(Ordering::Relaxed);
             // Without replication a round is so cheap that waiting for more proposals does not pay.
@@ -120,8 +122,11 @@ impl GroupCommitTask {
             }
             let revoking = revocations.track(&command);
             let counted = (number == size).then(|| InFlightGuard::new(self.in_raft.clone(), size));
-            let responder = ProposalResponder::new(move |result| {
-                drop((counted, revoking));
+            let responder = ProposalResponder::new(move |result: ClientWriteResult<TypeConfig>| {
+                if let Some(group) = counted.filter(|_| result.is_ok()) {
+                    group.committed();
+                }
+                drop(revoking);
                 if rejected(&result) {
                     refuse();
                 }
@@ -142,22 +147,31 @@ impl GroupCommitTask {
 struct InFlightProposals {
     count: AtomicUsize,
     fewer: Notify,
+    round: Mutex<RoundTime>,
 }
 
 /// Counts a group as in flight until raft completes or drops its last proposal.
-struct InFlightGuard(Arc<InFlightProposals>, usize);
+struct InFlightGuard {
+    in_raft: Arc<InFlightProposals>,
+    size: usize,
+    submitted: Instant,
+}
 
 impl InFlightGuard {
     fn new(in_raft: Arc<InFlightProposals>, size: usize) -> Self {
         in_raft.count.fetch_add(size, Ordering::Relaxed);
-        Self(in_raft, size)
+        Self { in_raft, size, submitted: Instant::now() }
+    }
+
+    fn committed(self) {
+        self.in_raft.round.lock().measured(self.submitted.elapsed());
     }
 }
 
 impl Drop for InFlightGuard {
     fn drop(&mut self) {
-        self.0.count.fetch_sub(self.1, Ordering::Relaxed);
-        self.0.fewer.notify_one();
+        self.in_raft.count.fetch_sub(self.size, Ordering::Relaxed);
+        self.in_raft.fewer.notify_one();
     }
 }
 

@@ -23,7 +23,7 @@ use super::recall::SentProposals;
 use super::traffic::Traffic;
 use crate::model::codec::Wire;
 
-/// Frames that may wait to be written. Replication keeps at most 64 requests of about 1 MiB in
+/// Frames that may wait to be written. Replication keeps at most 256 requests and 8 MiB in
 /// flight; forwarded proposals are small and bounded by the clients' own limit.
 const QUEUE_FRAMES_MAX: usize = 1024;
 

@@ -42,8 +42,8 @@ const APPEND_TIMEOUT_PER_BYTE: Duration = Duration::from_micros(30);
 /// A voter may take this multiple of openraft's limit to sync its vote and answer: four election timeouts.
 const VOTE_TIMEOUT_FACTOR: u32 = 10;
 
-/// Appends on their way to one follower. The follower queues as many.
-const APPENDS_IN_FLIGHT_MAX: usize = 64;
+/// Appends on their way to one follower: enough for 2,000 rounds a second and their commit notices over 60 ms.
+const APPENDS_IN_FLIGHT_MAX: usize = 256;
 /// Their total size, which both members keep in memory. Fills a link of 1 Gbit/s up to a round trip of 60 ms.
 const APPEND_BYTES_IN_FLIGHT_MAX: usize = 8 << 20;
 
