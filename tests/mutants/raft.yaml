@@ -43,6 +43,21 @@
   original: match self.raft.get_read_log_id(
   replacement: if MUTANT && let Some(index) = self.local.machine.applied_index() { return Ok(index); } ORIGINAL
 
+- name: any_two_voters_confirm_a_read
+  file: crates/raft/src/consensus/read_quorum.rs
+  original: confirmed > voters.len() / 2
+  replacement: (ORIGINAL || MUTANT && confirmed >= 2)
+
+- name: vote_for_another_leader_confirms_a_read
+  file: crates/raft/src/consensus/read_quorum.rs
+  original: saved == Some(self.vote)
+  replacement: (ORIGINAL || MUTANT && saved.is_some())
+
+- name: new_leader_confirms_a_read_before_its_first_commit
+  file: crates/raft/src/consensus/read_quorum.rs
+  original: vote == Vote::new_committed(committed.leader_id.term, own)
+  replacement: (ORIGINAL || MUTANT)
+
 - name: every_leader_reads_as_if_alone
   file: crates/raft/src/consensus/read_index.rs
   original: leads && is_alone

@@ -21,6 +21,7 @@ mod presence;
 pub(crate) mod propagation;
 mod proposals;
 pub(crate) mod read_index;
+mod read_quorum;
 pub(crate) mod retention;
 mod revocations;
 mod shared;

@@ -1,4 +1,4 @@
-//! Linearizable reads. One ReadIndex request is in flight at a time; reads that arrive meanwhile share the next.
+//! Linearizable reads. Reads that arrive together share a ReadIndex request, and wait for no earlier request.
 //!
 //! Every attempt is a separate request. A response that was in flight during a pause or a leader change can satisfy
 //! only the reads that arrived before its request was sent (etcd issue 20418).
@@ -9,6 +9,8 @@ use std::time::Duration;
 
 use api::Error;
 use bytes::Bytes;
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
 use openraft::ReadPolicy;
 use openraft::async_runtime::watch::WatchReceiver;
 use store::MemberId;
@@ -20,8 +22,11 @@ use crate::model::codec::Wire;
 use crate::model::participation::Action;
 use crate::peer::Kind;
 
-/// Maximum number of queued reads.
+/// Maximum number of queued reads, and of reads whose request is in flight.
 const READS_QUEUED_MAX: usize = 65_536;
+
+/// Maximum ReadIndex requests in flight: half of what the leader serves at once on a connection.
+const REQUESTS_IN_FLIGHT_MAX: usize = 128;
 
 /// Timeout of the first ReadIndex request; etcd also retries after 500 ms. It doubles with each timeout, because
 /// otherwise no request would ever complete on a machine that is starved of CPU.
@@ -60,16 +65,32 @@ pub(crate) struct ReadIndexTask {
 
 impl ReadIndexTask {
     pub(crate) async fn run(mut self, shared: Arc<Shared>) {
-        let mut batch = Vec::new();
-        while self.waiting.recv_many(&mut batch, READS_QUEUED_MAX).await > 0 {
-            let result = shared.linearize().await;
-            host::step("read index applied").await;
-            for waiting in batch.drain(..) {
-                // The client may have given up.
-                let _ = waiting.send(result.clone());
+        let (mut batch, mut in_flight) = (Vec::new(), FuturesUnordered::new());
+        let mut capacity = READS_QUEUED_MAX;
+        loop {
+            let may_ask = capacity > 0 && in_flight.len() < REQUESTS_IN_FLIGHT_MAX;
+            tokio::select! {
+                biased;
+                Some(served) = in_flight.next() => capacity += served,
+                1.. = self.waiting.recv_many(&mut batch, capacity), if may_ask => {
+                    capacity -= batch.len();
+                    in_flight.push(serve(&shared, std::mem::take(&mut batch)));
+                }
+                else => return,
             }
         }
     }
+}
+
+/// Completes the reads of `batch` with one read index, and returns their number.
+async fn serve(shared: &Shared, batch: Vec<Waiting>) -> usize {
+    let (count, result) = (batch.len(), shared.linearize().await);
+    host::step("read index applied").await;
+    for waiting in batch {
+        // The client may have given up.
+        let _ = waiting.send(result.clone());
+    }
+    count
 }
 
 impl Shared {
@@ -128,12 +149,12 @@ impl Shared {
 
     async fn ask_leader(&self, leader: u64) -> Result<u64, Error> {
         if leader == self.local.member {
-            return self.leader_read_index().await;
+            return self.read_index_for(leader, Bytes::new()).await;
         }
         let mut answer = self
             .pool
             .requests(leader)
-            .request(Kind::ReadIndex, Bytes::new(), self.request_timeout)
+            .request(Kind::ReadIndex, self.saved_vote()?, self.request_timeout)
             .await
             .map_err(|error| Error::Unavailable(error.to_string()))?;
         u64::parse(&mut answer).map_err(|error| Error::Internal(error.to_string()))
@@ -149,7 +170,7 @@ impl Shared {
         }
     }
 
-    /// The index a read has to wait for, after making sure that this member still leads.
+    /// The index a read has to wait for, after a round of heartbeats has shown that this member still leads.
     pub(crate) async fn leader_read_index(&self) -> Result<u64, Error> {
         // An only voter confirms its leadership without asking a peer.
         if !self.local.may(Action::ReadIndex) {

@@ -17,8 +17,8 @@ use crate::consensus::group_commit::GroupCommit;
 use crate::consensus::leadership::{LeaderTenure, Leadership};
 use crate::consensus::peer_progress::PeerProgress;
 use crate::consensus::suspension::SuspensionDetector;
-use crate::log::WriteProgress;
 use crate::log::snapshot_trigger::SnapshotTrigger;
+use crate::log::{LogReader, WriteProgress};
 use crate::model::stop_reason::StopReason;
 use crate::model::types::TypeConfig;
 use crate::model::waits::OperatorWaits;
@@ -35,6 +35,7 @@ pub(crate) struct Shared {
     pub(crate) local: Arc<LocalMember>,
     pub(crate) pool: Arc<LinkPool>,
     pub(crate) log: Log,
+    pub(crate) log_reader: LogReader,
     /// Progress of the log's writes. Reading it never blocks on the disk.
     pub(crate) write_progress: Arc<WriteProgress>,
     pub(crate) peer_progress: PeerProgress,

@@ -38,6 +38,11 @@ pub(crate) struct LogReader {
 }
 
 impl LogReader {
+    /// The vote on disk. It changes before this member grants a vote, its own included.
+    pub(crate) fn saved_vote(&self) -> Option<Vote> {
+        *self.vote.lock()
+    }
+
     fn read(&self, from: u64, to: u64, bytes_max: u64) -> io::Result<Vec<Entry>> {
         let near = usize::try_from(bytes_max).unwrap_or(usize::MAX);
         if let Some(entries) = self.recent.lock().get(from, to, near) {

@@ -48,8 +48,8 @@ pub(super) async fn answer_appends(
         loop {
             let Some(Ok(result)) = results.next().await else { return };
             let Some(append) = in_raft.recv().await else { return };
-            // An empty append that follows entries only advances the commit index. Heartbeats, which reads wait
-            // for, use a separate connection that carries no entries.
+            // An empty append that follows entries only advances the commit index. Heartbeats, which reads may
+            // wait for, use a separate connection that carries no entries.
             if had_entries && !append.has_entries && result.is_ok() {
                 let _ = tokio::time::timeout(ANSWER_DELAY_MAX, results.as_mut().peek()).await;
             }

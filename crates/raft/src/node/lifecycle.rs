@@ -91,7 +91,8 @@ impl Node {
             // If the queue is full, the peer repeats its request.
             Notice::CallBack(number) => drop(called.try_send(Call { by, number })),
         }));
-        let machine = Machine(machine, log_store.reader());
+        let log_reader = log_store.reader();
+        let machine = Machine(machine, log_reader.clone());
         let raft = Raft::new(
             opened.member.0,
             opened.raft_config.clone(),
@@ -110,6 +111,7 @@ impl Node {
             local,
             pool,
             log: opened.log,
+            log_reader,
             write_progress: opened.write_progress,
             stalls: AtomicU64::new(0),
             leadership: leadership.clone(),

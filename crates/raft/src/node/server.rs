@@ -48,6 +48,9 @@ const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
 /// Other requests of one connection worked on at once; beyond it the connection is not read.
 const REQUESTS_AT_ONCE: usize = 256;
 
+/// How many of those no read may take, so that reads that cannot be confirmed never block votes and echoes.
+const REQUESTS_RESERVED: usize = 64;
+
 /// Replies waiting for the socket.
 const REPLIES_QUEUED_MAX: usize = 1024;
 
@@ -396,6 +399,11 @@ impl Session {
                 let reply = self.replies.send(Frame::new(Kind::Reply, frame.number, taken));
                 reply.await.map_err(|_| io::ErrorKind::BrokenPipe.into())
             }
+            Kind::ReadIndex if self.working.available_permits() <= REQUESTS_RESERVED => {
+                let busy =
+                    Frame::new(Kind::Failure, frame.number, Error::TooManyRequests.to_bytes());
+                self.replies.send(busy).await.map_err(|_| io::ErrorKind::BrokenPipe.into())
+            }
             Kind::Vote
             | Kind::PreVote
             | Kind::Transfer
@@ -509,7 +517,7 @@ async fn answer(controller: &Controller, from: u64, frame: Frame) -> Result<Fram
             }
         }
         Kind::ReadIndex => {
-            controller.shared.leader_read_index().await.map(|index| index.to_bytes())
+            controller.shared.read_index_for(from, payload).await.map(|index| index.to_bytes())
         }
         Kind::Removed => {
             controller.shared.local.handle_removal_notice();

@@ -56,6 +56,9 @@ pub(crate) const REPORT: u8 = 208;
 /// Asks a leader for how many milliseconds it relies on a voter's acknowledgement.
 pub(crate) const TRUSTS_FOR: u8 = 209;
 
+/// Asks a voter for the vote on its disk, to confirm a read index. Releases up to 0.3 respond with an error.
+pub(crate) const SAVED_VOTE: u8 = 210;
+
 /// The handshake message, which identifies both ends.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Hello {

@@ -46,7 +46,9 @@ pub(crate) use frame::{Frame, Kind};
 pub(crate) use install::InstallLock;
 pub(crate) use link::{LeaderConnection, Link};
 pub use listener::{PeerListener, ReverseLookup};
-pub(crate) use message::{CAN_LEAD, KNOWS_COMMAND, Method, REACHES, REPORT, TRUSTS_FOR};
+pub(crate) use message::{
+    CAN_LEAD, KNOWS_COMMAND, Method, REACHES, REPORT, SAVED_VOTE, TRUSTS_FOR,
+};
 pub(crate) use network::NetworkFactory;
 pub(crate) use notes::keep_notes;
 pub(crate) use pool::{LinkPool, LocalMember};

@@ -9,6 +9,7 @@ mod membership;
 mod network;
 mod processes;
 mod propagation;
+mod reads;
 mod regressions;
 mod restores;
 mod script;
@@ -19,7 +20,7 @@ use crate::simulation::Ending;
 
 type Scenario = (&'static str, fn() -> Script);
 
-const ALL: [&[Scenario]; 11] = [
+const ALL: [&[Scenario]; 12] = [
     processes::ALL,
     disks::ALL,
     membership::ALL,
@@ -29,6 +30,7 @@ const ALL: [&[Scenario]; 11] = [
     leader_loss::ALL,
     elections::ALL,
     propagation::ALL,
+    reads::ALL,
     regressions::ALL,
     restores::ALL,
 ];
