@@ -88,7 +88,7 @@ fn schema_text(place: &TempDir) -> impl Iterator<Item = usize> + use<> {
 
 /// What a member serves from memory after a start.
 fn loaded(backend: &Backend) -> Result<String, BackendError> {
-    let store = backend.load(Options::default())?;
+    let store = backend.load_summaries_above(0, Options::default())?;
     let keys = (store.current_revision(), store.compact_revision(), store.keys_total());
     let (auth, members) = (store.auth(), (store.members(), backend.membership()));
     let auth = (auth.is_enabled(), auth.users().count(), auth.roles().count());
@@ -104,7 +104,8 @@ fn restarted(place: &TempDir) -> Result<(String, Vec<bytes::Bytes>), BackendErro
 
 /// Inserts, replaces and deletes, so that damage which reads do not notice gets its chance to spread.
 fn write_more(backend: &Backend) {
-    let mut changes: Vec<_> = (LAST + 1..LAST + 20).map(|main| row(main, 300)).collect();
+    let mut changes: Vec<_> =
+        (LAST + 1..LAST + 20).map(|main| row(main, sample::value_bytes(main + 20))).collect();
     changes.extend([Change::Lease { id: LeaseId(9), ttl_s: 5 }, Change::LeaseRemoved(LeaseId(2))]);
     changes.extend([
         Change::AlarmCleared(AlarmMember { member_id: 1, alarm: 1 }),

@@ -218,7 +218,12 @@ impl OpenedStorage {
         })?;
         data_dir.check_agreement(&log_state, &backend)?;
         let history = Arc::new(backend.clone());
-        let store = Arc::new(SharedStore::new(backend.load(config.store.clone())?, history));
+        let store = match config.force_new_cluster {
+            // This is about to become the only copy.
+            true => backend.load(config.store.clone())?,
+            false => backend.load_to_serve(config.store.clone())?,
+        };
+        let store = Arc::new(SharedStore::new(store, history));
         snapshot_trigger.reset(backend.position().map_or(0, |position| position.index));
         let membership = stored_membership(backend.membership())?;
         if membership.has_tombstone(identity.member_id.0) {

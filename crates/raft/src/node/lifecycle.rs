@@ -47,6 +47,7 @@ use crate::peer::snapshot_space::SnapshotSpace;
 use crate::peer::{InstallLock, LinkPool, LocalMember, Notice, keep_notes};
 use crate::state_machine::Machine;
 use crate::state_machine::Raft;
+use crate::state_machine::skipped_values::read_skipped_values;
 
 impl Node {
     /// Opens the data directory, joins or bootstraps the cluster, and starts serving peers.
@@ -250,6 +251,7 @@ fn spawn_tasks(
     tasks.spawn_boxed(tasks::ask_when_forgotten(shared.clone()));
     tasks.spawn_boxed(monitor_peers(shared.clone()));
     tasks.spawn_boxed(track_forks(shared.clone()));
+    tasks.spawn_boxed(read_skipped_values(shared.local.machine.clone()));
     tasks.spawn_boxed(watch_disk(shared.clone()));
     for listener in listeners {
         tasks.spawn_boxed(serve(controller.clone(), listener));

@@ -6,6 +6,7 @@ mod export;
 mod lineage;
 mod membership;
 pub(crate) mod restored;
+pub(crate) mod skipped_values;
 mod snapshot;
 mod state;
 pub(crate) mod voting_status;

@@ -55,10 +55,12 @@ pub(crate) fn version<'a>(row: &'a Row<'_>) -> rusqlite::Result<(i64, i64, i64, 
 
 /// The integer columns of a `rev` row whose checksum has not been verified yet.
 pub(super) struct UncheckedVersion {
-    main: i64,
-    sub: i64,
+    pub main: i64,
+    pub sub: i64,
     pub kind: i64,
-    sum: Option<i64>,
+    pub sum: Option<i64>,
+    /// How many bytes the record lacks. Above 0 only for a summary.
+    pub skipped_bytes: usize,
 }
 
 impl UncheckedVersion {
@@ -67,7 +69,7 @@ impl UncheckedVersion {
         let number = |column| -> rusqlite::Result<i64> { Ok(row.get_ref(column)?.as_i64()?) };
         let (main, sub, kind) = (number(0)?, number(1)?, number(2)?);
         let sum = stored_sum(row, VERSION_COLUMNS)?;
-        Ok((Self { main, sub, kind, sum }, row.get_ref(3)?.as_blob()?))
+        Ok((Self { main, sub, kind, sum, skipped_bytes: 0 }, row.get_ref(3)?.as_blob()?))
     }
 
     /// Verifies the checksum and returns main, sub and kind.

@@ -36,6 +36,16 @@ pub(super) fn incoming_path(directory: &Path, number: u64) -> PathBuf {
     directory.join(format!("{INCOMING_PREFIX}{number:08}{SUFFIX}"))
 }
 
+/// An empty file that makes the next start verify every value before it serves.
+pub(super) fn damaged_path(directory: &Path) -> PathBuf {
+    directory.join("damaged")
+}
+
+/// If the file cannot be created or a power cut loses it, the next process finds the damage in the background again.
+pub(super) fn mark_damaged(directory: &Path) {
+    let _ = fs::File::create(damaged_path(directory));
+}
+
 /// Creates an unlinked file for reading and writing.
 pub(crate) fn scratch(directory: &Path, number: u64) -> Result<fs::File, BackendError> {
     let path = directory.join(format!("{SCRATCH_PREFIX}{number:08}"));

@@ -16,6 +16,8 @@ pub(crate) struct IndexedVersions {
     pub(super) revisions: Revisions,
     /// The compacted revision. Set it before the first version.
     pub compacted: i64,
+    /// Whether a load reads summaries in place of long records.
+    pub(super) skips_values: bool,
     last: Revision,
 }
 
@@ -26,6 +28,7 @@ impl IndexedVersions {
             digest: Digest::default(),
             revisions: Revisions::default(),
             compacted: 0,
+            skips_values: false,
             last: Revision::default(),
         }
     }
@@ -37,8 +40,19 @@ impl IndexedVersions {
         kind: RowKind,
         record: &Arc<[u8]>,
     ) -> rusqlite::Result<()> {
+        self.add_partial(revision, kind, record, 0)
+    }
+
+    /// Like [`Self::add`]; see [`Loader::partial_row`].
+    pub(super) fn add_partial(
+        &mut self,
+        revision: Revision,
+        kind: RowKind,
+        record: &Arc<[u8]>,
+        skipped_bytes: usize,
+    ) -> rusqlite::Result<()> {
         self.last = in_order(self.last, revision)?;
-        self.loader.row(revision, kind, record).map_err(no_record)?;
+        self.loader.partial_row(revision, kind, record, skipped_bytes).map_err(no_record)?;
         self.digest.add_version(revision);
         if revision.main >= self.compacted {
             self.revisions.push(revision);

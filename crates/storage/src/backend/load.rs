@@ -1,8 +1,9 @@
-//! Reads the whole database at start-up and compares every table with its digest.
+//! Reads the database at start-up and compares every table with its digest.
 
 mod versions;
 
 use std::path::Path;
+use std::sync::atomic::Ordering;
 use std::thread;
 
 use api::etcdserverpb::{AlarmMember, Member};
@@ -15,10 +16,13 @@ use super::history::damaged;
 use super::indexed::IndexedVersions;
 use super::readers::Generation;
 use super::tables::Table;
-use super::{Backend, BackendError, auth, schema, v2};
+use super::{Backend, BackendError, auth, files, schema, v2};
 
 /// The small tables with a rowid.
 const ROWID_TABLES: [Table; 4] = [Table::LEASE, Table::MEMBER, Table::USER, Table::ROLE];
+
+/// A member reads a database of up to this size whole before it serves, which takes about a second.
+const WHOLE_LOAD_BYTES_MAX: u64 = 256 << 20;
 
 impl Backend {
     /// The store as of the last commit, in one scan in order of revision. Called at start-up, while nothing is
@@ -28,6 +32,35 @@ impl Backend {
     /// When the database cannot be read, or a row is damaged or missing.
     pub fn load(&self, options: Options) -> Result<Store, BackendError> {
         self.complete(IndexedVersions::new(options), read_verified)
+    }
+
+    /// Like [`Self::load`], but skips the long values of a large database. Every later read verifies its row, and the
+    /// caller must run [`store::SharedStore::read_skipped_values`] to verify the rest.
+    ///
+    /// # Errors
+    /// As [`Self::load`].
+    pub fn load_to_serve(&self, options: Options) -> Result<Store, BackendError> {
+        let bytes_max = host::limit("whole load bytes", WHOLE_LOAD_BYTES_MAX, 1..=131_072);
+        self.load_summaries_above(bytes_max, options)
+    }
+
+    pub(crate) fn load_summaries_above(
+        &self,
+        database_bytes: u64,
+        options: Options,
+    ) -> Result<Store, BackendError> {
+        let (mut versions, damaged) =
+            (IndexedVersions::new(options), files::damaged_path(self.directory()));
+        versions.skips_values = self.size_bytes() > database_bytes && !damaged.exists();
+        let skips_values = versions.skips_values;
+        let store = self.complete(versions, read_verified)?;
+        self.0.shared.skips_values.store(skips_values, Ordering::Relaxed);
+        files::remove(&damaged).map(|()| store)
+    }
+
+    /// Makes the next [`Self::load_to_serve`] read every value. A reader that finds damage does this itself. Blocks.
+    pub fn require_whole_load(&self) {
+        files::mark_damaged(self.directory());
     }
 
     /// Like [`Self::load`], for a database that was just written from `versions`: reads only the other tables.

@@ -8,7 +8,7 @@ use rusqlite::{Connection, OptionalExtension};
 use store::Revision;
 
 use super::tables::{Table, Tables};
-use super::{checksum, rows, schema};
+use super::{checksum, rows, schema, summaries};
 
 /// Rows that one step looks at.
 const STEP_ROWS: usize = 2_000;
@@ -47,6 +47,7 @@ impl Migration {
             }
         }
         upgrade_versions(connection)?;
+        connection.execute_batch(summaries::TABLE)?;
         let versions = old_versions(connection)?;
         connection.commit()?;
         Ok(Self { tables, key: FIRST_KEY, versions })

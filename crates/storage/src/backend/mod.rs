@@ -23,6 +23,7 @@ mod revisions;
 pub(crate) mod rows;
 pub(crate) mod schema;
 mod stored;
+mod summaries;
 mod system_calls;
 pub(crate) mod tables;
 #[cfg(test)]
@@ -34,7 +35,7 @@ pub(crate) mod write_behind;
 mod writer;
 
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -144,6 +145,8 @@ struct Shared {
     free_space_bytes: AtomicU64,
     /// Numbers the files being made: databases being received, exports.
     incoming: AtomicU64,
+    /// The load has not verified every value, and the next load would not either.
+    skips_values: AtomicBool,
     /// Simulates a small disk in tests.
     #[cfg(test)]
     pages_max: AtomicU64,
@@ -180,6 +183,11 @@ impl Shared {
     fn fail(&self, error: &BackendError) {
         if !self.set_health(Health::Failed(error.to_string())) {
             return;
+        }
+        if self.skips_values.load(Ordering::Relaxed)
+            && matches!(error, BackendError::Corrupt { .. })
+        {
+            files::mark_damaged(&self.directory);
         }
         if let Some(on_fatal) = &self.on_fatal {
             on_fatal(error);
@@ -254,6 +262,7 @@ impl Backend {
             allocated_bytes: AtomicU64::new(0),
             free_page_bytes: AtomicU64::new(0),
             free_space_bytes: AtomicU64::new(u64::MAX),
+            skips_values: AtomicBool::new(false),
             incoming: AtomicU64::new(1),
             #[cfg(test)]
             pages_max: AtomicU64::new(u64::from(u32::MAX - 1)),

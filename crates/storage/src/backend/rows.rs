@@ -21,7 +21,7 @@ use super::builder::BulkRow;
 use super::history::damaged;
 use super::tables::Tables;
 use super::transaction::kind_number;
-use super::{checksum, digest};
+use super::{checksum, digest, summaries};
 
 /// The most bytes of a record that stay in its row. Together with the integer columns they need no overflow page.
 const HEAD_BYTES: usize = 976;
@@ -130,6 +130,9 @@ pub(crate) fn insert(
         tables.prepare_cached("INSERT OR IGNORE INTO version VALUES(?, ?, ?, ?, ?)")?;
     if insert.execute(params![revision.main, revision.sub, tail_id << 2 | kind, head, sum])? > 0 {
         tables.update_digest(digest::VERSIONS, |digest| digest.add_version(revision));
+        if !tail.is_empty() {
+            summaries::insert(tables, revision, tail_id, record)?;
+        }
     } else if !tail.is_empty() {
         tables.prepare_cached("DELETE FROM tail WHERE id = ?1")?.execute([tail_id])?;
     }

@@ -9,7 +9,7 @@ use rusqlite::{Connection, OpenFlags};
 use super::digest::Baseline;
 use super::error::BackendError;
 use super::tables::{Table, Tables};
-use super::{checksum, rows, system_calls};
+use super::{checksum, rows, summaries, system_calls};
 use crate::position::{LogPosition, POSITION_BYTES};
 
 /// `application_id` of our database files: "QRTE".
@@ -95,7 +95,7 @@ pub(crate) fn create(path: &Path) -> rusqlite::Result<Tables> {
     connection.pragma_update(None, "journal_mode", "memory")?;
     connection.pragma_update(None, "synchronous", "off")?;
     connection.pragma_update(None, "cache_size", -WRITER_CACHE_KIB)?;
-    for tables in [TABLES, rows::VERSIONS, rows::TAILS, rows::VIEW] {
+    for tables in [TABLES, rows::VERSIONS, rows::TAILS, rows::VIEW, summaries::TABLE] {
         connection.execute_batch(tables)?;
     }
     connection.execute_batch(AUTH_TABLES)?;

@@ -58,6 +58,20 @@ pub(crate) struct NewVersion {
     pub lease: LeaseId,
     /// The encoded row. A tombstone's record is not kept in memory, because no range reads it.
     pub record: Record,
+    /// How much longer the stored row is than `record`. Above 0 only for a version that is loaded without its value.
+    pub skipped_bytes: usize,
+}
+
+impl NewVersion {
+    /// The length of the stored row, in bytes.
+    pub fn size(&self) -> usize {
+        self.record.as_bytes().len() + self.skipped_bytes
+    }
+
+    /// Whether the index keeps `record` in memory.
+    pub fn is_cached(&self) -> bool {
+        self.version != 0 && self.skipped_bytes == 0
+    }
 }
 
 /// The version that was the newest before.
@@ -121,8 +135,7 @@ impl Entry {
     }
 
     fn fill(&mut self, new: NewVersion) {
-        let size =
-            u32::try_from(new.record.as_bytes().len()).expect("requests are far below 2 GiB");
+        let size = u32::try_from(new.size()).expect("requests are far below 2 GiB");
         assert!(size < READ, "requests are far below 2 GiB");
         self.main = new.revision.main;
         self.sub = u32::try_from(new.revision.sub).expect("the sub-revision fits the field");
@@ -130,7 +143,12 @@ impl Entry {
         self.version = new.version;
         self.lease = new.lease;
         *self.size.get_mut() = size;
-        self.record = (new.version != 0).then_some(new.record);
+        self.record = new.is_cached().then_some(new.record);
+    }
+
+    /// Puts the newest version's record back in memory.
+    pub fn cache(&mut self, record: Record) {
+        self.record = Some(record);
     }
 
     pub fn key(&self) -> &[u8] {
@@ -328,6 +346,7 @@ mod tests {
             version,
             lease: LeaseId::NONE,
             record: Record::encode(&view),
+            skipped_bytes: 0,
         }
     }
 

@@ -5,6 +5,7 @@ use super::entry::{At, Entry, NewVersion, Replaced};
 use super::heads::Heads;
 use super::tally::CountChange;
 use crate::model::ids::Revision;
+use crate::model::record::Record;
 
 /// Most keys in one leaf. An insertion moves half of that on average (4 KB), a count skips that
 /// many keys at once.
@@ -81,6 +82,13 @@ impl Leaf {
         let turn = (self.live != live).then_some(CountChange { main, appeared: self.live > live });
         let right = right.map(|position| Node::Leaf(self.split_off(position)));
         SetOutcome { replaced, turn, right }
+    }
+
+    /// Puts the evicted record of a key of this leaf back in memory.
+    pub fn cache(&mut self, key: &[u8], record: Record) {
+        let position = self.position(key).expect("the caller has found the key");
+        self.entries[position].cache(record);
+        self.hot += 1;
     }
 
     fn replace(&mut self, position: usize, new: NewVersion) -> Option<Replaced> {

@@ -17,6 +17,7 @@ pub(crate) use entry::{At, Entry, NewVersion, Replaced};
 use leaf::Leaf;
 
 use crate::model::ids::Revision;
+use crate::model::record::Record;
 
 /// All keys.
 pub(crate) struct Index {
@@ -76,7 +77,7 @@ impl Index {
         let mut added_bytes = 0;
         let outcome = self.root.set(key, |entry| {
             let new = make(entry);
-            added_bytes = if new.version == 0 { 0 } else { new.record.memory_bytes() };
+            added_bytes = if new.is_cached() { new.record.memory_bytes() } else { 0 };
             new
         });
         if let Some(right) = outcome.right {
@@ -171,6 +172,21 @@ impl Index {
         }
     }
 
+    /// Whether the live version of `key` has this revision, and its record is not in memory.
+    pub fn is_evicted(&self, key: &[u8], revision: Revision) -> bool {
+        self.get(key)
+            .is_some_and(|it| it.is_live() && it.revision() == revision && it.record().is_none())
+    }
+
+    /// Puts an evicted record back in memory, unless more than `bytes_max` would then be cached.
+    pub fn cache(&mut self, revision: Revision, record: &Record, bytes_max: u64) {
+        let (key, hot_bytes) = (record.view().key, self.hot_bytes + record.memory_bytes() as u64);
+        if hot_bytes <= bytes_max && self.is_evicted(key, revision) {
+            self.root.leaf_mut(key).cache(key, record.clone());
+            self.hot_bytes = hot_bytes;
+        }
+    }
+
     /// All entries in order of key.
     pub fn all(&self) -> impl Iterator<Item = &Entry> {
         self.root.leaves_from(&[]).flat_map(Leaf::entries)
@@ -209,7 +225,7 @@ mod tests {
             let view = RecordView { key, mod_revision: main, version, ..RecordView::default() };
             let revision = Revision::new(main, 0);
             let record = Record::encode(&view);
-            NewVersion { revision, create, version, lease: LeaseId::NONE, record }
+            NewVersion { revision, create, version, lease: LeaseId::NONE, record, skipped_bytes: 0 }
         });
     }
 
@@ -220,6 +236,7 @@ mod tests {
             version: 0,
             lease: LeaseId::NONE,
             record: Record::tombstone(key, main),
+            skipped_bytes: 0,
         });
     }
 

@@ -11,6 +11,7 @@ use crate::model::ids::{LeaseId, Revision};
 use crate::model::record::{MalformedRecord, Record};
 use crate::model::v2;
 use crate::state::lease_checkpoint::LeaseCheckpoints;
+use crate::state::skipped::SkippedValues;
 use crate::state::store::{Options, Store};
 
 /// Rebuilds a store from persisted state. Rows must be added in revision order; everything else in any order. Compacted
@@ -49,6 +50,21 @@ impl Loader {
         kind: RowKind,
         encoded: &Arc<[u8]>,
     ) -> Result<(), MalformedRecord> {
+        self.partial_row(revision, kind, encoded, 0)
+    }
+
+    /// Like [`Self::row`]. If `skipped_bytes` is above 0, `encoded` lacks its value and is that much shorter than the
+    /// stored record, which [`crate::SharedStore::read_skipped_values`] reads later.
+    ///
+    /// # Errors
+    /// As [`Self::row`].
+    pub fn partial_row(
+        &mut self,
+        revision: Revision,
+        kind: RowKind,
+        encoded: &Arc<[u8]>,
+        skipped_bytes: usize,
+    ) -> Result<(), MalformedRecord> {
         assert!(revision > self.last, "row {revision} follows {}", self.last);
         self.last = revision;
         let (record, view) = Record::with_view(encoded)?;
@@ -60,7 +76,12 @@ impl Loader {
             RowKind::Put => (view.create_revision, view.version),
             RowKind::Delete => (0, 0),
         };
-        let new = NewVersion { revision, create, version, lease, record };
+        let new = NewVersion { revision, create, version, lease, record, skipped_bytes };
+        if skipped_bytes > 0 {
+            let (last, fills_cache) = (revision.main, true);
+            let next = self.store.skipped.map_or(last, |it| it.next);
+            self.store.skipped = Some(SkippedValues { next, last, fills_cache });
+        }
         self.store.set(view.key, |_| new);
         self.store.current = self.store.current.max(revision.main);
         self.slice_bytes += encoded.len();

@@ -12,6 +12,7 @@ pub(crate) mod lessor;
 pub(crate) mod loader;
 pub(crate) mod pins;
 pub(crate) mod shared;
+mod skipped;
 pub(crate) mod store;
 pub(crate) mod usage;
 pub(crate) mod v2;

@@ -94,6 +94,7 @@ impl SharedStore {
         let mut store = self.store.write();
         let kept_bytes = store.options.value_bytes_max / REPLACED_CACHE_SHARE;
         store.index.evict(kept_bytes);
+        store.skipped.iter_mut().for_each(|skipped| skipped.fills_cache = false);
     }
 
     /// Blocks while a snapshot is being installed. Afterwards [`Self::compact_revision`] accounts for every row

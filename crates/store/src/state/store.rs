@@ -17,6 +17,7 @@ use crate::state::compact::Trim;
 use crate::state::lease::{LeaseInfo, Leases};
 use crate::state::lease_checkpoint::LeaseCheckpoints;
 use crate::state::ledger::UsageLedger;
+use crate::state::skipped::SkippedValues;
 use crate::state::v2;
 
 /// Memory and request limits of the store.
@@ -76,6 +77,8 @@ pub struct Store {
     fresh: Vec<FreshRow>,
     /// The store's revision before the last slice of commands.
     slice_start: i64,
+    /// Not replicated state.
+    pub(super) skipped: Option<SkippedValues>,
 }
 
 impl Store {
@@ -99,6 +102,7 @@ impl Store {
             v2: v2::Tree::default(),
             fresh: Vec::new(),
             slice_start: FIRST_REVISION,
+            skipped: None,
         }
     }
 
@@ -192,21 +196,21 @@ impl Store {
         let mut made = None;
         let replaced = self.index.set(key, |entry| {
             let new = make(entry);
-            made = Some((new.record.clone(), new.lease, new.revision, new.version == 0));
+            made =
+                Some((new.record.clone(), new.lease, new.revision, new.version == 0, new.size()));
             new
         });
-        let (record, lease, revision, deleted) =
+        let (record, lease, revision, deleted, size) =
             made.expect("the index requests the new version exactly once");
         let before = replaced.as_ref().map_or(LeaseId::NONE, |replaced| replaced.lease);
         self.leases.move_key(key, before, lease);
-        self.count(&record, revision.main, deleted, replaced.as_ref());
+        self.count(size as u64, revision.main, deleted, replaced.as_ref());
         let kind = if deleted { RowKind::Delete } else { RowKind::Put };
         self.fresh.push((revision, kind, record.clone()));
         Written { record, replaced }
     }
 
-    fn count(&mut self, record: &Record, main: i64, deleted: bool, replaced: Option<&Replaced>) {
-        let bytes = record.as_bytes().len() as u64;
+    fn count(&mut self, bytes: u64, main: i64, deleted: bool, replaced: Option<&Replaced>) {
         self.ledger.written(bytes);
         if let Some(replaced) = replaced {
             let passed = main.max(replaced.revision.main + 1);

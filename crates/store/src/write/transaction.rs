@@ -105,6 +105,7 @@ impl<'a> Transaction<'a> {
             version: 0,
             lease: LeaseId::NONE,
             record: Record::tombstone(key, revision.main),
+            skipped_bytes: 0,
         });
         let replaced = written.replaced.clone();
         self.changes.push(Change::Row(written.into_row(revision, RowKind::Delete)));
@@ -150,5 +151,5 @@ fn next_version(
         value,
         lease,
     });
-    NewVersion { revision, create, version, lease, record }
+    NewVersion { revision, create, version, lease, record, skipped_bytes: 0 }
 }

@@ -19,6 +19,7 @@ use store::{Revision, RowKind};
 use crate::backend::checksum::UncheckedVersion;
 use crate::backend::history::row_kind;
 use crate::backend::indexed::IndexedVersions;
+use crate::backend::summaries::Summaries;
 use crate::backend::{rows, schema};
 
 /// Bytes of records that go from the reading thread to the indexing one together.
@@ -42,7 +43,8 @@ struct ReadRows {
     records: Vec<u8>,
 }
 
-type CheckedRow = (Revision, RowKind, Arc<[u8]>);
+/// The last field is the number of bytes that the record lacks.
+type CheckedRow = (Revision, RowKind, Arc<[u8]>, usize);
 
 impl Batch {
     fn checked(self) -> rusqlite::Result<Vec<CheckedRow>> {
@@ -51,9 +53,9 @@ impl Batch {
             Self::Checked(rows) => return Ok(rows),
         };
         let check = |(version, place): (UncheckedVersion, Range<usize>)| {
-            let record = &records[place];
+            let (record, skipped) = (&records[place], version.skipped_bytes);
             let [main, sub, kind] = version.check(record)?;
-            Ok((Revision::new(main, sub), row_kind(kind)?, record.into()))
+            Ok((Revision::new(main, sub), row_kind(kind)?, record.into(), skipped))
         };
         rows.into_iter().map(check).collect()
     }
@@ -79,8 +81,9 @@ pub(super) fn load(
 ) -> rusqlite::Result<()> {
     versions.compacted = schema::meta(&connection, schema::META_COMPACTED)?.unwrap_or(0);
     let (sender, batches) = mpsc::sync_channel(BATCHES_MAX);
+    let skips_values = versions.skips_values;
     thread::scope(|scope| {
-        let reading = scope.spawn(move || read(&connection, &sender));
+        let reading = scope.spawn(move || read(&connection, skips_values, &sender));
         let mut logged = Instant::now();
         for batch in batches {
             if logged.elapsed() >= PROGRESS_PERIOD {
@@ -89,8 +92,8 @@ pub(super) fn load(
                 let percent = rows_expected.and_then(|all| (rows * 100).checked_div(all));
                 tracing::info!(rows, rows_expected, percent, "still loading the database");
             }
-            for (revision, kind, record) in batch.checked()? {
-                versions.add(revision, kind, &record)?;
+            for (revision, kind, record, skipped_bytes) in batch.checked()? {
+                versions.add_partial(revision, kind, &record, skipped_bytes)?;
             }
         }
         reading.join().expect("the reading thread does not panic")
@@ -98,17 +101,26 @@ pub(super) fn load(
 }
 
 /// Reads all rows. Stops early if the indexing thread has failed.
-fn read(connection: &Connection, sender: &SyncSender<Batch>) -> rusqlite::Result<()> {
+fn read(
+    connection: &Connection,
+    skips_values: bool,
+    sender: &SyncSender<Batch>,
+) -> rusqlite::Result<()> {
     connection.pragma_update(None, "cache_size", CACHE_PAGES)?;
     // In release 0.1 `rev` is the table, with whole records.
     let has_tails = connection.table_exists(None, "version")?;
     let table = if has_tails { "version" } else { "rev" };
     let mut tails = has_tails.then(|| rows::Tails::new(connection)).transpose()?;
+    let mut summaries = if skips_values { Summaries::open(connection)? } else { None };
     let mut statement = connection.prepare(&format!("SELECT * FROM {table} ORDER BY main, sub"))?;
     let (mut rows, mut batch) = (statement.query([])?, ReadRows::with_capacity(0));
     while let Some(row) = rows.next()? {
         let (mut version, mut record) = UncheckedVersion::of(row)?;
-        if let Some(tails) = &mut tails {
+        if let Some(summaries) = &mut summaries
+            && let Some(summary) = summaries.of(&mut version)?
+        {
+            record = summary;
+        } else if let Some(tails) = &mut tails {
             (version.kind, record) = tails.join(version.kind, record)?;
         }
         if batch.records.len() + record.len() > BATCH_BYTES {
