@@ -1,7 +1,7 @@
 //! Gives root the new password when its Kubernetes Secret changes, because backup jobs log in with that Secret.
 //!
-//! The member notes a hash of the Secret, to notice a change across restarts. An unchanged Secret never overwrites a
-//! password that an operator has set.
+//! The member notes hashes of the Secret's last passwords, and follows only a new one. So an unchanged Secret never
+//! overwrites a password that an operator has set, and `helm rollback` does not make a retired password valid again.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,6 +17,9 @@ use crate::member::auth::passwords::Password;
 const CHECK_EVERY: Duration = Duration::from_secs(5);
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 const ROOT: &str = "root";
+
+/// Passwords that the note remembers: as many as Helm keeps revisions by default.
+const NOTED_MAX: usize = 10;
 
 /// The kind of the operator wait that this module reports.
 const WAIT: &str = "root_password";
@@ -68,15 +71,20 @@ async fn reconcile(member: &Member, secret: &RootPassword, hash: &str) -> anyhow
     // A damaged note counts as none, which changes no password.
     let noted = spawn_blocking(move || node.data_dir().note(Note::RootPassword)).await?;
     let noted = noted.unwrap_or_default();
-    if noted.is_empty() || !passwords.verify_password(ROOT, Some(noted.trim()), password()).await? {
+    let mut is_new = true;
+    for earlier in noted.lines() {
+        is_new = is_new && !passwords.verify_password(ROOT, Some(earlier), password()).await?;
+    }
+    if is_new {
         let hashed_password = PasswordHash(passwords.hash(password()).await?.into());
-        let line = format!("{}\n", String::from_utf8_lossy(&hashed_password.0));
+        let mut lines = format!("{}\n", String::from_utf8_lossy(&hashed_password.0));
+        lines.extend(noted.split_inclusive('\n').take(NOTED_MAX - 1));
         if !is_valid && !noted.is_empty() {
             change_password(member, hashed_password).await?;
             is_valid = true;
         }
         let node = member.node.clone();
-        spawn_blocking(move || node.data_dir().write_note(Note::RootPassword, &line)).await??;
+        spawn_blocking(move || node.data_dir().write_note(Note::RootPassword, &lines)).await??;
     }
     member.node.waits().set(WAIT, (!is_valid).then(|| DIFFERS.to_owned()));
     Ok(())
@@ -129,6 +137,7 @@ mod tests {
         expect("unknown", "first", true).await;
         expect("first", "first", false).await;
         expect("second\n", "second", false).await;
+        expect("first", "second", true).await;
         expect("", "second", true).await;
 
         let hashed_password = hash("own").await;

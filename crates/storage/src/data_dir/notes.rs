@@ -17,7 +17,7 @@ pub enum Note {
     History,
     /// Which peers ran release 0.1 at their last handshake.
     Releases,
-    /// A hash of the root password that the member last saw in its Secret.
+    /// Hashes of the root passwords that the member last saw in its Secret.
     RootPassword,
 }
 

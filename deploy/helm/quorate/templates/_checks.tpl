@@ -130,6 +130,11 @@ backupStore.identityFilename: it names a key of backupStore.existingSecret; set 
 {{- with lookup "apps/v1" "StatefulSet" (include "quorate.namespace" .) (include "quorate.fullname" .) }}
 {{- $env := dict }}
 {{- range .spec.template.spec.containers }}{{ range .env }}{{ $_ := set $env .name (toString .value) }}{{ end }}{{ end }}
+{{- $rbac := $.Values.auth.rbac }}
+{{- $isKnown := or $rbac.existingSecret $rbac.rootPassword (include "quorate.storedSecret" (list $ "") | fromYaml) }}
+{{- if and (include "quorate.hasAuth" $) (not $isKnown) (or $env.ETCD_ROOT_PASSWORD $env.ETCD_ROOT_PASSWORD_FILE) }}
+auth.rbac.existingSecret: root has a password, and a generated one would lock out its clients; name its Secret, or set auth.rbac.rootPassword
+{{- end }}
 {{- $step := (dig "metadata" "annotations" "quorate/takeover" "{}" . | fromJson).step }}
 {{- if has $step (list "apply" "cancel") }}
 {{- $held := dig "spec" "updateStrategy" "rollingUpdate" "partition" 1 . | int }}
