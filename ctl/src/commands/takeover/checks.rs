@@ -10,6 +10,15 @@ use crate::model::failure::Failure;
 const REFUSED_FLAGS: [&str; 5] =
     ["--wait", "--atomic", "--rollback-on-failure", "--force", "--force-replace"];
 
+/// Variables from `extraEnvVars` without which more certificates are accepted.
+const CERTIFICATE_FILTERS: [&str; 5] = [
+    "ETCD_CLIENT_CRL_FILE",
+    "ETCD_PEER_CRL_FILE",
+    "ETCD_CLIENT_CERT_ALLOWED_HOSTNAME",
+    "ETCD_PEER_CERT_ALLOWED_HOSTNAME",
+    "ETCD_PEER_CERT_ALLOWED_CN",
+];
+
 /// A conversion writes a snapshot and a new database beside the old one.
 const DATABASE_COPIES: u64 = 2;
 /// Two WAL segments of etcd, and one to spare.
@@ -55,6 +64,12 @@ pub async fn can_convert(workload: &Workload, set: &Value) -> Result<(), Failure
              install a new release with startFromSnapshot instead"
         ),
     )?;
+    require(
+        set["spec"]["persistentVolumeClaimRetentionPolicy"]["whenScaled"] != "Delete",
+        format!(
+            "{name} would lose claims when it shrinks; set persistentVolumeClaimRetentionPolicy.whenScaled=Retain"
+        ),
+    )?;
     let (members, pods) = (workload.peers().await?.len() as u64 + 1, template::replicas(set));
     require(
         members == pods,
@@ -97,7 +112,7 @@ pub fn same_access(old: &Value, new: &Value) -> Result<(), Failure> {
 }
 
 /// The chart's values that decide who can connect, as far as a pod's spec shows them.
-fn access(spec: &Value) -> [(&'static str, Value); 6] {
+fn access(spec: &Value) -> Vec<(&'static str, Value)> {
     let has = |name| !variable(spec, name).is_null();
     let is_tls = |name| text(&variable(spec, name)["value"]).starts_with("https:");
     let secret = |directory| {
@@ -105,14 +120,15 @@ fn access(spec: &Value) -> [(&'static str, Value); 6] {
         let mount = mounts.find(|it| text(&it["mountPath"]).contains(directory));
         json!(mount.map(|it| &named(&spec["volumes"], text(&it["name"]))["secret"]["secretName"]))
     };
-    [
+    let values = [
         ("auth.rbac.create", json!(has("ETCD_ROOT_PASSWORD") || has("ETCD_ROOT_PASSWORD_FILE"))),
         ("auth.client.secureTransport", json!(is_tls("ETCD_LISTEN_CLIENT_URLS"))),
         ("auth.client.enableAuthentication", json!(has("ETCD_TRUSTED_CA_FILE"))),
         ("auth.client.existingSecret", secret("/certs/client")),
         ("auth.peer.secureTransport", json!(is_tls("ETCD_LISTEN_PEER_URLS"))),
         ("auth.peer.existingSecret", secret("/certs/peer")),
-    ]
+    ];
+    values.into_iter().chain(CERTIFICATE_FILTERS.map(|name| (name, json!(has(name))))).collect()
 }
 
 #[cfg(test)]
@@ -138,5 +154,6 @@ mod tests {
         assert!(same_access(&with("ETCD_ROOT_PASSWORD"), &with("ETCD_ROOT_PASSWORD_FILE")).is_ok());
         let error = same_access(&with("ETCD_TRUSTED_CA_FILE"), &with("A")).unwrap_err().to_string();
         assert!(error.starts_with("auth.client.enableAuthentication would change from true"));
+        assert!(same_access(&with("ETCD_PEER_CRL_FILE"), &with("A")).is_err());
     }
 }

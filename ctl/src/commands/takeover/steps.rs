@@ -54,6 +54,7 @@ async fn hold(workload: &Workload, record: &Record) -> Result<(), Failure> {
     while running > 1 && template::is_gated(&workload.pod(running - 1).await?["spec"]) {
         running -= 1;
     }
+    make_running_revision_current(workload).await?;
     workload.change(|set| template::hold(set, running)).await?;
     let is_gated = template::is_gated(pod_spec(&workload.stateful_set().await?));
     require(is_gated, "Kubernetes dropped the scheduling gate; upgrade it to 1.27 or later")?;
@@ -69,6 +70,20 @@ async fn hold(workload: &Workload, record: &Record) -> Result<(), Failure> {
     workload.kubectl.change("secret", &format!("{}-jwt-token", workload.name), keep).await
 }
 
+/// A hold recreates a deleted pod from the current revision. When a takeover turns back after the conversion, that is
+/// still the revision of the other server, which must not start on the converted data.
+async fn make_running_revision_current(workload: &Workload) -> Result<(), Failure> {
+    let (set, first) = (workload.stateful_set().await?, workload.pod(0).await?);
+    let running = &first["metadata"]["labels"][REVISION_LABEL];
+    if running.is_null() || *running == set["status"]["currentRevision"] {
+        return Ok(());
+    }
+    let patch = format!("--patch={}", json!({"status": {"currentRevision": running}}));
+    let words =
+        ["patch", "statefulset", &workload.name, "--subresource=status", "--type=merge", &patch];
+    workload.kubectl.run(&words).await.map(drop)
+}
+
 /// The command's arguments may contain a password, so no message repeats them.
 async fn apply(flags: &Takeover, workload: &Workload, target: Server) -> Result<(), Failure> {
     let Some((program, arguments)) = flags.apply.split_first() else {
@@ -76,6 +91,9 @@ async fn apply(flags: &Takeover, workload: &Workload, target: Server) -> Result<
         return workload.until("the sync", async || has_chart(workload, target).await).await;
     };
     let mut command = Command::new(program);
+    // Otherwise Helm would change the release of the same name in the current context.
+    command.envs(flags.context.iter().map(|it| ("HELM_KUBECONTEXT", it)));
+    command.envs(flags.namespace.iter().map(|it| ("HELM_NAMESPACE", it)));
     let status = timeout(workload.wait, command.args(arguments).kill_on_drop(true).status()).await;
     let problem = match status {
         Ok(Ok(status)) if status.success() => return has_chart(workload, target).await,
@@ -262,6 +280,10 @@ async fn keep_pods(workload: &Workload) -> Result<(), Failure> {
 async fn cancel(flags: &Takeover, workload: &Workload, target: Server) -> Result<(), Failure> {
     helper_pod::delete_all(workload).await?;
     apply(flags, workload, target).await?;
+    let (set, first) = (workload.stateful_set().await?, workload.pod(0).await?);
+    if !first.is_null() {
+        checks::same_access(&first["spec"], pod_spec(&set))?;
+    }
     workload.change(template::finalize).await?;
     for ordinal in 0..workload.replicas().await? {
         if workload.is_stopped(ordinal).await? {
