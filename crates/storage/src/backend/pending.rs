@@ -53,8 +53,6 @@ const QUEUE_BYTES_MAX: usize = 2 * COMMIT_BYTES;
 /// `enqueue` blocks while more deletions than this wait. A flush or a shutdown waits for all of them, and each can take
 /// a millisecond however fast the previous ones were.
 pub(super) const QUEUE_REMOVALS_MAX: usize = 4 * COMMIT_REMOVALS;
-/// Deletions that each new row makes due. Above one, so that compaction overtakes any write load.
-const REMOVALS_PER_ROW: usize = 2;
 /// Due deletions that outlast the next new rows. More would be queued in one run, which all writes then wait for.
 const REMOVALS_SAVED_MAX: usize = COMMIT_REMOVALS;
 
@@ -102,8 +100,8 @@ impl BatchSize {
         self.removals -= other.removals;
     }
 
-    fn removals_earned(self) -> usize {
-        REMOVALS_PER_ROW * (self.rows - self.removals)
+    fn removals_earned(self, per_row: f64) -> usize {
+        (per_row * (self.rows - self.removals) as f64).round() as usize
     }
 
     fn fills_transaction(self, batching: Batching) -> bool {
@@ -190,6 +188,8 @@ struct State {
     waiting: BatchSize,
     /// Rises with new rows, and falls with queued deletions.
     removals_due: usize,
+    /// Deletions that each new row makes due, as of the last commit.
+    removals_per_row: f64,
     /// With the number of batches that were queued before each.
     orders: VecDeque<(u64, WriterRequest)>,
     /// Callbacks that wait for a sync of the committed transactions.
@@ -320,8 +320,11 @@ impl Queue {
     }
 
     /// Records that taken batches were committed, and wakes blocked callers.
-    pub fn committed(&self, weight: BatchSize) {
-        self.state.lock().waiting.remove(weight);
+    pub fn committed(&self, weight: BatchSize, removals_per_row: f64) {
+        let mut state = self.state.lock();
+        state.waiting.remove(weight);
+        state.removals_per_row = removals_per_row;
+        drop(state);
         self.drained.notify_all();
     }
 
@@ -375,11 +378,11 @@ impl Queue {
 impl State {
     fn count(&mut self, more: BatchSize) {
         self.waiting.add(more);
-        let due = match more.removals_earned() {
+        let due = match more.removals_earned(self.removals_per_row) {
             0 => self.removals_due.saturating_sub(more.removals),
             earned => self.removals_due.min(REMOVALS_SAVED_MAX) + earned,
         };
-        self.removals_due = due.min(self.waiting.removals_earned());
+        self.removals_due = due.min(self.waiting.removals_earned(self.removals_per_row));
     }
 
     /// Due deletions share the queue with the new rows, so a writer that cannot do both slows the clients down.
@@ -441,8 +444,8 @@ mod tests {
     const SLOW: usize = 32;
 
     #[test]
-    fn slow_deletions_outnumber_new_rows_and_fill_the_queue() {
-        let mut state = State::default();
+    fn due_deletions_outnumber_new_rows_and_fill_the_queue() {
+        let mut state = State { removals_per_row: 2.0, ..State::default() };
         let writes = BatchSize { rows: 100, bytes: 100 << 10, removals: 0 };
         while !state.is_full(writes) {
             state.count(writes);
@@ -454,8 +457,16 @@ mod tests {
     }
 
     #[test]
+    fn few_deletions_are_due_after_a_commit_with_slow_ones() {
+        let queue = Queue::default();
+        queue.committed(BatchSize::default(), 0.25);
+        queue.state.lock().count(BatchSize { rows: 1_000, ..BatchSize::default() });
+        assert_eq!(queue.removals_max(SLOW), 250);
+    }
+
+    #[test]
     fn earlier_rows_cause_no_burst_of_deletions() {
-        let mut state = State::default();
+        let mut state = State { removals_per_row: 2.0, ..State::default() };
         let writes = |rows| BatchSize { rows, ..BatchSize::default() };
         state.count(writes(COMMIT_ROWS));
         assert_eq!(state.removals_max(SLOW), QUEUE_REMOVALS_MAX);

@@ -17,6 +17,11 @@ const ROWS_MIN: usize = 32;
 const ROWS_MAX: usize = QUEUE_REMOVALS_MAX / 2;
 /// The pages that a transaction with new rows should write. Scattered rows change about three pages each.
 const PAGES: usize = 1024;
+/// Deletions that a new row makes due at most. Above one, so that compaction overtakes the writes.
+const PER_NEW_ROW_MAX: f64 = 2.0;
+/// The time that those deletions may take. A leader pauses for at most a millisecond per write, so a follower that needs
+/// more for the row, its deletions and their commit falls behind until it rejects its clients.
+const WORK_PER_NEW_ROW: Duration = Duration::from_micros(250);
 /// An older measurement says nothing: a compaction begins with its oldest rows, which are the least likely to be cached.
 const VALID_FOR: Duration = Duration::from_secs(30);
 
@@ -33,6 +38,11 @@ impl RemovalPace {
     pub fn limit(&self, now: Instant) -> usize {
         let rows = self.rows(now);
         self.by_pages.map_or(rows, |fitting| fitting.clamp(ROWS_MIN, rows))
+    }
+
+    /// How many deletions each new row makes due, beyond [`Self::limit`].
+    pub fn per_new_row(&self, now: Instant) -> f64 {
+        (self.rows(now) as f64 / WORK.div_duration_f64(WORK_PER_NEW_ROW)).min(PER_NEW_ROW_MAX)
     }
 
     fn rows(&self, now: Instant) -> usize {
@@ -70,6 +80,17 @@ mod tests {
         assert_eq!([40; 7].map(&mut after), [64, 128, 256, 512, 1024, 1250, 1250]);
         assert_eq!([500, 100_000, 0].map(&mut after), [100, ROWS_MIN, 64]);
         assert_eq!(pace.rows(now + VALID_FOR), ROWS_MIN);
+    }
+
+    #[test]
+    fn slow_deletions_take_a_bounded_time_per_new_row() {
+        let now = Instant::now();
+        let per_new_row = |micros_per_row| {
+            let mut pace = RemovalPace { by_time: Some((ROWS_MAX, now)), by_pages: None };
+            pace.measured(100, Duration::from_micros(micros_per_row) * 100, now);
+            pace.per_new_row(now)
+        };
+        assert_eq!([40, 125, 250, 1_000].map(per_new_row), [2.0, 2.0, 1.0, 0.25]);
     }
 
     #[test]

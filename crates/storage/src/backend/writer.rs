@@ -244,8 +244,12 @@ impl Writer {
         }
         let size = weight_of(batches);
         let pages = self.pages_to_checkpoint() as usize;
-        self.shared.removal_pace.lock().committed(size, pages);
-        self.shared.queue.committed(size);
+        let removals_per_row = {
+            let mut pace = self.shared.removal_pace.lock();
+            pace.committed(size, pages);
+            pace.per_new_row(begin)
+        };
+        self.shared.queue.committed(size, removals_per_row);
         self.sync_and_checkpoint()?;
         self.note_size()?;
         self.check_free_space();
