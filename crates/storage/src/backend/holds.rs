@@ -100,6 +100,7 @@ impl Backend {
     /// Records that the caller has no more deletions to enqueue, so readers get holds again.
     pub fn removals_are_queued(&self) {
         self.0.shared.holds.lock().forget_waiting();
+        self.0.shared.removal_pace.lock().caught_up();
     }
 }
 

@@ -100,8 +100,8 @@ impl BatchSize {
         self.removals -= other.removals;
     }
 
-    fn removals_earned(self, per_row: f64) -> usize {
-        (per_row * (self.rows - self.removals) as f64).round() as usize
+    fn removals_earned(self, per_row: f64) -> f64 {
+        per_row * (self.rows - self.removals) as f64
     }
 
     fn fills_transaction(self, batching: Batching) -> bool {
@@ -187,7 +187,7 @@ struct State {
     /// The size of `batches`, plus the batches that the writer has taken but not committed.
     waiting: BatchSize,
     /// Rises with new rows, and falls with queued deletions.
-    removals_due: usize,
+    removals_due: f64,
     /// Deletions that each new row makes due, as of the last commit.
     removals_per_row: f64,
     /// With the number of batches that were queued before each.
@@ -378,16 +378,17 @@ impl Queue {
 impl State {
     fn count(&mut self, more: BatchSize) {
         self.waiting.add(more);
-        let due = match more.removals_earned(self.removals_per_row) {
-            0 => self.removals_due.saturating_sub(more.removals),
-            earned => self.removals_due.min(REMOVALS_SAVED_MAX) + earned,
+        let earned = more.removals_earned(self.removals_per_row);
+        let due = match more.rows > more.removals {
+            true => self.removals_due.min(REMOVALS_SAVED_MAX as f64) + earned,
+            false => (self.removals_due - more.removals as f64).max(0.0),
         };
         self.removals_due = due.min(self.waiting.removals_earned(self.removals_per_row));
     }
 
     /// Due deletions share the queue with the new rows, so a writer that cannot do both slows the clients down.
     fn removals_max(&self, paced: usize) -> usize {
-        let due = self.removals_due.min(QUEUE_REMOVALS_MAX);
+        let due = (self.removals_due as usize).min(QUEUE_REMOVALS_MAX);
         due.max(if self.waiting.removals < paced { paced } else { 0 })
     }
 
@@ -460,7 +461,9 @@ mod tests {
     fn few_deletions_are_due_after_a_commit_with_slow_ones() {
         let queue = Queue::default();
         queue.committed(BatchSize::default(), 0.25);
-        queue.state.lock().count(BatchSize { rows: 1_000, ..BatchSize::default() });
+        for _ in 0..1_000 {
+            queue.state.lock().count(BatchSize { rows: 1, ..BatchSize::default() });
+        }
         assert_eq!(queue.removals_max(SLOW), 250);
     }
 

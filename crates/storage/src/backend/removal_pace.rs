@@ -22,8 +22,15 @@ const PER_NEW_ROW_MAX: f64 = 2.0;
 /// The time that those deletions may take. A leader pauses for at most a millisecond per write, so a follower that needs
 /// more for the row, its deletions and their commit falls behind until it rejects its clients.
 const WORK_PER_NEW_ROW: Duration = Duration::from_micros(250);
+/// Once new rows of this share of the database have not had their deletions, [`WORK_PER_NEW_ROW`] no longer applies.
+/// Only this bounds the database of a slow follower, because the leader checks its own size.
+const DEFERRED_SHARE_MAX: f64 = 0.125;
+/// The weight of the average time against a new measurement, in rows, so that one preemption changes little.
+const AVERAGED_ROWS: u32 = 500;
 /// An older measurement says nothing: a compaction begins with its oldest rows, which are the least likely to be cached.
 const VALID_FOR: Duration = Duration::from_secs(30);
+/// The time that a deletion is assumed to take without a measurement.
+const UNCACHED: Duration = Duration::from_millis(1);
 
 /// The limits that the last deletions suggest.
 #[derive(Default)]
@@ -32,6 +39,10 @@ pub(super) struct RemovalPace {
     by_time: Option<(usize, Instant)>,
     /// The rows that fit [`PAGES`]. `None` if nothing else was being written.
     by_pages: Option<usize>,
+    /// The moving average of one deletion's time.
+    average: Duration,
+    /// Bytes of new rows that were committed with too few deletions, since compaction last caught up.
+    deferred_bytes: f64,
 }
 
 impl RemovalPace {
@@ -41,8 +52,20 @@ impl RemovalPace {
     }
 
     /// How many deletions each new row makes due, beyond [`Self::limit`].
-    pub fn per_new_row(&self, now: Instant) -> f64 {
-        (self.rows(now) as f64 / WORK.div_duration_f64(WORK_PER_NEW_ROW)).min(PER_NEW_ROW_MAX)
+    pub fn per_new_row(&self, database_bytes: u64, now: Instant) -> f64 {
+        if self.deferred_bytes > DEFERRED_SHARE_MAX * database_bytes as f64 {
+            return PER_NEW_ROW_MAX;
+        }
+        WORK_PER_NEW_ROW.div_duration_f64(self.time_per_row(now)).min(PER_NEW_ROW_MAX)
+    }
+
+    /// Records that compaction has queued all the rows that it had found.
+    pub fn caught_up(&mut self) {
+        self.deferred_bytes = 0.0;
+    }
+
+    fn time_per_row(&self, now: Instant) -> Duration {
+        self.by_time.filter(|(_, at)| now < *at + VALID_FOR).map_or(UNCACHED, |_| self.average)
     }
 
     fn rows(&self, now: Instant) -> usize {
@@ -51,6 +74,8 @@ impl RemovalPace {
 
     /// Records that the writer has deleted `rows` in `took`. The limit at most doubles.
     pub fn measured(&mut self, rows: usize, took: Duration, now: Instant) {
+        self.average =
+            (self.time_per_row(now) * AVERAGED_ROWS + took) / (AVERAGED_ROWS + rows as u32);
         let fitting = (rows as u128 * WORK.as_nanos()).checked_div(took.as_nanos());
         let fitting = fitting.and_then(|rows| usize::try_from(rows).ok()).unwrap_or(ROWS_MAX);
         self.by_time = Some((fitting.min(2 * self.rows(now)).clamp(ROWS_MIN, ROWS_MAX), now));
@@ -58,9 +83,11 @@ impl RemovalPace {
 
     /// Records that a transaction has left `pages` to sync and checkpoint.
     pub fn committed(&mut self, transaction: BatchSize, pages: usize) {
-        let BatchSize { rows, removals, .. } = transaction;
+        let BatchSize { rows, bytes, removals } = transaction;
         if removals > 0 {
             self.by_pages = (rows > removals).then(|| removals * PAGES / pages.max(1));
+            let paid = removals as f64 / (PER_NEW_ROW_MAX * (rows - removals) as f64);
+            self.deferred_bytes += bytes as f64 * (1.0 - paid).max(0.0);
         }
     }
 }
@@ -84,19 +111,33 @@ mod tests {
 
     #[test]
     fn slow_deletions_take_a_bounded_time_per_new_row() {
-        let now = Instant::now();
-        let per_new_row = |micros_per_row| {
-            let mut pace = RemovalPace { by_time: Some((ROWS_MAX, now)), by_pages: None };
-            pace.measured(100, Duration::from_micros(micros_per_row) * 100, now);
-            pace.per_new_row(now)
+        let (mut pace, now) = (RemovalPace::default(), Instant::now());
+        let mut after = |rows, millis| {
+            pace.measured(rows, Duration::from_millis(millis), now);
+            pace.per_new_row(1 << 30, now)
         };
-        assert_eq!([40, 125, 250, 1_000].map(per_new_row), [2.0, 2.0, 1.0, 0.25]);
+        assert_eq!([after(500, 500), after(1_500, 0), after(2_000, 80)], [0.25, 1.0, 2.0]);
+        assert_eq!(after(1, 20), 2.0, "one preemption");
+        assert_eq!(pace.per_new_row(1 << 30, now + VALID_FOR), 0.25);
+    }
+
+    #[test]
+    fn deletions_are_deferred_for_only_an_eighth_of_the_database() {
+        let (mut pace, now) = (RemovalPace::default(), Instant::now());
+        let mut after = |new, removals| {
+            pace.committed(BatchSize { rows: new + removals, bytes: new * 1_000, removals }, 1);
+            pace.per_new_row(8_000_000, now)
+        };
+        assert_eq!([after(9_000, 0), after(9_000, 18_000), after(0, 100)], [0.25; 3]);
+        assert_eq!([after(1_000, 250), after(1_000, 250)], [0.25, 2.0]);
+        pace.caught_up();
+        assert_eq!(pace.per_new_row(8_000_000, now), 0.25);
     }
 
     #[test]
     fn scattered_deletions_are_spread_out_only_beside_writes() {
         let now = Instant::now();
-        let mut pace = RemovalPace { by_time: Some((2_000, now)), by_pages: None };
+        let mut pace = RemovalPace { by_time: Some((2_000, now)), ..RemovalPace::default() };
         let mut limit = |others, removals, pages| {
             pace.committed(BatchSize { rows: others + removals, bytes: 0, removals }, pages);
             pace.limit(now)

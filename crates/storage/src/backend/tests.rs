@@ -431,6 +431,20 @@ fn transaction_commits_at_the_configured_row_count() {
 }
 
 #[test]
+fn new_rows_make_few_deletions_due_while_their_time_is_unknown() {
+    let temporary = directory();
+    let backend = Backend::open(BackendOptions {
+        batching: Batching { delay: Duration::from_secs(86_400), ..Batching::default() },
+        ..BackendOptions::new(temporary.path())
+    })
+    .unwrap();
+    backend.enqueue(batch(1, vec![row(2, 10)]));
+    flush(&backend);
+    backend.enqueue(batch(2, (3..1_003).map(|main| row(main, 10)).collect()));
+    assert_eq!(backend.removals_max(), 250);
+}
+
+#[test]
 #[should_panic(expected = "a batch with removals contains no other changes")]
 fn rows_and_removals_never_share_a_batch() {
     let temporary = directory();

@@ -247,7 +247,7 @@ impl Writer {
         let removals_per_row = {
             let mut pace = self.shared.removal_pace.lock();
             pace.committed(size, pages);
-            pace.per_new_row(begin)
+            pace.per_new_row(self.shared.allocated_bytes.load(Ordering::Relaxed), begin)
         };
         self.shared.queue.committed(size, removals_per_row);
         self.sync_and_checkpoint()?;
