@@ -94,13 +94,14 @@ impl Backend {
     pub fn permit_removal(&self, oldest: Revision) -> Option<RemovalPermit<'_>> {
         let shared = &*self.0.shared;
         let through = shared.holds.lock().add_remover(oldest, Instant::now())?;
+        shared.removal_pace.lock().begin_pass();
         Some(RemovalPermit { shared, through })
     }
 
     /// Records that the caller has no more deletions to enqueue, so readers get holds again.
     pub fn removals_are_queued(&self) {
         self.0.shared.holds.lock().forget_waiting();
-        self.0.shared.removal_pace.lock().caught_up();
+        self.0.shared.removal_pace.lock().end_pass();
     }
 }
 

@@ -88,7 +88,7 @@ impl BatchSize {
         weight
     }
 
-    fn add(&mut self, other: Self) {
+    pub fn add(&mut self, other: Self) {
         self.rows += other.rows;
         self.bytes += other.bytes;
         self.removals += other.removals;

@@ -23,8 +23,10 @@ const PER_NEW_ROW_MAX: f64 = 2.0;
 /// more for the row, its deletions and their commit falls behind until it rejects its clients.
 const WORK_PER_NEW_ROW: Duration = Duration::from_micros(250);
 /// Once new rows of this share of the database have not had their deletions, [`WORK_PER_NEW_ROW`] no longer applies.
-/// Only this bounds the database of a slow follower, because the leader checks its own size.
+/// Only this bounds the database of a slow follower, because a write is checked on the member that receives it.
 const DEFERRED_SHARE_MAX: f64 = 0.125;
+/// The same bound in rows. It is a quarter of compaction's largest pass, so such a pass deletes more rows than arrive.
+const DEFERRED_ROWS_MAX: f64 = 1e6;
 /// The weight of the average time against a new measurement, in rows, so that one preemption changes little.
 const AVERAGED_ROWS: u32 = 500;
 /// An older measurement says nothing: a compaction begins with its oldest rows, which are the least likely to be cached.
@@ -41,8 +43,8 @@ pub(super) struct RemovalPace {
     by_pages: Option<usize>,
     /// The moving average of one deletion's time.
     average: Duration,
-    /// Bytes of new rows that were committed with too few deletions, since compaction last caught up.
-    deferred_bytes: f64,
+    /// What was committed since compaction began to delete the rows that it has found. `None` between such passes.
+    pass: Option<BatchSize>,
 }
 
 impl RemovalPace {
@@ -53,15 +55,26 @@ impl RemovalPace {
 
     /// How many deletions each new row makes due, beyond [`Self::limit`].
     pub fn per_new_row(&self, database_bytes: u64, now: Instant) -> f64 {
-        if self.deferred_bytes > DEFERRED_SHARE_MAX * database_bytes as f64 {
+        let BatchSize { rows, bytes, removals } = self.pass.unwrap_or_default();
+        let new = (rows - removals) as f64;
+        let deferred = new - removals as f64 / PER_NEW_ROW_MAX;
+        let deferred_bytes = bytes as f64 * deferred / new.max(1.0);
+        if deferred > DEFERRED_ROWS_MAX
+            || deferred_bytes > DEFERRED_SHARE_MAX * database_bytes as f64
+        {
             return PER_NEW_ROW_MAX;
         }
         WORK_PER_NEW_ROW.div_duration_f64(self.time_per_row(now)).min(PER_NEW_ROW_MAX)
     }
 
+    /// Does nothing during a pass.
+    pub fn begin_pass(&mut self) {
+        self.pass.get_or_insert_default();
+    }
+
     /// Records that compaction has queued all the rows that it had found.
-    pub fn caught_up(&mut self) {
-        self.deferred_bytes = 0.0;
+    pub fn end_pass(&mut self) {
+        self.pass = None;
     }
 
     fn time_per_row(&self, now: Instant) -> Duration {
@@ -83,11 +96,12 @@ impl RemovalPace {
 
     /// Records that a transaction has left `pages` to sync and checkpoint.
     pub fn committed(&mut self, transaction: BatchSize, pages: usize) {
-        let BatchSize { rows, bytes, removals } = transaction;
+        if let Some(pass) = &mut self.pass {
+            pass.add(transaction);
+        }
+        let BatchSize { rows, removals, .. } = transaction;
         if removals > 0 {
             self.by_pages = (rows > removals).then(|| removals * PAGES / pages.max(1));
-            let paid = removals as f64 / (PER_NEW_ROW_MAX * (rows - removals) as f64);
-            self.deferred_bytes += bytes as f64 * (1.0 - paid).max(0.0);
         }
     }
 }
@@ -122,16 +136,17 @@ mod tests {
     }
 
     #[test]
-    fn deletions_are_deferred_for_only_an_eighth_of_the_database() {
-        let (mut pace, now) = (RemovalPace::default(), Instant::now());
-        let mut after = |new, removals| {
-            pace.committed(BatchSize { rows: new + removals, bytes: new * 1_000, removals }, 1);
-            pace.per_new_row(8_000_000, now)
-        };
-        assert_eq!([after(9_000, 0), after(9_000, 18_000), after(0, 100)], [0.25; 3]);
-        assert_eq!([after(1_000, 250), after(1_000, 250)], [0.25, 2.0]);
-        pace.caught_up();
-        assert_eq!(pace.per_new_row(8_000_000, now), 0.25);
+    fn a_pass_defers_an_eighth_of_the_database_or_a_million_rows() {
+        for (database_bytes, bound) in [(8_000_000, 1_000), (1 << 40, 1_000_000)] {
+            let mut pace = RemovalPace::default();
+            let after = |(new, removals)| {
+                pace.begin_pass();
+                pace.committed(BatchSize { rows: new + removals, bytes: new * 1_000, removals }, 1);
+                pace.per_new_row(database_bytes, Instant::now())
+            };
+            let commits = [(9_000, 18_000), (bound, 0), (1, 0), (0, 2)];
+            assert_eq!(commits.map(after), [0.25, 0.25, 2.0, 0.25]);
+        }
     }
 
     #[test]

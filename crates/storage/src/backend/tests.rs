@@ -431,17 +431,25 @@ fn transaction_commits_at_the_configured_row_count() {
 }
 
 #[test]
-fn new_rows_make_few_deletions_due_while_their_time_is_unknown() {
+fn few_slow_deletions_are_due_until_a_pass_has_deferred_too_many() {
     let temporary = directory();
     let backend = Backend::open(BackendOptions {
         batching: Batching { delay: Duration::from_secs(86_400), ..Batching::default() },
         ..BackendOptions::new(temporary.path())
     })
     .unwrap();
-    backend.enqueue(batch(1, vec![row(2, 10)]));
-    flush(&backend);
-    backend.enqueue(batch(2, (3..1_003).map(|main| row(main, 10)).collect()));
-    assert_eq!(backend.removals_max(), 250);
+    let due_after = |index: i64| {
+        flush(&backend);
+        let rows = (0..400).map(|number| row(400 * index + number, 1_000));
+        backend.enqueue(batch(index as u64, rows.collect()));
+        backend.removals_max()
+    };
+    due_after(1);
+    assert_eq!(due_after(2), 100, "without a measurement, deletions count as slow");
+    backend.permit_removal(Revision::new(400, 0)).unwrap();
+    assert_eq!(due_after(3), 800);
+    backend.removals_are_queued();
+    assert_eq!(due_after(4), 100);
 }
 
 #[test]
