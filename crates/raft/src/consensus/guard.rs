@@ -12,7 +12,7 @@ use store::MemberId;
 use tokio::time::sleep;
 
 use crate::consensus::Shared;
-use crate::model::participation::{Action, Restriction, Verdict};
+use crate::model::participation::{Action, Verdict};
 use crate::peer::CAN_LEAD;
 
 /// How long the cluster must be without a leader before a member campaigns as a last resort.
@@ -40,12 +40,9 @@ pub(crate) async fn guard(shared: Arc<Shared>) {
         let campaign = participation.verdict(Action::Campaign);
         is_last_resort &= campaign == Verdict::LastResort && current.leader.is_none();
         shared.allow_campaign(campaign == Verdict::Allowed || is_last_resort);
-        let objection = participation.objection(Action::KeepLeadership).filter(|_| current.is_self);
-        has_failed = match objection {
-            Some(restriction) => !resign(&shared, restriction, has_failed).await,
-            None => false,
-        };
-        let is_stuck = has_failed && objection == Some(Restriction::Corrupt);
+        let must_resign = current.is_self && !participation.may(Action::KeepLeadership);
+        has_failed = must_resign && !resign(&shared, campaign, has_failed).await;
+        let is_stuck = has_failed && campaign == Verdict::LastResort;
         shared.waits.set(CORRUPT_LEADER, is_stuck.then(|| CORRUPT_LEADER_MESSAGE.to_owned()));
         let awaits_others =
             campaign == Verdict::LastResort && current.leader.is_none() && !is_last_resort;
@@ -62,11 +59,12 @@ pub(crate) async fn guard(shared: Arc<Shared>) {
 }
 
 /// Returns whether another member has taken over. A failure is logged unless it `is_retry`.
-async fn resign(shared: &Shared, restriction: Restriction, is_retry: bool) -> bool {
-    let (cause, unfit) = match restriction {
-        // If all disks are full, leadership stays here.
-        Restriction::DiskFull => ("the disk is full", shared.members_unfit_to_lead().await),
-        _ => ("this member is corrupt", Vec::new()),
+async fn resign(shared: &Shared, campaign: Verdict, is_retry: bool) -> bool {
+    let (cause, unfit) = match campaign {
+        // This member could be elected again, so leadership stays here if all disks are full.
+        Verdict::Allowed => ("the disk is full", shared.members_unfit_to_lead().await),
+        Verdict::LastResort => ("this member is corrupt", Vec::new()),
+        Verdict::Denied => ("this member takes no part in raft", Vec::new()),
     };
     let outcome = shared.resign(&unfit).await;
     match &outcome {

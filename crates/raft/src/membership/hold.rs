@@ -19,7 +19,7 @@ use super::moves::{
 use super::relocation::{MoveDecision, MoveFacts, OldAddress, decide};
 use crate::model::member_info::MemberInfo;
 use crate::model::owner::{Owner, tokens_differ};
-use crate::model::participation::Restriction;
+use crate::model::participation::{Action, Restriction};
 use crate::model::seeds::SeedSource;
 use crate::model::types::StoredMembership;
 use crate::model::url::PeerAddress;
@@ -127,7 +127,7 @@ impl Controller {
     /// See [`crate::Node::confirm_move`].
     pub(crate) async fn confirm_move(&self) -> Result<bool, MoveRefused> {
         let mut is_copy = self.hold.is_copy.lock().await;
-        if !self.is_held() {
+        if self.shared.local.may(Action::Connect) {
             return Ok(false);
         }
         let listed = self.listed_urls(self.shared.local.member);
@@ -164,10 +164,6 @@ impl Controller {
         if membership.nodes().count() < 2 || !may_have_moved {
             self.release();
         }
-    }
-
-    fn is_held(&self) -> bool {
-        self.shared.local.machine.participation.is_set(Restriction::Held)
     }
 
     fn release(&self) {
@@ -207,7 +203,7 @@ impl Controller {
     /// Looks for the original once, and releases this member or marks it as a copy if the facts say so.
     /// `is_copy` is the locked [`MoveHold::is_copy`].
     async fn check_move(&self, is_copy: &mut bool, is_operator_confirmed: bool) -> MoveDecision {
-        if !self.is_held() {
+        if self.shared.local.may(Action::Connect) {
             return MoveDecision::Release;
         }
         *is_copy |= self.shared.is_known_copy();

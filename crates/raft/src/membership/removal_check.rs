@@ -8,7 +8,6 @@ use std::time::Duration;
 use futures::future::join_all;
 
 use crate::consensus::Shared;
-use crate::model::participation::Restriction;
 use crate::model::seeds::SeedSource;
 use crate::model::stop_reason::StopReason;
 use crate::model::url::PeerAddress;
@@ -54,7 +53,7 @@ pub(crate) async fn ask_seeds_when_forgotten(shared: Arc<Shared>, seeds: SeedSou
             );
         }
         if is_rejected || answers.iter().any(|(_, found)| has_tombstone(&shared, found)) {
-            shared.local.restrict(Restriction::Removed, true);
+            shared.local.note_reported_removal();
             if shared.local.learn_of_removal() {
                 shared.stopped(StopReason::Removed);
             }

@@ -215,11 +215,6 @@ impl Participation {
         is_change
     }
 
-    /// Whether a restriction is recorded. Only for the code that records it; any other code asks [`Self::may`].
-    pub(crate) fn is_set(&self, restriction: Restriction) -> bool {
-        self.restrictions.load(Ordering::Acquire) & restriction.bit() != 0
-    }
-
     pub(crate) fn restrictions(&self) -> Vec<Restriction> {
         listed(self.restrictions.load(Ordering::Acquire)).collect()
     }

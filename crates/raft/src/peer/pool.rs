@@ -60,6 +60,8 @@ pub(crate) struct LocalMember {
     pub(crate) held_hints: Mutex<HashMap<u64, Vec<String>>>,
     /// This member has asked for its own removal, which is therefore no reason to stop.
     pub(crate) expects_removal: AtomicBool,
+    /// A peer has reported this member's removal.
+    is_reported_removed: AtomicBool,
     /// Tells this process from another one that runs on a copy of its data directory.
     pub(crate) process: u64,
     /// A peer, or the log, says that this member has been removed.
@@ -105,6 +107,7 @@ impl LocalMember {
             hints,
             held_hints: Mutex::default(),
             expects_removal: AtomicBool::new(false),
+            is_reported_removed: AtomicBool::new(false),
             process: rand::random(),
             removal_learnt,
             heard,
@@ -319,14 +322,20 @@ impl LocalMember {
 
     /// Handles a removal notice from a peer, with the same effect as applying the removal from the log.
     pub(crate) fn handle_removal_notice(&self) {
-        self.restrict(Restriction::Removed, true);
+        self.note_reported_removal();
         self.machine.membership_applied.notify_one();
+    }
+
+    /// Takes this member out of raft. The caller must stop it.
+    pub(crate) fn note_reported_removal(&self) {
+        // First, so that a request which the restriction fails can tell why.
+        self.is_reported_removed.store(true, Ordering::Release);
+        self.restrict(Restriction::Removed, true);
     }
 
     /// Whether this member was removed, according to its applied state or a peer's notice.
     pub(crate) fn is_removed(&self) -> bool {
-        self.machine.participation.is_set(Restriction::Removed)
-            || self.machine.is_removed(self.member)
+        self.is_reported_removed.load(Ordering::Acquire) || self.machine.is_removed(self.member)
     }
 
     /// Records this member's removal on disk and notifies waiters. Returns false if the member is leaving and
