@@ -7,13 +7,14 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use super::archive_space::is_redundant;
 use super::claim::{self, IncarnationPurpose};
 use super::{
     DataDir, DataDirError, IDENTITY, Identity, LOCK, MEMBER, Note, Switch, layout,
     related_clusters, replacement, sealed, staged, switch,
 };
 
-/// Archives that [`DataDir::prune_archives`] keeps, the newest ones.
+/// Archives that [`DataDir::prune_archives`] keeps.
 pub const ARCHIVES_KEPT: usize = 2;
 
 const PREFIX: &str = "member.old-";
@@ -162,15 +163,22 @@ impl DataDir {
         }
     }
 
-    /// Deletes all archives but the newest [`ARCHIVES_KEPT`], and all members that a recovery has replaced but the
-    /// newest. Call this only once the current member is a voter.
+    /// Deletes all archives but [`ARCHIVES_KEPT`], and all members that a recovery has replaced but the newest. The
+    /// newest archive stays, for [`Self::past`]. Of the others, those that may hold the only copy of a write go last.
+    /// Call this only once the current member is a voter.
     ///
     /// # Errors
     /// When one cannot be deleted.
     pub fn prune_archives(&self) -> Result<(), DataDirError> {
-        let archives = self.archives()?;
-        for archive in &archives[..archives.len().saturating_sub(ARCHIVES_KEPT)] {
+        let mut archives = self.archives()?;
+        let surplus = archives.len().saturating_sub(ARCHIVES_KEPT);
+        archives.pop();
+        if let Some(identity) = self.identity() {
+            archives.sort_by_cached_key(|it| !is_redundant(it, identity.cluster_id));
+        }
+        for archive in &archives[..surplus] {
             layout::remove(&self.path, &name_of(archive))?;
+            tracing::info!(archive = %archive.display(), "deleted an old archive");
         }
         self.prune_replaced()
     }

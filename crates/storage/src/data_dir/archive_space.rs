@@ -65,7 +65,7 @@ impl DataDir {
 
 /// Whether a quorum of `cluster` has every acknowledged write of this member. A member of a cluster before a
 /// recovery may hold writes that nobody else has, and so may one whose disk was rolled back or whose history forked.
-fn is_redundant(member: &Path, cluster: u64) -> bool {
+pub(super) fn is_redundant(member: &Path, cluster: u64) -> bool {
     let is_ours = matches!(identity_in(member), Ok(Some(it)) if it.cluster_id == cluster);
     let lacks = |record: BootRecord| matches!(member.join(record.file()).try_exists(), Ok(false));
     is_ours && lacks(BootRecord::RolledBack) && lacks(BootRecord::Forked)

@@ -373,6 +373,20 @@ fn archive_is_kept_beside_the_new_member_and_only_old_archives_are_pruned() {
 }
 
 #[test]
+fn archive_with_the_only_copy_outlasts_newer_redundant_archives() {
+    let temporary = directory();
+    let member_of = |cluster| {
+        let data = DataDir::open(temporary.path()).unwrap();
+        data.create_identity(cluster, MEMBER_ONE).unwrap();
+        data
+    };
+    let [superseded, _, _, newest] = [6, 7, 7, 7].map(|it| member_of(it).archive(1).unwrap());
+    let data = member_of(7);
+    data.prune_archives().unwrap();
+    assert_eq!(data.archives().unwrap(), [superseded, newest]);
+}
+
+#[test]
 fn data_from_before_a_recovery_is_restored_until_the_successor_has_its_own() {
     let temporary = directory();
     let open = || DataDir::open(temporary.path()).unwrap();
