@@ -72,9 +72,9 @@ pub fn facts(member: &Member, is_ready: bool) -> Facts<String> {
         members.iter().filter(|other| other.votes && is_alive(member, other.id) == Some(false));
     let alarms = member.store.read(|store| store.alarms());
     let raised = |kind: AlarmType| {
-        let alarms = alarms.iter().filter(|alarm| alarm.alarm == kind as i32);
-        alarms.map(|alarm| name_of(&members, MemberId(alarm.member_id))).collect()
+        alarms.iter().filter(move |alarm| alarm.alarm == kind as i32).map(|alarm| alarm.member_id)
     };
+    let name = |id| name_of(&members, MemberId(id));
     let usage = member.quota.usage(member.applied.bytes_in_use());
     let mut local_conditions = conditions(member);
     let snapshots = SnapshotTransfer::all_of(member);
@@ -82,8 +82,10 @@ pub fn facts(member: &Member, is_ready: bool) -> Facts<String> {
     Facts {
         quorum: if is_ready { Quorum::Available } else { Quorum::Lost },
         unreachable_voters: unreachable.map(|other| name_of(&members, other.id)).collect(),
-        corrupt: raised(AlarmType::Corrupt),
-        no_space: raised(AlarmType::Nospace),
+        corrupt: raised(AlarmType::Corrupt)
+            .map(|id| (id != store::WHOLE_CLUSTER).then(|| name(id)))
+            .collect(),
+        no_space: raised(AlarmType::Nospace).map(name).collect(),
         quotas: vec![(name_of(&members, member.node.member_id()), usage)],
         local_conditions,
         size: member.size(),
@@ -103,9 +105,14 @@ pub fn advice(findings: &[Finding<String>], largest_prefixes: &[PrefixSize]) -> 
     for finding in findings {
         match finding {
             Finding::NoQuorum(unreachable) => advice.push(quorum_advice(unreachable)),
+            Finding::ClusterCorrupt => advice.push(format!(
+                "no majority of the members has the same data (alarm CORRUPT): save a snapshot of each (quorate \
+                 admin snapshot); {when}remove all but the correct member and run quoratectl alarm disarm"
+            )),
             Finding::Corrupt(names) => advice.extend(names.iter().map(|name| {
                 format!(
-                    "member {name} has inconsistent data (alarm CORRUPT): {when}remove it and let it rejoin"
+                    "member {name} has inconsistent data (alarm CORRUPT): save a snapshot of it (quorate admin \
+                     snapshot); {when}remove it and let it rejoin"
                 )
             })),
             Finding::NoSpace { alarms, quotas } => {
@@ -173,7 +180,8 @@ mod tests {
         let b = || vec!["b".to_owned()];
         for (facts, subject, remedy) in [
             (Facts { unreachable_voters: b(), ..using(7) }, "member b", "start it"),
-            (Facts { corrupt: b(), ..using(7) }, "member b", "rejoin"),
+            (Facts { corrupt: vec![b().pop()], ..using(7) }, "member b", "save a snapshot"),
+            (Facts { corrupt: vec![b().pop(), None], ..using(7) }, "no majority", "alarm disarm"),
             (Facts { no_space: b(), ..using(1000) }, "on b", "compact"),
             (using(1000), "1000 of 1000 bytes", "compact"),
             (Facts { local_conditions: vec!["b: stop it".into()], ..using(7) }, "b", "stop it"),

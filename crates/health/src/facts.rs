@@ -24,8 +24,8 @@ pub struct Facts<M> {
     pub unreachable_voters: Vec<M>,
     /// Learners that are known to be unreachable.
     pub unreachable_learners: Vec<M>,
-    /// Members with the alarm CORRUPT.
-    pub corrupt: Vec<M>,
+    /// Members with the alarm CORRUPT; `None` for the alarm of member 0, which is about the whole cluster.
+    pub corrupt: Vec<Option<M>>,
     /// Members with the alarm NOSPACE.
     pub no_space: Vec<M>,
     /// The quota usage of each member that reported it.

@@ -19,7 +19,9 @@ pub enum Finding<M> {
     NoLeader,
     /// Members or endpoints belong to separate clusters. Holds the distinct cluster IDs in ascending order.
     DifferentClusters(Vec<u64>),
-    /// The data of these members differs from that of the others.
+    /// The members' data differs and no majority agrees, so every member rejects requests.
+    ClusterCorrupt,
+    /// The data of these members differs from that of the others. After a fork it is the only copy of some writes.
     Corrupt(Vec<M>),
     /// Writes are refused, because the alarm NOSPACE is active or a quota is exceeded.
     NoSpace {
@@ -82,7 +84,10 @@ pub fn findings<M: Clone>(facts: Facts<M>) -> Vec<Finding<M>> {
     cluster_ids.sort_unstable();
     cluster_ids.dedup();
     found.extend((cluster_ids.len() > 1).then_some(Finding::DifferentClusters(cluster_ids)));
-    found.extend(unless_empty(facts.corrupt).map(Finding::Corrupt));
+    match facts.corrupt.into_iter().collect() {
+        Some(members) => found.extend(unless_empty(members).map(Finding::Corrupt)),
+        None => found.push(Finding::ClusterCorrupt),
+    }
     let mut low = facts.quotas;
     low.retain(|(_, usage)| usage.is_low());
     if !facts.no_space.is_empty() || low.iter().any(|(_, usage)| usage.is_exceeded()) {
@@ -126,6 +131,7 @@ impl Verdict {
             Some(Finding::NoQuorum(_) | Finding::NoLeader) => Self::Down,
             Some(
                 Finding::DifferentClusters(_)
+                | Finding::ClusterCorrupt
                 | Finding::Corrupt(_)
                 | Finding::NoSpace { .. }
                 | Finding::UnreachableVoters(_)

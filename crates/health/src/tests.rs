@@ -51,7 +51,7 @@ fn worst_finding_comes_first() {
     let found = findings(Facts {
         quorum: Quorum::Lost,
         unreachable_voters: vec!['c', 'd'],
-        corrupt: vec!['b'],
+        corrupt: vec![Some('b')],
         no_space: vec!['a'],
         local_conditions: vec!["wait".to_owned()],
         ..warnings()
@@ -72,7 +72,8 @@ fn each_problem_decides_the_verdict_despite_warnings() {
     for (facts, verdict) in [
         (Facts { quorum: Quorum::Lost, ..warnings() }, Verdict::Down),
         (Facts { quorum: Quorum::Leaderless, ..warnings() }, Verdict::Down),
-        (Facts { corrupt: vec!['b'], ..warnings() }, Verdict::Degraded),
+        (Facts { corrupt: vec![Some('b')], ..warnings() }, Verdict::Degraded),
+        (Facts { corrupt: vec![None], ..warnings() }, Verdict::Degraded),
         (Facts { no_space: vec!['b'], ..warnings() }, Verdict::Degraded),
         (Facts { quotas: vec![('a', usage(1000))], ..warnings() }, Verdict::Degraded),
         (Facts { quotas: vec![('a', usage(999))], ..warnings() }, Verdict::Healthy),

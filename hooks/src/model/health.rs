@@ -15,6 +15,8 @@ pub enum Reason {
     QuorumLost(Vec<String>),
     /// There is no quorum now; these units are unreachable and can still come back.
     NoQuorum(Vec<String>),
+    /// The units' data differs, and no majority agrees.
+    ClusterCorrupt,
     /// These units' data differs from that of the other members.
     Corrupt(Vec<String>),
     /// Writes are rejected because the quota is exceeded, whether or not NOSPACE has been raised yet.
@@ -56,9 +58,12 @@ impl fmt::Display for Reason {
                 "no quorum: wait for a leader election, or start the units that are down",
             ),
             Self::NoQuorum(silent) => write!(f, "no quorum, {}", unreachable_text(silent)),
+            Self::ClusterCorrupt => f.write_str(
+                "alarm CORRUPT, no majority agrees: save all data, remove the wrong units, run alarm-disarm",
+            ),
             Self::Corrupt(units) => {
                 let units = units.join(", ");
-                write!(f, "alarm CORRUPT, the data of {units} differs: remove that unit")
+                write!(f, "alarm CORRUPT, the data of {units} differs: save it, then remove that unit")
             }
             Self::NoSpace { is_alarm: true } => write!(f, "alarm NOSPACE, no writes: {remedy}"),
             Self::NoSpace { is_alarm: false } => write!(f, "quota exceeded, no writes: {remedy}"),
@@ -137,6 +142,7 @@ pub fn judge(agent: &AgentStatus, units: Option<&UnitView>) -> (Verdict, Vec<Rea
                 }
                 (_, silent) => Reason::NoQuorum(silent),
             }),
+            Finding::ClusterCorrupt => reasons.push(Reason::ClusterCorrupt),
             Finding::Corrupt(units) => reasons.push(Reason::Corrupt(units.clone())),
             Finding::NoSpace { alarms, .. } => {
                 reasons.push(Reason::NoSpace { is_alarm: !alarms.is_empty() })
@@ -168,15 +174,16 @@ fn observed(agent: &AgentStatus) -> health::Facts<String> {
     let unit = |id: &str| {
         unit_text(agent.members.iter().find(|one| one.id == id).map_or("", |one| &one.name), id)
     };
-    let raised = |kind: &str| {
-        agent.alarms.iter().filter(|one| one.alarm == kind).map(|one| unit(&one.member)).collect()
+    let raised = |kind: &'static str| {
+        agent.alarms.iter().filter(move |one| one.alarm == kind).map(|one| one.member.as_str())
     };
+    let is_member = |id: &str| u64::from_str_radix(id, 16) != Ok(0);
     let missed = agent.members.iter().filter(|one| one.is_alive == Some(false) && !one.is_learner);
     health::Facts {
         quorum: if agent.is_ready { Quorum::Available } else { Quorum::Lost },
         unreachable_voters: missed.map(|one| unit_text(&one.name, &one.id)).collect(),
-        corrupt: raised("CORRUPT"),
-        no_space: raised("NOSPACE"),
+        corrupt: raised("CORRUPT").map(|id| is_member(id).then(|| unit(id))).collect(),
+        no_space: raised("NOSPACE").map(unit).collect(),
         quotas: vec![(String::new(), agent.quota_usage())],
         ..health::Facts::default()
     }

@@ -47,7 +47,9 @@ fn alarm_names_the_unit_or_option_and_reports_no_unit_as_unreachable() {
     assert!(line.contains("NOSPACE") && line.contains("quota-backend-bytes"), "{line}");
     assert!(!line.contains("unreachable"), "{line}");
     view.alarms = vec![alarm("CORRUPT")];
-    assert!(told(&view).1.contains("the data of etcd/1 differs"));
+    assert!(told(&view).1.contains("the data of etcd/1 differs: save it"));
+    view.alarms[0].member = format!("{:016x}", 0);
+    assert_eq!(judge(&view, None), (Verdict::Degraded, vec![Reason::ClusterCorrupt]));
 }
 
 #[test]

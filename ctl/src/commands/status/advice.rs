@@ -37,7 +37,7 @@ fn facts(cluster: &ClusterStatus, now_s: i64) -> Facts<u64> {
     for alarm in &cluster.alarms {
         match alarm.alarm() {
             AlarmType::Nospace => facts.no_space.push(alarm.member_id),
-            _ => facts.corrupt.push(alarm.member_id),
+            _ => facts.corrupt.push(Some(alarm.member_id).filter(|id| *id != 0)),
         }
     }
     for seen in &cluster.members {
@@ -103,6 +103,10 @@ fn lines(finding: Finding<u64>, cluster: &ClusterStatus, now_s: i64) -> Vec<Stri
         Finding::NoLeader => {
             vec!["no leader: check that the members reach one another's peer URLs".to_owned()]
         }
+        Finding::ClusterCorrupt => vec![format!(
+            "data corruption: no majority of the members has the same data: save a copy of each member's data; \
+             {when}remove all but the correct member and run alarm disarm"
+        )],
         Finding::Corrupt(ids) => ids.into_iter().map(|id| corruption(&name(id), when)).collect(),
         Finding::NoSpace { alarms, quotas } => {
             let alarms = alarms.into_iter().map(|id| no_space(&name(id), when, cluster));
@@ -168,8 +172,8 @@ fn different_sizes(cluster: &ClusterStatus) -> Option<String> {
 
 fn corruption(name: &str, when: &str) -> String {
     format!(
-        "data corruption: {name} differs from the other members: {when}remove the member and add it \
-         again with an empty data directory"
+        "data corruption: {name} differs from the other members: save a copy of its data; {when}remove the \
+         member and add it again with an empty data directory"
     )
 }
 
