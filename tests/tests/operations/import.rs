@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use quorate_tests::{Cluster, ClusterConfig, Server, pb};
+use quorate_tests::{Cluster, ClusterConfig, Server, eventually, pb};
 
 use super::contents::{Contents, fill, names};
 use super::restore::writes_in;
@@ -46,6 +46,10 @@ async fn goes_on(ours: Server, reference: Server, is_killed: bool) {
     }
 
     member.run_as(&ours);
+    let audit_log = logs.path().join("audit.log");
+    member.set_env("ETCD_AUDIT_LOG", audit_log.to_str().unwrap());
+    let audited =
+        || std::fs::read_to_string(&audit_log).unwrap().matches("ClusterImported").count();
     for start in 0..2 {
         let member = &mut cluster.members[0];
         member.clear_log();
@@ -61,6 +65,7 @@ async fn goes_on(ours: Server, reference: Server, is_killed: bool) {
         assert_eq!(self::member(&cluster).await, identity);
         // As before the last writes.
         before.assert_same(&Contents::up_to(&client, &url, oldest, before.revision).await);
+        eventually("the import is audited once", async || (audited() == 1).then_some(())).await;
         cluster.members[0].kill();
     }
     let left = names(&cluster.members[0].data_dir());

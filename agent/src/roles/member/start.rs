@@ -124,6 +124,10 @@ pub async fn start(
     let platform = raft.controller_config.platform.clone();
     let node = Node::start(raft, hooks.clone()).await.context("cannot start")?;
     hooks.attach(node.store().clone());
+    // Before anything can fail: once raft has written an entry, no later start knows where the data came from.
+    if let Some(audit) = &recorder.audit {
+        audit.data_replaced(&node, is_imported);
+    }
     if config.checks.initial
         && let Err(differs) = corruption::check_before_serving(&node).await
     {
@@ -144,9 +148,6 @@ pub async fn start(
     member.awaits_authentication = config.auth.root_password.is_some().into();
     let member = Arc::new(member);
     hooks.introduce(&member);
-    if let Some(audit) = &member.recorder.audit {
-        audit.data_replaced(&member.node, is_imported);
-    }
     tracing::info!(
         name = config.name,
         member = %member.node.member_id(),
