@@ -63,8 +63,8 @@ struct Flags {
 }
 
 const AFTER: &str = "Of the member's flags and variables, only --data-dir or --config-file is required, plus the \
- peer\ncertificates if peers use TLS. Nothing is deleted: the old data is archived next to the new \
- data.\n\n  quorate recover --data-dir /var/lib/quorate --dry-run\n  quorate recover --config-file \
+ peer\ncertificates if peers use TLS. The old data is kept as an archive until the next \
+ recovery.\n\n  quorate recover --data-dir /var/lib/quorate --dry-run\n  quorate recover --config-file \
  /etc/quorate/quorate.yaml";
 
 /// The clap definition, used to generate documentation.
@@ -161,7 +161,7 @@ mod tests {
         }
         for line in ["--help", "-h --data-dir d", "help"] {
             let Ok(Parsed::Help(text)) = parsed(line) else { panic!("{line}") };
-            assert!(text.contains("--dry-run") && text.contains("Nothing is deleted"), "{text}");
+            assert!(text.contains("--dry-run") && text.contains("kept as an archive"), "{text}");
         }
         let error = parsed("--bump-revision -1").unwrap_err();
         assert!(error.to_string().contains("--bump-revision"), "{error}");

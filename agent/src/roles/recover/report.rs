@@ -56,8 +56,8 @@ pub fn plan(found: &SurvivorSummary, options: &Options, data_dir: &Path) -> Stri
             "the revision is not raised: clients may already have seen higher revisions".to_owned()
         }
         skipped => format!(
-            "the revision is raised by {skipped} and earlier history is compacted, so that clients that \
-             watch or cache reload their data"
+            "the revision is raised by {skipped} or more, and earlier history is compacted, so that \
+             clients that watch or cache reload their data"
         ),
     };
     format!(

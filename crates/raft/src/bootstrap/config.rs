@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::bootstrap::join::JoinSettings;
+use crate::bootstrap::join::{BootSettings, JoinSettings};
 use crate::bootstrap::new_cluster::BootstrapPolicy;
 use crate::model::controller_config::ControllerConfig;
 use crate::model::observers::Observers;
@@ -76,6 +76,11 @@ pub struct DiskSettings {
 }
 
 impl Config {
+    /// `None` outside self-healing mode.
+    pub(crate) fn boot(&self) -> Option<&BootSettings> {
+        self.join.as_ref()?.boot.as_ref()
+    }
+
     /// The request timeout: 5 seconds plus two election timeouts, as in etcd.
     pub fn request_timeout(&self) -> Duration {
         Duration::from_secs(5) + 2 * self.election_timeout

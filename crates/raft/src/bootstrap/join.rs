@@ -149,7 +149,7 @@ async fn join_or_bootstrap(
 ) -> Result<(), StartError> {
     let discovery_server = DiscoveryServer::new();
     let joining = async {
-        if config.join.as_ref().is_some_and(|join| join.boot.is_some()) {
+        if config.boot().is_some() {
             blocking(|| DataDir::finish_replacement(&config.data_dir))?;
         }
         recovery::check_parent(config).await?;

@@ -143,6 +143,15 @@ pub enum StartError {
         /// How many members of the original cluster are running.
         running: usize,
     },
+    /// The witness records that another survivor was recovered before this one.
+    #[error(
+        "another member has already recovered this cluster, as cluster {cluster:x}, which may have accepted writes \
+         since; see \"Undo a recovery\" in docs/guide/recovery.md, and this member then joins that cluster"
+    )]
+    RecoveredElsewhere {
+        /// The cluster in the witness.
+        cluster: u64,
+    },
     /// `--force-new-cluster` was given, but the cluster has not lost its quorum.
     #[error("--force-new-cluster would create a second cluster: {0}")]
     QuorumNotLost(String),
@@ -233,13 +242,16 @@ impl OpenedStorage {
         let members = listed(&membership.stored, &store.read(|store| store.members()));
         let members = respell_if_renamed(config, identity.member_id, members).await;
         check_name(config, identity.member_id, &members)?;
-        if let Some(boot) = config.join.as_ref().and_then(|join| join.boot.as_ref()) {
+        if let Some(boot) = config.boot() {
             Owner::record(&data_dir, &config.name, boot.token.as_ref());
         }
         let origin = match config.force_new_cluster {
             true => Some(ClusterOrigin::Recovered),
             false => ClusterOrigin::of_first_start(&log_state, backend.position(), &membership),
         };
+        if origin == Some(ClusterOrigin::Restored) {
+            recovery::quarantine_minority(config, &data_dir, &members)?;
+        }
         let log_state = match config.force_new_cluster {
             true => recovery::become_only_member(config, &identity, &log, log_state, &membership)?,
             false => log_state,

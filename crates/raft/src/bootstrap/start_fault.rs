@@ -39,6 +39,7 @@ impl StartError {
             | Self::IncarnationMismatch(_)
             | Self::PreviouslyUsed { .. }
             | Self::NotAnInitialMember { .. }
+            | Self::RecoveredElsewhere { .. }
             | Self::OriginalClusterRunning { .. } => StartFault::Foreign,
             Self::Bootstrap(_) | Self::QuorumNotLost(_) | Self::Restore(_) | Self::Settings(_) => {
                 StartFault::Settings

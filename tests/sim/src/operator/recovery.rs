@@ -7,8 +7,8 @@ use std::rc::Rc;
 use agent::member::Member;
 use agent::roles::member::settings;
 use raft::{
-    Advice, MemberCondition, Observers, REVISIONS_SKIPPED, RecoverError, RecoveryVerdict, Survivor,
-    VotingStatus,
+    Advice, MemberCondition, Observers, REVISIONS_SKIPPED, RecoverError, Recovered,
+    RecoveryVerdict, Survivor, VotingStatus,
 };
 use store::MemberId;
 
@@ -88,16 +88,11 @@ pub fn recover_stopped(cluster: &mut Cluster) {
     let mut survivors: Vec<_> = present.filter_map(rank).collect();
     survivors.sort();
     for (_, id) in survivors {
-        let recover = || {
-            with_survivor(cluster, id, async |survivor, options| {
-                survivor.recover(options, REVISIONS_SKIPPED, host::unix_time_s()).await
-            })
-        };
-        let mut outcome = recover();
+        let mut outcome = recover_offline(cluster, id);
         if let Err(RecoverError::NoDiskSpace { .. }) = outcome {
             cluster.servers[id].hardware.disk.enlarge();
             succeed("enlarge-disk");
-            outcome = recover();
+            outcome = recover_offline(cluster, id);
         }
         let is_recovered = outcome.is_ok();
         report("recover-stopped", outcome);
@@ -105,6 +100,13 @@ pub fn recover_stopped(cluster: &mut Cluster) {
             return;
         }
     }
+}
+
+/// `quorate recover` on a stopped server.
+pub fn recover_offline(cluster: &Cluster, id: MachineId) -> Result<Recovered, RecoverError> {
+    with_survivor(cluster, id, async |survivor, options| {
+        survivor.recover(options, REVISIONS_SKIPPED, host::unix_time_s()).await
+    })
 }
 
 fn with_survivor<T: 'static>(

@@ -41,23 +41,18 @@ pub fn place_restore_file(server: &Server) {
 /// `quorate snapshot restore` for every member.
 pub fn restore_offline(cluster: &Cluster) -> Result<(), String> {
     cluster.members().into_iter().try_for_each(|id| {
-        restore_member(cluster, id)
+        restore_member(cluster, id, cluster.initial_cluster())
             .map_err(|error| format!("snapshot restore fails on server {id}: {error:#}"))
     })
 }
 
-fn restore_member(cluster: &Cluster, id: MachineId) -> Result<()> {
+pub fn restore_member(cluster: &Cluster, id: MachineId, initial_cluster: &str) -> Result<()> {
     let (server, url) = (&cluster.servers[id], cluster.peer_url(id));
     let restore = Restore {
         file: newest().file,
         data_dir: server.data_dir(),
         wal_dir: cluster.has_log_disks.then(|| log_disk(&server.data_dir())),
-        initial_members: InitialCluster::parse(
-            &server.name,
-            cluster.initial_cluster(),
-            "restored",
-            &url,
-        )?,
+        initial_members: InitialCluster::parse(&server.name, initial_cluster, "restored", &url)?,
         skip_hash_check: false,
         bump_revision: Some(REVISIONS_SKIPPED.unsigned_abs()),
     };

@@ -1,16 +1,17 @@
-//! Clusters that begin from a snapshot or backup.
+//! Clusters that begin from a snapshot, a backup or a survivor.
 
 use std::collections::BTreeSet;
 use std::fs;
 
-use raft::ClusterOrigin;
+use raft::{ClusterOrigin, REVISIONS_SKIPPED, Recovered, StartError};
 
 use super::{Scenario, Script};
 use crate::damage::LossKind;
 use crate::faults::Fault;
 use crate::health;
 use crate::machine::image::Image;
-use crate::operator::restore;
+use crate::machine::network::MachineId;
+use crate::operator::{recovery, restore};
 use crate::setup::Setup;
 use crate::simulation::{Disaster, RestoreMethod, Simulation};
 
@@ -26,6 +27,13 @@ pub const ALL: &[Scenario] = &[
     ("restore_supersedes_a_hung_cluster", restore_supersedes_a_hung_cluster),
     ("restore_spares_a_running_cluster", restore_spares_a_running_cluster),
     ("late_member_spares_the_restored_cluster", late_member_spares_the_restored_cluster),
+    ("member_restored_alone_acknowledges_no_write", member_restored_alone_acknowledges_no_write),
+    (
+        "restore_with_a_new_witness_repeats_no_revision",
+        restore_with_a_new_witness_repeats_no_revision,
+    ),
+    ("second_recovery_does_not_start", second_recovery_does_not_start),
+    ("second_recovery_repeats_no_revision", second_recovery_repeats_no_revision),
 ];
 
 fn witnessed(size: usize) -> Setup {
@@ -146,4 +154,95 @@ fn late_member_spares_the_restored_cluster() -> Script {
     let script = expect_one_new_cluster(script, &old);
     assert_eq!(cluster_ids(&script), restored);
     script
+}
+
+/// `snapshot restore` lists one member, and the desired size is three.
+fn member_restored_alone_acknowledges_no_write() -> Script {
+    let mut script = Script::running(witnessed(3));
+    let old = cluster_ids(&script);
+    lose_all_disks(&mut script);
+    script.begin(Fault::PowerCut(vec![1, 2]));
+    let alone = format!("{}={}", script.cluster.servers[0].name, script.cluster.peer_url(0));
+    restore::restore_member(&script.cluster, 0, &alone).expect("the disk is empty");
+    script.expect_voters(20, 1);
+    script.expect_no_writes(10);
+    script.expect_wait(35, "until it has 2 voters");
+    expect_one_new_cluster(script, &old)
+}
+
+fn restore_with_a_new_witness_repeats_no_revision() -> Script {
+    let mut script = read_only();
+    back_up(&script);
+    let mut revisions = Vec::new();
+    for _ in 0..2 {
+        let old = cluster_ids(&script);
+        let Simulation { cluster, damage, .. } = &mut *script;
+        restore::discard_cluster(cluster, damage, LossKind::Removed);
+        script.begin(Fault::WitnessWiped);
+        restore::place_restore_file(&script.cluster.servers[0]);
+        script = expect_one_new_cluster(script, &old);
+        revisions.extend(script.cluster.servers[0].revision());
+    }
+    assert!(revisions[1] - revisions[0] >= 1_000_000, "the restores began at {revisions:?}");
+    script.clients.set_read_only(false);
+    script
+}
+
+/// A cluster with a witness, in which every member has every write.
+fn read_only() -> Script {
+    let mut script = Script::running(witnessed(3));
+    script.clients.set_read_only(true);
+    script.wait(8);
+    script
+}
+
+fn recover(script: &mut Script, id: MachineId) -> Recovered {
+    script.cluster.servers[id].kill();
+    recovery::recover_offline(&script.cluster, id).expect("the member has its data")
+}
+
+/// Recovers the first member while the others are switched off, and then switches only the second member on.
+fn recover_and_switch_off(script: &mut Script) -> Recovered {
+    script.damage.allow_operator("the cluster is recovered twice");
+    script.begin(Fault::PowerCut(vec![1, 2]));
+    (1..3).for_each(|id| script.damage.lose(id, LossKind::Removed));
+    let recovered = recover(script, 0);
+    script.expect_voters(20, 1);
+    let origin = script.cluster.servers[0].with_member(|it| it.node.origin());
+    assert_eq!(origin.flatten(), Some(ClusterOrigin::Recovered));
+    script.wait(5);
+    script.end_faults();
+    script.begin(Fault::PowerCut(vec![0, 2]));
+    script.damage.lose(0, LossKind::Removed);
+    recovered
+}
+
+/// The second member has not run since the first recovery, so only the witness knows of both.
+fn second_recovery_does_not_start() -> Script {
+    let mut script = read_only();
+    let old = cluster_ids(&script);
+    let first = recover_and_switch_off(&mut script);
+    let before = script.cluster.servers[1].image();
+    recover(&mut script, 1);
+    script.expect(30, "the start is refused", |it| {
+        let error = it.cluster.servers[1].exit_error.as_ref().and_then(|it| it.downcast_ref());
+        matches!(error, Some(StartError::RecoveredElsewhere { .. }))
+    });
+    script.cluster.servers[1].replace_disk(&before);
+    script.clients.set_read_only(false);
+    let script = expect_one_new_cluster(script, &old);
+    assert_eq!(cluster_ids(&script), BTreeSet::from([first.cluster]));
+    script
+}
+
+fn second_recovery_repeats_no_revision() -> Script {
+    let mut script = read_only();
+    let first = recover_and_switch_off(&mut script);
+    script.expect_wait(60, "was recovered without this member");
+    script.wait(5);
+    let second = recover(&mut script, 1);
+    assert!(second.revision >= first.revision + REVISIONS_SKIPPED, "{first:?}, then {second:?}");
+    script.expect_voters(20, 1);
+    script.clients.set_read_only(false);
+    expect_one_new_cluster(script, &BTreeSet::from([first.cluster]))
 }

@@ -128,11 +128,12 @@ impl JoinProcedure<'_> {
             }
         };
         self.wait(format!("recovering cluster {:x}", found.cluster));
-        let skipped = REVISIONS_SKIPPED.max(revision - found.revision);
+        survivor.reserved_revision = Some(revision);
         let size = self.config.controller_config.platform.borrow().admitted_size().unwrap_or(size);
         survivor.quarantine = Some(size / 2 + 1);
-        let recovered =
-            survivor.recover(self.config.store.clone(), skipped, host::unix_time_s()).await?;
+        let recovered = survivor
+            .recover(self.config.store.clone(), REVISIONS_SKIPPED, host::unix_time_s())
+            .await?;
         fail_point("recovery:replaced");
         log_recovery(found.cluster, recovered.cluster, recovered.last_revision, recovered.revision);
         recovery::check_parent(self.config).await?;

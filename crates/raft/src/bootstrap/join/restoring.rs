@@ -13,14 +13,11 @@ use super::probe::SeedResponse;
 use super::recovering::log_recovery;
 use super::{BootSettings, JoinProcedure, PAUSE_MIN, RoundOutcome};
 use crate::bootstrap::new_cluster::BootstrapPolicy;
-use crate::bootstrap::recovery::{NewCluster, REVISIONS_SKIPPED};
+use crate::bootstrap::recovery::{NewCluster, REVISIONS_SKIPPED, revision_from_clock};
 use crate::bootstrap::start::{StartError, initial_member_identity};
 use crate::model::fail_point::fail_point;
 use crate::model::marker::{HexId, Marker};
 use crate::model::milestone::Milestone;
-
-/// More revisions than any cluster writes in a second. Multiplied by the Unix time, it stays exact in JSON.
-const REVISIONS_PER_S_MAX: i64 = 1_000_000;
 
 impl JoinProcedure<'_> {
     /// Recreates the cluster from the newest backup, or empty, once all disks have been empty for long enough.
@@ -162,18 +159,20 @@ impl JoinProcedure<'_> {
         members.sort_by(|one, other| one.name.cmp(&other.name));
         members.dedup();
         let cluster = HexId(restored_cluster_id(rand::rng().random(), fingerprint));
+        let is_repeatable = facts.marker().is_none() || boot.is_backup_only;
+        let reached = marker.revision.max(restored.revision);
         Marker {
             cluster,
             members,
             initial_members: Vec::new(),
-            revision: self.first_revision(marker.revision.max(restored.revision), true).await,
+            revision: self.first_revision(reached, is_repeatable).await,
             is_quarantined: true,
             ..marker
         }
     }
 
     /// The first revision of a new cluster: far above `reached`, and above those of earlier restores and recoveries.
-    /// `is_repeatable` says that the same data may have begun a cluster before.
+    /// `is_repeatable` says that the same data may have begun a cluster of which no witness knows.
     pub(super) async fn first_revision(&self, reached: i64, is_repeatable: bool) -> i64 {
         let lowest = reached.saturating_add(REVISIONS_SKIPPED);
         let Some(boot) = &self.settings.boot else { return lowest };
@@ -185,11 +184,9 @@ impl JoinProcedure<'_> {
                 true
             }
         };
-        if boot.witness.is_some() || !(is_repeatable || is_store_silent) {
-            return lowest;
+        match is_repeatable || (is_store_silent && boot.witness.is_none()) {
+            true => lowest.max(revision_from_clock()),
+            false => lowest,
         }
-        // Nothing records the revision, so only the clock tells this cluster from an earlier one.
-        let now = i64::try_from(host::unix_time_s()).unwrap_or(0);
-        lowest.max(now.saturating_mul(REVISIONS_PER_S_MAX))
     }
 }

@@ -1,21 +1,24 @@
-//! Between a recovery and the first start of the recovered member, the lost members may come back with their data.
-//! As a quorum of the old cluster they then accept writes, and the recovered member would tell them to stop.
+//! The first start of a directory that was recovered, restored or imported without the witness and the other members.
 
 use std::collections::BTreeSet;
 
 use futures::future::join_all;
 use host::task::blocking;
-use storage::DataDir;
+use storage::{Backend, BootRecord, DataDir};
 
 use crate::bootstrap::config::Config;
 use crate::bootstrap::start::StartError;
+use crate::model::marker::{self, WITNESS_TIMEOUT};
+use crate::model::member_info::MemberInfo;
 use crate::model::url::PeerAddress;
 use crate::peer::discover_at;
+use crate::state_machine::stored_membership;
 
-/// Rejects the first start while the old cluster has a quorum: an operator must choose between the two clusters.
+/// Rejects the first start after a recovery while the old cluster has a quorum, or if the witness records another
+/// recovery. Either cluster may have accepted writes, so an operator must choose.
 ///
 /// # Errors
-/// If the old cluster has a quorum, or the directory cannot be read or written.
+/// In those cases, and if the directory cannot be read or written.
 pub(crate) async fn check_parent(config: &Config) -> Result<(), StartError> {
     let Some(parent) = blocking(|| DataDir::parent(&config.data_dir))? else { return Ok(()) };
     let dialer = config.dialer();
@@ -27,5 +30,54 @@ pub(crate) async fn check_parent(config: &Config) -> Result<(), StartError> {
     if 2 * running.len() > parent.peer_urls.len() + 1 {
         return Err(StartError::OriginalClusterRunning { running: running.len() });
     }
+    if let Some(witness) = config.boot().and_then(|boot| boot.witness.as_deref()) {
+        match marker::read(witness, WITNESS_TIMEOUT).await {
+            Ok((_, Some(marker))) if marker.supersedes(parent.cluster) => {
+                blocking(|| check_no_rival(config, parent.cluster, marker.cluster.0))?;
+            }
+            Ok(_) => {}
+            // A manual recovery is the way out when the witness is lost too.
+            Err(error) => tracing::warn!(
+                error,
+                "cannot check whether another member has recovered the cluster"
+            ),
+        }
+    }
     Ok(blocking(|| DataDir::forget_parent(&config.data_dir))?)
+}
+
+/// Fails if `witnessed`, which has replaced `parent` too and may have acknowledged writes, was unknown to this recovery.
+fn check_no_rival(config: &Config, parent: u64, witnessed: u64) -> Result<(), StartError> {
+    let directory = DataDir::open(&config.data_dir)?;
+    let stored = Backend::look(&directory.database_directory())?.unwrap_or_default();
+    let replaces_successor =
+        stored_membership(stored.membership)?.lineage.parents.last() != Some(&parent);
+    let is_own =
+        witnessed == parent || directory.identity().is_some_and(|it| it.cluster_id == witnessed);
+    match is_own || replaces_successor {
+        true => Ok(()),
+        false => Err(StartError::RecoveredElsewhere { cluster: witnessed }),
+    }
+}
+
+/// Quarantines a self-healing member whose restored `members` are no majority of the desired size. The other members may
+/// still be a quorum of the old cluster. An etcd that is imported in place has served before, and goes on serving.
+///
+/// # Errors
+/// If the directory cannot be read or written.
+pub(crate) fn quarantine_minority(
+    config: &Config,
+    directory: &DataDir,
+    members: &[MemberInfo],
+) -> Result<(), StartError> {
+    let size = config.boot().and(config.controller_config.platform.borrow().admitted_size());
+    let needed = size.unwrap_or(0) / 2 + 1;
+    let has_served = members.iter().any(|member| !member.client_urls.is_empty());
+    if members.len() < needed
+        && !has_served
+        && directory.boot_record(BootRecord::Quarantine)?.is_none()
+    {
+        directory.set_boot_record(BootRecord::Quarantine, Some(&needed.to_string()))?;
+    }
+    Ok(())
 }

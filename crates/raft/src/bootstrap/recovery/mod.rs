@@ -11,7 +11,7 @@
 //! - [`mod@survey`], [`mod@plan`]: the same question on a running member, which also compares the survivors' logs.
 //! - [`mod@rebuild`]: builds the new cluster's directory, from a survivor or a restored database, and swaps it in.
 //! - [`mod@origin`]: recognizes such a directory at its first start.
-//! - [`mod@first_start`]: checks whether the lost members came back before the recovered cluster started.
+//! - [`mod@first_start`]: keeps a directory that was built offline from starting a second cluster.
 //! - [`mod@forced`]: etcd's flag.
 //!
 //! Every entry in the survivor's log is kept, committed or not. An acknowledged entry is on a majority of the
@@ -32,12 +32,12 @@ use std::path::PathBuf;
 
 use thiserror::Error;
 
-pub(crate) use first_start::check_parent;
+pub(crate) use first_start::{check_parent, quarantine_minority};
 pub(crate) use forced::{become_only_member, check_lost};
 pub use origin::ClusterOrigin;
 pub use others::{PeerStatus, QuorumAssessment, SurveyedMember};
 pub use plan::{MemberCondition, RecoveryPlan, RecoveryVerdict};
-pub(crate) use rebuild::{NewCluster, is_placeholder};
+pub(crate) use rebuild::{NewCluster, is_placeholder, revision_from_clock};
 pub use rebuild::{REVISIONS_SKIPPED, Recovered, finish_interrupted};
 pub use survivor::{Survivor, SurvivorSummary};
 

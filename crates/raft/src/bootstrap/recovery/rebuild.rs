@@ -32,6 +32,14 @@ use crate::state_machine::{MachineState, stored_membership};
 /// The default revision bump of a recovery: more revisions than the lost members can have been ahead.
 pub const REVISIONS_SKIPPED: i64 = 1_000_000_000;
 
+/// More revisions than any cluster writes in a second. Multiplied by the Unix time, it stays exact in JSON.
+const REVISIONS_PER_S_MAX: i64 = 1_000_000;
+
+/// The first revision of a cluster whose data may have begun another cluster, at a revision that nothing records.
+pub(crate) fn revision_from_clock() -> i64 {
+    i64::try_from(host::unix_time_s()).unwrap_or(0).saturating_mul(REVISIONS_PER_S_MAX)
+}
+
 /// The result of a recovery.
 #[derive(Clone, Debug)]
 pub struct Recovered {
@@ -122,7 +130,7 @@ impl Survivor {
     }
 
     /// Makes the survivor the only member of a new cluster that supersedes the old one, keeping every entry in its
-    /// log. If `revisions_skipped` is positive, the revision is bumped by that much and earlier history is
+    /// log. If `revisions_skipped` is positive, the revision is bumped by at least that much and earlier history is
     /// compacted, so that clients notice: they may have seen revisions that only the lost members had. `now_s` is
     /// the time in Unix seconds. An interruption leaves either the old directory or a state that
     /// [`finish_interrupted`] completes.
@@ -147,8 +155,16 @@ impl Survivor {
         let peer = self.membership.stored.get_node(&own).cloned().unwrap_or_default();
         let last = make_only_member(&machine, &made, peer, self.next_term(), self.last()).await?;
         let last_revision = machine.store.current_revision();
-        let raised =
-            (revisions_skipped > 0).then(|| last_revision.saturating_add(revisions_skipped));
+        let lowest = match self.reserved_revision {
+            Some(reserved) => reserved,
+            // The successor has skipped revisions too, from about the same data.
+            None if self.directory.successor_cluster()?.is_some() => {
+                revision_from_clock().max(last_revision.saturating_add(2 * REVISIONS_SKIPPED))
+            }
+            None => 0,
+        };
+        let raised = (revisions_skipped > 0)
+            .then(|| lowest.max(last_revision.saturating_add(revisions_skipped)));
         complete(&made, last, raised, self.quarantine)?;
         let revision = raised.unwrap_or(last_revision);
         let parent = self.identity.cluster_id;

@@ -32,6 +32,8 @@ pub struct Survivor {
     pub(super) membership: ClusterMembership,
     /// The voters that the recovered cluster needs before it serves clients.
     pub(crate) quarantine: Option<usize>,
+    /// The first revision that an automatic recovery has recorded in the witness or the backup store.
+    pub(crate) reserved_revision: Option<i64>,
 }
 
 /// A summary of a survivor's data, for the operator.
@@ -111,7 +113,16 @@ impl Survivor {
         if membership.stored.nodes().next().is_none() {
             return Err(RecoverError::Empty { path });
         }
-        Ok(Self { path, directory, identity, log, database, membership, quarantine: None })
+        Ok(Self {
+            path,
+            directory,
+            identity,
+            log,
+            database,
+            membership,
+            quarantine: None,
+            reserved_revision: None,
+        })
     }
 
     /// The member's last entry, in its log or only in the database.

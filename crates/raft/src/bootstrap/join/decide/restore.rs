@@ -192,7 +192,9 @@ fn unreplaceable(
 ) -> Option<String> {
     let (cluster, urls) = (marker.cluster.0, Vec::from_iter(marker.peer_urls()));
     let is_here = boot.initial_members.iter().chain([&boot.agent]).any(|it| it.is_at(&urls));
-    let which = match (marker.is_quarantined || own.has_begun(cluster), is_here) {
+    let is_restored =
+        marker.superseded.iter().chain([&marker.cluster]).any(|it| own.has_begun(it.0));
+    let which = match (marker.is_quarantined || is_restored, is_here) {
         (true, _) => "was restored already",
         (false, false) => "has other addresses",
         (false, true) => return None,

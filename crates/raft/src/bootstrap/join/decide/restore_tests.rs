@@ -111,6 +111,13 @@ fn silent_cluster_is_spared_if_it_has_the_same_data_or_other_addresses() {
 }
 
 #[test]
+fn silent_cluster_is_spared_if_it_was_recovered_since_the_restore() {
+    let superseded = vec![HexId(restored_cluster_id(7, DATA))];
+    let recovered = ClusterRecord::Formed(Marker { superseded, ..marker() });
+    waits(&told(FILE, recovered, &[]), "was restored already");
+}
+
+#[test]
 fn only_a_request_replaces_damaged_data() {
     let answers = [holder("b", DiskState::Corrupt), empty("c")];
     assert_eq!(told(FILE, ABSENT, &answers), JoinAction::Restore);
