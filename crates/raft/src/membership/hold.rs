@@ -17,7 +17,6 @@ use super::moves::{
     ADDRESSES_MAX, AddressAnnouncement, AnnounceReply, SURVEY_TIMEOUT, WAIT, seed_addresses,
 };
 use super::relocation::{MoveDecision, MoveFacts, OldAddress, decide};
-use crate::model::member_info::MemberInfo;
 use crate::model::owner::{Owner, tokens_differ};
 use crate::model::participation::{Action, Restriction};
 use crate::model::seeds::SeedSource;
@@ -266,7 +265,8 @@ impl Controller {
                  copies, or name a real member in --join-seeds"
             ),
             MoveDecision::Unconfirmed(missing) => {
-                let names: Vec<_> = missing.iter().map(|id| self.name_of(*id)).collect();
+                let name = |id: &u64| self.known_name(*id).unwrap_or_else(|| format!("{id:x}"));
+                let names: Vec<_> = missing.iter().map(name).collect();
                 format!(
                     "this member may still run at its old address {listed}, and too few voters confirm the \
                      move; make these reachable: {}. Or, if you are certain that it no longer runs there, run \
@@ -376,7 +376,7 @@ impl Controller {
     }
 
     /// The member whose process this is, if that process has no usable data. Addresses are reused, so only a member
-    /// that has never published its name is matched by address.
+    /// without a known name is matched by address.
     fn lost_member(&self, found: &Discovered, presence: &Presence) -> Option<u64> {
         let is_lost = match presence.holding {
             DiskState::Empty { .. } => true,
@@ -390,11 +390,21 @@ impl Controller {
             return None;
         }
         let agent = &presence.agent;
-        let is_it = |member: &MemberInfo| match member.name.is_empty() {
-            true => agent.is_at(&member.peer_urls),
-            false => member.name == agent.name,
-        };
-        self.shared.members().into_iter().find(is_it).map(|member| member.id.0)
+        // Not the applied membership: a voter counts from the moment that the log has it.
+        let membership = self.shared.membership();
+        let found = membership.nodes().find(|(id, peer)| {
+            self.known_name(**id).map_or(agent.is_at(&peer.peer_urls), |name| name == agent.name)
+        });
+        found.map(|(id, _)| *id)
+    }
+
+    /// The name that `member` has published, or with which it is joining.
+    fn known_name(&self, member: u64) -> Option<String> {
+        let joining = self.shared.open_operation().filter(|it| it.member == member);
+        [self.name_of(member)]
+            .into_iter()
+            .chain(joining.map(|it| it.name))
+            .find(|it| !it.is_empty())
     }
 
     fn running_member(

@@ -15,6 +15,7 @@ use crate::simulation::Simulation;
 pub const ALL: &[Scenario] = &[
     ("member_moves_after_missing_the_others_moves", member_moves_after_missing_the_others_moves),
     ("member_moves_after_missing_a_removal", member_moves_after_missing_a_removal),
+    ("all_members_move_during_a_join", all_members_move_during_a_join),
     ("cluster_has_pinned_an_earlier_disk", cluster_has_pinned_an_earlier_disk),
     ("copy_stays_out_after_its_original_is_removed", copy_stays_out_after_its_original_is_removed),
     (
@@ -207,6 +208,23 @@ fn member_moves_after_missing_a_removal() -> Script {
     script.expect_voters(20, 3);
     let remaining = script.member_ids();
     script.expect_same_members(30, &remaining)
+}
+
+/// The logs have a third voter, which has no data and has published no name.
+fn all_members_move_during_a_join() -> Script {
+    let mut script = Script::running(Setup { uses_names: false, ..Setup::of_size(2) });
+    let follower = script.followers()[0];
+    script.begin(Fault::ScaleOut(1));
+    script.expect(30, "the follower knows of the join", |it| {
+        it.cluster.servers[follower].with_member(|it| it.node.operation()).flatten().is_some()
+    });
+    script.run_for(Duration::from_millis(20));
+    script
+        .assume(0, "the join is not granted yet", |it| it.cluster.servers[2].revision().is_none());
+    script.suffer(Fault::NewAddress(vec![0, 1, 2]), 0);
+    script.end_faults();
+    script.expect_healthy(120);
+    script
 }
 
 /// An initial member has bootstrapped with another disk than the one that the others know it by.
