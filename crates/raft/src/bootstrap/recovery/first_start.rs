@@ -8,7 +8,7 @@ use storage::{Backend, BootRecord, DataDir};
 
 use crate::bootstrap::config::Config;
 use crate::bootstrap::start::StartError;
-use crate::model::marker::{self, WITNESS_TIMEOUT};
+use crate::model::marker::{self, Marker, WITNESS_TIMEOUT};
 use crate::model::member_info::MemberInfo;
 use crate::model::url::PeerAddress;
 use crate::peer::discover_at;
@@ -33,7 +33,7 @@ pub(crate) async fn check_parent(config: &Config) -> Result<(), StartError> {
     if let Some(witness) = config.boot().and_then(|boot| boot.witness.as_deref()) {
         match marker::read(witness, WITNESS_TIMEOUT).await {
             Ok((_, Some(marker))) if marker.supersedes(parent.cluster) => {
-                blocking(|| check_no_rival(config, parent.cluster, marker.cluster.0))?;
+                blocking(|| check_no_rival(config, &marker))?;
             }
             Ok(_) => {}
             // A manual recovery is the way out when the witness is lost too.
@@ -46,17 +46,16 @@ pub(crate) async fn check_parent(config: &Config) -> Result<(), StartError> {
     Ok(blocking(|| DataDir::forget_parent(&config.data_dir))?)
 }
 
-/// Fails if `witnessed`, which has replaced `parent` too and may have acknowledged writes, was unknown to this recovery.
-fn check_no_rival(config: &Config, parent: u64, witnessed: u64) -> Result<(), StartError> {
-    let directory = DataDir::open(&config.data_dir)?;
+/// Fails if the cluster of `marker` has replaced the same cluster as this recovery, which did not know of it.
+fn check_no_rival(config: &Config, marker: &Marker) -> Result<(), StartError> {
+    let (directory, cluster) = (DataDir::open(&config.data_dir)?, marker.cluster.0);
     let stored = Backend::look(&directory.database_directory())?.unwrap_or_default();
-    let replaces_successor =
-        stored_membership(stored.membership)?.lineage.parents.last() != Some(&parent);
-    let is_own =
-        witnessed == parent || directory.identity().is_some_and(|it| it.cluster_id == witnessed);
-    match is_own || replaces_successor {
-        true => Ok(()),
-        false => Err(StartError::RecoveredElsewhere { cluster: witnessed }),
+    let lineage = stored_membership(stored.membership)?.lineage;
+    let is_known = lineage.is_recovered_from(cluster)
+        || directory.identity().is_some_and(|it| it.cluster_id == cluster);
+    match !is_known && lineage.parents.last().is_some_and(|it| marker.supersedes(*it)) {
+        true => Err(StartError::RecoveredElsewhere { cluster }),
+        false => Ok(()),
     }
 }
 
