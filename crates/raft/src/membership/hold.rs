@@ -338,16 +338,33 @@ impl Controller {
         }
     }
 
-    /// Announces an unchanged address. Released versions are left out: they do not look for a copy that has taken this
-    /// member's place, and would talk to both.
+    /// Announces an address that is unchanged, or that the log of a new member does not have yet. Released versions are
+    /// left out: they do not look for a copy that has taken this member's place, and would talk to both.
     pub(super) async fn remind_peers(
         &self,
         seeds: &SeedSource,
         announcement: &AddressAnnouncement,
     ) {
         let peers = self.find_peers(&seed_addresses(seeds).await).await.peers;
+        let mut announcement = announcement.clone();
+        let mut joined_at = None;
+        if self.shared.membership().get_node(&announcement.member).is_none() {
+            let listed = peers
+                .iter()
+                .flat_map(|it| &it.found.members)
+                .find(|it| it.id == announcement.member);
+            let Some(listed) = listed.filter(|_| !self.shared.is_known_copy()) else { return };
+            announcement.peer_urls = self.hold.urls_to_list(&listed.peer_urls).await;
+            joined_at = Some(listed.peer_urls.join(","));
+        }
         let peers = peers.iter().filter(|it| it.running.process.is_some() && !it.running.is_copy);
-        join_all(peers.map(|it| self.announce_at(&it.address, announcement))).await;
+        let replies = join_all(peers.map(|it| self.announce_at(&it.address, &announcement))).await;
+        // A new member was never held, and must not take over when its original restarts.
+        if let Some(listed) =
+            joined_at.filter(|_| replies.contains(&Some(AnnounceReply::OriginalRuns)))
+        {
+            self.record_copy(&listed);
+        }
     }
 
     /// Finds the other members at the seeds, at known addresses, and at the new addresses that those relay.

@@ -129,13 +129,13 @@ pub(crate) async fn announce_addresses(controller: Arc<Controller>) {
             // The membership may have changed during the lookups.
             continue;
         }
-        // Before the first membership arrives there is nothing to compare with.
+        // Until the log lists this member there is nothing to compare with.
         if own.is_none_or(|urls| *urls == announcement.peer_urls) {
             controller.config.waits.clear(WAIT);
             tokio::select! {
                 changed = metrics.changed() => if changed.is_err() { return },
                 // The others may list an address that this member's log has lost or not reached.
-                _ = reminders.tick() => if own.is_some() && !controller.shared.sees_quorum() {
+                _ = reminders.tick() => if !controller.shared.sees_quorum() {
                     controller.remind_peers(seeds, &announcement).await;
                 },
             }

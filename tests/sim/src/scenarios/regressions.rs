@@ -16,6 +16,7 @@ pub const ALL: &[Scenario] = &[
     ("member_moves_after_missing_the_others_moves", member_moves_after_missing_the_others_moves),
     ("member_moves_after_missing_a_removal", member_moves_after_missing_a_removal),
     ("all_members_move_during_a_join", all_members_move_during_a_join),
+    ("new_member_moves_before_it_has_data", new_member_moves_before_it_has_data),
     ("cluster_has_pinned_an_earlier_disk", cluster_has_pinned_an_earlier_disk),
     ("copy_stays_out_after_its_original_is_removed", copy_stays_out_after_its_original_is_removed),
     (
@@ -212,7 +213,11 @@ fn member_moves_after_missing_a_removal() -> Script {
 
 /// The logs have a third voter, which has no data and has published no name.
 fn all_members_move_during_a_join() -> Script {
-    let mut script = Script::running(Setup { uses_names: false, ..Setup::of_size(2) });
+    let mut script = Script::running(Setup {
+        uses_names: false,
+        platform: Platform::Hosts,
+        ..Setup::of_size(2)
+    });
     let follower = script.followers()[0];
     script.begin(Fault::ScaleOut(1));
     script.expect(30, "the follower knows of the join", |it| {
@@ -225,6 +230,27 @@ fn all_members_move_during_a_join() -> Script {
     script.end_faults();
     script.expect_healthy(120);
     script
+}
+
+/// Only the other members know the address with which the member has joined.
+fn new_member_moves_before_it_has_data() -> Script {
+    let mut script = Script::running(Setup {
+        uses_names: false,
+        platform: Platform::Hosts,
+        ..Setup::of_size(2)
+    });
+    script.begin(Fault::ScaleOut(1));
+    script.begin(Fault::SlowDisk(vec![2], Duration::from_millis(600)));
+    script.expect(30, "the join has ended", |it| {
+        let has_ended = it.cluster.servers[0].with_member(|it| it.node.operation().is_none());
+        listed(it).len() == 3 && has_ended == Some(true)
+    });
+    script.assume(0, "the new member does not list itself", |it| {
+        it.cluster.servers[2].with_member(|it| it.node.members().len() < 3) == Some(true)
+    });
+    let before = script.member_ids();
+    script.suffer(Fault::NewAddress(vec![2]), 0);
+    script.expect_same_members(60, &before)
 }
 
 /// An initial member has bootstrapped with another disk than the one that the others know it by.
