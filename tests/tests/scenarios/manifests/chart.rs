@@ -16,8 +16,8 @@ use crate::scenarios::platform::api_server::NAMESPACE;
 
 const PASSWORD: &str = "s3cret";
 
-/// A revision that the lost cluster reached after its snapshot, as through recoveries.
-const REACHED: i64 = 100_000_000_000;
+/// How far the revision in the witness is ahead of the snapshot.
+const AHEAD: i64 = 100_000_000_000;
 
 /// How long an anonymous client waits for a member that is not serving yet.
 const ANONYMOUS_TIMEOUT: Duration = Duration::from_secs(5);
@@ -95,7 +95,7 @@ pub async fn restores(kubelet: Kubelet) {
     let mut witness = set.api.get("ConfigMap", "x-etcd-witness");
     let mut marker: Value =
         serde_json::from_str(witness["data"]["formed"].as_str().unwrap()).unwrap();
-    marker["revision"] = REACHED.into();
+    marker["revision"] = (revision + AHEAD).into();
     witness["data"]["formed"] = marker.to_string().into();
     set.api.apply(witness);
     let file = first.volume().path().join("restore.db");
@@ -105,7 +105,7 @@ pub async fn restores(kubelet: Kubelet) {
     set.delete(&set.pods[..1]).await;
     set.healthy().await;
     assert!(!file.exists());
-    assert!((REACHED..2 * REACHED).contains(&first.header().await.revision));
+    assert!((AHEAD..2 * AHEAD).contains(&(first.header().await.revision - revision)));
 
     // A member with data ignores the file.
     fs::copy(&snapshot, &file).unwrap();
