@@ -23,6 +23,11 @@ pub fn vary(share: f64) {
     LIMITS.with_borrow_mut(|limits| limits.share = share);
 }
 
+/// Fixes a limit for a script, before its members start.
+pub fn set(name: &'static str, value: u32) {
+    LIMITS.with_borrow_mut(|limits| limits.chosen.insert(name, Some(value)));
+}
+
 /// The value of a limit for all members of this run, chosen when the first member needs it.
 pub(super) fn value(name: &'static str, safe: RangeInclusive<u32>) -> Option<u32> {
     LIMITS.with_borrow_mut(|Limits { share, chosen }| {

@@ -9,6 +9,7 @@ use super::{Scenario, Script};
 use crate::damage::LossKind;
 use crate::faults::Fault;
 use crate::machine::image::Image;
+use crate::machine::limits;
 use crate::setup::{Platform, Setup};
 use crate::simulation::Simulation;
 
@@ -232,24 +233,32 @@ fn all_members_move_during_a_join() -> Script {
     script
 }
 
-/// Only the other members know the address with which the member has joined.
+/// The member's log has neither its own address nor the leader's current one.
 fn new_member_moves_before_it_has_data() -> Script {
+    limits::set("append entries", 4);
     let mut script = Script::running(Setup {
         uses_names: false,
         platform: Platform::Hosts,
+        snapshot_count: 100_000,
         ..Setup::of_size(2)
     });
+    script.wait(40);
+    for id in [0, 1] {
+        script.suffer(Fault::NewAddress(vec![id]), 0);
+        script.expect_healthy(60);
+    }
     script.begin(Fault::ScaleOut(1));
     script.begin(Fault::SlowDisk(vec![2], Duration::from_millis(600)));
     script.expect(30, "the join has ended", |it| {
         let has_ended = it.cluster.servers[0].with_member(|it| it.node.operation().is_none());
         listed(it).len() == 3 && has_ended == Some(true)
     });
+    let before = script.member_ids();
+    script.suffer(Fault::NewAddress(vec![2]), 0);
+    script.wait(10);
     script.assume(0, "the new member does not list itself", |it| {
         it.cluster.servers[2].with_member(|it| it.node.members().len() < 3) == Some(true)
     });
-    let before = script.member_ids();
-    script.suffer(Fault::NewAddress(vec![2]), 0);
     script.expect_same_members(60, &before)
 }
 
