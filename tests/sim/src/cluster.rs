@@ -269,4 +269,14 @@ impl Cluster {
         flags.extend(optional.into_iter().filter_map(|(is_on, flag)| is_on.then_some(flag)));
         flags.into_iter().map(|flag| format!("--{flag}")).collect()
     }
+
+    /// Kills both servers, and gives each the other's disk.
+    pub fn swap_disks(&mut self, one: MachineId, other: MachineId) {
+        let [of_one, of_other] = [one, other].map(|id| {
+            self.servers[id].kill();
+            self.servers[id].image()
+        });
+        self.servers[one].replace_disk(&of_other);
+        self.servers[other].replace_disk(&of_one);
+    }
 }

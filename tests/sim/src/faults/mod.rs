@@ -188,7 +188,7 @@ impl Fault {
             }
             Self::CopyDisk(ids) => copy(cluster, damage, &ids),
             Self::SwapDisks(one, other) => {
-                set(cluster, (), move |it, ()| swap_disks(it, one, other))
+                set(cluster, (), move |it, ()| it.swap_disks(one, other))
             }
             Self::FlipBit(id) => {
                 let (revision, loss) =
@@ -288,15 +288,6 @@ fn copy(cluster: &mut Cluster, damage: &mut Damage, originals: &[MachineId]) -> 
     };
     let copies: Machines = originals.iter().map(&mut start).collect();
     Box::new(move |cluster, _| copies.into_iter().for_each(|id| cluster.retire(id)))
-}
-
-fn swap_disks(cluster: &mut Cluster, one: MachineId, other: MachineId) {
-    let [of_one, of_other] = [one, other].map(|id| {
-        cluster.servers[id].kill();
-        cluster.servers[id].image()
-    });
-    cluster.servers[one].replace_disk(&of_other);
-    cluster.servers[other].replace_disk(&of_one);
 }
 
 fn readdress(

@@ -32,6 +32,11 @@ impl Visit<'_> {
     /// # Errors
     /// If the advice would destroy the last copy of a write.
     pub fn follow_advice(mut self) -> Result<(), String> {
+        if let Some((one, other)) = self.find_swapped_disks() {
+            self.cluster.swap_disks(one, other);
+            succeed("swap-disks");
+            return Ok(());
+        }
         for id in self.cluster.members() {
             // A wanted member that stays idle comes back with an empty directory.
             if self.cluster.servers[id].state() == Some(State::Left) {
@@ -51,6 +56,17 @@ impl Visit<'_> {
             recovery::recover_running(self.cluster, !self.elapsed.is_zero());
         }
         Ok(())
+    }
+
+    /// Two members that refuse to start, each of which names the other as the owner of its data directory.
+    fn find_swapped_disks(&self) -> Option<(MachineId, MachineId)> {
+        let (servers, members) = (&self.cluster.servers, self.cluster.members());
+        let has_disk_of = |id: MachineId, owner: MachineId| {
+            let refusal = format!("belongs to member {},", servers[owner].name);
+            servers[id].advice().iter().any(|(_, message)| message.contains(&refusal))
+        };
+        let mut pairs = members.iter().flat_map(|&one| members.iter().map(move |&it| (one, it)));
+        pairs.find(|&(one, it)| one < it && has_disk_of(one, it) && has_disk_of(it, one))
     }
 
     /// Applies a remedy that concerns one member.
