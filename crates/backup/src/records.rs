@@ -78,8 +78,6 @@ pub(crate) struct StoredMember {
     #[serde(rename = "peerURLs")]
     pub peer_urls: Vec<String>,
     pub name: String,
-    #[serde(rename = "clientURLs")]
-    pub client_urls: Vec<String>,
     #[serde(rename = "isLearner")]
     pub is_learner: bool,
 }
@@ -209,7 +207,7 @@ mod tests {
         };
         assert_eq!(member_key(full.id), "66ac2e6073237f94");
         let stored: StoredMember = serde_json::from_slice(&member_value(&full)).expect("JSON");
-        assert_eq!((stored.id, &stored.name, stored.client_urls.len()), (full.id.0, &full.name, 1));
+        assert_eq!((stored.id, &stored.name), (full.id.0, &full.name));
         assert_eq!(
             text(member_value(&full)),
             r#"{"id":7398339279646326676,"peerURLs":["http://127.0.0.1:2380"],"name":"m1","clientURLs":["http://127.0.0.1:2379"]}"#

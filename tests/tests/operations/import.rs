@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use quorate_tests::{Cluster, ClusterConfig, Server, eventually, pb};
+use quorate_tests::{Cluster, ClusterConfig, Member, Server, eventually, pb};
 
 use super::contents::{Contents, fill, names};
 use super::restore::writes_in;
@@ -123,6 +123,15 @@ pub async fn restored(ours: Server, reference: Server) {
 
     let mut cluster = Cluster::prepare(&ours, ClusterConfig::of(1));
     let member = &mut cluster.members[0];
+    restore_with_tool(&reference, member, file).await;
+    member.start();
+    serves(member).await;
+    let url = member.client_url();
+    before.assert_same(&Contents::of(&cluster.client(), &url, oldest).await);
+    assert_eq!(put(&cluster.client(), "next", "1", 0).await, before.revision + 1);
+}
+
+async fn restore_with_tool(reference: &Server, member: &mut Member, file: String) {
     let (peer, data_dir) = (member.peer_url(), member.data_dir());
     let args = [
         "snapshot".to_owned(),
@@ -132,13 +141,42 @@ pub async fn restored(ours: Server, reference: Server) {
         format!("--data-dir={}", data_dir.display()),
         format!("--initial-cluster={}={peer}", member.name()),
         format!("--initial-advertise-peer-urls={peer}"),
+        format!("--initial-cluster-token={}", member.flags_mut().token),
     ];
-    said(&tool_of(&reference), &args.each_ref().map(String::as_str)).await;
-    member.start();
-    serves(member).await;
-    let url = member.client_url();
-    before.assert_same(&Contents::of(&cluster.client(), &url, oldest).await);
-    assert_eq!(put(&cluster.client(), "next", "1", 0).await, before.revision + 1);
+    said(&tool_of(reference), &args.each_ref().map(String::as_str)).await;
+}
+
+/// `quoratectl takeover` starts the other members only once the first one serves.
+pub async fn below_the_cluster_size(ours: Server, reference: Server) {
+    for (is_restored, is_marked) in [(false, false), (true, false), (true, true)] {
+        let mut cluster = Cluster::start(&reference, ClusterConfig::of(1)).await;
+        let last = put(&cluster.client(), "a", "1", 0).await;
+        let file = write(&cluster, "backup.db", &save(&cluster.client()).await);
+        let member = &mut cluster.members[0];
+        member.kill();
+        // With the same token, etcdctl 3.4 keeps the old record of this member. A takeover uses a new one.
+        if is_marked {
+            member.flags_mut().token = "takeover".to_owned();
+        }
+        if is_restored {
+            std::fs::remove_dir_all(member.data_dir()).unwrap();
+            restore_with_tool(&reference, member, file).await;
+        }
+        if is_marked {
+            std::fs::write(member.data_dir().join("member/survivor"), "").unwrap();
+        }
+        member.run_as(&ours);
+        member.start_as("boot");
+        member.set_env("ETCD_CLUSTER_SIZE", "3");
+        member.start();
+        if is_restored && !is_marked {
+            let waits = async || member.log().contains("has enough voters").then_some(());
+            eventually("the restored member waits for a majority", waits).await;
+        } else {
+            serves(member).await;
+            assert_eq!(put(&cluster.client(), "a", "2", 0).await, last + 1);
+        }
+    }
 }
 
 /// Everything below a directory, with the sizes of the files.

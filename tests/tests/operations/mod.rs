@@ -122,6 +122,7 @@ fn restores(suite: &mut Suite) {
     );
     with_etcd(suite, "takes_over_at_the_second_start_from", import::interrupted);
     with_etcd(suite, "opens_what_the_tool_restored_for", import::restored);
+    with_etcd(suite, "only_restored_data_waits_for_voters_after", import::below_the_cluster_size);
     with_etcd(suite, "three_members_open_what_the_tool_restored_for", import_restored::three);
     with_etcd(suite, "leaves_alone_a_running_or_larger", import::refused);
 }

@@ -27,7 +27,8 @@ pub async fn import(config: &Config, lifecycle: &Lifecycle) -> anyhow::Result<bo
     let (wal_dir, now_s) = (config.wal_dir.clone(), host::unix_time_s());
     let owner = owner(config)?;
     wal_dir.iter().try_for_each(|wal_dir| owner.provide(wal_dir)).context(IMPORT_CONTEXT)?;
-    let import = move || found.import(wal_dir.as_deref(), now_s);
+    let client_urls = texts(&config.urls.advertise_client);
+    let import = move || found.import(wal_dir.as_deref(), &client_urls, now_s);
     let importing = host::task::spawn_blocking(move || owner.run(import));
     let imported = importing.await?.context(IMPORT_CONTEXT)?;
     tracing::info!(

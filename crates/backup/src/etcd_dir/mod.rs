@@ -58,6 +58,8 @@ pub struct EtcdDir {
     own: StoredMember,
     /// All members, including `own`, in the same order on each of them.
     members: Vec<StoredMember>,
+    /// Whether this member continues a cluster that was serving, as opposed to a restored one.
+    has_served: bool,
     version: Option<String>,
     _lock: File,
 }
@@ -99,7 +101,9 @@ impl EtcdDir {
         let own = own(&database, &data, peer_urls)?;
         let restored = restored::members(&data.log).filter(|members| members.len() > 1);
         let voters = data.members.values().filter(|it| !it.is_learner).count();
-        let is_survivor = voters == 2 && !own.is_learner && member.join(SURVIVOR).exists();
+        let is_marked = member.join(SURVIVOR).exists();
+        let is_survivor = voters == 2 && !own.is_learner && is_marked;
+        let has_served = restored.is_none() && (data.log.has_run || is_marked);
         if data.members.len() > 1 && restored.is_none() && !is_survivor {
             let wal_flag = wal_dir.map(|it| format!(" --etcd-wal-dir {}", it.display()));
             return Err(ImportError::MultiMember(Box::new(MultiMember {
@@ -125,7 +129,8 @@ impl EtcdDir {
         // After etcdctl 3.4's restore, the database still lists the members of the snapshot's cluster.
         let own =
             members.iter().find(|member| member.id == data.log.member).cloned().unwrap_or(own);
-        Ok(Some(Self { path: path.to_owned(), database, data, own, members, version, _lock: lock }))
+        let path = path.to_owned();
+        Ok(Some(Self { path, database, data, own, members, has_served, version, _lock: lock }))
     }
 
     /// The ID of the member that the directory belongs to.
@@ -153,9 +158,17 @@ impl EtcdDir {
     /// two. `wal_dir` is for the new WAL. `now_s` (Unix seconds) goes into the name under which etcd's data is
     /// archived. A restored cluster of several members gets a new cluster ID, which depends on its data. Blocks.
     ///
+    /// A member that has served gets `client_urls`, so that its first start does not wait for more voters. The URLs in
+    /// etcd's database do not show that: 3.5 omits them, and a restore by 3.4 keeps those of the old cluster.
+    ///
     /// # Errors
     /// When the import fails, which leaves the directory unchanged.
-    pub fn import(mut self, wal_dir: Option<&Path>, now_s: u64) -> Result<Imported, ImportError> {
+    pub fn import(
+        mut self,
+        wal_dir: Option<&Path>,
+        client_urls: &[String],
+        now_s: u64,
+    ) -> Result<Imported, ImportError> {
         let mut source = Source::open(&self.database, None)?;
         source.v2 = std::mem::take(&mut self.data.v2);
         let staged = StagedDir::begin(&self.path)?;
@@ -173,7 +186,7 @@ impl EtcdDir {
         let attributes = self.members.iter().map(|member| MemberAttributes {
             member: MemberId(member.id),
             name: member.name.clone(),
-            client_urls: member.client_urls.clone(),
+            client_urls: if self.has_served { client_urls.to_vec() } else { Vec::new() },
         });
         let (members, attributes): (Vec<_>, Vec<_>) = (members.collect(), attributes.collect());
         let replayed = self.data.log.pending();

@@ -15,6 +15,8 @@ if [ "$ordinal" = 0 ]; then
         # A new token gives new IDs, so that archived members cannot rejoin.
         "$(command -v etcdutl || echo etcdctl)" snapshot restore takeover.db --data-dir=data.restored --name="$ETCD_NAME" \
             --initial-cluster="$members" --initial-advertise-peer-urls="$url" --initial-cluster-token="takeover-$now"
+        # If etcd cannot start, Quorate must serve this data again without waiting for other members.
+        : >data.restored/member/survivor
         sync data.restored/member/*/* data.restored/member/* data.restored/member data.restored
         mv data "data.archived-$now"
     fi
