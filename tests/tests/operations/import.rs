@@ -163,7 +163,7 @@ pub async fn below_the_cluster_size(ours: Server, reference: Server) {
             restore_with_tool(&reference, member, file).await;
         }
         if is_marked {
-            std::fs::write(member.data_dir().join("member/survivor"), "").unwrap();
+            std::fs::write(member.data_dir().join("member/has-served"), "").unwrap();
         }
         member.run_as(&ours);
         member.start_as("boot");

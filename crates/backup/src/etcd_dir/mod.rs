@@ -49,6 +49,8 @@ use crate::v2::V2Summary;
 /// `quoratectl takeover` creates this file in `member` once it has permanently stopped all other members. Of two voters,
 /// each has every acknowledged write in its WAL.
 const SURVIVOR: &str = "survivor";
+/// `quoratectl takeover --undo` creates this file in `member` when it restores the data of the only member.
+const HAS_SERVED: &str = "has-served";
 
 /// An etcd data directory, holding the same lock that a running etcd takes.
 pub struct EtcdDir {
@@ -101,9 +103,9 @@ impl EtcdDir {
         let own = own(&database, &data, peer_urls)?;
         let restored = restored::members(&data.log).filter(|members| members.len() > 1);
         let voters = data.members.values().filter(|it| !it.is_learner).count();
-        let is_marked = member.join(SURVIVOR).exists();
-        let is_survivor = voters == 2 && !own.is_learner && is_marked;
-        let has_served = restored.is_none() && (data.log.has_run || is_marked);
+        let is_survivor = voters == 2 && !own.is_learner && member.join(SURVIVOR).exists();
+        let has_served =
+            restored.is_none() && (data.log.has_run || member.join(HAS_SERVED).exists());
         if data.members.len() > 1 && restored.is_none() && !is_survivor {
             let wal_flag = wal_dir.map(|it| format!(" --etcd-wal-dir {}", it.display()));
             return Err(ImportError::MultiMember(Box::new(MultiMember {

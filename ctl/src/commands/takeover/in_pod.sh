@@ -39,6 +39,9 @@ mark_survivor() {
 
 unmark_survivor() {
     rm -f data/member/survivor takeover.yaml
+    # If a power loss brought the file back, etcd would split from the members that join next.
+    # Quorate does not read it after the import, and its image has no sync.
+    [ -e data/member/identity ] || sync data/member
 }
 
 # add_learner POD

@@ -15,6 +15,8 @@ mod helper_pod;
 mod kubectl;
 mod members;
 mod record;
+#[cfg(test)]
+mod script_tests;
 mod shrink;
 mod steps;
 mod template;

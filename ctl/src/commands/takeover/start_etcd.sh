@@ -16,7 +16,7 @@ if [ "$ordinal" = 0 ]; then
         "$(command -v etcdutl || echo etcdctl)" snapshot restore takeover.db --data-dir=data.restored --name="$ETCD_NAME" \
             --initial-cluster="$members" --initial-advertise-peer-urls="$url" --initial-cluster-token="takeover-$now"
         # If etcd cannot start, Quorate must serve this data again without waiting for other members.
-        : >data.restored/member/survivor
+        : >data.restored/member/has-served
         sync data.restored/member/*/* data.restored/member/* data.restored/member data.restored
         mv data "data.archived-$now"
     fi
