@@ -16,6 +16,11 @@ const FIRST_RUN: &str = "quoratectl cluster up 10.0.0.1 10.0.0.2 10.0.0.3";
 /// Names the `quorate` of the newest release. Its `quoratectl` is in the same directory.
 const EARLIER_BINARY: &str = "QUORATE_TEST_EARLIER_BINARY";
 
+/// The `backup.env` of a cluster that 0.3 set up. Later releases keep it, and go on giving root's key to the hosts.
+const BACKUP_SETTINGS_OF_0_3: &str = "STORE=/var/backups/quorate BACKUP_FLAGS= \
+    ETCDCTL_ENDPOINTS=https://127.0.0.1:2379 ETCDCTL_CACERT=/etc/quorate/tls/ca.pem \
+    ETCDCTL_CERT=/etc/quorate/tls/root.pem ETCDCTL_KEY=/etc/quorate/tls/root.key";
+
 const KILLS: usize = 20;
 const BACKUP_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -192,6 +197,12 @@ async fn adoption() {
     let earlier = PathBuf::from(std::env::var_os(EARLIER_BINARY).unwrap());
     let by_hand =
         PrintedCommands::of("docs/guide/install.md").under("Set up hosts with your own tools");
+    for host in &HOSTS[..3] {
+        let place = format!("tls/hosts/{host}");
+        lab.run(&format!(
+            "mkdir -p {place}; printf '%s\\n' {BACKUP_SETTINGS_OF_0_3} >{place}/backup.env"
+        ));
+    }
     lab.run(&format!(
         "mkdir -p target/release-archive; dpkg-deb --raw-extract $QUORATE_TEST_PACKAGE earlier\n\
          cp {0}/quorate {0}/quoratectl earlier/usr/bin; PATH=$PWD/earlier/usr/bin:$PATH\n\

@@ -15,7 +15,7 @@ const RELATIONS: u64 = 10;
 
 /// The releases to refresh from, each with the variable that names its unpacked charm.
 pub const EARLIER_CHARMS: [(&str, &str); 2] =
-    [("0_2", "QUORATE_TEST_CHARM_0_2"), ("0_3", "QUORATE_TEST_EARLIER_CHARM")];
+    [("0_2", "QUORATE_TEST_CHARM_0_2"), ("0_4", "QUORATE_TEST_EARLIER_CHARM")];
 
 /// The unpacked charm to refresh from.
 pub fn earlier_charm(variable: &str) -> Result<PathBuf, String> {
@@ -52,7 +52,7 @@ pub fn is_accepted_from_every_release() {
         .map(|one| one.unwrap().path())
         .filter(|one| one.is_dir())
         .collect();
-    assert!(releases.len() >= 3, "{releases:?}");
+    assert!(releases.len() >= 4, "{releases:?}");
     for released in releases {
         let yaml = |name: &str| {
             serde_yaml::from_str::<Value>(&fs::read_to_string(released.join(name)).unwrap())
