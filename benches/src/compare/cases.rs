@@ -185,8 +185,8 @@ const SPECS: [Spec; 17] = [
 const OTHERS: [&str; 8] =
     ["stalls", "footprint", "million", "restart", "put-snapshot", "failover", "audit", "usage"];
 
-/// The cases that run only when they are named, because they need much time and disk space.
-pub const ON_REQUEST: [&str; 3] = ["large", "soak", "restart-cold"];
+/// The cases that run only when they are named, because they need much time, much disk space or root.
+pub const ON_REQUEST: [&str; 4] = ["large", "soak", "restart-cold", "partial-faults"];
 
 /// What `--cases` may name.
 pub fn names() -> impl Iterator<Item = &'static str> {

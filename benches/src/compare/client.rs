@@ -1,5 +1,7 @@
 //! The few calls the benchmark itself makes, each blocking and bounded.
 
+use std::io::{Read as _, Write as _};
+use std::net::TcpStream;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, bail};
@@ -151,6 +153,23 @@ pub fn usage(endpoint: &str) -> Result<u64> {
     let request = UsageRequest { prefix: Vec::new(), depth: DEPTH_DEFAULT, limit: LIMIT_DEFAULT };
     let response = call(endpoint, Method::Usage, encode(&request))?;
     Ok(<UsageResponse as prost::Message>::decode(response)?.total.keys)
+}
+
+/// The status and the body of a GET. `max` bounds the connection attempt and each read.
+///
+/// # Errors
+/// When there is no valid response in time.
+pub fn http_get(endpoint: &str, path: &str, max: Duration) -> Result<(u16, String)> {
+    let mut stream = TcpStream::connect_timeout(&endpoint.parse()?, max)?;
+    stream.set_read_timeout(Some(max))?;
+    // HTTP/1.0 has no chunks: the body ends with the connection.
+    let request = format!("GET {path} HTTP/1.0\r\nHost: {endpoint}\r\nConnection: close\r\n\r\n");
+    stream.write_all(request.as_bytes())?;
+    let mut response = String::new();
+    stream.read_to_string(&mut response)?;
+    let (head, body) = response.split_once("\r\n\r\n").context("the response is incomplete")?;
+    let status = head.split(' ').nth(1).context("the response has no status")?;
+    Ok((status.parse()?, body.to_owned()))
 }
 
 async fn answers(channel: &Channel) -> bool {

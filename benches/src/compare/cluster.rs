@@ -248,7 +248,8 @@ impl Cluster {
         self.members.iter().try_fold(0, |sum, member| Ok(sum + disk_bytes(&member.directory)?))
     }
 
-    fn all_endpoints(&self) -> Vec<String> {
+    /// The client endpoints of m1, m2 and so on.
+    pub fn all_endpoints(&self) -> Vec<String> {
         self.members.iter().map(|member| member.endpoint.clone()).collect()
     }
 

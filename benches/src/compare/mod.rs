@@ -6,6 +6,7 @@
 
 mod audit;
 mod bars;
+mod busy_cores;
 mod cases;
 mod client;
 mod cluster;
@@ -25,10 +26,12 @@ mod million;
 mod options;
 mod outcome;
 mod pages;
+mod partial_faults;
 mod processes;
 mod restart;
 mod rounds;
 mod server;
+mod shedding;
 mod signals;
 mod slow_disk;
 mod soak;
@@ -48,6 +51,7 @@ use outcome::Outcome;
 ///
 /// # Errors
 /// When a server cannot be found or started, does not become healthy, or figures cannot be written.
+/// Also, after the results are printed, when Quorate has failed a check of `partial-faults` or `soak`.
 pub fn main() -> Result<()> {
     let options = Options::parse();
     options.check()?;
@@ -68,6 +72,7 @@ pub fn main() -> Result<()> {
         large::run(&bench, members, &mut outcome)?;
         large_member::run(&bench, members, &mut outcome)?;
         soak::run(&bench, members, &mut outcome)?;
+        partial_faults::run(&bench, members, &mut outcome)?;
     }
     bench.progress.finish_and_clear();
     if let Some(path) = &options.json {
@@ -75,6 +80,8 @@ pub fn main() -> Result<()> {
         std::fs::write(path, json).with_context(|| format!("cannot write {}", path.display()))?;
     }
     std::io::stdout().write_all(table::markdown(&outcome).as_bytes())?;
-    ensure!(!outcome.figures.is_empty(), "no case was run: see --cases in --help");
+    let has_results = !outcome.figures.is_empty() || !outcome.partial_faults.is_empty();
+    ensure!(has_results, "no case was run: see --cases in --help");
+    ensure!(outcome.failures.is_empty(), "{}", outcome.failures.join("; "));
     Ok(())
 }

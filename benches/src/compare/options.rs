@@ -5,14 +5,14 @@ use std::io::{self, Write as _};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Context as _, Result, bail, ensure};
 use clap::Parser;
 use indicatif::{ProgressBar, ProgressStyle};
 use tempfile::TempDir;
 
-use crate::compare::cases;
 use crate::compare::processes::Processes;
 use crate::compare::server::{Server, ServerKind};
+use crate::compare::{cases, partial_faults};
 
 /// Benchmark Quorate and two etcd releases alternately on this machine and print a table of ratios.
 ///
@@ -57,7 +57,7 @@ pub struct Options {
     /// put-follower-1, get-follower-1, put-64k,
     /// get-serializable-100, list-1000, mixed-100, keepalive-100, watch-latency, watch-fanout,
     /// watch-lists, put-offered, stalls, footprint, million, restart, put-snapshot, failover, audit, usage.
-    /// Only when named: large, soak, restart-cold.
+    /// Only when named: large, soak, restart-cold, partial-faults.
     #[arg(long, value_delimiter = ',')]
     pub cases: Vec<String>,
     /// Measurement rounds per case and server.
@@ -88,6 +88,15 @@ pub struct Options {
     /// Minutes that the case `soak` runs.
     #[arg(long, default_value_t = 30.0)]
     pub soak_minutes: f64,
+    /// Threads that spin during the case `soak`, to compete with the servers for the cores.
+    #[arg(long, default_value_t = 0, value_parser = clap::value_parser!(u16).range(..=1024))]
+    pub busy_threads: u16,
+    /// Rows of the case `partial-faults`, by any part of their names, such as hung-log or leader; without it all.
+    #[arg(long, value_delimiter = ',')]
+    pub faults: Vec<String>,
+    /// Seconds that the client writes during each fault of the case `partial-faults`.
+    #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u64).range(15..=3600))]
+    pub fault_seconds: u64,
     /// Seconds over which idle CPU time is measured.
     #[arg(long, default_value_t = 10.0)]
     pub idle_seconds: f64,
@@ -105,6 +114,7 @@ const EXAMPLES: &str = "Examples:
   compare --members 3 --round-trip-ms 2 --fsync-ms 2   zones and disks as in a cloud
   compare --rounds 3 --seconds 2 --json figures.json
   compare --members 3 --cases large --gigabytes 10     compaction and replacement
+  compare --cases partial-faults --faults hung-log     a lasting fault; needs root
   compare --servers etcd34,etcd35                      without Quorate
   compare --servers ours --earlier ./quorate-old       against an earlier build
   compare --ours /usr/bin/etcd --cases failover        etcd in place of Quorate";
@@ -132,6 +142,13 @@ impl Options {
                 "--cases {case}: no such case; there are {}",
                 cases::names().collect::<Vec<_>>().join(", ")
             );
+        }
+        for pattern in &self.faults {
+            if partial_faults::selected(std::slice::from_ref(pattern)).is_empty() {
+                let rows = partial_faults::selected(&[]);
+                let names: Vec<_> = rows.iter().map(ToString::to_string).collect();
+                bail!("--faults {pattern}: no such row; there are {}", names.join(", "));
+            }
         }
         Ok(())
     }
@@ -255,6 +272,13 @@ mod tests {
         for name in cases::names() {
             assert!(help.contains(name), "{name} is missing in --help");
         }
+    }
+
+    #[test]
+    fn a_fault_that_matches_no_row_is_rejected_with_the_names() {
+        assert!(parse("--faults hung,leader").is_ok());
+        let error = parse("--faults hung,nope").unwrap_err().to_string();
+        assert!(error.contains("--faults nope") && error.contains("cut-off-leader"), "{error}");
     }
 
     #[test]

@@ -10,6 +10,7 @@ use crate::compare::disk_alone::DiskBaseline;
 use crate::compare::figure::Figure;
 use crate::compare::machine::Machine;
 use crate::compare::options::Bench;
+use crate::compare::partial_faults::RowResult;
 use crate::compare::server::ServerKind;
 use crate::load::Report;
 
@@ -60,10 +61,16 @@ pub struct Outcome {
     pub round_trip_ms: u64,
     /// Added to every fsync of a server.
     pub fsync_ms: u64,
+    /// Threads that spun during the case `soak`.
+    pub busy_threads: u16,
     /// The results of the load cases.
     pub cases: Vec<CaseOutcome>,
     /// All figures that are compared, those of the cases included.
     pub figures: Vec<Figure>,
+    /// The rows of the case `partial-faults`.
+    pub partial_faults: Vec<RowResult>,
+    /// The checks that Quorate has failed. Any entry makes `compare` exit with 1.
+    pub failures: Vec<String>,
 }
 
 impl Outcome {
@@ -82,8 +89,11 @@ impl Outcome {
             together: bench.options.together,
             round_trip_ms: bench.options.round_trip_ms,
             fsync_ms: bench.options.fsync_ms,
+            busy_threads: bench.options.busy_threads,
             cases: Vec::new(),
             figures: Vec::new(),
+            partial_faults: Vec::new(),
+            failures: Vec::new(),
         })
     }
 

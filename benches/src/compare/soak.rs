@@ -5,13 +5,16 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
 use std::{io, thread};
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 
+use crate::compare::busy_cores::BusyCores;
 use crate::compare::cluster::Cluster;
 use crate::compare::footprint::MB;
 use crate::compare::options::Bench;
 use crate::compare::outcome::{Measures, Outcome};
 use crate::compare::rounds::load_keys;
+use crate::compare::server::ServerKind;
+use crate::compare::shedding::SheddingCounts;
 use crate::compare::{cases, client, pages};
 use crate::load::{self, Case, Keyspace, Report, Workload};
 
@@ -22,6 +25,8 @@ const CLIENTS: usize = 500;
 /// One list of this many keys runs every [`LIST_PAUSE`].
 const LISTED_KEYS: u64 = 10_000;
 const LIST_PAUSE: Duration = Duration::from_secs(1);
+
+const SHED_MEASURES: [&str; 3] = ["m1 shed clients", "m2 shed clients", "m3 shed clients"];
 
 /// What happens in a period besides the load and the compaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -59,7 +64,7 @@ impl Compactor {
     }
 }
 
-/// Runs the soak once for each server.
+/// Runs the soak once for each server. If a member of Quorate sheds its clients, that is added to the outcome's failures.
 ///
 /// # Errors
 /// When an event fails. Failed updates, lists and compactions are counted.
@@ -71,16 +76,18 @@ pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<()> {
     let mut measures: [Measures; PERIODS.len()] = Default::default();
     for server in &bench.servers {
         let mut cluster = Cluster::start_large(bench, server, members)?;
+        let mut shedding = count_shedding(bench, server.kind, &cluster)?;
         let loaded =
             cases::bulk_by_size(cluster.endpoints()?, bench.options.gigabytes, OBJECT_BYTES);
         load_keys(&cluster, &loaded)?;
         cluster.resume()?;
+        let _busy_cores = BusyCores::start(bench.options.busy_threads);
         let mut compactor = Compactor { interval: length, due_at: Instant::now(), previous: None };
         for ((name, event), measures) in PERIODS.into_iter().zip(&mut measures) {
             bench.say(format!("{members} x {}: soak, period {name}", server.kind.label()));
             let started = Instant::now();
             let (report, failed_others) =
-                period(&mut cluster, &loaded, event, &mut compactor, length)?;
+                period(&mut cluster, &loaded, event, &mut compactor, shedding.as_mut(), length)?;
             for (class, text) in &report.error_texts {
                 bench.tell(&format!("{} updates failed: {text}", report.errors[class]));
             }
@@ -92,12 +99,34 @@ pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<()> {
             note("failed requests", (report.errors_total() + failed_others) as f64);
             note("memory, MB", cluster.memory()?.resident_bytes as f64 / MB);
             note("disk, MB", cluster.disk_bytes()? as f64 / MB);
+            let Some(shedding) = &mut shedding else { continue };
+            let counts = shedding.take()?;
+            for (measure, times) in SHED_MEASURES.into_iter().zip(counts.in_service) {
+                note(measure, times as f64);
+                if times > 0 && server.kind == ServerKind::Ours {
+                    outcome.failures.push(format!("soak, period {name}: {measure} {times} times"));
+                }
+            }
+            note("restarted member shed clients", counts.after_restart as f64);
         }
     }
     for ((name, _), measures) in PERIODS.into_iter().zip(measures) {
         measures.add_to(outcome, members, &format!("soak, period {name}"));
     }
     Ok(())
+}
+
+fn count_shedding(
+    bench: &Bench,
+    kind: ServerKind,
+    cluster: &Cluster,
+) -> Result<Option<SheddingCounts>> {
+    let counts = SheddingCounts::of(cluster.all_endpoints())?;
+    // Busy cores are there to check for shedding, and that check must not pass because nothing was counted.
+    if kind == ServerKind::Ours && bench.options.busy_threads > 0 {
+        ensure!(counts.is_some(), "--busy-threads needs Quorate 0.5 or later as --ours");
+    }
+    Ok(counts)
 }
 
 /// Lasts `length`, or until the event is over. Returns the report on the updates and the number of other failed
@@ -107,6 +136,7 @@ fn period(
     loaded: &Workload,
     event: Event,
     compactor: &mut Compactor,
+    shedding: Option<&mut SheddingCounts>,
     length: Duration,
 ) -> Result<(Report, u64)> {
     let mut endpoints = cluster.endpoints()?;
@@ -121,6 +151,11 @@ fn period(
     let steps = || {
         let end = Instant::now() + length;
         thread::sleep(length / 10);
+        if let Some(shedding) = shedding
+            && matches!(event, Event::ReplaceFollower | Event::KillLeader)
+        {
+            shedding.before_kill(&victim)?;
+        }
         match event {
             Event::None => {}
             Event::Backup => _ = client::snapshot(endpoint, &mut io::sink())?,

@@ -5,15 +5,17 @@ use std::fmt::Write as _;
 
 use crate::compare::figure::Figure;
 use crate::compare::outcome::{CaseOutcome, Outcome, RoundResult};
+use crate::compare::partial_faults;
 use crate::compare::server::ServerKind;
 
-/// Both tables: the cases as measured, and every figure with its ratio.
+/// The tables: the cases as measured, every figure with its ratio, and the partial faults.
 pub fn markdown(outcome: &Outcome) -> String {
     let mut text = String::new();
     // Writing to a String cannot fail.
     let _ = write_head(&mut text, outcome);
     let _ = write_cases(&mut text, outcome);
     let _ = write_figures(&mut text, outcome);
+    let _ = write_partial_faults(&mut text, outcome);
     text
 }
 
@@ -35,6 +37,9 @@ fn write_head(text: &mut String, outcome: &Outcome) -> std::fmt::Result {
     }
     let Outcome { round_trip_ms, fsync_ms, .. } = outcome;
     writeln!(text, "- added: {round_trip_ms} ms between members, {fsync_ms} ms to each fsync")?;
+    if outcome.busy_threads > 0 {
+        writeln!(text, "- spinning during the soak: {} threads", outcome.busy_threads)?;
+    }
     if let Some(disk) = &outcome.disk_alone {
         let (rate, tail, longest) = (disk.per_s, disk.p999_us, disk.max_us);
         writeln!(
@@ -85,7 +90,19 @@ fn join(outcome: &Outcome, values: &BTreeMap<ServerKind, f64>) -> String {
     cells.collect::<Vec<_>>().join(" / ")
 }
 
+fn write_partial_faults(text: &mut String, outcome: &Outcome) -> std::fmt::Result {
+    if outcome.partial_faults.is_empty() {
+        return Ok(());
+    }
+    let labels: Vec<_> = outcome.servers.keys().map(|kind| kind.label()).collect();
+    writeln!(text, "\nEach cell: {}.\n\n{}", labels.join(" / "), partial_faults::TABLE_HEAD)?;
+    outcome.partial_faults.iter().try_for_each(|row| writeln!(text, "{row}"))
+}
+
 fn write_figures(text: &mut String, outcome: &Outcome) -> std::fmt::Result {
+    if outcome.figures.is_empty() {
+        return Ok(());
+    }
     let labels: Vec<_> = outcome.servers.keys().map(|kind| kind.label()).collect();
     let has_earlier = outcome.servers.contains_key(&ServerKind::Earlier);
     let (last, rule) = if has_earlier { (" to earlier |", "---|") } else { ("", "") };
