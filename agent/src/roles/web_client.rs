@@ -110,7 +110,7 @@ impl WebClient {
         let port = authority.port_u16().unwrap_or(if is_secure { 443 } else { 80 });
         let address = format!("{}:{port}", authority.host());
         let at = self.proxy.as_ref().map_or(address.as_str(), Authority::as_str);
-        let connected = timeout(CONNECT_MAX, TcpStream::connect(at)).await;
+        let connected = timeout(CONNECT_MAX, transport::tcp::connect(at)).await;
         let connected = connected.map_err(|_| format!("{at} does not accept connections"))?;
         let mut stream = connected.map_err(|error| error.to_string())?;
         // A proxy needs the absolute URL, unless it is tunnelling.

@@ -6,8 +6,9 @@ use std::sync::Weak;
 use bytes::Bytes;
 use h2::client::{self, SendRequest};
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::{TcpStream, UnixStream};
+use tokio::net::UnixStream;
 use transport::http2::WriteCoalescer;
+use transport::tcp;
 
 use crate::credentials::Address;
 use crate::{CallError, Credentials, KeepAlive};
@@ -30,8 +31,7 @@ pub(crate) async fn open(
     let transport = |error: std::io::Error| CallError::Transport(format!("{address}: {error}"));
     match address {
         Address::Host(host) => {
-            let socket = TcpStream::connect(host).await.map_err(transport)?;
-            socket.set_nodelay(true).map_err(transport)?;
+            let socket = tcp::connect(host).await.map_err(transport)?;
             start_http2(secure(address, credentials, socket).await?, keepalive).await
         }
         Address::Socket(path) => {

@@ -20,7 +20,8 @@ use hyper::body::Incoming;
 use hyper::client::conn::http1::{self, SendRequest};
 use hyper_util::rt::TokioIo;
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::{TcpStream, UnixStream};
+use tokio::net::UnixStream;
+use transport::tcp;
 
 use crate::connect::secure;
 use crate::credentials::Address;
@@ -54,7 +55,7 @@ impl Connection {
         let (_, address) = credentials.address(endpoint)?;
         let sender = match &address {
             Address::Host(host) => {
-                let socket = TcpStream::connect(host).await.map_err(|it| failed(&address, &it))?;
+                let socket = tcp::connect(host).await.map_err(|it| failed(&address, &it))?;
                 start(&address, credentials, socket).await?
             }
             Address::Socket(path) => {

@@ -1,23 +1,17 @@
-//! TCP sockets to clients and members, with keepalive to detect dead peers.
+//! TCP sockets to clients and members.
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
 use anyhow::Context;
-use rustix::net::sockopt;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
 use transport::listener::bind;
+use transport::tcp;
 
 /// A member that takes longer to accept a connection has failed.
 const CONNECT_MAX: Duration = Duration::from_secs(5);
-
-/// The idle time before the first TCP keepalive probe, and the interval between probes, as in etcd.
-const KEEPALIVE: Duration = Duration::from_secs(15);
-
-/// Unanswered keepalive probes after which a connection is closed.
-const KEEPALIVE_PROBES: u32 = 9;
 
 /// Listens at `host:port`; without a host on all addresses of the machine.
 ///
@@ -42,23 +36,8 @@ pub async fn listen(address: &str) -> anyhow::Result<TcpListener> {
 /// # Errors
 /// When it does not accept in time.
 pub async fn connect(address: &str) -> io::Result<TcpStream> {
-    let connected = timeout(CONNECT_MAX, TcpStream::connect(address)).await;
-    let stream = connected.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??;
-    prepare(&stream)?;
-    Ok(stream)
-}
-
-/// Enables `TCP_NODELAY` and TCP keepalive.
-///
-/// # Errors
-/// When the connection has ended.
-pub fn prepare(stream: &TcpStream) -> io::Result<()> {
-    stream.set_nodelay(true)?;
-    sockopt::set_socket_keepalive(stream, true)?;
-    sockopt::set_tcp_keepidle(stream, KEEPALIVE)?;
-    sockopt::set_tcp_keepintvl(stream, KEEPALIVE)?;
-    sockopt::set_tcp_keepcnt(stream, KEEPALIVE_PROBES)?;
-    Ok(())
+    let connected = timeout(CONNECT_MAX, tcp::connect(address)).await;
+    connected.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))?
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use simple_dns::rdata::RData;
 use simple_dns::{CLASS, Name, Packet, PacketFlag, Question, RCODE, TYPE};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{TcpStream, UdpSocket};
+use tokio::net::UdpSocket;
 use tokio::time::timeout;
 
 use resolver_config::ResolverConfig;
@@ -151,7 +151,7 @@ async fn ask(server: SocketAddr, name: &str, kind: TYPE) -> Result<Answer, Strin
 
 /// Sends the query over TCP, where each packet is prefixed with its length.
 async fn query_tcp(server: SocketAddr, question: &[u8]) -> std::io::Result<Vec<u8>> {
-    let mut stream = TcpStream::connect(server).await?;
+    let mut stream = transport::tcp::connect(server).await?;
     let length = u16::try_from(question.len()).map_err(std::io::Error::other)?;
     stream.write_all(&[&length.to_be_bytes(), question].concat()).await?;
     let mut packet = vec![0; usize::from(stream.read_u16().await?)];

@@ -6,6 +6,7 @@ use std::sync::Once;
 
 use tokio::net::{TcpSocket, UnixStream};
 use transport::socket::Socket;
+use transport::tcp::detect_dead_peer;
 
 use crate::model::url::PeerAddress;
 
@@ -44,6 +45,7 @@ async fn connect_one(local: Option<IpAddr>, remote: SocketAddr) -> io::Result<So
         return connecting.await.map(Socket::Simulated);
     }
     let socket = if remote.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+    detect_dead_peer(&socket)?;
     // Behind NAT the advertised address is not one of this host. The member must still connect.
     if let Some(local) = local
         && let Err(error) = socket.bind(SocketAddr::new(local, 0))

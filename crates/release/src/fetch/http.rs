@@ -2,6 +2,7 @@
 
 use std::error::Error as _;
 
+use linux::tcp;
 use reqwest::header::{
     ACCEPT_ENCODING, CONTENT_RANGE, ETAG, HeaderMap, IF_RANGE, LAST_MODIFIED, RANGE,
 };
@@ -173,6 +174,10 @@ fn client(limits: &Limits, proxies: &Proxies) -> Result<Client, FetchError> {
         .user_agent(concat!("quorate-release/", env!("CARGO_PKG_VERSION")))
         .connect_timeout(limits.connect)
         .read_timeout(limits.idle)
+        .tcp_keepalive(tcp::KEEPALIVE_IDLE)
+        .tcp_keepalive_interval(tcp::KEEPALIVE_INTERVAL)
+        .tcp_keepalive_retries(tcp::KEEPALIVE_PROBES)
+        .tcp_user_timeout(tcp::USER_TIMEOUT)
         .redirect(Policy::custom(move |attempt| redirect(attempt, redirects_max)))
         .referer(false)
         .no_proxy();

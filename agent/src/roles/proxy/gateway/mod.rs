@@ -94,7 +94,7 @@ async fn serve(listener: TcpListener, members: Arc<Members<Address>>) {
 
 /// Copies bytes in both directions until both sides close. Closes the client if no member is reachable.
 async fn forward(mut client: TcpStream, members: &Arc<Members<Address>>) -> io::Result<()> {
-    socket::prepare(&client)?;
+    client.set_nodelay(true)?;
     let Some(mut member) = connect(members).await else { return Ok(()) };
     copy_bidirectional(&mut client, &mut member).await.map(drop)
 }

@@ -13,6 +13,7 @@ use bytes::Bytes;
 use http::{Method, StatusCode};
 use http_body::{Body, Frame, SizeHint};
 use http_body_util::{BodyExt, Limited};
+use linux::tcp;
 use object_store::client::{
     HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpRequestBody,
     HttpResponse, HttpResponseBody, HttpService,
@@ -97,6 +98,10 @@ impl Connector {
             })?;
         let mut builder = reqwest::Client::builder()
             .tls_backend_preconfigured(tls)
+            .tcp_keepalive(tcp::KEEPALIVE_IDLE)
+            .tcp_keepalive_interval(tcp::KEEPALIVE_INTERVAL)
+            .tcp_keepalive_retries(tcp::KEEPALIVE_PROBES)
+            .tcp_user_timeout(tcp::USER_TIMEOUT)
             .user_agent("quoratectl")
             .https_only(!is_on(ClientConfigKey::AllowHttp));
         if let Some(url) = option(ClientConfigKey::ProxyUrl) {

@@ -1,0 +1,58 @@
+//! TCP keepalive and the user timeout, which every TCP socket of every role has.
+
+use std::io;
+use std::os::fd::AsFd;
+
+use linux::tcp::{KEEPALIVE_IDLE, KEEPALIVE_INTERVAL, KEEPALIVE_PROBES, USER_TIMEOUT};
+use rustix::net::sockopt;
+use tokio::net::{TcpStream, ToSocketAddrs};
+
+const USER_TIMEOUT_MS: u32 = USER_TIMEOUT.as_millis() as u32;
+
+/// Connects without a time limit, and sets `TCP_NODELAY` and the options of [`detect_dead_peer`].
+///
+/// # Errors
+/// If the host is unknown, or none of its addresses accepts the connection.
+pub async fn connect(address: impl ToSocketAddrs) -> io::Result<TcpStream> {
+    let stream = TcpStream::connect(address).await?;
+    stream.set_nodelay(true)?;
+    detect_dead_peer(&stream)?;
+    Ok(stream)
+}
+
+/// Makes the kernel fail the connection once its peer has been silent for [`USER_TIMEOUT`], whether or not data is in
+/// flight. Accepted connections inherit the options from their listener.
+///
+/// # Errors
+/// If `socket` is not a TCP socket.
+pub fn detect_dead_peer(socket: &impl AsFd) -> io::Result<()> {
+    let socket = socket.as_fd();
+    sockopt::set_tcp_keepidle(socket, KEEPALIVE_IDLE)?;
+    sockopt::set_tcp_keepintvl(socket, KEEPALIVE_INTERVAL)?;
+    sockopt::set_tcp_keepcnt(socket, KEEPALIVE_PROBES)?;
+    sockopt::set_socket_keepalive(socket, true)?;
+    sockopt::set_tcp_user_timeout(socket, USER_TIMEOUT_MS)?;
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::Ipv4Addr;
+
+    use super::*;
+    use crate::bind::bind;
+
+    #[tokio::test]
+    async fn both_ends_of_a_connection_have_keepalive_and_a_user_timeout() {
+        let listener = bind((Ipv4Addr::LOCALHOST, 0).into(), false).unwrap();
+        let dialed = connect(listener.local_addr().unwrap()).await.unwrap();
+        let (accepted, _) = listener.accept().await.unwrap();
+        for stream in [&dialed, &accepted] {
+            assert!(sockopt::socket_keepalive(stream).unwrap());
+            assert_eq!(sockopt::tcp_keepidle(stream).unwrap(), KEEPALIVE_IDLE);
+            assert_eq!(sockopt::tcp_keepintvl(stream).unwrap(), KEEPALIVE_INTERVAL);
+            assert_eq!(sockopt::tcp_keepcnt(stream).unwrap(), KEEPALIVE_PROBES);
+            assert_eq!(sockopt::tcp_user_timeout(stream).unwrap(), USER_TIMEOUT_MS);
+        }
+    }
+}
