@@ -1,20 +1,23 @@
-//! One HTTP/2 connection to one endpoint, re-established when it breaks.
+//! One HTTP/2 connection to one endpoint, re-established when it breaks or a call on it times out.
 
 use std::cell::RefCell;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use h2::RecvStream;
 use h2::client::SendRequest;
 use http::header::{CONTENT_TYPE, HeaderValue, TE};
-use http::{HeaderMap, Request, Uri};
+use http::{HeaderMap, Request, Response, Uri};
 use tokio::sync::Mutex;
 use tokio::task::LocalSet;
 use tokio::time::timeout;
 
 use crate::connect::open;
 use crate::credentials::Address;
+use crate::error::{AttemptError, REFUSED, is_unprocessed};
 use crate::reply::receive;
+use crate::shared_connection::{ConnectionState, ResponseWait, SharedConnection};
 use crate::status::{check_head, check_trailers};
 use crate::{CallError, Credentials, Keep, KeepAlive, Method, Reply, SetupError, Stream};
 
@@ -29,11 +32,9 @@ pub struct Channel {
     metadata: RefCell<HeaderMap>,
     connect_max: Duration,
     keepalive: Option<KeepAlive>,
-    /// Each open stream holds a clone, so the reference count tracks open streams.
-    streams: Arc<()>,
     /// Prepared once: the parts of every request's pseudo-headers.
     uris: Vec<Uri>,
-    sender: RefCell<Option<SendRequest<Bytes>>>,
+    connection: RefCell<Option<SharedConnection>>,
     /// Held while connecting, so that many waiting clients make one new connection.
     connecting: Mutex<()>,
 }
@@ -61,9 +62,8 @@ impl Channel {
             metadata: RefCell::default(),
             connect_max: CONNECT_MAX,
             keepalive: None,
-            streams: Arc::default(),
             uris,
-            sender: RefCell::new(None),
+            connection: RefCell::new(None),
             connecting: Mutex::new(()),
         };
         if let Some(token) = &credentials.token {
@@ -96,7 +96,7 @@ impl Channel {
     /// # Errors
     /// [`CallError::Transport`] when nobody listens or the handshake fails.
     pub async fn connect(&self) -> Result<(), CallError> {
-        self.sender().await.map(drop)
+        self.ready().await.map(drop)
     }
 
     /// One request, one reply; the reply is returned only with grpc-status 0 and a revision.
@@ -109,14 +109,13 @@ impl Channel {
         Ok(reply)
     }
 
-    /// Like [`call`](Self::call), but also accepts responses without a revision.
+    /// Like [`call`](Self::call), but also accepts responses without a revision. If the future is dropped before the
+    /// response arrives, as on a timeout, later calls use a new connection.
     ///
     /// # Errors
     /// As [`CallError`] says; after a transport error the next call connects anew.
     pub async fn ask(&self, method: Method, frame: Bytes, keep: Keep) -> Result<Reply, CallError> {
-        let outcome = self.try_ask(method, frame, keep).await;
-        self.forget_if_broken(&outcome);
-        outcome
+        Ok(self.attempt(method, frame, keep).await?)
     }
 
     /// Opens a stream.
@@ -124,24 +123,51 @@ impl Channel {
     /// # Errors
     /// As [`CallError`] says; after a transport error the next call connects anew.
     pub async fn stream(&self, method: Method) -> Result<Stream, CallError> {
-        let mut sender = self.sender().await?;
-        let opened = sender.send_request(self.request(method), false).map_err(CallError::from);
-        self.forget_if_broken(&opened);
-        let (head, send) = opened?;
-        Ok(Stream::new(send, head, Arc::clone(&self.streams)))
+        let SharedConnection { mut sender, state } = self.ready().await?;
+        let opened = sender.send_request(self.request(method), false);
+        let (head, send) = opened.inspect_err(|_| state.retire())?;
+        Ok(Stream::new(send, head, state))
     }
 
-    async fn try_ask(&self, method: Method, frame: Bytes, keep: Keep) -> Result<Reply, CallError> {
-        let mut sender = self.sender().await?;
-        let (head, mut send) = sender.send_request(self.request(method), false)?;
-        send.send_data(frame, true)?;
-        let response = head.await?;
-        check_head(&response)?;
-        let mut body = response.into_body();
-        let reply = receive(&mut body, keep).await?;
-        let trailers = body.trailers().await?.ok_or(CallError::Reply("missing gRPC trailers"))?;
-        check_trailers(&trailers)?; // first: a failed call has no message
-        reply.ok_or(CallError::Reply("expected exactly one complete message"))
+    /// As [`ask`](Self::ask), but the error tells whether the server may have processed the request.
+    pub(crate) async fn attempt(
+        &self,
+        method: Method,
+        frame: Bytes,
+        keep: Keep,
+    ) -> Result<Reply, AttemptError> {
+        let ready = self.ready().await;
+        let SharedConnection { sender, state } = ready.map_err(AttemptError::Unprocessed)?;
+        let mut wait = ResponseWait::new(Arc::clone(&state));
+        wait.begin();
+        let outcome = self.exchange(sender, method, frame, keep).await;
+        wait.end();
+        if let Err(AttemptError::Unprocessed(error) | AttemptError::Failed(error)) = &outcome
+            && error.is_transport()
+        {
+            state.retire();
+        }
+        outcome
+    }
+
+    async fn exchange(
+        &self,
+        mut sender: SendRequest<Bytes>,
+        method: Method,
+        frame: Bytes,
+        keep: Keep,
+    ) -> Result<Reply, AttemptError> {
+        let opened = sender.send_request(self.request(method), false);
+        let (head, mut send) = opened.map_err(|error| AttemptError::Failed(error.into()))?;
+        send.send_data(frame, true).map_err(|error| AttemptError::Failed(error.into()))?;
+        match head.await {
+            Ok(response) => read_reply(response, keep).await.map_err(AttemptError::Failed),
+            Err(error) if is_unprocessed(&error) => {
+                let text = format!("{} {REFUSED}: {error}", self.address);
+                Err(AttemptError::Unprocessed(CallError::Transport(text)))
+            }
+            Err(error) => Err(AttemptError::Failed(error.into())),
+        }
     }
 
     fn request(&self, method: Method) -> Request<()> {
@@ -157,37 +183,46 @@ impl Channel {
         request
     }
 
-    async fn sender(&self) -> Result<SendRequest<Bytes>, CallError> {
-        let connected = self.sender.borrow().clone();
-        let sender = match connected {
-            Some(sender) => sender,
+    /// A connection that can take a request.
+    async fn ready(&self) -> Result<SharedConnection, CallError> {
+        let SharedConnection { sender, state } = match self.current() {
+            Some(connection) => connection,
             None => self.reconnect().await?,
         };
-        let ready = sender.ready().await.map_err(CallError::from);
-        self.forget_if_broken(&ready);
-        ready
+        let sender = sender.ready().await.inspect_err(|_| state.retire())?;
+        Ok(SharedConnection { sender, state })
     }
 
-    async fn reconnect(&self) -> Result<SendRequest<Bytes>, CallError> {
+    /// The current connection. Drops a retired one, which then closes after its last stream.
+    fn current(&self) -> Option<SharedConnection> {
+        let mut connection = self.connection.borrow_mut();
+        connection.take_if(|connection| connection.state.is_retired());
+        connection.clone()
+    }
+
+    async fn reconnect(&self) -> Result<SharedConnection, CallError> {
         let _alone = self.connecting.lock().await;
-        if let Some(sender) = self.sender.borrow().clone() {
-            return Ok(sender);
+        if let Some(connection) = self.current() {
+            return Ok(connection);
         }
-        let keepalive = self.keepalive.map(|keepalive| (keepalive, Arc::downgrade(&self.streams)));
+        let state = Arc::<ConnectionState>::default();
+        let keepalive = self.keepalive.map(|keepalive| (keepalive, Arc::downgrade(&state.streams)));
         let sender = timeout(self.connect_max, open(&self.address, &self.credentials, keepalive))
             .await
             .map_err(|_| CallError::Transport(format!("{}: connect timed out", self.address)))??;
-        *self.sender.borrow_mut() = Some(sender.clone());
-        Ok(sender)
+        let connection = SharedConnection { sender, state };
+        *self.connection.borrow_mut() = Some(connection.clone());
+        Ok(connection)
     }
+}
 
-    /// A stale error of the old connection may drop a new one: that costs one more connect, and
-    /// errors are the exception here.
-    fn forget_if_broken<T>(&self, outcome: &Result<T, CallError>) {
-        if outcome.as_ref().is_err_and(CallError::is_transport) {
-            *self.sender.borrow_mut() = None;
-        }
-    }
+async fn read_reply(response: Response<RecvStream>, keep: Keep) -> Result<Reply, CallError> {
+    check_head(&response)?;
+    let mut body = response.into_body();
+    let reply = receive(&mut body, keep).await?;
+    let trailers = body.trailers().await?.ok_or(CallError::Reply("missing gRPC trailers"))?;
+    check_trailers(&trailers)?; // first: a failed call has no message
+    reply.ok_or(CallError::Reply("expected exactly one complete message"))
 }
 
 /// Runs `future` on a runtime of its own; connections made in it end with it.

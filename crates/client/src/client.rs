@@ -12,6 +12,7 @@ use http::header::HeaderValue;
 use prost::Message;
 use tokio::time::{sleep, timeout};
 
+use crate::error::AttemptError;
 use crate::status::not_found_as_unimplemented;
 use crate::{Answer, CallError, Channel, Keep, Method, Request, Stream, encode};
 
@@ -21,12 +22,17 @@ const CONNECT_STAGGER: Duration = Duration::from_millis(250);
 /// Pause between two attempts of a call.
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
+/// The pause doubles with each refusal of a call, up to this. Every attempt at a member that sheds its clients costs the
+/// member a new connection.
+const REFUSAL_PAUSE_MAX: Duration = Duration::from_millis(500);
+
 const UNAVAILABLE: u32 = 14;
 
 /// A client of a cluster. Lives on a `LocalSet`, as its channels do.
 ///
 /// Each call has a time limit. Within the limit, a call is retried at the next endpoint if it cannot have been executed
-/// or is harmless to repeat. Any other write with an unknown outcome is not retried.
+/// or is harmless to repeat. Any other write with an unknown outcome is not retried. After a call has timed out, the
+/// next call starts at the next endpoint.
 pub struct Client {
     channels: Vec<Channel>,
     /// Index of the channel that is tried first.
@@ -90,8 +96,15 @@ impl Client {
         within: Duration,
     ) -> Result<Answer<R::Response>, CallError> {
         let last = RefCell::new(String::new());
-        let asked = timeout(within, self.ask_until(R::METHOD, R::READS, encode(request), &last));
-        let bytes = asked.await.unwrap_or_else(|_| Err(CallError::Late(last.take())))?;
+        let awaited = Cell::new(None);
+        let asking = self.ask_until(R::METHOD, R::READS, encode(request), &last, &awaited);
+        let Ok(outcome) = timeout(within, asking).await else {
+            if awaited.get() == Some(self.current.get()) {
+                self.move_past(self.current.get());
+            }
+            return Err(CallError::Late(last.take()));
+        };
+        let bytes = outcome?;
         let message = R::Response::decode(bytes.clone());
         let message = message.map_err(|_| CallError::Reply("cannot decode the response"))?;
         Ok(Answer { method: R::METHOD, bytes, message })
@@ -108,7 +121,7 @@ impl Client {
                 let place = self.connected_until(&last).await;
                 match self.channels[place].stream(method).await {
                     Err(error) if error.is_transport() => {
-                        self.skip_endpoint(place, &error, &last).await
+                        self.skip_endpoint(place, &error, &last, RETRY_PAUSE).await
                     }
                     outcome => return outcome.map(|stream| stream.at(place)),
                 }
@@ -122,33 +135,43 @@ impl Client {
     pub fn fail_over(&self, stream: &Stream, error: &CallError) -> bool {
         let is_retried = is_transient(error) || self.is_learner_rejection(error);
         if is_retried {
-            self.current.set((stream.place() + 1) % self.channels.len());
+            self.move_past(stream.place());
         }
         is_retried
     }
 
-    /// Retries until there is a response or a final error; the caller bounds the time. `last` holds the latest error.
+    /// Retries until there is a response or a final error; the caller bounds the time. `last` holds the latest error,
+    /// and `awaited` the endpoint of the latest attempt.
     async fn ask_until(
         &self,
         method: Method,
         reads: bool,
         frame: Bytes,
         last: &RefCell<String>,
+        awaited: &Cell<Option<usize>>,
     ) -> Result<Bytes, CallError> {
-        let mut renewed = false;
+        let (mut renewed, mut refusal_pause) = (false, RETRY_PAUSE);
         loop {
             let place = self.connected_until(last).await;
-            let error = match self.channels[place].ask(method, frame.clone(), Keep::Whole).await {
+            awaited.set(Some(place));
+            let outcome = self.channels[place].attempt(method, frame.clone(), Keep::Whole).await;
+            let may_be_unknown = matches!(method, Method::Usage | Method::UsageV2 | Method::Top);
+            let error = match outcome {
                 Ok(reply) => return Ok(reply.message),
-                Err(error) if matches!(method, Method::Usage | Method::UsageV2 | Method::Top) => {
+                Err(AttemptError::Unprocessed(error)) => {
+                    self.skip_endpoint(place, &error, last, refusal_pause).await;
+                    refusal_pause = REFUSAL_PAUSE_MAX.min(refusal_pause * 2);
+                    continue;
+                }
+                Err(AttemptError::Failed(error)) if may_be_unknown => {
                     not_found_as_unimplemented(error)
                 }
-                Err(error) => error,
+                Err(AttemptError::Failed(error)) => error,
             };
             if !renewed && self.renews_after(&error, place).await {
                 renewed = true;
             } else if self.retries(method, reads, &error) {
-                self.skip_endpoint(place, &error, last).await;
+                self.skip_endpoint(place, &error, last, RETRY_PAUSE).await;
             } else {
                 return Err(error);
             }
@@ -175,10 +198,20 @@ impl Client {
             && self.renew_token(place).await
     }
 
-    async fn skip_endpoint(&self, place: usize, error: &CallError, last: &RefCell<String>) {
+    async fn skip_endpoint(
+        &self,
+        place: usize,
+        error: &CallError,
+        last: &RefCell<String>,
+        pause: Duration,
+    ) {
         last.replace(reason(error));
+        self.move_past(place);
+        sleep(pause).await;
+    }
+
+    fn move_past(&self, place: usize) {
         self.current.set((place + 1) % self.channels.len());
-        sleep(RETRY_PAUSE).await;
     }
 
     async fn connected_until(&self, last: &RefCell<String>) -> usize {

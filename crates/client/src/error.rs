@@ -1,6 +1,10 @@
 //! Errors of client setup and of calls.
 
+use h2::Reason;
 use thiserror::Error;
+
+/// Follows the server's address in the error of a call that the server declined to process.
+pub const REFUSED: &str = "refused the request";
 
 /// The endpoint or the credentials cannot be used.
 #[derive(Debug, Error)]
@@ -59,6 +63,28 @@ impl From<h2::Error> for CallError {
     fn from(error: h2::Error) -> Self {
         Self::Transport(error.to_string())
     }
+}
+
+/// A failed attempt of a unary call.
+pub(crate) enum AttemptError {
+    /// The request was not sent, or the server declined it unprocessed. Even a write may be sent again.
+    Unprocessed(CallError),
+    /// The server responded with an error, or the outcome is unknown.
+    Failed(CallError),
+}
+
+impl From<AttemptError> for CallError {
+    fn from(error: AttemptError) -> Self {
+        let (AttemptError::Unprocessed(error) | AttemptError::Failed(error)) = error;
+        error
+    }
+}
+
+/// Whether the error of a response's headers guarantees that the server has not processed the request: the server reset
+/// the stream with `REFUSED_STREAM`, or its GOAWAY excludes the stream (RFC 9113, section 8.7). h2 reports a GOAWAY only
+/// to the streams that it excludes.
+pub fn is_unprocessed(error: &h2::Error) -> bool {
+    error.is_remote() && (error.is_go_away() || error.reason() == Some(Reason::REFUSED_STREAM))
 }
 
 fn because(reason: &str) -> String {

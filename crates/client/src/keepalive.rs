@@ -24,7 +24,7 @@ impl KeepAlive {
     pub(crate) async fn lost(self, mut pings: PingPong, streams: Weak<()>) {
         loop {
             sleep(self.every.max(INTERVAL_MIN)).await;
-            // The channel itself holds one reference.
+            // The connection's state holds one reference.
             if streams.strong_count() < 2 {
                 continue;
             }

@@ -6,10 +6,12 @@ use bytes::Bytes;
 use h2::client::ResponseFuture;
 use h2::{RecvStream, SendStream};
 
+use crate::shared_connection::{ConnectionState, ResponseWait};
 use crate::status::{check_head, check_trailers};
 use crate::{CallError, Frames};
 
-/// One open stream. Dropping it resets the stream, which ends the server's side too.
+/// One open stream. Dropping it resets the stream, which ends the server's side too. If it is dropped after
+/// an unfinished [`next`](Self::next), as on a timeout, the channel makes a new connection for later calls.
 pub struct Stream {
     send: SendStream<Bytes>,
     head: Option<ResponseFuture>,
@@ -19,17 +21,23 @@ pub struct Stream {
     place: usize,
     /// Counts this stream as open for the channel's keepalive.
     _open: Arc<()>,
+    wait: ResponseWait,
 }
 
 impl Stream {
-    pub(crate) fn new(send: SendStream<Bytes>, head: ResponseFuture, open: Arc<()>) -> Self {
+    pub(crate) fn new(
+        send: SendStream<Bytes>,
+        head: ResponseFuture,
+        connection: Arc<ConnectionState>,
+    ) -> Self {
         Self {
             send,
             head: Some(head),
             body: None,
             frames: Frames::default(),
             place: 0,
-            _open: open,
+            _open: Arc::clone(&connection.streams),
+            wait: ResponseWait::new(connection),
         }
     }
 
@@ -53,6 +61,13 @@ impl Stream {
 
     /// Waits for the next message; `None` when the server ended the stream with status 0. Cancel-safe.
     pub async fn next(&mut self) -> Result<Option<Bytes>, CallError> {
+        self.wait.begin();
+        let message = self.receive().await;
+        self.wait.end();
+        message
+    }
+
+    async fn receive(&mut self) -> Result<Option<Bytes>, CallError> {
         if let Some(head) = &mut self.head {
             let response = head.await;
             self.head = None;

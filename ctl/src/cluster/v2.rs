@@ -6,7 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use client::v2::etcd_index;
 use client::{CallError, Credentials, SetupError, http1};
-use http::header::{AUTHORIZATION, CONTENT_TYPE};
+use http::header::{AUTHORIZATION, CONNECTION, CONTENT_TYPE};
 use http::{HeaderValue, Method, StatusCode};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -25,6 +25,9 @@ const SMALL_BODY_BYTES_MAX: usize = 16 << 20;
 
 /// Longest path and query that the HTTP library takes.
 const TARGET_BYTES_MAX: usize = 65_534;
+
+/// How long an endpoint may take to report that it is ready for a write.
+const READINESS_WAIT_MAX: Duration = Duration::from_secs(1);
 
 /// The error of [`Connection::exchange`] after the time limit.
 pub const DEADLINE_EXCEEDED: &str = "context deadline exceeded";
@@ -203,6 +206,9 @@ impl Connection {
     }
 
     async fn send_to_any(&mut self, request: &Request) -> Result<Reply, RequestError> {
+        if request.method != Method::GET && self.endpoints.len() > 1 {
+            self.prefer_ready_endpoint().await;
+        }
         let mut causes = Vec::new();
         for _ in 0..self.endpoints.len() {
             match self.send_to(&self.endpoints[0], request).await {
@@ -222,6 +228,25 @@ impl Connection {
             self.endpoints.rotate_left(1);
         }
         Err(RequestError::Unavailable(causes))
+    }
+
+    /// Moves the first ready endpoint to the front, and keeps the order if there is none. A member that sheds its clients
+    /// closes the connection of a write, which looks like a lost response, so the write could not be repeated elsewhere.
+    async fn prefer_ready_endpoint(&mut self) {
+        for _ in 0..self.endpoints.len() {
+            if within(READINESS_WAIT_MAX, self.is_ready(&self.endpoints[0])).await == Some(true) {
+                return;
+            }
+            self.endpoints.rotate_left(1);
+        }
+    }
+
+    /// Any status but 503 counts as ready: old releases of etcd lack the page.
+    async fn is_ready(&self, url: &str) -> bool {
+        let Ok(connection) = self.connect(url).await else { return false };
+        let request = http::Request::get("/readyz").body(Bytes::new()).expect("a constant path");
+        let response = connection.send(request).await;
+        response.is_ok_and(|response| response.status != StatusCode::SERVICE_UNAVAILABLE)
     }
 
     async fn send_to(&self, url: &str, request: &Request) -> Result<(StatusCode, Reply), Attempt> {
@@ -259,6 +284,10 @@ impl Connection {
         let mut builder = http::Request::builder().method(&request.method).uri(&request.target);
         if !request.body.is_empty() {
             builder = builder.header(CONTENT_TYPE, request.content_type);
+        }
+        if self.endpoints.len() == 1 {
+            // With this header, a member that sheds its clients responds instead of closing the connection.
+            builder = builder.header(CONNECTION, "close");
         }
         if let Some(authorization) = &self.authorization {
             builder = builder.header(AUTHORIZATION, authorization);
@@ -324,5 +353,57 @@ async fn within<T>(limit: Duration, future: impl Future<Output = T>) -> Option<T
     match limit.is_zero() {
         true => Some(future.await),
         false => tokio::time::timeout(limit, future).await.ok(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::{BufRead, BufReader, Write};
+    use std::net::TcpListener;
+
+    use super::*;
+
+    /// The URL of a server that treats HTTP/1 requests as a member does. Its responses name `index`.
+    fn member(is_shedding: bool, index: u64) -> String {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let url = format!("http://{}", listener.local_addr().unwrap());
+        std::thread::spawn(move || {
+            for mut stream in listener.incoming().map_while(Result::ok) {
+                let lines = BufReader::new(&stream).lines().map_while(Result::ok);
+                let head: String = lines.take_while(|line| !line.is_empty()).collect();
+                let is_probe = head.starts_with("GET /readyz");
+                if is_shedding && !is_probe && !head.contains("connection: close") {
+                    continue;
+                }
+                let status = if is_shedding { 503 } else { 200 };
+                let response = format!("HTTP/1.1 {status} -\r\nx-etcd-index: {index}\r\n\r\n");
+                let _ = stream.write_all(response.as_bytes());
+            }
+        });
+        url
+    }
+
+    fn delete(endpoints: Vec<String>) -> Result<u64, RequestError> {
+        let mut connection = Connection {
+            endpoints,
+            files: ClientFiles::default(),
+            authorization: None,
+            header_timeout: Duration::ZERO,
+            total_timeout: Duration::from_secs(20),
+            is_debug: false,
+        };
+        let request = Request::new(Method::DELETE, format!("{KEYS}/a"));
+        client::block_on(connection.send(&request)).unwrap().map(|reply| reply.index)
+    }
+
+    #[test]
+    fn a_write_skips_a_member_that_sheds_its_clients() {
+        assert_eq!(delete(vec![member(true, 1), member(false, 2)]).unwrap(), 2);
+    }
+
+    #[test]
+    fn the_only_endpoint_responds_although_it_sheds_its_clients() {
+        let error = delete(vec![member(true, 1)]).unwrap_err();
+        assert_eq!(error.to_string(), "unexpected status code 503");
     }
 }

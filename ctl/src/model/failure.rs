@@ -117,6 +117,8 @@ fn timeout_remedy(why: &str) -> &'static str {
         "does the endpoint use TLS or require a client certificate? See --cacert, --cert and --key"
     } else if why.contains("certificate") {
         "check --cacert, --cert and --key, and that a SAN of the member's certificate matches the endpoint"
+    } else if why.contains(client::REFUSED) {
+        "the member cannot serve now, and sends its clients to the others: list all members in --endpoints"
     } else if why.starts_with("etcdserver: ") {
         remedy(why).unwrap_or(
             "the member is reachable, but did not serve the request: see endpoint status",
