@@ -67,6 +67,7 @@ pub async fn open(
     let method = RpcMethod::from_path(request.uri().path());
     let (mut request, mut tried) = (Replay::new(request), Vec::new());
     let (mut refused, mut is_leaderless) = (None, false);
+    let mut declined = None;
     while tried.len() < ATTEMPTS_MAX
         && request.can_be_sent()
         && let Some(member) = members.next_except(&tried)
@@ -83,11 +84,15 @@ pub async fn open(
                 }
             }
             Err(Failed::Unreached(reason, _)) => members.deactivate(member.clone(), &reason),
+            Err(Failed::Declined(reason)) => {
+                members.avoid(member.clone(), &reason);
+                declined = Some(format!("{} {}: {reason}", member.address(), client::REFUSED));
+            }
             Err(Failed::Lost(reason)) => return Err(format!("{}: {reason}", member.address())),
         }
         tried.push(member);
     }
-    refused.ok_or_else(|| nobody(members))
+    refused.ok_or_else(|| declined.unwrap_or_else(|| nobody(members)))
 }
 
 /// The error in these response headers, if it says that the call had no effect and another member may serve it.
@@ -187,8 +192,10 @@ pub async fn fetch(
     head.version = Version::HTTP_11;
     head.uri = origin(&head.uri);
     let only_reads = matches!(head.method, Method::GET | Method::HEAD | Method::OPTIONS);
-    for _ in 0..ATTEMPTS_MAX {
-        let Some(member) = members.next() else { break };
+    let mut tried = Vec::new();
+    while tried.len() < ATTEMPTS_MAX
+        && let Some(member) = members.next_except(&tried)
+    {
         let request = Request::from_parts(head.clone(), Full::new(body.clone()));
         match member.fetch(request).await {
             Ok(response) => return passed_on(response),
@@ -198,12 +205,15 @@ pub async fn fetch(
                      {reason}",
                     member.address()
                 );
+                members.avoid(member, &reason);
                 return refusal(StatusCode::BAD_GATEWAY, &line);
             }
-            Err(Failed::Unreached(reason, _) | Failed::Lost(reason)) => {
-                members.deactivate(member, &reason);
+            Err(Failed::Declined(reason) | Failed::Lost(reason)) => {
+                members.avoid(member.clone(), &reason)
             }
+            Err(Failed::Unreached(reason, _)) => members.deactivate(member.clone(), &reason),
         }
+        tried.push(member);
     }
     refusal(StatusCode::SERVICE_UNAVAILABLE, &nobody(members))
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 
-use super::rotation::Rotation;
+use super::rotation::{EndpointState, Rotation};
 
 /// A member, as an upstream endpoint of a proxy.
 pub trait Endpoint: Send + Sync + 'static {
@@ -20,6 +20,14 @@ pub trait Endpoint: Send + Sync + 'static {
     /// # Errors
     /// If it is not; it is then skipped for another retry delay.
     fn answers(&self) -> impl Future<Output = io::Result<()>> + Send;
+
+    /// Probes whether an avoided member serves clients again.
+    ///
+    /// # Errors
+    /// If it does not; it is then avoided for another retry delay.
+    fn serves(&self) -> impl Future<Output = io::Result<()>> + Send {
+        self.answers()
+    }
 }
 
 /// The members of a proxy and their round-robin state.
@@ -37,16 +45,14 @@ impl<E: Endpoint> Members<E> {
         Arc::new(Self { rotation: Mutex::new(rotation), retry_delay })
     }
 
-    /// The next active member; `None` while all have failed.
+    /// The next member; `None` while all are unreachable.
     pub fn next(&self) -> Option<Arc<E>> {
-        self.rotation.lock().next()
+        self.next_except(&[])
     }
 
-    /// The next active member that is not among `tried`.
+    /// The next member that is not among `tried`. An avoided member comes after all active ones.
     pub fn next_except(&self, tried: &[Arc<E>]) -> Option<Arc<E>> {
-        let mut rotation = self.rotation.lock();
-        let is_new = |member: &Arc<E>| !tried.iter().any(|old| Arc::ptr_eq(old, member));
-        (0..=tried.len()).find_map(|_| rotation.next().filter(is_new))
+        self.rotation.lock().next_except(tried)
     }
 
     /// All members, including those that are left out.
@@ -70,11 +76,21 @@ impl<E: Endpoint> Members<E> {
         self.rotation.lock().all().map(|member| member.address().to_owned()).collect()
     }
 
-    /// Deactivates a failed member until a probe succeeds.
+    /// Skips an unreachable member until it accepts connections.
     pub fn deactivate(self: &Arc<Self>, member: Arc<E>, error: &dyn Display) {
+        self.demote(member, EndpointState::Inactive, error);
+    }
+
+    /// Prefers the other members to one that has refused or lost a request, until it serves again. It remains the last
+    /// resort, because a member that sheds its clients still reports its status.
+    pub fn avoid(self: &Arc<Self>, member: Arc<E>, error: &dyn Display) {
+        self.demote(member, EndpointState::Avoided, error);
+    }
+
+    fn demote(self: &Arc<Self>, member: Arc<E>, state: EndpointState, error: &dyn Display) {
         let left = {
             let mut rotation = self.rotation.lock();
-            if !rotation.deactivate(&member) {
+            if !rotation.demote(&member, state) {
                 return;
             }
             rotation.count()
@@ -85,18 +101,20 @@ impl<E: Endpoint> Members<E> {
         host::task::spawn(Self::retry(Arc::downgrade(self), interval, member));
     }
 
-    /// Ends when the member answers, is no longer listed, or the list is dropped.
+    /// Ends when the member has recovered, is no longer listed, or the list is dropped.
     async fn retry(this: Weak<Self>, every: Duration, member: Arc<E>) {
         let address = member.address();
-        let lists_it = |this: Arc<Self>| this.all().iter().any(|other| Arc::ptr_eq(other, &member));
         loop {
-            if !this.upgrade().is_some_and(lists_it) {
-                return;
-            }
             tokio::time::sleep(every).await;
-            match member.answers().await {
+            let state = this.upgrade().and_then(|this| this.rotation.lock().state(&member));
+            let outcome = match state {
+                None | Some(EndpointState::Active) => return,
+                Some(EndpointState::Avoided) => member.serves().await,
+                Some(EndpointState::Inactive) => member.answers().await,
+            };
+            match outcome {
                 Ok(()) => break,
-                Err(error) => tracing::debug!(address, %error, "endpoint is still unreachable"),
+                Err(error) => tracing::debug!(address, %error, "endpoint has not recovered"),
             }
         }
         if let Some(this) = this.upgrade() {

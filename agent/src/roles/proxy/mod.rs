@@ -13,6 +13,8 @@ mod process;
 mod replay;
 mod rotation;
 mod socket;
+#[cfg(test)]
+mod tests;
 mod upstream;
 
 pub use self::command::Parsed;

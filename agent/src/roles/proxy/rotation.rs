@@ -2,7 +2,18 @@
 
 use std::sync::Arc;
 
-/// Endpoints in round-robin order. A deactivated one is skipped until it is reactivated.
+/// Whether an endpoint gets requests, from best to worst.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum EndpointState {
+    /// It takes its turn.
+    Active,
+    /// It has refused or lost a request, and is used only when no active endpoint is left to try.
+    Avoided,
+    /// It accepts no connections, and is skipped.
+    Inactive,
+}
+
+/// Endpoints in round-robin order.
 #[derive(Debug)]
 pub struct Rotation<T> {
     places: Vec<RotationEntry<T>>,
@@ -12,29 +23,23 @@ pub struct Rotation<T> {
 #[derive(Debug)]
 struct RotationEntry<T> {
     endpoint: Arc<T>,
-    is_inactive: bool,
+    state: EndpointState,
 }
 
 impl<T> Rotation<T> {
     /// All endpoints start active.
     pub fn new(endpoints: impl IntoIterator<Item = Arc<T>>) -> Self {
-        let place = |endpoint| RotationEntry { endpoint, is_inactive: false };
+        let place = |endpoint| RotationEntry { endpoint, state: EndpointState::Active };
         Self { places: endpoints.into_iter().map(place).collect(), turn: 0 }
     }
 
-    /// The next active endpoint, if there is one.
-    pub fn next(&mut self) -> Option<Arc<T>> {
-        for _ in 0..self.places.len() {
-            let place = &self.places[self.turn % self.places.len()];
-            self.turn = self.turn.wrapping_add(1);
-            if !place.is_inactive {
-                return Some(place.endpoint.clone());
-            }
-        }
-        None
+    /// The next active endpoint that is not among `tried`, or else the next such avoided one.
+    pub fn next_except(&mut self, tried: &[Arc<T>]) -> Option<Arc<T>> {
+        let active = self.next_in_state(EndpointState::Active, tried);
+        active.or_else(|| self.next_in_state(EndpointState::Avoided, tried))
     }
 
-    /// All endpoints, including deactivated ones.
+    /// All endpoints, in any state.
     pub fn all(&self) -> impl Iterator<Item = &Arc<T>> {
         self.places.iter().map(|place| &place.endpoint)
     }
@@ -42,44 +47,62 @@ impl<T> Rotation<T> {
     /// Replaces the endpoints. One that was there before keeps its state.
     pub fn replace(&mut self, endpoints: Vec<Arc<T>>) {
         let place = |endpoint: Arc<T>| {
-            let is_it = |place: &RotationEntry<T>| Arc::ptr_eq(&place.endpoint, &endpoint);
-            let is_inactive = self.places.iter().any(|place| is_it(place) && place.is_inactive);
-            RotationEntry { endpoint, is_inactive }
+            let state = self.state(&endpoint).unwrap_or(EndpointState::Active);
+            RotationEntry { endpoint, state }
         };
         self.places = endpoints.into_iter().map(place).collect();
     }
 
-    /// Deactivates an endpoint. Returns false if it was already inactive.
-    pub fn deactivate(&mut self, endpoint: &Arc<T>) -> bool {
-        self.set(endpoint, true)
+    /// The state of an endpoint; `None` if it is not listed.
+    pub fn state(&self, endpoint: &Arc<T>) -> Option<EndpointState> {
+        let place = self.places.iter().find(|place| Arc::ptr_eq(&place.endpoint, endpoint));
+        place.map(|place| place.state)
     }
 
-    /// Reactivates an endpoint. Returns false if it was already active.
-    pub fn reactivate(&mut self, endpoint: &Arc<T>) -> bool {
-        self.set(endpoint, false)
+    /// Moves an endpoint to `state`, unless its state is already worse. Returns whether it was active.
+    pub fn demote(&mut self, endpoint: &Arc<T>, state: EndpointState) -> bool {
+        let Some(place) = self.place_of(endpoint) else { return false };
+        let was_active = place.state == EndpointState::Active;
+        place.state = place.state.max(state);
+        was_active
+    }
+
+    /// Makes an endpoint active.
+    pub fn reactivate(&mut self, endpoint: &Arc<T>) {
+        if let Some(place) = self.place_of(endpoint) {
+            place.state = EndpointState::Active;
+        }
     }
 
     /// The number of active endpoints.
     pub fn count(&self) -> usize {
-        self.places.iter().filter(|place| !place.is_inactive).count()
+        self.places.iter().filter(|place| place.state == EndpointState::Active).count()
     }
 
-    fn set(&mut self, endpoint: &Arc<T>, is_inactive: bool) -> bool {
-        let mut places = self.places.iter_mut();
-        let place = places.find(|place| Arc::ptr_eq(&place.endpoint, endpoint));
-        place.is_some_and(|place| {
-            std::mem::replace(&mut place.is_inactive, is_inactive) != is_inactive
-        })
+    fn next_in_state(&mut self, state: EndpointState, tried: &[Arc<T>]) -> Option<Arc<T>> {
+        for _ in 0..self.places.len() {
+            let place = &self.places[self.turn % self.places.len()];
+            self.turn = self.turn.wrapping_add(1);
+            let is_tried = tried.iter().any(|old| Arc::ptr_eq(old, &place.endpoint));
+            if place.state == state && !is_tried {
+                return Some(place.endpoint.clone());
+            }
+        }
+        None
+    }
+
+    fn place_of(&mut self, endpoint: &Arc<T>) -> Option<&mut RotationEntry<T>> {
+        self.places.iter_mut().find(|place| Arc::ptr_eq(&place.endpoint, endpoint))
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use super::EndpointState::{Avoided, Inactive};
     use super::*;
 
     fn turns(rotation: &mut Rotation<&str>, count: usize) -> String {
-        let names = (0..count).map(|_| rotation.next().map_or("-".into(), |name| name.to_string()));
-        names.collect()
+        (0..count).map(|_| rotation.next_except(&[]).map_or("-", |name| *name)).collect()
     }
 
     #[test]
@@ -87,12 +110,24 @@ mod tests {
         let [a, b, c] = ["a", "b", "c"].map(Arc::new);
         let mut rotation = Rotation::new([a.clone(), b.clone(), c.clone()]);
         assert_eq!(turns(&mut rotation, 4), "abca");
-        assert!(rotation.deactivate(&b) && !rotation.deactivate(&b), "once");
+        assert!(rotation.demote(&b, Inactive) && !rotation.demote(&b, Inactive), "once");
         assert_eq!((turns(&mut rotation, 4), rotation.count()), ("caca".to_owned(), 2));
-        assert!(rotation.deactivate(&a) && rotation.deactivate(&c));
+        assert!(rotation.demote(&a, Inactive) && rotation.demote(&c, Inactive));
         assert_eq!((turns(&mut rotation, 1), rotation.count()), ("-".to_owned(), 0));
-        assert!(rotation.reactivate(&b) && !rotation.reactivate(&b), "once");
+        rotation.reactivate(&b);
         assert_eq!(turns(&mut rotation, 2), "bb");
-        assert!(!rotation.deactivate(&Arc::new("a")), "a different endpoint with the same name");
+        assert!(!rotation.demote(&Arc::new("b"), Inactive), "another endpoint with the same name");
+    }
+
+    #[test]
+    fn an_avoided_endpoint_is_the_last_resort() {
+        let [a, b] = ["a", "b"].map(Arc::new);
+        let mut rotation = Rotation::new([a.clone(), b.clone()]);
+        rotation.demote(&a, Avoided);
+        assert_eq!(turns(&mut rotation, 3), "bbb");
+        assert_eq!(rotation.next_except(std::slice::from_ref(&b)), Some(a));
+        rotation.demote(&b, Inactive);
+        rotation.demote(&b, Avoided);
+        assert_eq!(turns(&mut rotation, 3), "aaa");
     }
 }

@@ -3,19 +3,20 @@
 use std::future::poll_fn;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures::FutureExt;
-use h2::client::{Connection, SendRequest};
+use h2::client::{Connection, ResponseFuture, SendRequest};
 use h2::{Ping, PingPong, Reason, RecvStream, SendStream};
 use http::{Request, Response, Uri};
 use http_body::{Body, Frame};
 use http_body_util::{BodyExt, Limited};
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::time::{sleep, timeout};
+use tokio::sync::Notify;
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 use transport::http2::WriteCoalescer;
 use transport::rpc::request_body::RequestBody;
 
@@ -45,6 +46,10 @@ impl Default for KeepAlive {
     }
 }
 
+/// The least time between a ping and a later one that checks the connection: the default of a member's
+/// `--grpc-keepalive-min-time`.
+const CHECK_INTERVAL_MIN: Duration = Duration::from_secs(5);
+
 /// Bounds on reading a member's `/version` page.
 const VERSION_WAIT_MAX: Duration = Duration::from_secs(5);
 const VERSION_BYTES_MAX: usize = 4 << 10;
@@ -62,12 +67,49 @@ struct State {
     has_ended: AtomicBool,
     /// Cloned by each call, so that the reference count shows the calls in flight.
     under_way: Arc<()>,
+    /// The number of calls that have received their response headers.
+    responses: AtomicU64,
+    /// Requests a ping ahead of the keepalive interval.
+    check: Notify,
+}
+
+impl State {
+    fn has_calls(&self) -> bool {
+        Arc::strong_count(&self.under_way) > 1
+    }
+}
+
+/// A call that awaits its response headers. A client that times out drops it.
+struct PendingCall<'a> {
+    state: &'a State,
+    /// [`State::responses`] when the call was sent.
+    responses_before: u64,
+    /// `None` once the call has an outcome.
+    under_way: Option<Arc<()>>,
+}
+
+impl Drop for PendingCall<'_> {
+    /// Doubts a connection on which no call has had a response since this abandoned one was sent.
+    fn drop(&mut self) {
+        let is_abandoned = self.under_way.take().is_some();
+        if !is_abandoned || self.state.responses.load(Ordering::Relaxed) != self.responses_before {
+            return;
+        }
+        if self.state.has_calls() {
+            self.state.check.notify_one();
+        } else {
+            // Members disconnect a client that pings with no call open, and a new connection disturbs nobody.
+            self.state.has_ended.store(true, Ordering::Release);
+        }
+    }
 }
 
 /// Why a call got no response.
 pub enum Refused {
     /// The connection takes no calls any more.
     Closed(Box<Request<RequestBody>>),
+    /// The member declined the call unprocessed.
+    Declined(h2::Error),
     /// The call may have been carried out.
     Lost(h2::Error),
 }
@@ -111,7 +153,7 @@ impl Calls {
         Ok(Self { masking: Masking::for_version_page(&page.unwrap_or_default()), ..self })
     }
 
-    /// Whether the connection has closed.
+    /// Whether the connection has closed, or must take no further calls.
     pub fn is_closed(&self) -> bool {
         self.state.has_ended.load(Ordering::Acquire)
     }
@@ -152,12 +194,28 @@ impl Calls {
         if !is_over {
             host::task::spawn(pass_on(body, rest));
         }
-        let under_way = state.under_way.clone();
-        let mut answer = answer.await.map_err(Refused::Lost)?;
+        let mut answer = response(answer, &state).await?;
         if is_anonymous {
             identity::explain_call(answer.headers_mut());
         }
-        Ok(answer.map(|body| CallAnswer { body, _under_way: under_way }))
+        Ok(answer)
+    }
+}
+
+/// Waits for the response headers of a call.
+async fn response(answer: ResponseFuture, state: &State) -> Result<Response<CallAnswer>, Refused> {
+    let responses_before = state.responses.load(Ordering::Relaxed);
+    let under_way = Some(state.under_way.clone());
+    let mut pending = PendingCall { state, responses_before, under_way };
+    let outcome = answer.await;
+    let under_way = pending.under_way.take().expect("set above");
+    match outcome {
+        Ok(answer) => {
+            state.responses.fetch_add(1, Ordering::Relaxed);
+            Ok(answer.map(|body| CallAnswer { body, _under_way: under_way }))
+        }
+        Err(error) if client::is_unprocessed(&error) => Err(Refused::Declined(error)),
+        Err(error) => Err(Refused::Lost(error)),
     }
 }
 
@@ -180,15 +238,30 @@ async fn drive<S>(
     state.has_ended.store(true, Ordering::Release);
 }
 
-/// Returns when a keepalive ping goes unanswered.
+/// Returns when a ping goes unanswered: a keepalive ping, or one that checks the connection after an abandoned call.
 async fn keepalive_timeout(mut pings: PingPong, keepalive: KeepAlive, state: &State) {
-    let Some(interval) = keepalive.interval else { return std::future::pending().await };
+    let mut next_check = Instant::now();
     loop {
-        sleep(interval).await;
-        let is_waited_for = keepalive.while_idle || Arc::strong_count(&state.under_way) > 1;
-        if is_waited_for
-            && !matches!(timeout(keepalive.timeout, pings.ping(Ping::opaque())).await, Ok(Ok(_)))
-        {
+        let interval = async {
+            match keepalive.interval {
+                Some(interval) => sleep(interval).await,
+                None => std::future::pending().await,
+            }
+        };
+        let check = async {
+            sleep_until(next_check).await;
+            state.check.notified().await;
+        };
+        tokio::select! {
+            biased;
+            () = interval => {}
+            () = check => {}
+        }
+        if !keepalive.while_idle && !state.has_calls() {
+            continue;
+        }
+        next_check = Instant::now() + CHECK_INTERVAL_MIN;
+        if !matches!(timeout(keepalive.timeout, pings.ping(Ping::opaque())).await, Ok(Ok(_))) {
             return;
         }
     }

@@ -10,17 +10,19 @@ mod identity;
 use std::collections::HashMap;
 use std::io;
 use std::thread::{self, ThreadId};
+use std::time::Duration;
 
 use bytes::Bytes;
 use client::http1;
 use http::header::HOST;
 use http::uri::{Authority, PathAndQuery, Scheme};
-use http::{HeaderValue, Request, Response, Uri};
+use http::{HeaderValue, Request, Response, StatusCode, Uri};
 use http_body_util::Full;
 use hyper::body::Incoming;
 use parking_lot::Mutex;
 use tls::{Alpn, ClientFiles, Policy};
 use tokio::net::TcpStream;
+use tokio::time::timeout;
 use transport::rpc::request_body::RequestBody;
 
 pub use self::calls::{CallAnswer, KeepAlive};
@@ -31,6 +33,9 @@ use super::{addresses, socket};
 
 /// Maximum number of pooled HTTP/1 connections.
 const SPARE_MAX: usize = 128;
+
+/// The time limit for `/readyz`, whose own checks take up to 5 s.
+const READINESS_WAIT_MAX: Duration = Duration::from_secs(10);
 
 /// How all members are reached over TLS.
 #[derive(Clone, Debug)]
@@ -70,6 +75,8 @@ impl Security {
 pub enum Failed<R> {
     /// The request was not sent, so it can be retried on another member.
     Unreached(String, R),
+    /// The member declined the request unprocessed, as when it sheds its clients. Another member may get the request.
+    Declined(String),
     /// The request may have been executed.
     Lost(String),
 }
@@ -139,6 +146,7 @@ impl Upstream {
             match calls.call(request).await {
                 Ok(answer) => return Ok(answer),
                 Err(Refused::Closed(unsent)) => request = *unsent,
+                Err(Refused::Declined(error)) => return Err(Failed::Declined(error.to_string())),
                 Err(Refused::Lost(error)) => return Err(Failed::Lost(error.to_string())),
             }
         }
@@ -162,7 +170,10 @@ impl Upstream {
         let (mut head, body) = request.into_parts();
         let is_anonymous =
             self.has_common_name() && identity::mask_http(head.uri.path(), &mut head.headers);
+        let mut pending = PendingFetch { spare: &self.spare, is_answered: false };
         let mut response = self.send(Request::from_parts(head, body)).await?;
+        pending.is_answered = true;
+        drop(pending);
         if is_anonymous {
             identity::explain_http(&mut response);
         }
@@ -286,5 +297,32 @@ impl Endpoint for Upstream {
 
     async fn answers(&self) -> io::Result<()> {
         socket::connect(&self.address).await.map(drop)
+    }
+
+    async fn serves(&self) -> io::Result<()> {
+        let request = Request::get("/readyz").header(HOST, self.authority.as_str());
+        let request = request.body(Full::default()).map_err(io::Error::other)?;
+        let asking =
+            async { self.open().await?.send_request(request).await.map_err(io::Error::other) };
+        // Any other status counts as ready: old releases of etcd lack this page.
+        if timeout(READINESS_WAIT_MAX, asking).await??.status() == StatusCode::SERVICE_UNAVAILABLE {
+            return Err(io::Error::other("the member is not ready"));
+        }
+        Ok(())
+    }
+}
+
+/// Empties the pool when a request fails, or its client gives up. Whatever killed that request's connection has probably
+/// killed the idle ones too, and each of them would cost another request.
+struct PendingFetch<'a> {
+    spare: &'a Mutex<Vec<http1::Sender>>,
+    is_answered: bool,
+}
+
+impl Drop for PendingFetch<'_> {
+    fn drop(&mut self) {
+        if !self.is_answered {
+            self.spare.lock().clear();
+        }
     }
 }

@@ -24,6 +24,10 @@ use crate::roles::proxy::grpc::messages::Messages;
 /// The pause before another member is asked.
 const PAUSE: Duration = Duration::from_millis(100);
 
+/// The pause once every member has failed the watch. Each attempt at a member that sheds its clients takes a new
+/// connection.
+const LONG_PAUSE: Duration = Duration::from_millis(500);
+
 /// Requests on their way to the member.
 const REQUESTS_MAX: usize = 2;
 
@@ -118,12 +122,11 @@ impl Feed {
                 return;
             }
             self.attempts += 1;
-            if failure.text == api::Error::NoLeader.text()
-                && self.attempts > self.watches.members.all().len()
-            {
+            let has_tried_all = self.attempts > self.watches.members.all().len();
+            if has_tried_all && failure.text == api::Error::NoLeader.text() {
                 self.watches.leaderless.notify_waiters();
             }
-            sleep(PAUSE).await;
+            sleep(if has_tried_all { LONG_PAUSE } else { PAUSE }).await;
         }
     }
 
