@@ -1,5 +1,11 @@
 //! What a front end has observed, and the thresholds that apply to single observations.
 
+use crate::Impairment;
+
+/// How many raft entries a member may lag. etcd rejects writes when its applied index is this far behind its commit
+/// index.
+const ENTRIES_BEHIND_MAX: u64 = 5_000;
+
 /// Leaves time to delete and compact before writes are refused. etcd's alert begins at 95%.
 const QUOTA_LOW_PERCENT: u64 = 80;
 
@@ -34,8 +40,10 @@ pub struct Facts<M> {
     pub local_conditions: Vec<String>,
     /// The lines in which other members have asked for an operator.
     pub remote_conditions: Vec<(M, String)>,
-    /// Members whose disk is full.
-    pub full_disks: Vec<M>,
+    /// The impairments of voters. A voter may have several.
+    pub impaired_voters: Vec<(M, Impairment)>,
+    /// The impairments of learners.
+    pub impaired_learners: Vec<(M, Impairment)>,
     /// The replication progress of reachable members.
     pub progress: Vec<(M, Progress)>,
     /// For each member with TLS, the certificate that expires first.
@@ -51,7 +59,9 @@ pub enum Quorum {
     Available,
     /// A quorum of voters responds to the observer, but none of them knows a leader.
     Leaderless,
-    /// Too few voters respond, or the observing member cannot complete a linearizable read.
+    /// A quorum of voters responds, but writes do not commit. Reads may still work.
+    Stalled,
+    /// Too few voters respond, or the observing member knows no leader.
     Lost,
 }
 
@@ -117,7 +127,8 @@ impl<M> Default for Facts<M> {
             quotas: Vec::new(),
             local_conditions: Vec::new(),
             remote_conditions: Vec::new(),
-            full_disks: Vec::new(),
+            impaired_voters: Vec::new(),
+            impaired_learners: Vec::new(),
             progress: Vec::new(),
             certificates: Vec::new(),
             now_s: 0,
@@ -140,6 +151,13 @@ impl QuotaUsage {
     pub fn percent(self) -> u64 {
         let percent = (u128::from(self.in_use_bytes) * 100).checked_div(self.quota_bytes.into());
         u64::try_from(percent.unwrap_or(0)).unwrap_or(u64::MAX)
+    }
+}
+
+impl Progress {
+    /// Whether the member is too many entries behind. This also covers etcd, which reports no [`Impairment`].
+    pub fn is_lagging(self) -> bool {
+        self.entries_behind > ENTRIES_BEHIND_MAX
     }
 }
 

@@ -4,11 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{ClusterSize, Expiry, Facts, Quorum, QuotaUsage};
-
-/// How many raft entries a member may lag. etcd rejects writes when its applied index is this far behind its commit
-/// index.
-const ENTRIES_BEHIND_MAX: u64 = 5_000;
+use crate::{ClusterSize, Expiry, Facts, FindingKind, Impairment, Quorum, QuotaUsage};
 
 /// A problem that an operator should know of. The variants are ordered worst first.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -17,6 +13,8 @@ pub enum Finding<M> {
     NoQuorum(Vec<M>),
     /// Enough voters run, but they have not elected a leader.
     NoLeader,
+    /// A quorum of voters responds, but writes do not commit. No member is lost, so a recovery is never the remedy.
+    WritesStalled,
     /// Members or endpoints belong to separate clusters. Holds the distinct cluster IDs in ascending order.
     DifferentClusters(Vec<u64>),
     /// The members' data differs and no majority agrees, so every member rejects requests.
@@ -32,18 +30,18 @@ pub enum Finding<M> {
     },
     /// These voters are unreachable. Also follows a [`Finding::NoQuorum`] that holds any.
     UnreachableVoters(Vec<M>),
+    /// The voter responds, but the cluster cannot count on it if another voter stops.
+    ImpairedVoter(M, Impairment),
     /// A line of [`Facts::local_conditions`].
     LocalCondition(String),
     /// There are fewer or more voters than desired. Only a warning, because every scaling passes through this state.
     WrongSize(ClusterSize),
     /// These learners are unreachable, which does not affect the quorum.
     UnreachableLearners(Vec<M>),
-    /// The member refuses writes, because its disk is full.
-    DiskFull(M),
+    /// The learner has an impairment, which does not affect the quorum.
+    ImpairedLearner(M, Impairment),
     /// A line of [`Facts::remote_conditions`].
     RemoteCondition(M, String),
-    /// The member lags by this many raft entries.
-    Lagging(M, u64),
     /// The member's database is near its quota, and writes still succeed.
     QuotaLow(M, QuotaUsage),
     /// A certificate of the member has expired or soon will.
@@ -63,9 +61,9 @@ pub enum Finding<M> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Verdict {
-    /// All voters are reachable and all requests are served. There may be warnings.
+    /// All requests are served, and the cluster can lose as many voters as its size promises. There may be warnings.
     Healthy,
-    /// No quorum: writes and linearizable reads fail.
+    /// Writes fail, for lack of a quorum or because they do not commit.
     Down,
     /// There is a quorum, but something needs an operator. Also any verdict that only a newer release knows.
     #[serde(other)]
@@ -73,11 +71,13 @@ pub enum Verdict {
 }
 
 /// Returns the findings, worst first; none for a cluster that needs no attention.
-pub fn findings<M: Clone>(facts: Facts<M>) -> Vec<Finding<M>> {
+pub fn findings<M: Clone + PartialEq>(mut facts: Facts<M>) -> Vec<Finding<M>> {
+    add_lagging_members(&mut facts);
     let mut found = Vec::new();
     match facts.quorum {
         Quorum::Available => {}
         Quorum::Leaderless => found.push(Finding::NoLeader),
+        Quorum::Stalled => found.push(Finding::WritesStalled),
         Quorum::Lost => found.push(Finding::NoQuorum(facts.unreachable_voters.clone())),
     }
     let mut cluster_ids = facts.cluster_ids;
@@ -94,32 +94,100 @@ pub fn findings<M: Clone>(facts: Facts<M>) -> Vec<Finding<M>> {
         found.push(Finding::NoSpace { alarms: facts.no_space, quotas: std::mem::take(&mut low) });
     }
     found.extend(unless_empty(facts.unreachable_voters).map(Finding::UnreachableVoters));
+    facts.impaired_voters.sort_by_key(|(_, impairment)| *impairment);
+    for (voter, impairment) in facts.impaired_voters {
+        found.push(Finding::ImpairedVoter(voter, impairment));
+    }
     found.extend(facts.local_conditions.into_iter().map(Finding::LocalCondition));
 
     found.extend(facts.size.filter(|size| size.voters != size.desired).map(Finding::WrongSize));
     found.extend(unless_empty(facts.unreachable_learners).map(Finding::UnreachableLearners));
-    found.extend(facts.full_disks.into_iter().map(Finding::DiskFull));
+    for (learner, impairment) in &facts.impaired_learners {
+        found.push(Finding::ImpairedLearner(learner.clone(), *impairment));
+    }
     let conditions = facts.remote_conditions.into_iter();
     found.extend(conditions.map(|(member, line)| Finding::RemoteCondition(member, line)));
-    let (lagging, caught_up): (Vec<_>, Vec<_>) =
-        facts.progress.into_iter().partition(|(_, it)| it.entries_behind > ENTRIES_BEHIND_MAX);
-    found.extend(
-        lagging.into_iter().map(|(member, it)| Finding::Lagging(member, it.entries_behind)),
-    );
     found.extend(low.into_iter().map(|(member, usage)| Finding::QuotaLow(member, usage)));
     found.extend(facts.certificates.into_iter().filter_map(|(member, validity)| {
         let expiry = validity.warning(facts.now_s)?;
         Some(Finding::Certificate { member, not_after_s: validity.not_after_s, expiry })
     }));
     if facts.quorum == Quorum::Available {
-        let learners = caught_up.into_iter().filter(|(_, it)| it.is_learner);
-        found.extend(learners.map(|(member, _)| Finding::Promotable(member)));
+        for (member, progress) in facts.progress {
+            let is_impaired = facts.impaired_learners.iter().any(|(other, _)| *other == member);
+            if progress.is_learner && !is_impaired {
+                found.push(Finding::Promotable(member));
+            }
+        }
     }
     found
 }
 
+/// Adds [`Impairment::Lagging`] for the members that are far behind and have not reported that themselves.
+fn add_lagging_members<M: Clone + PartialEq>(facts: &mut Facts<M>) {
+    for (member, progress) in &facts.progress {
+        let impaired = if progress.is_learner {
+            &mut facts.impaired_learners
+        } else {
+            &mut facts.impaired_voters
+        };
+        let lagging = (member.clone(), Impairment::Lagging);
+        if progress.is_lagging() && !impaired.contains(&lagging) {
+            impaired.push(lagging);
+        }
+    }
+}
+
 fn unless_empty<M>(members: Vec<M>) -> Option<Vec<M>> {
     (!members.is_empty()).then_some(members)
+}
+
+impl<M> Finding<M> {
+    /// The finding's kind.
+    pub fn kind(&self) -> FindingKind {
+        match self {
+            Self::NoQuorum(_) => FindingKind::NoQuorum,
+            Self::NoLeader => FindingKind::NoLeader,
+            Self::WritesStalled => FindingKind::WritesStalled,
+            Self::DifferentClusters(_) => FindingKind::DifferentClusters,
+            Self::ClusterCorrupt => FindingKind::ClusterCorrupt,
+            Self::Corrupt(_) => FindingKind::Corrupt,
+            Self::NoSpace { .. } => FindingKind::NoSpace,
+            Self::UnreachableVoters(_) => FindingKind::UnreachableVoter,
+            Self::ImpairedVoter(_, impairment) => impairment.kind(),
+            Self::LocalCondition(_) => FindingKind::LocalCondition,
+            Self::WrongSize(_) => FindingKind::WrongSize,
+            Self::UnreachableLearners(_) => FindingKind::UnreachableLearner,
+            Self::ImpairedLearner(..) => FindingKind::ImpairedLearner,
+            Self::RemoteCondition(..) => FindingKind::RemoteCondition,
+            Self::QuotaLow(..) => FindingKind::QuotaLow,
+            Self::Certificate { .. } => FindingKind::Certificate,
+            Self::Promotable(_) => FindingKind::Promotable,
+        }
+    }
+
+    /// The members that each have this problem; none for a problem of the whole cluster, and for a local condition.
+    pub fn members(&self) -> &[M] {
+        match self {
+            Self::NoQuorum(_)
+            | Self::NoLeader
+            | Self::WritesStalled
+            | Self::DifferentClusters(_)
+            | Self::ClusterCorrupt
+            | Self::NoSpace { .. }
+            | Self::LocalCondition(_)
+            | Self::WrongSize(_) => &[],
+            Self::Corrupt(members)
+            | Self::UnreachableVoters(members)
+            | Self::UnreachableLearners(members) => members,
+            Self::ImpairedVoter(member, _)
+            | Self::ImpairedLearner(member, _)
+            | Self::RemoteCondition(member, _)
+            | Self::QuotaLow(member, _)
+            | Self::Certificate { member, .. }
+            | Self::Promotable(member) => std::slice::from_ref(member),
+        }
+    }
 }
 
 impl Verdict {
@@ -127,28 +195,7 @@ impl Verdict {
     ///
     /// Warnings leave a cluster healthy: a rolling upgrade waits for that verdict after each member.
     pub fn of<M>(findings: &[Finding<M>]) -> Self {
-        match findings.first() {
-            Some(Finding::NoQuorum(_) | Finding::NoLeader) => Self::Down,
-            Some(
-                Finding::DifferentClusters(_)
-                | Finding::ClusterCorrupt
-                | Finding::Corrupt(_)
-                | Finding::NoSpace { .. }
-                | Finding::UnreachableVoters(_)
-                | Finding::LocalCondition(_),
-            ) => Self::Degraded,
-            Some(
-                Finding::WrongSize(_)
-                | Finding::UnreachableLearners(_)
-                | Finding::DiskFull(_)
-                | Finding::RemoteCondition(..)
-                | Finding::Lagging(..)
-                | Finding::QuotaLow(..)
-                | Finding::Certificate { .. }
-                | Finding::Promotable(_),
-            )
-            | None => Self::Healthy,
-        }
+        findings.first().map_or(Self::Healthy, |worst| worst.kind().verdict())
     }
 }
 

@@ -2,14 +2,22 @@
 //!
 //! A front end collects [`Facts`], calls [`findings`], and words each [`Finding`] with the remedies that its user has.
 //! [`Verdict::of`] sums the findings up. [`QuotaUsage`] and [`Validity`] hold the thresholds for quotas and certificates.
+//! [`may_stop`] is the rule for everything that stops a voter.
 //!
 //! The crate does no I/O, reads no clock and depends only on serde, because every hook of the charm links it
 //! (docs/design/decisions/0022-one-list-of-health-findings.md).
 
+mod example;
 mod facts;
 mod findings;
+mod impairment;
+mod kind;
+mod stop;
 #[cfg(test)]
 mod tests;
 
 pub use facts::{ClusterSize, Expiry, Facts, Progress, Quorum, QuotaUsage, Validity};
 pub use findings::{Finding, Verdict, findings};
+pub use impairment::Impairment;
+pub use kind::FindingKind;
+pub use stop::{StopVerdict, VoterState, may_stop};

@@ -17,9 +17,10 @@ fn warnings() -> Facts<char> {
         unreachable_learners: vec!['l'],
         quotas: vec![('a', usage(800)), ('b', usage(799))],
         remote_conditions: vec![('b', "stop the copy".to_owned())],
-        full_disks: vec!['b'],
+        impaired_learners: vec![('k', Impairment::DiskFull)],
         progress: vec![
             ('a', progress(0, false)),
+            ('k', progress(0, true)),
             ('m', progress(5_000, true)),
             ('n', progress(5_001, true)),
         ],
@@ -34,9 +35,9 @@ fn warnings_leave_the_cluster_healthy() {
     let found = findings(warnings());
     let expected = [
         Finding::UnreachableLearners(vec!['l']),
-        Finding::DiskFull('b'),
+        Finding::ImpairedLearner('k', Impairment::DiskFull),
+        Finding::ImpairedLearner('n', Impairment::Lagging),
         Finding::RemoteCondition('b', "stop the copy".to_owned()),
-        Finding::Lagging('n', 5_001),
         Finding::QuotaLow('a', usage(800)),
         Finding::Certificate { member: 'a', not_after_s: 9, expiry: Expiry::Soon { left_s: 7 } },
         Finding::Promotable('m'),
@@ -72,6 +73,11 @@ fn each_problem_decides_the_verdict_despite_warnings() {
     for (facts, verdict) in [
         (Facts { quorum: Quorum::Lost, ..warnings() }, Verdict::Down),
         (Facts { quorum: Quorum::Leaderless, ..warnings() }, Verdict::Down),
+        (Facts { quorum: Quorum::Stalled, ..warnings() }, Verdict::Down),
+        (
+            Facts { impaired_voters: vec![('b', Impairment::DiskFull)], ..warnings() },
+            Verdict::Degraded,
+        ),
         (Facts { corrupt: vec![Some('b')], ..warnings() }, Verdict::Degraded),
         (Facts { corrupt: vec![None], ..warnings() }, Verdict::Degraded),
         (Facts { no_space: vec!['b'], ..warnings() }, Verdict::Degraded),
@@ -83,6 +89,32 @@ fn each_problem_decides_the_verdict_despite_warnings() {
         let found = findings(facts);
         assert_eq!(Verdict::of(&found), verdict, "{found:?}");
     }
+}
+
+#[test]
+fn every_kind_has_an_example_and_a_name_of_its_own() {
+    for kind in FindingKind::ALL.iter().copied() {
+        let kinds: Vec<_> = findings(Facts::example(kind, 'b')).iter().map(Finding::kind).collect();
+        assert_eq!(kinds, [kind]);
+        assert_eq!(FindingKind::parse(kind.as_str()), Some(kind));
+    }
+}
+
+#[test]
+fn voter_that_is_far_behind_is_lagging_once_and_degrades_the_cluster() {
+    let behind = Progress { entries_behind: 5_001, is_learner: false };
+    let found = findings(Facts {
+        progress: vec![('b', behind), ('c', behind)],
+        impaired_voters: vec![('b', Impairment::Lagging), ('b', Impairment::LogStalled)],
+        ..Facts::default()
+    });
+    let expected = [
+        Finding::ImpairedVoter('b', Impairment::LogStalled),
+        Finding::ImpairedVoter('b', Impairment::Lagging),
+        Finding::ImpairedVoter('c', Impairment::Lagging),
+    ];
+    assert_eq!(found, expected);
+    assert_eq!(Verdict::of(&found), Verdict::Degraded);
 }
 
 #[test]

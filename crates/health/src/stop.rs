@@ -1,0 +1,119 @@
+//! Whether a voter may stop now. A learner always may.
+
+use crate::Impairment;
+
+/// What a voter contributes to the quorum.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum VoterState {
+    /// The voter serves and reports no impairment. Earlier releases report none, so an upgrade can begin.
+    Serving,
+    /// The voter responds, with this as its worst impairment.
+    Impaired(Impairment),
+    /// The voter is unreachable, or runs without serving for an unknown reason.
+    Absent,
+}
+
+/// What stopping one voter would do to the cluster.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum StopVerdict<M> {
+    /// The voter may stop: the others all serve, or the stopping voter is itself the one to repair.
+    Safe,
+    /// A cluster of one or two voters has no spare, so waiting would not avoid the interruption.
+    Interrupts,
+    /// The quorum would survive, but this other voter has a fault, which should be repaired first.
+    OtherFault(M, VoterState),
+    /// The quorum would be lost, because this other voter has a fault.
+    LosesQuorum(M, VoterState),
+}
+
+impl VoterState {
+    /// The state of a voter that responds with these impairments.
+    pub fn with(impairments: &[Impairment]) -> Self {
+        impairments.iter().min().map_or(Self::Serving, |worst| Self::Impaired(*worst))
+    }
+
+    /// Whether the voter still appends and acknowledges entries, if slowly or only deletions.
+    fn acknowledges(self) -> bool {
+        !matches!(self, Self::Absent | Self::Impaired(Impairment::LogStalled))
+    }
+}
+
+/// Judges stopping a voter that is in state `own`, given all `others`.
+///
+/// Only a serving voter is a spare for a serving voter. A faulty voter may stop whenever the quorum does not depend on
+/// it, or nobody could repair a cluster whose disks are all full.
+pub fn may_stop<M: Clone>(own: VoterState, others: &[(M, VoterState)]) -> StopVerdict<M> {
+    let voters = others.len() + 1;
+    let quorum = voters / 2 + 1;
+    let serving = others.iter().filter(|(_, state)| *state == VoterState::Serving).count();
+    let acknowledging = others.iter().filter(|(_, state)| state.acknowledges()).count();
+
+    if own == VoterState::Impaired(Impairment::LogStalled) {
+        return StopVerdict::Safe;
+    }
+    if own != VoterState::Serving && acknowledging >= quorum {
+        return StopVerdict::Safe;
+    }
+    if own != VoterState::Serving && acknowledging == others.len() {
+        return StopVerdict::Interrupts;
+    }
+    let faulty = others.iter().find(|(_, state)| *state != VoterState::Serving);
+    match faulty.cloned() {
+        None if serving >= quorum => StopVerdict::Safe,
+        None => StopVerdict::Interrupts,
+        Some((member, state)) if serving >= quorum => StopVerdict::OtherFault(member, state),
+        Some((member, state)) => StopVerdict::LosesQuorum(member, state),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const STALLED: VoterState = VoterState::Impaired(Impairment::LogStalled);
+    const FULL: VoterState = VoterState::Impaired(Impairment::DiskFull);
+
+    /// The first voter stops. `S` serves, `-` is absent, `w` and `d` have a stalled WAL or database disk, `f` is full,
+    /// `l` lags, and `s` sheds its clients.
+    fn verdict(voters: &str) -> StopVerdict<usize> {
+        let state = |letter| match letter {
+            'S' => VoterState::Serving,
+            '-' => VoterState::Absent,
+            'w' => STALLED,
+            'f' => FULL,
+            'd' => VoterState::Impaired(Impairment::DatabaseStalled),
+            'l' => VoterState::Impaired(Impairment::Lagging),
+            's' => VoterState::Impaired(Impairment::Shedding),
+            _ => panic!("no state is written {letter}"),
+        };
+        let states: Vec<_> = voters.chars().map(state).enumerate().collect();
+        may_stop(states[0].1, &states[1..])
+    }
+
+    #[test]
+    fn impaired_or_absent_voter_is_no_spare() {
+        assert_eq!(verdict("SSS"), StopVerdict::Safe);
+        for voters in ["SS-", "SSw", "SSd", "SSf", "SSl", "SSs"] {
+            assert!(matches!(verdict(voters), StopVerdict::LosesQuorum(2, _)), "{voters}");
+        }
+        assert_eq!(verdict("SSSSf"), StopVerdict::OtherFault(4, FULL));
+        assert_eq!(verdict("SSSwf"), StopVerdict::LosesQuorum(3, STALLED));
+    }
+
+    #[test]
+    fn faulty_voter_may_stop_unless_the_quorum_depends_on_it() {
+        for voters in ["wSS", "dSS", "fSS", "lSS", "-SS", "fff", "wwS", "wS-", "-SSS-"] {
+            assert_eq!(verdict(voters), StopVerdict::Safe, "{voters}");
+        }
+        for voters in ["fS-", "lSw", "-S-"] {
+            assert!(matches!(verdict(voters), StopVerdict::LosesQuorum(2, _)), "{voters}");
+        }
+    }
+
+    #[test]
+    fn one_or_two_voters_have_no_spare_to_wait_for() {
+        for voters in ["S", "SS", "f", "fS", "ff"] {
+            assert_eq!(verdict(voters), StopVerdict::Interrupts, "{voters}");
+        }
+    }
+}
