@@ -9,6 +9,24 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} has no leader: writes and linearizable reads fail on this member"
+      - alert: ClusterDown
+        expr: max by (job, kind) (quorate_findings{kind=~"no_quorum|no_leader|writes_stalled"}) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "writes to {{ $labels.job }} fail ({{ $labels.kind }}): quoratectl status names the member and the remedy"
+      - alert: ClusterDegraded
+        expr: max by (job, kind) (quorate_findings{kind=~"different_clusters|cluster_corrupt|corrupt|no_space|unreachable_voter|log_stalled|database_stalled|disk_full|lagging|shedding|unknown_impairment|local_condition"}) > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }} is degraded ({{ $labels.kind }}), so stop no healthy member: quoratectl status names the member and the remedy"
+      - alert: ClusterHasWarnings
+        expr: max by (job, kind) (quorate_findings{kind=~"wrong_size|unreachable_learner|impaired_learner|remote_condition|quota_low|certificate|promotable"}) > 0
+        for: 1h
+        labels: { severity: info }
+        annotations:
+          summary: "{{ $labels.job }} has a warning ({{ $labels.kind }}): quoratectl status names the member and the remedy"
       - alert: LeaderChangesOften
         expr: increase(etcd_server_leader_changes_seen_total[15m]) >= 4
         for: 5m

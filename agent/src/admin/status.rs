@@ -1,21 +1,21 @@
 //! `GET /v1/status`: everything this member knows, in every state of the process.
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use ::health::{Finding, Verdict, findings};
+use ::health::{Finding, FindingKind, Impairment, Verdict};
 use api::ETCD_VERSION;
 use api::etcdserverpb::AlarmMember;
 use client::member_version;
 use client::redact::hide_passwords;
-use raft::{MemberInfo, Operation, Tombstone};
+use raft::{Operation, Tombstone};
 use serde::Serialize;
 use store::MemberId;
 
 use crate::member::Member;
 use crate::member::certificates::{Certificates, FileExpiry, now};
-use crate::member::health;
+use crate::member::health::advice::{self, Advice};
+use crate::member::health::{self, Survey, SurveyedMember};
 use crate::member::largest_prefixes::PrefixSize;
 use crate::member::lifecycle::{Lifecycle, State};
 use crate::member::report;
@@ -48,6 +48,7 @@ pub struct Status {
     alarms: Vec<Alarm>,
     health: Option<Verdict>,
     advice: Vec<String>,
+    findings: Vec<FindingStatus>,
     waits: Vec<WaitStatus>,
     in_use_bytes: u64,
     quota_bytes: u64,
@@ -74,6 +75,20 @@ struct MemberStatus {
     is_leader: bool,
     is_alive: Option<bool>,
     version: Option<String>,
+    impairments: Vec<Impairment>,
+}
+
+#[derive(Debug, Serialize)]
+struct FindingStatus {
+    kind: &'static str,
+    member: Option<String>,
+    message: String,
+}
+
+impl From<Advice> for FindingStatus {
+    fn from(Advice { kind, member, message }: Advice) -> Self {
+        Self { kind: kind.as_str(), member: member.map(hex), message }
+    }
 }
 
 #[derive(Debug, Serialize)]
@@ -174,55 +189,40 @@ pub async fn status(lifecycle: &Arc<Lifecycle>) -> Status {
             .unwrap_or_default(),
         ..Status::default()
     };
-    match lifecycle.member() {
-        Some(member) => {
-            let serves = matches!(stage.state, State::Starting | State::Member) && member.is_open();
-            let is_ready = async { serves && health::is_ready(&member).await };
-            let (is_ready, versions) = tokio::join!(is_ready, member_versions(&member));
-            let status = of_member(&member, process, is_ready, &versions);
-            if stage.state != State::Member {
-                return status;
-            }
-            let findings = findings(health::facts(&member, is_ready));
-            let mut largest_prefixes = Vec::new();
-            if findings.iter().any(|finding| matches!(finding, Finding::NoSpace { .. })) {
-                largest_prefixes = diagnostics::largest_prefixes(&member).await;
-            }
-            let advice = health::advice(&findings, &largest_prefixes);
-            let size_notice = findings.iter().find_map(health::size_notice);
-            Status {
-                health: Some(Verdict::of(&findings)),
-                advice,
-                largest_prefixes,
-                size_notice,
-                ..status
-            }
-        }
-        None => process,
+    let Some(member) = lifecycle.member() else { return process };
+    let survey = Survey::gather(&member).await;
+    let serves = matches!(stage.state, State::Starting | State::Member) && member.is_open();
+    let status =
+        Status { is_ready: serves && survey.is_ready, ..of_member(&member, process, &survey) };
+    if stage.state != State::Member {
+        return status;
+    }
+    with_findings(&member, status, &survey).await
+}
+
+async fn with_findings(member: &Arc<Member>, status: Status, survey: &Survey) -> Status {
+    let findings = survey.findings();
+    let mut largest_prefixes = Vec::new();
+    if findings.iter().any(|finding| matches!(finding, Finding::NoSpace { .. })) {
+        largest_prefixes = diagnostics::largest_prefixes(member).await;
+    }
+    let lines = advice::of(&findings, &largest_prefixes);
+    let problems = lines.iter().filter(|line| line.kind.verdict() != Verdict::Healthy);
+    let wrong_size = lines.iter().find(|line| line.kind == FindingKind::WrongSize);
+    Status {
+        health: Some(Verdict::of(&findings)),
+        advice: problems.map(|line| line.message.clone()).collect(),
+        size_notice: wrong_size.map(|line| line.message.clone()),
+        findings: lines.into_iter().map(FindingStatus::from).collect(),
+        largest_prefixes,
+        ..status
     }
 }
 
-/// Asks the members for their Quorate versions. Skips those that are known to be down, so that they do not delay the status.
-async fn member_versions(member: &Member) -> BTreeMap<MemberId, String> {
-    let mut ids: Vec<MemberId> = member.node.members().iter().map(|info| info.id).collect();
-    ids.retain(|id| health::is_alive(member, *id) != Some(false));
-    let outcomes = report::ask(member, ids.clone()).await;
-    ids.into_iter()
-        .zip(outcomes)
-        .filter_map(|(id, outcome)| Some((id, outcome.version()?)))
-        .collect()
-}
-
-fn of_member(
-    member: &Member,
-    process: Status,
-    is_ready: bool,
-    versions: &BTreeMap<MemberId, String>,
-) -> Status {
+fn of_member(member: &Member, process: Status, survey: &Survey) -> Status {
     let node = &member.node;
     let raft = node.status();
-    let mut members = node.members();
-    members.sort_by_key(|info| info.id);
+    let versions = survey.members.iter().filter_map(SurveyedMember::version);
     let alarms = member.store.read(|store| store.alarms());
     Status {
         cluster_id: Some(format!("{:016x}", node.cluster_id())),
@@ -231,21 +231,17 @@ fn of_member(
         leader: raft.leader.map(hex),
         is_leader: raft.is_leader,
         is_learner: raft.is_learner(),
-        is_ready,
         term: raft.term,
         revision: member.store.current_revision(),
         applied_index: raft.applied_index,
         committed_index: raft.committed_index,
-        members: members
-            .into_iter()
-            .map(|info| of_peer(member, raft.leader, info, versions))
-            .collect(),
+        members: survey.members.iter().map(|peer| of_peer(peer, raft.leader)).collect(),
         operation: node.operation().map(operation),
         tombstones: node.tombstones().into_iter().map(tombstone).collect(),
         alarms: alarms.iter().map(Alarm::from).collect(),
         in_use_bytes: member.applied.bytes_in_use(),
         quota_bytes: member.quota.bytes(),
-        archives: node.archives(),
+        archives: archives(member),
         snapshots: SnapshotTransfer::all_of(member),
         last_backup: member.backup_report().map(|last| BackupStatus {
             revision: last.revision,
@@ -253,28 +249,33 @@ fn of_member(
             interval_s: last.interval_s,
         }),
         is_migrating: member.is_migrating(),
-        version_notice: member_version::notice(versions.values().cloned()),
+        version_notice: member_version::notice(versions),
         desired_size: member.size().map(|size| size.desired),
         ..process
     }
 }
 
-fn of_peer(
-    member: &Member,
-    leader: Option<MemberId>,
-    info: MemberInfo,
-    versions: &BTreeMap<MemberId, String>,
-) -> MemberStatus {
+fn of_peer(peer: &SurveyedMember, leader: Option<MemberId>) -> MemberStatus {
+    let info = peer.info.clone();
     MemberStatus {
         id: hex(info.id),
         is_leader: leader == Some(info.id),
-        is_alive: health::is_alive(member, info.id),
-        version: versions.get(&info.id).cloned(),
+        is_alive: peer.is_alive,
+        version: peer.version(),
+        impairments: peer.impairments.clone(),
         name: info.name,
         peer_urls: info.peer_urls,
         client_urls: info.client_urls,
         is_learner: !info.votes,
     }
+}
+
+/// Empty while the data directory's disk is stalled, because listing the directory could block this thread.
+fn archives(member: &Member) -> Vec<PathBuf> {
+    if report::own_impairments(member).contains(&Impairment::DatabaseStalled) {
+        return Vec::new();
+    }
+    member.node.archives()
 }
 
 fn certificates(all: &Certificates) -> Vec<CertificateStatus> {

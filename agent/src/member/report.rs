@@ -1,4 +1,4 @@
-//! A member's status report, which any member can fetch for its status page.
+//! A member's status report, which any member can fetch for its survey of the cluster.
 //!
 //! Sent between members as JSON (docs/design/formats/peer.md): later releases may add fields, and earlier ones
 //! ignore unknown fields.
@@ -8,7 +8,8 @@ use std::time::Duration;
 use api::{ETCD_VERSION, Error};
 use bytes::Bytes;
 use client::member_version;
-use futures::future::join_all;
+use health::Impairment;
+use raft::Condition;
 use serde::{Deserialize, Serialize};
 use store::MemberId;
 
@@ -16,8 +17,11 @@ use super::Member;
 use super::database_size::DatabaseSize;
 use super::peer_request::PeerRequest;
 
-/// How long another member may take to answer; all are asked at once.
-const ANSWER_LIMIT: Duration = Duration::from_secs(1);
+/// How long another member may take to respond. It needs about 3 s to find that a disk has stalled.
+const ANSWER_LIMIT: Duration = Duration::from_millis(4500);
+
+/// The payload of a request for [`Report::checked`]. Earlier releases send an empty one, and wait for only 1 s.
+const CHECK_DISKS: &[u8] = &[1];
 
 /// Larger responses are discarded. A typical one has about 200 bytes.
 const ANSWER_BYTES_MAX: usize = 4096;
@@ -45,6 +49,9 @@ pub struct Report {
     pub quota_bytes: u64,
     /// Whether the member's disk is full, so that its log and database cannot grow.
     pub is_disk_full: bool,
+    /// The member's impairments; empty from a release before 0.5. See [`Self::all_impairments`].
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub impairments: Vec<Impairment>,
     /// The earliest expiry of its certificates, in seconds since the Unix epoch; `None` without TLS.
     pub certificate_ends_s: Option<i64>,
     /// The member's conditions that need an operator.
@@ -64,10 +71,26 @@ pub enum ReportOutcome {
 }
 
 impl Report {
-    /// Builds the report of the local member.
+    /// The response to another member's request with this `payload`.
+    pub async fn requested(member: &Member, payload: &[u8]) -> Self {
+        if payload == CHECK_DISKS { Self::checked(member).await } else { Self::of(member) }
+    }
+
+    /// Builds the report once the writes for all committed entries have made progress or count as stalled.
+    async fn checked(member: &Member) -> Self {
+        // The request may arrive before the entry that the requester has just committed.
+        if member.has_leader() && own_impairments(member).is_empty() {
+            member.catch_up().await;
+        }
+        member.node.check_disks().await;
+        Self::of(member)
+    }
+
+    /// Builds the report of the local member, without waiting.
     pub fn of(member: &Member) -> Self {
         let size = DatabaseSize::of(member);
         let ends = member.certificates.expiries().into_iter().map(|expiry| expiry.not_after_s);
+        let impairments = own_impairments(member);
         Self {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             etcd_version: ETCD_VERSION.to_owned(),
@@ -76,10 +99,19 @@ impl Report {
             db_size_bytes: Some(size.total_bytes),
             in_use_bytes: size.in_use_bytes,
             quota_bytes: member.quota.bytes(),
-            is_disk_full: !member.disk_has_space(),
+            is_disk_full: impairments.contains(&Impairment::DiskFull),
+            impairments,
             certificate_ends_s: ends.min(),
             waits: super::health::conditions(member).into_iter().take(WAITS_MAX).collect(),
         }
+    }
+
+    /// The impairments, including the full disk of a release before 0.5.
+    pub fn all_impairments(&self) -> Vec<Impairment> {
+        if self.is_disk_full && self.impairments.is_empty() {
+            return vec![Impairment::DiskFull];
+        }
+        self.impairments.clone()
     }
 
     /// Encodes the report as JSON.
@@ -110,17 +142,36 @@ impl ReportOutcome {
     }
 }
 
-/// Fetches the reports of `ids` concurrently, within a single timeout. `ids` may include this member.
-pub async fn ask(member: &Member, ids: impl IntoIterator<Item = MemberId>) -> Vec<ReportOutcome> {
-    join_all(ids.into_iter().map(|id| ask_one(member, id))).await
+/// Fetches the report of member `id`, which may be this member, after a check of its disks.
+pub async fn ask(member: &Member, id: MemberId) -> ReportOutcome {
+    if id == member.node.member_id() {
+        return ReportOutcome::Received(Report::checked(member).await);
+    }
+    let (request, payload) = (PeerRequest::Report as u8, Bytes::from_static(CHECK_DISKS));
+    ReportOutcome::read(member.node.call_member(id, request, payload, ANSWER_LIMIT).await)
 }
 
-async fn ask_one(member: &Member, id: MemberId) -> ReportOutcome {
-    if id == member.node.member_id() {
-        return ReportOutcome::Received(Report::of(member));
+/// The impairments of the local member, worst first, without waiting.
+pub fn own_impairments(member: &Member) -> Vec<Impairment> {
+    let mut condition = member.node.condition();
+    // The node learns of a full disk only from a periodic check.
+    condition.is_disk_full = !member.disk_has_space();
+    let mut impairments = impairments_in(condition);
+    if member.node.is_shedding() {
+        impairments.push(Impairment::Shedding);
     }
-    let question = PeerRequest::Report as u8;
-    ReportOutcome::read(member.node.call_member(id, question, Bytes::new(), ANSWER_LIMIT).await)
+    impairments
+}
+
+/// The impairments in a member's condition, worst first. The condition does not tell whether it sheds its clients.
+pub fn impairments_in(condition: Condition) -> Vec<Impairment> {
+    let checks = [
+        (condition.is_log_stalled, Impairment::LogStalled),
+        (condition.is_database_stalled, Impairment::DatabaseStalled),
+        (condition.is_disk_full, Impairment::DiskFull),
+        (condition.is_lagging, Impairment::Lagging),
+    ];
+    checks.into_iter().filter(|(applies, _)| *applies).map(|(_, impairment)| impairment).collect()
 }
 
 #[cfg(test)]
@@ -134,6 +185,15 @@ mod tests {
         let later = Bytes::from_static(br#"{"applied_index":3,"mood":"good"}"#);
         let expected = Report { applied_index: 3, ..Report::default() };
         assert_eq!(ReportOutcome::read(Ok(later)), ReportOutcome::Received(expected));
+    }
+
+    #[test]
+    fn impairments_of_earlier_and_later_releases_are_understood() {
+        let impairments = |json| serde_json::from_str::<Report>(json).unwrap().all_impairments();
+        assert_eq!(impairments(r#"{"is_disk_full":false}"#), []);
+        assert_eq!(impairments(r#"{"is_disk_full":true}"#), [Impairment::DiskFull]);
+        let later = r#"{"impairments":["log_stalled","overheated"]}"#;
+        assert_eq!(impairments(later), [Impairment::LogStalled, Impairment::Unknown]);
     }
 
     #[test]

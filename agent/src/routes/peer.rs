@@ -181,7 +181,7 @@ impl Hooks for AgentHooks {
                 PeerRequest::Version => Ok(version::answer()),
                 PeerRequest::Report => {
                     let member = self.member.get().and_then(Weak::upgrade).ok_or(Error::Stopped)?;
-                    Ok(Report::of(&member).encode())
+                    Ok(Report::requested(&member, &payload).await.encode())
                 }
                 PeerRequest::LastBackup => {
                     let member = self.member.get().and_then(Weak::upgrade).ok_or(Error::Stopped)?;

@@ -201,7 +201,9 @@ async fn single_member_reports_its_full_status() {
         "is_leader": true,
         "is_alive": true,
         "version": env!("CARGO_PKG_VERSION"),
+        "impairments": [],
     });
+    assert_eq!(status["findings"], json!([]));
     assert_eq!(status["members"], json!([expected]));
     member.running.stop().await;
     let status = socket.get("/v1/status").await;
@@ -345,6 +347,10 @@ async fn nospace_advice_names_the_largest_prefixes_except_on_the_status_page() {
     let names: Vec<_> = largest.iter().map(|it| json!([it["prefix"], it["is_v2"]])).collect();
     assert_eq!(json!(names), json!([[r"/huge\x0a/", false], ["/old/", true], ["/big/", false]]));
     let advice = status["advice"][0].as_str().expect("advice");
+    assert_eq!(
+        status["findings"],
+        json!([{"kind": "no_space", "member": null, "message": advice}])
+    );
     assert!(advice.contains(r"largest prefixes are /huge\x0a/ (900"), "{advice}");
     let page = member.http(Method::GET, "/status/").await.2;
     assert!(page.contains("alarm NOSPACE") && !page.contains("/huge"), "{page}");

@@ -6,6 +6,7 @@ use api::etcdserverpb::{
     DefragmentRequest, DefragmentResponse, DeleteRangeRequest, DeleteRangeResponse, PutRequest,
     RequestOp, StatusRequest, StatusResponse, TxnRequest, TxnResponse,
 };
+use client::details::{FindingsRequest, FindingsResponse};
 
 use super::client::{TestMember, eventually};
 use super::metrics::sample;
@@ -23,6 +24,19 @@ async fn writes_are_rejected_over_quota_until_space_is_freed() {
     let (status, _, body) = member.http(http::Method::GET, "/health").await;
     let reason = "{\"health\":\"false\",\"reason\":\"ALARM NOSPACE\"}\n";
     assert_eq!((status, body.as_str()), (503, reason));
+
+    let findings = async |wants_findings| {
+        let request = FindingsRequest { wants_findings };
+        let response: FindingsResponse =
+            member.unary("Maintenance/Status", &request).await.expect("a status");
+        response.findings
+    };
+    assert_eq!(findings(false).await, []);
+    let found = findings(true).await;
+    assert!(found.len() == 1 && found[0].kind == "no_space", "{found:?}");
+    assert!(!found[0].message.contains("prefix"), "any user may ask: {found:?}");
+    let (_, _, page) = member.http(http::Method::GET, "/metrics").await;
+    assert_eq!(sample(&page, "quorate_findings{kind=\"no_space\"}"), Some(1));
 
     assert_eq!(member.get("k").await.count, 1, "reads are served");
     let delete = DeleteRangeRequest { key: "k".into(), ..Default::default() };

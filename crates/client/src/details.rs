@@ -18,6 +18,37 @@ pub struct DetailsRequest {
     pub backup: Option<BackupReport>,
 }
 
+/// A `StatusRequest` for the member's health findings. The member commits an empty entry and has every member check its
+/// disks, which takes up to about 5 s.
+#[derive(Clone, PartialEq, Message)]
+pub struct FindingsRequest {
+    /// Must be true.
+    #[prost(bool, tag = "1102")]
+    pub wants_findings: bool,
+}
+
+/// The field that a [`FindingsRequest`] adds to a `StatusResponse`.
+#[derive(Clone, PartialEq, Message)]
+pub struct FindingsResponse {
+    /// Worst first. Empty from etcd and from releases before 0.5.
+    #[prost(message, repeated, tag = "1101")]
+    pub findings: Vec<ReportedFinding>,
+}
+
+/// One problem that a member has found.
+#[derive(Clone, PartialEq, Message)]
+pub struct ReportedFinding {
+    /// The name of a `health::FindingKind`. Later releases may add kinds.
+    #[prost(string, tag = "1")]
+    pub kind: String,
+    /// The ID of the member that has the problem; 0 for the whole cluster, and for the responder's own condition.
+    #[prost(uint64, tag = "2")]
+    pub member: u64,
+    /// One line with the remedy.
+    #[prost(string, tag = "3")]
+    pub message: String,
+}
+
 /// The fields that Quorate appends to a `StatusResponse`.
 #[derive(Clone, PartialEq, Message)]
 pub struct DetailsResponse {
@@ -85,6 +116,12 @@ impl Request for DetailsRequest {
     type Response = DetailsResponse;
     const METHOD: Method = Method::Status;
     // Repeating a report is harmless.
+    const READS: bool = true;
+}
+
+impl Request for FindingsRequest {
+    type Response = FindingsResponse;
+    const METHOD: Method = Method::Status;
     const READS: bool = true;
 }
 

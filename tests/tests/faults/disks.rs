@@ -250,6 +250,20 @@ pub async fn full_leader(server: Server) {
         other.put(put(number)).await.ok()
     })
     .await;
+    let address = cluster.members[(old + 1) % 3].client_address();
+    let named =
+        format!("member {} cannot write, because its disk is full", cluster.members[old].name());
+    for (path, text) in
+        [("/status/", &*named), ("/metrics", "quorate_findings{kind=\"disk_full\"} 1")]
+    {
+        eventually_within(Duration::from_secs(30), text, async || {
+            // The full member frees some space.
+            let mut file = OpenOptions::new().append(true).open(&ballast).unwrap();
+            while file.write_all(&[1; 1 << 16]).is_ok() {}
+            fetch(WebRequest::get(&address, path)).await.ok()?.body.contains(text).then_some(())
+        })
+        .await;
+    }
 
     fs::remove_file(&ballast).unwrap();
     let full = cluster.members[old].client().with_timeout(Duration::from_secs(10));

@@ -1,12 +1,16 @@
 //! Quorate's extension of Status: takes the report of a backup, and tells what etcd's message has no field for.
 
 use api::Error;
-use client::details::{BackupReport, Details, DetailsRequest, DetailsResponse};
+use client::details::{
+    BackupReport, Details, DetailsRequest, DetailsResponse, FindingsRequest, FindingsResponse,
+    ReportedFinding,
+};
 use ring::digest::{SHA256, digest};
 
 use crate::member::Member;
 use crate::member::auth::Access;
 use crate::member::certificates::now;
+use crate::member::health::{Survey, advice};
 
 /// Handles Quorate's fields of a `StatusRequest`. The response is empty unless the client asked for details.
 ///
@@ -21,6 +25,21 @@ pub(super) async fn respond(
         record(member, access, report).await?;
     }
     Ok(DetailsResponse { details: request.wants_details.then(|| details(member, access)) })
+}
+
+/// The health findings, if the client asked for them. They name no key, because any user may ask.
+pub(super) async fn findings(member: &Member, request: FindingsRequest) -> FindingsResponse {
+    if !request.wants_findings {
+        return FindingsResponse::default();
+    }
+    // Boxed, so that the survey does not enlarge the future of every unary call.
+    let survey = Box::pin(Survey::gather(member)).await;
+    let lines = advice::of(&survey.findings(), &[]).into_iter().map(|line| ReportedFinding {
+        kind: line.kind.as_str().to_owned(),
+        member: line.member.map_or(0, |id| id.0),
+        message: line.message,
+    });
+    FindingsResponse { findings: lines.collect() }
 }
 
 async fn record(member: &Member, access: &Access, report: &BackupReport) -> Result<(), Error> {

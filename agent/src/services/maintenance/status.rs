@@ -1,4 +1,4 @@
-//! Status: this member's local status, without contacting other members.
+//! Status: this member's local status. Other members are contacted only for a client that asks for the findings.
 
 use api::etcdserverpb::{AlarmMember, AlarmType, DowngradeInfo, StatusResponse};
 use api::v2_backup::V2Request;
@@ -36,7 +36,8 @@ pub async fn status(
     if let V2Request { query: Some(query) } = decode(raw.clone())? {
         return v2_backup::status(member, caller, &query).await;
     }
-    let details = details::respond(member, access, decode(raw)?).await?;
+    let details = details::respond(member, access, decode(raw.clone())?).await?;
+    let findings = details::findings(member, decode(raw)?).await;
     let status = member.node.status();
     let size = DatabaseSize::of(member);
     let alarms = member.store.read(|store| store.alarms());
@@ -62,8 +63,9 @@ pub async fn status(
         db_size_quota: signed(member.quota.bytes()),
         downgrade_info: Some(downgrade_info(versions.1)),
     };
-    // Concatenated protobuf messages decode as one message with the fields of both.
-    Ok(Frame::message([response.encode_to_vec(), details.encode_to_vec()].concat().into()))
+    // Concatenated protobuf messages decode as one message with the fields of all.
+    let parts = [response.encode_to_vec(), details.encode_to_vec(), findings.encode_to_vec()];
+    Ok(Frame::message(parts.concat().into()))
 }
 
 /// Where a downgrade goes, if there is one.

@@ -30,7 +30,7 @@ spec:
         {{- /* Without a matcher on each metric, every release would alert for all the others. */}}
         {{- $matcher := printf "${0}{namespace=%q,pod=~\"%s-[0-9]+\"}" (include "quorate.namespace" .) $name }}
         {{- range (first (.Files.Get "files/alerts.yml" | fromYaml).groups).rules }}
-        {{- $expression := regexReplaceAll "\\b(up|(etcd|quorate)_\\w+)\\b" .expr $matcher }}
+        {{- $expression := regexReplaceAll "\\b(up|(etcd|quorate)_\\w+)\\b" .expr $matcher | replace "}{" "," }}
         {{- set . "expr" $expression | list | toYaml | nindent 8 }}
         {{- end }}
         {{- end }}

@@ -11,18 +11,9 @@ use crate::member::Member;
 use crate::member::database_size::DatabaseSize;
 use crate::metrics::{counter, gauge};
 
-const WAITS: &str = "quorate_operator_waits";
-const WAITS_HELP: &str =
+pub(super) const WAITS: &str = "quorate_operator_waits";
+pub(super) const WAITS_HELP: &str =
     "Conditions that last until an operator acts; status and log have the remedy";
-
-/// The page of a process that has no running member and `waits` conditions that need an operator. It
-/// includes `etcd_server_has_leader`, so that etcd's stock alerts fire although the scrape succeeds.
-pub fn render_waiting(waits: usize) -> String {
-    format!(
-        "# HELP {WAITS} {WAITS_HELP}.\n# TYPE {WAITS} gauge\n{WAITS} {waits}\n\
-         # TYPE etcd_server_has_leader gauge\netcd_server_has_leader 0\n"
-    )
-}
 
 /// Reads a member.
 pub struct MemberCollector(pub Arc<Member>);
@@ -70,6 +61,10 @@ fn consensus(member: &Member, encoder: &mut DescriptorEncoder<'_>) -> fmt::Resul
     let stalls = member.node.disk_stalls() as f64;
     let help = "Leadership transfers caused by a stalled WAL disk";
     counter(e, "quorate_disk_stalls", help, stalls)?;
+    let help = "Whether this member sends its clients to the other members";
+    gauge(e, "quorate_shedding_clients", help, flag(member.node.is_shedding()))?;
+    let help = "Times that this member began to send its clients to the other members";
+    counter(e, "quorate_shedding", help, member.node.times_shed() as f64)?;
     gauge(e, WAITS, WAITS_HELP, member.node.waits().list().len() as f64)?;
     let receiving: u64 =
         member.node.peer_stats().iter().map(|stats| stats.snapshots_received.under_way).sum();

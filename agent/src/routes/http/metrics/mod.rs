@@ -2,21 +2,24 @@
 
 mod backup;
 mod certificates;
+mod findings;
 mod identity;
 mod member;
 mod peers;
 mod process;
 mod store;
 mod text;
+mod waiting;
 
 use std::sync::Arc;
 
 use prometheus_client::collector::Collector;
 use prometheus_client::registry::Registry;
 
-pub use self::member::render_waiting;
 pub use self::peers::PeerCollector;
+pub use self::waiting::waiting_page;
 use crate::member::Member;
+use crate::member::health::Survey;
 
 /// Renders the page as OpenMetrics or in the older Prometheus text format.
 pub fn render(member: &Arc<Member>, openmetrics: bool) -> String {
@@ -55,6 +58,7 @@ fn collectors(member: &Arc<Member>) -> Vec<Box<dyn Collector>> {
         Box::new(metrics.apply.clone()),
         Box::new(metrics.operations.clone()),
         Box::new(member::MemberCollector(member.clone())),
+        Box::new(findings::FindingCollector(Survey::passive(member).findings())),
         Box::new(metrics.consensus.clone()),
         Box::new(metrics.health.clone()),
         Box::new(store::KeyCollector(member.clone())),

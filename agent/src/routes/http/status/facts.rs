@@ -7,8 +7,8 @@ use store::MemberId;
 
 use crate::member::Member;
 use crate::member::certificates::{FileExpiry, now};
-use crate::member::health;
-use crate::member::report::{self, ReportOutcome};
+use crate::member::health::{self, NamedMember, Survey};
+use crate::member::report::ReportOutcome;
 use crate::metrics::Sample;
 
 /// The data on the status page, as one member sees it.
@@ -20,8 +20,8 @@ pub struct Facts {
     pub cluster_id: u64,
     /// Every member, by name.
     pub members: Vec<MemberFacts>,
-    /// This member's own view of the cluster's health, without the members' reports.
-    pub view: ::health::Facts<String>,
+    /// The facts for the health findings.
+    pub view: ::health::Facts<NamedMember>,
     /// Since when this member sees its leader, seconds since 1970.
     pub leader_since_s: i64,
     /// Raft's term.
@@ -70,41 +70,33 @@ pub struct MemberFacts {
 impl Facts {
     /// Collects the local state and the other members' reports.
     pub async fn gather(member: &Member) -> Self {
-        // Read before querying the others, so that entries committed meanwhile do not count as their lag.
+        let Survey { facts: view, members: mut surveyed, .. } = Survey::gather(member).await;
+        surveyed.sort_by(|one, other| one.info.name.cmp(&other.info.name));
+        let infos: Vec<_> = surveyed.iter().map(|one| one.info.clone()).collect();
         let status = member.node.status();
-        let mut infos = member.node.members();
-        infos.sort_by(|one, other| (&one.name, one.id).cmp(&(&other.name, other.id)));
-        let ids: Vec<MemberId> = infos.iter().map(|info| info.id).collect();
-        let (is_ready, answers) = tokio::join!(health::is_ready(member), report::ask(member, ids));
 
         let alarms = member.store.read(|store| store.alarms());
         let alarms = alarms.iter().map(|alarm| {
             (health::name_of(&infos, MemberId(alarm.member_id)), health::alarm_name(alarm))
         });
         let alarms = alarms.collect();
-        let mut view = health::facts(member, is_ready);
-        let members: Vec<_> = infos
-            .iter()
-            .zip(answers)
-            .map(|(info, answer)| MemberFacts {
-                name: health::name_of(&infos, info.id),
-                is_own: info.id == member.node.member_id(),
-                is_leader: status.leader == Some(info.id),
-                votes: info.votes,
-                client_url: info.client_urls.first().cloned(),
-                behind: behind(status.committed_index, &answer),
-                silent_s: member
-                    .node
-                    .last_contact(info.id)
-                    .and_then(|ago| ago.as_secs().try_into().ok()),
-                answer,
-            })
-            .collect();
-        view.unreachable_voters = silent(&view.unreachable_voters, &members);
+        let members = surveyed.into_iter().map(|one| {
+            let silence = member.node.last_contact(one.info.id);
+            MemberFacts {
+                name: health::name_of(&infos, one.info.id),
+                is_own: one.info.id == member.node.member_id(),
+                is_leader: status.leader == Some(one.info.id),
+                votes: one.info.votes,
+                client_url: one.info.client_urls.first().cloned(),
+                behind: one.entries_behind,
+                silent_s: silence.and_then(|ago| ago.as_secs().try_into().ok()),
+                answer: one.report.unwrap_or(ReportOutcome::Unreachable),
+            }
+        });
         Self {
             now_s: now(),
             cluster_id: member.node.cluster_id(),
-            members,
+            members: members.collect(),
             leader_since_s: seconds(member.metrics.leader_since()),
             term: status.term,
             revision: member.store.current_revision(),
@@ -129,22 +121,6 @@ impl Facts {
     pub fn own(&self) -> Option<&MemberFacts> {
         self.members.iter().find(|member| member.is_own)
     }
-}
-
-fn behind(committed: u64, answer: &ReportOutcome) -> u64 {
-    match answer {
-        ReportOutcome::Received(report) => committed.saturating_sub(report.applied_index),
-        ReportOutcome::Unsupported | ReportOutcome::Unreachable => 0,
-    }
-}
-
-/// The voters without recent contact, or that did not respond to the report request.
-fn silent(unheard: &[String], members: &[MemberFacts]) -> Vec<String> {
-    let is_silent = |member: &&MemberFacts| {
-        member.votes
-            && (member.answer == ReportOutcome::Unreachable || unheard.contains(&member.name))
-    };
-    members.iter().filter(is_silent).map(|member| member.name.clone()).collect()
 }
 
 fn seconds(time: SystemTime) -> i64 {

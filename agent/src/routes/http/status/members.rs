@@ -42,6 +42,9 @@ fn state(page: &mut Html, member: &MemberFacts) {
         ReportOutcome::Unsupported => {
             "<span class=\"state good\">reachable</span>; its version reports no details</p>"
         }
+        ReportOutcome::Received(report) if !report.all_impairments().is_empty() => {
+            "<span class=\"state bad\">impaired</span></p>"
+        }
         ReportOutcome::Received(_) if member.is_own => {
             "<span class=\"state good\">this member</span></p>"
         }

@@ -1,13 +1,12 @@
 //! `/status/`: a cluster status page for operators.
 //!
-//! One document that needs no script and loads nothing. A member knows itself; the others are asked over
-//! the connections between members, all at once and for a second at most.
+//! One document that needs no script and loads nothing. Its facts are those of a
+//! [`Survey`](crate::member::health::Survey).
 //!
 //! - [`facts`]: the data for one page load
 //! - [`verdict`]: the health verdict and advice
 //! - [`page`], [`members`], [`latencies`], [`plot`]: the document and its parts
 //! - [`html`]: the HTML builder, which escapes all text
-//! - [`words`]: human-readable times and sizes
 
 mod facts;
 mod html;
@@ -18,7 +17,6 @@ mod plot;
 #[cfg(test)]
 mod tests;
 mod verdict;
-mod words;
 
 use http::header::{
     CACHE_CONTROL, CONTENT_SECURITY_POLICY, HeaderName, LOCATION, REFERRER_POLICY, REFRESH,
@@ -30,6 +28,7 @@ use self::facts::Facts;
 use super::query::Query;
 use super::reply;
 use crate::member::Member;
+use crate::member::health::words;
 use crate::member::lifecycle::Lifecycle;
 use transport::rpc::response_body::Answer;
 
@@ -54,7 +53,7 @@ const HEADERS: [(HeaderName, &str); 4] = [
     ),
 ];
 
-/// The page as this member sees the cluster now. Takes up to two seconds when others do not answer.
+/// The page as this member sees the cluster now. Takes up to about 5 s when a disk hangs or a member does not respond.
 pub(super) async fn answer(member: &Member, query: &Query<'_>) -> Response<Answer> {
     let is_live = query.has("live");
     let page = page::render(&Facts::gather(member).await, is_live);

@@ -1,11 +1,13 @@
 //! Renders the status page from synthetic facts, without a cluster.
 
-use health::{Quorum, QuotaUsage};
+use health::{FindingKind, Impairment, Quorum, QuotaUsage, Validity, Verdict};
 use roxmltree::{Document, Node, ParsingOptions};
+use store::MemberId;
 
 use super::facts::{Facts, MemberFacts};
 use super::page::render;
 use crate::member::certificates::{FileExpiry, FileUse};
+use crate::member::health::{NamedMember, advice};
 use crate::member::report::{Report, ReportOutcome};
 use crate::metrics::{Latency, Sample};
 
@@ -22,6 +24,7 @@ fn report() -> Report {
         in_use_bytes: 1 << 20,
         quota_bytes: 4 << 20,
         is_disk_full: false,
+        impairments: Vec::new(),
         certificate_ends_s: Some(NOW_S + 90 * DAY_S),
         waits: Vec::new(),
     }
@@ -38,6 +41,10 @@ fn member(name: &str, answer: ReportOutcome) -> MemberFacts {
         behind: 0,
         silent_s: None,
     }
+}
+
+fn named(name: &str) -> NamedMember {
+    NamedMember { id: MemberId(1), name: name.to_owned() }
 }
 
 /// Three healthy members.
@@ -120,7 +127,7 @@ fn healthy_cluster_is_summarized_in_one_line() {
 fn problems_come_first_with_member_and_remedy() {
     let mut facts = facts();
     facts.members[2].answer = ReportOutcome::Unreachable;
-    facts.view.unreachable_voters = vec!["c".to_owned()];
+    facts.view.unreachable_voters = vec![named("c")];
     let text = text_of(&facts);
     assert!(text.contains("|Degraded|member c is unreachable: start it, or"), "{text}");
     assert!(text.contains("|Follower, |unreachable|"), "{text}");
@@ -133,24 +140,44 @@ fn problems_come_first_with_member_and_remedy() {
 }
 
 #[test]
+fn page_shows_every_kind_of_finding() {
+    for kind in FindingKind::ALL.iter().copied() {
+        let view = health::Facts::example(kind, named("b"));
+        let line = advice::of(&health::findings(view.clone()), &[]).remove(0).message;
+        let title = match kind.verdict() {
+            Verdict::Healthy => "Healthy, with warnings",
+            Verdict::Degraded => "Degraded",
+            Verdict::Down => "Down",
+        };
+        let text = text_of(&Facts { view, ..facts() });
+        assert!(text.contains(&format!("|{title}|{line}|")), "{kind:?} in\n{text}");
+    }
+}
+
+#[test]
+fn card_of_an_impaired_member_is_marked() {
+    let mut facts = facts();
+    let impairments = vec![Impairment::LogStalled];
+    facts.members[1].answer = ReportOutcome::Received(Report { impairments, ..report() });
+    assert!(text_of(&facts).contains("|b|Follower, |impaired|"));
+}
+
+#[test]
 fn warnings_are_shown_while_the_cluster_is_healthy() {
-    let ended = Report { certificate_ends_s: Some(NOW_S - DAY_S), ..report() };
-    let ending = Report { certificate_ends_s: Some(NOW_S + 3 * DAY_S), ..report() };
-    let full = Report { is_disk_full: true, ..report() };
-    for (report, line) in [
-        (ended, "a certificate of member b expired on 2026-"),
-        (ending, "a certificate of member b expires in 3 days: renew it"),
-        (full, "the disk of member b is full"),
+    for (not_after_s, line) in [
+        (NOW_S - DAY_S, "a certificate of member b expired on 2026-"),
+        (NOW_S + 3 * DAY_S, "a certificate of member b expires in 3 days: renew it"),
     ] {
         let mut facts = facts();
-        facts.members[1].answer = ReportOutcome::Received(report);
+        facts.view.now_s = NOW_S;
+        facts.view.certificates = vec![(named("b"), Validity { not_before_s: None, not_after_s })];
         let text = text_of(&facts);
         assert!(text.contains("Healthy, with warnings|"), "{text}");
         assert!(text.contains(line), "{line}\nin\n{text}");
     }
     let mut facts = facts();
     let usage = QuotaUsage { in_use_bytes: 3_600_000, quota_bytes: 4 << 20 };
-    facts.view.quotas = vec![("a".to_owned(), usage)];
+    facts.view.quotas = vec![(named("a"), usage)];
     assert!(text_of(&facts).contains("database is at 85% of its quota: delete keys"));
 }
 
@@ -180,7 +207,7 @@ fn user_supplied_text_is_escaped() {
         etcd_version: hostile.to_owned(),
         ..report()
     });
-    facts.view.unreachable_voters = vec![hostile.to_owned()];
+    facts.view.unreachable_voters = vec![named(hostile)];
     facts.alarms = vec![(hostile.to_owned(), "NOSPACE")];
     facts.cluster_version = Some(hostile.to_owned());
     let shown = hostile.replace('\0', "\u{fffd}");
@@ -204,6 +231,9 @@ fn extreme_numbers_do_not_break_the_page() {
         let mut facts = facts();
         facts.members[1].answer = ReportOutcome::Received(odd(number));
         facts.now_s = number;
+        facts.view.now_s = number;
+        let validity = Validity { not_before_s: None, not_after_s: number };
+        facts.view.certificates = vec![(named("b"), validity)];
         facts.leader_since_s = -number.saturating_add(1);
         facts.certificates = vec![FileExpiry { used, file: "x".into(), not_after_s: number }];
         let most = Latency { count: u32::MAX, median_us: u32::MAX, p99_us: u32::MAX };

@@ -2,12 +2,9 @@
 
 use client::details::MIGRATION_ADVICE;
 use client::member_version;
-use health::{Expiry, Finding, Validity};
 
 use super::facts::Facts;
-use super::words;
-use crate::member::health::{advice, size_notice};
-use crate::member::report::ReportOutcome;
+use crate::member::health::advice;
 use crate::routes::http::public_text::public_text;
 
 /// The severity of the verdict.
@@ -17,7 +14,7 @@ pub enum Severity {
     Good,
     /// Action is needed, but there is a quorum.
     Warning,
-    /// There is no quorum.
+    /// Writes fail.
     Bad,
 }
 
@@ -35,9 +32,9 @@ pub struct Verdict {
 impl Verdict {
     /// Derives the verdict from the collected facts.
     pub fn of(facts: &Facts) -> Self {
-        let findings = health::findings(with_reports(facts));
-        let mut advice = advice(&findings, &[]);
-        advice.extend(findings.iter().filter_map(warning));
+        let findings = health::findings(facts.view.clone());
+        let lines = advice::of(&findings, &[]);
+        let mut advice: Vec<_> = lines.into_iter().map(|line| line.message).collect();
         advice.extend(notices(facts));
         let advice: Vec<_> = advice.iter().map(|line| public_text(line)).collect();
         let (severity, title) = match health::Verdict::of(&findings) {
@@ -48,47 +45,6 @@ impl Verdict {
         };
         Self { severity, title, advice }
     }
-}
-
-/// This member's view, extended by what the members have reported.
-fn with_reports(facts: &Facts) -> health::Facts<String> {
-    let mut view = health::Facts { now_s: facts.now_s, ..facts.view.clone() };
-    for member in &facts.members {
-        let ReportOutcome::Received(report) = &member.answer else { continue };
-        let name = || member.name.clone();
-        view.full_disks.extend(report.is_disk_full.then(name));
-        // This member's own conditions are already in the view.
-        let waits = report.waits.iter().filter(|_| !member.is_own);
-        view.remote_conditions.extend(waits.map(|wait| (name(), wait.clone())));
-        if let Some(not_after_s) = report.certificate_ends_s {
-            view.certificates.push((name(), Validity { not_before_s: None, not_after_s }));
-        }
-    }
-    view
-}
-
-/// The text of a finding that does not affect the verdict.
-fn warning(finding: &Finding<String>) -> Option<String> {
-    Some(match finding {
-        Finding::DiskFull(name) => format!(
-            "the disk of member {name} is full, so the member refuses writes: free disk space or enlarge \
-             the disk"
-        ),
-        Finding::RemoteCondition(name, line) => format!("member {name}: {line}"),
-        Finding::QuotaLow(_, usage) => format!(
-            "database is at {}% of its quota: delete keys and compact, or raise --quota-backend-bytes",
-            usage.percent()
-        ),
-        Finding::Certificate { member, not_after_s, expiry: Expiry::Expired } => format!(
-            "a certificate of member {member} expired on {}: replace it",
-            words::day(*not_after_s)
-        ),
-        Finding::Certificate { member, expiry: Expiry::Soon { left_s }, .. } => format!(
-            "a certificate of member {member} expires in {}: renew it",
-            words::span(*left_s)
-        ),
-        _ => return size_notice(finding),
-    })
 }
 
 /// Reminders of unfinished or failed maintenance.
