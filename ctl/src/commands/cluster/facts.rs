@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use health::Impairment;
 use serde::Deserialize;
 use serde_yaml::Mapping;
 
@@ -55,6 +56,7 @@ pub struct ListedMember {
     pub is_leader: bool,
     pub is_alive: Option<bool>,
     pub version: Option<String>,
+    pub impairments: Vec<Impairment>,
 }
 
 /// A condition that needs an operator.
@@ -126,7 +128,7 @@ impl Facts {
         self.field("free").trim().parse::<u64>().map_or(u64::MAX, |kib| kib.saturating_mul(1024))
     }
 
-    /// The status of a voter that has just completed a linearizable read.
+    /// The status of a voter that is ready.
     pub fn serving(&self) -> Option<&Status> {
         self.status.as_ref().filter(|it| it.state == "member" && it.is_ready && !it.is_learner)
     }

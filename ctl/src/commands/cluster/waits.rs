@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use futures::future::join_all;
+use health::{StopVerdict, VoterState, may_stop};
 use tokio::time::{Instant, sleep};
 
 use super::deployment::say;
@@ -108,44 +109,69 @@ pub async fn for_quorum(hosts: &[Host]) -> Result<(&Host, Status), Failure> {
 /// Waits until the cluster can spare the member of `stopping`. With `was_down`, it had no quorum when the plan was made.
 ///
 /// # Errors
-/// When another voter stays down.
+/// When another voter stays down or impaired.
 pub async fn for_spare_vote(
     stopping: &Host,
     hosts: &[Host],
     was_down: bool,
 ) -> Result<(), Failure> {
-    let outcome = until(SETTLE_MAX, async || {
-        Ok(obstacle_to_stop(stopping, &look(hosts).await, was_down).map_or(Ok(()), Err))
-    });
+    let outcome =
+        until(SETTLE_MAX, async || Ok(check_stop(stopping, &look(hosts).await, was_down)));
     outcome.await?.map_err(|why| {
         Failure::Other(format!("{stopping} was left running, because {why}; repair that first, and run the command again"))
     })
 }
 
-/// A serving member stops only while all other voters serve. A member that runs without serving may still acknowledge
-/// writes, so it stops only if the others are a quorum, or the cluster is known to be down: an election looks the same.
-fn obstacle_to_stop(stopping: &Host, all: &[(&Host, Facts)], was_down: bool) -> Option<String> {
-    let facts_of = |listed: &ListedMember| all.iter().find(|(host, _)| listed.is_at(&host.member));
+/// Applies [`may_stop`]. While no member serves, one stops only if the cluster is known to be down: an election looks
+/// the same.
+fn check_stop(stopping: &Host, all: &[(&Host, Facts)], was_down: bool) -> Attempt<()> {
     let own = all.iter().find(|(host, _)| *host == stopping).map(|(_, facts)| facts);
-    if own.is_some_and(|own| {
+    let is_stopped = |own: &Facts| {
         own.status.is_none() && !own.property("service", "ActiveState").starts_with("activ")
-    }) {
-        return None;
+    };
+    if own.is_some_and(is_stopped) {
+        return Ok(());
     }
     let view =
         own.and_then(Facts::serving).or_else(|| all.iter().find_map(|(_, facts)| facts.serving()));
-    let Some(view) = view else { return (!was_down).then(|| "no member serves".to_owned()) };
-    let voters = Vec::from_iter(view.members.iter().filter(|listed| !listed.is_learner));
-    let is_up = |listed: &ListedMember| match facts_of(listed) {
-        Some((_, facts)) => facts.serving().is_some(),
-        None => listed.is_alive == Some(true),
+    let Some(view) = view else {
+        return if was_down { Ok(()) } else { Err("no member serves".to_owned()) };
     };
-    let others = voters.iter().filter(|listed| !listed.is_at(&stopping.member));
-    let (up, down): (Vec<&&ListedMember>, Vec<_>) = others.partition(|listed| is_up(listed));
-    let is_spare = own.is_some_and(|own| own.serving().is_none()) && up.len() > voters.len() / 2;
-    down.first()
-        .filter(|_| !is_spare)
-        .map(|listed| format!("{} does not serve", printable(&listed.name)))
+    if view.listed(&stopping.member).is_some_and(|listed| listed.is_learner) {
+        return Ok(());
+    }
+    // A member that ssh cannot reach may well serve.
+    let mut own_state = VoterState::Serving;
+    let mut others = Vec::new();
+    for voter in view.members.iter().filter(|listed| !listed.is_learner) {
+        if !voter.is_at(&stopping.member) {
+            others.push((printable(&voter.name), voter_state(voter, all)));
+        } else if own.is_some() {
+            own_state = voter_state(voter, all);
+        }
+    }
+    match may_stop(own_state, &others) {
+        StopVerdict::Safe | StopVerdict::Interrupts => Ok(()),
+        StopVerdict::OtherFault(name, state) | StopVerdict::LosesQuorum(name, state) => match state
+        {
+            VoterState::Impaired(impairment) => Err(format!("{name} {}", impairment.predicate())),
+            VoterState::Absent | VoterState::Serving => Err(format!("{name} does not serve")),
+        },
+    }
+}
+
+/// Combines the voter's own status with its entry in a peer's: either may be of a release that reports no impairments.
+fn voter_state(voter: &ListedMember, all: &[(&Host, Facts)]) -> VoterState {
+    let Some((host, facts)) = all.iter().find(|(host, _)| voter.is_at(&host.member)) else {
+        let is_alive = voter.is_alive == Some(true);
+        return if is_alive { VoterState::with(&voter.impairments) } else { VoterState::Absent };
+    };
+    let own_entry = facts.status.as_ref().and_then(|status| status.listed(&host.member));
+    let own_impairments = own_entry.map_or(&[][..], |entry| &entry.impairments);
+    match VoterState::with(&[own_impairments, &voter.impairments].concat()) {
+        VoterState::Serving if facts.serving().is_none() => VoterState::Absent,
+        state => state,
+    }
 }
 
 /// The members' facts, without the hosts that do not respond.
@@ -156,22 +182,30 @@ async fn look(hosts: &[Host]) -> Vec<(&Host, Facts)> {
 
 #[cfg(test)]
 mod tests {
+    use health::Impairment;
+
     use super::*;
 
     /// The members a, b, c and so on: `S` serves, `r` runs without serving, `-` is stopped, and `?` is out of ssh's reach.
+    /// `w` has a stalled WAL disk, and `f` serves with a full disk.
     fn may_stop_first(states: &str) -> bool {
         let hosts = Vec::from_iter(
             ('a'..).take(states.len()).map(|it| Host::parse(&it.to_string()).unwrap()),
         );
-        let listed = |host: &Host| ListedMember {
+        let listed = |(host, state): (&Host, char)| ListedMember {
             peer_urls: vec![host.member.url(2380)],
+            impairments: match state {
+                'w' => vec![Impairment::LogStalled],
+                'f' => vec![Impairment::DiskFull],
+                _ => Vec::new(),
+            },
             ..Default::default()
         };
-        let members = Vec::from_iter(hosts.iter().map(listed));
+        let members = Vec::from_iter(hosts.iter().zip(states.chars()).map(listed));
         let facts = |state: char| {
             let status = Status {
                 state: "member".into(),
-                is_ready: state == 'S',
+                is_ready: matches!(state, 'S' | 'f'),
                 members: members.clone(),
                 ..Default::default()
             };
@@ -180,20 +214,16 @@ mod tests {
             facts
         };
         let all = hosts.iter().zip(states.chars()).filter(|(_, state)| *state != '?');
-        obstacle_to_stop(
-            &hosts[0],
-            &Vec::from_iter(all.map(|(host, state)| (host, facts(state)))),
-            false,
-        )
-        .is_none()
+        check_stop(&hosts[0], &Vec::from_iter(all.map(|(host, state)| (host, facts(state)))), false)
+            .is_ok()
     }
 
     #[test]
     fn member_stops_only_if_the_quorum_does_not_need_it() {
-        for states in ["SSS", "rSS", "-S-", "rSSS-", "S"] {
+        for states in ["SSS", "rSS", "-S-", "rSSS-", "S", "SS", "wSS", "fSS", "fff"] {
             assert!(may_stop_first(states), "{states}");
         }
-        for states in ["SS-", "SSr", "SS?", "rS-", "SSSS-", "?S-", "rr-"] {
+        for states in ["SS-", "SSr", "SS?", "rS-", "SSSS-", "?S-", "rr-", "SSw", "SSf", "fS-"] {
             assert!(!may_stop_first(states), "{states}");
         }
     }

@@ -4,9 +4,10 @@ use api::etcdserverpb::AlarmType;
 use client::details::MIGRATION_ADVICE;
 use client::printable::escape;
 use client::usage;
-use health::{ClusterSize, Facts, Finding, Progress, Quorum, QuotaUsage, Validity};
+use health::{ClusterSize, Facts, Finding, Impairment, Progress, Quorum, QuotaUsage, Validity};
 
 use super::poller::{ClusterStatus, KeyUsage, MemberStatus};
+use super::reported;
 use crate::output::size;
 
 /// Starts each entry of a status's `errors` that describes a condition with its remedy.
@@ -17,8 +18,10 @@ const DAY_S: i64 = 24 * 3600;
 /// One line per recommended action, most urgent first; empty for a healthy cluster.
 pub fn advise(cluster: &ClusterStatus, now_s: i64) -> Vec<String> {
     let findings = health::findings(facts(cluster, now_s));
+    let further = reported::further_lines(cluster, &findings);
     let mut advice: Vec<_> =
         findings.into_iter().flat_map(|finding| lines(finding, cluster, now_s)).collect();
+    advice.extend(further);
     advice.extend(cluster.details().any(|it| it.is_migrating).then(|| MIGRATION_ADVICE.to_owned()));
     advice.extend(cluster.last_backup().and_then(|last| last.advice()).map(str::to_owned));
     advice.extend(different_sizes(cluster));
@@ -30,6 +33,7 @@ pub fn advise(cluster: &ClusterStatus, now_s: i64) -> Vec<String> {
 fn facts(cluster: &ClusterStatus, now_s: i64) -> Facts<u64> {
     let mut facts = Facts { quorum: quorum(cluster), now_s, ..Facts::default() };
     facts.cluster_ids = cluster.cluster_ids().into_iter().map(|(_, id)| id).collect();
+    facts.impaired_voters = reported::impaired_voters(cluster);
     // The leader's size is the one that takes effect.
     let desired = cluster.leader().and_then(MemberStatus::desired_size);
     let desired = desired.or_else(|| cluster.members.iter().find_map(MemberStatus::desired_size));
@@ -43,9 +47,10 @@ fn facts(cluster: &ClusterStatus, now_s: i64) -> Facts<u64> {
     for seen in &cluster.members {
         let (id, is_learner) = (seen.member.id, seen.member.is_learner);
         let Some(status) = seen.answer() else {
-            match is_learner {
-                true => facts.unreachable_learners.push(id),
-                false => facts.unreachable_voters.push(id),
+            if is_learner {
+                facts.unreachable_learners.push(id);
+            } else if !is_running(seen, &facts.impaired_voters) {
+                facts.unreachable_voters.push(id);
             }
             continue;
         };
@@ -65,12 +70,20 @@ fn facts(cluster: &ClusterStatus, now_s: i64) -> Facts<u64> {
 }
 
 fn quorum(cluster: &ClusterStatus) -> Quorum {
-    let reachable = voters(cluster).filter(|seen| seen.answer().is_some()).count();
-    match (reachable > voters(cluster).count() / 2, cluster.leader()) {
-        (true, Some(_)) => Quorum::Available,
-        (true, None) => Quorum::Leaderless,
-        (false, _) => Quorum::Lost,
+    if reported::are_writes_stalled(cluster) {
+        return Quorum::Stalled;
     }
+    let impaired = reported::impaired_voters(cluster);
+    let running = voters(cluster).filter(|seen| is_running(seen, &impaired)).count();
+    if running <= voters(cluster).count() / 2 {
+        return Quorum::Lost;
+    }
+    if cluster.leader().is_some() { Quorum::Available } else { Quorum::Leaderless }
+}
+
+/// An impaired member may time out or reject a new auth token, but its peers have heard from it.
+fn is_running(seen: &MemberStatus, impaired: &[(u64, Impairment)]) -> bool {
+    seen.answer().is_some() || impaired.iter().any(|(id, _)| *id == seen.member.id)
 }
 
 fn voters(cluster: &ClusterStatus) -> impl Iterator<Item = &MemberStatus> {
@@ -103,6 +116,11 @@ fn lines(finding: Finding<u64>, cluster: &ClusterStatus, now_s: i64) -> Vec<Stri
         Finding::NoLeader => {
             vec!["no leader: check that the members reach one another's peer URLs".to_owned()]
         }
+        Finding::WritesStalled => vec![
+            "writes do not commit, although a quorum is reachable and reads may work: check the members' disks \
+             and the network between them"
+                .to_owned(),
+        ],
         Finding::ClusterCorrupt => vec![format!(
             "data corruption: no majority of the members has the same data: save a copy of each member's data; \
              {when}remove all but the correct member and run alarm disarm"
@@ -116,8 +134,9 @@ fn lines(finding: Finding<u64>, cluster: &ClusterStatus, now_s: i64) -> Vec<Stri
             ids.into_iter().filter_map(|id| absence(member(id)?, can_commit)).collect()
         }
         Finding::RemoteCondition(id, line) => vec![format!("{}: {line}", name(id))],
-        Finding::Lagging(id, behind) => {
-            vec![format!("{} is {behind} entries behind: check its disk and network", name(id))]
+        Finding::ImpairedVoter(id, impairment) | Finding::ImpairedLearner(id, impairment) => {
+            let fact = impairment_text(impairment, member(id), cluster);
+            vec![format!("{} {fact}: {}", name(id), impairment.remedy())]
         }
         Finding::QuotaLow(id, usage) => vec![quota(&name(id), usage)],
         Finding::Certificate { member, not_after_s, .. } => {
@@ -127,8 +146,19 @@ fn lines(finding: Finding<u64>, cluster: &ClusterStatus, now_s: i64) -> Vec<Stri
         Finding::Promotable(id) => {
             vec![format!("{} is a learner that has caught up: run member promote {id:x}", name(id))]
         }
-        // The Status RPC does not provide the facts for these findings.
-        Finding::LocalCondition(_) | Finding::DiskFull(_) => Vec::new(),
+        Finding::LocalCondition(line) => vec![line],
+    }
+}
+
+fn impairment_text(
+    impairment: Impairment,
+    seen: Option<&MemberStatus>,
+    cluster: &ClusterStatus,
+) -> String {
+    let applied = seen.and_then(MemberStatus::answer).map(|status| status.raft_applied_index);
+    match (impairment, applied.map(|applied| cluster.applied().saturating_sub(applied))) {
+        (Impairment::Lagging, Some(behind @ 2..)) => format!("is {behind} entries behind"),
+        _ => impairment.predicate().to_owned(),
     }
 }
 
@@ -228,7 +258,8 @@ fn releases(facts: &ClusterStatus) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use api::etcdserverpb::{AlarmMember, Member, StatusResponse};
-    use client::details::{BackupReport, Details};
+    use client::details::{BackupReport, Details, ReportedFinding};
+    use health::FindingKind;
 
     use super::*;
 
@@ -259,6 +290,103 @@ mod tests {
         let facts =
             ClusterStatus { members: vec![seen(1, Some(Ok(status)))], ..ClusterStatus::default() };
         assert_eq!(advise(&facts, 0), ["m1: stop the copy"]);
+    }
+
+    /// Three members, of which each that responds reports `findings` as kind and member ID.
+    fn reporting(
+        findings: &[(&str, u64)],
+        third: Option<Result<StatusResponse, String>>,
+    ) -> ClusterStatus {
+        let finding = |(kind, member): &(&str, u64)| ReportedFinding {
+            kind: (*kind).to_owned(),
+            member: *member,
+            message: format!("the text for {kind}"),
+        };
+        let mut members = vec![seen(1, well(9)), seen(2, well(9)), seen(3, third)];
+        for seen in members.iter_mut().filter(|seen| seen.answer().is_some()) {
+            seen.findings = Some(Ok(findings.iter().map(finding).collect()));
+        }
+        ClusterStatus { members, ..ClusterStatus::default() }
+    }
+
+    #[test]
+    fn every_kind_of_finding_is_shown_once() {
+        for kind in FindingKind::ALL.iter().copied() {
+            let subject = health::findings(Facts::example(kind, 3))[0].members().first().copied();
+            let mut cluster = reporting(&[(kind.as_str(), subject.unwrap_or(0))], well(9));
+            let expected = match kind {
+                // The client judges these three from its own view.
+                FindingKind::NoQuorum => {
+                    cluster.members.truncate(2);
+                    cluster.members[1] = seen(2, None);
+                    "no quorum".to_owned()
+                }
+                FindingKind::WrongSize => {
+                    cluster.members[0].details =
+                        Some(Details { desired_size: 5, ..Details::default() });
+                    "the cluster has 3 of 5".to_owned()
+                }
+                FindingKind::Promotable => {
+                    cluster.members[2].member.is_learner = true;
+                    "m3 is a learner that has caught up".to_owned()
+                }
+                FindingKind::WritesStalled => "writes do not commit".to_owned(),
+                _ => match Impairment::of(kind) {
+                    Some(impairment) => format!("m3 {}", impairment.predicate()),
+                    None => format!("m1 reports: the text for {}", kind.as_str()),
+                },
+            };
+            let advice = advise(&cluster, 0);
+            let count = advice.iter().filter(|line| line.starts_with(&expected)).count();
+            assert_eq!(count, 1, "{kind:?}: {advice:?}");
+        }
+        let later = reporting(&[("of_a_later_release", 0)], well(9));
+        assert_eq!(advise(&later, 0), ["m1 reports: the text for of_a_later_release"]);
+    }
+
+    #[test]
+    fn impaired_member_that_does_not_respond_is_named_by_its_peers() {
+        let refused = || Some(Err("invalid auth token".to_owned()));
+        let advice = advise(&reporting(&[("disk_full", 3)], refused()), 0);
+        assert_eq!(
+            advice,
+            ["m3 cannot write, because its disk is full: free disk space or enlarge the disk"]
+        );
+
+        let stalled = [("writes_stalled", 0), ("log_stalled", 2), ("log_stalled", 3)];
+        let mut cluster = reporting(&stalled, refused());
+        cluster.members[1] = seen(2, refused());
+        let advice = advise(&cluster, 0);
+        assert!(advice.len() == 3 && advice[0].starts_with("writes do not commit"), "{advice:?}");
+        assert!(!advice.concat().contains("recover"), "{advice:?}");
+    }
+
+    #[test]
+    fn problem_that_the_client_sees_too_is_not_repeated() {
+        let cluster = reporting(&[("unreachable_voter", 3)], Some(Err("refused".to_owned())));
+        assert_eq!(
+            advise(&cluster, 0),
+            ["m3 is unreachable: start it, or run member remove 3 (refused)"]
+        );
+    }
+
+    #[test]
+    fn member_that_is_cut_off_is_believed_only_about_itself() {
+        let own_view = [("no_quorum", 0), ("unreachable_voter", 1), ("shedding", 3)];
+        let mut cluster = reporting(&own_view, Some(Ok(StatusResponse::default())));
+        cluster.members[..2].iter_mut().for_each(|seen| seen.findings = Some(Ok(Vec::new())));
+        let advice = advise(&cluster, 0);
+        assert!(advice.len() == 1 && advice[0].starts_with("m3 sends its clients"), "{advice:?}");
+    }
+
+    #[test]
+    fn failed_health_check_is_not_nothing_to_do() {
+        let mut cluster = reporting(&[], well(9));
+        cluster.members[1].findings = Some(Err("timed out".to_owned()));
+        assert_eq!(
+            advise(&cluster, 0),
+            ["m2 did not complete its health check: see its log (timed out)"]
+        );
     }
 
     #[test]

@@ -2,6 +2,7 @@
 
 mod advice;
 mod poller;
+mod reported;
 mod screen;
 
 use std::io::IsTerminal;

@@ -9,7 +9,7 @@ use api::etcdserverpb::{
     ResponseHeader, StatusRequest, StatusResponse,
 };
 use client::CallError;
-use client::details::{BackupReport, Details, DetailsRequest};
+use client::details::{BackupReport, Details, DetailsRequest, FindingsRequest, ReportedFinding};
 use client::member_version;
 use client::usage::{DEPTH_DEFAULT, LIMIT_DEFAULT, UsageRequest, UsageResponse, UsageV2Request};
 use futures::future::{join, join_all};
@@ -23,6 +23,9 @@ use crate::model::failure::{Failure, cause, is_unsupported};
 
 /// A member that takes longer than this to respond counts as unreachable.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// A member needs about 5 s for its findings when a disk hangs, so they have a request and a timeout of their own.
+const FINDINGS_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// How long the usage by prefix is reused, so that `--watch` does not scan all keys every second.
 const USAGE_AGE_MAX: Duration = Duration::from_secs(30);
@@ -69,6 +72,8 @@ pub struct MemberStatus {
     pub certificate_end_s: Option<i64>,
     /// What Quorate adds to the status; `None` from etcd and from earlier releases.
     pub details: Option<Details>,
+    /// The member's own health findings, or the request's error; `None` if the member sent no `details`.
+    pub findings: Option<Result<Vec<ReportedFinding>, String>>,
 }
 
 /// Polls a cluster's status, reusing its connections between polls.
@@ -107,13 +112,24 @@ impl<'a> StatusPoller<'a> {
     pub async fn facts(&mut self) -> Result<ClusterStatus, Failure> {
         let listed = self.list().await?;
         let cluster = listed.header.unwrap_or_default().cluster_id;
-        let (members, endpoints) = self.see_all(listed.members, cluster).await;
+        let (mut members, endpoints) = self.see_all(listed.members, cluster).await;
+        join_all(members.iter_mut().map(|seen| self.add_findings(seen))).await;
         let any = self.any.as_ref().expect("the member list was fetched");
         let alarms = alarm::ask(any, AlarmAction::Get, AlarmMember::default()).await;
         let alarms = alarms.map(|answer| answer.message.alarms).unwrap_or_default();
         let is_full = alarms.iter().any(|alarm| alarm.alarm() == AlarmType::Nospace);
         let usage = if is_full { self.usage(&members).await } else { None };
         Ok(ClusterStatus { cluster, members, endpoints, alarms, usage })
+    }
+
+    /// Runs after all members have sent their status, so that the commit of the survey does not count as lag.
+    async fn add_findings(&self, seen: &mut MemberStatus) {
+        let session = seen.member.client_ur_ls.first().and_then(|url| self.members.get(url));
+        let (Some(session), Some(_)) = (session, &seen.details) else { return };
+        let request = FindingsRequest { wants_findings: true };
+        let answer = session.ask_within(&request, FINDINGS_TIMEOUT).await;
+        seen.findings =
+            Some(answer.map(|answer| answer.message.findings).map_err(|error| cause(&error)));
     }
 
     /// `None` if no member supports the call, or the user may read no key.
@@ -243,7 +259,14 @@ impl<'a> StatusPoller<'a> {
             let first = metrics::values(&page, CERTIFICATES).fold(f64::INFINITY, f64::min);
             certificate_end_s = first.is_finite().then_some(first as i64);
         }
-        MemberStatus { member, status: Some(status), other_cluster, certificate_end_s, details }
+        MemberStatus {
+            member,
+            status: Some(status),
+            other_cluster,
+            certificate_end_s,
+            details,
+            findings: None,
+        }
     }
 }
 
