@@ -3,7 +3,7 @@
 use health::Verdict;
 use hooks::Unit;
 use hooks::model::agent::{AgentStatus, Member, PrefixSize, State};
-use hooks::model::health::{Reason, UnitView, judge};
+use hooks::model::health::{Reason, UnitView, further_findings, judge};
 use juju::Parameters;
 
 use crate::outcome::{Failure, Outcome, Results, results, status};
@@ -45,6 +45,9 @@ fn describe(status: &AgentStatus, health: Verdict, reasons: &[Reason]) -> Result
     let mut lines: Vec<String> = status.members.iter().map(|member| line(status, member)).collect();
     let advice: Vec<String> = reasons.iter().map(|reason| advice(status, reason)).collect();
     lines.extend(advice.iter().cloned());
+    let further = further_findings(status).into_iter();
+    let is_new = |line: &&str| !advice.iter().any(|shown| shown.contains(line));
+    lines.extend(further.filter(is_new).map(str::to_owned));
     lines.extend(status.version_notice.clone());
     let summary = format!("cluster is {health}");
     lines.push(summary.clone());
@@ -87,7 +90,8 @@ fn line(status: &AgentStatus, member: &Member) -> String {
         () => "",
     };
     let verdict = match is_alive(status, member) {
-        Some(true) => "is healthy",
+        Some(true) if member.impairments.is_empty() => "is healthy",
+        Some(true) => "is impaired",
         Some(false) => "is unreachable",
         None => "has unknown health; run the action on the raft leader's unit",
     };
@@ -105,6 +109,9 @@ fn is_alive(status: &AgentStatus, member: &Member) -> Option<bool> {
 
 #[cfg(test)]
 mod tests {
+    use health::{FindingKind, Impairment};
+    use hooks::model::agent::{Alarm, ReportedFinding};
+
     use super::*;
 
     fn cluster() -> AgentStatus {
@@ -137,6 +144,64 @@ mod tests {
             (results["leader"].as_str(), results["members-reachable"].as_str()),
             ("etcd-2", "2")
         );
+    }
+
+    /// The status with a finding of this `kind` about member 3, and the text that shows it.
+    fn with_finding(kind: FindingKind) -> (AgentStatus, String) {
+        let message = format!("the text for {}", kind.as_str());
+        let mut status = cluster();
+        status.health = Some(kind.verdict());
+        status.is_ready = kind.verdict() != Verdict::Down;
+        status.findings =
+            vec![ReportedFinding { kind: kind.as_str().to_owned(), message: message.clone() }];
+        if kind.verdict() != Verdict::Healthy {
+            status.advice = vec![message.clone()];
+        }
+        let mut raise = |alarm: &str, member: &str| {
+            status.alarms.push(Alarm { member: member.to_owned(), alarm: alarm.to_owned() });
+        };
+        let text = match (kind, Impairment::of(kind)) {
+            (_, Some(impairment)) => {
+                status.members[2].impairments = vec![impairment];
+                &format!("etcd/3 {}", impairment.predicate())
+            }
+            (FindingKind::NoQuorum, _) => "no quorum",
+            (FindingKind::WritesStalled, _) => "writes do not commit",
+            (FindingKind::ClusterCorrupt, _) => {
+                raise("CORRUPT", "0");
+                "no majority agrees"
+            }
+            (FindingKind::Corrupt, _) => {
+                raise("CORRUPT", "3");
+                "the data of etcd/3 differs"
+            }
+            (FindingKind::NoSpace, _) => {
+                raise("NOSPACE", "3");
+                "alarm NOSPACE"
+            }
+            (FindingKind::UnreachableVoter, _) => {
+                status.members[2].is_alive = Some(false);
+                "etcd/3 is unreachable"
+            }
+            _ => &message,
+        };
+        (status, text.to_owned())
+    }
+
+    /// The unit's status shows the first of the same reasons.
+    #[test]
+    fn every_kind_of_finding_is_shown_once() {
+        for kind in FindingKind::ALL.iter().copied() {
+            let (status, text) = with_finding(kind);
+            let results = outcome_of(&status, None).unwrap_or_else(|failure| failure.results);
+            assert_eq!(results["output"].matches(&text).count(), 1, "{}", results["output"]);
+            assert_eq!(results["cluster"], kind.verdict().to_string(), "{kind:?}");
+            assert_eq!(
+                results["advice"].is_empty(),
+                kind.verdict() == Verdict::Healthy,
+                "{kind:?}"
+            );
+        }
     }
 
     #[test]

@@ -185,6 +185,9 @@ impl Agent<'_> {
         match finished.code {
             Some(0) => answer(),
             Some(EXIT_NOT_LISTENING) => Err(AgentError::NotResponding(finished.reason())),
+            _ if finished.stdout.trim().is_empty() => {
+                Err(AgentError::NoResponse(finished.reason()))
+            }
             _ => Err(refusal(answer()?)),
         }
     }
@@ -209,6 +212,13 @@ mod tests {
         let unit = scripted(|_| (3, String::new()));
         assert_eq!(unit.agent().status().unwrap(), None);
         assert!(matches!(unit.agent().leave(), Err(AgentError::NotResponding(_))));
+    }
+
+    /// Regression: the timeout of `quorate admin`, which prints no JSON, was reported as a parse error.
+    #[test]
+    fn timeout_is_neither_a_parse_error_nor_a_stopped_agent() {
+        let unit = scripted(|_| (1, String::new()));
+        assert!(matches!(unit.agent().leave(), Err(AgentError::NoResponse(_))));
     }
 
     #[test]

@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
+use health::{StopVerdict, VoterState};
 use juju::Level;
 
 use super::unit::Unit;
 use crate::model::agent::{AgentStatus, State, is_ready};
 use crate::model::error::{AgentError, CommandError};
-use crate::model::health::{Reason, judge};
+use crate::model::health::{Reason, may_restart, other_voters, own_member};
 use crate::model::limits::LOCK_TTL;
 
 /// The lock that a member holds while it restarts.
@@ -22,7 +23,8 @@ const RESTARTS_MAX: u64 = 10;
 pub enum RestartLock {
     /// This member holds the lock.
     Held,
-    /// There is no quorum to store the lock, so a restart cannot disturb any client.
+    /// There is no quorum to store the lock, so a restart cannot disturb any client. Or this member cannot write, and is
+    /// the only impaired voter, for which the others wait anyway.
     NotNeeded,
     /// Another member is restarting.
     Taken,
@@ -53,6 +55,9 @@ pub fn take_lock(unit: &Unit) -> Result<RestartLock, AgentError> {
             last = RestartLock::Taken;
             None
         }
+        Err(error) if error.code() == "no-space" && is_only_impaired_voter(unit) => {
+            Some(Ok(RestartLock::NotNeeded))
+        }
         // The restart may be meant to raise the quota. Clearing the alarm is safe, because a client write over the
         // quota raises it again. A busy client can win that race.
         Err(error) if error.code() == "no-space" => {
@@ -72,15 +77,45 @@ pub fn take_lock(unit: &Unit) -> Result<RestartLock, AgentError> {
     held.unwrap_or(Ok(last))
 }
 
-/// The unreachable voters, if any. Waits briefly for a voter that has just restarted.
-pub fn unreachable_voters(unit: &Unit) -> Option<Reason> {
-    let mut silent = None;
+fn is_only_impaired_voter(unit: &Unit) -> bool {
+    let Some(agent) = unit.tolerate(unit.agent().status()).flatten() else { return false };
+    let others = other_voters(&agent, |voter| voter.is_alive == Some(true));
+    own_member(&agent).is_some_and(|own| !own.impairments.is_empty())
+        && others.iter().all(|(_, state)| *state == VoterState::Serving)
+}
+
+/// Why the member restarts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum RestartPurpose {
+    /// An upgrade, which can always wait until every other voter serves.
+    Upgrade,
+    /// A change of the configuration or a rollback. It waits only if the cluster would lose its quorum.
+    Change,
+}
+
+/// The other voter's fault that this member's restart must wait for, if any. Waits briefly for a voter that has just
+/// restarted.
+pub fn obstacle_to_restart(unit: &Unit, purpose: RestartPurpose) -> Option<Reason> {
+    let mut obstacle = None;
     unit.wait_for(unit.limits.settle_max, || {
-        let (_, reasons) = judge(&unit.tolerate(unit.agent().status())??, None);
-        silent = reasons.into_iter().find(|reason| matches!(reason, Reason::Unreachable(_)));
-        silent.is_none().then_some(())
+        obstacle = obstacle_in(&unit.tolerate(unit.agent().status())??, purpose);
+        obstacle.is_none().then_some(())
     });
-    silent
+    obstacle
+}
+
+pub(crate) fn obstacle_in(agent: &AgentStatus, purpose: RestartPurpose) -> Option<Reason> {
+    let (unit, state) = match may_restart(agent) {
+        StopVerdict::Safe | StopVerdict::Interrupts => return None,
+        StopVerdict::OtherFault(..) if purpose == RestartPurpose::Change => return None,
+        StopVerdict::OtherFault(unit, state) | StopVerdict::LosesQuorum(unit, state) => {
+            (unit, state)
+        }
+    };
+    match state {
+        VoterState::Impaired(impairment) => Some(Reason::Impaired(unit, impairment)),
+        VoterState::Absent | VoterState::Serving => Some(Reason::Unreachable(vec![unit])),
+    }
 }
 
 /// Releases the restart lock.

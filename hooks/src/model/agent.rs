@@ -1,6 +1,6 @@
 //! What this unit's agent (the `quorate` process) reports.
 
-use health::{QuotaUsage, Verdict};
+use health::{Impairment, QuotaUsage, Verdict};
 use juju::UnitName;
 use serde::{Deserialize, Serialize};
 
@@ -35,7 +35,7 @@ pub struct AgentStatus {
     pub is_leader: bool,
     /// True for a learner, which does not vote.
     pub is_learner: bool,
-    /// True when the member serves requests that need a quorum.
+    /// True when the member serves requests that need a quorum. Since release 0.5, false for an impaired member.
     pub is_ready: bool,
     /// Revision of the store.
     pub revision: u64,
@@ -45,6 +45,8 @@ pub struct AgentStatus {
     pub health: Option<Verdict>,
     /// One line for each problem behind the verdict.
     pub advice: Vec<String>,
+    /// All findings, including warnings; empty from releases before 0.5.
+    pub findings: Vec<ReportedFinding>,
     /// Active alarms.
     pub alarms: Vec<Alarm>,
     /// Bytes that count towards the quota.
@@ -159,6 +161,18 @@ pub struct Member {
     pub is_alive: Option<bool>,
     /// The Quorate version, escaped by the agent; `None` when the reporting member does not know.
     pub version: Option<String>,
+    /// Why the cluster cannot rely on the member although it responds; empty from releases before 0.5.
+    pub impairments: Vec<Impairment>,
+}
+
+/// A problem that the agent has found.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
+#[serde(default)]
+pub struct ReportedFinding {
+    /// The name of a [`health::FindingKind`], which may be of a newer release.
+    pub kind: String,
+    /// One line with the remedy.
+    pub message: String,
 }
 
 /// An active alarm.

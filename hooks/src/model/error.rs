@@ -95,6 +95,9 @@ pub enum AgentError {
     /// Nothing listens on the admin socket: the service is down or has not started yet.
     #[error("the agent is not responding: {0}")]
     NotResponding(String),
+    /// The agent runs, but did not respond in time. It may still carry out the request.
+    #[error("the agent did not respond: {0}")]
+    NoResponse(String),
     /// The agent rejected the request.
     #[error("{error}")]
     Refused {

@@ -2,10 +2,10 @@
 
 use std::fmt;
 
-use health::{Finding, Quorum, Verdict};
+use health::{Finding, FindingKind, Impairment, Quorum, StopVerdict, Verdict, VoterState};
 use juju::UnitName;
 
-use super::agent::{AgentStatus, unit_text};
+use super::agent::{AgentStatus, Member, unit_text};
 use super::facts::Facts;
 
 /// Why the cluster is unhealthy. Variants are ordered worst first.
@@ -15,6 +15,8 @@ pub enum Reason {
     QuorumLost(Vec<String>),
     /// There is no quorum now; these units are unreachable and can still come back.
     NoQuorum(Vec<String>),
+    /// A quorum is reachable, but writes do not commit.
+    WritesStalled,
     /// The units' data differs, and no majority agrees.
     ClusterCorrupt,
     /// These units' data differs from that of the other members.
@@ -26,6 +28,8 @@ pub enum Reason {
     },
     /// These units are unreachable, but the others form a quorum.
     Unreachable(Vec<String>),
+    /// The member of the given unit responds, but the cluster cannot count on it.
+    Impaired(String, Impairment),
     /// These units were removed and their members are unreachable. The Juju leader removes the members.
     Removed(Vec<String>),
     /// These units still have the data of a cluster that was replaced.
@@ -39,7 +43,11 @@ impl Reason {
     pub fn is_refusing(&self) -> bool {
         !matches!(
             self,
-            Self::Unreachable(_) | Self::Removed(_) | Self::NotRejoined(_) | Self::Other(_)
+            Self::Unreachable(_)
+                | Self::Impaired(..)
+                | Self::Removed(_)
+                | Self::NotRejoined(_)
+                | Self::Other(_)
         )
     }
 }
@@ -58,6 +66,12 @@ impl fmt::Display for Reason {
                 "no quorum: wait for a leader election, or start the units that are down",
             ),
             Self::NoQuorum(silent) => write!(f, "no quorum, {}", unreachable_text(silent)),
+            Self::WritesStalled => {
+                f.write_str("writes do not commit: check the units' disks and network")
+            }
+            Self::Impaired(unit, impairment) => {
+                write!(f, "{unit} {}: {}", impairment.predicate(), impairment.remedy())
+            }
             Self::ClusterCorrupt => f.write_str(
                 "alarm CORRUPT, no majority agrees: save all data, remove the wrong units, run alarm-disarm",
             ),
@@ -122,8 +136,8 @@ impl UnitView {
     }
 }
 
-/// The verdict of a member that serves or has served, and the reasons for it. The findings are derived from the fields
-/// that every release reports.
+/// The verdict of a member that serves or has served, and the reasons for it. The findings are derived from the member
+/// list and the alarms, so that every release can be judged.
 pub fn judge(agent: &AgentStatus, units: Option<&UnitView>) -> (Verdict, Vec<Reason>) {
     let findings = health::findings(observed(agent));
     let voters = agent.members.iter().filter(|one| !one.is_learner).count();
@@ -142,16 +156,21 @@ pub fn judge(agent: &AgentStatus, units: Option<&UnitView>) -> (Verdict, Vec<Rea
                 }
                 (_, silent) => Reason::NoQuorum(silent),
             }),
+            Finding::WritesStalled => reasons.push(Reason::WritesStalled),
+            Finding::ImpairedVoter(unit, impairment) => {
+                reasons.push(Reason::Impaired(unit.clone(), *impairment));
+            }
             Finding::ClusterCorrupt => reasons.push(Reason::ClusterCorrupt),
             Finding::Corrupt(units) => reasons.push(Reason::Corrupt(units.clone())),
             Finding::NoSpace { alarms, .. } => {
                 reasons.push(Reason::NoSpace { is_alarm: !alarms.is_empty() })
             }
-            Finding::UnreachableVoters(missed) if agent.is_ready => {
+            Finding::UnreachableVoters(missed) if quorum(agent) != Quorum::Lost => {
                 let (removed, silent) = split(missed);
                 reasons.extend((!silent.is_empty()).then_some(Reason::Unreachable(silent)));
                 reasons.extend((!removed.is_empty()).then_some(Reason::Removed(removed)));
             }
+            // `Reason::NoQuorum` names the unreachable voters, and `further_findings` has all other kinds.
             _ => {}
         }
     }
@@ -169,6 +188,64 @@ pub fn judge(agent: &AgentStatus, units: Option<&UnitView>) -> (Verdict, Vec<Rea
     (verdict, reasons)
 }
 
+/// The agent's own lines for the findings that no [`Reason`] expresses, including warnings and those of a newer release.
+pub fn further_findings(agent: &AgentStatus) -> Vec<&str> {
+    let has_reason = |kind| {
+        Impairment::of(kind).is_some()
+            || matches!(
+                kind,
+                FindingKind::NoQuorum
+                    | FindingKind::WritesStalled
+                    | FindingKind::ClusterCorrupt
+                    | FindingKind::Corrupt
+                    | FindingKind::NoSpace
+                    | FindingKind::UnreachableVoter
+            )
+    };
+    let further =
+        agent.findings.iter().filter(|one| !FindingKind::parse(&one.kind).is_some_and(has_reason));
+    further.map(|one| one.message.as_str()).collect()
+}
+
+/// Whether the member of `agent` may restart now. A voter whose liveness is unknown counts as serving, because a
+/// follower of release 0.1 never learns it.
+pub fn may_restart(agent: &AgentStatus) -> StopVerdict<String> {
+    let own = own_member(agent);
+    if own.is_some_and(|own| own.is_learner) {
+        return StopVerdict::Safe;
+    }
+    let own = VoterState::with(own.map_or(&[], |own| &own.impairments));
+    health::may_stop(own, &other_voters(agent, |voter| voter.is_alive != Some(false)))
+}
+
+/// The entry of the member that sent the status.
+pub fn own_member(agent: &AgentStatus) -> Option<&Member> {
+    agent.members.iter().find(|one| Some(&one.id) == agent.member_id.as_ref())
+}
+
+/// The voters other than the member of `agent`, by unit name.
+pub fn other_voters(
+    agent: &AgentStatus,
+    is_alive: fn(&Member) -> bool,
+) -> Vec<(String, VoterState)> {
+    let is_other_voter =
+        |one: &&Member| !one.is_learner && Some(&one.id) != agent.member_id.as_ref();
+    let state = |voter: &Member| {
+        if is_alive(voter) { VoterState::with(&voter.impairments) } else { VoterState::Absent }
+    };
+    let voters = agent.members.iter().filter(is_other_voter);
+    voters.map(|voter| (unit_text(&voter.name, &voter.id), state(voter))).collect()
+}
+
+fn quorum(agent: &AgentStatus) -> Quorum {
+    if agent.findings.iter().any(|one| one.kind == FindingKind::WritesStalled.as_str()) {
+        return Quorum::Stalled;
+    }
+    // An impaired member is not ready, although the others have a quorum.
+    let can_commit = agent.is_ready || agent.health.is_some_and(|health| health != Verdict::Down);
+    if can_commit { Quorum::Available } else { Quorum::Lost }
+}
+
 /// The status as input to the findings, with unit names for members.
 fn observed(agent: &AgentStatus) -> health::Facts<String> {
     let unit = |id: &str| {
@@ -179,8 +256,14 @@ fn observed(agent: &AgentStatus) -> health::Facts<String> {
     };
     let is_member = |id: &str| u64::from_str_radix(id, 16) != Ok(0);
     let missed = agent.members.iter().filter(|one| one.is_alive == Some(false) && !one.is_learner);
+    let mut impaired_voters = Vec::new();
+    for voter in agent.members.iter().filter(|one| !one.is_learner) {
+        impaired_voters
+            .extend(voter.impairments.iter().map(|impairment| (unit(&voter.id), *impairment)));
+    }
     health::Facts {
-        quorum: if agent.is_ready { Quorum::Available } else { Quorum::Lost },
+        quorum: quorum(agent),
+        impaired_voters,
         unreachable_voters: missed.map(|one| unit_text(&one.name, &one.id)).collect(),
         corrupt: raised("CORRUPT").map(|id| is_member(id).then(|| unit(id))).collect(),
         no_space: raised("NOSPACE").map(unit).collect(),

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use health::Verdict;
+use health::{Impairment, Verdict};
 use juju::{Status, UnitName};
 
 use crate::features::member::defaults;
@@ -162,13 +162,22 @@ fn member_status(facts: &Facts, agent: &AgentStatus) -> StatusMessage {
         return (Status::Waiting, "joining: catching up".to_owned());
     }
     let Some(reason) = worst else { return (Status::Active, format!("Healthy with {peers}")) };
+    let own = facts.unit.to_string();
     let (word, status) = match (health, reason) {
         (_, Reason::QuorumLost(_)) => ("Down", Status::Blocked),
         (Verdict::Down, _) => ("Down", Status::Waiting),
+        (_, Reason::Impaired(unit, Impairment::Lagging | Impairment::Shedding)) if *unit == own => {
+            ("Degraded", Status::Waiting)
+        }
+        (_, Reason::Impaired(unit, _)) if *unit == own => ("Degraded", Status::Blocked),
         // This member and the rest of the quorum still serve.
         (
             _,
-            Reason::Unreachable(_) | Reason::Removed(_) | Reason::NotRejoined(_) | Reason::Other(_),
+            Reason::Unreachable(_)
+            | Reason::Impaired(..)
+            | Reason::Removed(_)
+            | Reason::NotRejoined(_)
+            | Reason::Other(_),
         ) => ("Degraded", Status::Active),
         _ => ("Degraded", Status::Blocked),
     };
@@ -179,7 +188,12 @@ fn member_status(facts: &Facts, agent: &AgentStatus) -> StatusMessage {
     } else {
         ""
     };
-    (status, format!("{word} with {peers}: {reason}{note}"))
+    // Stalled writes have a cause, which names the unit.
+    let cause = match &reasons[..] {
+        [Reason::WritesStalled, cause, ..] => format!("; {cause}"),
+        _ => String::new(),
+    };
+    (status, format!("{word} with {peers}: {reason}{cause}{note}"))
 }
 
 /// `1 known peer`, `3 known peers`; the member itself counts.

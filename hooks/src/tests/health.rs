@@ -1,10 +1,15 @@
 //! Tests of the health assessment.
 
-use health::Verdict;
+use health::{Impairment, Verdict};
+use juju::Status;
 
-use super::fixture::agent;
-use crate::model::agent::{AgentStatus, Alarm};
+use super::fixture::{agent, member};
+use crate::features::member::decide::obstacle_to_stop;
+use crate::machine::restart::{RestartPurpose, obstacle_in};
+use crate::model::agent::{AgentStatus, Alarm, ReportedFinding};
 use crate::model::health::{Reason, judge};
+use crate::model::plan::Outcome;
+use crate::reconcile::report::unit_status;
 
 fn told(status: &AgentStatus) -> (Verdict, String) {
     let (health, reasons) = judge(status, None);
@@ -69,4 +74,72 @@ fn verdict_and_advice_of_the_agent_are_shown_for_a_problem_that_the_charm_does_n
         let view: AgentStatus = serde_json::from_str(&json).unwrap();
         assert_eq!(told(&view), (Verdict::Degraded, "stop the copy".to_owned()));
     }
+}
+
+/// The status of etcd/0 in a cluster of three in which `unit` has the impairment.
+fn with_impaired(unit: usize, impairment: Impairment) -> AgentStatus {
+    let mut view = agent(0, &[1, 2]);
+    view.members[unit].impairments = vec![impairment];
+    (view.is_ready, view.health) = (unit != 0, Some(Verdict::Degraded));
+    view
+}
+
+fn shown(view: AgentStatus) -> (Status, String) {
+    let mut facts = member(0, &[1, 2]);
+    facts.agent = Some(view.clone());
+    let plan = crate::decide(&facts);
+    unit_status(&facts, &plan.member_plan, &Outcome { agent: Some(view), ..Outcome::default() })
+}
+
+#[test]
+fn impaired_unit_is_blocked_and_the_others_name_it() {
+    let line = |unit| {
+        format!(
+            "Degraded with 3 known peers: etcd/{unit} cannot write, because its disk is full: free disk space or \
+             enlarge the disk"
+        )
+    };
+    assert_eq!(shown(with_impaired(0, Impairment::DiskFull)), (Status::Blocked, line(0)));
+    assert_eq!(shown(with_impaired(2, Impairment::DiskFull)), (Status::Active, line(2)));
+}
+
+#[test]
+fn stalled_writes_are_shown_with_their_cause_and_not_as_quorum_loss() {
+    let mut view = with_impaired(2, Impairment::LogStalled);
+    (view.is_ready, view.health) = (false, Some(Verdict::Down));
+    view.findings =
+        vec![ReportedFinding { kind: "writes_stalled".to_owned(), message: String::new() }];
+    let (_, line) = shown(view);
+    assert!(line.starts_with("Down with 3 known peers: writes do not commit"), "{line}");
+    assert!(line.contains("etcd/2 has a stalled raft log") && !line.contains("quorum"), "{line}");
+}
+
+#[test]
+fn only_the_faulty_unit_restarts_or_leaves_while_the_quorum_has_no_spare() {
+    let stalled = Some(Reason::Impaired("etcd/2".to_owned(), Impairment::LogStalled));
+    let mut unknown = agent(0, &[1, 2]);
+    unknown.members[2].is_alive = None;
+    let mut down = agent(0, &[1, 2]);
+    down.members[2].is_alive = Some(false);
+    for purpose in [RestartPurpose::Upgrade, RestartPurpose::Change] {
+        assert_eq!(obstacle_in(&with_impaired(2, Impairment::LogStalled), purpose), stalled);
+        assert_eq!(obstacle_in(&with_impaired(0, Impairment::DiskFull), purpose), None);
+        assert_eq!(
+            obstacle_in(&down, purpose),
+            Some(Reason::Unreachable(vec!["etcd/2".to_owned()]))
+        );
+        assert_eq!(obstacle_in(&unknown, purpose), None, "an earlier release may never know");
+    }
+    let facts = member(0, &[1, 2]);
+    let line = obstacle_to_stop(&facts, &with_impaired(2, Impairment::LogStalled)).unwrap();
+    assert!(line.contains("1 of 3 voters would remain; etcd/2 has a stalled"), "{line}");
+    assert_eq!(obstacle_to_stop(&facts, &with_impaired(0, Impairment::LogStalled)), None);
+}
+
+#[test]
+fn with_a_spare_voter_only_an_upgrade_waits() {
+    let mut view = agent(0, &[1, 2, 3, 4]);
+    view.members[4].impairments = vec![Impairment::Lagging];
+    assert_eq!(obstacle_in(&view, RestartPurpose::Change), None);
+    assert!(obstacle_in(&view, RestartPurpose::Upgrade).is_some());
 }

@@ -2,12 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use health::{StopVerdict, VoterState, may_stop};
 use juju::UnitName;
 
 use super::defaults;
 use crate::model::agent::{AgentStatus, Member, State};
 use crate::model::data::DataLocation;
 use crate::model::facts::{Facts, PeerRelation, ServiceState};
+use crate::model::health::{Reason, other_voters};
 use crate::model::plan::{BootstrapPlan, MemberPlan, OrphanedMembers, Plan, Run};
 use crate::model::settings::{Connectivity, Role, Settings};
 use crate::model::stored_state::Generation;
@@ -206,11 +208,8 @@ pub fn obstacle_to_stop(facts: &Facts, agent: &AgentStatus) -> Option<String> {
         return None;
     }
     let voters = || agent.members.iter().filter(|member| !member.is_learner);
-    let others = voters().filter(|member| Some(&member.id) != agent.member_id.as_ref());
-    let alive = others.filter(|member| member.is_alive == Some(true)).count();
     // A member that restarts without a quorum stays in state `starting`. So does one that was removed while it was down, if
     // it cannot reach the others; the Juju leader's member list tells the two apart.
-
     let is_voter = match agent.state {
         State::Starting => {
             voters().any(|member| Some(&member.id) == agent.member_id.as_ref())
@@ -222,13 +221,25 @@ pub fn obstacle_to_stop(facts: &Facts, agent: &AgentStatus) -> Option<String> {
         }
         state => matches!(state, State::Member | State::Leaving),
     };
-    (is_voter && alive <= voters().count() / 2).then(|| {
-        format!(
-            "cannot leave without losing quorum: {alive} of {} voters would remain; start the other \
-             units, or remove dead ones with juju remove-unit --force",
-            voters().count()
-        )
-    })
+    if !is_voter {
+        return None;
+    }
+    let others = other_voters(agent, |voter| voter.is_alive == Some(true));
+    // The member stops for good, so it counts as serving: an impairment might have passed.
+    let remedy = match may_stop(VoterState::Serving, &others) {
+        StopVerdict::Safe | StopVerdict::OtherFault(..) => return None,
+        StopVerdict::LosesQuorum(unit, VoterState::Impaired(impairment)) => {
+            Reason::Impaired(unit, impairment).to_string()
+        }
+        StopVerdict::LosesQuorum(..) | StopVerdict::Interrupts => {
+            "start the other units, or remove dead ones with juju remove-unit --force".to_owned()
+        }
+    };
+    let serving = others.iter().filter(|(_, state)| *state == VoterState::Serving).count();
+    Some(format!(
+        "cannot leave without losing quorum: {serving} of {} voters would remain; {remedy}",
+        voters().count()
+    ))
 }
 
 /// The action that the service needs.

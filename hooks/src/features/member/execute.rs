@@ -273,7 +273,7 @@ impl Executor<'_> {
             }
             return Ok(outcome);
         }
-        let result = match self.obstacle_to_release(wanted) {
+        let result = match self.obstacle_to_restart(wanted) {
             None => self.try_change(run, wanted, step, outcome),
             problem => Ok(Outcome { problem, ..outcome }),
         };
@@ -281,12 +281,17 @@ impl Executor<'_> {
         result
     }
 
-    /// A release that fails while another member is down would cause quorum loss. Other changes proceed, because they
-    /// may be what repairs that member.
-    fn obstacle_to_release(&self, wanted: &Generation) -> Option<String> {
-        self.stored.running.as_ref().filter(|running| running.release != wanted.release)?;
-        let silent = restart::unreachable_voters(self.unit)?;
-        Some(format!("upgrade postponed, {silent}"))
+    /// The status message if the restart must wait for another voter. The faulty unit itself does not wait, because the
+    /// change may be what repairs it.
+    fn obstacle_to_restart(&self, wanted: &Generation) -> Option<String> {
+        let running = self.stored.running.as_ref();
+        let (purpose, what) = if running.is_some_and(|running| running.release != wanted.release) {
+            (restart::RestartPurpose::Upgrade, "upgrade")
+        } else {
+            (restart::RestartPurpose::Change, "restart")
+        };
+        let fault = restart::obstacle_to_restart(self.unit, purpose)?;
+        Some(format!("{what} postponed, {fault}"))
     }
 
     /// The settings derived from the last good options.

@@ -41,6 +41,14 @@ pub fn roll_back_release(unit: &Unit) -> Result<RollbackOutcome, Error> {
         let line = format!("cannot restart now, {obstacle}; run this again afterwards");
         return Ok(RollbackOutcome::Refused(line));
     }
+    if lock == RestartLock::Held
+        && let Some(fault) = restart::obstacle_to_restart(unit, restart::RestartPurpose::Change)
+    {
+        restart::release_lock(unit);
+        return Ok(RollbackOutcome::Refused(format!(
+            "cannot restart without losing quorum, {fault}"
+        )));
+    }
     let service = unit.service();
     let run = |to: &Release| -> Result<bool, Error> {
         service.stop()?;
