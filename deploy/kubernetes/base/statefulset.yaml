@@ -95,8 +95,9 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 10
             failureThreshold: 12
+          # If all disks are full, the members stay in the Service, so that clients can delete keys.
           readinessProbe:
-            httpGet: {path: /readyz, port: metrics}
+            httpGet: {path: "/readyz?exclude=disk_space", port: metrics}
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 3

@@ -9,7 +9,7 @@ use crate::manifests::rendered::{Rendered, items};
 use crate::manifests::{rules, schemas};
 
 /// The cases that need only Helm.
-pub const CASES: [(&str, fn()); 18] = [
+pub const CASES: [(&str, fn()); 19] = [
     ("mounts_the_configuration", mounts_the_configuration),
     (
         "fills_in_the_defaults_that_reused_values_lack",
@@ -23,6 +23,10 @@ pub const CASES: [(&str, fn()); 18] = [
     ("exposes_the_peer_port_to_members_only", exposes_the_peer_port_to_members_only),
     ("has_the_documented_alerts", has_the_documented_alerts),
     ("writes_an_audit_log_only_on_request", writes_an_audit_log_only_on_request),
+    (
+        "refuses_a_rolling_update_without_a_spare_voter",
+        refuses_a_rolling_update_without_a_spare_voter,
+    ),
     ("refuses_unsafe_values_by_name", refuses_unsafe_values_by_name),
     (
         "keeps_the_users_registry_and_tag_below_a_parent",
@@ -190,6 +194,25 @@ fn has_the_documented_alerts() {
         let expression = alert["expr"].as_str().expect("text");
         assert!(expression.contains("{namespace=") && !expression.contains("}{"), "{expression}");
     }
+}
+
+fn refuses_a_rolling_update_without_a_spare_voter() {
+    let is_refused = |(ready, replicas), revision, strategy, wanted| {
+        let values = json!({"replicaCount": wanted, "updateStrategy": {"type": strategy}});
+        let status =
+            json!({"readyReplicas": ready, "currentRevision": "a", "updateRevision": revision});
+        let running = json!({"spec": {"replicas": replicas}, "status": status});
+        helm::check("quorate.checkSpareVoter", &values, &running).starts_with("updateStrategy: ")
+    };
+    for (ready, replicas, expected) in
+        [(2, 3, true), (3, 5, true), (3, 3, false), (4, 5, false), (1, 3, false), (1, 1, false)]
+    {
+        let refused = is_refused((ready, replicas), "a", "RollingUpdate", replicas);
+        assert_eq!(refused, expected, "{ready} of {replicas}");
+    }
+    assert!(!is_refused((2, 3), "a", "OnDelete", 3));
+    assert!(!is_refused((2, 3), "b", "RollingUpdate", 3), "it may correct a failed rollout");
+    assert!(!is_refused((3, 5), "a", "RollingUpdate", 3), "it may undo a failed scale-out");
 }
 
 fn refuses_unsafe_values_by_name() {

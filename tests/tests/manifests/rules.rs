@@ -42,7 +42,7 @@ fn probes_never_kill_for_a_lost_quorum(it: &Rendered) {
     for (kind, path, patience_s) in [
         ("startupProbe", "/livez", 600),
         ("livenessProbe", "/livez", 60),
-        ("readinessProbe", "/readyz", 5),
+        ("readinessProbe", "/readyz?exclude=disk_space", 5),
     ] {
         let probe = &it.container()[kind];
         assert_eq!(probe["httpGet"]["path"], path, "{kind}");

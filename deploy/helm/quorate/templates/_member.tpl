@@ -178,14 +178,14 @@ nodeAffinity:
 {{- end -}}
 
 {{- define "quorate.probes" -}}
-{{- range $kind, $path := dict "startup" "/livez" "liveness" "/livez" "readiness" "/readyz" }}
+{{- range $kind, $path := dict "startup" "/livez" "liveness" "/livez" "readiness" "/readyz?exclude=disk_space" }}
 {{- $probe := get $.Values (print $kind "Probe") }}
 {{- $custom := get $.Values (print "custom" (title $kind) "Probe") }}
 {{- if $custom }}
 {{ $kind }}Probe: {{- include "quorate.render" (list $ $custom) | nindent 2 }}
 {{- else if $probe.enabled }}
 {{ $kind }}Probe:
-  httpGet: {path: {{ $path }}, port: metrics}
+  httpGet: {path: {{ quote $path }}, port: metrics}
   {{- pick $probe "initialDelaySeconds" "periodSeconds" "timeoutSeconds" "successThreshold" "failureThreshold" | toYaml | nindent 2 }}
 {{- end }}
 {{- end }}

@@ -109,7 +109,8 @@ impl Pod {
     }
 
     pub async fn is_ready(&self) -> bool {
-        self.is_running() && self.get("/readyz").await.is_some_and(|page| page.status == 200)
+        self.is_running()
+            && self.get("/readyz?exclude=disk_space").await.is_some_and(|page| page.status == 200)
     }
 
     /// The value of a series, named with its labels if it has any.
