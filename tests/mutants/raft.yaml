@@ -80,12 +80,12 @@
 
 - name: append_is_acknowledged_before_its_fsync
   file: crates/raft/src/log/store.rs
-  original: if (self.may_wait)() {
+  original: self.reader.log.append(records, done);
   replacement: |-
     if MUTANT {
         self.reader.log.append(records, Box::new(|_: io::Result<()>| {}));
         done(Ok(()));
-    } else ORIGINAL
+    } else { ORIGINAL }
 
 - name: commit_position_may_exceed_the_log
   file: crates/raft/src/log/store.rs

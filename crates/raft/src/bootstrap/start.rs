@@ -137,7 +137,7 @@ pub enum StartError {
     #[error(
         "{running} members of the original cluster are running again and form a quorum, so that cluster may \
          have accepted writes since the recovery. To keep the recovered cluster, stop those members and \
-         start this one; to keep the original cluster, see \"Undo a recovery\" in docs/guide/recovery.md"
+         start this one; to keep the original cluster, see \"Cancel a recovery\" in docs/guide/recovery.md"
     )]
     OriginalClusterRunning {
         /// How many members of the original cluster are running.
@@ -146,7 +146,7 @@ pub enum StartError {
     /// The witness records that another survivor was recovered before this one.
     #[error(
         "another member has already recovered this cluster, as cluster {cluster:x}, which may have accepted writes \
-         since; see \"Undo a recovery\" in docs/guide/recovery.md, and this member then joins that cluster"
+         since; see \"Cancel a recovery\" in docs/guide/recovery.md, and this member then joins that cluster"
     )]
     RecoveredElsewhere {
         /// The cluster in the witness.
@@ -277,13 +277,12 @@ impl OpenedStorage {
             membership,
             snapshot_trigger.clone(),
         ));
-        let (alone, leading, own) = (machine.clone(), machine.clone(), identity.member_id.0);
+        let (leading, own) = (machine.clone(), identity.member_id.0);
         let raft_config = config
             .openraft(format!("{:x}", identity.cluster_id))
             .validate()
             .map_err(|error| StartError::Settings(error.to_string()))?;
         let log_store = LogStore::new(log.clone(), &log_state, snapshot_trigger.clone())?
-            .waiting_if(move || alone.is_alone_with_one_client())
             .beginning_terms_with(move |leader| {
                 (leader == own).then(|| leading.first_command())?
             });

@@ -20,13 +20,10 @@ use crate::model::types::{Entry, LogId, TypeConfig, Vote};
 
 /// The raft log of this member.
 ///
-/// openraft calls it from its single core task and awaits most calls there, so writes are handed to the log thread
-/// where possible. The caller waits only for a vote, a truncation and, in a single-member cluster, a lone client's
-/// append (decision 0007).
+/// openraft calls it from its single core task and awaits most calls there, so writes are handed to the log thread.
+/// The caller waits only for a vote, a truncation and a purge.
 pub(crate) struct LogStore {
     reader: LogReader,
-    /// Whether the appending thread has no other work and may block on the disk.
-    may_wait: Box<dyn Fn() -> bool + Send + Sync>,
     /// The command that replaces the blank first entry of a term, given that term's leader.
     first_command: Box<dyn Fn(u64) -> Option<Command> + Send + Sync>,
     committed: Option<LogId>,
@@ -56,22 +53,12 @@ impl LogStore {
         let reader = LogReader { log, recent: Arc::default(), vote: Arc::new(Mutex::new(vote)) };
         Ok(Self {
             reader,
-            may_wait: Box::new(|| false),
             first_command: Box::new(|_| None),
             committed,
             snapshot_trigger,
             write_progress: Arc::default(),
             history: Arc::default(),
         })
-    }
-
-    /// Appends on the caller's thread whenever `may_wait` says so.
-    pub(crate) fn waiting_if(
-        mut self,
-        may_wait: impl Fn() -> bool + Send + Sync + 'static,
-    ) -> Self {
-        self.may_wait = Box::new(may_wait);
-        self
     }
 
     /// Begins a term with a command instead of openraft's blank entry, so that no log can hold the term without it.
@@ -225,11 +212,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         self.snapshot_trigger.appended(bytes);
         let done =
             self.write_progress.follow(Box::new(move |result| callback.io_completed(result)));
-        if (self.may_wait)() {
-            self.reader.log.append_here(records, done);
-        } else {
-            self.reader.log.append(records, done);
-        }
+        self.reader.log.append(records, done);
         Ok(())
     }
 

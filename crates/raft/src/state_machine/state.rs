@@ -100,11 +100,6 @@ impl MachineState {
         of_corruption.map(|alarm| MemberId(alarm.member_id)).collect()
     }
 
-    /// Whether only one local client waits for the current append: there is no other member and no other proposal.
-    pub(crate) fn is_alone_with_one_client(&self) -> bool {
-        self.waiters.in_flight() <= 1 && self.is_alone()
-    }
-
     /// Whether the cluster has no other member.
     pub(crate) fn is_alone(&self) -> bool {
         self.membership.read().stored.nodes().count() == 1

@@ -36,8 +36,8 @@ use writer::Writer;
 
 use crate::position::LogPosition;
 
-/// Called once with the outcome, in the order of the calls, on the log's thread or on that of a
-/// caller of [`Log::append_here`]; must be quick, and must not drop the last handle on the log.
+/// Called once with the outcome, in the order of the calls, on the log's thread; must be quick, and must not drop
+/// the last handle on the log.
 pub type Done = Box<dyn FnOnce(io::Result<()>) + Send>;
 
 /// Receives the duration of each fsync, on the thread that ran it. Must be quick.
@@ -137,8 +137,6 @@ pub struct Log(Arc<Inner>);
 
 struct Inner {
     shared: Arc<Shared>,
-    /// Held by the log's thread while it writes. Never waited for by callers.
-    writer: Arc<Mutex<Writer>>,
     threads: Mutex<Vec<JoinHandle>>,
 }
 
@@ -209,11 +207,9 @@ impl Log {
         let mut writer = Writer::new(fs, shared.clone(), &options, &recovered);
         writer.start(recovered.end).map_err(at)?;
         let mut threads = vec![spares.start().map_err(at)?];
-        let writer = Arc::new(Mutex::new(writer));
-        let of_thread = writer.clone();
-        threads.push(thread::spawn("log-writer", move || Writer::run(&of_thread)).map_err(at)?);
+        threads.push(thread::spawn("log-writer", move || writer.run()).map_err(at)?);
         let threads = Mutex::new(threads);
-        Ok((Self(Arc::new(Inner { shared, writer, threads })), state))
+        Ok((Self(Arc::new(Inner { shared, threads })), state))
     }
 
     /// Appends entries; they are readable when this returns and `done` is called once they are
@@ -235,33 +231,6 @@ impl Log {
             return;
         }
         self.submit(|view| Job::Append { job: view.append(&records), records, done });
-    }
-
-    /// Like [`Self::append`], but writes, syncs and calls `done` on the calling thread if the log's thread is idle,
-    /// the last sync took at most 5 ms and the records fit in the segment. For a caller that would only wait, this
-    /// saves two thread switches, which cost about as much as the sync. Otherwise, and above 64 KiB, the log's
-    /// thread does the write.
-    ///
-    /// # Errors
-    /// As [`Self::append`].
-    ///
-    /// # Panics
-    /// As [`Self::append`].
-    pub fn append_here(&self, records: Vec<LogRecord>, done: Done) {
-        let writer = self.0.writer.try_lock();
-        let Some(mut writer) = writer.filter(|writer| writer.can_append_here(&records)) else {
-            return self.append(records, done);
-        };
-        let shared = &self.0.shared;
-        {
-            let mut view = shared.view.write();
-            let job = view.append(&records);
-            shared.queue.push_unseen(Job::Append { job, records, done });
-        }
-        // If another caller has just queued a job, the log's thread takes both.
-        if let Some(taken) = shared.queue.take_only() {
-            writer.batch_here(taken);
-        }
     }
 
     /// Saves the vote; `done` is called once it and everything before it are synced.

@@ -31,11 +31,6 @@ pub(super) enum Job {
         upto: LogPosition,
         done: Done,
     },
-    /// An append that has met a full disk on its caller's thread. Its records are in the writer's buffer.
-    Buffered {
-        job: u64,
-        done: Done,
-    },
     /// A rejected call. Nothing is written, and its callback gets the error in queue order.
     Refused(io::Error, Done),
 }
@@ -76,44 +71,18 @@ pub(super) struct JobBatch {
     pub committed: Option<LogPosition>,
 }
 
-impl JobBatch {
-    /// Whether the batch is empty because another thread has taken all jobs.
-    pub fn is_empty(&self) -> bool {
-        self.jobs.is_empty() && self.committed.is_none()
-    }
-}
-
 impl Queue {
     /// Adds a call for the thread and wakes it; after the end of the thread it fails at once.
     pub fn push(&self, job: Job) {
-        if self.add(job, VecDeque::push_back) {
-            self.filled.notify_one();
-        }
-    }
-
-    /// Returns a taken call to the head of the queue, for the thread. The caller must hold the writer's lock.
-    pub fn put_back(&self, job: Job) {
-        if self.add(job, VecDeque::push_front) {
-            self.filled.notify_one();
-        }
-    }
-
-    /// Adds a call that the caller is going to take itself, if it is the only one.
-    pub fn push_unseen(&self, job: Job) {
-        self.add(job, VecDeque::push_back);
-    }
-
-    /// Whether the call is queued.
-    fn add(&self, job: Job, insert: fn(&mut VecDeque<Job>, Job)) -> bool {
         let mut state = self.state.lock();
         if state.closed {
             drop(state);
             let error = io::Error::new(io::ErrorKind::BrokenPipe, "the raft log is closed");
-            job.finish(Err(error));
-            return false;
+            return job.finish(Err(error));
         }
-        insert(&mut state.jobs, job);
-        true
+        state.jobs.push_back(job);
+        drop(state);
+        self.filled.notify_one();
     }
 
     /// Keeps the newest committed position for the next batch; wakes nobody.
@@ -132,26 +101,7 @@ impl Queue {
         !state.closed
     }
 
-    /// Whether no call waits.
-    pub fn is_empty(&self) -> bool {
-        self.state.lock().jobs.is_empty()
-    }
-
-    /// Takes the queued job if there is exactly one; otherwise leaves all jobs to the log's thread. As with
-    /// [`Self::take`], the caller must hold the writer's lock.
-    pub fn take_only(&self) -> Option<JobBatch> {
-        let mut state = self.state.lock();
-        if state.jobs.len() == 1 {
-            let jobs = state.jobs.pop_front().into_iter().collect();
-            return Some(JobBatch { jobs, committed: state.committed.take() });
-        }
-        drop(state);
-        self.filled.notify_one();
-        None
-    }
-
-    /// Takes the next batch, which may be empty. The caller must hold the writer's lock, which preserves the job
-    /// order.
+    /// Takes the next batch.
     pub fn take(&self) -> JobBatch {
         let mut state = self.state.lock();
         let mut taken = JobBatch { jobs: Vec::with_capacity(state.jobs.len()), committed: None };
@@ -179,7 +129,6 @@ impl Job {
     pub fn finish(self, outcome: io::Result<()>) {
         match self {
             Self::Append { done, .. }
-            | Self::Buffered { done, .. }
             | Self::Vote { done, .. }
             | Self::TruncateAfter { done, .. }
             | Self::Purge { done, .. } => done(outcome),

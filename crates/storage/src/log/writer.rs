@@ -1,16 +1,13 @@
 //! Writes the queued jobs with one write and one fsync, then calls their callbacks in order.
 //!
-//! Normally the log's thread does this. An otherwise idle caller may do it instead ([`Writer::can_append_here`]).
-//! Only the thread that holds the writer's lock takes jobs from the queue.
+//! Only the log's thread does this: a disk can hang at any time, and a caller's thread also answers health checks.
 
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::Duration;
 
 use host::Instant;
 use host::files::{BLOCK_BYTES, File, Fs, is_full};
-use parking_lot::Mutex;
 
 use super::blocks::Blocks;
 use super::format::{Draft, Kind, SEAL_BYTES, Summary, encode, record_bytes, segment_name};
@@ -23,13 +20,6 @@ use crate::position::LogPosition;
 
 /// The buffer is given back to the allocator when a batch made it longer than this, bytes.
 const BUFFER_BYTES_KEPT: usize = 1 << 20;
-
-/// A caller does its own fsync only while fsyncs are faster than this, because its thread has other work that must
-/// not stall with the disk.
-const SYNC_MAX_HERE: Duration = Duration::from_millis(5);
-
-/// Maximum bytes that a caller writes on its own thread.
-const WRITE_BYTES_MAX_HERE: usize = 64 << 10;
 
 /// A write of this many bytes is padded to the end of its last block. Shorter ones would fill segments with padding.
 const PADDED_BYTES_MIN: usize = BLOCK_BYTES;
@@ -72,8 +62,6 @@ pub(super) struct Writer {
     /// The end of what is written, as blocks.
     blocks: Blocks,
     mark_changes: Vec<MarkChange>,
-    /// How long the last sync took.
-    last_sync: Duration,
     /// Set permanently by the first write or sync that fails for another reason than a full disk.
     poison: Option<(io::ErrorKind, String)>,
 }
@@ -118,7 +106,6 @@ impl Writer {
             buffer: Vec::new(),
             blocks: Blocks::new(),
             mark_changes: Vec::new(),
-            last_sync: Duration::MAX,
             poison: None,
         }
     }
@@ -161,55 +148,11 @@ impl Writer {
     }
 
     /// Works until the log is closed.
-    pub fn run(writer: &Mutex<Self>) {
-        let shared = writer.lock().shared.clone();
-        while shared.queue.wait() {
-            let mut writer = writer.lock();
-            let taken = shared.queue.take();
-            writer.batch(taken);
-        }
-    }
-
-    /// Whether a caller may append these records on its own thread, blocking only for one fsync of a fast disk.
-    pub fn can_append_here(&self, records: &[super::LogRecord]) -> bool {
-        let sizes = records.iter().map(|record| record_bytes(record.payload.len()));
-        // The batch may also include a commit position record.
-        let size = sizes.sum::<usize>() + record_bytes(0);
-        self.poison.is_none()
-            && self.last_sync <= SYNC_MAX_HERE
-            && size <= WRITE_BYTES_MAX_HERE
-            && self.fits(size)
-            && self.shared.queue.is_empty()
-    }
-
-    /// On a busy machine, even an fsync in memory can take longer than [`SYNC_MAX_HERE`].
-    #[cfg(test)]
-    pub fn forget_last_sync(&mut self) {
-        self.last_sync = std::time::Duration::ZERO;
-    }
-
-    /// Writes and syncs a batch, then calls its callbacks.
-    pub fn batch(&mut self, taken: JobBatch) {
-        if taken.is_empty() {
-            return;
-        }
-        let outcome = if self.poison.is_none() { self.write_batch(&taken) } else { Ok(()) };
-        self.finish(taken, outcome);
-    }
-
-    /// Like [`Self::batch`], for one append that [`Self::can_append_here`] has allowed. If the disk is full, the log's
-    /// thread takes over, because the caller has other work that must not wait.
-    pub fn batch_here(&mut self, taken: JobBatch) {
-        let written = self.put_batch(&taken).and_then(|job| self.write_and_sync().map(|()| job));
-        if !written.as_ref().is_err_and(is_full) {
-            let outcome = written.map(|last_job| self.publish(last_job));
-            return self.finish(taken, outcome);
-        }
-        for job in taken.jobs {
-            let Job::Append { job, done, .. } = job else {
-                unreachable!("a caller writes only its own append");
-            };
-            self.shared.queue.put_back(Job::Buffered { job, done });
+    pub fn run(mut self) {
+        while self.shared.queue.wait() {
+            let taken = self.shared.queue.take();
+            let outcome = if self.poison.is_none() { self.write_batch(&taken) } else { Ok(()) };
+            self.finish(taken, outcome);
         }
     }
 
@@ -315,7 +258,6 @@ impl Writer {
                 self.summary.purge(*upto);
                 Ok(Some(*job))
             }
-            Job::Buffered { job, .. } => Ok(Some(*job)),
             Job::Refused(..) => Ok(None),
         }
     }
@@ -439,9 +381,9 @@ impl Writer {
             self.active.file.write_at(&self.buffer, self.active.written)?;
             self.active.file.sync()?;
         }
-        self.last_sync = begin.elapsed();
+        let took = begin.elapsed();
         if let Some(observer) = &self.sync_observer {
-            observer(self.last_sync);
+            observer(took);
         }
         self.blocks.advance(&self.buffer);
         self.active.written += self.buffer.len() as u64;

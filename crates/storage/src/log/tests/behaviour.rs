@@ -244,41 +244,8 @@ fn continuously_purged_log_cycles_through_a_few_short_files() {
     }
 }
 
-/// The thread that ran `done`.
-fn appended_on(log: &Log, records: Vec<LogRecord>) -> std::thread::ThreadId {
-    let (sender, receiver) = mpsc::channel();
-    log.append_here(
-        records,
-        Box::new(move |outcome| {
-            outcome.expect("written");
-            sender.send(std::thread::current().id()).expect("the receiver is alive");
-        }),
-    );
-    receiver.recv_timeout(DEADLINE).expect("an outcome in time")
-}
-
 #[test]
-fn an_idle_log_lets_the_caller_write_and_a_full_segment_does_not() {
-    let fs = Faulty::default();
-    let (log, _) = open(&fs);
-    let here = std::thread::current().id();
-    log.0.writer.lock().forget_last_sync();
-    assert_eq!(appended_on(&log, records(1, 0..2, 100)), here);
-    // Longer than what is left of the segment: the log's thread goes on in a new one.
-    let long = vec![record(1, 2, SEGMENT_BYTES as usize)];
-    assert_ne!(appended_on(&log, long.clone()), here);
-    // The long record has filled that segment, so this append rolls over again.
-    append(&log, records(1, 3..4, 100)).unwrap();
-    log.0.writer.lock().forget_last_sync();
-    assert_eq!(appended_on(&log, records(1, 4..6, 100)), here);
-    let expected = [records(1, 0..2, 100), long, records(1, 3..6, 100)].concat();
-    assert_eq!(all(&log), expected);
-    log.close();
-    assert_eq!(all(&open(&fs).0), expected);
-}
-
-#[test]
-fn inline_and_background_writes_keep_one_order() {
+fn appends_complete_in_the_order_of_their_calls() {
     let fs = Faulty::default();
     let (log, _) = open(&fs);
     let (sender, receiver) = mpsc::channel();
@@ -288,11 +255,7 @@ fn inline_and_background_writes_keep_one_order() {
             outcome.expect("written");
             sender.send(index).expect("the receiver is alive");
         });
-        // One for the thread, then some that find it working or idle.
-        match index % 3 {
-            0 => log.append(records(1, index..index + 1, 30), done),
-            _ => log.append_here(records(1, index..index + 1, 30), done),
-        }
+        log.append(records(1, index..index + 1, 30), done);
     }
     let order: Vec<u64> =
         (0..500).map(|_| receiver.recv_timeout(DEADLINE).expect("in time")).collect();
@@ -302,10 +265,10 @@ fn inline_and_background_writes_keep_one_order() {
 }
 
 #[test]
-fn oversized_entry_is_rejected_inline_and_in_the_background() {
+fn oversized_entry_is_rejected() {
     let (log, _) = open(&Faulty::default());
     let long = vec![record(1, 0, ENTRY_BYTES_MAX + 1)];
-    let error = wait(|done| log.append_here(long, done)).expect_err("too long");
+    let error = wait(|done| log.append(long, done)).expect_err("too long");
     assert_eq!(error.kind(), io::ErrorKind::InvalidInput);
 }
 

@@ -70,16 +70,10 @@ enum SubmitMode {
     OneByOne,
     /// No outcome is awaited, so calls are batched arbitrarily.
     Together,
-    /// Like `OneByOne`, but the caller writes and syncs on its own thread where possible.
-    Here,
 }
 
-fn issue(log: &Log, call: &Call, way: SubmitMode, done: Done) {
+fn issue(log: &Log, call: &Call, done: Done) {
     match call {
-        Call::Append(records) if way == SubmitMode::Here => {
-            until("the log's thread being idle", || log.0.writer.try_lock().is_some());
-            log.append_here(records.clone(), done);
-        }
         Call::Append(records) => log.append(records.clone(), done),
         Call::Vote(vote) => log.save_vote(Bytes::from_static(vote), done),
         Call::TruncateAfter(keep) => log.truncate_after(Some(*keep), done),
@@ -94,7 +88,7 @@ fn run(fs: &Faulty, script: &[Call], way: SubmitMode) -> usize {
     let mut outcomes = Vec::new();
     for call in script {
         let sender = sender.clone();
-        issue(&log, call, way, Box::new(move |outcome| sender.send(outcome).expect("alive")));
+        issue(&log, call, Box::new(move |outcome| sender.send(outcome).expect("alive")));
         if way != SubmitMode::Together {
             outcomes.push(receiver.recv_timeout(DEADLINE).expect("in time"));
         }
@@ -175,25 +169,19 @@ fn a_power_cut_during_large_batches_loses_nothing_acknowledged() {
 }
 
 #[test]
-fn power_cut_during_inline_writes_loses_nothing_acknowledged() {
-    cut_the_power_at_every_step(SubmitMode::Here, true);
-}
-
-#[test]
 fn power_cut_without_durable_writes_loses_nothing_acknowledged() {
     cut_the_power_at_every_step(SubmitMode::OneByOne, false);
 }
 
 #[test]
-fn failed_inline_sync_stops_the_log_permanently() {
+fn failed_sync_stops_the_log_although_the_disk_recovers() {
     let fs = Faulty::default();
     let (log, _) = open(&fs);
-    let append_here = |records| wait(|done| log.append_here(records, done));
-    append_here(records(1, 0..2, 10)).unwrap();
+    append(&log, records(1, 0..2, 10)).unwrap();
     fs.fail_syncs(true);
-    assert!(append_here(records(1, 2..3, 10)).is_err());
+    assert!(append(&log, records(1, 2..3, 10)).is_err());
     fs.fail_syncs(false);
-    assert!(append_here(records(1, 3..4, 10)).is_err());
+    assert!(append(&log, records(1, 3..4, 10)).is_err());
     assert!(append(&log, records(1, 4..5, 10)).is_err());
     log.close();
     assert_eq!(open(&fs.after_crash(Unsynced::Lost)).1.last, Some(at(1, 1)));
@@ -300,7 +288,7 @@ fn full_copy_on_write_disk_blocks_no_caller_and_loses_nothing() {
             let sender = sender.clone();
             let done: Done =
                 Box::new(move |outcome| sender.send((index, outcome.is_ok())).unwrap());
-            log.append_here(records(1, index..index + 1, 100), done);
+            log.append(records(1, index..index + 1, 100), done);
         }
         until("the spare is released", || log.bytes_on_disk() == SEGMENT_BYTES);
         assert!(!log.has_room() && receiver.try_recv().is_err());
