@@ -13,12 +13,21 @@ const PREFACE: &[u8; 24] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 /// The preface, and the header of a frame (RFC 9113, section 4.1).
 const OPENING_BYTES: usize = PREFACE.len() + 9;
 
+/// The length of a frame's header, and the type of the frame that begins a request (RFC 9113, section 6.2).
+const FRAME_HEADER_BYTES: usize = 9;
+const HEADERS: u8 = 1;
+
+/// How much is read in search of a request. The frames before a client's first request have about 100 bytes.
+const READ_AHEAD_BYTES_MAX: usize = 1024;
+
 /// A stream whose first bytes were looked at and are read again.
 #[derive(Debug)]
 pub struct Rewind<S> {
     seen: [u8; OPENING_BYTES],
     seen_at: usize,
     seen_end: usize,
+    /// What [`Self::read_until_request`] has read after `seen`.
+    ahead: Vec<u8>,
     stream: S,
     /// The connection's share of the open files. Kept with the socket, because a WebSocket outlives
     /// the task that accepted it.
@@ -40,6 +49,33 @@ impl<S> Rewind<S> {
     pub fn inner(&self) -> &S {
         &self.stream
     }
+}
+
+impl<S: AsyncRead + Unpin> Rewind<S> {
+    /// On a new HTTP/2 connection, returns once the client has begun a request, has sent too much else, or has closed
+    /// the connection. Everything is read again later, also if this call is canceled.
+    pub async fn read_until_request(&mut self) {
+        let mut piece = [0; 256];
+        while self.ahead.len() < READ_AHEAD_BYTES_MAX {
+            let frames = [&self.seen[PREFACE.len()..], &self.ahead].concat();
+            if has_request(&frames) {
+                return;
+            }
+            let Ok(count @ 1..) = self.stream.read(&mut piece).await else { return };
+            self.ahead.extend_from_slice(&piece[..count]);
+        }
+    }
+}
+
+fn has_request(mut frames: &[u8]) -> bool {
+    while let Some((header, rest)) = frames.split_first_chunk::<FRAME_HEADER_BYTES>() {
+        if header[3] == HEADERS {
+            return true;
+        }
+        let payload_bytes = u32::from_be_bytes([0, header[0], header[1], header[2]]) as usize;
+        frames = rest.get(payload_bytes..).unwrap_or_default();
+    }
+    false
 }
 
 /// Which protocol a client speaks.
@@ -74,7 +110,7 @@ where
         tls::TLS_FIRST_BYTE => Protocol::Tls,
         _ => Protocol::Http1,
     };
-    Ok((protocol, Rewind { seen, seen_at: 0, seen_end, stream, slot: None }))
+    Ok((protocol, Rewind { seen, seen_at: 0, seen_end, ahead: Vec::new(), stream, slot: None }))
 }
 
 fn may_be_http2(seen: &[u8]) -> bool {
@@ -89,7 +125,12 @@ impl<S: AsyncRead + Unpin> AsyncRead for Rewind<S> {
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         if self.seen_at == self.seen_end {
-            return Pin::new(&mut self.stream).poll_read(context, buffer);
+            if self.ahead.is_empty() {
+                return Pin::new(&mut self.stream).poll_read(context, buffer);
+            }
+            let count = buffer.remaining().min(self.ahead.len());
+            buffer.put_slice(self.ahead.drain(..count).as_slice());
+            return Poll::Ready(Ok(()));
         }
         let count = buffer.remaining().min(self.seen_end - self.seen_at);
         buffer.put_slice(&self.seen[self.seen_at..self.seen_at + count]);

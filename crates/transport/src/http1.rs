@@ -13,13 +13,18 @@ use tokio::sync::watch;
 use super::activity::{Activity, CallBody};
 use super::http1_timeouts::{Ended, Timeouts};
 use super::listener::DRAIN_MAX;
+use super::shedding::{self, Shedding};
 
 const BUFFER_BYTES_MAX: usize = 64 << 10;
 
-/// Serves the connection until the client closes it or times out, or the member stops. A request in progress may then
-/// finish. Errors caused by the client are not logged.
-pub async fn serve<S, H, F>(stream: S, handler: H, mut stop: watch::Receiver<bool>)
-where
+/// Serves the connection until the client closes it or times out, or the member stops or sheds all calls. A request in
+/// progress may then finish. Errors caused by the client are not logged.
+pub async fn serve<S, H, F>(
+    stream: S,
+    handler: H,
+    mut stop: watch::Receiver<bool>,
+    mut shedding: watch::Receiver<Shedding>,
+) where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
     H: Fn(Request<Incoming>, Arc<Activity>) -> F,
     F: Future<Output = Result<Response<CallBody>, h2::Error>>,
@@ -43,6 +48,7 @@ where
             Ended::Idle => {}
         },
         _ = stop.wait_for(|stop| *stop) => {}
+        () = shedding::calls_must_end(&mut shedding) => {}
     }
     connection.as_mut().graceful_shutdown();
     let _ = tokio::time::timeout(DRAIN_MAX, connection).await;
@@ -84,7 +90,7 @@ mod tests {
             let answer = Response::new(Answer::Full(Bytes::from_static(BODY)));
             Ok(answer.map(|answer| call.answer(answer)))
         };
-        tokio::spawn(serve(server, handler, stopped));
+        tokio::spawn(serve(server, handler, stopped, shedding::never()));
         Client { stream, stop }
     }
 

@@ -15,6 +15,8 @@ pub mod listener;
 pub mod open_files;
 pub mod rpc;
 pub mod scheduling;
+pub mod shedding;
 pub mod socket;
+pub mod tcp;
 pub mod threads;
 pub mod unix_socket;

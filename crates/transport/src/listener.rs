@@ -4,7 +4,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use http::{Request, Response};
+use http::{Request, Response, Version};
 use hyper::body::Incoming;
 use tls::{AcceptPolicy, AcceptedConnection, HandshakeSlot, HandshakeSlots};
 use tokio::sync::{OwnedSemaphorePermit, mpsc, watch};
@@ -14,8 +14,9 @@ use super::activity::{Activity, Call, CallBody};
 pub use super::bind::{bind, bind_one_family};
 use super::cadence::IS_BACK_TO_BACK;
 use super::detect::{Protocol, Rewind, recognize};
-use super::http2;
+use super::http2::{self, Closing};
 use super::open_files::{self, Slots};
+use super::shedding::{self, READY_FOR, SETTINGS_DELAY, Shedding};
 use super::socket::{Listening, Socket};
 use super::threads::ConnectionThreads;
 use crate::rpc::caller::Connection;
@@ -92,6 +93,11 @@ pub trait Service: Clone + Send + Sync + 'static {
         connection: Arc<Connection>,
         request: Request<Incoming>,
     ) -> impl Future<Output = Response<Answer>> + Send;
+
+    /// Follows whether the service sends its clients to other servers.
+    fn shedding(&self) -> watch::Receiver<Shedding> {
+        shedding::never()
+    }
 }
 
 /// Serves connections until told to stop, then lets what is in progress finish.
@@ -191,7 +197,10 @@ impl<S: Service> Acceptor<S> {
     }
 
     async fn serve(self, opened: DetectedConnection, port: Port) {
-        let DetectedConnection { protocol, stream, connection } = opened;
+        let DetectedConnection { protocol, mut stream, connection } = opened;
+        let mut shedding =
+            if port == Port::Metrics { shedding::never() } else { self.service.shedding() };
+        let is_shedding = *shedding.borrow_and_update() != Shedding::Off;
         let is_secure = connection.is_secure;
         let handler = Handler { service: self.service, port, connection: Arc::new(connection) };
         match protocol {
@@ -199,14 +208,27 @@ impl<S: Service> Acceptor<S> {
                 // hyper reserves space for the handler's future for the life of the connection, which can be hours for
                 // a long poll. Boxing allocates that memory only while a request is being handled.
                 let handler = |request, activity| Box::pin(handler.clone().call(request, activity));
-                Box::pin(super::http1::serve(stream, handler, self.stop)).await;
+                Box::pin(super::http1::serve(stream, handler, self.stop, shedding)).await;
             }
             Protocol::Http2 => {
+                let mut closing = Closing { stop: self.stop, shedding, ready_until: None };
+                if is_shedding {
+                    closing.ready_until = Box::pin(withhold_settings(&mut stream)).await;
+                }
                 let handler = |request, activity| handler.clone().call(request, activity);
-                Box::pin(http2::serve(stream, &self.settings, is_secure, handler, self.stop)).await;
+                Box::pin(http2::serve(stream, &self.settings, is_secure, handler, closing)).await;
             }
             Protocol::Tls => {}
         }
+    }
+}
+
+/// Keeps a client that waits for the server's SETTINGS from counting the connection as ready, and returns until when it
+/// may then use the connection. `None` for a client that does not wait, which balances no load by that rule.
+async fn withhold_settings(stream: &mut Rewind<tls::Stream<Socket>>) -> Option<Instant> {
+    match tokio::time::timeout(SETTINGS_DELAY, stream.read_until_request()).await {
+        Ok(()) => None,
+        Err(_) => Some(Instant::now() + READY_FOR),
     }
 }
 
@@ -286,19 +308,22 @@ impl<S: Service> Handler<S> {
         activity: Arc<Activity>,
     ) -> Result<Response<CallBody>, h2::Error> {
         let call = Call::open(activity);
+        let version = request.version();
         let answer = pin!(self.service.answer(self.port, self.connection, request));
         let answer = IS_BACK_TO_BACK.scope(call.cadence().called(Instant::now), answer).await;
         call.cadence().answered(Instant::now);
         if status::is_unprocessed(&answer) {
-            return Err(Box::pin(refuse(call)).await);
+            return Err(Box::pin(refuse(call, version)).await);
         }
         Ok(answer.map(|answer| call.answer(answer)))
     }
 }
 
 /// Resets the stream with REFUSED_STREAM, which gRPC clients retry once automatically. Waits for the GOAWAY first, or
-/// the client would retry on this same connection.
-async fn refuse(call: Call) -> h2::Error {
-    call.connection_closes(DRAIN_MAX).await;
+/// the client would retry on this same connection. With HTTP/1, the error closes the connection without a response.
+async fn refuse(call: Call, version: Version) -> h2::Error {
+    if version == Version::HTTP_2 {
+        call.connection_closes(DRAIN_MAX).await;
+    }
     h2::Reason::REFUSED_STREAM.into()
 }

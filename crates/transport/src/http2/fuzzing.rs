@@ -42,7 +42,18 @@ pub async fn serve(sent: &[u8], part_bytes: usize) -> Vec<u8> {
     };
     let server = async {
         if let Ok((Protocol::Http2, stream)) = recognize(stream).await {
-            super::serve(stream, &SETTINGS, false, handler, stopped).await;
+            super::serve(
+                stream,
+                &SETTINGS,
+                false,
+                handler,
+                super::Closing {
+                    stop: stopped,
+                    shedding: crate::shedding::never(),
+                    ready_until: None,
+                },
+            )
+            .await;
         }
     };
     let sending = async {

@@ -1,5 +1,6 @@
 //! One HTTP/2 connection, from its preface to its end.
 
+mod closing;
 mod compat;
 #[doc(hidden)]
 pub mod fuzzing;
@@ -15,8 +16,9 @@ use hyper::server::conn::http2;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::sync::watch;
 
+pub use self::closing::Closing;
+use self::closing::OpenCalls;
 use self::compat::{CompatStream, Pings};
 use self::inline_executor::InlineExecutor;
 pub use self::write_coalescing::WriteCoalescer;
@@ -44,14 +46,14 @@ pub struct Settings {
     pub keepalive_timeout: Duration,
 }
 
-/// Serves the connection until the client closes it, pings too often or misses a keepalive, or the member stops. On a
-/// stop, calls in progress may finish. Errors caused by the client are not logged.
+/// Serves the connection until the client closes it, pings too often or misses a keepalive, or `closing` ends it.
+/// Calls in progress may then finish. Errors caused by the client are not logged.
 pub async fn serve<S, H, F>(
     stream: S,
     settings: &Settings,
     is_secure: bool,
     handler: H,
-    mut stop: watch::Receiver<bool>,
+    mut closing: Closing,
 ) where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
     H: Fn(Request<Incoming>, Arc<Activity>) -> F,
@@ -67,11 +69,16 @@ pub async fn serve<S, H, F>(
     let service = service_fn(|request| handler(request, activity.clone()));
     let io = TokioIo::new(coalescer.clone());
     let mut connection = std::pin::pin!(builder(settings).serve_connection(io, service));
-    tokio::select! {
+    let open_calls = tokio::select! {
         () = in_turn_if(|| activity.is_woken_among_others(), coalescer.drive(connection.as_mut())) => return,
-        _ = stop.wait_for(|stop| *stop) => {
-            connection.as_mut().graceful_shutdown();
-            activity.close();
+        open_calls = closing.go_away(&activity) => open_calls,
+    };
+    connection.as_mut().graceful_shutdown();
+    activity.close();
+    if open_calls == OpenCalls::Continue {
+        tokio::select! {
+            () = coalescer.drive(connection.as_mut()) => return,
+            () = closing.calls_must_end() => {}
         }
     }
     let _ = tokio::time::timeout(DRAIN_MAX, coalescer.drive(connection)).await;
@@ -106,6 +113,7 @@ mod tests {
     use hyper::client::conn::http2::handshake;
     use hyper_util::rt::TokioExecutor;
     use tokio::io::{DuplexStream, ReadBuf};
+    use tokio::sync::watch;
 
     use super::*;
     use crate::activity::Call;
@@ -187,7 +195,9 @@ mod tests {
                 Ok(answer.map(|answer| Call::open(activity).answer(answer)))
             }
         };
-        tokio::spawn(async move { serve(stream, &SETTINGS, false, handler, stopped).await });
+        let closing =
+            Closing { stop: stopped, shedding: crate::shedding::never(), ready_until: None };
+        tokio::spawn(async move { serve(stream, &SETTINGS, false, handler, closing).await });
         let io = TokioIo::new(client);
         let (sender, connection) = handshake(TokioExecutor::new(), io).await.expect("HTTP/2");
         tokio::spawn(connection);
