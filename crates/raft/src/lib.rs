@@ -49,12 +49,13 @@ pub use bootstrap::new_cluster::BootstrapPolicy;
 pub use bootstrap::recovery::{
     ClusterOrigin, MemberCondition, PeerStatus, QuorumAssessment, REVISIONS_SKIPPED, RecoverError,
     Recovered, RecoveryPlan, RecoveryVerdict, SurveyedMember, Survivor, SurvivorSummary,
-    finish_interrupted,
+    finish_interrupted, replay_archive,
 };
 pub use bootstrap::start::{StartError, check_name};
 pub use bootstrap::start_fault::StartFault;
 pub use consensus::leadership::{LEADER_SILENCE_TIMEOUTS, Leadership};
 pub use membership::{LeaveError, MoveRefused, RemoveError};
+pub use model::condition::Condition;
 pub use model::controller_config::{ControllerConfig, Platform};
 pub use model::durations::{DurationCounts, DurationHistogram};
 pub use model::fail_point::fail_point;

@@ -36,11 +36,12 @@ mod snapshot;
 pub use backend::{
     Backend, BackendError, BackendOptions, Batch, Batching, BulkRow, CommitObserver,
     DatabaseBuilder, DatabaseMetadata, FailureObserver, FlushDone, Health, RemovalPermit, RowHold,
-    StoredState,
+    StoredState, WriterProgress,
 };
 pub use data_dir::{
-    ARCHIVES_KEPT, BootRecord, DataDir, DataDirError, DiskSpace, Identity, Incarnation,
-    KnownCluster, MembershipStatus, Note, PinMismatch, PriorMembership, Replacement, StagedDir,
+    ARCHIVES_KEPT, ArchivedMember, BootRecord, DataDir, DataDirError, DiskSpace, Identity,
+    Incarnation, KnownCluster, MembershipStatus, Note, PinMismatch, PriorMembership, Replacement,
+    StagedDir,
 };
 pub use export::{Export, ExportedAuth, ExportedRow};
 pub use log::{

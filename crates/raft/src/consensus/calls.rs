@@ -14,7 +14,7 @@ use crate::consensus::Shared;
 use crate::consensus::command_support;
 use crate::model::codec::Wire;
 use crate::model::participation::Action;
-use crate::peer::{CAN_LEAD, KNOWS_COMMAND, Kind, LinkError, SAVED_VOTE, TRUSTS_FOR};
+use crate::peer::{CAN_LEAD, CHECK_DISKS, KNOWS_COMMAND, Kind, LinkError, SAVED_VOTE, TRUSTS_FOR};
 
 /// Pause before retrying on the next leader. Same as etcd's pause for lease renewals.
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
@@ -68,6 +68,7 @@ impl Shared {
         match method {
             KNOWS_COMMAND => return Ok(command_support::answer(&self.local.releases, &payload)),
             CAN_LEAD => return Ok(self.can_lead().to_bytes()),
+            CHECK_DISKS => return Ok(self.check_disks().await.to_bytes()),
             SAVED_VOTE => return self.saved_vote(),
             TRUSTS_FOR => return Ok(self.trusts_for_ms().to_bytes()),
             _ => {}

@@ -19,6 +19,7 @@ use tokio::time::Instant;
 use crate::consensus::Shared;
 use crate::consensus::peer_progress::LagTracker;
 use crate::model::codec::Wire;
+use crate::model::condition::Condition;
 use crate::model::participation::Restriction;
 use crate::peer::high_water::HighWaterMark;
 
@@ -62,12 +63,19 @@ async fn monitor_peer(shared: Arc<Shared>, id: u64) -> u64 {
         shared.refresh_fork_detector();
         shared.clear_snapshot_shortage();
         lags.requested(Instant::now(), shared.write_progress.committed());
+        let asked_at = Instant::now();
         let response = shared.pool.requests(id).echo(pause).await;
         let answers = response.is_some();
         lags.completed(answers);
-        match response.and_then(|mut payload| u64::parse(&mut payload).ok()) {
+        let mut payload = response.unwrap_or_default();
+        let applied = u64::parse(&mut payload).ok();
+        match applied {
             Some(applied) => note_applied(&shared, id, applied, &mut lags),
             None => shared.peer_progress.record_silence(id),
+        }
+        if let Some(applied) = applied {
+            shared.service.peers.record(id, applied, Condition::parse(&mut payload).ok());
+            shared.local.path(id).check_quiet(asked_at, shared.election_timeout);
         }
         if answers {
             shared.local.traffic(id).answered();
@@ -87,6 +95,7 @@ async fn monitor_peer(shared: Arc<Shared>, id: u64) -> u64 {
         tokio::time::sleep(pause).await;
     }
     shared.peer_progress.forget(id);
+    shared.service.peers.forget(id);
     id
 }
 

@@ -12,7 +12,7 @@ use store::MemberId;
 use tokio::time::sleep;
 
 use crate::consensus::Shared;
-use crate::model::participation::{Action, Verdict};
+use crate::model::participation::{Action, Restriction, Verdict};
 use crate::peer::CAN_LEAD;
 
 /// How long the cluster must be without a leader before a member campaigns as a last resort.
@@ -61,8 +61,8 @@ pub(crate) async fn guard(shared: Arc<Shared>) {
 /// Returns whether another member has taken over. A failure is logged unless it `is_retry`.
 async fn resign(shared: &Shared, campaign: Verdict, is_retry: bool) -> bool {
     let (cause, unfit) = match campaign {
-        // This member could be elected again, so leadership stays here if all disks are full.
-        Verdict::Allowed => ("the disk is full", shared.members_unfit_to_lead().await),
+        // This member could be elected again, so leadership stays here if no member is better off.
+        Verdict::Allowed => (impairment(shared), shared.members_unfit_to_lead().await),
         Verdict::LastResort => ("this member is corrupt", Vec::new()),
         Verdict::Denied => ("this member takes no part in raft", Vec::new()),
     };
@@ -75,6 +75,14 @@ async fn resign(shared: &Shared, campaign: Verdict, is_retry: bool) -> bool {
         }
     }
     outcome.is_ok()
+}
+
+fn impairment(shared: &Shared) -> &'static str {
+    match shared.local.machine.participation.objection(Action::KeepLeadership) {
+        Some(Restriction::DiskStalled) => "a disk is stalled",
+        Some(Restriction::Lagging) => "this member lags behind the others",
+        _ => "the disk is full",
+    }
 }
 
 impl Shared {

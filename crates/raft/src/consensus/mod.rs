@@ -24,6 +24,7 @@ pub(crate) mod read_index;
 mod read_quorum;
 pub(crate) mod retention;
 mod revocations;
+pub(crate) mod service;
 mod shared;
 mod snapshot_shortage;
 mod successor;

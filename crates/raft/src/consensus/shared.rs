@@ -16,6 +16,7 @@ use crate::consensus::failover::Failover;
 use crate::consensus::group_commit::GroupCommit;
 use crate::consensus::leadership::{LeaderTenure, Leadership};
 use crate::consensus::peer_progress::PeerProgress;
+use crate::consensus::service::ServiceState;
 use crate::consensus::suspension::SuspensionDetector;
 use crate::log::snapshot_trigger::SnapshotTrigger;
 use crate::log::{LogReader, WriteProgress};
@@ -39,6 +40,7 @@ pub(crate) struct Shared {
     /// Progress of the log's writes. Reading it never blocks on the disk.
     pub(crate) write_progress: Arc<WriteProgress>,
     pub(crate) peer_progress: PeerProgress,
+    pub(crate) service: ServiceState,
     /// Number of times that a stalled log disk triggered a leadership transfer.
     pub(crate) stalls: AtomicU64,
     pub(crate) leadership: watch::Sender<Leadership>,

@@ -38,7 +38,8 @@ impl Shared {
         let candidates = allowed.map(|id| SuccessorCandidate {
             id,
             silence: self.local.last_heard(id),
-            progress: progress.get(&id).copied().flatten(),
+            // An impaired voter would pass leadership on, so it comes after every other one.
+            progress: (!self.is_peer_impaired(id), progress.get(&id).copied().flatten()),
         });
         let led = self.leads_since().map_or(Duration::ZERO, |since| since.elapsed());
         let limit = 2 * self.election_timeout;

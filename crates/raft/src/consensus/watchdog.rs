@@ -48,7 +48,7 @@ async fn watch_while_leading(shared: &Shared) {
     let mut ear = StallDetector::default();
     while shared.leadership.borrow().is_self {
         tokio::time::sleep(pause).await;
-        let silence = ear.listen(&shared.write_progress, Instant::now(), pause);
+        let silence = ear.listen(shared.write_progress.write_counts(), Instant::now(), pause);
         if silence >= limit {
             transfer_leadership(shared, silence).await;
             tokio::time::sleep(PAUSE_AFTER.max(10 * limit)).await;

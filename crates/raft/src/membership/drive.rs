@@ -175,10 +175,18 @@ impl Controller {
     }
 
     /// The liveness of all voters, for a removal of `target`. Another voter that is alive but has not caught up
-    /// counts as `Unknown`, because every write would have to wait for it.
+    /// counts as `Unknown`, because every write would have to wait for it. So does an impaired voter, unless `target`
+    /// is impaired too.
     pub(super) fn liveness_of_voters(&self, target: u64) -> Vec<(u64, Liveness)> {
         let membership = self.shared.membership();
+        let is_impaired = |id: u64| {
+            if id == self.shared.local.member {
+                return self.shared.condition().is_impaired();
+            }
+            self.shared.is_peer_impaired(id)
+        };
         let liveness = |id| match self.liveness_of(id) {
+            Liveness::Alive if is_impaired(id) && !is_impaired(target) => Liveness::Unknown,
             Liveness::Alive if id != target && !self.takes_part(id, &membership) => {
                 Liveness::Unknown
             }

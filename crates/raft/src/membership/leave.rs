@@ -196,7 +196,7 @@ impl Controller {
             Ok(()) => {}
             Err(RemovalRisk::LastVoter) => return Ok(RemovalVerdict::LastVoter),
             Err(RemovalRisk::QuorumLoss { .. }) if is_unclear(&voters) => {
-                let why = "a remaining member has not caught up, or its liveness is not known yet";
+                let why = "a remaining member has not caught up, has a stalled or full disk, or its liveness is not known yet";
                 return Ok(RemovalVerdict::Busy(why.to_owned()));
             }
             Err(RemovalRisk::QuorumLoss { alive, voters }) => {

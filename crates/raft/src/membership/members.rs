@@ -13,7 +13,7 @@ use api::etcdserverpb::{
     MemberAddRequest, MemberPromoteRequest, MemberRemoveRequest, MemberUpdateRequest,
 };
 use bytes::Bytes;
-use futures::future::BoxFuture;
+use futures::future::{BoxFuture, join_all};
 use openraft::ChangeMembers;
 use openraft::errors::{ClientWriteError, RaftError};
 use prost::Message;
@@ -24,16 +24,20 @@ use super::admission::Liveness;
 use super::pinning::UnrecordedIncarnations;
 use super::quorum::is_majority_alive;
 use crate::model::codec::Wire;
+use crate::model::condition::Condition;
 use crate::model::ids::joining_member_id;
 use crate::model::participation::Action;
 use crate::model::types::{Peer, StoredMembership, TypeConfig};
-use crate::peer::{LinkError, Method, REACHES, REPORT};
+use crate::peer::{CHECK_DISKS, LinkError, Method, REACHES, REPORT};
 
 /// How often the leader checks whether a member that awaits promotion has caught up.
 pub(crate) const PROMOTION_PAUSE: Duration = Duration::from_millis(100);
 
 /// Polling interval while waiting for heartbeat responses.
 const CONTACT_POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// What a request to check a voter's disks may take besides the check itself.
+const DISK_CHECK_ROUND_TRIP: Duration = Duration::from_millis(250);
 
 /// A joining member is promoted once it is at most this many entries behind the leader.
 const CAUGHT_UP_ENTRIES: u64 = 1_000;
@@ -249,10 +253,12 @@ impl Controller {
     }
 
     /// The remaining live voters must form a quorum of the remaining voters. Otherwise neither the removal nor
-    /// anything after it could be committed.
+    /// anything after it could be committed. An impaired voter counts only for the removal of another impaired one.
     pub(crate) async fn check_majority_without(&self, member: u64) -> Result<(), Error> {
         let membership = self.shared.membership();
         let others: Vec<u64> = membership.voter_ids().filter(|id| *id != member).collect();
+        let impaired = self.impaired_voters().await;
+        let is_sound = |id: u64| !impaired.contains(&id) || impaired.contains(&member);
         let began: BTreeMap<_, _> =
             others.iter().map(|id| (*id, self.shared.progress_of(*id))).collect();
         // A member whose disk hangs still responds.
@@ -262,11 +268,30 @@ impl Controller {
         };
         let is_enough = |answers: &dyn Fn(u64) -> bool| {
             let counts = |id: &&u64| {
-                answers(**id) && stores_entries(**id) && self.takes_part(**id, &membership)
+                answers(**id)
+                    && stores_entries(**id)
+                    && is_sound(**id)
+                    && self.takes_part(**id, &membership)
             };
             others.is_empty() || others.iter().filter(counts).count() > others.len() / 2
         };
         if self.hear_until(is_enough).await { Ok(()) } else { Err(Error::Unhealthy) }
+    }
+
+    /// The voters that are impaired after a new entry has made all of them write to their disks.
+    async fn impaired_voters(&self) -> Vec<u64> {
+        // The entry need not commit: a removal can be what restores the quorum.
+        let _ = self.shared.commit_empty_entry(self.shared.election_timeout).await;
+        let limit = self.shared.disk_check_max() + DISK_CHECK_ROUND_TRIP;
+        let membership = self.shared.membership();
+        let responsive =
+            membership.voter_ids().filter(|id| self.liveness_of(*id) != Liveness::Silent);
+        let checks = responsive.map(async |id| {
+            let checking = self.shared.call(id, CHECK_DISKS, Bytes::new(), limit);
+            let mut response = tokio::time::timeout(limit, checking).await.ok()?.ok()?;
+            Condition::parse(&mut response).ok()?.is_impaired().then_some(id)
+        });
+        join_all(checks).await.into_iter().flatten().collect()
     }
 
     /// Whether enough members respond to a heartbeat from now on, within an election timeout. Earlier responses do

@@ -1,6 +1,7 @@
 //! Plain data, encodings and the traits that the agent implements. Nothing here opens a file or a socket.
 
 pub(crate) mod codec;
+pub(crate) mod condition;
 pub(crate) mod controller_config;
 pub(crate) mod durations;
 pub(crate) mod fail_point;

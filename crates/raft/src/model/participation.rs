@@ -32,6 +32,10 @@ pub enum Restriction {
     Forked,
     /// The disk has no space for the raft log or the database to grow.
     DiskFull,
+    /// The disk of the raft log or of the database completes no writes.
+    DiskStalled,
+    /// The member has fallen several seconds behind its peers in applying entries.
+    Lagging,
     /// The member has neither caught up since its start, nor found that it cannot.
     NotCaughtUp,
     /// The cluster was begun from old data, and a majority of its desired size does not vote yet.
@@ -80,7 +84,7 @@ pub(crate) enum Verdict {
 
 impl Restriction {
     /// Every restriction, in the order of the declaration.
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 13] = [
         Self::Held,
         Self::CutOff,
         Self::Removed,
@@ -90,6 +94,8 @@ impl Restriction {
         Self::ClusterCorrupt,
         Self::Forked,
         Self::DiskFull,
+        Self::DiskStalled,
+        Self::Lagging,
         Self::NotCaughtUp,
         Self::Quarantined,
     ];
@@ -134,7 +140,7 @@ impl Restriction {
                 | CallMembers | SendSnapshot | AcceptClients => Allowed,
             },
             // As the leader, the member would block writes for the whole cluster.
-            Self::DiskFull => match action {
+            Self::DiskFull | Self::DiskStalled | Self::Lagging => match action {
                 KeepLeadership => Denied,
                 Connect | Vote | Campaign | Replicate | Heartbeat | Lead | Propose | ReadIndex | CallMembers
                 | SendSnapshot | AcceptClients | ServeKeys => Allowed,

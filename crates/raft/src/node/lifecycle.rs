@@ -31,6 +31,7 @@ use crate::consensus::leadership::{Leadership, observe};
 use crate::consensus::peer_urls::note_peers;
 use crate::consensus::read_index::{ReadIndex, ReadIndexTask};
 use crate::consensus::retention::{LogLimits, make_snapshots};
+use crate::consensus::service::{ServiceState, commit_when_asked, monitor_service};
 use crate::consensus::watchdog::watch_disk;
 use crate::membership::Controller;
 use crate::membership::tasks;
@@ -127,6 +128,7 @@ impl Node {
             leading: SyncMutex::default(),
             suspension: SyncMutex::default(),
             peer_progress: Default::default(),
+            service: ServiceState::default(),
             request_timeout: config.request_timeout(),
             election_timeout: config.election_timeout,
             waits: config.controller_config.waits.clone(),
@@ -253,6 +255,8 @@ fn spawn_tasks(
     tasks.spawn_boxed(track_forks(shared.clone()));
     tasks.spawn_boxed(read_skipped_values(shared.local.machine.clone()));
     tasks.spawn_boxed(watch_disk(shared.clone()));
+    tasks.spawn_boxed(monitor_service(shared.clone()));
+    tasks.spawn_boxed(commit_when_asked(shared.clone()));
     for listener in listeners {
         tasks.spawn_boxed(serve(controller.clone(), listener));
     }

@@ -6,6 +6,7 @@ mod discovery;
 mod incoming_snapshot;
 mod lifecycle;
 mod server;
+mod service;
 #[cfg(test)]
 pub(crate) mod suite;
 

@@ -390,7 +390,8 @@ impl Session {
                 }
                 self.shared.local.path(self.from).is_heard_over(&self.replies);
                 let applied = self.shared.local.machine.applied_index().unwrap_or_default();
-                let reply = Frame::new(Kind::Reply, frame.number, applied.to_bytes());
+                let response = [applied.to_bytes(), self.shared.condition().to_bytes()].concat();
+                let reply = Frame::new(Kind::Reply, frame.number, response.into());
                 self.replies.send(reply).await.map_err(|_| io::ErrorKind::BrokenPipe.into())
             }
             Kind::Recall => {

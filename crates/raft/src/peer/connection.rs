@@ -33,6 +33,11 @@ const WRITE_BYTES_MAX: usize = 256 << 10;
 /// Timeout for the peer to report how many proposals it accepted from a lost connection.
 const RECALL_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// The echo on a quiet connection gets this much more time for each byte that may be ahead of it, as an append does.
+const ECHO_TIMEOUT_PER_BYTE: Duration = Duration::from_micros(30);
+/// The limit of that extra time. With it, a dead connection is still replaced before its proposals time out.
+const ECHO_EXTRA_TIME_MAX: Duration = Duration::from_secs(4);
+
 /// An unsolicited message from a peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Notice {
@@ -107,6 +112,12 @@ pub(crate) struct State {
     closed: AtomicBool,
     /// When the last frame came in, or the connection was opened.
     heard: Mutex<Instant>,
+    /// The bytes written since the last frame came in.
+    unanswered_bytes: AtomicU64,
+    /// The last echo of [`State::is_dead`]: when it was sent, and when its response is overdue.
+    quiet_echo: Mutex<Option<(Instant, Instant)>>,
+    /// `None` if the peer does not respond to echoes.
+    echo_queue: Option<mpsc::WeakSender<Frame>>,
     next: AtomicU64,
     traffic: Arc<Traffic>,
     notices: Notices,
@@ -129,6 +140,9 @@ impl Connection {
             pending: Mutex::default(),
             closed: AtomicBool::new(false),
             heard: Mutex::new(Instant::now()),
+            unanswered_bytes: AtomicU64::new(0),
+            quiet_echo: Mutex::default(),
+            echo_queue: opened.answers_echo.then(|| queue.downgrade()),
             next: AtomicU64::new(1),
             traffic,
             notices,
@@ -228,6 +242,40 @@ impl State {
         *self.heard.lock() >= then
     }
 
+    /// Checks a connection on which no response is expected, such as one that is idle or carries only proposals: no
+    /// timeout would reveal its death. After `patience` without a frame, sends an echo. Returns true if the response
+    /// was overdue at `peer_alive_at`, when the peer still responded on another connection.
+    pub(super) fn is_dead(&self, peer_alive_at: Instant, patience: Duration) -> bool {
+        let heard = *self.heard.lock();
+        let mut quiet_echo = self.quiet_echo.lock();
+        if let Some((sent, overdue)) = *quiet_echo
+            && heard < sent
+        {
+            return peer_alive_at >= overdue;
+        }
+        let now = Instant::now();
+        if now - heard >= patience && self.pending.lock().is_empty() && self.send_echo() {
+            let bytes = self.unanswered_bytes.load(Ordering::Relaxed);
+            let extra = ECHO_TIMEOUT_PER_BYTE * u32::try_from(bytes).unwrap_or(u32::MAX);
+            *quiet_echo = Some((now, now + patience + extra.min(ECHO_EXTRA_TIME_MAX)));
+        }
+        false
+    }
+
+    /// Queues an echo whose response is only recorded. Returns false if the queue is full or closed.
+    fn send_echo(&self) -> bool {
+        let Some(queue) = self.echo_queue.as_ref().and_then(mpsc::WeakSender::upgrade) else {
+            return false;
+        };
+        let Ok(slot) = queue.try_reserve() else { return false };
+        let number = self.next.fetch_add(1, Ordering::Relaxed);
+        let waiting =
+            Waiting { kind: Kind::Echo, reply: oneshot::channel().0, since: Instant::now() };
+        self.pending.lock().insert(number, waiting);
+        slot.send(Frame::new(Kind::Echo, number, Bytes::new()));
+        true
+    }
+
     /// Rejects new requests and fails all pending ones.
     pub(crate) fn close(&self) {
         self.closed.store(true, Ordering::Release);
@@ -291,6 +339,7 @@ async fn write_all(mut socket: WriteHalf, frames: &mut mpsc::Receiver<Frame>, st
             let Ok(frame) = frames.try_recv() else { break };
             state.put(&frame, &mut buffer);
         }
+        state.unanswered_bytes.fetch_add(buffer.len() as u64, Ordering::Relaxed);
         if written(&mut socket, &buffer).await.is_err() {
             return traffic.send_failed();
         }
@@ -314,6 +363,7 @@ async fn read_all(socket: ReadHalf, state: Arc<State>) {
     let mut socket = BufReader::new(socket);
     while let Some(frame) = next_frame(&mut socket, &state.traffic).await {
         *state.heard.lock() = Instant::now();
+        state.unanswered_bytes.store(0, Ordering::Relaxed);
         let mut payload = frame.payload;
         let reply = match frame.kind {
             Kind::Reply => Ok(payload),

@@ -59,6 +59,9 @@ pub(crate) const TRUSTS_FOR: u8 = 209;
 /// Asks a voter for the vote on its disk, to confirm a read index. Releases up to 0.3 respond with an error.
 pub(crate) const SAVED_VOTE: u8 = 210;
 
+/// Asks a member to check its disks. The response is its condition. Releases up to 0.4 respond with an error.
+pub(crate) const CHECK_DISKS: u8 = 211;
+
 /// The handshake message, which identifies both ends.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Hello {

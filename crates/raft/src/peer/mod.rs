@@ -47,7 +47,7 @@ pub(crate) use install::InstallLock;
 pub(crate) use link::{LeaderConnection, Link};
 pub use listener::{PeerListener, ReverseLookup};
 pub(crate) use message::{
-    CAN_LEAD, KNOWS_COMMAND, Method, REACHES, REPORT, SAVED_VOTE, TRUSTS_FOR,
+    CAN_LEAD, CHECK_DISKS, KNOWS_COMMAND, Method, REACHES, REPORT, SAVED_VOTE, TRUSTS_FOR,
 };
 pub(crate) use network::NetworkFactory;
 pub(crate) use notes::keep_notes;

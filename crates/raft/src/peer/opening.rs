@@ -80,7 +80,9 @@ impl Opener {
     /// Dials a connection for this member's requests. Each attempt has its own number, because the peer may still
     /// accept one that has timed out here, and counts proposals by that number.
     pub(crate) async fn dial(&self) -> io::Result<OpenedConnection> {
-        self.try_addresses(Kind::Hello, || self.path.next_number()).await
+        let outcome = self.try_addresses(Kind::Hello, || self.path.next_number()).await;
+        self.path.record_dial(&outcome);
+        outcome
     }
 
     /// Dials the call-back that the peer has requested under `number`.

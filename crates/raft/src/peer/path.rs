@@ -3,12 +3,13 @@
 //! Two network faults can occur while both members are healthy. First, a firewall or route may allow connections in
 //! one direction only. The blocked side then asks its peer to open one (a call-back), and the two swap roles on it.
 //! Second, a connection whose packets are dropped looks open for minutes. Once the peer responds on a new
-//! connection first, all the old ones are abandoned.
+//! connection first, all the old ones are abandoned. A single connection can also die alone, as when a firewall
+//! forgets an idle one, so each quiet connection gets echoes of its own.
 
 use std::collections::HashMap;
 use std::io;
 use std::sync::Weak;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -37,6 +38,7 @@ pub(crate) struct Path {
     awaited: Mutex<HashMap<u64, mpsc::Sender<OpenedConnection>>>,
     /// The next connection number.
     numbered: AtomicU64,
+    is_refused: AtomicBool,
     /// The counts of proposals accepted on the peer's connections.
     pub(crate) tallies: ProposalCounters,
 }
@@ -58,6 +60,7 @@ impl Default for Path {
             way_back: watch::Sender::new(None),
             awaited: Mutex::default(),
             numbered: AtomicU64::new(rand::rng().random()),
+            is_refused: AtomicBool::new(false),
             tallies: ProposalCounters::default(),
         }
     }
@@ -104,6 +107,24 @@ impl Path {
                 .upgrade()
                 .is_some_and(|state| connection.has_state(&state) && !state.has_heard_since(then))
         });
+    }
+
+    /// Checks the quiet connections, and abandons the dead ones; see [`State::is_dead`].
+    pub(crate) fn check_quiet(&self, peer_alive_at: Instant, patience: Duration) {
+        self.give_up_those(|known| {
+            known.state.upgrade().is_some_and(|state| state.is_dead(peer_alive_at, patience))
+        });
+    }
+
+    /// Whether the last attempt to dial the peer was refused: its host is reachable, and no such member runs there.
+    pub(crate) fn is_refused(&self) -> bool {
+        self.is_refused.load(Relaxed)
+    }
+
+    /// Records the outcome of dialling the peer.
+    pub(super) fn record_dial(&self, outcome: &io::Result<OpenedConnection>) {
+        let kind = outcome.as_ref().err().map(io::Error::kind);
+        self.is_refused.store(kind == Some(io::ErrorKind::ConnectionRefused), Relaxed);
     }
 
     fn give_up_those(&self, is_lost: impl Fn(&InUse) -> bool) {

@@ -15,6 +15,7 @@ mod load;
 mod migration;
 mod pending;
 mod pread;
+mod progress;
 pub(crate) mod pwrite;
 mod read_ahead;
 pub(crate) mod readers;
@@ -51,6 +52,8 @@ use holds::Holds;
 pub use holds::{RemovalPermit, RowHold};
 pub use pending::{Batch, Batching};
 use pending::{Overlay, Queue};
+use progress::ProgressCounters;
+pub use progress::WriterProgress;
 use readers::Generation;
 use removal_pace::RemovalPace;
 use revisions::Revisions;
@@ -133,6 +136,7 @@ struct Shared {
     holds: Mutex<Holds>,
     removal_pace: Mutex<RemovalPace>,
     state: Mutex<WriterStatus>,
+    progress: ProgressCounters,
     directory: PathBuf,
     on_fatal: Option<FailureObserver>,
     commit_observer: Option<CommitObserver>,
@@ -255,6 +259,7 @@ impl Backend {
                 membership: membership.map(Bytes::from),
                 health: Health::Good,
             }),
+            progress: ProgressCounters::default(),
             directory: options.path,
             on_fatal: options.on_fatal,
             commit_observer: options.commit_observer,
@@ -411,6 +416,11 @@ impl Backend {
             return Health::DiskFull;
         }
         health
+    }
+
+    /// How far the writer has come, for detecting a stalled disk.
+    pub fn writer_progress(&self) -> WriterProgress {
+        self.0.shared.progress.read()
     }
 
     /// The number of rows that are enqueued and not committed.

@@ -148,7 +148,9 @@ impl Writer {
 
     fn work(&mut self) -> Result<(), BackendError> {
         loop {
-            match self.shared.queue.next(self.spare_time_wanted()) {
+            let work = self.shared.queue.next(self.spare_time_wanted());
+            self.shared.progress.begin();
+            match work {
                 Work::Commit(batches) => {
                     if !self.commit(&batches)? {
                         return Ok(());
@@ -178,6 +180,7 @@ impl Writer {
                 // writer. The database file of a stopped member must be complete on its own.
                 Work::Close => return self.sync().and_then(|()| self.checkpoint()),
             }
+            self.shared.progress.complete();
         }
     }
 
@@ -206,6 +209,7 @@ impl Writer {
     fn commit(&mut self, mut batches: &[Batch]) -> Result<bool, BackendError> {
         let mut is_log_short = false;
         while !batches.is_empty() {
+            self.shared.progress.step();
             let count = self.free_space.fitting(batches);
             let begin = Instant::now();
             match self.transaction(&batches[..count]) {
@@ -291,6 +295,7 @@ impl Writer {
         self.shared.limit_pages(&self.connection)?;
         let mut transaction = Transaction::begin(&self.connection, self.committed)?;
         for batch in batches {
+            self.shared.progress.step();
             for change in &batch.changes {
                 self.housekeeping |= match change {
                     Change::RowsRemoved(_) => true,
@@ -337,6 +342,7 @@ impl Writer {
     /// around a checkpoint; its frames carry checksums, so that once the file is synced, recovery
     /// finds the last commit in it.
     fn sync(&mut self) -> Result<(), BackendError> {
+        self.shared.progress.step();
         self.wal
             .sync()
             .map_err(|error| BackendError::io("syncing", &wal_path(&self.path), error))?;
@@ -357,6 +363,7 @@ impl Writer {
     /// next transaction restarts the file. An open snapshot reader prevents that, and the file grows until it is
     /// closed.
     fn checkpoint(&mut self) -> Result<(), BackendError> {
+        self.shared.progress.step();
         let is_all = |row: &rusqlite::Row<'_>| Ok(row.get::<_, i64>(1)? == row.get::<_, i64>(2)?);
         let outcome = self.connection.query_row("PRAGMA wal_checkpoint(PASSIVE)", [], is_all);
         self.checkpointed_pages = match outcome {

@@ -17,6 +17,8 @@ fn describe_restriction(restriction: Restriction) -> &'static str {
         Restriction::ClusterCorrupt => "sees a CORRUPT alarm for the whole cluster",
         Restriction::Forked => "is on the side of a fork that has no quorum",
         Restriction::DiskFull => "has a full disk",
+        Restriction::DiskStalled => "has a stalled disk",
+        Restriction::Lagging => "lags",
         Restriction::NotCaughtUp => "is catching up after its start",
         Restriction::Quarantined => "is in a restored cluster with too few voters",
     }

@@ -1,0 +1,152 @@
+//! The checks that write, because nothing else shows that a write would succeed.
+//!
+//! Anyone who reaches a port can ask for a health check, so all callers share at most one entry and one database sync
+//! in each [`RESULT_KEPT`].
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use api::Error;
+use api::etcdserverpb::AlarmRequest;
+use parking_lot::Mutex;
+use store::{Command, Op};
+use tokio::sync::{Notify, watch};
+use tokio::time::{Instant, sleep, timeout};
+
+use super::monitor::MONITOR_PAUSE;
+use crate::consensus::Shared;
+use crate::model::condition::Condition;
+
+/// How long a successful check stands for later callers.
+const RESULT_KEPT: Duration = Duration::from_secs(1);
+
+/// How long an entry may take to commit. The same as etcdctl's timeout for a command.
+const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The pause after an entry that did not commit.
+const RETRY_PAUSE: Duration = Duration::from_millis(100);
+
+/// The first and the longest pause between two looks at the disks' progress.
+const DISK_POLL_FIRST: Duration = Duration::from_millis(1);
+const DISK_POLL_MAX: Duration = Duration::from_millis(100);
+
+/// The state that the callers of the checks share.
+#[derive(Default)]
+pub(super) struct Checks {
+    asked: Notify,
+    /// The outcome of the latest entry, and when it was known. Each waiting caller holds a receiver.
+    committed: watch::Sender<Option<(Instant, Result<(), Error>)>>,
+    /// When a check last asked the database to sync.
+    synced_at: Mutex<Option<Instant>>,
+}
+
+/// Commits an entry whenever callers of [`Shared::check_commit`] wait. A task of its own, so that a caller that
+/// disconnects cannot cause more entries. Runs until the node stops.
+pub(crate) async fn commit_when_asked(shared: Arc<Shared>) {
+    let checks = &shared.service.checks;
+    loop {
+        checks.asked.notified().await;
+        if checks.committed.receiver_count() == 0 || checks.has_just_committed() {
+            continue;
+        }
+        let outcome = shared.commit_empty_entry(COMMIT_TIMEOUT).await;
+        let has_failed = outcome.is_err();
+        checks.committed.send_replace(Some((Instant::now(), outcome)));
+        if has_failed {
+            sleep(RETRY_PAUSE).await;
+        }
+    }
+}
+
+impl Checks {
+    fn has_just_committed(&self) -> bool {
+        matches!(*self.committed.borrow(), Some((at, Ok(()))) if at.elapsed() < RESULT_KEPT)
+    }
+}
+
+impl Shared {
+    /// See [`crate::Node::check_commit`].
+    pub(crate) async fn check_commit(&self) -> Result<(), Error> {
+        if self.stalled_logs_prevent_commits() {
+            return Err(Error::Timeout);
+        }
+        let checks = &self.service.checks;
+        let mut committed = checks.committed.subscribe();
+        if checks.has_just_committed() {
+            return Ok(());
+        }
+        checks.asked.notify_one();
+        let Ok(Ok(())) = timeout(COMMIT_TIMEOUT, committed.changed()).await else {
+            return Err(Error::Timeout);
+        };
+        let latest = committed.borrow().clone();
+        latest.map_or(Err(Error::Timeout), |(_, outcome)| outcome)
+    }
+
+    /// Proposes a command that every release knows and that changes nothing: a request for the list of alarms.
+    pub(crate) async fn commit_empty_entry(&self, limit: Duration) -> Result<(), Error> {
+        let id = self.local.machine.waiters.next_id();
+        let command = Command::new(id, Op::Alarm(AlarmRequest::default()));
+        let outcome = timeout(limit, self.propose(command)).await;
+        outcome.unwrap_or(Err(Error::Timeout)).map(drop)
+    }
+
+    /// Whether so many voters report a stalled raft log that the rest are no quorum.
+    fn stalled_logs_prevent_commits(&self) -> bool {
+        let is_stalled = |voter: &u64| {
+            if *voter == self.local.member {
+                return self.condition().is_log_stalled;
+            }
+            self.peer_condition(*voter).is_some_and(|condition| condition.is_log_stalled)
+        };
+        let membership = self.membership();
+        let voters = membership.voter_ids().count();
+        let stalled = membership.voter_ids().filter(is_stalled).count();
+        stalled > 0 && voters - stalled <= voters / 2
+    }
+
+    /// See [`crate::Node::check_disks`].
+    pub(crate) async fn check_disks(&self) -> Condition {
+        let backend = &self.local.machine.backend;
+        let (log_writes_before, _) = self.write_progress.write_counts();
+        let database_writes_before = backend.writer_progress().completed;
+        let is_syncing = !self.condition().is_impaired() && self.sync_database_if_due();
+        let deadline = Instant::now() + self.disk_check_max();
+        let mut pause = DISK_POLL_FIRST;
+        loop {
+            let (log_writes, log_is_busy) = self.write_progress.write_counts();
+            let log_works = !log_is_busy || log_writes > log_writes_before;
+            let database = backend.writer_progress();
+            let database_is_idle = !is_syncing && !database.is_busy;
+            let database_works = database_is_idle || database.completed > database_writes_before;
+            let condition = self.condition();
+            if (log_works && database_works)
+                || condition.is_impaired()
+                || Instant::now() >= deadline
+            {
+                return condition;
+            }
+            sleep(pause).await;
+            pause = DISK_POLL_MAX.min(2 * pause);
+        }
+    }
+
+    /// The longest time that [`Self::check_disks`] takes: enough for the monitor to find a stall.
+    pub(crate) fn disk_check_max(&self) -> Duration {
+        self.stalled_after() + 3 * MONITOR_PAUSE
+    }
+
+    /// Makes the database commit and sync now. A commit alone may only reach the page cache. Returns false if a
+    /// recent check has done that.
+    fn sync_database_if_due(&self) -> bool {
+        let mut synced_at = self.service.checks.synced_at.lock();
+        if synced_at.is_some_and(|at| at.elapsed() < RESULT_KEPT) {
+            return false;
+        }
+        *synced_at = Some(Instant::now());
+        // A database that fails stops the member by itself.
+        self.local.machine.backend.flush(Box::new(drop));
+        self.write_progress.submitted.notify_one();
+        true
+    }
+}

@@ -1,0 +1,220 @@
+//! The task that derives this member's condition from counters and echoes. It touches no disk.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use tokio::time::Instant;
+use transport::shedding::Shedding;
+
+use super::peers::PeerState;
+use super::shedding::{Others, Shedder};
+use crate::consensus::Shared;
+use crate::log::StallDetector;
+use crate::model::condition::Condition;
+use crate::model::participation::{Action, Restriction};
+
+/// The pause between two assessments.
+pub(super) const MONITOR_PAUSE: Duration = Duration::from_millis(250);
+
+/// A member that is this far behind a peer in applying is lagging. Up to this lag, the leader slows writes for it.
+const LAGGING_AFTER: Duration = Duration::from_secs(5);
+
+/// A member without a leader is leaderless after one election timeout, and at least after this time.
+const LEADERLESS_AFTER_MIN: Duration = Duration::from_secs(1);
+
+/// Runs until the node stops.
+pub(crate) async fn monitor_service(shared: Arc<Shared>) {
+    let mut monitor = Monitor::new(Instant::now());
+    let mut previous_writes = None;
+    loop {
+        tokio::time::sleep(MONITOR_PAUSE).await;
+        monitor.assess(&shared);
+        let (log, database) =
+            (shared.write_progress.write_counts(), shared.local.machine.backend.writer_progress());
+        let is_unchanged = previous_writes.replace((log, database)) == Some((log, database));
+        let (_, log_is_busy) = log;
+        let is_idle = is_unchanged && !log_is_busy && !database.is_busy;
+        let is_alone = shared.membership().nodes().count() == 1;
+        if is_idle && is_alone && shared.condition().serves {
+            // All further work, also that of the database, begins with a write to the raft log.
+            shared.write_progress.submitted.notified().await;
+        }
+    }
+}
+
+struct Monitor {
+    log: StallDetector,
+    database: StallDetector,
+    lag: LagDetector,
+    /// When this member last knew a leader, or started.
+    led_at: Instant,
+    shedder: Shedder,
+    /// The result of the previous assessment.
+    previous: Condition,
+}
+
+impl Monitor {
+    fn new(now: Instant) -> Self {
+        Self {
+            log: StallDetector::default(),
+            database: StallDetector::default(),
+            lag: LagDetector::default(),
+            led_at: now,
+            shedder: Shedder::new(now),
+            previous: Condition::default(),
+        }
+    }
+
+    fn assess(&mut self, shared: &Shared) {
+        let (now, own) = (Instant::now(), shared.local.member);
+        let membership = shared.membership();
+        let other_voters = membership.voter_ids().filter(|id| *id != own);
+        let peers: Vec<PeerState> = other_voters.map(|id| shared.peer_state(id)).collect();
+        let is_voter = membership.voter_ids().any(|id| id == own);
+
+        let mut condition = self.observe(shared, now);
+        let own_logs = usize::from(is_voter && !condition.is_log_stalled);
+        let working_logs = own_logs + peers.iter().filter(|peer| peer.stores_entries()).count();
+        condition.has_write_quorum = working_logs > membership.voter_ids().count() / 2;
+
+        // A learner and a member whose client ports are closed have no clients to send away.
+        let has_clients = is_voter && shared.local.may(Action::AcceptClients);
+        let is_sick = condition.is_impaired() || condition.is_leaderless;
+        let others = if has_clients { Others::of(condition, &peers) } else { Others::CannotServe };
+        let shedding = self.shedder.next(now, is_sick, others);
+        condition.serves = has_clients
+            && !is_sick
+            && shedding == Shedding::Off
+            && shared.local.may(Action::ServeKeys)
+            && shared.local.may(Action::Propose)
+            && leader_commits(shared, condition);
+
+        *shared.service.own.lock() = condition;
+        let is_stalled = condition.is_log_stalled || condition.is_database_stalled;
+        shared.local.restrict(Restriction::DiskStalled, is_stalled);
+        shared.local.restrict(Restriction::Lagging, condition.is_lagging);
+        log_changes(shared, self.previous, condition);
+        self.previous = condition;
+        publish(shared, shedding, condition);
+    }
+
+    /// The fields of the condition that depend on this member alone.
+    fn observe(&mut self, shared: &Shared, now: Instant) -> Condition {
+        let writer = shared.local.machine.backend.writer_progress();
+        let log_stall = self.log.listen(shared.write_progress.write_counts(), now, MONITOR_PAUSE);
+        let database_stall =
+            self.database.listen((writer.steps, writer.is_busy), now, MONITOR_PAUSE);
+        let applied = shared.local.machine.applied_index().unwrap_or_default();
+        if shared.leadership.borrow().leader.is_some() {
+            self.led_at = now;
+        }
+        // After a pause of this process the detector starts again, but a stall ends only when the disk makes progress.
+        let is_stalled = |was_stalled: bool, detector: &StallDetector, stall: Duration| {
+            stall >= shared.stalled_after() || (was_stalled && detector.has_not_advanced())
+        };
+        Condition {
+            is_log_stalled: is_stalled(self.previous.is_log_stalled, &self.log, log_stall),
+            is_database_stalled: is_stalled(
+                self.previous.is_database_stalled,
+                &self.database,
+                database_stall,
+            ),
+            is_disk_full: !shared.has_disk_space(),
+            is_lagging: self.lag.is_lagging(now, applied, shared.highest_applied_by_peers()),
+            is_leaderless: now - self.led_at >= shared.election_timeout.max(LEADERLESS_AFTER_MIN),
+            ..Condition::default()
+        }
+    }
+}
+
+/// Whether there is a leader that can commit, as far as this member knows.
+fn leader_commits(shared: &Shared, own: Condition) -> bool {
+    let Some(leader) = shared.leadership.borrow().leader else { return false };
+    shared.peer_condition(leader.0).unwrap_or(own).has_write_quorum
+}
+
+fn publish(shared: &Shared, shedding: Shedding, condition: Condition) {
+    let before = *shared.service.shedding.borrow();
+    if before == shedding {
+        return;
+    }
+    if before == Shedding::Off {
+        shared.service.times_shed.fetch_add(1, Ordering::AcqRel);
+        tracing::warn!(cause = cause(condition), "sending clients to the other members");
+    }
+    if shedding == Shedding::Off {
+        tracing::info!("serving clients again");
+    }
+    shared.service.shedding.send_replace(shedding);
+}
+
+fn cause(condition: Condition) -> &'static str {
+    if condition.is_disk_full {
+        return "the disk is full";
+    }
+    if condition.is_log_stalled || condition.is_database_stalled {
+        return "a disk is stalled";
+    }
+    if condition.is_leaderless {
+        return "this member reaches no leader";
+    }
+    "this member lags behind the others"
+}
+
+fn log_changes(shared: &Shared, before: Condition, now: Condition) {
+    let database = shared.local.machine.backend.directory();
+    for (what, directory, was_stalled, is_stalled) in [
+        ("raft log", shared.log.directory(), before.is_log_stalled, now.is_log_stalled),
+        ("database", database, before.is_database_stalled, now.is_database_stalled),
+    ] {
+        let directory = directory.display();
+        if is_stalled && !was_stalled {
+            tracing::error!(%directory, "the disk of the {what} is stalled: no write completes; check the disk");
+        }
+        if was_stalled && !is_stalled {
+            tracing::info!(%directory, "the disk of the {what} completes writes again");
+        }
+    }
+}
+
+/// Compares this member's applied index with what its peers had applied [`LAGGING_AFTER`] ago.
+#[derive(Default)]
+struct LagDetector {
+    /// The peers' highest applied index at each assessment of that period, and at the last one before it.
+    samples: VecDeque<(Instant, u64)>,
+}
+
+impl LagDetector {
+    fn is_lagging(&mut self, now: Instant, applied: u64, applied_by_peers: u64) -> bool {
+        let is_old = |(at, _): &(Instant, u64)| now - *at >= LAGGING_AFTER;
+        self.samples.push_back((now, applied_by_peers));
+        while self.samples.get(1).is_some_and(is_old) {
+            self.samples.pop_front();
+        }
+        let (_, applied_then) = self.samples[0];
+        is_old(&self.samples[0]) && applied < applied_then
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn member_lags_once_it_is_five_seconds_behind_however_few_the_entries() {
+        let (start, mut detector) = (Instant::now(), LagDetector::default());
+        let mut is_lagging = |second, applied, by_peers| {
+            detector.is_lagging(start + Duration::from_secs(second), applied, by_peers)
+        };
+        for second in 0..20_u64 {
+            assert!(!is_lagging(second, second.saturating_sub(4) * 1000, second * 1000));
+        }
+        for second in 20..25 {
+            assert!(!is_lagging(second, 20_000, 20_001));
+        }
+        assert!(is_lagging(25, 20_000, 20_001));
+        assert!(!is_lagging(26, 20_001, 20_001));
+    }
+}

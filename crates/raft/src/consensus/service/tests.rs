@@ -1,0 +1,138 @@
+//! Real members in one process, whose writer threads are held as a hanging disk would hold them.
+
+use std::sync::mpsc;
+
+use api::Error;
+use transport::shedding::Shedding;
+
+use crate::Node;
+use crate::harness::{Member, answered, cluster, introduce, leader, put, remove, until};
+
+/// Holds a writer thread until it is dropped.
+struct Hang(#[expect(dead_code, reason = "dropping it ends the hang")] mpsc::Sender<()>);
+
+fn hang_log(node: &Node) -> Hang {
+    let (release, held) = mpsc::channel();
+    node.log().append(Vec::new(), Box::new(move |_| held.recv().unwrap_or_default()));
+    Hang(release)
+}
+
+fn hang_database(node: &Node) -> Hang {
+    let (release, held) = mpsc::channel();
+    node.backend().flush(Box::new(move |_| held.recv().unwrap_or_default()));
+    Hang(release)
+}
+
+/// Three members that serve, the leader first.
+async fn serving_cluster() -> Vec<Member> {
+    let (_, mut members) = cluster(3, 100_000, 100_000).await;
+    introduce(&members).await;
+    for member in &members {
+        member.node.restrict(crate::Restriction::NotCaughtUp, false);
+    }
+    until("all serve", || members.iter().all(|it| it.node.condition().serves)).await;
+    let leading = leader(&members).await;
+    members.swap(0, leading);
+    members
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn follower_with_a_hung_log_sheds_its_clients_until_the_disk_is_back() {
+    let members = serving_cluster().await;
+    let [leading, sick] = [0, 1].map(|at| &members[at].node);
+    let hang = hang_log(sick);
+    answered(async || leading.check_commit().await).await.expect("two of three disks work");
+    until("it sheds", || sick.shedding_now() == Shedding::AllCalls).await;
+    assert!(sick.check_disks().await.is_log_stalled);
+    let is_known = || leading.peer_condition(sick.member_id()).is_some_and(|it| it.is_log_stalled);
+    until("the leader knows", is_known).await;
+
+    drop(hang);
+    until("it serves again", || sick.condition().serves).await;
+    put(sick, "k", "v").await;
+    assert_eq!([leading.times_shed(), sick.times_shed()], [0, 1]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn no_member_passes_the_check_or_sheds_while_a_quorum_of_logs_hangs() {
+    let members = serving_cluster().await;
+    let hangs = [1, 2].map(|at| hang_log(&members[at].node));
+    assert!(members[0].node.check_commit().await.is_err());
+    let is_down = |member: &Member| !member.node.condition().serves && !member.node.is_shedding();
+    until("none serves and none sheds", || members.iter().all(is_down)).await;
+    for member in &members {
+        assert!(member.node.check_commit().await.is_err());
+    }
+
+    drop(hangs);
+    for member in &members {
+        until("it serves again", || member.node.condition().serves).await;
+        put(&member.node, "k", "v").await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn leader_with_a_hung_database_transfers_leadership() {
+    let members = serving_cluster().await;
+    let sick = &members[0].node;
+    let _hang = hang_database(sick);
+    until("it is stalled", || sick.condition().is_database_stalled).await;
+    until("another member leads", || members[1..].iter().any(|it| it.node.status().is_leader))
+        .await;
+    until("it sheds", || sick.is_shedding()).await;
+    put(&members[1].node, "k", "v").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn follower_that_applies_nothing_lags_and_sheds() {
+    let members = serving_cluster().await;
+    let sick = &members[1].node;
+    let blocked = sick.shared().local.machine.block_applying();
+    put(&members[0].node, "k", "v").await;
+    until("it lags and sheds", || sick.condition().is_lagging && sick.is_shedding()).await;
+    drop(blocked);
+    until("it serves again", || sick.condition().serves).await;
+    put(sick, "k", "v").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn only_the_sick_voter_is_removed_beside_a_disk_that_hangs_unnoticed() {
+    for hang in [hang_log, hang_database] {
+        let members = serving_cluster().await;
+        let [leading, sick, sound] = [0, 1, 2].map(|at| &members[at].node);
+        let _hang = hang(sick);
+        let removal = answered(async || leading.member_remove(sound.member_id()).await).await;
+        assert_eq!(removal, Err(Error::Unhealthy));
+        remove(leading, sick.member_id()).await;
+        put(leading, "k", "v").await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn single_member_finds_its_hung_disk_and_keeps_its_clients() {
+    let (_, members) = cluster(1, 100_000, 100_000).await;
+    introduce(&members).await;
+    let node = &members[0].node;
+    node.restrict(crate::Restriction::NotCaughtUp, false);
+    until("it serves", || node.condition().serves).await;
+    let hang = hang_log(node);
+    assert_eq!(node.check_commit().await, Err(Error::Timeout));
+    until("it is stalled", || node.condition().is_log_stalled).await;
+    assert!(!node.is_shedding());
+    drop(hang);
+    until("it serves again", || node.condition().serves).await;
+    put(node, "k", "v").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn concurrent_checks_share_one_entry() {
+    let (_, members) = cluster(1, 100_000, 100_000).await;
+    introduce(&members).await;
+    let node = &members[0].node;
+    put(node, "k", "v").await;
+    let (before, revision) = (node.status().applied_index, node.store().current_revision());
+    let checks = futures::future::join_all((0..100).map(|_| node.check_commit())).await;
+    assert!(checks.iter().all(Result::is_ok));
+    assert_eq!(node.status().applied_index, before + 1);
+    assert_eq!(node.store().current_revision(), revision);
+}

@@ -1,0 +1,76 @@
+//! Whether a member is able to serve, as it reports to its peers in every echo response.
+
+use bytes::{Bytes, BytesMut};
+
+use crate::model::codec::{DecodeError, Wire};
+
+/// A member's own view of its ability to serve.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Condition {
+    /// Writes to the raft log are pending, and none has completed for several seconds.
+    pub is_log_stalled: bool,
+    /// The same for the database.
+    pub is_database_stalled: bool,
+    /// The raft log or the database cannot grow.
+    pub is_disk_full: bool,
+    /// The member has not applied an entry that a peer had applied several seconds ago.
+    pub is_lagging: bool,
+    /// The member has known no leader for longer than an election takes.
+    pub is_leaderless: bool,
+    /// The member is a voter that accepts clients, and nothing known keeps a write through it from committing.
+    pub serves: bool,
+    /// The voters that the member reaches, and whose raft log is not stalled, are a quorum.
+    pub has_write_quorum: bool,
+}
+
+impl Condition {
+    /// Whether the member itself is at fault, so that the cluster cannot count on it.
+    pub fn is_impaired(self) -> bool {
+        self.is_log_stalled || self.is_database_stalled || self.is_disk_full || self.is_lagging
+    }
+}
+
+/// One byte, with the first field in the lowest bit. Unknown bits are ignored.
+impl Wire for Condition {
+    fn put(&self, buffer: &mut BytesMut) {
+        let fields = [
+            self.is_log_stalled,
+            self.is_database_stalled,
+            self.is_disk_full,
+            self.is_lagging,
+            self.is_leaderless,
+            self.serves,
+            self.has_write_quorum,
+        ];
+        let bits: u8 = (0..).zip(fields).map(|(bit, is_set)| u8::from(is_set) << bit).sum();
+        bits.put(buffer);
+    }
+
+    fn parse(bytes: &mut Bytes) -> Result<Self, DecodeError> {
+        let bits = u8::parse(bytes)?;
+        let is_set = |bit: u8| bits & (1 << bit) != 0;
+        Ok(Self {
+            is_log_stalled: is_set(0),
+            is_database_stalled: is_set(1),
+            is_disk_full: is_set(2),
+            is_lagging: is_set(3),
+            is_leaderless: is_set(4),
+            serves: is_set(5),
+            has_write_quorum: is_set(6),
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_bit_keeps_its_meaning_and_the_unknown_one_is_ignored() {
+        for bits in 0..=u8::MAX {
+            let condition = Condition::parse(&mut Bytes::from(vec![bits])).expect("one byte");
+            assert_eq!(condition.to_bytes()[..], [bits & 0x7f]);
+            assert_eq!(condition.is_impaired(), bits & 0x0f != 0);
+        }
+    }
+}

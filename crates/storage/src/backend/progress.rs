@@ -1,0 +1,48 @@
+//! Counters that show whether the database's writer advances. Reading them never waits for the disk.
+
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+
+/// The writer's progress at one moment.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct WriterProgress {
+    /// Rises many times within a long transaction, so a value that stands still while the writer is busy means that
+    /// one system call has not returned.
+    pub steps: u64,
+    /// The commits, syncs and other requests that the writer has completed.
+    pub completed: u64,
+    /// The writer is at work, as opposed to waiting for its queue.
+    pub is_busy: bool,
+}
+
+/// Written by the writer's thread only.
+#[derive(Debug, Default)]
+pub(super) struct ProgressCounters {
+    steps: AtomicU64,
+    completed: AtomicU64,
+    is_busy: AtomicBool,
+}
+
+impl ProgressCounters {
+    pub(super) fn begin(&self) {
+        self.step();
+        self.is_busy.store(true, Ordering::Release);
+    }
+
+    pub(super) fn step(&self) {
+        self.steps.fetch_add(1, Ordering::Relaxed);
+    }
+
+    pub(super) fn complete(&self) {
+        self.completed.fetch_add(1, Ordering::Relaxed);
+        self.is_busy.store(false, Ordering::Release);
+    }
+
+    pub(super) fn read(&self) -> WriterProgress {
+        let is_busy = self.is_busy.load(Ordering::Acquire);
+        WriterProgress {
+            steps: self.steps.load(Ordering::Relaxed),
+            completed: self.completed.load(Ordering::Relaxed),
+            is_busy,
+        }
+    }
+}
