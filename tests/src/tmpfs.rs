@@ -30,7 +30,8 @@ impl Tmpfs {
     /// Fills all free space with one file and returns its path. Remove the file to free the space.
     pub fn fill(&self) -> PathBuf {
         let path = self.0.join("ballast");
-        let mut file = File::create(&path).expect("a file can be made");
+        let mut file =
+            File::options().create(true).append(true).open(&path).expect("a file can be made");
         for step in [1 << 20, 1 << 12] {
             while file.write_all(&vec![1; step]).is_ok() {}
         }

@@ -18,6 +18,7 @@ pub mod list_pace;
 pub mod peer_request;
 pub mod proposal;
 pub mod quota;
+pub mod readiness;
 pub mod report;
 pub mod request;
 pub mod state;
@@ -267,7 +268,7 @@ impl Member {
 
     /// Whether there is disk space for the WAL and the database to grow.
     pub fn disk_has_space(&self) -> bool {
-        self.node.log().has_room() && self.node.backend().health() == storage::Health::Good
+        self.node.has_disk_space()
     }
 
     /// Records the result of [`Self::disk_has_space`], and logs a change.

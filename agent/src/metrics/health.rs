@@ -12,12 +12,13 @@ use prometheus_client::metrics::gauge::ConstGauge;
 use super::encode::gauge;
 
 /// The probes and their checks.
-const CHECKS: [(&str, &str); 6] = [
+const CHECKS: [(&str, &str); 7] = [
     ("livez", "serializable_read"),
     ("readyz", "data_corruption"),
     ("readyz", "serializable_read"),
     ("readyz", "linearizable_read"),
     ("readyz", "non_learner"),
+    ("readyz", "writable"),
     ("readyz", "disk_space"),
 ];
 

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use http::{Request, Response, StatusCode, Version};
 use hyper::body::Incoming;
+use tokio::sync::watch;
 use tonic::Code;
 
 use super::http::{self as pages, reply};
@@ -14,6 +15,7 @@ use transport::rpc::caller::Connection;
 use transport::rpc::method::{Method, is_call, unknown_text};
 use transport::rpc::response_body::Answer;
 use transport::rpc::status;
+use transport::shedding::Shedding;
 
 /// The service that handles all client requests of a member.
 #[derive(Clone)]
@@ -36,6 +38,10 @@ impl Service for Routes {
             true => handle(self.0, &connection, request).await,
             false => elsewhere(port),
         }
+    }
+
+    fn shedding(&self) -> watch::Receiver<Shedding> {
+        self.0.node.shedding()
     }
 }
 

@@ -13,11 +13,11 @@ use hyper::body::Incoming;
 
 use crate::member::auth::{Access, Credentials};
 use crate::member::request::{RequestContext, RequestResult, StreamContext};
-use crate::member::{Member, admission, auth as permissions};
+use crate::member::{Member, admission, auth as permissions, readiness};
 use crate::metrics::request_stages::{self, Stage};
 use crate::routes::counted_stream::CountedStream;
 use crate::routes::leader_loss::LeaderLoss;
-use crate::routes::{older_clients, unary_call, v2};
+use crate::routes::{older_clients, shedding, unary_call, v2};
 use crate::services::reply::Reply;
 use crate::services::{
     auth, cluster, diagnostics, election, health, kv, lease, lock, maintenance, watch,
@@ -37,6 +37,9 @@ pub async fn serve(
     method: Method,
     request: Request<Incoming>,
 ) -> Response<Answer> {
+    if shedding::refuses_call(&member, method, request.headers()) {
+        return shedding::refusal();
+    }
     let (head, body) = request.into_parts();
     let caller = Caller::grpc(connection, &head.headers);
     match method.kind() {
@@ -68,6 +71,7 @@ async fn unary(
         Err(failure) if failure.is_unprocessed && admission::is_one_step(method) => {
             status::unprocessed(&failure)
         }
+        Err(failure) if shedding::is_refused(member, method, &failure) => shedding::refusal(),
         Err(failure) => status::failure(failure.code, &failure.text),
     }
 }
@@ -97,6 +101,9 @@ async fn answer(
 ) -> Result<Reply, Failure> {
     let raw = read_message::read(body, member.limits.message_bytes_max()).await?;
     request_stages::passed(Stage::Message);
+    if method == Method::Range {
+        shedding::admit_range(member, &raw, caller.headers)?;
+    }
     let access = admit(member, method, caller, context, &raw).await?;
     match method {
         Method::Range => kv::range(member, &access, raw).await,
@@ -113,6 +120,9 @@ async fn admit(
 ) -> Result<Access, Failure> {
     context.received(raw);
     admission::admit(member, method, metadata::requires_leader(caller.headers)).await?;
+    if method == Method::Range && readiness::is_health_check(raw) {
+        Box::pin(readiness::admit_health_check(member)).await?;
+    }
     let access = permissions::admit(member, method, caller, &mut context.client).await?;
     request_stages::passed(Stage::Admission);
     Ok(context.audited(access))
@@ -189,8 +199,8 @@ async fn respond_rare(
             diagnostics::usage_v2(member, context, &Credentials::of(caller), &login, raw).await
         }
         Method::Top => diagnostics::top(member, caller, raw).await,
-        Method::HealthCheck => health::check(member, raw),
-        Method::HealthList => Ok(health::list(member)),
+        Method::HealthCheck => health::check(member, raw).await,
+        Method::HealthList => Ok(health::list(member).await),
         Method::Lock => lock::lock(member, access, raw).await,
         Method::Unlock => lock::unlock(member, access, raw).await,
         Method::ElectionCampaign => election::campaign(member, access, raw).await,

@@ -12,6 +12,7 @@ pub mod json;
 mod leader_loss;
 mod older_clients;
 pub mod peer;
+mod shedding;
 mod slow_log;
 pub mod unary_call;
 pub mod v2;

@@ -12,10 +12,12 @@ mod leases;
 pub mod load;
 pub mod membership;
 mod refusals;
+mod service;
 
 use quorate_tests::{Suite, cannot_mount};
 
 pub fn add(suite: &mut Suite) {
+    service::add(suite);
     suite.on_ours("members_killed_in_a_loop_lose_nothing", None, crash::members_killed_in_a_loop);
     suite.on_ours("a_single_member_killed_under_load_loses_nothing", None, crash::single_member);
     suite.on_ours("all_members_killed_at_once_come_back", None, crash::all_at_once);

@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use super::query::Query;
 use super::{probes, reply};
-use crate::member::Member;
+use crate::member::{Member, readiness};
 use transport::rpc::response_body::Answer;
 
 #[derive(Serialize)]
@@ -16,7 +16,7 @@ struct Health<'a> {
     reason: &'a str,
 }
 
-/// `exclude=NOSPACE` overlooks an alarm, `serializable=true` asks only this member.
+/// `exclude=NOSPACE` overlooks that alarm and a full disk. `serializable=true` checks only that this member can read.
 pub async fn answer(member: &Member, query: &Query<'_>) -> Response<Answer> {
     let serializable = query.is("serializable", "true");
     let reason = failure(member, query, serializable).await;
@@ -30,9 +30,24 @@ async fn failure(member: &Member, query: &Query<'_>, serializable: bool) -> Opti
         return alarm(member, query).or_else(|| Some("RAFT NO LEADER".to_owned()));
     }
     let read = probes::read(member, serializable).await;
-    alarm(member, query)
-        .or_else(|| read.err().map(|error| format!("RANGE ERROR:{error}")))
-        .or_else(|| not_serving(member).filter(|_| !serializable).map(str::to_owned))
+    if let Some(alarm) = alarm(member, query) {
+        return Some(alarm);
+    }
+    if let Err(error) = read {
+        return Some(format!("RANGE ERROR:{error}"));
+    }
+    if serializable {
+        return None;
+    }
+    if let Some(reason) = not_serving(member) {
+        return Some(reason.to_owned());
+    }
+    let write = if query.is("exclude", "NOSPACE") {
+        readiness::check_apart_from_disk_space(member).await
+    } else {
+        readiness::check(member).await
+    };
+    write.err().map(|reason| format!("WRITE ERROR:{reason}"))
 }
 
 fn respond(reason: Option<String>) -> Response<Answer> {

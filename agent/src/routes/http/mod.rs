@@ -24,7 +24,7 @@ use self::query::Query;
 use crate::member::Member;
 use crate::member::audit::AuditClass;
 use crate::member::request::{Api, ClientIdentity, RequestContext, RequestResult};
-use crate::routes::{json, v2};
+use crate::routes::{json, shedding, v2};
 use transport::rpc::caller::Connection;
 use transport::rpc::response_body::Answer;
 
@@ -54,6 +54,9 @@ pub async fn handle_client(
             );
         }
         return refusal;
+    }
+    if is_for_v2 && shedding::refuses_v2(member, &request) {
+        return shedding::refusal();
     }
     let mut allowed = http::HeaderMap::new();
     rules.access.allow(request.headers(), &mut allowed);

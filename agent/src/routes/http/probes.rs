@@ -7,8 +7,7 @@ use raft::VotingStatus;
 
 use super::query::Query;
 use super::reply;
-use crate::member::Member;
-use crate::member::fault;
+use crate::member::{Member, fault, readiness};
 use transport::rpc::response_body::Answer;
 
 /// One health check. Each variant describes how it fails.
@@ -22,8 +21,9 @@ pub enum Check {
     LinearizableRead,
     /// A learner is not ready: it serves few requests.
     NonLearner,
-    /// The disk of a self-healing follower is full. A leader stays ready: it keeps leadership only if all
-    /// disks are full, and some member has to serve reads and deletions.
+    /// A write through this member would not commit, for another reason than its disk space.
+    Writable,
+    /// The disk is full.
     DiskSpace,
     /// The member has a root password and has not enabled authentication yet.
     Authentication,
@@ -37,6 +37,7 @@ const READY: &[Check] = &[
     Check::SerializableRead,
     Check::LinearizableRead,
     Check::NonLearner,
+    Check::Writable,
     Check::DiskSpace,
     Check::Authentication,
     Check::ClientPorts,
@@ -49,16 +50,29 @@ impl Check {
             Self::SerializableRead => "serializable_read",
             Self::LinearizableRead => "linearizable_read",
             Self::NonLearner => "non_learner",
+            Self::Writable => "writable",
             Self::DiskSpace => "disk_space",
             Self::Authentication => "authentication",
             Self::ClientPorts => "client_ports",
         }
     }
 
-    /// A serving member that is not self-healing has only etcd's checks.
+    /// Whether the response lists this check if it passes. A ready member that is not self-healing lists only etcd's.
+    fn is_listed(self, member: &Member) -> bool {
+        match self {
+            Self::Writable | Self::DiskSpace => member.node.is_self_managing(),
+            _ => true,
+        }
+    }
+
+    /// Excluding `linearizable_read` is how etcd's users keep a member ready without a quorum.
+    fn is_excluded(self, query: &Query<'_>) -> bool {
+        query.is("exclude", self.name())
+            || (self == Self::Writable && Self::LinearizableRead.is_excluded(query))
+    }
+
     fn applies_to(self, member: &Member) -> bool {
         match self {
-            Self::DiskSpace => member.node.is_self_managing(),
             Self::Authentication => member.is_awaiting_authentication(),
             Self::ClientPorts => !member.is_open(),
             _ => true,
@@ -71,9 +85,11 @@ impl Check {
             Self::NonLearner if member.voting_status() != VotingStatus::Voter => {
                 Err("not supported for learner")
             }
-            Self::DiskSpace if !member.disk_has_space() && !member.node.status().is_leader => {
-                Err("the disk is full")
+            Self::Writable => {
+                let outcome = readiness::check_apart_from_disk_space(member).await;
+                return outcome.map_err(|reason| reason.to_string());
             }
+            Self::DiskSpace if !member.disk_has_space() => Err("the disk is full"),
             Self::Authentication => Err("authentication is not enabled yet"),
             Self::ClientPorts => Err("not open yet"),
             Self::DataCorruption | Self::NonLearner | Self::DiskSpace => Ok(()),
@@ -115,19 +131,25 @@ pub fn find(path: &str) -> Option<Probe> {
 /// Runs the checks that are not excluded. Details are always listed on failure, and on request otherwise.
 pub async fn answer(member: &Member, probe: Probe, query: &Query<'_>) -> Response<Answer> {
     let (mut lines, mut healthy) = (String::new(), true);
-    let is_asked = |check: &Check| !query.is("exclude", check.name());
+    let is_asked = |check: &Check| !check.is_excluded(query);
     // This read comes first, so that the other checks judge the state that it has caught up with.
     let mut linearizable = None;
     if probe.checks.contains(&Check::LinearizableRead) && is_asked(&Check::LinearizableRead) {
         linearizable = Some(Check::LinearizableRead.run(member).await);
     }
+    let read_has_failed = matches!(linearizable, Some(Err(_)));
     for check in probe.checks.iter().filter(|check| is_asked(check) && check.applies_to(member)) {
+        // A write would fail too, after another timeout.
+        if *check == Check::Writable && read_has_failed {
+            continue;
+        }
         let outcome = match linearizable.take_if(|_| *check == Check::LinearizableRead) {
             Some(outcome) => outcome,
             None => check.run(member).await,
         };
         member.metrics.health.checked(probe.name, check.name(), outcome.is_ok());
         match outcome {
+            Ok(()) if !check.is_listed(member) => {}
             Ok(()) => lines.push_str(&format!("[+]{} ok\n", check.name())),
             Err(reason) => {
                 healthy = false;

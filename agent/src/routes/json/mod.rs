@@ -34,6 +34,7 @@ use hyper::body::Incoming;
 
 use crate::member::Member;
 use crate::routes::http::drain_body;
+use crate::routes::shedding;
 use transport::rpc::caller::Connection;
 use transport::rpc::method::Kind;
 use transport::rpc::response_body::Answer;
@@ -56,6 +57,13 @@ pub async fn serve(
         drain_body::arrive(&mut request).await;
         return errors::not_found();
     };
+    let may_be_shed = !shedding::is_single_request(request.headers());
+    if may_be_shed
+        && member.node.is_shedding()
+        && shedding::refuses_call(member, method, &headers::of(request.headers()))
+    {
+        return shedding::refusal();
+    }
     if method.kind() != Kind::Unary && websocket::is_asked_for(&request) {
         return websocket::serve(member, connection, method, call, request);
     }

@@ -12,9 +12,9 @@ use transport::rpc::status::Failure;
 ///
 /// # Errors
 /// `NotFound` for a service that is not known, with grpc-go's text.
-pub fn check(member: &Member, raw: Bytes) -> Result<Frame, Failure> {
+pub async fn check(member: &Member, raw: Bytes) -> Result<Frame, Failure> {
     let request: HealthCheckRequest = decode(raw)?;
-    match super::status(member, &request.service) {
+    match super::status(member, &request.service).await {
         Some(status) => Ok(Frame::encode(&HealthCheckResponse { status: status.into() })),
         None => Err(Failure::new(Code::NotFound, "unknown service")),
     }

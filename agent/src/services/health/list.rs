@@ -7,8 +7,9 @@ use crate::member::Member;
 use transport::rpc::frame::Frame;
 
 /// Answers with the one service that is known.
-pub fn list(member: &Member) -> Frame {
+pub async fn list(member: &Member) -> Frame {
     let status = super::status(member, MEMBER)
+        .await
         .map(|status| (MEMBER.to_owned(), HealthCheckResponse { status: status.into() }));
     Frame::encode(&HealthListResponse { statuses: status.into_iter().collect() })
 }

@@ -1,6 +1,7 @@
 //! Health/Watch: the status now and when it changes.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use api::Error;
 use api::health::health_check_response::ServingStatus;
@@ -13,6 +14,9 @@ use transport::rpc::read_message;
 use transport::rpc::request_body::RequestBody;
 use transport::rpc::response_body::{Frames, frames};
 use transport::rpc::status::Failure;
+
+/// The pause between two checks for an open stream.
+const CHECK_PAUSE: Duration = Duration::from_secs(2);
 
 /// Opens a stream of statuses. When the member stops, it sends the final status and ends with
 /// `Unavailable`.
@@ -36,18 +40,18 @@ struct Stream {
 
 impl Stream {
     async fn next(mut self) -> Result<Option<(Frame, Self)>, Failure> {
-        let mut status = self.status();
-        if self.sent == Some(status) {
-            self.member.stopped().await;
-            status = self.status();
+        loop {
+            let has_stopped = *self.member.stop.borrow();
+            let status = super::status(&self.member, &self.service).await;
+            let status = status.unwrap_or(ServingStatus::ServiceUnknown);
+            if self.sent.replace(status) != Some(status) {
+                let response = HealthCheckResponse { status: status.into() };
+                return Ok(Some((Frame::encode(&response), self)));
+            }
+            if has_stopped {
+                return Err(Error::Stopped.into());
+            }
+            let _ = tokio::time::timeout(CHECK_PAUSE, self.member.stopped()).await;
         }
-        if self.sent.replace(status) == Some(status) {
-            return Err(Error::Stopped.into());
-        }
-        Ok(Some((Frame::encode(&HealthCheckResponse { status: status.into() }), self)))
-    }
-
-    fn status(&self) -> ServingStatus {
-        super::status(&self.member, &self.service).unwrap_or(ServingStatus::ServiceUnknown)
     }
 }
