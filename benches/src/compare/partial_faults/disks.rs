@@ -1,21 +1,20 @@
-//! Disks that hang, are slow or are full.
+//! Disks that can be frozen or filled.
 
 use std::fs::{self, File};
+use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{Result, bail};
 use rustix::fs::{FallocateFlags, fallocate, statvfs};
-use rustix::process::Pid;
 
-use super::host::{self, Guard, Process};
+use super::host::{self, Guard};
 use super::lab::MemberHost;
 use super::row::Disk;
 
 /// The size of a mounted disk. etcd preallocates two log segments of 64 MB.
 const DISK_BYTES: u64 = 512 << 20;
 
-/// Mounts a new ext4 on a loop device, which [`hang`] can freeze.
+/// Mounts a new ext4 on a loop device, for [`freeze`].
 ///
 /// # Errors
 /// When there is no loop device or no `mkfs.ext4`.
@@ -42,34 +41,9 @@ pub fn mount_tmpfs(member: &MemberHost, disk: Disk) -> Result<()> {
 ///
 /// # Errors
 /// When the disk is not a mount point: `fsfreeze` would freeze the file system around it.
-pub fn hang(member: &MemberHost, disk: Disk) -> Result<Guard> {
+pub fn freeze(member: &MemberHost, disk: Disk) -> Result<Guard> {
     let freeze = "mountpoint --quiet . && fsfreeze --freeze .";
     member.host.guard(&member.disk(disk), freeze, "fsfreeze --unfreeze .")
-}
-
-/// Delays each fsync and fdatasync of the process `pid` on the files that the disk has now. They are listed in `log`.
-///
-/// # Errors
-/// When the disk cannot be listed.
-pub fn slow_down(
-    member: &MemberHost,
-    disk: Disk,
-    pid: Pid,
-    delay: Duration,
-    log: File,
-) -> Result<Process> {
-    let mut strace = member.host.command("strace");
-    strace.args([
-        "-fqqy",
-        "--signal=none",
-        "--trace=fsync,fdatasync",
-        &format!("--attach={}", pid.as_raw_nonzero()),
-    ]);
-    strace.arg(format!("--inject=fsync,fdatasync:delay_enter={}us", delay.as_micros()));
-    for file in files(member, &member.disk(disk))? {
-        strace.arg("-P").arg(file);
-    }
-    Ok(Process(strace.stderr(log).spawn()?))
 }
 
 /// Frees the zeros at the end of each file, as if on a copy-on-write file system, where preallocation reserves nothing.
@@ -84,26 +58,25 @@ pub fn release_preallocated_space(member: &MemberHost, disk: Disk) -> Result<()>
     Ok(())
 }
 
-/// Shrinks the tmpfs to the space that is in use.
+/// Takes all free space of a tmpfs. Most of it goes by shrinking the disk, which is quicker than writing.
 ///
 /// # Errors
 /// When the disk is not a tmpfs.
 pub fn fill(member: &MemberHost, disk: Disk) -> Result<()> {
-    /// The kernel refuses a size below the usage, which may have grown since it was read.
-    const ATTEMPTS_MAX: usize = 10;
+    /// The kernel refuses a size below the usage, which may grow meanwhile.
+    const SPARE_BYTES: u64 = 8 << 20;
     let mount_point = member.disk(disk);
-    let shrink = || {
-        let space = statvfs(member.host.outside_path(&mount_point))?;
-        let used_bytes = (space.f_blocks - space.f_bfree) * space.f_frsize;
-        let mut mount = member.host.command("mount");
-        host::run(mount.args(["-o", &format!("remount,size={used_bytes}")]).arg(&mount_point))
-    };
-    for _ in 1..ATTEMPTS_MAX {
-        if shrink().is_ok() {
-            return Ok(());
-        }
+    let outside = member.host.outside_path(&mount_point);
+    let space = statvfs(&outside)?;
+    let size_bytes = (space.f_blocks - space.f_bfree) * space.f_frsize + SPARE_BYTES;
+    let mut mount = member.host.command("mount");
+    host::run(mount.args(["-o", &format!("remount,size={size_bytes}")]).arg(&mount_point))?;
+    let mut filler = File::create(outside.join("filler"))?;
+    match io::copy(&mut io::repeat(1).take(size_bytes), &mut filler) {
+        Err(error) if error.kind() == io::ErrorKind::StorageFull => Ok(()),
+        Err(error) => Err(error.into()),
+        Ok(_) => bail!("{} did not fill up", mount_point.display()),
     }
-    shrink()
 }
 
 /// The regular files below `directory`, as the member names them.

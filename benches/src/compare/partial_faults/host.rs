@@ -116,23 +116,27 @@ impl Drop for Guard {
 /// before the disk's [`Guard`] has seen `compare` exit.
 pub struct Process(pub Child);
 
-impl Process {
-    /// The PID, which cannot be reused before the process is reaped.
-    pub fn pid(&self) -> Pid {
-        Pid::from_child(&self.0)
-    }
+/// Resumes a stopped process when dropped.
+pub struct Stopped<'a>(&'a Process);
 
-    /// Runs `work` while all threads of the process are stopped.
+impl Process {
+    /// Sends SIGSTOP, and waits until all threads of the process have stopped.
     ///
     /// # Errors
-    /// Those of `work`.
-    pub fn stopped_during(&self, work: impl FnOnce() -> Result<()>) -> Result<()> {
-        kill_process(self.pid(), Signal::STOP)?;
+    /// When the process has been reaped.
+    pub fn stop(&self) -> Result<Stopped<'_>> {
+        let pid = Pid::from_child(&self.0);
+        kill_process(pid, Signal::STOP)?;
         let stopped = WaitIdOptions::STOPPED | WaitIdOptions::EXITED | WaitIdOptions::NOWAIT;
-        waitid(WaitId::Pid(self.pid()), stopped)?;
-        let outcome = work();
-        kill_process(self.pid(), Signal::CONT)?;
-        outcome
+        waitid(WaitId::Pid(pid), stopped)?;
+        Ok(Stopped(self))
+    }
+}
+
+impl Drop for Stopped<'_> {
+    fn drop(&mut self) {
+        let Self(Process(child)) = self;
+        let _ = kill_process(Pid::from_child(child), Signal::CONT); // cannot fail for an unreaped child
     }
 }
 

@@ -6,7 +6,6 @@ mod lab;
 mod links;
 mod result;
 mod row;
-mod throttle;
 mod trial;
 mod writer;
 

@@ -26,7 +26,7 @@ impl Disk {
 pub enum Fault {
     /// Every write to the disk blocks.
     HungDisk(Disk),
-    /// Every fsync on the disk is delayed.
+    /// The disk completes writes only once per second.
     SlowDisk(Disk),
     /// The disk has no free space.
     FullDisk(Disk),

@@ -6,19 +6,17 @@ use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
-use anyhow::{Context as _, Result, ensure};
-use rustix::process::Pid;
+use anyhow::{Context as _, Result};
 
-use super::host::{Guard, Process};
+use super::host::Process;
 use super::lab::{Lab, MemberHost};
 use super::result::{Health, TrialResult};
 use super::row::{Fault, Role, Row};
-use super::throttle::Throttle;
 use super::writer::{PutResult, Writer};
 use super::{disks, links};
+use crate::compare::client;
 use crate::compare::options::Bench;
 use crate::compare::server::Server;
-use crate::compare::{client, slow_disk};
 
 /// The time allowed from start to healthy.
 const HEALTHY_MAX: Duration = Duration::from_secs(60);
@@ -26,8 +24,16 @@ const HEALTHY_MAX: Duration = Duration::from_secs(60);
 /// The client writes this long before the fault, so that all connections exist and have been used.
 const WARM_UP: Duration = Duration::from_secs(3);
 
-/// Added to each fsync of a slow disk.
-const SLOW_SYNC: Duration = Duration::from_secs(1);
+/// A slow disk completes its writes only this often.
+const SLOW_WRITE: Duration = Duration::from_secs(1);
+
+/// The cycle of a member with little CPU time. It is shorter than an election timeout, so that a leader can keep its
+/// role.
+const CPU_RUNNING: Duration = Duration::from_millis(10);
+const CPU_STOPPED: Duration = Duration::from_millis(490);
+
+/// How often a hung disk checks whether the trial is over.
+const POLL: Duration = Duration::from_millis(100);
 
 /// The timeout of the health request. etcd gives up its own check after 7 s.
 const HEALTH_MAX: Duration = Duration::from_secs(8);
@@ -46,27 +52,12 @@ pub struct Trial<'a> {
     pub logs: PathBuf,
 }
 
-/// What keeps a fault going. The faults without an entry here end with their namespaces.
-#[derive(Default)]
-struct ActiveFault {
-    freeze: Option<Guard>,
-    strace: Option<Process>,
-    throttle: Option<Throttle>,
-}
-
 impl Trial<'_> {
     /// Runs the trial. The calling thread stays in the trial's network, so it must have no other work.
     ///
     /// # Errors
     /// When the cluster or the fault cannot be set up. Failed writes are not an error.
     pub fn run(&self) -> Result<TrialResult> {
-        if matches!(self.row.fault, Fault::SlowDisk(_)) {
-            return slow_disk::without_direct_io(|| Ok(self.measure()))?;
-        }
-        self.measure()
-    }
-
-    fn measure(&self) -> Result<TrialResult> {
         fs::create_dir_all(&self.logs)?;
         let directory = tempfile::tempdir_in(&self.bench.directory)?;
         let lab = Lab::create(directory.path())?;
@@ -84,20 +75,18 @@ impl Trial<'_> {
             Role::Leader => leader,
             Role::Follower => (leader + 1) % endpoints.len(),
         };
-        let (faulty, pid) = (&lab.members[index], processes[index].pid());
-        // Injecting takes a moment, during which the client must go on.
+        let faulty = &lab.members[index];
         let length = Duration::from_secs(self.bench.options.fault_seconds);
         let began_at = Instant::now();
-        let writing =
-            thread::spawn(move || writer.write_for(length).and_then(|()| writer.finish()));
-        let mut fault = self.inject(&lab, faulty, pid)?;
-        let puts = writing.join().expect("the thread does not panic")?;
-        // Asked only now, because a health check could help the member to notice its fault.
-        let mut health = self.health(faulty);
-        if let Some(strace) = &mut fault.strace {
-            ensure!(strace.0.try_wait()?.is_none(), "strace has exited: see strace.log");
-        }
-        drop(fault);
+        let (puts, mut health) = thread::scope(|scope| {
+            let observer = scope.spawn(|| {
+                writer.write_for(length)?;
+                // Health is requested last, because the check could help the member to notice its fault.
+                anyhow::Ok((writer.finish()?, self.health(faulty)))
+            });
+            self.inject(&lab, faulty, &processes[index], || observer.is_finished())?;
+            observer.join().expect("the thread does not panic")
+        })?;
         if processes[index].0.try_wait()?.is_some() {
             health = Health::Exited;
         }
@@ -109,7 +98,7 @@ impl Trial<'_> {
         // Any member may become the leader, so all are prepared for the fault.
         for member in &lab.members {
             match self.row.fault {
-                Fault::HungDisk(disk) => disks::mount_ext4(member, disk)?,
+                Fault::HungDisk(disk) | Fault::SlowDisk(disk) => disks::mount_ext4(member, disk)?,
                 Fault::FullDisk(disk) => disks::mount_tmpfs(member, disk)?,
                 Fault::IdleFirewall => links::forget_idle_connections(member)?,
                 _ => {}
@@ -123,20 +112,42 @@ impl Trial<'_> {
         client::wait_healthy(&lab.endpoints(), HEALTHY_MAX, &|| Ok(()))?;
         if let Fault::FullDisk(disk) = self.row.fault {
             for (member, process) in lab.members.iter().zip(&processes) {
-                process.stopped_during(|| disks::release_preallocated_space(member, disk))?;
+                let _stopped = process.stop()?;
+                disks::release_preallocated_space(member, disk)?;
             }
             client::wait_healthy(&lab.endpoints(), HEALTHY_MAX, &|| Ok(()))?;
         }
         Ok(processes)
     }
 
-    fn inject(&self, lab: &Lab, faulty: &MemberHost, pid: Pid) -> Result<ActiveFault> {
-        let mut active = ActiveFault::default();
+    /// Starts the fault. Some faults need this thread to keep them going until `is_over`; the rest end with the lab.
+    fn inject(
+        &self,
+        lab: &Lab,
+        faulty: &MemberHost,
+        process: &Process,
+        is_over: impl Fn() -> bool,
+    ) -> Result<()> {
         match self.row.fault {
-            Fault::HungDisk(disk) => active.freeze = Some(disks::hang(faulty, disk)?),
+            Fault::HungDisk(disk) => {
+                let _frozen = disks::freeze(faulty, disk)?;
+                while !is_over() {
+                    thread::sleep(POLL);
+                }
+            }
             Fault::SlowDisk(disk) => {
-                let log = self.log("strace")?;
-                active.strace = Some(disks::slow_down(faulty, disk, pid, SLOW_SYNC, log)?);
+                while !is_over() {
+                    let _frozen = disks::freeze(faulty, disk)?;
+                    thread::sleep(SLOW_WRITE);
+                }
+            }
+            Fault::LittleCpu => {
+                while !is_over() {
+                    let stopped = process.stop()?;
+                    thread::sleep(CPU_STOPPED);
+                    drop(stopped);
+                    thread::sleep(CPU_RUNNING);
+                }
             }
             Fault::FullDisk(disk) => disks::fill(faulty, disk)?,
             Fault::NoInbound => links::block_inbound(faulty)?,
@@ -145,9 +156,8 @@ impl Trial<'_> {
             Fault::SlowLink => links::slow_down(lab, faulty)?,
             Fault::DeadConnections => links::kill_connections(lab, faulty)?,
             Fault::IdleFirewall => {} // in place since the start
-            Fault::LittleCpu => active.throttle = Some(Throttle::start(pid)),
         }
-        Ok(active)
+        Ok(())
     }
 
     fn health(&self, member: &MemberHost) -> Health {
