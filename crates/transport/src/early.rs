@@ -1,4 +1,4 @@
-//! Serves one kind of HTTP/1 request on a socket whose server is not ready yet.
+//! Serves a few kinds of HTTP/1 requests on a socket whose server is not ready yet.
 //!
 //! All other connections get no response until the server accepts them, as if they had waited in the listen backlog. A
 //! gRPC client that saw a response, or even a TLS handshake, would consider the server ready and send it requests. So
@@ -40,7 +40,7 @@ const PEEK_INTERVAL: Duration = Duration::from_millis(20);
 /// Serves the requests that begin with certain bytes, on listeners that are not run yet.
 pub struct EarlyServer<S> {
     acceptor: Acceptor<S>,
-    request_start: &'static [u8],
+    request_starts: &'static [&'static [u8]],
     waiting: Arc<HandshakeSlots>,
 }
 
@@ -55,11 +55,17 @@ pub struct EarlyListener {
 }
 
 impl<S: Service> EarlyServer<S> {
-    /// Passes connections that begin with `request_start` to `acceptor`, whose service must close each connection after
-    /// its response.
-    pub fn new(acceptor: Acceptor<S>, request_start: &'static [u8]) -> Self {
+    /// Passes connections that begin with one of `request_starts` to `acceptor`, whose service must close each
+    /// connection after its response.
+    pub fn new(acceptor: Acceptor<S>, request_starts: &'static [&'static [u8]]) -> Self {
         let waiting_max = (open_files::slots().clients.size / 4).clamp(1, WAITING_MAX);
-        Self { acceptor, request_start, waiting: HandshakeSlots::new(waiting_max) }
+        Self { acceptor, request_starts, waiting: HandshakeSlots::new(waiting_max) }
+    }
+
+    /// A server for other requests, which shares this one's limit of waiting connections.
+    #[must_use]
+    pub fn for_requests(&self, request_starts: &'static [&'static [u8]]) -> Self {
+        Self { acceptor: self.acceptor.clone(), request_starts, waiting: self.waiting.clone() }
     }
 
     /// Serves on `listener` until the returned listener is run. A Unix socket is returned unchanged.
@@ -73,7 +79,7 @@ impl<S: Service> EarlyServer<S> {
         let service = EarlyService {
             acceptor: self.acceptor.clone(),
             handshake: Handshake { door, names_users, port },
-            request_start: self.request_start,
+            request_starts: self.request_starts,
             ready,
             opened: opened_sender,
         };
@@ -114,7 +120,7 @@ impl EarlyListener {
 struct EarlyService<S> {
     acceptor: Acceptor<S>,
     handshake: Handshake,
-    request_start: &'static [u8],
+    request_starts: &'static [&'static [u8]],
     ready: watch::Receiver<bool>,
     opened: mpsc::Sender<DetectedConnection>,
 }
@@ -177,7 +183,7 @@ impl<S: Service> EarlyService<S> {
         drop(unread);
         let opening = Box::pin(self.handshake.clone().open(Socket::Tcp(stream)));
         let Some(opened) = opening.await else { return };
-        if opened.stream.seen().starts_with(self.request_start) {
+        if self.is_early_request(opened.stream.seen()) {
             self.acceptor.adopt(opened, self.handshake.port).await;
         } else if let Socket::Tcp(stream) = opened.stream.inner().inner()
             && self.outlasts_wait(stream).await
@@ -194,10 +200,12 @@ impl<S: Service> EarlyService<S> {
             let start = &buffer[..count];
             let verdict = if start[0] == TLS_FIRST_BYTE && self.handshake.door.speaks_tls() {
                 tls::offers_http1(start)
-            } else if count < self.request_start.len() && self.request_start.starts_with(start) {
+            } else if self.is_early_request(start) {
+                Some(true)
+            } else if self.request_starts.iter().any(|request| request.starts_with(start)) {
                 None
             } else {
-                Some(start.starts_with(self.request_start))
+                Some(false)
             };
             match verdict {
                 Some(verdict) => return verdict,
@@ -206,6 +214,10 @@ impl<S: Service> EarlyService<S> {
             }
         }
         false
+    }
+
+    fn is_early_request(&self, seen: &[u8]) -> bool {
+        self.request_starts.iter().any(|request| seen.starts_with(request))
     }
 
     /// Waits for the server. Returns false if the client closes the connection first.
@@ -266,8 +278,11 @@ mod tests {
         let (_stop, stopped) = watch::channel(false);
         let threads = Arc::new(ConnectionThreads::start(0).unwrap());
         let acceptor = Acceptor::new(EmptyPage, SETTINGS, stopped, threads);
-        let server =
-            EarlyServer { acceptor, request_start: b"GET /page", waiting: HandshakeSlots::new(2) };
+        let server = EarlyServer {
+            acceptor,
+            request_starts: &[b"GET /page"],
+            waiting: HandshakeSlots::new(2),
+        };
         let socket = Listening::from(TcpListener::bind("127.0.0.1:0").await.unwrap());
         let address = socket.address().unwrap();
         let listener = Listener { socket, door: AcceptPolicy::plain(), names_users: false };

@@ -1,4 +1,4 @@
-//! `/livez` and `/readyz` while there is no member to answer them: a process that waits must not be killed.
+//! `/livez`, `/readyz` and `/metrics` while there is no member to answer them: a process that waits must not be killed.
 
 use std::os::fd::AsFd;
 use std::sync::Arc;
@@ -96,9 +96,8 @@ impl Service for StartupProbeService {
         if status::is_asked(request.uri().path()) {
             return status::starting(&self.0);
         }
-        let waits = self.0.waits().list().len();
-        if request.uri().path() == "/metrics" && waits > 0 {
-            return reply::text(StatusCode::OK, metrics::render_waiting(waits));
+        if request.uri().path() == "/metrics" {
+            return metrics::waiting_page(&self.0);
         }
         let stage = self.0.stage();
         let line = format!("{}: {}", stage.state.as_str(), public_text(&stage.reason));

@@ -1,4 +1,5 @@
-//! Serves the status page while the client ports are not open yet, as during a bootstrap.
+//! Serves the status page while the client ports are not open yet, as during a bootstrap. On the metrics ports it
+//! also serves `/metrics`.
 
 use std::sync::Arc;
 
@@ -12,7 +13,7 @@ use crate::config::Config;
 use crate::member::http_rules::HttpRules;
 use crate::member::lifecycle::Lifecycle;
 use crate::roles::bind;
-use crate::routes::http::{reply, status};
+use crate::routes::http::{metrics, reply, status};
 use transport::early::EarlyServer;
 use transport::listener::{Acceptor, Listener, Port, Service};
 use transport::rpc::caller::Connection;
@@ -20,7 +21,10 @@ use transport::rpc::response_body::Answer;
 use transport::threads::ConnectionThreads;
 
 /// How a request for the page begins.
-const REQUEST_START: &[u8] = b"GET /status";
+const STATUS_REQUEST: &[u8] = b"GET /status";
+
+/// How a scrape begins.
+const METRICS_REQUEST: &[u8] = b"GET /metrics";
 
 /// Returns the listeners, which answer requests for the page until they are run. All other requests wait as before.
 ///
@@ -39,11 +43,13 @@ pub(super) fn serve(
     };
     let acceptor =
         Acceptor::new(page, bind::http2(config), stopped, Arc::new(ConnectionThreads::start(0)?));
-    let early = EarlyServer::new(acceptor, REQUEST_START);
+    let early = EarlyServer::new(acceptor, &[STATUS_REQUEST]);
+    let early_metrics = early.for_requests(&[STATUS_REQUEST, METRICS_REQUEST]);
     let serve_early = |(port, listener)| match port {
         Port::Grpc => (port, listener),
         // The probes answer there.
         Port::Metrics if config.join.is_some() => (port, listener),
+        Port::Metrics => (port, early_metrics.serve(listener, port)),
         _ => (port, early.serve(listener, port)),
     };
     Ok(listeners.into_iter().map(serve_early).collect())
@@ -72,6 +78,8 @@ impl Service for StartupPage {
             )
         } else if status::is_asked(request.uri().path()) {
             status::starting(&self.lifecycle)
+        } else if port == Port::Metrics && request.uri().path() == "/metrics" {
+            metrics::waiting_page(&self.lifecycle)
         } else {
             reply::not_found()
         };
