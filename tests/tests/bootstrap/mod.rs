@@ -3,8 +3,10 @@
 mod disks;
 mod exits;
 mod initial_start;
+mod linked_disks;
 mod readiness;
 mod spellings;
+mod waiting;
 
 use quorate_tests::Suite;
 
@@ -14,4 +16,6 @@ pub fn add(suite: &mut Suite) {
     readiness::add(suite);
     spellings::add(suite);
     exits::add(suite);
+    linked_disks::add(suite);
+    waiting::add(suite);
 }

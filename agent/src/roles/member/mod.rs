@@ -21,6 +21,7 @@ mod starting;
 mod startup_page;
 mod supervisor;
 
+use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -28,6 +29,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, bail};
 use futures::future::LocalBoxFuture;
 use raft::{Advice, StartError, StartFault, StopReason};
+use storage::DataDir;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
@@ -53,6 +55,9 @@ const THREADS_MIN: usize = 2;
 /// The least time that a scaled-in member spends on leaving, however little of its grace period is left: being
 /// killed is no worse than exiting as a voter. If leaving fails, the leader removes the member.
 const LEAVE_MIN: Duration = Duration::from_secs(20);
+
+/// How often a refused process looks for the disk that it lacks.
+const DISK_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Checks for anything that would make a start fail, and returns non-fatal warnings.
 ///
@@ -232,19 +237,30 @@ async fn refuse(
         return Err(restart.into());
     }
     lifecycle.enter(State::Refused, format!("{error:#}"));
-    // A restart by the supervisor cannot fix a wrong data directory, so only the first such start exits.
-    let is_repeated = || {
-        error.downcast_ref().is_some_and(StartError::is_wrong_directory)
-            && storage::DataDir::note_refusal(&config.data_dir)
-    };
+    // A restart by the supervisor cannot fix a wrong data directory or a missing disk, so only the first such start exits.
+    let is_wrong_directory = error.downcast_ref().is_some_and(StartError::is_wrong_directory);
+    let lacks_disk = DataDir::lacks_disk(&config.data_dir);
+    let is_repeated =
+        || (is_wrong_directory || lacks_disk) && DataDir::note_refusal(&config.data_dir);
     if config.boot.is_on && (!config.boot.exits_on_refusal || is_repeated()) {
         tracing::error!("{error:#}");
         let advice = error.downcast_ref().map_or(Advice::Investigate, StartError::advice);
         lifecycle.waits().advise("refused", advice, format!("{error:#}"));
         let _probes = Probes::reopen(config, lifecycle).await;
-        signals.next().await;
+        tokio::select! {
+            _ = signals.next() => {}
+            () = wait_for_disks(&config.data_dir), if lacks_disk => {
+                return Err(Restart::after_mount().into());
+            }
+        }
     }
     Err(error)
+}
+
+async fn wait_for_disks(data_dir: &Path) {
+    while host::task::blocking(|| DataDir::lacks_disk(data_dir)) {
+        tokio::time::sleep(DISK_CHECK_INTERVAL).await;
+    }
 }
 
 /// Handles a fatal stop. State is not flushed, because it cannot be trusted; the raft log has every write.

@@ -53,6 +53,11 @@ impl Restart {
         Self { reason: "the member was stopped for a recovery".to_owned(), is_finding: false }
     }
 
+    /// After a start that was refused for a disk, which is there now.
+    pub fn after_mount() -> Self {
+        Self { reason: "the missing disk is back".to_owned(), is_finding: false }
+    }
+
     /// The environment variables of the next process, given how long this one has run; `None` unsets one.
     pub fn variables(
         &self,

@@ -77,10 +77,6 @@ impl From<&DataDirError> for StartFault {
         match error {
             DataDirError::InUse { .. } => Self::Locked,
             DataDirError::LogDiskMissing { .. } => Self::MissingDisk,
-            // An operator's link may lead to a disk that is not mounted.
-            DataDirError::Log(LogError::Missing { directory }) if directory.is_symlink() => {
-                Self::MissingDisk
-            }
             DataDirError::Log(LogError::Corrupt { .. } | LogError::Missing { .. })
             | DataDirError::DatabaseBehind { .. } => Self::Corrupt,
             DataDirError::Log(LogError::Version { .. }) => Self::Foreign,

@@ -83,9 +83,9 @@ pub enum DataDirError {
         /// The database's applied position.
         held: Option<LogPosition>,
     },
-    /// The disk of `--wal-dir` is empty or not mounted.
+    /// The disk of `--wal-dir`, or behind a link at `member/wal`, is empty or not mounted.
     #[error(
-        "raft log is missing from {}: mount the disk of --wal-dir. When that disk is lost: {REPLACE_IF_QUORUM}",
+        "raft log is missing from {}: mount its disk. When that disk is lost: {REPLACE_IF_QUORUM}",
         path.display()
     )]
     LogDiskMissing {

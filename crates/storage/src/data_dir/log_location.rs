@@ -9,7 +9,7 @@ use std::io;
 use std::os::unix::fs::{DirBuilderExt, symlink};
 use std::path::{Path, PathBuf};
 
-use super::{DataDirError, Identity, Incarnation, LOCK, LOG, MEMBER, PRIVATE, sealed};
+use super::{DataDirError, Identity, Incarnation, LOG, MEMBER, PRIVATE, foreign, sealed};
 
 /// Whether `log` is a symlink made by [`settle`], which belongs to one member. An operator's symlink belongs to the
 /// data directory.
@@ -65,14 +65,11 @@ pub(super) fn settle(link: &Path, root: &Path, identity: &Identity) -> Result<()
     }
 }
 
-/// Whether `link` leads to a member's folder that is missing or has no log: its disk was replaced, or is not mounted.
-/// A folder that cannot be read is not lost.
+/// Whether `link` is a symlink, ours or the operator's, to a folder that is missing or has no log segment: its disk
+/// was replaced, or is not mounted. A folder that cannot be read is not lost.
 pub(super) fn is_lost(link: &Path) -> bool {
-    is_dedicated(link)
-        && match fs::read_dir(link) {
-            Ok(mut entries) => entries.all(|it| it.is_ok_and(|it| it.file_name() == LOCK)),
-            Err(error) => error.kind() == io::ErrorKind::NotFound,
-        }
+    let has_no_segment = |names: Vec<String>| !names.iter().any(|name| name.ends_with(".wal"));
+    link.is_symlink() && foreign::names(link).is_ok_and(has_no_segment)
 }
 
 /// The operator's directory for logs, if this log is outside the data directory.

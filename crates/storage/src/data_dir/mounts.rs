@@ -9,7 +9,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use super::layout::PARTS;
-use super::{DataDirError, IDENTITY, MEMBER, foreign, log_location, sealed};
+use super::{DataDir, DataDirError, IDENTITY, MEMBER, foreign, log_location, sealed};
 
 /// The file with the list, beside `member`.
 pub(super) const LIST: &str = "quorate-mounts";
@@ -18,6 +18,14 @@ const TITLE: &str = "quorate mounts 1\n";
 
 /// The directories that an operator may put on another disk.
 const PLACES: [&str; 3] = ["member", "member/snap", "member/wal"];
+
+impl DataDir {
+    /// Whether the data directory at `path` cannot be opened until a disk is mounted, or a link's target is created.
+    pub fn lacks_disk(path: &Path) -> bool {
+        PLACES.iter().any(|place| is_dangling(&path.join(place)))
+            || matches!(check(path), Err(DataDirError::Foreign { .. }))
+    }
+}
 
 /// Whether `path` is, or links to, a mount point or a btrfs subvolume.
 pub(super) fn is_mount(path: &Path) -> bool {
@@ -66,11 +74,7 @@ pub(super) fn check(path: &Path) -> Result<(), DataDirError> {
     };
     for place in PLACES {
         let directory = path.join(place);
-        // Opening the log reports a missing `--wal-dir`.
-        if directory.is_symlink()
-            && !log_location::is_dedicated(&directory)
-            && matches!(directory.try_exists(), Ok(false))
-        {
+        if is_dangling(&directory) {
             let reason = "dangling symbolic link; mount its disk, or create its target";
             return Err(DataDirError::io("opening", &directory, &io::Error::other(reason)));
         }
@@ -89,4 +93,11 @@ pub(super) fn check(path: &Path) -> Result<(), DataDirError> {
         }
     }
     Ok(())
+}
+
+/// Whether `directory` is an operator's link without a target. Opening the log reports a missing `--wal-dir`.
+fn is_dangling(directory: &Path) -> bool {
+    directory.is_symlink()
+        && !log_location::is_dedicated(directory)
+        && matches!(directory.try_exists(), Ok(false))
 }

@@ -135,7 +135,8 @@ impl LeaderlessMember {
         }
         let mut presences = answers.iter().filter_map(|it| it.presence.as_ref());
         if let Some(peer) = presences.find(|it| it.lacks_log_disk) {
-            return LossVerdict::Await(format!("the --wal-dir disk of {}", peer.agent.name));
+            let disk = format!("the --wal-dir disk of {} (or its member/wal)", peer.agent.name);
+            return LossVerdict::Await(disk);
         }
         let running = answers.iter().filter(|it| it.running().is_some());
         let running: Vec<&ProcessIdentity> =

@@ -282,10 +282,13 @@ fn missing_disk_is_refused_by_the_start_and_the_check() {
         let list = place.path().join(mounts::LIST);
         sealed::write(&list, &format!("quorate mounts 1\n{link}\n")).unwrap();
         assert!(refusals(place.path()).iter().all(|it| it.contains("not mounted")), "{link}");
+        assert!(DataDir::lacks_disk(place.path()), "{link}");
         fs::remove_file(list).unwrap();
+        assert!(!DataDir::lacks_disk(place.path()), "{link}");
         fs::remove_dir(&at).unwrap();
         symlink("unmounted", &at).unwrap();
         assert!(refusals(place.path()).iter().all(|it| it.contains("dangling")), "{link}");
+        assert!(DataDir::lacks_disk(place.path()), "{link}");
     }
 }
 
