@@ -26,7 +26,7 @@ pub enum Snapshot {
 /// The arguments of `snapshot restore`.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub struct RestoreFlags {
-    /// Snapshot file, also in a gzip, zip or tar archive; or member/snap/db in the data directory of a stopped etcd
+    /// Snapshot file, also in a gzip, zip or tar archive; a directory member.old-* or member.before-recovery-*; or member/snap/db in the data directory of a stopped etcd
     #[arg(value_name = "file")]
     file: PathBuf,
     /// With member/snap/db of an etcd that ran with --wal-dir: that directory

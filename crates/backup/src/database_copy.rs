@@ -1,11 +1,11 @@
 //! A copy of a member's own database (`member/snap/state-*.db`) as the source of a restore, in the way that etcd
 //! restores from a copy of `member/snap/db`.
 
-use std::fs::File;
+use std::fs::{self, File};
 use std::path::Path;
 
 use raft::FrozenState;
-use storage::{Backend, BackendOptions};
+use storage::{ArchivedMember, Backend, BackendOptions};
 
 use crate::error::RestoreError;
 use crate::read::{BackupFile, ReadError};
@@ -15,6 +15,17 @@ use crate::write::write;
 /// backups, so all members that are restored from one copy get the same cluster ID.
 pub(crate) fn to_backup(file: &Path, scratch: &Path) -> Result<BackupFile, RestoreError> {
     convert(&Backend::open_copy(file, scratch)?, file, scratch)
+}
+
+/// Converts an archived member, with the writes that are only in its raft log, to a backup inside `scratch`.
+pub(crate) fn archive_to_backup(
+    archive: &ArchivedMember,
+    scratch: &Path,
+) -> Result<BackupFile, RestoreError> {
+    let copy = scratch.join("replayed");
+    fs::create_dir(&copy).map_err(|error| ReadError::io("making", &copy, error))?;
+    raft::replay_archive(archive, &copy).map_err(|error| RestoreError::Archive(Box::new(error)))?;
+    directory_to_backup(&copy, scratch)
 }
 
 /// Converts the database in `directory` to a backup inside `scratch`.

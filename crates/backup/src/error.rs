@@ -28,6 +28,9 @@ pub enum RestoreError {
     /// A copy of a member's database cannot be converted.
     #[error("cannot convert the copied database: {0}")]
     Convert(#[from] WriteError),
+    /// An archived member cannot be read.
+    #[error("cannot read the archive: {0}")]
+    Archive(Box<raft::RecoverError>),
     /// The WAL or raft snapshot next to etcd's database cannot be used.
     #[error(
         "{0}; to restore the database alone, without its WAL and v2 keys, copy it to another directory"

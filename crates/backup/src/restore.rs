@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 use linux::files::is_system_entry;
 use raft::{RestoredMember, restored_cluster_id, restored_membership};
-use storage::{Backend, StagedDir};
+use storage::{ArchivedMember, Backend, StagedDir};
 use store::{MemberAttributes, MemberId};
 
 use crate::error::RestoreError;
@@ -29,7 +29,7 @@ const LOG_FOLDER_DIGITS: usize = 32;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Restore {
     /// The backup, an archive with one, or a copy of a database. For `member/snap/db` in etcd's data directory, the
-    /// WAL and the v2 keys are restored too.
+    /// WAL and the v2 keys are restored too. For the directory of an archived member, so is its raft log.
     pub file: PathBuf,
     /// Where the data directory is to be; missing or empty.
     pub data_dir: PathBuf,
@@ -106,6 +106,9 @@ impl Restore {
         self.check_directories()?;
         let owner = Owner::of(&self.data_dir.join("member"));
         let owner = owner.map_err(|error| ReadError::io("opening", &self.data_dir, error))?;
+        if let Some(archive) = ArchivedMember::at(&self.file) {
+            return self.run_as(&owner, || self.restore_archive(&archive, point));
+        }
         if Backend::is_database_file(&self.file) {
             if !self.skip_hash_check {
                 return Err(ReadError::MissingChecksum { path: self.file.clone() }.into());
@@ -141,6 +144,19 @@ impl Restore {
         let warning =
             "if the member was not stopped cleanly, writes that are only in its raft log are lost";
         plan.warnings.push(warning.to_owned());
+        self.check_disk_space(&plan)?;
+        self.write(plan, staged)
+    }
+
+    fn restore_archive(
+        &self,
+        archive: &ArchivedMember,
+        point: Option<&PointInTime>,
+    ) -> Result<Restored, RestoreError> {
+        let staged = StagedDir::begin(&self.data_dir)?;
+        let file = database_copy::archive_to_backup(archive, &staged.make_scratch_directory()?)?;
+        // The converted file has no checksum. The archive's own checksums were verified while it was read.
+        let plan = Self { skip_hash_check: true, ..self.clone() }.plan(&file, point)?;
         self.check_disk_space(&plan)?;
         self.write(plan, staged)
     }

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use super::archive_space::is_redundant;
 use super::claim::{self, IncarnationPurpose};
 use super::{
-    DataDir, DataDirError, IDENTITY, Identity, LOCK, MEMBER, Note, Switch, layout,
+    DATABASE, DataDir, DataDirError, IDENTITY, Identity, LOCK, LOG, MEMBER, Note, Switch, layout,
     related_clusters, replacement, sealed, staged, switch,
 };
 
@@ -40,6 +40,24 @@ pub struct PriorMembership {
     /// The cluster of the last member. `None` if there was only a join request, or the archive's identity is
     /// unreadable.
     pub cluster: Option<u64>,
+}
+
+/// Where an archived member has its data.
+#[derive(Clone, Debug)]
+pub struct ArchivedMember {
+    /// The directory of the database.
+    pub database: PathBuf,
+    /// The directory of the raft log.
+    pub log: PathBuf,
+}
+
+impl ArchivedMember {
+    /// `None` unless `path` is a directory `member.old-*` or `member.before-recovery-*`. No process writes to those.
+    pub fn at(path: &Path) -> Option<Self> {
+        let name = name_of(path);
+        let is_archive = path.is_dir() && (is_one(&name) || replacement::is_kept(&name));
+        is_archive.then(|| Self { database: path.join(DATABASE), log: path.join(LOG) })
+    }
 }
 
 impl DataDir {

@@ -52,7 +52,7 @@ use parking_lot::Mutex;
 use rustix::fs::FlockOperation;
 use store::MemberId;
 
-pub use archive::{ARCHIVES_KEPT, PriorMembership};
+pub use archive::{ARCHIVES_KEPT, ArchivedMember, PriorMembership};
 pub use archive_space::DiskSpace;
 use claim::IncarnationPurpose;
 pub use error::{DataDirError, PinMismatch};
@@ -231,6 +231,25 @@ impl DataDir {
             self.write_identity(&retired)?;
             *identity = retired;
         }
+        Ok(())
+    }
+
+    /// Durably gives a restored directory another cluster ID, before its first start.
+    ///
+    /// # Errors
+    /// When it belongs to no member, or cannot be written.
+    ///
+    /// # Panics
+    /// If the member has run: its votes and entries belong to its cluster.
+    pub fn change_cluster(&self, cluster_id: u64) -> Result<(), DataDirError> {
+        let mut current = self.identity.lock();
+        let Some(identity) = current.as_mut() else {
+            return Err(DataDirError::NoIdentity { path: self.path.clone() });
+        };
+        assert!(!identity.has_log, "a member that has run keeps its cluster ID");
+        let changed = Identity { cluster_id, ..*identity };
+        self.write_identity(&changed)?;
+        *identity = changed;
         Ok(())
     }
 

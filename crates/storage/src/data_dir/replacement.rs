@@ -191,8 +191,8 @@ impl DataDir {
         Ok(layout::locate(&self.path, &kept))
     }
 
-    /// Deletes the members that recoveries have replaced, except for the newest, with which the last recovery can be
-    /// undone.
+    /// Deletes the members that recoveries have replaced, except for the newest, which has the data from before the
+    /// last recovery.
     pub(super) fn prune_replaced(&self) -> Result<(), DataDirError> {
         let mut times_s = self.replaced_at()?;
         times_s.pop();

@@ -13,11 +13,13 @@
 //! - [`mod@origin`]: recognizes such a directory at its first start.
 //! - [`mod@first_start`]: keeps a directory that was built offline from starting a second cluster.
 //! - [`mod@forced`]: etcd's flag.
+//! - [`mod@archived`]: reads the data that a recovery has left behind.
 //!
 //! Every entry in the survivor's log is kept, committed or not. An acknowledged entry is on a majority of the
 //! disks, and only the other members could tell which entries those are. An unacknowledged entry belongs to a
 //! client that got no result and was told that its request may have been applied.
 
+mod archived;
 mod first_start;
 mod forced;
 mod origin;
@@ -32,6 +34,7 @@ use std::path::PathBuf;
 
 use thiserror::Error;
 
+pub use archived::replay_archive;
 pub(crate) use first_start::{check_parent, quarantine_minority};
 pub(crate) use forced::{become_only_member, check_lost};
 pub use origin::ClusterOrigin;

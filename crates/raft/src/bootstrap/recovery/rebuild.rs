@@ -12,7 +12,7 @@ use openraft::EntryPayload;
 use rand::RngExt;
 use storage::{
     Backend, BackendOptions, BootRecord, DataDir, DataDirError, Done, Log, LogPosition,
-    Replacement, StoredState,
+    Replacement, StoredLog, StoredState,
 };
 use store::{Change, MemberId, SharedStore};
 
@@ -91,7 +91,7 @@ impl NewCluster {
         let own = listed.map_or_else(|| joining_member_id(&self.peer_urls, self.cluster), MemberId);
         let log_dir = config.disk.log_dir.as_deref();
         let made = directory.begin_first_member(self.cluster, own, log_dir)?;
-        let machine = load(&made, config.store.clone())?;
+        let machine = load(&made.database_directory(), own, config.store.clone())?;
         for parent in self.superseded {
             let mut known = machine.membership.write();
             known.lineage = known.lineage.after(parent, std::iter::empty());
@@ -149,8 +149,8 @@ impl Survivor {
         let others = self.membership.stored.nodes().filter(|(id, _)| **id != own);
         let peer_urls = others.filter_map(|(_, peer)| peer.peer_urls.first().cloned()).collect();
         let made = self.directory.begin_replacement(cluster, peer_urls)?;
-        let machine = load(&made, store)?;
-        self.apply_log(&machine).await?;
+        let machine = load(&made.database_directory(), MemberId(own), store)?;
+        apply_log(&self.log, self.database.position, &machine).await?;
         self.supersede(&machine)?;
         let peer = self.membership.stored.get_node(&own).cloned().unwrap_or_default();
         let last = make_only_member(&machine, &made, peer, self.next_term(), self.last()).await?;
@@ -188,25 +188,6 @@ impl Survivor {
         }
     }
 
-    async fn apply_log(&self, machine: &MachineState) -> Result<(), RecoverError> {
-        let mut next = self.database.position.map_or(0, |position| position.index + 1);
-        loop {
-            let records = self.log.read(next, u64::MAX, READ_BYTES_MAX)?;
-            let (Some(first), Some(last)) = (records.first(), records.last()) else {
-                return Ok(());
-            };
-            // The very first entry may have any index.
-            if self.database.position.is_some() && first.position.index != next {
-                let gap = format!("entry {next} is in neither the raft log nor the database");
-                return Err(io::Error::other(gap).into());
-            }
-            next = last.position.index + 1;
-            let entries: Vec<Entry> = records.into_iter().map(decode).collect::<io::Result<_>>()?;
-            let entries = entries.into_iter().map(|entry| Ok((entry, None)));
-            machine.apply_all(stream::iter(entries)).await?;
-        }
-    }
-
     /// Records the old cluster and its other members in the lineage.
     fn supersede(&self, machine: &MachineState) -> Result<(), RecoverError> {
         let own = self.identity.member_id.0;
@@ -232,16 +213,44 @@ impl Survivor {
     }
 }
 
-/// Opens the database of `made`, creating it if there is none.
-fn load(made: &Replacement, options: store::Options) -> Result<Arc<MachineState>, RecoverError> {
-    let backend = Backend::open(BackendOptions::new(made.database_directory()))?;
+/// Applies every entry of `log` after `applied`, the position of the database.
+pub(super) async fn apply_log(
+    log: &StoredLog,
+    applied: Option<LogPosition>,
+    machine: &MachineState,
+) -> Result<(), RecoverError> {
+    let mut next = applied.map_or(0, |position| position.index + 1);
+    loop {
+        let records = log.read(next, u64::MAX, READ_BYTES_MAX)?;
+        let (Some(first), Some(last)) = (records.first(), records.last()) else {
+            return Ok(());
+        };
+        // The very first entry may have any index.
+        if applied.is_some() && first.position.index != next {
+            let gap = format!("entry {next} is in neither the raft log nor the database");
+            return Err(io::Error::other(gap).into());
+        }
+        next = last.position.index + 1;
+        let entries: Vec<Entry> = records.into_iter().map(decode).collect::<io::Result<_>>()?;
+        let entries = entries.into_iter().map(|entry| Ok((entry, None)));
+        machine.apply_all(stream::iter(entries)).await?;
+    }
+}
+
+/// Opens the database of member `own` in `directory`, creating it if there is none.
+pub(super) fn load(
+    directory: &Path,
+    own: MemberId,
+    options: store::Options,
+) -> Result<Arc<MachineState>, RecoverError> {
+    let backend = Backend::open(BackendOptions::new(directory))?;
     let store = SharedStore::new(backend.load(options.clone())?, Arc::new(backend.clone()));
     let membership = stored_membership(backend.membership())?;
     Ok(Arc::new(MachineState::new(
         Arc::new(store),
         options,
         backend,
-        Waiters::new(made.identity().member_id),
+        Waiters::new(own),
         Arc::new(NoopHooks),
         membership,
         Arc::new(SnapshotTrigger::new(u64::MAX, 0)),
