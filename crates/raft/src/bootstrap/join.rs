@@ -381,6 +381,12 @@ impl JoinProcedure<'_> {
                 blocking(|| directory.retire(MembershipStatus::Removed))?;
                 Ok(RoundOutcome::AtOnce)
             }
+            JoinAction::ChangeCluster(cluster) => {
+                blocking(|| directory.change_cluster(cluster))?;
+                let cluster = format!("{cluster:x}");
+                tracing::warn!(cluster, "this data was restored before; taking a new cluster ID");
+                Ok(RoundOutcome::AtOnce)
+            }
             JoinAction::AwaitRecoveredCluster { recovers } => {
                 self.await_recovered_cluster(directory, &facts, recovers).await
             }

@@ -31,6 +31,14 @@ pub fn cluster_id(initial_members: &[MemberId]) -> u64 {
     first_eight(|hash| ids.iter().for_each(|id| hash.update(id.to_be_bytes())))
 }
 
+/// The ID that a restored cluster takes if a witness lists `cluster` as superseded. All its members compute the same.
+pub(crate) fn next_cluster_id(cluster: u64) -> u64 {
+    first_eight(|hash| {
+        hash.update(cluster.to_be_bytes());
+        hash.update("restored again");
+    })
+}
+
 fn sorted(urls: &[String]) -> Vec<String> {
     let mut urls = urls.to_vec();
     urls.sort_unstable();

@@ -7,8 +7,10 @@
 //! - here: an empty one and a cluster that answers, rules 12 to 15.
 //! - [`mod@empty_directory`]: an empty one and no such cluster, rules 16 to 20.
 //! - [`mod@restore`]: an empty one, when this member or a peer was told to restore a snapshot or backup.
+//! - [`mod@repeated_restore`]: one that was restored offline, with the ID of a superseded cluster.
 
 mod empty_directory;
+mod repeated_restore;
 mod restore;
 #[cfg(test)]
 mod restore_tests;
@@ -25,6 +27,7 @@ use store::MemberId;
 
 pub(super) use self::restore::{RestoreInputs, restored_cluster_id};
 use super::directory::DirectoryState;
+use super::loss::absentee;
 use super::probe::SeedResponse;
 use crate::bootstrap::new_cluster::BootstrapPolicy;
 use crate::model::controller_config::Platform;
@@ -58,10 +61,12 @@ pub(super) struct JoinInputs<'a> {
 pub(super) struct DirectoryMarks {
     /// The member was found running at another address.
     pub(super) is_copy: bool,
-    /// The disk of `--wal-dir` is empty or not mounted, which is why the directory counts as corrupt.
+    /// The separate disk of the raft log is empty or not mounted, which is why the directory counts as corrupt.
     pub(super) has_lost_log_disk: bool,
     /// The member has stopped in order to recover its cluster from quorum loss.
     pub(super) is_recovery_due: bool,
+    /// The directory was restored or imported, and its member has never run.
+    pub(super) is_unstarted_restore: bool,
 }
 
 /// The additional inputs under `quorate boot`.
@@ -133,6 +138,30 @@ impl JoinInputs<'_> {
             .map(|it| it.agent.name.as_str())
     }
 
+    /// The processes that respond, and this one. A member that has not received the membership reports no peer URLs,
+    /// and the witness lists it without a name. It gets the URLs at which it was reached, so that the two match.
+    pub(super) fn present(&self) -> Vec<ProcessIdentity> {
+        let listed = self.marker().map_or(&[][..], |marker| &marker.members);
+        let mut present = Vec::from_iter(self.boot.map(|boot| boot.agent.clone()));
+        for answer in self.answers {
+            let Some(mut agent) = answer.agent().cloned() else { continue };
+            let was_asked =
+                |url: &String| PeerAddress::parse(url).as_ref() == Some(&answer.address);
+            if agent.peer_urls.is_empty()
+                && let Some(member) = listed.iter().find(|it| it.peer_urls.iter().any(was_asked))
+            {
+                agent.peer_urls.clone_from(&member.peer_urls);
+            }
+            present.push(agent);
+        }
+        present
+    }
+
+    /// One of `members`, or a member that the platform expects, that does not respond and may still have data.
+    fn absentee(&self, members: &[ProcessIdentity], platform: &Platform) -> Option<String> {
+        absentee(members, &Vec::from_iter(&self.present()), platform)
+    }
+
     fn marker(&self) -> Option<&Marker> {
         self.boot?.memory.marker()
     }
@@ -187,6 +216,8 @@ pub(super) enum JoinAction {
     Retire,
     /// Record that this cluster supersedes the member's own, then decide again.
     Supersede(KnownCluster),
+    /// Give the restored directory this cluster ID, then decide again.
+    ChangeCluster(u64),
     /// No member of the superseding cluster responds: keep the data. With `recovers`, all its disks are known to be
     /// lost.
     AwaitRecoveredCluster { recovers: bool },

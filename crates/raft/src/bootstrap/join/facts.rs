@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use host::task::blocking;
 use storage::{
-    BootRecord, DataDir, Identity, LogError, MembershipStatus, Note, PriorMembership, StoredLog,
+    Backend, BootRecord, DataDir, Identity, LogError, MembershipStatus, Note, PriorMembership,
+    StoredLog,
 };
 
 use super::decide::{BootInputs, ClusterRecord, DirectoryMarks, JoinInputs, RestoreInputs};
@@ -90,6 +91,7 @@ impl JoinProcedure<'_> {
             is_copy: blocking(|| directory.boot_record(BootRecord::Copy))?.is_some(),
             has_lost_log_disk: blocking(|| directory.has_lost_log_disk()),
             is_recovery_due: self.settings.finding == Some(RestartCause::QuorumLost),
+            is_unstarted_restore: blocking(|| is_unstarted_restore(directory)),
         };
         let is_corrupt = marks.has_lost_log_disk
             || matches!(self.settings.finding, Some(RestartCause::Corrupt(_)));
@@ -114,8 +116,9 @@ impl JoinProcedure<'_> {
         let restore = self.restore_inputs(facts.state)?;
         // A member that is to restore data takes no part in the bootstrap of an empty cluster.
         let own = if restore.is_some() { None } else { self.as_initial_member(directory, &facts)? };
-        let limit =
-            if facts.state == DirectoryState::Valid { RESUME_PROBE_TIMEOUT } else { PROBE_TIMEOUT };
+        // After its first start, a restored directory can no longer change its cluster ID.
+        let is_resuming = facts.state == DirectoryState::Valid && !marks.is_unstarted_restore;
+        let limit = if is_resuming { RESUME_PROBE_TIMEOUT } else { PROBE_TIMEOUT };
         if let Some(settings) = &self.settings.boot {
             let mut boot = self.boot_inputs(settings, directory, own);
             // Only the witness tells whether a restore is due.
@@ -340,6 +343,12 @@ async fn ask_backups(settings: &BootSettings, config: &Config, boot: &mut BootIn
             boot.memory = ClusterRecord::Unknown(format!("waiting for the backup store: {error}"))
         }
     }
+}
+
+/// Any other member creates its log before its database.
+fn is_unstarted_restore(directory: &DataDir) -> bool {
+    directory.identity().is_some_and(|it| it.standing == MembershipStatus::Member && !it.has_log)
+        && matches!(Backend::look(&directory.database_directory()), Ok(Some(_)))
 }
 
 fn was_removed_without_data(directory: &DataDir) -> bool {

@@ -154,8 +154,7 @@ impl JoinProcedure<'_> {
         let fingerprint =
             boot.restore.as_ref().filter(|_| is_restore).and_then(|it| it.offer.fingerprint);
         let fingerprint = fingerprint.unwrap_or_else(|| rand::rng().random());
-        let present = facts.answers.iter().filter_map(SeedResponse::agent).chain([&boot.agent]);
-        let mut members: Vec<_> = present.cloned().collect();
+        let mut members = facts.situation(self.config).present();
         members.sort_by(|one, other| one.name.cmp(&other.name));
         members.dedup();
         let cluster = HexId(restored_cluster_id(rand::rng().random(), fingerprint));

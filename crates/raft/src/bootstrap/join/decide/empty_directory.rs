@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use store::MemberId;
 
 use super::{BootInputs, ClusterRecord, JoinAction, JoinInputs};
-use crate::bootstrap::join::loss::{absent_seed, absentee};
+use crate::bootstrap::join::loss::absent_seed;
 use crate::bootstrap::join::probe::SeedResponse;
 use crate::bootstrap::new_cluster::BootstrapPolicy;
 use crate::model::marker::{Marker, ProcessIdentity};
@@ -79,11 +79,9 @@ fn formed(now: &JoinInputs<'_>, boot: &BootInputs, marker: &Marker) -> JoinActio
              witness to start from the initial data again"
         ));
     }
-    let present: Vec<&ProcessIdentity> =
-        now.answers.iter().filter_map(SeedResponse::agent).chain([&boot.agent]).collect();
     let initial_members =
         if is_forced && boot.fault.is_none() { &boot.initial_members[..] } else { &[] };
-    let absent = |awaited| absentee(awaited, &present, &boot.platform);
+    let absent = |awaited| now.absentee(awaited, &boot.platform);
     let seed = || absent_seed(boot.silent_seed.as_ref().filter(|_| !is_forced), &boot.platform);
     if let Some(absent) = absent(&marker.members).or_else(|| absent(initial_members)).or_else(seed)
     {

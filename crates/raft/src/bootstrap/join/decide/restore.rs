@@ -8,10 +8,10 @@ use std::collections::BTreeSet;
 
 use super::empty_directory::await_silent_pods;
 use super::{BootInputs, ClusterRecord, JoinAction, JoinInputs, no_quorum};
-use crate::bootstrap::join::loss::{absent_seed, absentee};
+use crate::bootstrap::join::loss::absent_seed;
 use crate::bootstrap::join::probe::SeedResponse;
 use crate::model::controller_config::Platform;
-use crate::model::marker::{Marker, ProcessIdentity};
+use crate::model::marker::Marker;
 use crate::peer::RestoreOffer;
 
 /// The data that this member was told to restore.
@@ -144,8 +144,6 @@ fn holder(now: &JoinInputs<'_>, own: &RestoreInputs) -> Option<String> {
 
 /// Why neither the witness nor the peers allow the restore.
 fn agreement(now: &JoinInputs<'_>, boot: &BootInputs, own: &RestoreInputs) -> Option<String> {
-    let present: Vec<&ProcessIdentity> =
-        now.answers.iter().filter_map(SeedResponse::agent).chain([&boot.agent]).collect();
     let Some(size) = boot.desired_size() else {
         let fault = boot.fault.as_deref().unwrap_or_default();
         return Some(format!("the cluster's size is unknown, because {fault}; set --cluster-size"));
@@ -163,7 +161,7 @@ fn agreement(now: &JoinInputs<'_>, boot: &BootInputs, own: &RestoreInputs) -> Op
                           restore the newest backup, unset the initial data, or else use an empty backup store";
             return Some(reason.to_owned());
         }
-        ClusterRecord::Formed(marker) => return unreplaceable(marker, boot, own, &present),
+        ClusterRecord::Formed(marker) => return unreplaceable(now, marker, boot, own),
         ClusterRecord::Absent { is_durable: false } => listed,
         ClusterRecord::Absent { is_durable: true } | ClusterRecord::None => listed / 2 + 1,
     };
@@ -173,7 +171,7 @@ fn agreement(now: &JoinInputs<'_>, boot: &BootInputs, own: &RestoreInputs) -> Op
             "{seed} does not answer and may have the cluster's data; start it, or set --cluster-size"
         ));
     }
-    let responding = present.iter().map(|it| &it.name).collect::<BTreeSet<_>>().len();
+    let responding = now.present().into_iter().map(|it| it.name).collect::<BTreeSet<_>>().len();
     (responding < needed).then(|| {
         format!(
             "only {responding} of {listed} members respond, and the others may still have the cluster's data; \
@@ -185,10 +183,10 @@ fn agreement(now: &JoinInputs<'_>, boot: &BootInputs, own: &RestoreInputs) -> Op
 /// The old cluster at this member's addresses is replaced even if it is only hung. Any other must be known to be lost:
 /// it may come from this very restore, or be another cluster whose settings were copied.
 fn unreplaceable(
+    now: &JoinInputs<'_>,
     marker: &Marker,
     boot: &BootInputs,
     own: &RestoreInputs,
-    present: &[&ProcessIdentity],
 ) -> Option<String> {
     let (cluster, urls) = (marker.cluster.0, Vec::from_iter(marker.peer_urls()));
     let is_here = boot.initial_members.iter().chain([&boot.agent]).any(|it| it.is_at(&urls));
@@ -201,7 +199,7 @@ fn unreplaceable(
     };
     let existing_names = boot.platform.existing_names.clone();
     let absent =
-        absentee(&marker.members, present, &Platform { existing_names, ..Platform::default() })?;
+        now.absentee(&marker.members, &Platform { existing_names, ..Platform::default() })?;
     Some(format!(
         "the witness records cluster {cluster:x}, which {which}, and {absent} does not answer; start that member, \
          or use a new witness if that cluster is permanently lost or is not to be replaced"

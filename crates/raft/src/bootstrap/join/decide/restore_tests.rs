@@ -5,7 +5,7 @@ use super::rule_tests::{
 };
 use super::*;
 use crate::model::marker::HexId;
-use crate::peer::RestoreOffer;
+use crate::peer::{RestoreOffer, Running};
 use DirectoryState::New;
 
 const DATA: u32 = 0xda7a;
@@ -143,4 +143,27 @@ fn initial_data_replaces_neither_a_cluster_that_has_served_nor_newer_backups() {
         boot.platform.desired_size = Some(3);
     });
     waits(&beside_backups, "backups that may be newer");
+}
+
+/// `a` has restored the cluster, admitted `b` and lost its disk. `b` has received nothing, so it has published no name
+/// and reports no peer URLs.
+#[test]
+fn learner_without_data_does_not_prevent_a_repeated_restore() {
+    let cluster = restored_cluster_id(7, DATA);
+    let members = vec![agent("a"), ProcessIdentity { name: String::new(), ..agent("b") }];
+    let record = Marker { cluster: HexId(cluster), members, is_quarantined: true, ..marker() };
+    let beside_learner = |offer, address, running| {
+        let mut learner = holder("b", DiskState::Running(running));
+        learner.address = PeerAddress::parse(address).expect("a URL");
+        learner.found.cluster = cluster;
+        learner.presence.as_mut().expect("it has one").agent.peer_urls.clear();
+        told(offer, ClusterRecord::Formed(record.clone()), &[learner, empty("c")])
+    };
+    for offer in [INITIAL, FILE] {
+        assert_eq!(beside_learner(offer, "http://b:1", Running::default()), JoinAction::Restore);
+        let elsewhere = beside_learner(offer, "http://x:1", Running::default());
+        waits(&elsewhere, "the member at http://b:1 does not answer");
+        let with_archive = Running { keeps_predecessor: true, ..Running::default() };
+        waits(&beside_learner(offer, "http://b:1", with_archive), "has data");
+    }
 }

@@ -75,7 +75,7 @@ pub(super) fn decided(
     evaluated(state, answers, change, decide)
 }
 
-fn evaluated<T>(
+pub(super) fn evaluated<T>(
     state: DirectoryState,
     answers: &[SeedResponse],
     change: impl FnOnce(&mut BootInputs),

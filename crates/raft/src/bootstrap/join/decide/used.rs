@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use storage::KnownCluster;
 
-use super::{BootInputs, ClusterRecord, JoinAction, JoinInputs, no_quorum};
+use super::{BootInputs, ClusterRecord, JoinAction, JoinInputs, no_quorum, repeated_restore};
 use crate::bootstrap::join::directory::DirectoryState;
-use crate::bootstrap::join::loss::{absent_seed, absentee};
+use crate::bootstrap::join::loss::absent_seed;
 use crate::bootstrap::join::probe::SeedResponse;
 use crate::model::marker::ProcessIdentity;
 use crate::model::owner::tokens_differ;
@@ -109,13 +109,11 @@ pub(super) fn of_superseded(now: &JoinInputs<'_>, successor_cluster: u64) -> Joi
 /// several copies, or a copy and a backup, an operator chooses.
 fn is_last_copy(now: &JoinInputs<'_>, successor_cluster: u64) -> bool {
     let Some((boot, marker)) = now.boot.zip(now.marker()) else { return false };
-    let present: Vec<_> =
-        now.answers.iter().filter_map(SeedResponse::agent).chain([&boot.agent]).collect();
     boot.recovers
         && !boot.has_backup
         && marker.cluster.0 == successor_cluster
         && !now.answers.iter().any(SeedResponse::has_data)
-        && absentee(&marker.members, &present, &boot.platform).is_none()
+        && now.absentee(&marker.members, &boot.platform).is_none()
         && absent_seed(boot.silent_seed.as_ref(), &boot.platform).is_none()
 }
 
@@ -147,7 +145,7 @@ fn misplaced(now: &JoinInputs<'_>, cluster: u64) -> Option<JoinAction> {
         return Some(JoinAction::Foreign(reason));
     }
     if now.is_over(cluster) {
-        return Some(supersede(now, cluster));
+        return repeated_restore::decide(now, cluster).or_else(|| Some(supersede(now, cluster)));
     }
     let boot = now.boot.filter(|_| now.answers.iter().all(|it| it.found.cluster != cluster))?;
     // A response alone proves nothing: the address may have been reassigned to an unrelated cluster.
@@ -198,9 +196,9 @@ fn corrupt(now: &JoinInputs<'_>, cluster: u64) -> JoinAction {
     // Mounting the disk may bring the data back, so no backup takes its place.
     if now.marks.has_lost_log_disk {
         return JoinAction::Wait(format!(
-            "the raft log is missing from --wal-dir, and cluster {cluster:x} has no quorum to rebuild this member \
-             from; mount that disk or start the other members. If the data is lost, run quorate recover on a \
-             member that has its own, or restore a backup"
+            "the raft log is missing from --wal-dir or the linked member/wal, and cluster {cluster:x} has no quorum \
+             to rebuild this member from; mount that disk or start the other members. If the data is lost, run \
+             quorate recover on a member that has its own, or restore a backup"
         ));
     }
     let may_have_others = now.boot.is_some_and(|boot| {
