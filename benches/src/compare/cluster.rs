@@ -90,10 +90,12 @@ impl Cluster {
             .zip(peer_ports)
             .map(|(name, port)| format!("{name}=http://127.0.0.1:{port}"))
             .collect();
+        // A member logs why it sheds its clients as a warning.
+        let log_level = if bench.options.busy_threads > 0 { "warn" } else { "error" };
         let members = names
             .zip(client_ports.iter().zip(peers))
             .map(|(name, (&client, peer))| {
-                Member::new(&directory, &name, client, peer, &initial.join(","))
+                Member::new(&directory, &name, client, peer, &initial.join(","), log_level)
             })
             .collect();
         let (server, processes) = (server.clone(), bench.processes.clone());
@@ -202,6 +204,20 @@ impl Cluster {
         process::memory(&self.member(endpoint)?.pid.context("the member is stopped")?.to_string())
     }
 
+    /// The lines of the members' logs that contain `text`, each after its member's name.
+    ///
+    /// # Errors
+    /// When a log cannot be read.
+    pub fn log_lines_with(&self, text: &str) -> Result<Vec<String>> {
+        let mut found = Vec::new();
+        for member in &self.members {
+            let (name, log) = (&member.arguments[1], fs::read_to_string(member.log())?);
+            let lines = log.lines().filter(|line| line.contains(text));
+            found.extend(lines.map(|line| format!("{name}: {line}")));
+        }
+        Ok(found)
+    }
+
     fn member(&self, endpoint: &str) -> Result<&Member> {
         self.members.iter().find(|member| member.endpoint == endpoint).context("no such member")
     }
@@ -299,6 +315,7 @@ impl Member {
         client: u16,
         (peer, listen): (u16, u16),
         initial_cluster: &str,
+        log_level: &str,
     ) -> Self {
         let endpoint = format!("127.0.0.1:{client}");
         let (directory, peer_url) = (directory.join(name), format!("http://127.0.0.1:{peer}"));
@@ -312,7 +329,7 @@ impl Member {
             ("--initial-cluster", initial_cluster.to_owned()),
             ("--initial-cluster-state", "new".to_owned()),
             ("--initial-cluster-token", "compare".to_owned()),
-            ("--log-level", "error".to_owned()),
+            ("--log-level", log_level.to_owned()),
         ];
         let arguments = arguments.into_iter().flat_map(|(flag, value)| [flag.to_owned(), value]);
         Self { arguments: arguments.collect(), directory, endpoint, peer_url, pid: None }

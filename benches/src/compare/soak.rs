@@ -28,6 +28,9 @@ const LIST_PAUSE: Duration = Duration::from_secs(1);
 
 const SHED_MEASURES: [&str; 3] = ["m1 shed clients", "m2 shed clients", "m3 shed clients"];
 
+/// The log line with this message has the time and the cause.
+const SHED_LOG_MESSAGE: &str = "sending clients to the other members";
+
 /// What happens in a period besides the load and the compaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Event {
@@ -108,6 +111,9 @@ pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<()> {
                 }
             }
             note("restarted member shed clients", counts.after_restart as f64);
+        }
+        for line in cluster.log_lines_with(SHED_LOG_MESSAGE)? {
+            bench.tell(&line);
         }
     }
     for ((name, _), measures) in PERIODS.into_iter().zip(measures) {
