@@ -25,3 +25,4 @@ pub(crate) use command::definition;
 pub use command::{Command, Parsed, parse};
 pub use server::Server;
 pub(crate) use socket::listen;
+pub use status::status;

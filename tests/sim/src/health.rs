@@ -72,6 +72,11 @@ pub fn serves(server: &Server) -> bool {
     server.pauses == 0 && server.state() == Some(State::Member) && is_voter == Some(true)
 }
 
+/// Whether the server runs a member that sends its clients to the others.
+pub fn sheds(server: &Server) -> bool {
+    server.with_member(|it| it.node.is_shedding()) == Some(true)
+}
+
 pub fn has_serving_leader(cluster: &Cluster) -> bool {
     serving_leader(cluster).is_some()
 }

@@ -20,7 +20,7 @@ impl IntactDisks {
     pub fn note_fault(&mut self, fault: &Fault) {
         use Fault::*;
         self.may_be_damaged |= matches!(fault, RollBackDisk(_) | FlipBit(_) | CopyDisk(_));
-        self.may_fail |= matches!(fault, FullDisk(_) | FailingDisk(_) | WipeDisk(_));
+        self.may_fail |= matches!(fault, FullDisk(..) | FailingDisk(_) | WipeDisk(_));
     }
 
     pub fn check(&self, cluster: &Cluster) -> Result<(), String> {

@@ -5,7 +5,7 @@
 //! |---|---|
 //! | `entropy`, `huge_pages`, `machine`, `trace`, `events` | seeded randomness; time, network, disks, threads and processes; the timeline |
 //! | `setup`, `backup_store`, `pod`, `server`, `cluster` | members, and what starts them |
-//! | `health`, `excuse`, `damage`, `operator`, `faults`, `availability`, `intact_disks`, `late_leases`, `progress`, `restrictions`, `clients`, `rules` | what is done to a cluster, and what must hold |
+//! | `health`, `excuse`, `damage`, `operator`, `faults`, `availability`, `intact_disks`, `late_leases`, `progress`, `restrictions`, `clients`, `service`, `rules` | what is done to a cluster, and what must hold |
 //! | `simulation`, `random_run`, `scenarios` | one run |
 //! | `report`, `batch` | one process for each run |
 
@@ -33,6 +33,7 @@ mod restrictions;
 mod rules;
 mod scenarios;
 mod server;
+mod service;
 mod setup;
 mod simulation;
 mod trace;

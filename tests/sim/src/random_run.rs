@@ -6,6 +6,7 @@ use std::time::Duration;
 use crate::faults::schedule::{Schedule, random_delays};
 use crate::faults::{Fault, HARMLESS_SYNC_MAX};
 use crate::machine::clock::{self, seconds_between};
+use crate::machine::disk::Disks;
 use crate::machine::network::MachineId;
 use crate::machine::{limits, steps};
 use crate::setup::{Setup, pick};
@@ -15,8 +16,10 @@ use crate::trace;
 /// How long faults keep beginning.
 const FAULTS_FOR: Duration = Duration::from_secs(120);
 
-/// How long a cluster may take to form when nothing disturbs it.
-const BOOTSTRAP_MAX: Duration = Duration::from_secs(60);
+/// How long a cluster may take to form, or to recover from a lasting fault, when nothing disturbs it.
+const UNDISTURBED_MAX: Duration = Duration::from_secs(60);
+
+const UNDISTURBED_BOOTSTRAP_PROBABILITY: f64 = 0.8;
 
 /// The most faults of a run that follow a member's decision at once.
 const AIMED_FAULTS_MAX: usize = 6;
@@ -40,16 +43,23 @@ pub fn run(is_harsh: bool) -> Result<Ending, String> {
     let schedule = Schedule::random(&setup, is_harsh);
     limits::vary(pick(&VARIED_SHARES));
     let simulation = Simulation::start_random(setup, is_harsh);
-    simulation.clients.add_random_clients();
     trace::note(format!("faults: {schedule}"));
     steps::set_delays(random_delays(pick(&VARIED_SHARES)));
+    let awaits_bootstrap = rand::random_bool(UNDISTURBED_BOOTSTRAP_PROBABILITY);
     if rand::random_bool(SLOW_DISKS_PROBABILITY) {
         let slowness = seconds_between(0.0, HARMLESS_SYNC_MAX.as_secs_f64());
-        simulation.inject(Fault::SlowDisk(simulation.cluster.members(), slowness), Duration::MAX);
+        let fault = Fault::SlowDisk(simulation.cluster.members(), Disks::Both, slowness);
+        simulation.inject(fault, Duration::MAX);
+    } else if awaits_bootstrap {
+        // The other runs have their lasting fault at the end, where more clients make it cost more CPU time.
+        await_health(simulation, "formed")?;
+        simulation.endure_random_fault()?;
+        await_health(simulation, "recovered from the lasting fault")?;
     }
+    simulation.clients.add_random_clients();
     simulation.clients.start_optional(simulation.cluster.setup.size);
-    if rand::random_bool(0.8) && !simulation.run_until(BOOTSTRAP_MAX, Simulation::is_healthy) {
-        return Err(format!("the cluster has not formed within {BOOTSTRAP_MAX:?}"));
+    if awaits_bootstrap {
+        await_health(simulation, "formed")?;
     }
     let (end, mut aimed_left) = (clock::now() + FAULTS_FOR, pick(&[0, AIMED_FAULTS_MAX]));
     let mut steps_left = STEP_FAULTS_MAX;
@@ -76,6 +86,13 @@ pub fn run(is_harsh: bool) -> Result<Ending, String> {
     }
     steps::set_delays(BTreeMap::new());
     simulation.finish()
+}
+
+fn await_health(simulation: &mut Simulation, what: &str) -> Result<(), String> {
+    if simulation.run_until(UNDISTURBED_MAX, Simulation::is_healthy) {
+        return Ok(());
+    }
+    Err(format!("the cluster has not {what} within {UNDISTURBED_MAX:?}"))
 }
 
 /// Runs for about `pause`, until a member is at `step`. Returns that member or the leader; `None` if no member came.

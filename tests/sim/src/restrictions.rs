@@ -79,7 +79,7 @@ impl Restrictions {
 /// A leader that is certain of its leadership renews leases without asking a voter, so no two may be certain at once.
 pub fn check_leader_leases(cluster: &Cluster) -> Result<(), String> {
     let mut leaders = BTreeMap::new();
-    for server in cluster.servers.iter().filter(|it| it.is_up()) {
+    for server in cluster.servers.iter().filter(|it| it.is_up() && !it.is_throttled) {
         let led = |it: &Member| it.node.leads_undisputed().then(|| it.node.cluster_id());
         if let Some(id) = server.with_member(led).flatten()
             && let Some(other) = leaders.insert(id, &server.label)

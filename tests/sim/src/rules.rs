@@ -16,17 +16,24 @@ use crate::machine::clock;
 use crate::machine::network::MachineId;
 use crate::server::Role;
 use crate::{
-    availability, backup_store, clients, health, late_leases, progress, restrictions, trace,
+    availability, backup_store, clients, health, late_leases, progress, restrictions, service,
+    trace,
 };
 
 /// The names under which the summary counts how often each rule was applied.
-pub const NAMES: [&str; 12] = [
+pub const NAMES: [&str; 18] = [
     availability::RULE,
     clients::KEY_RULE,
     clients::WATCH_RULE,
     late_leases::RULE,
     progress::RULE,
     restrictions::RULE,
+    service::READINESS_RULE,
+    service::VERDICT_RULE,
+    service::REMOVAL_RULE,
+    service::BALANCING_RULE,
+    service::LAST_RESORT_RULE,
+    service::SHEDDING_RULE,
     SURVIVOR,
     RECOVERY,
     EMPTY_CLUSTER,

@@ -17,7 +17,7 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use crate::events::{self, Event};
-use crate::machine::clock;
+use crate::machine::clock::{self, TICK};
 use crate::machine::image::Image;
 use crate::machine::process::{Hardware, Process};
 use crate::pod::Pod;
@@ -57,6 +57,10 @@ pub struct Server {
     /// The number of faults that keep the process from running, and of those that also stop its clock.
     pub pauses: usize,
     pub suspensions: usize,
+    /// The process runs for only one tick in this time; `None` if it gets all the CPU time that it wants.
+    pub cpu_period: Option<Duration>,
+    /// The process has waited for a CPU in the last tick, so its clock is behind until it runs again.
+    pub is_throttled: bool,
     /// The orchestrator's facts, for a pod.
     pub facts: Option<watch::Sender<raft::Platform>>,
     /// The next start has `--force-new-cluster`.
@@ -96,6 +100,8 @@ impl Server {
             outages: 0,
             pauses: 0,
             suspensions: 0,
+            cpu_period: None,
+            is_throttled: false,
             facts: None,
             forces_new_cluster: false,
             has_seeds: false,
@@ -184,7 +190,10 @@ impl Server {
             trace::note(format!("{} is killed after its grace period", self.label));
             return self.kill();
         }
-        if self.pauses > 0 {
+        let is_waiting =
+            |period: Duration| clock::now().as_millis() % period.as_millis() >= TICK.as_millis();
+        self.is_throttled = self.cpu_period.is_some_and(is_waiting);
+        if self.pauses > 0 || self.is_throttled {
             if self.suspensions == 0 {
                 running.process.skip_tick();
             }
@@ -337,7 +346,15 @@ impl Server {
         &self,
         command: impl FnOnce(Arc<Lifecycle>) -> F,
     ) -> bool {
-        self.running.as_ref().map(|it| it.process.spawn(command(it.lifecycle.clone()))).is_some()
+        self.query(command).is_some()
+    }
+
+    /// As [`Self::command`], with a result. `None` if no process runs.
+    pub fn query<F: Future<Output: 'static> + 'static>(
+        &self,
+        query: impl FnOnce(Arc<Lifecycle>) -> F,
+    ) -> Option<JoinHandle<F::Output>> {
+        self.running.as_ref().map(|it| it.process.spawn(query(it.lifecycle.clone())))
     }
 }
 

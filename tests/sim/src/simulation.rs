@@ -2,6 +2,7 @@
 
 mod disaster;
 mod healing;
+mod lasting_fault;
 mod plan;
 
 use std::time::Duration;
@@ -295,7 +296,8 @@ impl Simulation {
         let mut faults = self.active.iter().map(|it| &it.fault);
         Conditions {
             is_calm: is_settled && faults.clone().all(is_silent),
-            is_network_prompt: !faults.any(|it| matches!(it, Fault::Delay(..) | Fault::DnsDown)),
+            is_network_prompt: !faults
+                .any(|it| it.delays_responses() || matches!(it, Fault::DnsDown)),
         }
     }
 
@@ -315,7 +317,9 @@ impl Simulation {
     fn check_late_leases(&self) {
         let mut record = self.clients.record();
         let is_slow = self.active.iter().any(|it| {
-            matches!(it.fault, Fault::SlowDisk(..) | Fault::FullDisk(_) | Fault::Delay(..))
+            use Fault::*;
+            matches!(it.fault, SlowDisk(..) | HungDisk(..) | FullDisk(..))
+                || matches!(it.fault, Delay(..) | SlowLink(..) | LittleCpu(..))
         });
         // This recovery keeps the cluster ID, by which the others are recognized.
         let is_forced = self.cluster.servers.iter().any(|it| it.forces_new_cluster);

@@ -37,7 +37,7 @@ pub struct Connection {
     pub token: Option<String>,
     requests: SendRequest<Bytes>,
     /// Dropping it closes the connection.
-    _task: JoinSet<Result<(), h2::Error>>,
+    task: JoinSet<Result<(), h2::Error>>,
 }
 
 /// A call whose requests are still open.
@@ -65,6 +65,18 @@ impl Connection {
         address: SocketAddr,
         window_bytes: u32,
     ) -> Result<Self> {
+        auth::log_in(Self::open_anonymously(network, from, server, address, window_bytes).await?)
+            .await
+    }
+
+    /// Sends no request, so it succeeds also with a member that cannot log a user in.
+    pub async fn open_anonymously(
+        network: Network,
+        from: MachineId,
+        server: MachineId,
+        address: SocketAddr,
+        window_bytes: u32,
+    ) -> Result<Self> {
         let stream = timeout(CONNECT_TIMEOUT, network.clone().connect(from, address)).await??;
         // The checks attribute each response to `server`, but addresses can be swapped between two attempts to connect.
         if network.lock().interface(server).ip != address.ip() {
@@ -76,18 +88,15 @@ impl Connection {
         if window_bytes != DEFAULT_WINDOW_BYTES {
             builder.initial_window_size(window_bytes);
         }
-        let (requests, connection) = builder.handshake::<_, Bytes>(stream).await?;
-        let mut task = JoinSet::new();
-        task.spawn(connection);
-        let token = None;
-        auth::log_in(Self {
-            server,
-            request_timeout: REQUEST_TIMEOUT,
-            token,
-            requests,
-            _task: task,
-        })
-        .await
+        let (requests, driver) = builder.handshake::<_, Bytes>(stream).await?;
+        let mut connection = Self::new(server, requests, None);
+        connection.task.spawn(driver);
+        Ok(connection)
+    }
+
+    /// A connection whose I/O the caller drives.
+    pub fn new(server: MachineId, requests: SendRequest<Bytes>, token: Option<String>) -> Self {
+        Self { server, request_timeout: REQUEST_TIMEOUT, token, requests, task: JoinSet::new() }
     }
 
     /// Sends one request to a method such as `KV/Put` or `v3lockpb.Lock/Lock`, and returns the first response.
@@ -164,6 +173,13 @@ impl Call {
             self.unread.extend_from_slice(&chunk);
         }
     }
+}
+
+/// Whether HTTP/2 guarantees that the server has not processed a failed call: it has refused the stream, or its GOAWAY
+/// names an earlier stream as the last (RFC 9113, section 8.7).
+pub fn is_unprocessed(error: &anyhow::Error) -> bool {
+    let Some(error) = error.downcast_ref::<h2::Error>() else { return false };
+    error.is_remote() && (error.is_go_away() || error.reason() == Some(h2::Reason::REFUSED_STREAM))
 }
 
 fn encode(message: &impl Message) -> Bytes {

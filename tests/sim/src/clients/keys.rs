@@ -14,7 +14,7 @@ use api::etcdserverpb::{
 use quorate_tests::Outcome;
 use tokio::time::{Instant, sleep};
 
-use super::grpc::{Connection, REQUEST_TIMEOUT};
+use super::grpc::{Connection, REQUEST_TIMEOUT, is_unprocessed};
 use super::optional::has_text;
 use super::record::text;
 use super::{PATIENT_CLIENT, Shared};
@@ -77,12 +77,47 @@ pub async fn write_megabytes(shared: Rc<Shared>, server: MachineId, count: usize
     Ok(())
 }
 
+/// Writes a new key with `send`, and records the outcome in the history.
+pub async fn put_new_key(
+    shared: &Shared,
+    send: impl AsyncFnOnce(&PutRequest) -> Result<PutResponse>,
+) -> Result<()> {
+    let key = new_key();
+    let (write, value) = shared.record.borrow_mut().begin_write(usize::MAX, &key);
+    let request = PutRequest { key: key.into(), value: value.into(), ..PutRequest::default() };
+    record_put(shared, write, send(&request).await)
+}
+
+fn new_key() -> String {
+    format!("{WRITTEN_ONCE}{:x}", rand::random::<u64>())
+}
+
+fn record_put(shared: &Shared, write: usize, outcome: Result<PutResponse>) -> Result<()> {
+    let mut record = shared.record.borrow_mut();
+    match &outcome {
+        Ok(response) => {
+            record.acknowledge(write, &header(response.header)?);
+            trace::count("client put");
+        }
+        Err(error) if has_text(error, api::Error::NotProposed.text()) => {
+            record.reject(write);
+            trace::count("client put that was not proposed");
+        }
+        Err(error) if is_unprocessed(error) => {
+            record.reject(write);
+            trace::count("client put that was refused");
+        }
+        Err(_) => {}
+    }
+    outcome.map(drop)
+}
+
 impl Session<'_> {
     async fn request(&self) -> Result<()> {
         let key = pick(&KEYS);
         let first = if self.shared.is_read_only.get() { 52 } else { 0 };
         match rand::random_range(first..100) {
-            0..10 => self.put(&format!("{WRITTEN_ONCE}{:x}", rand::random::<u64>()), 0).await,
+            0..10 => self.put(&new_key(), 0).await,
             10..35 => self.put(key, 0).await,
             35..50 => self.compare_and_swap(key).await,
             50..52 => self.compact(key).await,
@@ -97,15 +132,7 @@ impl Session<'_> {
 
     async fn put_padded(&self, key: &str, lease: i64, filler_bytes: usize) -> Result<()> {
         let (request, write) = self.begin_write(key, lease, filler_bytes);
-        let outcome = self.connection.unary("KV/Put", &request).await;
-        if outcome.as_ref().is_err_and(|error| has_text(error, api::Error::NotProposed.text())) {
-            self.shared.record.borrow_mut().reject(write);
-            trace::count("client put that was not proposed");
-        }
-        let response: PutResponse = outcome?;
-        self.shared.record.borrow_mut().acknowledge(write, &header(response.header)?);
-        trace::count("client put");
-        Ok(())
+        record_put(self.shared, write, self.connection.unary("KV/Put", &request).await)
     }
 
     /// Returns the key's mod revision, or 0, and the revision of the store.

@@ -2,12 +2,14 @@
 //!
 //! They run on a machine of their own, which reaches every server, also across a partition.
 
+mod balancer;
 mod final_state;
 mod grpc;
 mod keys;
 mod leases;
 mod model;
 mod optional;
+mod probes;
 pub mod record;
 mod watcher;
 
@@ -18,18 +20,17 @@ use std::time::Duration;
 
 use tokio::time::sleep;
 
+pub use self::balancer::{BalancedWrites, FailedWrite};
 pub use self::final_state::{KEY_RULE, WATCH_RULE};
 use self::grpc::Connection;
+pub use self::probes::{Endpoint, Responses};
 use self::record::Record;
 use crate::cluster::{CLIENT_PORT, Cluster};
 use crate::machine::clock::{self, seconds_between};
-use crate::machine::network::{Interface, MachineId, Network};
+use crate::machine::network::{CLIENT_MACHINE as MACHINE, Interface, MachineId, Network};
 use crate::machine::process::{Hardware, Process};
 use crate::server::Role;
 use crate::setup::pick;
-
-/// The clients' machine. Servers are numbered from 0.
-const MACHINE: MachineId = MachineId::MAX;
 
 const KEY_CLIENTS: usize = 3;
 const LEASE_CLIENTS: usize = 2;
@@ -181,6 +182,28 @@ impl Clients {
     /// Reads every key from `server`, for the history. The task's result says whether all reads succeeded.
     pub fn read_all(&self, server: MachineId) -> tokio::task::JoinHandle<anyhow::Result<()>> {
         self.process.spawn(keys::read_all(self.shared.clone(), server))
+    }
+
+    /// Logs in at each of `servers` while they are healthy, for the calls below.
+    pub fn endpoints(
+        &self,
+        servers: Vec<MachineId>,
+    ) -> tokio::task::JoinHandle<anyhow::Result<Vec<Endpoint>>> {
+        let shared = self.shared.clone();
+        self.process.spawn(async move {
+            let logins = servers.into_iter().map(|server| Endpoint::log_in(&shared, server));
+            futures::future::try_join_all(logins).await
+        })
+    }
+
+    /// Starts a client that knows all `endpoints`, and writes until the result is dropped.
+    pub fn start_balanced_writes(&self, endpoints: Vec<Endpoint>) -> BalancedWrites {
+        BalancedWrites::start(&self.process, self.shared.clone(), endpoints)
+    }
+
+    /// See [`probes::probe`].
+    pub fn probe(&self, endpoint: Endpoint) -> tokio::task::JoinHandle<Responses> {
+        self.process.spawn(probes::probe(self.shared.clone(), endpoint))
     }
 
     /// See [`final_state::check`].

@@ -1,6 +1,7 @@
 //! The faults: what each does to the cluster, and how it ends.
 
 mod bit_flip;
+pub mod lasting;
 pub mod schedule;
 
 use std::fs;
@@ -8,6 +9,7 @@ use std::time::Duration;
 
 use crate::cluster::{Cluster, WITNESS_VOLUME};
 use crate::damage::{Damage, LossKind};
+use crate::machine::disk::Disks;
 use crate::machine::image::Image;
 use crate::machine::network::MachineId;
 use crate::server::{Role, Server};
@@ -27,7 +29,14 @@ pub enum Fault {
     /// Packets from the first group to the second are dropped.
     OneWayPartition(Machines, Machines),
     Delay(MachineId, Duration),
+    /// Every packet from the first machine to the second is this late.
+    SlowLink(MachineId, MachineId, Duration),
     ResetConnections(MachineId),
+    /// The machine's connections to other servers die silently. They fail only when the fault ends, so members cannot
+    /// rely on TCP keepalive.
+    DeadConnections(MachineId),
+    /// Connections between servers die in the same way once they have been idle for this long.
+    ForgetfulFirewall(Duration),
     DnsDown,
     WitnessDown,
     /// The witness's file is deleted.
@@ -44,10 +53,13 @@ pub enum Fault {
     Pause(MachineId),
     /// The machine sleeps, and its monotonic clock stands still.
     Suspend(MachineId),
+    /// The process runs for one tick in each period of this length, as under a CPU quota.
+    LittleCpu(MachineId, Duration),
     /// The wall clock jumps by this many seconds, and back.
     ClockJump(MachineId, i64),
-    SlowDisk(Machines, Duration),
-    FullDisk(Machines),
+    SlowDisk(Machines, Disks, Duration),
+    HungDisk(Machines, Disks),
+    FullDisk(Machines, Disks),
     /// Every fsync fails.
     FailingDisk(MachineId),
     /// With `--wal-dir`, each machine loses either disk or both.
@@ -95,11 +107,20 @@ impl Fault {
     pub fn is_harmless(&self) -> bool {
         use Fault::*;
         match self {
-            SlowDisk(_, by) => *by <= HARMLESS_SYNC_MAX,
+            SlowDisk(_, _, by) => *by <= HARMLESS_SYNC_MAX,
             ClockJump(..) | WitnessDown | OrchestratorDown | ResetConnections(_)
             | MoveLeader(_) | BackupStoreDown | DamageBackup => true,
             _ => false,
         }
+    }
+
+    /// Whether a member's response to another member may be late or lost, although both run and no partition divides them.
+    pub fn delays_responses(&self) -> bool {
+        use Fault::*;
+        matches!(
+            self,
+            Delay(..) | SlowLink(..) | DeadConnections(_) | ForgetfulFirewall(_) | LittleCpu(..)
+        )
     }
 
     /// Whether the fault only keeps processes from running.
@@ -129,6 +150,21 @@ impl Fault {
             Self::ResetConnections(id) => {
                 cluster.network.lock().reset_connections(id);
                 nothing()
+            }
+            Self::SlowLink(from, to, delay) => set(cluster, delay, move |it, delay| {
+                it.network.lock().link_delays.insert((from, to), delay);
+            }),
+            Self::DeadConnections(id) => {
+                cluster.network.lock().kill_connections(id);
+                Box::new(|cluster, _| cluster.network.lock().time_out_dead_connections())
+            }
+            Self::ForgetfulFirewall(idle_max) => {
+                cluster.network.lock().firewall_idle_max = Some(idle_max);
+                Box::new(|cluster, _| {
+                    let mut network = cluster.network.lock();
+                    network.firewall_idle_max = None;
+                    network.time_out_dead_connections();
+                })
             }
             Self::DnsDown => {
                 set(cluster, true, |it, is_down| it.network.lock().is_dns_down = is_down)
@@ -162,14 +198,20 @@ impl Fault {
             Self::PowerCut(ids) => outage(cluster, ids, Server::cut_power),
             Self::Pause(id) => pause(cluster, id, 0),
             Self::Suspend(id) => pause(cluster, id, 1),
+            Self::LittleCpu(id, period) => {
+                set(cluster, Some(period), move |it, period| it.servers[id].cpu_period = period)
+            }
             Self::ClockJump(id, seconds) => set(cluster, seconds, move |it, seconds| {
                 it.servers[id].hardware.clock_error_s.set(seconds)
             }),
-            Self::SlowDisk(ids, by) => set(cluster, by, move |it, by| {
-                ids.iter().for_each(|id| it.servers[*id].hardware.disk.set_slowness(by))
+            Self::SlowDisk(ids, disks, by) => set(cluster, by, move |it, by| {
+                ids.iter().for_each(|id| it.servers[*id].hardware.disk.set_slowness(disks, by))
             }),
-            Self::FullDisk(ids) => set(cluster, true, move |it, is_full| {
-                ids.iter().for_each(|id| _ = it.servers[*id].hardware.disk.set_full(is_full))
+            Self::HungDisk(ids, disks) => set(cluster, true, move |it, is_hung| {
+                ids.iter().for_each(|id| it.servers[*id].hardware.disk.set_hung(disks, is_hung))
+            }),
+            Self::FullDisk(ids, disks) => set(cluster, true, move |it, is_full| {
+                ids.iter().for_each(|id| it.servers[*id].hardware.disk.set_full(disks, is_full))
             }),
             Self::FailingDisk(id) => {
                 set(cluster, true, move |it, fails| it.servers[id].hardware.disk.set_failing(fails))

@@ -9,6 +9,7 @@ use super::Fault;
 use crate::cluster::Cluster;
 use crate::damage::Damage;
 use crate::machine::clock::seconds_between;
+use crate::machine::disk::Disks;
 use crate::machine::network::MachineId;
 use crate::machine::steps::Delay;
 use crate::server::Role;
@@ -35,7 +36,10 @@ const CONSENSUS_DURATIONS_S: [(f64, f64); 4] = [(0.0, 2.0), (1.5, 5.0), (1.5, 5.
 /// The faults of such runs. An isolated member keeps its clients, but does not learn in time that it was deposed or that
 /// its proposals were committed.
 const ISOLATIONS: [&str; 4] = ["Partition", "OneWayPartition", "Pause", "Suspend"];
-const INTERRUPTIONS: [&str; 5] = ["Kill", "PowerCut", "MoveLeader", "ResetConnections", "Delay"];
+const INTERRUPTIONS: [&str; 7] =
+    ["Kill", "PowerCut", "MoveLeader", "ResetConnections", "Delay", "DeadConnections", "HungDisk"];
+
+const DISKS: [Disks; 4] = [Disks::Log, Disks::Database, Disks::Both, Disks::Both];
 
 /// The faults that may need an excuse.
 const DISK_LOSSES: [&str; 4] = ["WipeDisk", "RollBackDisk", "FlipBit", "CopyDisk"];
@@ -106,6 +110,13 @@ pub const KINDS: &[Kind] = &[
     }),
     ("Delay", always, |it| Some(Fault::Delay(it.one(), seconds_between(0.05, 1.5)))),
     ("ResetConnections", always, |it| Some(Fault::ResetConnections(it.one()))),
+    ("SlowLink", always, |it| {
+        let (one, other) = it.two()?;
+        let (from, to) = pick(&[(one, other), (other, one)]);
+        Some(Fault::SlowLink(from, to, seconds_between(0.05, 3.0)))
+    }),
+    ("DeadConnections", always, |it| Some(Fault::DeadConnections(it.one()))),
+    ("ForgetfulFirewall", always, |_| Some(Fault::ForgetfulFirewall(seconds_between(1.0, 8.0)))),
     ("DnsDown", |setup| setup.uses_names, |_| Some(Fault::DnsDown)),
     ("WitnessDown", |setup| setup.has_witness, |_| Some(Fault::WitnessDown)),
     (
@@ -120,11 +131,15 @@ pub const KINDS: &[Kind] = &[
     ("PowerCut", always, |it| Some(Fault::PowerCut(it.some()))),
     ("Pause", always, |it| Some(Fault::Pause(it.one()))),
     ("Suspend", always, |it| Some(Fault::Suspend(it.one()))),
+    ("LittleCpu", always, |it| Some(Fault::LittleCpu(it.one(), seconds_between(0.05, 1.0)))),
     ("ClockJump", always, |it| {
         Some(Fault::ClockJump(it.one(), pick(&[-86_400, -3600, -20, 20, 3600, 86_400])))
     }),
-    ("SlowDisk", always, |it| Some(Fault::SlowDisk(it.some(), seconds_between(0.05, 1.2)))),
-    ("FullDisk", always, |it| Some(Fault::FullDisk(it.some()))),
+    ("SlowDisk", always, |it| {
+        Some(Fault::SlowDisk(it.some(), pick(&DISKS), seconds_between(0.05, 1.2)))
+    }),
+    ("HungDisk", always, |it| Some(Fault::HungDisk(it.some(), pick(&DISKS)))),
+    ("FullDisk", always, |it| Some(Fault::FullDisk(it.some(), pick(&DISKS)))),
     ("FailingDisk", always, |it| Some(Fault::FailingDisk(it.one()))),
     ("WipeDisk", heals, |it| match it.may_destroy_quorum {
         true => Some(Fault::WipeDisk(pick(&[it.some(), it.just_too_many()]))),

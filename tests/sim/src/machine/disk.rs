@@ -4,6 +4,7 @@
 //! not synced. Directory changes and the small files, which are replaced and synced in one call, are always durable.
 
 use std::collections::BTreeMap;
+use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
@@ -13,7 +14,7 @@ use std::{fs, io};
 use host::files::{self, File, Fs};
 use parking_lot::Mutex;
 
-use super::threads::wait_for_disk;
+use super::threads::{hang, wait_for_disk};
 
 /// The unit of an atomic write.
 const SECTOR_BYTES: u64 = 512;
@@ -29,15 +30,23 @@ const EIO: i32 = 5;
 /// The suffix of SQLite's write-ahead file.
 const WAL_SUFFIX: &str = "-wal";
 
-/// The disk; cloning shares it.
+/// The disks that a fault hits. A machine without `--wal-dir` counts as one whose raft log is on a mounted volume.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Disks {
+    Log,
+    /// The disk of the database and of every other file outside the raft log.
+    Database,
+    Both,
+}
+
+/// The disks of one machine; cloning shares them.
 #[derive(Clone, Default)]
 pub struct Disk(Arc<Mutex<State>>);
 
 #[derive(Default)]
 struct State {
-    /// Added to every fsync.
-    slowness: Duration,
-    is_full: bool,
+    log: Impairment,
+    database: Impairment,
     /// The directory where the disk is mounted, and its size in bytes.
     size: Option<(PathBuf, u64)>,
     lacks_direct_io: bool,
@@ -46,9 +55,71 @@ struct State {
     open: Vec<Weak<OpenFile>>,
 }
 
+#[derive(Clone, Copy, Default)]
+struct Impairment {
+    /// Added to every fsync.
+    slowness: Duration,
+    /// No fsync and no transaction of SQLite completes.
+    is_hung: bool,
+    /// No file can grow.
+    is_full: bool,
+    /// Overwriting fails too, as on a full copy-on-write file system.
+    rejects_overwrites: bool,
+}
+
+impl State {
+    /// The impairment of the disk that holds `path`.
+    fn impairment(&self, path: &Path) -> Impairment {
+        let is_log = path.iter().any(|name| name == "wal" || name.as_bytes().ends_with(b".wal"));
+        if is_log { self.log } else { self.database }
+    }
+
+    fn impair(&mut self, disks: Disks, change: impl Fn(&mut Impairment)) {
+        if disks != Disks::Database {
+            change(&mut self.log);
+        }
+        if disks != Disks::Log {
+            change(&mut self.database);
+        }
+    }
+}
+
 impl Disk {
-    pub fn set_slowness(&self, slowness: Duration) {
-        self.0.lock().slowness = slowness;
+    pub fn set_slowness(&self, disks: Disks, slowness: Duration) {
+        self.0.lock().impair(disks, |disk| disk.slowness = slowness);
+    }
+
+    pub fn set_hung(&self, disks: Disks, is_hung: bool) {
+        self.0.lock().impair(disks, |disk| disk.is_hung = is_hung);
+    }
+
+    /// A disk that holds only the raft log is copy-on-write. Otherwise the log's preallocated segments would outlast
+    /// most faults.
+    pub fn set_full(&self, disks: Disks, is_full: bool) {
+        self.0.lock().impair(disks, |disk| {
+            disk.is_full = is_full;
+            disk.rejects_overwrites = is_full && disks == Disks::Log;
+        });
+    }
+
+    pub fn is_hung_or_full(&self) -> bool {
+        let state = self.0.lock();
+        [state.log, state.database].iter().any(|disk| disk.is_hung || disk.is_full)
+    }
+
+    /// Ends every fault for which a write can wait without limit. Returns whether there was one.
+    pub fn unblock(&self) -> bool {
+        if !self.is_hung_or_full() {
+            return self.enlarge();
+        }
+        self.set_hung(Disks::Both, false);
+        self.set_full(Disks::Both, false);
+        true
+    }
+
+    /// Suspends the calling thread while the database's disk hangs.
+    pub fn wait_for_database(&self) {
+        hang(|| self.0.lock().database.is_hung);
     }
 
     pub fn set_failing(&self, is_failing: bool) {
@@ -85,11 +156,6 @@ impl Disk {
         }
     }
 
-    /// Returns whether the disk was full.
-    pub fn set_full(&self, is_full: bool) -> bool {
-        std::mem::replace(&mut self.0.lock().is_full, is_full)
-    }
-
     /// Forgets the files of a process that has died. With `loses_power`, their unsynced writes are lost first.
     pub fn close_all(&self, loses_power: bool) {
         let open = std::mem::take(&mut self.0.lock().open);
@@ -98,9 +164,10 @@ impl Disk {
         }
     }
 
-    fn sync(&self) -> io::Result<()> {
-        let slowness = self.0.lock().slowness;
+    fn sync(&self, path: &Path) -> io::Result<()> {
+        let slowness = self.0.lock().impairment(path).slowness;
         wait_for_disk(slowness + Duration::from_millis(rand::random_range(0..=SYNC_MS_MAX)));
+        hang(|| self.0.lock().impairment(path).is_hung);
         if self.0.lock().is_failing { Err(io::Error::from_raw_os_error(EIO)) } else { Ok(()) }
     }
 
@@ -142,14 +209,14 @@ impl Fs for Disk {
         files::Disk.remove(path)
     }
 
-    fn sync_dir(&self, _: &Path) -> io::Result<()> {
-        self.sync()
+    fn sync_dir(&self, directory: &Path) -> io::Result<()> {
+        self.sync(directory)
     }
 
     fn free_bytes(&self, directory: &Path) -> u64 {
         let state = self.0.lock();
         match &state.size {
-            _ if state.is_full => 0,
+            _ if state.impairment(directory).is_full => 0,
             // A symlink leads to the log disk.
             Some((root, bytes)) if !directory.is_symlink() => {
                 bytes.saturating_sub(used_bytes(root))
@@ -220,6 +287,9 @@ impl File for OpenFile {
     }
 
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
+        if self.disk.0.lock().impairment(&self.path).rejects_overwrites {
+            return Err(io::ErrorKind::StorageFull.into());
+        }
         let (end, length) = (offset + bytes.len() as u64, self.len()?);
         self.disk.check_growth(&self.path, end.saturating_sub(length))?;
         let first = offset - offset % SECTOR_BYTES;
@@ -239,13 +309,13 @@ impl File for OpenFile {
             return Ok(false);
         }
         self.write_at(blocks, offset)?;
-        self.disk.sync()?;
+        self.disk.sync(&self.path)?;
         self.unsynced.lock().retain(|at, _| !(offset..offset + blocks.len() as u64).contains(at));
         Ok(true)
     }
 
     fn sync(&self) -> io::Result<()> {
-        self.disk.sync()?;
+        self.disk.sync(&self.path)?;
         self.unsynced.lock().clear();
         self.copy_database()
     }

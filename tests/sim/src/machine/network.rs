@@ -35,6 +35,9 @@ const ECONNREFUSED: i32 = 111;
 /// The number of a machine.
 pub type MachineId = usize;
 
+/// The clients' machine. Servers are numbered from 0.
+pub const CLIENT_MACHINE: MachineId = MachineId::MAX;
+
 /// The network; cloning shares it.
 #[derive(Clone, Default)]
 pub struct Network(Arc<Mutex<State>>);
@@ -44,6 +47,12 @@ pub struct State {
     pub interfaces: BTreeMap<MachineId, Interface>,
     /// The directions in which packets are dropped. One may be listed several times.
     pub blocked: Vec<(MachineId, MachineId)>,
+    /// The delay of every packet in one direction between two machines.
+    pub link_delays: BTreeMap<(MachineId, MachineId), Duration>,
+    /// A firewall between the servers forgets a connection that is idle for this long.
+    pub firewall_idle_max: Option<Duration>,
+    /// The connections whose packets are dropped in both directions.
+    dead: BTreeSet<u64>,
     pub names: BTreeMap<String, IpAddr>,
     pub is_dns_down: bool,
     /// The throughput of each connection in each direction; `None` for no limit.
@@ -90,6 +99,8 @@ pub(super) struct End {
     retransmit_after: Duration,
     /// When a link with limited throughput has transmitted the data in flight.
     busy_until: Duration,
+    /// When the connection was opened, or a segment from this end last arrived.
+    active_at: Duration,
 }
 
 pub(super) enum Segment {
@@ -172,6 +183,22 @@ impl State {
         affected.flatten().for_each(End::reset);
     }
 
+    /// Drops all further packets of the connections between `machine` and other servers. New connections work.
+    pub fn kill_connections(&mut self, machine: MachineId) {
+        for (id, ends) in &self.connections {
+            if is_between_servers(ends) && ends.iter().any(|end| end.machine == machine) {
+                self.dead.insert(*id);
+            }
+        }
+    }
+
+    /// Fails the dead connections at both ends, as TCP keepalive does in the end.
+    pub fn time_out_dead_connections(&mut self) {
+        for id in std::mem::take(&mut self.dead) {
+            self.connections.get_mut(&id).into_iter().flatten().for_each(End::reset);
+        }
+    }
+
     /// Takes a machine off the network. What it has not delivered yet is lost.
     pub fn power_off(&mut self, machine: MachineId) {
         self.interface(machine).is_up = false;
@@ -237,7 +264,16 @@ impl State {
     fn delay(&self, from: MachineId, ip: IpAddr) -> Duration {
         let involved = self.interfaces.iter().filter(|(id, it)| **id == from || it.ip == ip);
         let most = involved.map(|(_, it)| it.delay).max().unwrap_or_default();
-        if most.is_zero() { most } else { clock::seconds_between(0.0, most.as_secs_f64()) }
+        let is_link =
+            |(one, other): (MachineId, MachineId)| one == from && self.interfaces[&other].ip == ip;
+        let link = self.link_delays.iter().find(|(link, _)| is_link(**link));
+        let fixed = link.map_or(Duration::ZERO, |(_, delay)| *delay);
+        if most.is_zero() { fixed } else { fixed + clock::seconds_between(0.0, most.as_secs_f64()) }
+    }
+
+    fn is_forgotten_by_firewall(&self, ends: &[End; 2]) -> bool {
+        let idle = clock::now() - ends[0].active_at.max(ends[1].active_at);
+        is_between_servers(ends) && self.firewall_idle_max.is_some_and(|idle_max| idle > idle_max)
     }
 
     /// `None` if the SYN or its answer is lost.
@@ -262,7 +298,11 @@ impl State {
         if ends[side].sent.front().is_none_or(|(due, _)| *due > clock::now()) {
             return false;
         }
-        let route = self.route(ends[side].machine, ends[1 - side].address.ip());
+        let mut route = self.route(ends[side].machine, ends[1 - side].address.ip());
+        if self.dead.contains(&id) || self.is_forgotten_by_firewall(ends) {
+            self.dead.insert(id);
+            route = None;
+        }
         let [first, second] = self.ends(id);
         let (sender, receiver) = if side == 0 { (first, second) } else { (second, first) };
         let Some(reached) = route else {
@@ -270,7 +310,7 @@ impl State {
             sender.retransmit_after = (2 * sender.retransmit_after).min(RETRANSMIT_MAX);
             return false;
         };
-        sender.retransmit_after = RETRANSMIT_MIN;
+        (sender.retransmit_after, sender.active_at) = (RETRANSMIT_MIN, clock::now());
         match sender.sent.pop_front().expect("checked above").1 {
             Segment::Reset => receiver.reset(),
             // The socket is gone, or another machine has taken over the address.
@@ -292,6 +332,10 @@ impl State {
     }
 }
 
+fn is_between_servers(ends: &[End; 2]) -> bool {
+    ends.iter().all(|end| end.machine != CLIENT_MACHINE)
+}
+
 impl End {
     fn new(machine: MachineId, address: SocketAddr) -> Self {
         Self {
@@ -307,6 +351,7 @@ impl End {
             writer: None,
             retransmit_after: RETRANSMIT_MIN,
             busy_until: Duration::ZERO,
+            active_at: clock::now(),
         }
     }
 

@@ -28,6 +28,9 @@ use super::{limits, steps};
 /// The wall clock at the start of every simulation, in seconds since 1970.
 const START_S: i64 = 1_800_000_000;
 
+/// SQLite writes its files itself, so a hung disk holds up a transaction at this step.
+const DATABASE_WRITE_STEP: &str = "database committed";
+
 /// The parts of a machine that outlive its processes.
 #[derive(Clone)]
 pub struct Hardware {
@@ -169,10 +172,9 @@ impl Host for ProcessHost {
         self.threads.spawn(work);
     }
 
-    /// No time can pass while a task blocks, so a full disk that it waits for gets space at once.
+    /// No time can pass while a task blocks, so a full or hung disk that it waits for recovers at once.
     fn wait(&self, event: EventId, deadline: Option<Instant>) {
-        let disk = &self.hardware.disk;
-        self.threads.wait(event, deadline, || disk.set_full(false) || disk.enlarge());
+        self.threads.wait(event, deadline, || self.hardware.disk.unblock());
     }
 
     fn notify(&self, event: EventId) {
@@ -184,6 +186,9 @@ impl Host for ProcessHost {
     }
 
     fn step(&self, name: &'static str) -> Option<Pending<()>> {
+        if name == DATABASE_WRITE_STEP {
+            self.hardware.disk.wait_for_database();
+        }
         let delay = steps::reach(self.hardware.id, name)?;
         if threads::delay(delay) {
             return None;

@@ -17,6 +17,9 @@ use corosensei::{Coroutine, CoroutineResult, Yielder};
 use host::simulation::EventId;
 use tokio::time::{Instant, sleep_until};
 
+/// How often a thread looks whether its disk still hangs.
+const HANG_POLL: Duration = Duration::from_millis(100);
+
 thread_local! {
     /// The coroutine that is running; null while the tasks of a process run.
     static RUNNING: Cell<*const Yielder<(), Wait>> = const { Cell::new(std::ptr::null()) };
@@ -28,6 +31,8 @@ enum Wait {
     Nothing,
     Event(EventId, Option<Instant>),
     Delay(Instant),
+    /// Unlike a delay, this wait is not cut short for a task that blocks.
+    HungDisk(Instant),
 }
 
 impl Wait {
@@ -35,7 +40,7 @@ impl Wait {
         match self {
             Self::Nothing => None,
             Self::Event(_, deadline) => deadline,
-            Self::Delay(done) => Some(done),
+            Self::Delay(done) | Self::HungDisk(done) => Some(done),
         }
     }
 }
@@ -92,7 +97,7 @@ impl Threads {
         }
         self.blocked_on.set(Some(event));
         while self.blocked_on.get().is_some() {
-            let has_run = self.run_one(|wait| !matches!(wait, Wait::Event(..)))
+            let has_run = self.run_one(|wait| matches!(wait, Wait::Nothing | Wait::Delay(_)))
                 || (unblock() && self.run_all_with_deadline());
             assert!(has_run, "deadlock: a task blocks on threads that all wait");
         }
@@ -165,6 +170,11 @@ impl Threads {
 /// Lets the calling thread wait for its disk. A task that blocks on the disk loses no time.
 pub fn wait_for_disk(latency: Duration) {
     delay(latency);
+}
+
+/// Suspends the calling thread for as long as `is_hung`. Returns at once if the caller is a task.
+pub fn hang(is_hung: impl Fn() -> bool) {
+    while is_hung() && suspend(Wait::HungDisk(Instant::now() + HANG_POLL)) {}
 }
 
 /// Suspends the calling thread for `duration`, or until a task blocks on the threads. Returns false at once if the

@@ -3,6 +3,7 @@
 use super::{Scenario, Script};
 use crate::damage::LossKind;
 use crate::faults::Fault;
+use crate::machine::disk::Disks;
 use crate::machine::image::Image;
 use crate::setup::{Platform, Setup};
 use crate::simulation::{SMALL_DISK_FREE_BYTES, Simulation};
@@ -100,7 +101,7 @@ fn database_lacks_entries() -> Script {
 fn all_disks_are_full() -> Script {
     let mut script = Script::running(Setup::of_size(3));
     let before = script.member_ids();
-    script.begin(Fault::FullDisk(vec![0, 1, 2]));
+    script.begin(Fault::FullDisk(vec![0, 1, 2], Disks::Both));
     script.wait(5);
     script.expect_no_writes(10);
     let mut reading = script.cluster.members().into_iter();
@@ -125,7 +126,7 @@ fn disk_fails() -> Script {
 fn leaders_disk_is_slow() -> Script {
     let mut script = Script::running(Setup::of_size(3));
     let (before, leader) = (script.member_ids(), script.leader());
-    script.begin(Fault::SlowDisk(vec![leader], std::time::Duration::from_millis(400)));
+    script.begin(Fault::SlowDisk(vec![leader], Disks::Both, std::time::Duration::from_millis(400)));
     script.expect_new_leader(20, leader);
     script.expect_same_members(15, &before)
 }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::{Scenario, Script};
 use crate::faults::Fault;
+use crate::machine::disk::Disks;
 use crate::restrictions::check_leader_leases;
 use crate::setup::Setup;
 
@@ -19,7 +20,7 @@ fn fast_member_waits_for_slow_voters() -> Script {
     let (fast, slow) = (0, 1);
     for sync_ms in [450, 500, 550, 600, 650, 700] {
         script.suffer(Fault::MoveLeader(slow), 2);
-        script.begin(Fault::SlowDisk(vec![1, 2], Duration::from_millis(sync_ms)));
+        script.begin(Fault::SlowDisk(vec![1, 2], Disks::Both, Duration::from_millis(sync_ms)));
         script.suffer(Fault::MoveLeader(fast), 2);
         script.expect_new_leader(5, slow);
         script.end_faults();

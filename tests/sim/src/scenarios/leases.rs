@@ -10,6 +10,7 @@ use api::etcdserverpb::{
 
 use super::{Scenario, Script};
 use crate::faults::Fault;
+use crate::machine::disk::Disks;
 use crate::machine::network::MachineId;
 use crate::machine::steps::{self, Delay};
 use crate::setup::Setup;
@@ -95,8 +96,10 @@ fn lagging_leader_expires_no_new_lease_with_an_old_id() -> Script {
     let leader = script.leader();
     grant(&mut script, leader, 3);
     script.run_for(Duration::from_millis(2700));
-    script
-        .inject(Fault::SlowDisk(vec![0, 1, 2], Duration::from_millis(500)), Duration::from_secs(1));
+    script.inject(
+        Fault::SlowDisk(vec![0, 1, 2], Disks::Both, Duration::from_millis(500)),
+        Duration::from_secs(1),
+    );
     begin_revocation(&mut script, leader);
     grant(&mut script, leader, 60);
     script.wait(5);

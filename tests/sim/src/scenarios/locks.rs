@@ -10,6 +10,7 @@ use store::LeaseId;
 
 use super::{Scenario, Script};
 use crate::faults::Fault;
+use crate::machine::disk::Disks;
 use crate::machine::network::MachineId;
 use crate::setup::Setup;
 use crate::simulation::Simulation;
@@ -59,7 +60,7 @@ fn canceled_campaign_of_the_leader_keeps_its_key() -> Script {
     let _: CampaignResponse = script.call(0, CAMPAIGN, campaign("first".into())).expect("no rival");
     for after_ms in (150..5_000).step_by(150) {
         let members = script.cluster.members();
-        script.begin(Fault::SlowDisk(members, Duration::from_millis(400)));
+        script.begin(Fault::SlowDisk(members, Disks::Both, Duration::from_millis(400)));
         let calling =
             script.clients.call::<CampaignResponse>(0, CAMPAIGN, campaign(after_ms.to_string()));
         script.run_for(Duration::from_millis(after_ms));
@@ -86,7 +87,7 @@ pub(super) fn with_leases() -> Script {
 /// Slows all disks down, and cancels a request after `server` has proposed its key.
 fn cancel_during_commit(script: &mut Script, server: MachineId, lease: i64) {
     let members = script.cluster.members();
-    script.begin(Fault::SlowDisk(members, Duration::from_millis(400)));
+    script.begin(Fault::SlowDisk(members, Disks::Both, Duration::from_millis(400)));
     let calling = script.clients.call::<LockResponse>(server, LOCK, request(lease));
     script.run_for(Duration::from_millis(150));
     assert!(!calling.is_finished(), "the commit takes longer");

@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::script::listed;
 use super::{Scenario, Script};
 use crate::faults::Fault;
+use crate::machine::disk::Disks;
 use crate::setup::{Platform, Setup};
 
 pub const ALL: &[Scenario] = &[
@@ -98,7 +99,7 @@ fn voter_is_kept_while_the_other_hangs() -> Script {
     let mut script = Script::running(Setup { is_self_healing: false, ..Setup::of_size(3) });
     let (leader, followers) = (script.leader(), script.followers());
     let id = script.cluster.servers[followers[0]].with_member(|it| it.id()).expect("it runs");
-    script.begin(Fault::SlowDisk(vec![followers[1]], Duration::from_secs(40)));
+    script.begin(Fault::SlowDisk(vec![followers[1]], Disks::Both, Duration::from_secs(40)));
     script.wait(10);
     let request = api::etcdserverpb::MemberRemoveRequest { id };
     let refusal =

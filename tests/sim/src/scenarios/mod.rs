@@ -7,6 +7,7 @@ mod leases;
 mod locks;
 mod membership;
 mod network;
+mod partial_failures;
 mod processes;
 mod propagation;
 mod reads;
@@ -20,11 +21,12 @@ use crate::simulation::Ending;
 
 type Scenario = (&'static str, fn() -> Script);
 
-const ALL: [&[Scenario]; 12] = [
+const ALL: [&[Scenario]; 13] = [
     processes::ALL,
     disks::ALL,
     membership::ALL,
     network::ALL,
+    partial_failures::ALL,
     leases::ALL,
     locks::ALL,
     leader_loss::ALL,

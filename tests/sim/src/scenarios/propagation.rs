@@ -12,6 +12,7 @@ use api::etcdserverpb::{
 use super::{Scenario, Script};
 use crate::faults::Fault;
 use crate::machine::clock;
+use crate::machine::disk::Disks;
 use crate::machine::network::MachineId;
 use crate::setup::Setup;
 
@@ -71,7 +72,7 @@ fn resumed_member_knows_a_cleared_alarm() -> Script {
         alarm(&mut script, leader, AlarmAction::Deactivate, kind, behind);
         script.end_faults();
         // The member takes the request before it has applied the change.
-        script.begin(Fault::SlowDisk(vec![behind], Duration::from_millis(100)));
+        script.begin(Fault::SlowDisk(vec![behind], Disks::Both, Duration::from_millis(100)));
         if lists {
             assert_eq!(alarm(&mut script, behind, AlarmAction::Get, kind, behind).alarms, []);
         } else {

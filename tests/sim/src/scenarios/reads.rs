@@ -9,6 +9,7 @@ use tokio::task::JoinHandle;
 use super::{Scenario, Script};
 use crate::faults::Fault;
 use crate::machine::clock::{self, TICK};
+use crate::machine::disk::Disks;
 use crate::machine::network::MachineId;
 use crate::setup::Setup;
 
@@ -91,6 +92,7 @@ fn vote_for_the_successor() -> Script {
         script.suffer(Fault::Partition(vec![old], vec![new]), 1);
         script.expect_healthy(20);
         assert_fresh(vec![read], &written);
+        assert_eq!(script.await_service(), Ok(()));
     }
     script.clients.set_read_only(false);
     script
@@ -102,7 +104,7 @@ fn missed_commit() -> Script {
     script.clients.set_read_only(true);
     script.wait(1);
     let (old, followers) = (script.leader(), script.followers());
-    script.begin(Fault::SlowDisk(followers.clone(), 30 * TICK));
+    script.begin(Fault::SlowDisk(followers.clone(), Disks::Both, 30 * TICK));
     let write = script.clients.call::<PutResponse>(old, "KV/Put", put());
     script.run_for(20 * TICK);
     script.begin(Fault::OneWayPartition(vec![old], followers.clone()));

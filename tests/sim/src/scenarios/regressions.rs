@@ -8,6 +8,7 @@ use super::script::listed;
 use super::{Scenario, Script};
 use crate::damage::LossKind;
 use crate::faults::Fault;
+use crate::machine::disk::Disks;
 use crate::machine::image::Image;
 use crate::machine::limits;
 use crate::setup::{Platform, Setup};
@@ -248,7 +249,7 @@ fn new_member_moves_before_it_has_data() -> Script {
         script.expect_healthy(60);
     }
     script.begin(Fault::ScaleOut(1));
-    script.begin(Fault::SlowDisk(vec![2], Duration::from_millis(600)));
+    script.begin(Fault::SlowDisk(vec![2], Disks::Both, Duration::from_millis(600)));
     script.expect(30, "the join has ended", |it| {
         let has_ended = it.cluster.servers[0].with_member(|it| it.node.operation().is_none());
         listed(it).len() == 3 && has_ended == Some(true)

@@ -25,6 +25,9 @@ const OPERATOR_PAUSE: Duration = Duration::from_secs(20);
 /// After this long, a cluster that the operator has no means to heal is given up.
 const WAITING_MAX: Duration = Duration::from_secs(160);
 
+/// How long a member may shed its clients in a healed cluster. After several relapses it waits for a minute.
+const SHEDDING_MAX: Duration = Duration::from_secs(70);
+
 /// How long the last leases take to expire and the members to apply the last entries.
 const SETTLING_MAX: Duration = Duration::from_secs(40);
 
@@ -58,6 +61,13 @@ impl Simulation {
         }
         if ending == Ok(Ending::Healed) {
             self.cluster.servers.iter().for_each(|server| _ = server.hardware.disk.enlarge());
+            self.await_service()?;
+            if self.plan.owes_lasting_fault && self.damage.is_sound() {
+                self.endure_random_fault()?;
+                ending = self.heal();
+            }
+        }
+        if ending == Ok(Ending::Healed) {
             self.cluster.members().into_iter().try_for_each(|id| self.read_all(id))?;
         }
         self.clients.set_read_only(true);
@@ -98,7 +108,24 @@ impl Simulation {
                 self.visit(elapsed)?;
             }
         }
+        self.await_service()?;
         Ok(Ending::Healed)
+    }
+
+    /// Runs a healed cluster until no member sheds its clients, except one whose disk is too small.
+    pub fn await_service(&mut self) -> Result<(), String> {
+        let shedding = |simulation: &Self| {
+            let mut servers = simulation.cluster.servers.iter();
+            let sheds =
+                |server: &&Server| health::sheds(server) && !server.hardware.disk.has_size();
+            servers.find(sheds).map(|server| server.label.clone())
+        };
+        self.run_until(SHEDDING_MAX, |it| shedding(it).is_none());
+        shedding(self).map_or(Ok(()), |label| {
+            Err(format!(
+                "{label} still sheds its clients {SHEDDING_MAX:?} after the cluster has healed"
+            ))
+        })
     }
 
     fn visit(&mut self, elapsed: Duration) -> Result<(), String> {
@@ -143,7 +170,7 @@ impl Simulation {
     }
 
     /// Runs the simulation until a task of the clients has ended, and returns its result.
-    pub(super) fn complete(&mut self, task: JoinHandle<anyhow::Result<()>>) -> anyhow::Result<()> {
+    pub(super) fn complete<T>(&mut self, task: JoinHandle<anyhow::Result<T>>) -> anyhow::Result<T> {
         self.run_until(SETTLING_MAX, |_| task.is_finished());
         task.now_or_never().context("timed out")??
     }

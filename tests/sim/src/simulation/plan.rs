@@ -23,6 +23,8 @@ pub struct Plan {
     /// The initial members' file systems have no direct I/O, so the raft log writes and then syncs.
     pub lacks_direct_io: bool,
     pub disaster: Option<Disaster>,
+    /// The run has yet to check the members' service during a lasting fault.
+    pub owes_lasting_fault: bool,
 }
 
 impl Plan {
@@ -34,6 +36,7 @@ impl Plan {
             lacks_direct_io: rand::random_bool(NO_DIRECT_IO_PROBABILITY),
             disaster: (is_harsh || rand::random_bool(DISASTER_PROBABILITY))
                 .then(|| Disaster::random(setup)),
+            owes_lasting_fault: true,
         }
     }
 }

@@ -39,7 +39,7 @@ const RECONNECT_PROBABILITY: f64 = 0.05;
 const PHASE_MAX_S: f64 = 5.0;
 
 /// Changes end before the faults do, because they could fail a login or a connection of the final checks.
-const CHANGES_BEFORE: Duration = Duration::from_secs(105);
+const CHANGES_FOR: Duration = Duration::from_secs(105);
 
 thread_local! {
     /// Whether this run may have enabled authentication.
@@ -115,9 +115,10 @@ async fn authenticate(connection: &Connection, name: &str) -> Result<String> {
 }
 
 async fn administer(shared: Rc<Shared>, newest: Rc<NewestUser>) {
+    let end = clock::now() + CHANGES_FOR;
     loop {
         let connection = shared.connect().await;
-        if clock::now() >= CHANGES_BEFORE {
+        if clock::now() >= end {
             return;
         }
         if connection.token.is_some() {

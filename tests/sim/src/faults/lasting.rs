@@ -1,0 +1,161 @@
+//! One partial fault in a healthy cluster, and what it does to each member.
+
+use std::time::Duration;
+
+use rand::seq::SliceRandom;
+
+use super::{Fault, HARMLESS_SYNC_MAX};
+use crate::cluster::Cluster;
+use crate::machine::clock::seconds_between;
+use crate::machine::disk::Disks;
+use crate::machine::network::MachineId;
+use crate::setup::{pick, quorum};
+
+/// The longest link delay and CPU period that must not affect any member's health.
+const HARMLESS_DELAY_MAX_S: f64 = 0.25;
+
+/// The longest fsync and link delay of the faults that leave a member's health open.
+const SEVERE_DELAY_MAX_S: f64 = 8.0;
+
+const LEADER_PROBABILITY: f64 = 0.4;
+
+pub struct LastingFault {
+    pub fault: Fault,
+    /// The members that cannot serve, or cannot keep what they acknowledge.
+    pub sick: Vec<MachineId>,
+    /// One member, or the two ends of one link. One of them may be unable to serve, for all or part of the time.
+    pub doubtful: Vec<MachineId>,
+}
+
+/// Chooses a fault for members in random order.
+type Choice = fn(&[MachineId]) -> LastingFault;
+
+const LOCAL_FAULTS: [Choice; 8] =
+    [hung_disk, hung_disk, hung_disk, full_disk, full_disk, slow_disk, very_slow_disk, little_cpu];
+const NETWORK_FAULTS: [Choice; 6] =
+    [cut_off, one_way_link, slow_link, very_slow_link, dead_connections, firewall];
+
+impl LastingFault {
+    pub fn random(cluster: &Cluster) -> Self {
+        let mut members = cluster.members();
+        members.shuffle(&mut rand::rng());
+        if rand::random_bool(LEADER_PROBABILITY) {
+            members.sort_by_key(|id| Some(*id) != cluster.leader());
+        }
+        let mut choices = LOCAL_FAULTS.to_vec();
+        if members.len() > 1 {
+            choices.extend(NETWORK_FAULTS);
+        }
+        pick(&choices)(&members)
+    }
+
+    /// A fault that makes the members `sick` unfit to serve.
+    pub fn disabling(fault: Fault, sick: Vec<MachineId>) -> Self {
+        Self { fault, sick, doubtful: Vec::new() }
+    }
+
+    /// A fault during which every member must serve.
+    fn tolerable(fault: Fault) -> Self {
+        Self { fault, sick: Vec::new(), doubtful: Vec::new() }
+    }
+
+    fn borderline(fault: Fault, doubtful: &[MachineId]) -> Self {
+        Self { fault, sick: Vec::new(), doubtful: doubtful.to_vec() }
+    }
+
+    pub fn is_well(&self, id: MachineId) -> bool {
+        !self.sick.contains(&id) && !self.doubtful.contains(&id)
+    }
+
+    /// Whether a quorum of `voters` is unaffected.
+    pub fn spares_quorum(&self, voters: usize) -> bool {
+        let affected = self.sick.len() + usize::from(!self.doubtful.is_empty());
+        voters - affected >= quorum(voters)
+    }
+
+    /// Whether a quorum is well, and would not be after the removal of one well voter.
+    pub fn forbids_removal(&self, voters: usize) -> bool {
+        let well = voters - self.sick.len();
+        !self.sick.is_empty() && well >= quorum(voters) && well - 1 < quorum(voters - 1)
+    }
+}
+
+fn hung_disk(members: &[MachineId]) -> LastingFault {
+    let sick = one_or_two(members);
+    LastingFault::disabling(Fault::HungDisk(sick.clone(), any_disks()), sick)
+}
+
+fn full_disk(members: &[MachineId]) -> LastingFault {
+    let sick = one_or_two(members);
+    LastingFault::disabling(Fault::FullDisk(sick.clone(), any_disks()), sick)
+}
+
+fn slow_disk(members: &[MachineId]) -> LastingFault {
+    let slow = pick(&[one_or_two(members), members.to_vec()]);
+    let slowness = seconds_between(0.02, HARMLESS_SYNC_MAX.as_secs_f64());
+    LastingFault::tolerable(Fault::SlowDisk(slow, any_disks(), slowness))
+}
+
+fn very_slow_disk(members: &[MachineId]) -> LastingFault {
+    let slowness = seconds_between(HARMLESS_SYNC_MAX.as_secs_f64(), SEVERE_DELAY_MAX_S);
+    LastingFault::borderline(
+        Fault::SlowDisk(vec![members[0]], any_disks(), slowness),
+        &members[..1],
+    )
+}
+
+fn little_cpu(members: &[MachineId]) -> LastingFault {
+    LastingFault::tolerable(Fault::LittleCpu(members[0], harmless_delay()))
+}
+
+/// One member cannot send to its peers, cannot receive from them, or neither.
+fn cut_off(members: &[MachineId]) -> LastingFault {
+    let (one, others) = (vec![members[0]], members[1..].to_vec());
+    let fault = pick(&[
+        Fault::OneWayPartition(one.clone(), others.clone()),
+        Fault::OneWayPartition(others.clone(), one.clone()),
+        Fault::Partition(one.clone(), others),
+    ]);
+    LastingFault::disabling(fault, one)
+}
+
+fn one_way_link(members: &[MachineId]) -> LastingFault {
+    let (from, to) = any_direction(members);
+    LastingFault::borderline(Fault::OneWayPartition(vec![from], vec![to]), &[from, to])
+}
+
+fn slow_link(members: &[MachineId]) -> LastingFault {
+    let (from, to) = any_direction(members);
+    LastingFault::tolerable(Fault::SlowLink(from, to, harmless_delay()))
+}
+
+fn very_slow_link(members: &[MachineId]) -> LastingFault {
+    let (from, to) = any_direction(members);
+    let delay = seconds_between(HARMLESS_DELAY_MAX_S, SEVERE_DELAY_MAX_S);
+    LastingFault::borderline(Fault::SlowLink(from, to, delay), &[from, to])
+}
+
+/// The member is cut off until it has replaced its connections.
+fn dead_connections(members: &[MachineId]) -> LastingFault {
+    LastingFault::borderline(Fault::DeadConnections(members[0]), &members[..1])
+}
+
+fn firewall(_: &[MachineId]) -> LastingFault {
+    LastingFault::tolerable(Fault::ForgetfulFirewall(seconds_between(1.0, 4.0)))
+}
+
+fn one_or_two(members: &[MachineId]) -> Vec<MachineId> {
+    members.iter().copied().take(pick(&[1, 1, 2])).collect()
+}
+
+fn any_disks() -> Disks {
+    pick(&[Disks::Log, Disks::Database, Disks::Both])
+}
+
+fn any_direction(members: &[MachineId]) -> (MachineId, MachineId) {
+    pick(&[(members[0], members[1]), (members[1], members[0])])
+}
+
+fn harmless_delay() -> Duration {
+    seconds_between(0.05, HARMLESS_DELAY_MAX_S)
+}

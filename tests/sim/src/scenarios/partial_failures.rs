@@ -1,0 +1,65 @@
+//! Faults that leave a member running and unable to serve. [`crate::service`] has the assertions that they share.
+
+use std::time::Duration;
+
+use api::etcdserverpb::PutRequest;
+
+use super::{Scenario, Script};
+use crate::faults::Fault;
+use crate::faults::lasting::LastingFault;
+use crate::machine::clock;
+use crate::machine::disk::Disks;
+use crate::machine::network::MachineId;
+use crate::setup::Setup;
+
+pub const ALL: &[Scenario] = &[
+    ("disks_of_both_followers_hang", || disable(Fault::HungDisk, Disks::Both, Script::followers)),
+    ("log_disk_of_a_follower_hangs", || disable(Fault::HungDisk, Disks::Log, follower)),
+    ("database_disk_of_the_leader_hangs", || disable(Fault::HungDisk, Disks::Database, leader)),
+    ("disk_of_a_follower_is_full", || disable(Fault::FullDisk, Disks::Both, follower)),
+    ("firewall_forgets_idle_connections", firewall_forgets_idle_connections),
+];
+
+const FIREWALL_IDLE_MAX: Duration = Duration::from_secs(5);
+
+fn disable(
+    fault: fn(Vec<MachineId>, Disks) -> Fault,
+    disks: Disks,
+    choose: fn(&Script) -> Vec<MachineId>,
+) -> Script {
+    let mut script = Script::running(Setup::of_size(3));
+    let (before, sick) = (script.member_ids(), choose(&script));
+    let lasting = LastingFault::disabling(fault(sick.clone(), disks), sick);
+    assert_eq!(script.check_service(&lasting), Ok(()));
+    script.expect_same_members(20, &before)
+}
+
+/// No follower forwards a write for longer than the firewall remembers a connection.
+fn firewall_forgets_idle_connections() -> Script {
+    let mut script = Script::running(Setup::of_size(3));
+    let before = script.member_ids();
+    write_through_followers(&mut script);
+    script.begin(Fault::ForgetfulFirewall(FIREWALL_IDLE_MAX));
+    script.clients.set_read_only(true);
+    script.run_for(3 * FIREWALL_IDLE_MAX);
+    write_through_followers(&mut script);
+    script.clients.set_read_only(false);
+    script.expect_same_members(10, &before)
+}
+
+fn write_through_followers(script: &mut Script) {
+    for follower in script.followers() {
+        let (sent_at, put) =
+            (clock::now(), PutRequest { key: "k".into(), ..PutRequest::default() });
+        script.call::<()>(follower, "KV/Put", put).expect("the write commits");
+        assert!(clock::now() - sent_at < Duration::from_secs(1), "the write has paused");
+    }
+}
+
+fn follower(script: &Script) -> Vec<MachineId> {
+    vec![script.followers()[0]]
+}
+
+fn leader(script: &Script) -> Vec<MachineId> {
+    vec![script.leader()]
+}

@@ -1,0 +1,194 @@
+//! Checks that clients are served, and that health checks tell the truth, while a partial fault lasts.
+
+use std::time::Duration;
+
+use serde::Deserialize;
+
+use crate::clients::{FailedWrite, Responses};
+use crate::faults::Fault;
+use crate::faults::lasting::LastingFault;
+use crate::machine::disk::Disks;
+use crate::machine::network::MachineId;
+use crate::trace;
+
+/// The names under which the summary counts how often each rule was applied.
+pub const READINESS_RULE: &str = "readiness";
+pub const VERDICT_RULE: &str = "sick-voter-verdict";
+pub const REMOVAL_RULE: &str = "removal-beside-sick-voter";
+pub const BALANCING_RULE: &str = "balanced-writes";
+pub const LAST_RESORT_RULE: &str = "last-resort-read";
+pub const SHEDDING_RULE: &str = "shedding";
+
+/// How long after the start of a fault a write may fail, and a health check may be wrong.
+pub const DETECTION_MAX: Duration = Duration::from_secs(10);
+
+/// How often a member may begin to shed its clients during one fault. A doubtful member may recover and relapse.
+const SHEDS_MAX: u64 = 1;
+const DOUBTFUL_SHEDS_MAX: u64 = 2;
+
+/// The field `health` of `quorate admin status`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Verdict {
+    Healthy,
+    Degraded,
+    Down,
+}
+
+/// What one member has responded in one round of probes.
+pub struct Observation {
+    pub server: MachineId,
+    pub responses: Responses,
+    /// `None` if `quorate admin status` has no verdict in time.
+    pub verdict: Option<Verdict>,
+    pub serves_metrics: bool,
+}
+
+/// Checks one round of probes of all members, which began at least [`DETECTION_MAX`] after the fault.
+pub fn check_round(lasting: &LastingFault, round: &[Observation]) -> Result<(), String> {
+    let has_quorum = lasting.spares_quorum(round.len());
+    let does_any_commit = round.iter().any(|member| member.responses.write.is_ok());
+    for member in round {
+        let check = || {
+            check_reachable(member)?;
+            check_verdict(lasting, member)?;
+            if lasting.doubtful.contains(&member.server) {
+                return Ok(());
+            }
+            if has_quorum && lasting.is_well(member.server) {
+                require_success("a write", &member.responses.write)?;
+            }
+            if !does_any_commit {
+                trace::count(format!("rule {LAST_RESORT_RULE}"));
+                require_success(
+                    "no member commits, and a serializable read",
+                    &member.responses.serializable_read,
+                )?;
+            }
+            if has_quorum || lasting.doubtful.is_empty() {
+                check_readiness(lasting, member)?;
+            }
+            Ok(())
+        };
+        check().map_err(|violation: String| format!("on server {}, {violation}", member.server))?;
+    }
+    Ok(())
+}
+
+fn check_reachable(member: &Observation) -> Result<(), String> {
+    require_success("/livez", &member.responses.liveness)?;
+    if !member.serves_metrics {
+        return Err("/metrics does not respond".to_owned());
+    }
+    Ok(())
+}
+
+fn check_verdict(lasting: &LastingFault, member: &Observation) -> Result<(), String> {
+    let verdict = member.verdict.ok_or("the status has no verdict")?;
+    if !lasting.sick.is_empty() {
+        trace::count(format!("rule {VERDICT_RULE}"));
+        if verdict == Verdict::Healthy {
+            return Err("the status is healthy although a voter is sick".to_owned());
+        }
+    } else if lasting.doubtful.is_empty() && verdict != Verdict::Healthy {
+        return Err(format!("the status is {verdict:?} although every voter is well"));
+    }
+    Ok(())
+}
+
+fn check_readiness(lasting: &LastingFault, member: &Observation) -> Result<(), String> {
+    trace::count(format!("rule {READINESS_RULE}"));
+    let is_sick = lasting.sick.contains(&member.server);
+    // Such a member applies writes in memory for as long as no other member can serve.
+    let may_commit_unready =
+        is_sick && matches!(lasting.fault, Fault::HungDisk(_, Disks::Database));
+    for (name, outcome) in &member.responses.readiness {
+        match (outcome, &member.responses.write) {
+            (Ok(()), Err(error)) => {
+                return Err(format!("{name} passes, and a write fails: {error:#}"));
+            }
+            (Ok(()), Ok(())) if is_sick => return Err(format!("{name} passes on a sick member")),
+            (Err(error), Ok(())) if !may_commit_unready => {
+                return Err(format!("a write commits, and {name} fails: {error:#}"));
+            }
+            _ => {}
+        }
+    }
+    Ok(())
+}
+
+/// Checks the failures of a client that knows all members, for a fault that spares a quorum.
+pub fn check_balanced_writes(
+    lasting: &LastingFault,
+    fault_began_at: Duration,
+    failures: &[FailedWrite],
+) -> Result<(), String> {
+    trace::count(format!("rule {BALANCING_RULE}"));
+    for write in failures.iter().filter(|write| write.failed_at > fault_began_at + DETECTION_MAX) {
+        if was_refused_by_two_sick_members(lasting, write) {
+            trace::count("client put that two sick members have refused");
+            continue;
+        }
+        return Err(format!(
+            "a client that knows all members has a write fail {:.2?} after the fault began, and {:.2?} after it \
+             was sent to the servers {:?}: {}",
+            write.failed_at - fault_began_at,
+            write.failed_at - write.began_at,
+            write.servers,
+            write.error
+        ));
+    }
+    Ok(())
+}
+
+/// A known limit: a shedding member is briefly READY on each new connection, and the client retries only once.
+fn was_refused_by_two_sick_members(lasting: &LastingFault, write: &FailedWrite) -> bool {
+    let [first, second] = write.servers[..] else { return false };
+    let are_sick = lasting.sick.contains(&first) && lasting.sick.contains(&second);
+    write.was_refused && first != second && are_sick
+}
+
+/// Checks the leader's terms at [`DETECTION_MAX`] and at the end of a fault that spares a quorum.
+pub fn check_leader_changes(
+    lasting: &LastingFault,
+    first_term: Option<u64>,
+    last_term: Option<u64>,
+) -> Result<(), String> {
+    if !lasting.doubtful.is_empty() {
+        return Ok(());
+    }
+    let (first, last) = first_term.zip(last_term).ok_or("there is no leader")?;
+    // A leader with a slow disk serves, so it takes its time to hand over.
+    let changes_max = u64::from(matches!(lasting.fault, Fault::SlowDisk(..)));
+    if last > first + changes_max {
+        return Err(format!("leadership flaps: the term has risen from {first} to {last}"));
+    }
+    Ok(())
+}
+
+/// `times` is how often the member on `server` has begun to shed its clients during the fault. Without a quorum, a well
+/// member may lose its leader before it learns that no other member serves.
+pub fn check_shedding(
+    lasting: &LastingFault,
+    has_quorum: bool,
+    server: MachineId,
+    times: u64,
+) -> Result<(), String> {
+    if times == 0 {
+        return Ok(());
+    }
+    trace::count(format!("rule {SHEDDING_RULE}"));
+    if has_quorum && lasting.is_well(server) {
+        return Err(format!("server {server} is well and has shed its clients"));
+    }
+    let is_doubtful = lasting.doubtful.contains(&server);
+    let times_max = if is_doubtful { DOUBTFUL_SHEDS_MAX } else { SHEDS_MAX };
+    if times > times_max {
+        return Err(format!("server {server} flaps: it has shed its clients {times} times"));
+    }
+    Ok(())
+}
+
+fn require_success(what: &str, outcome: &anyhow::Result<()>) -> Result<(), String> {
+    outcome.as_ref().copied().map_err(|error| format!("{what} fails: {error:#}"))
+}

@@ -1,0 +1,176 @@
+//! The part of a run in which one partial fault lasts in a healthy cluster, and [`service`] judges the members.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use agent::member::lifecycle::Lifecycle;
+use futures::FutureExt;
+use raft::RemovalReason;
+use tokio::task::JoinHandle;
+
+use super::Simulation;
+use crate::clients::Endpoint;
+use crate::faults::Fault;
+use crate::faults::lasting::LastingFault;
+use crate::machine::clock;
+use crate::machine::network::MachineId;
+use crate::service::{self, DETECTION_MAX, Observation, Verdict};
+use crate::trace;
+
+/// How long the balancing client runs before the fault, so that it has a connection to every member.
+const WARM_UP: Duration = Duration::from_secs(1);
+
+/// No round of probes begins later than this after the start of the fault.
+const PROBING_UNTIL: Duration = Duration::from_secs(24);
+
+/// The shortest time between the starts of two rounds, and how long a member may take to report its status.
+const ROUND_MIN: Duration = Duration::from_secs(5);
+const ROUND_MAX: Duration = Duration::from_secs(10);
+
+impl Simulation {
+    /// Runs [`Self::check_service`] with a fault that the seed chooses, and ends that fault.
+    pub fn endure_random_fault(&mut self) -> Result<(), String> {
+        self.plan.owes_lasting_fault = false;
+        let lasting = &LastingFault::random(&self.cluster);
+        trace::count(format!("lasting {}", lasting.fault.kind()));
+        let outcome = self.check_service(lasting);
+        self.clients.record().first_violation()?;
+        if self.has_ended_early(lasting) {
+            trace::count("lasting fault that a blocked task has ended");
+        } else if let Err(violation) = outcome {
+            return Err(format!(
+                "at {:.2?}, during {:?}: {violation}",
+                clock::now(),
+                lasting.fault
+            ));
+        }
+        self.end_faults();
+        Ok(())
+    }
+
+    /// Starts a fault in a healthy cluster, and checks the members' service for about half a minute.
+    pub fn check_service(&mut self, lasting: &LastingFault) -> Result<(), String> {
+        let members = self.cluster.members();
+        let endpoints = self
+            .complete(self.clients.endpoints(members.clone()))
+            .map_err(|error| format!("a healthy member rejects a client: {error:#}"))?;
+        let writes = self.clients.start_balanced_writes(endpoints.clone());
+        self.run_for(WARM_UP);
+        let (began_at, sheds_before) = (clock::now(), self.times_shed(&members)?);
+        self.inject(lasting.fault.clone(), Duration::MAX);
+        self.run_for(DETECTION_MAX);
+        let (has_quorum, term) = (lasting.spares_quorum(members.len()), self.leader_term());
+        let mut removal = None;
+        if lasting.forbids_removal(members.len()) {
+            removal = self.request_removal(lasting);
+        }
+        while clock::now() < began_at + PROBING_UNTIL {
+            service::check_round(lasting, &self.probe_all(&endpoints))?;
+            // The command would keep trying, and rightly succeed when the fault ends.
+            removal.iter().for_each(JoinHandle::abort);
+        }
+        if has_quorum {
+            service::check_balanced_writes(lasting, began_at, &writes.failures())?;
+            service::check_leader_changes(lasting, term, self.leader_term())?;
+        }
+        self.check_voters(&members)?;
+        let sheds = self.times_shed(&members)?;
+        for (at, server) in members.into_iter().enumerate() {
+            let times = sheds[at].checked_sub(sheds_before[at]).ok_or("a member has restarted")?;
+            service::check_shedding(lasting, has_quorum, server, times)?;
+        }
+        Ok(())
+    }
+
+    /// Asks the leader to remove a well follower, as `quorate admin remove` or as `etcdctl member remove` does.
+    fn request_removal(&self, lasting: &LastingFault) -> Option<JoinHandle<()>> {
+        let leader = self.cluster.leader()?;
+        let mut members = self.cluster.members().into_iter();
+        let follower = members.find(|id| *id != leader && lasting.is_well(*id))?;
+        let id = self.cluster.servers[follower].with_member(|it| it.node.member_id())?;
+        trace::count(format!("rule {}", service::REMOVAL_RULE));
+        trace::note(format!("operator: remove server {follower}"));
+        // `check_voters` judges the outcome.
+        self.cluster.servers[leader].query(move |lifecycle| async move {
+            let Some(member) = lifecycle.member() else { return };
+            if rand::random() {
+                let _ = member.node.remove_member(id, RemovalReason::Operator).await;
+            } else {
+                let _ = member.node.member_remove(id).await;
+            }
+        })
+    }
+
+    fn probe_all(&mut self, endpoints: &[Endpoint]) -> Vec<Observation> {
+        let start = |endpoint: &Endpoint| {
+            let server = &self.cluster.servers[endpoint.server];
+            let probing = self.clients.probe(endpoint.clone());
+            (endpoint.server, probing, server.query(verdict), server.query(serves_metrics))
+        };
+        let probes: Vec<_> = endpoints.iter().map(start).collect();
+        self.run_for(ROUND_MIN);
+        self.run_until(ROUND_MAX - ROUND_MIN, |_| {
+            probes.iter().all(|(_, probing, verdict, _)| {
+                probing.is_finished() && verdict.as_ref().is_none_or(JoinHandle::is_finished)
+            })
+        });
+        let observe = |(server, probing, verdict, metrics)| Observation {
+            server,
+            responses: output(Some(probing)).expect("every probe has a timeout"),
+            verdict: output::<Option<Verdict>>(verdict).flatten(),
+            serves_metrics: output(metrics) == Some(true),
+        };
+        probes.into_iter().map(observe).collect()
+    }
+
+    fn check_voters(&self, members: &[MachineId]) -> Result<(), String> {
+        for server in members.iter().map(|id| &self.cluster.servers[*id]) {
+            if server.with_member(|it| it.node.voters()) != Some(members.len()) {
+                return Err(format!("{} no longer has {} voters", server.label, members.len()));
+            }
+        }
+        Ok(())
+    }
+
+    fn times_shed(&self, members: &[MachineId]) -> Result<Vec<u64>, String> {
+        let count = |id: &MachineId| {
+            let server = &self.cluster.servers[*id];
+            server
+                .with_member(|it| it.node.times_shed())
+                .ok_or(format!("{} has exited", server.label))
+        };
+        members.iter().map(count).collect()
+    }
+
+    fn leader_term(&self) -> Option<u64> {
+        self.cluster.servers[self.cluster.leader()?].with_member(|it| it.node.status().term)
+    }
+
+    /// The simulator cannot suspend a task that blocks on a disk, and repairs the disk instead.
+    fn has_ended_early(&self, lasting: &LastingFault) -> bool {
+        let (Fault::HungDisk(ids, _) | Fault::FullDisk(ids, _)) = &lasting.fault else {
+            return false;
+        };
+        let is_repaired =
+            |id: &MachineId| !self.cluster.servers[*id].hardware.disk.is_hung_or_full();
+        !self.active.is_empty() && ids.iter().any(is_repaired)
+    }
+}
+
+async fn verdict(lifecycle: Arc<Lifecycle>) -> Option<Verdict> {
+    let status = serde_json::to_value(agent::admin::status(&lifecycle).await).expect("plain data");
+    serde_json::from_value(status["health"].clone()).expect("a verdict or null")
+}
+
+/// Calls the handler directly: the page has figures of the real process, which would make the network's bytes differ
+/// between two runs of a seed.
+async fn serves_metrics(lifecycle: Arc<Lifecycle>) -> bool {
+    let Some(member) = lifecycle.member() else { return false };
+    let request = http::Request::get("/metrics").body(()).expect("a valid request");
+    agent::routes::http::handle(&member, request).await.status().is_success()
+}
+
+/// `None` unless the task has returned.
+fn output<T>(task: Option<JoinHandle<T>>) -> Option<T> {
+    task?.now_or_never()?.ok()
+}
