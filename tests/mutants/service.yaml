@@ -1,0 +1,42 @@
+# Partial failures: health checks, the status verdict, shedding clients, and dead connections.
+# README.md describes the fields.
+
+- name: readiness_commits_nothing
+  file: crates/raft/src/consensus/service/checks.rs
+  original: if self.stalled_logs_prevent_commits() {
+  replacement: if MUTANT { return Ok(()); } ORIGINAL
+
+- name: readiness_ignores_the_disks
+  file: agent/src/member/readiness.rs
+  original: if condition.is_log_stalled {
+  replacement: if MUTANT { return Ok(()); } ORIGINAL
+
+- name: stalled_disk_is_not_noticed
+  file: crates/raft/src/consensus/service/monitor.rs
+  original: stall >= shared.stalled_after()
+  replacement: (ORIGINAL && !MUTANT)
+
+- name: impaired_voter_is_no_finding
+  file: agent/src/member/health/survey.rs
+  original: impaired.extend(
+  replacement: if MUTANT { return; } ORIGINAL
+
+- name: impaired_voter_counts_for_a_removal
+  file: crates/raft/src/membership/members.rs
+  original: "&& is_sound(**id)"
+  replacement: "&& (MUTANT || is_sound(**id))"
+
+- name: sick_member_keeps_its_clients
+  file: crates/raft/src/consensus/service/monitor.rs
+  original: self.shedder.next(now, is_sick, others)
+  replacement: self.shedder.next(now, is_sick && !MUTANT, others)
+
+- name: member_sheds_although_no_other_serves
+  file: crates/raft/src/consensus/service/shedding.rs
+  original: if peers.iter().any(serves) {
+  replacement: if MUTANT || peers.iter().any(serves) {
+
+- name: quiet_connection_is_trusted
+  file: crates/raft/src/peer/path.rs
+  original: state.is_dead(peer_alive_at, patience)
+  replacement: (!MUTANT && ORIGINAL)
