@@ -91,6 +91,8 @@ pub struct Member {
     pub largest_prefixes: largest_prefixes::LargestPrefixes,
     /// Lets one report for `quoratectl top` run at a time. Separate from `long_reads`, whose load it must diagnose.
     pub top_reports: Arc<Semaphore>,
+    /// Lets one status page survey the cluster at a time. Anyone may ask for the page, and a survey occupies the peers.
+    pub page_surveys: Semaphore,
     /// Records finished requests for `quoratectl top` and the audit log.
     pub recorder: Arc<request::RequestRecorder>,
     /// Rate-limits log lines about slow requests.
@@ -156,6 +158,7 @@ impl Member {
             usage_scans: Arc::new(Semaphore::new(1)),
             largest_prefixes: largest_prefixes::LargestPrefixes::default(),
             top_reports: Arc::new(Semaphore::new(1)),
+            page_surveys: Semaphore::new(1),
             recorder: Arc::default(),
             slow_lines: Limiter::default(),
             leadership: node.leadership(),

@@ -132,7 +132,10 @@ pub async fn admit(member: &Member, op: &Op) -> Result<(), Error> {
     if !member.disk_has_space() {
         // Log now, not at the next periodic check: the operator will look for the cause of this error.
         member.note_disk_space(false);
-        return Err(Error::NoSpace);
+        // The client would not repeat the write, and the follower gets the entry whoever proposes it.
+        if !member.node.can_begin_to_shed() {
+            return Err(Error::NoSpace);
+        }
     }
     let backend = member.node.backend();
     let used_bytes = backend.size_bytes().saturating_sub(backend.free_page_bytes());

@@ -81,15 +81,28 @@ pub async fn check_apart_from_disk_space(member: &Member) -> Result<(), NotReady
     check_condition(member, member.node.check_disks().await)
 }
 
-fn check_condition(member: &Member, condition: Condition) -> Result<(), NotReady> {
+/// Why this member cannot keep up with the cluster, if that is known without a write. A linearizable read would then
+/// only wait for its timeout.
+pub fn known_impairment(member: &Member) -> Option<NotReady> {
+    impairment(member.node.condition())
+}
+
+fn impairment(condition: Condition) -> Option<NotReady> {
     if condition.is_log_stalled {
-        return Err(NotReady::LogStalled);
+        return Some(NotReady::LogStalled);
     }
     if condition.is_database_stalled {
-        return Err(NotReady::DatabaseStalled);
+        return Some(NotReady::DatabaseStalled);
     }
     if condition.is_lagging {
-        return Err(NotReady::Lagging);
+        return Some(NotReady::Lagging);
+    }
+    None
+}
+
+fn check_condition(member: &Member, condition: Condition) -> Result<(), NotReady> {
+    if let Some(reason) = impairment(condition) {
+        return Err(reason);
     }
     if member.node.is_shedding() {
         return Err(NotReady::Shedding);

@@ -44,7 +44,10 @@ pub fn refuses_call(member: &Member, method: Method, headers: &HeaderMap) -> boo
         | Method::UsageV2
         | Method::Top => false,
         // That operator may have to log in first, which works while the member applies entries.
-        Method::Authenticate => !member.has_leader() || member.node.condition().is_lagging,
+        Method::Authenticate => {
+            let condition = member.node.condition();
+            condition.is_leaderless || condition.is_lagging
+        }
         Method::Watch | Method::RangeStream | Method::ElectionObserve => {
             shedding == Shedding::AllCalls
         }

@@ -13,7 +13,7 @@ use tokio::sync::watch;
 use super::activity::{Activity, CallBody};
 use super::http1_timeouts::{Ended, Timeouts};
 use super::listener::DRAIN_MAX;
-use super::shedding::{self, Shedding};
+use super::shedding::{self, HTTP1_DRAIN_MAX, Shedding};
 
 const BUFFER_BYTES_MAX: usize = 64 << 10;
 
@@ -42,15 +42,21 @@ pub async fn serve<S, H, F>(
         .serve_connection(stream, service)
         .with_upgrades();
     let mut connection = std::pin::pin!(connection);
-    tokio::select! {
+    let is_shed = tokio::select! {
         ended = timeouts.drive(connection.as_mut()) => match ended {
             Ended::Over | Ended::Slow => return,
-            Ended::Idle => {}
+            Ended::Idle => false,
         },
-        _ = stop.wait_for(|stop| *stop) => {}
-        () = shedding::calls_must_end(&mut shedding) => {}
-    }
+        _ = stop.wait_for(|stop| *stop) => false,
+        () = shedding::calls_must_end(&mut shedding) => true,
+    };
     connection.as_mut().graceful_shutdown();
+    if is_shed {
+        tokio::select! {
+            _ = tokio::time::timeout(HTTP1_DRAIN_MAX, connection.as_mut()) => return,
+            _ = stop.wait_for(|stop| *stop) => {}
+        }
+    }
     let _ = tokio::time::timeout(DRAIN_MAX, connection).await;
 }
 

@@ -21,6 +21,14 @@ pub(crate) const SETTINGS_DELAY: Duration = Duration::from_secs(1);
 /// fails.
 pub(crate) const READY_FOR: Duration = Duration::from_millis(250);
 
+/// How long the open calls of an HTTP/2 connection may continue under [`Shedding::AllCalls`]. A write through a
+/// lagging server may still succeed, and streams should move soon.
+pub(crate) const HTTP2_DRAIN_MAX: Duration = Duration::from_secs(5);
+
+/// The same for HTTP/1, whose clients take a closed connection for a refusal and repeat the request. It is longer than
+/// a write's default timeout, so a write that may have had an effect gets its error instead.
+pub(crate) const HTTP1_DRAIN_MAX: Duration = Duration::from_secs(10);
+
 /// Which calls a server sends to the other servers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Shedding {

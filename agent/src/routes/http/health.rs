@@ -29,7 +29,9 @@ async fn failure(member: &Member, query: &Query<'_>, serializable: bool) -> Opti
     if !serializable && !member.has_leader() {
         return alarm(member, query).or_else(|| Some("RAFT NO LEADER".to_owned()));
     }
-    let read = probes::read(member, serializable).await;
+    // With a known impairment, the check of writes fails at once.
+    let is_local = serializable || readiness::known_impairment(member).is_some();
+    let read = probes::read(member, is_local).await;
     if let Some(alarm) = alarm(member, query) {
         return Some(alarm);
     }

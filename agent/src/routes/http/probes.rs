@@ -131,7 +131,14 @@ pub fn find(path: &str) -> Option<Probe> {
 /// Runs the checks that are not excluded. Details are always listed on failure, and on request otherwise.
 pub async fn answer(member: &Member, probe: Probe, query: &Query<'_>) -> Response<Answer> {
     let (mut lines, mut healthy) = (String::new(), true);
-    let is_asked = |check: &Check| !check.is_excluded(query);
+    // If `writable` is going to fail at once, the response does not wait for the timeout of a read.
+    let is_impaired = probe.checks.contains(&Check::Writable)
+        && !Check::Writable.is_excluded(query)
+        && readiness::known_impairment(member).is_some();
+    let is_asked = |check: &Check| {
+        let is_skipped = is_impaired && *check == Check::LinearizableRead;
+        !check.is_excluded(query) && !is_skipped
+    };
     // This read comes first, so that the other checks judge the state that it has caught up with.
     let mut linearizable = None;
     if probe.checks.contains(&Check::LinearizableRead) && is_asked(&Check::LinearizableRead) {

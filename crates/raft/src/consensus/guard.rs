@@ -42,7 +42,7 @@ pub(crate) async fn guard(shared: Arc<Shared>) {
         shared.allow_campaign(campaign == Verdict::Allowed || is_last_resort);
         let must_resign = current.is_self && !participation.may(Action::KeepLeadership);
         has_failed = must_resign && !resign(&shared, campaign, has_failed).await;
-        let is_stuck = has_failed && campaign == Verdict::LastResort;
+        let is_stuck = has_failed && is_corrupt(&shared);
         shared.waits.set(CORRUPT_LEADER, is_stuck.then(|| CORRUPT_LEADER_MESSAGE.to_owned()));
         let awaits_others =
             campaign == Verdict::LastResort && current.leader.is_none() && !is_last_resort;
@@ -51,7 +51,7 @@ pub(crate) async fn guard(shared: Arc<Shared>) {
             _ = leadership.changed() => {}
             () = sleep(RESIGN_RETRY), if has_failed => {}
             () = sleep(LAST_RESORT_AFTER), if awaits_others => {
-                tracing::warn!("this member is corrupt but campaigns because no other member was elected leader");
+                tracing::warn!("{}, but it campaigns because no other member was elected leader", impairment(&shared));
                 is_last_resort = true;
             }
         }
@@ -61,9 +61,11 @@ pub(crate) async fn guard(shared: Arc<Shared>) {
 /// Returns whether another member has taken over. A failure is logged unless it `is_retry`.
 async fn resign(shared: &Shared, campaign: Verdict, is_retry: bool) -> bool {
     let (cause, unfit) = match campaign {
-        // This member could be elected again, so leadership stays here if no member is better off.
-        Verdict::Allowed => (impairment(shared), shared.members_unfit_to_lead().await),
-        Verdict::LastResort => ("this member is corrupt", Vec::new()),
+        Verdict::LastResort if is_corrupt(shared) => (impairment(shared), Vec::new()),
+        // Leadership stays here if no other member is better off.
+        Verdict::Allowed | Verdict::LastResort => {
+            (impairment(shared), shared.members_unfit_to_lead().await)
+        }
         Verdict::Denied => ("this member takes no part in raft", Vec::new()),
     };
     let outcome = shared.resign(&unfit).await;
@@ -77,12 +79,20 @@ async fn resign(shared: &Shared, campaign: Verdict, is_retry: bool) -> bool {
     outcome.is_ok()
 }
 
+/// Why this member should not lead, for a log line.
 fn impairment(shared: &Shared) -> &'static str {
     match shared.local.machine.participation.objection(Action::KeepLeadership) {
-        Some(Restriction::DiskStalled) => "a disk is stalled",
+        Some(Restriction::Corrupt) => "this member is corrupt",
+        Some(Restriction::DiskStalled) => "this member has a stalled disk",
         Some(Restriction::Lagging) => "this member lags behind the others",
         _ => "the disk is full",
     }
+}
+
+/// Of the restrictions that deny leadership, corruption is listed first.
+fn is_corrupt(shared: &Shared) -> bool {
+    shared.local.machine.participation.objection(Action::KeepLeadership)
+        == Some(Restriction::Corrupt)
 }
 
 impl Shared {

@@ -253,12 +253,15 @@ impl Controller {
     }
 
     /// The remaining live voters must form a quorum of the remaining voters. Otherwise neither the removal nor
-    /// anything after it could be committed. An impaired voter counts only for the removal of another impaired one.
+    /// anything after it could be committed. An impaired voter does not count for the removal of a sound voter.
     pub(crate) async fn check_majority_without(&self, member: u64) -> Result<(), Error> {
         let membership = self.shared.membership();
         let others: Vec<u64> = membership.voter_ids().filter(|id| *id != member).collect();
-        let impaired = self.impaired_voters().await;
-        let is_sound = |id: u64| !impaired.contains(&id) || impaired.contains(&member);
+        let is_voter = membership.voter_ids().any(|id| id == member);
+        let impaired = if is_voter { self.impaired_voters().await } else { Vec::new() };
+        // The quorum does not depend on an impaired voter any more than before if a faulty voter is removed.
+        let is_faulty = impaired.contains(&member) || self.liveness_of(member) == Liveness::Silent;
+        let is_sound = |id: u64| is_faulty || !impaired.contains(&id);
         let began: BTreeMap<_, _> =
             others.iter().map(|id| (*id, self.shared.progress_of(*id))).collect();
         // A member whose disk hangs still responds.
@@ -284,14 +287,24 @@ impl Controller {
         let _ = self.shared.commit_empty_entry(self.shared.election_timeout).await;
         let limit = self.shared.disk_check_max() + DISK_CHECK_ROUND_TRIP;
         let membership = self.shared.membership();
-        let responsive =
-            membership.voter_ids().filter(|id| self.liveness_of(*id) != Liveness::Silent);
-        let checks = responsive.map(async |id| {
-            let checking = self.shared.call(id, CHECK_DISKS, Bytes::new(), limit);
-            let mut response = tokio::time::timeout(limit, checking).await.ok()?.ok()?;
+        let checks = membership.voter_ids().map(async |id| {
+            let checking =
+                tokio::time::timeout(limit, self.shared.call(id, CHECK_DISKS, Bytes::new(), limit));
+            let mut response = tokio::select! {
+                biased;
+                () = self.turns_silent(id) => return None,
+                response = checking => response.ok()?.ok()?,
+            };
             Condition::parse(&mut response).ok()?.is_impaired().then_some(id)
         });
         join_all(checks).await.into_iter().flatten().collect()
+    }
+
+    /// Returns once `member` counts as silent. The caller bounds the wait.
+    async fn turns_silent(&self, member: u64) {
+        while self.liveness_of(member) != Liveness::Silent {
+            tokio::time::sleep(CONTACT_POLL_INTERVAL).await;
+        }
     }
 
     /// Whether enough members respond to a heartbeat from now on, within an election timeout. Earlier responses do

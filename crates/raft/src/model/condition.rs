@@ -15,7 +15,7 @@ pub struct Condition {
     pub is_disk_full: bool,
     /// The member has not applied an entry that a peer had applied several seconds ago.
     pub is_lagging: bool,
-    /// The member has known no leader for longer than an election takes.
+    /// The member has had no leader, or none whose responses arrive in time, for longer than an election takes.
     pub is_leaderless: bool,
     /// The member is a voter that accepts clients, and nothing known keeps a write through it from committing.
     pub serves: bool,

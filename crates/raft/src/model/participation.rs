@@ -139,8 +139,15 @@ impl Restriction {
                 Connect | Vote | Campaign | Replicate | Heartbeat | Lead | KeepLeadership | Propose | ReadIndex
                 | CallMembers | SendSnapshot | AcceptClients => Allowed,
             },
+            // The member would give up leadership at once, and cost the cluster a second election.
+            Self::DiskStalled => match action {
+                KeepLeadership => Denied,
+                Campaign => LastResort,
+                Connect | Vote | Replicate | Heartbeat | Lead | Propose | ReadIndex | CallMembers | SendSnapshot
+                | AcceptClients | ServeKeys => Allowed,
+            },
             // As the leader, the member would block writes for the whole cluster.
-            Self::DiskFull | Self::DiskStalled | Self::Lagging => match action {
+            Self::DiskFull | Self::Lagging => match action {
                 KeepLeadership => Denied,
                 Connect | Vote | Campaign | Replicate | Heartbeat | Lead | Propose | ReadIndex | CallMembers
                 | SendSnapshot | AcceptClients | ServeKeys => Allowed,

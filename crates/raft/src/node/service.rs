@@ -54,6 +54,16 @@ impl Node {
         self.shedding_now() != Shedding::Off
     }
 
+    /// Whether this member is a follower that is about to send its clients away if it is sick: another voter serves,
+    /// and the next assessment is due within a quarter of a second.
+    pub fn can_begin_to_shed(&self) -> bool {
+        if self.is_shedding() || self.leadership.borrow().is_self {
+            return false;
+        }
+        let serves = |voter| self.shared.peer_condition(voter).is_some_and(|it| it.serves);
+        self.shared.membership().voter_ids().any(serves)
+    }
+
     /// How often this process has begun to send its clients to the other members.
     pub fn times_shed(&self) -> u64 {
         self.shared.service.times_shed()

@@ -8,6 +8,8 @@ pub struct WriterProgress {
     /// Rises many times within a long transaction, so a value that stands still while the writer is busy means that
     /// one system call has not returned.
     pub steps: u64,
+    /// The bytes that the current step may have to copy or free, if that is all it does; otherwise 0.
+    pub step_bytes: u64,
     /// The commits, syncs and other requests that the writer has completed.
     pub completed: u64,
     /// The writer is at work, as opposed to waiting for its queue.
@@ -18,6 +20,7 @@ pub struct WriterProgress {
 #[derive(Debug, Default)]
 pub(super) struct ProgressCounters {
     steps: AtomicU64,
+    step_bytes: AtomicU64,
     completed: AtomicU64,
     is_busy: AtomicBool,
 }
@@ -29,6 +32,12 @@ impl ProgressCounters {
     }
 
     pub(super) fn step(&self) {
+        self.step_over(0);
+    }
+
+    /// Begins a step whose time grows with `bytes`.
+    pub(super) fn step_over(&self, bytes: u64) {
+        self.step_bytes.store(bytes, Ordering::Relaxed);
         self.steps.fetch_add(1, Ordering::Relaxed);
     }
 
@@ -41,6 +50,7 @@ impl ProgressCounters {
         let is_busy = self.is_busy.load(Ordering::Acquire);
         WriterProgress {
             steps: self.steps.load(Ordering::Relaxed),
+            step_bytes: self.step_bytes.load(Ordering::Relaxed),
             completed: self.completed.load(Ordering::Relaxed),
             is_busy,
         }

@@ -363,7 +363,7 @@ impl Writer {
     /// next transaction restarts the file. An open snapshot reader prevents that, and the file grows until it is
     /// closed.
     fn checkpoint(&mut self) -> Result<(), BackendError> {
-        self.shared.progress.step();
+        self.begin_checkpoint_step();
         let is_all = |row: &rusqlite::Row<'_>| Ok(row.get::<_, i64>(1)? == row.get::<_, i64>(2)?);
         let outcome = self.connection.query_row("PRAGMA wal_checkpoint(PASSIVE)", [], is_all);
         self.checkpointed_pages = match outcome {
@@ -379,6 +379,11 @@ impl Writer {
             }
             outcome => outcome,
         }
+    }
+
+    /// After a long read, one checkpoint copies all that was written meanwhile.
+    fn begin_checkpoint_step(&self) {
+        self.shared.progress.step_over(self.wal_pages.load(Ordering::Relaxed) * PAGE_BYTES);
     }
 
     /// Publishes the size of the database, including pages that are still in the write-ahead file.
@@ -399,6 +404,7 @@ impl Writer {
 
     /// Activates a received database. All earlier batches are committed by now, and the snapshot supersedes them.
     fn install(&mut self, received: Received) -> Result<(), BackendError> {
+        let old_bytes = self.shared.allocated_bytes.load(Ordering::Relaxed);
         let directory = &self.shared.directory;
         let number = self.shared.view.read().generation.number + 1;
         let path = make_current(directory, &received.path, number)?;
@@ -421,6 +427,7 @@ impl Writer {
         self.note_size()?;
         self.shared.state.lock().membership = received.membership.clone();
         self.sync()?;
+        self.shared.progress.step_over(old_bytes);
         remove_state(&self.shared.directory, old.number)
     }
 }

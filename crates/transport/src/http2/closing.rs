@@ -3,10 +3,11 @@
 use std::future::pending;
 
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::activity::Activity;
-use crate::shedding::{self, Shedding};
+use crate::listener::DRAIN_MAX;
+use crate::shedding::{self, HTTP2_DRAIN_MAX, Shedding};
 
 /// The events that end one connection.
 pub struct Closing {
@@ -18,17 +19,11 @@ pub struct Closing {
     pub ready_until: Option<Instant>,
 }
 
-/// What becomes of the calls that are open at the GOAWAY.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum OpenCalls {
-    /// They continue until [`Closing::calls_must_end`].
-    Continue,
-    End,
-}
-
 impl Closing {
-    /// Returns when it is time for the GOAWAY.
-    pub(super) async fn go_away(&mut self, activity: &Activity) -> OpenCalls {
+    /// Returns when it is time for the GOAWAY, with the state that has caused it; [`Shedding::Off`] if the server stops.
+    /// A connection that was opened under [`Shedding::AllCalls`] has only calls that may continue, and gets
+    /// [`Shedding::NewCalls`].
+    pub(super) async fn go_away(&mut self, activity: &Activity) -> Shedding {
         loop {
             let ready_until = self.ready_until.take();
             let has_been_ready = async {
@@ -37,26 +32,36 @@ impl Closing {
             };
             tokio::select! {
                 biased;
-                _ = self.stop.wait_for(|stop| *stop) => return OpenCalls::End,
+                _ = self.stop.wait_for(|stop| *stop) => return Shedding::Off,
                 state = shedding::next(&mut self.shedding) => {
                     if state == Shedding::AllCalls {
-                        return OpenCalls::End;
+                        return state;
                     }
                 }
                 () = activity.refusing.notified() => {}
                 () = has_been_ready => {}
             }
             if *self.shedding.borrow() != Shedding::Off {
-                return OpenCalls::Continue;
+                return Shedding::NewCalls;
             }
         }
     }
 
-    /// Returns when the calls that have outlived the GOAWAY must end too.
-    pub(super) async fn calls_must_end(&mut self) {
+    /// Returns when the calls that have outlived the GOAWAY must end too. `cause` is the result of [`Self::go_away`].
+    pub(super) async fn drained(&mut self, cause: Shedding) {
+        let stopped = async {
+            let _ = self.stop.wait_for(|stop| *stop).await;
+            sleep(DRAIN_MAX).await;
+        };
+        let shed = async {
+            if cause != Shedding::AllCalls {
+                shedding::calls_must_end(&mut self.shedding).await;
+            }
+            sleep(HTTP2_DRAIN_MAX).await;
+        };
         tokio::select! {
-            _ = self.stop.wait_for(|stop| *stop) => {}
-            () = shedding::calls_must_end(&mut self.shedding) => {}
+            () = stopped => {}
+            () = shed => {}
         }
     }
 }

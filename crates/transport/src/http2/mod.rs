@@ -18,12 +18,10 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::io::{AsyncRead, AsyncWrite};
 
 pub use self::closing::Closing;
-use self::closing::OpenCalls;
 use self::compat::{CompatStream, Pings};
 use self::inline_executor::InlineExecutor;
 pub use self::write_coalescing::WriteCoalescer;
 use super::activity::{Activity, CallBody};
-use super::listener::DRAIN_MAX;
 use super::scheduling::in_turn_if;
 
 const STREAM_WINDOW_BYTES: u32 = 1 << 20;
@@ -69,19 +67,16 @@ pub async fn serve<S, H, F>(
     let service = service_fn(|request| handler(request, activity.clone()));
     let io = TokioIo::new(coalescer.clone());
     let mut connection = std::pin::pin!(builder(settings).serve_connection(io, service));
-    let open_calls = tokio::select! {
+    let cause = tokio::select! {
         () = in_turn_if(|| activity.is_woken_among_others(), coalescer.drive(connection.as_mut())) => return,
-        open_calls = closing.go_away(&activity) => open_calls,
+        cause = closing.go_away(&activity) => cause,
     };
     connection.as_mut().graceful_shutdown();
     activity.close();
-    if open_calls == OpenCalls::Continue {
-        tokio::select! {
-            () = coalescer.drive(connection.as_mut()) => return,
-            () = closing.calls_must_end() => {}
-        }
+    tokio::select! {
+        () = coalescer.drive(connection) => {}
+        () = Box::pin(closing.drained(cause)) => {}
     }
-    let _ = tokio::time::timeout(DRAIN_MAX, coalescer.drive(connection)).await;
 }
 
 fn builder(settings: &Settings) -> http2::Builder<InlineExecutor> {

@@ -84,7 +84,13 @@ pub async fn one_is_full(kubelet: Kubelet) {
     let ids = kubelet.start(&pods).await;
     let full = leader(&pods).await;
     kubelet.start_clock();
-    is_refused(&full).await;
+    until("the pod sends its clients to the others", async || {
+        full.volume().fill();
+        // The member finds the disk full when it next writes.
+        let _ = put(&full, 1).await;
+        full.log().contains("sending clients to the other members").then_some(())
+    })
+    .await;
     let others = without(&pods, &full);
     leader(&others).await;
     kubelet.record("another leads");
@@ -102,19 +108,30 @@ pub async fn all_are_full(kubelet: Kubelet) {
     let ids = kubelet.start(&pods).await;
     put(&pods[0], 1).await.unwrap();
     for pod in &pods {
-        is_refused(pod).await;
+        is_refused(pod, &pods).await;
     }
     for pod in &pods {
         until("a read", async || read(pod, 0).await.ok().filter(|found| found.count == 1)).await;
     }
-    until("the leader is ready", async || leader(&pods).await.is_ready().await.then_some(())).await;
+    until("the leader stays in the Service for reads and deletions", async || {
+        leader(&pods)
+            .await
+            .get("/readyz?exclude=disk_space")
+            .await
+            .filter(|page| page.status.is_success())
+    })
+    .await;
     resumes(&kubelet, &pods, &ids).await;
 }
 
-/// Keeps filling any space that the member frees, until it rejects a write.
-async fn is_refused(pod: &Pod) {
+/// Keeps filling any space that the members free, until `pod` rejects a write.
+async fn is_refused(pod: &Pod, all: &[Pod]) {
     until("a write is refused", async || {
-        pod.volume().fill();
+        all.iter().for_each(|pod| pod.volume().fill());
+        // The members find their disks full when they next write, which a health check makes them do.
+        for pod in all {
+            pod.get("/health").await;
+        }
         (put(pod, 1).await == Err(Code::ResourceExhausted)).then_some(())
     })
     .await;

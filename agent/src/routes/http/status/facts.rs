@@ -70,6 +70,7 @@ pub struct MemberFacts {
 impl Facts {
     /// Collects the local state and the other members' reports.
     pub async fn gather(member: &Member) -> Self {
+        let _turn = member.page_surveys.acquire().await;
         let Survey { facts: view, members: mut surveyed, .. } = Survey::gather(member).await;
         surveyed.sort_by(|one, other| one.info.name.cmp(&other.info.name));
         let infos: Vec<_> = surveyed.iter().map(|one| one.info.clone()).collect();

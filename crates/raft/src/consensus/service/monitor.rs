@@ -18,11 +18,19 @@ use crate::model::participation::{Action, Restriction};
 /// The pause between two assessments.
 pub(super) const MONITOR_PAUSE: Duration = Duration::from_millis(250);
 
-/// A member that is this far behind a peer in applying is lagging. Up to this lag, the leader slows writes for it.
-const LAGGING_AFTER: Duration = Duration::from_secs(5);
+/// A member that is this far behind a peer in applying is lagging. Less than the 5 s after which many clients give up.
+const LAGGING_AFTER: Duration = Duration::from_secs(4);
 
-/// A member without a leader is leaderless after one election timeout, and at least after this time.
-const LEADERLESS_AFTER_MIN: Duration = Duration::from_secs(1);
+/// A member is leaderless after two election timeouts without a responsive leader, which is longer than an election,
+/// and at least after this time.
+const LEADERLESS_AFTER_MIN: Duration = Duration::from_secs(2);
+
+/// The most that one pause adds to that time. A process that was suspended has not had a chance to find its leader.
+const PAUSE_COUNTED_MAX: Duration = Duration::from_millis(750);
+
+/// The speed of a slow but sound disk, and the longest that one large checkpoint may take before it counts as a stall.
+const COPY_BYTES_PER_SECOND: u64 = 20 << 20;
+const COPY_ALLOWANCE_MAX: Duration = Duration::from_secs(60);
 
 /// Runs until the node stops.
 pub(crate) async fn monitor_service(shared: Arc<Shared>) {
@@ -48,8 +56,9 @@ struct Monitor {
     log: StallDetector,
     database: StallDetector,
     lag: LagDetector,
-    /// When this member last knew a leader, or started.
-    led_at: Instant,
+    /// How long this member has had no responsive leader.
+    leaderless_for: Duration,
+    assessed_at: Instant,
     shedder: Shedder,
     /// The result of the previous assessment.
     previous: Condition,
@@ -61,7 +70,8 @@ impl Monitor {
             log: StallDetector::default(),
             database: StallDetector::default(),
             lag: LagDetector::default(),
-            led_at: now,
+            leaderless_for: Duration::ZERO,
+            assessed_at: now,
             shedder: Shedder::new(now),
             previous: Condition::default(),
         }
@@ -74,7 +84,7 @@ impl Monitor {
         let peers: Vec<PeerState> = other_voters.map(|id| shared.peer_state(id)).collect();
         let is_voter = membership.voter_ids().any(|id| id == own);
 
-        let mut condition = self.observe(shared, now);
+        let mut condition = self.observe(shared, now, has_responsive_leader(shared, &peers));
         let own_logs = usize::from(is_voter && !condition.is_log_stalled);
         let working_logs = own_logs + peers.iter().filter(|peer| peer.stores_entries()).count();
         condition.has_write_quorum = working_logs > membership.voter_ids().count() / 2;
@@ -100,16 +110,21 @@ impl Monitor {
         publish(shared, shedding, condition);
     }
 
-    /// The fields of the condition that depend on this member alone.
-    fn observe(&mut self, shared: &Shared, now: Instant) -> Condition {
+    /// The fields of the condition that say whether this member is sick.
+    fn observe(&mut self, shared: &Shared, now: Instant, has_leader: bool) -> Condition {
         let writer = shared.local.machine.backend.writer_progress();
         let log_stall = self.log.listen(shared.write_progress.write_counts(), now, MONITOR_PAUSE);
         let database_stall =
             self.database.listen((writer.steps, writer.is_busy), now, MONITOR_PAUSE);
         let applied = shared.local.machine.applied_index().unwrap_or_default();
-        if shared.leadership.borrow().leader.is_some() {
-            self.led_at = now;
+        let is_behind = self.lag.is_lagging(now, applied, shared.highest_applied_by_peers());
+        let pause = now - std::mem::replace(&mut self.assessed_at, now);
+        if has_leader {
+            self.leaderless_for = Duration::ZERO;
+        } else {
+            self.leaderless_for += pause.min(PAUSE_COUNTED_MAX);
         }
+        let database_stall = database_stall.saturating_sub(copy_allowance(writer.step_bytes));
         // After a pause of this process the detector starts again, but a stall ends only when the disk makes progress.
         let is_stalled = |was_stalled: bool, detector: &StallDetector, stall: Duration| {
             stall >= shared.stalled_after() || (was_stalled && detector.has_not_advanced())
@@ -122,11 +137,30 @@ impl Monitor {
                 database_stall,
             ),
             is_disk_full: !shared.has_disk_space(),
-            is_lagging: self.lag.is_lagging(now, applied, shared.highest_applied_by_peers()),
-            is_leaderless: now - self.led_at >= shared.election_timeout.max(LEADERLESS_AFTER_MIN),
+            // Without a leader, no member can catch up.
+            is_lagging: is_behind && shared.leadership.borrow().leader.is_some(),
+            is_leaderless: self.leaderless_for
+                >= LEADERLESS_AFTER_MIN.max(2 * shared.election_timeout),
             ..Condition::default()
         }
     }
+}
+
+/// Whether there is a leader, and echoes between this member and the leader get through. On a congested link or a
+/// starved CPU they do not, although raft's messages still trickle in. `peers` are the other voters.
+fn has_responsive_leader(shared: &Shared, peers: &[PeerState]) -> bool {
+    let Some(leader) = shared.leadership.borrow().leader else { return false };
+    if leader.0 != shared.local.member {
+        return shared.peer_state(leader.0).responds();
+    }
+    let voters = peers.len() + 1;
+    let responsive = 1 + peers.iter().filter(|peer| peer.responds()).count();
+    responsive > voters / 2
+}
+
+/// The extra time for a step of the database's writer that copies or frees this many bytes.
+fn copy_allowance(bytes: u64) -> Duration {
+    COPY_ALLOWANCE_MAX.min(Duration::from_secs(bytes / COPY_BYTES_PER_SECOND))
 }
 
 /// Whether there is a leader that can commit, as far as this member knows.
@@ -203,18 +237,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn member_lags_once_it_is_five_seconds_behind_however_few_the_entries() {
+    fn member_lags_once_it_is_four_seconds_behind_however_few_the_entries() {
         let (start, mut detector) = (Instant::now(), LagDetector::default());
         let mut is_lagging = |second, applied, by_peers| {
             detector.is_lagging(start + Duration::from_secs(second), applied, by_peers)
         };
         for second in 0..20_u64 {
-            assert!(!is_lagging(second, second.saturating_sub(4) * 1000, second * 1000));
+            assert!(!is_lagging(second, second.saturating_sub(3) * 1000, second * 1000));
         }
-        for second in 20..25 {
+        for second in 20..24 {
             assert!(!is_lagging(second, 20_000, 20_001));
         }
-        assert!(is_lagging(25, 20_000, 20_001));
-        assert!(!is_lagging(26, 20_001, 20_001));
+        assert!(is_lagging(24, 20_000, 20_001));
+        assert!(!is_lagging(25, 20_001, 20_001));
     }
 }

@@ -35,6 +35,11 @@ pub(super) enum PeerState {
 }
 
 impl PeerState {
+    /// Whether the peer's echo responses arrive in time.
+    pub(super) fn responds(self) -> bool {
+        matches!(self, Self::Reports(_) | Self::Responds)
+    }
+
     /// Whether the peer can be expected to acknowledge new entries.
     pub(super) fn stores_entries(self) -> bool {
         match self {
@@ -91,11 +96,10 @@ impl Shared {
         self.peer_condition(peer).is_some_and(Condition::is_impaired)
     }
 
-    /// The highest index that a peer has recently reported as applied; 0 without such a report.
+    /// The highest index that a peer has reported as applied; 0 without a report. An old report counts too, because
+    /// the congestion that delays entries also delays echoes.
     pub(super) fn highest_applied_by_peers(&self) -> u64 {
-        let limit = SILENT_AFTER_TIMEOUTS * self.election_timeout;
         let reports = self.service.peers.0.lock();
-        let recent = reports.values().filter(|report| report.received.elapsed() < limit);
-        recent.map(|report| report.applied).max().unwrap_or_default()
+        reports.values().map(|report| report.applied).max().unwrap_or_default()
     }
 }

@@ -109,6 +109,17 @@ async fn only_the_sick_voter_is_removed_beside_a_disk_that_hangs_unnoticed() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn dead_voter_is_removed_beside_an_impaired_one() {
+    let members = serving_cluster().await;
+    let [leading, sick, dead] = [0, 1, 2].map(|at| &members[at].node);
+    let _hang = hang_database(sick);
+    dead.kill().await;
+    until("it is stalled", || sick.condition().is_database_stalled).await;
+    remove(leading, dead.member_id()).await;
+    put(leading, "k", "v").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn single_member_finds_its_hung_disk_and_keeps_its_clients() {
     let (_, members) = cluster(1, 100_000, 100_000).await;
     introduce(&members).await;

@@ -100,6 +100,7 @@ impl Writer {
         self.sync()?;
         let at = |error| BackendError::sqlite("shrinking", &self.path, &error);
         self.connection.busy_timeout(READS_WAIT).map_err(at)?;
+        self.begin_checkpoint_step();
         let checkpoint = "PRAGMA wal_checkpoint(TRUNCATE)";
         let outcome = self.connection.query_row(checkpoint, [], |row| row.get::<_, bool>(0));
         self.connection.busy_timeout(schema::BUSY_TIMEOUT).map_err(at)?;
