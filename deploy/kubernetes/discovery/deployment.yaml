@@ -57,7 +57,7 @@ spec:
             timeoutSeconds: 10
             failureThreshold: 12
           readinessProbe:
-            httpGet: {path: /readyz, port: client}
+            httpGet: {path: "/readyz?exclude=disk_space", port: client}
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 3
