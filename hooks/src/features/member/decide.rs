@@ -225,7 +225,7 @@ pub fn obstacle_to_stop(facts: &Facts, agent: &AgentStatus) -> Option<String> {
         return None;
     }
     let others = other_voters(agent, |voter| voter.is_alive == Some(true));
-    // The member stops for good, so it counts as serving: an impairment might have passed.
+    // The member is removed, so it counts as serving: an impairment might have passed.
     let remedy = match may_stop(VoterState::Serving, &others) {
         StopVerdict::Safe | StopVerdict::OtherFault(..) => return None,
         StopVerdict::LosesQuorum(unit, VoterState::Impaired(impairment)) => {
