@@ -28,8 +28,8 @@
 
 - name: sick_member_keeps_its_clients
   file: crates/raft/src/consensus/service/monitor.rs
-  original: self.shedder.next(now, is_sick, others)
-  replacement: self.shedder.next(now, is_sick && !MUTANT, others)
+  original: self.shedder.next(now, is_sick, probes_pass, others)
+  replacement: self.shedder.next(now, is_sick && !MUTANT, probes_pass, others)
 
 - name: member_sheds_although_no_other_serves
   file: crates/raft/src/consensus/service/shedding.rs

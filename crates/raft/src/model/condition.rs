@@ -13,7 +13,8 @@ pub struct Condition {
     pub is_database_stalled: bool,
     /// The raft log or the database cannot grow.
     pub is_disk_full: bool,
-    /// The member has not applied an entry that a peer had applied several seconds ago.
+    /// The member has not applied an entry that a peer had applied several seconds ago, or writes through it take
+    /// seconds while the leader commits promptly.
     pub is_lagging: bool,
     /// The member has had no leader, or none whose responses arrive in time, for longer than an election takes.
     pub is_leaderless: bool,
@@ -21,6 +22,8 @@ pub struct Condition {
     pub serves: bool,
     /// The voters that the member reaches, and whose raft log is not stalled, are a quorum.
     pub has_write_quorum: bool,
+    /// The member leads, serves, and has applied every entry that was in its raft log a second ago.
+    pub commits_promptly: bool,
 }
 
 impl Condition {
@@ -30,7 +33,7 @@ impl Condition {
     }
 }
 
-/// One byte, with the first field in the lowest bit. Unknown bits are ignored.
+/// One byte, with the first field in the lowest bit.
 impl Wire for Condition {
     fn put(&self, buffer: &mut BytesMut) {
         let fields = [
@@ -41,6 +44,7 @@ impl Wire for Condition {
             self.is_leaderless,
             self.serves,
             self.has_write_quorum,
+            self.commits_promptly,
         ];
         let bits: u8 = (0..).zip(fields).map(|(bit, is_set)| u8::from(is_set) << bit).sum();
         bits.put(buffer);
@@ -57,6 +61,7 @@ impl Wire for Condition {
             is_leaderless: is_set(4),
             serves: is_set(5),
             has_write_quorum: is_set(6),
+            commits_promptly: is_set(7),
         })
     }
 }
@@ -66,10 +71,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_bit_keeps_its_meaning_and_the_unknown_one_is_ignored() {
+    fn every_bit_keeps_its_meaning() {
         for bits in 0..=u8::MAX {
             let condition = Condition::parse(&mut Bytes::from(vec![bits])).expect("one byte");
-            assert_eq!(condition.to_bytes()[..], [bits & 0x7f]);
+            assert_eq!(condition.to_bytes()[..], [bits]);
             assert_eq!(condition.is_impaired(), bits & 0x0f != 0);
         }
     }

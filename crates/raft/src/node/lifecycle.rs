@@ -31,7 +31,9 @@ use crate::consensus::leadership::{Leadership, observe};
 use crate::consensus::peer_urls::note_peers;
 use crate::consensus::read_index::{ReadIndex, ReadIndexTask};
 use crate::consensus::retention::{LogLimits, make_snapshots};
-use crate::consensus::service::{ServiceState, commit_when_asked, monitor_service};
+use crate::consensus::service::{
+    ServiceState, commit_when_asked, monitor_service, probe_while_shedding,
+};
 use crate::consensus::watchdog::watch_disk;
 use crate::membership::Controller;
 use crate::membership::tasks;
@@ -257,6 +259,7 @@ fn spawn_tasks(
     tasks.spawn_boxed(watch_disk(shared.clone()));
     tasks.spawn_boxed(monitor_service(shared.clone()));
     tasks.spawn_boxed(commit_when_asked(shared.clone()));
+    tasks.spawn_boxed(probe_while_shedding(shared.clone()));
     for listener in listeners {
         tasks.spawn_boxed(serve(controller.clone(), listener));
     }

@@ -209,6 +209,17 @@ impl Waiters {
         self.in_flight.load(Ordering::Relaxed)
     }
 
+    /// The total size of the proposals that wait now.
+    pub(crate) fn bytes_in_flight(&self) -> usize {
+        self.bytes_in_flight.load(Ordering::Relaxed)
+    }
+
+    /// The deadline of the proposal that has waited longest. Scans all waiters.
+    pub(crate) fn earliest_deadline(&self) -> Option<Instant> {
+        let earliest_in = |shard: &Shard| shard.lock().values().map(|waiter| waiter.deadline).min();
+        self.shards.iter().filter_map(earliest_in).min()
+    }
+
     fn shard(&self, sequence: u64) -> &Shard {
         &self.shards[(sequence % SHARDS as u64) as usize]
     }

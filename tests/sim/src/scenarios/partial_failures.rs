@@ -17,6 +17,7 @@ pub const ALL: &[Scenario] = &[
     ("log_disk_of_a_follower_hangs", || disable(Fault::HungDisk, Disks::Log, follower)),
     ("database_disk_of_the_leader_hangs", || disable(Fault::HungDisk, Disks::Database, leader)),
     ("disk_of_a_follower_is_full", || disable(Fault::FullDisk, Disks::Both, follower)),
+    ("disk_of_a_follower_is_slower_than_its_clients_wait", disk_of_a_follower_is_very_slow),
     ("firewall_forgets_idle_connections", firewall_forgets_idle_connections),
 ];
 
@@ -32,6 +33,12 @@ fn disable(
     let lasting = LastingFault::disabling(fault(sick.clone(), disks), sick);
     assert_eq!(script.check_service(&lasting), Ok(()));
     script.expect_same_members(20, &before)
+}
+
+/// A write through the follower takes up to two fsyncs, although its disk never stalls.
+fn disk_of_a_follower_is_very_slow() -> Script {
+    let slow = |members, disks| Fault::SlowDisk(members, disks, Duration::from_millis(2600));
+    disable(slow, Disks::Log, follower)
 }
 
 /// No follower forwards a write for longer than the firewall remembers a connection.

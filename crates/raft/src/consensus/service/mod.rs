@@ -7,10 +7,11 @@ mod checks;
 mod monitor;
 mod peers;
 mod shedding;
+mod slow_writes;
 #[cfg(test)]
 mod tests;
 
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -21,6 +22,7 @@ use self::checks::Checks;
 pub(crate) use self::checks::commit_when_asked;
 pub(crate) use self::monitor::monitor_service;
 use self::peers::PeerReports;
+pub(crate) use self::slow_writes::probe_while_shedding;
 use crate::consensus::Shared;
 use crate::model::condition::Condition;
 
@@ -36,6 +38,8 @@ pub(crate) struct ServiceState {
     pub(crate) shedding: watch::Sender<Shedding>,
     /// Raised before `shedding` leaves [`Shedding::Off`].
     times_shed: AtomicU64,
+    /// While the member sheds its clients: whether its latest probes have all passed.
+    probes_pass: AtomicBool,
     checks: Checks,
 }
 

@@ -55,7 +55,9 @@ pub(crate) async fn monitor_service(shared: Arc<Shared>) {
 struct Monitor {
     log: StallDetector,
     database: StallDetector,
+    /// Compares the applied index with the peers', and with the end of the own raft log.
     lag: LagDetector,
+    commit_lag: LagDetector,
     /// How long this member has had no responsive leader.
     leaderless_for: Duration,
     assessed_at: Instant,
@@ -70,6 +72,7 @@ impl Monitor {
             log: StallDetector::default(),
             database: StallDetector::default(),
             lag: LagDetector::default(),
+            commit_lag: LagDetector::default(),
             leaderless_for: Duration::ZERO,
             assessed_at: now,
             shedder: Shedder::new(now),
@@ -83,23 +86,28 @@ impl Monitor {
         let other_voters = membership.voter_ids().filter(|id| *id != own);
         let peers: Vec<PeerState> = other_voters.map(|id| shared.peer_state(id)).collect();
         let is_voter = membership.voter_ids().any(|id| id == own);
+        // A learner and a member whose client ports are closed have no clients to send away.
+        let has_clients = is_voter && shared.local.may(Action::AcceptClients);
 
         let mut condition = self.observe(shared, now, has_responsive_leader(shared, &peers));
+        condition.is_lagging |= has_clients && shared.has_slow_write(now);
         let own_logs = usize::from(is_voter && !condition.is_log_stalled);
         let working_logs = own_logs + peers.iter().filter(|peer| peer.stores_entries()).count();
         condition.has_write_quorum = working_logs > membership.voter_ids().count() / 2;
 
-        // A learner and a member whose client ports are closed have no clients to send away.
-        let has_clients = is_voter && shared.local.may(Action::AcceptClients);
         let is_sick = condition.is_impaired() || condition.is_leaderless;
         let others = if has_clients { Others::of(condition, &peers) } else { Others::CannotServe };
-        let shedding = self.shedder.next(now, is_sick, others);
+        let probes_pass = shared.service.probes_pass.load(Ordering::Acquire);
+        let shedding = self.shedder.next(now, is_sick, probes_pass, others);
         condition.serves = has_clients
             && !is_sick
             && shedding == Shedding::Off
             && shared.local.may(Action::ServeKeys)
             && shared.local.may(Action::Propose)
             && leader_commits(shared, condition);
+        let keeps_up = self.keeps_up_with_its_log(shared, now);
+        condition.commits_promptly =
+            keeps_up && condition.serves && shared.leadership.borrow().is_self;
 
         *shared.service.own.lock() = condition;
         let is_stalled = condition.is_log_stalled || condition.is_database_stalled;
@@ -110,6 +118,13 @@ impl Monitor {
         publish(shared, shedding, condition);
     }
 
+    fn keeps_up_with_its_log(&mut self, shared: &Shared, now: Instant) -> bool {
+        let applied = shared.local.machine.applied_index().unwrap_or_default();
+        let (_, last) = shared.log.state();
+        let last_index = last.map_or(0, |position| position.index);
+        !self.commit_lag.is_behind(now, shared.latency_unit(), applied, last_index)
+    }
+
     /// The fields of the condition that say whether this member is sick.
     fn observe(&mut self, shared: &Shared, now: Instant, has_leader: bool) -> Condition {
         let writer = shared.local.machine.backend.writer_progress();
@@ -117,7 +132,8 @@ impl Monitor {
         let database_stall =
             self.database.listen((writer.steps, writer.is_busy), now, MONITOR_PAUSE);
         let applied = shared.local.machine.applied_index().unwrap_or_default();
-        let is_behind = self.lag.is_lagging(now, applied, shared.highest_applied_by_peers());
+        let is_behind =
+            self.lag.is_behind(now, LAGGING_AFTER, applied, shared.highest_applied_by_peers());
         let pause = now - std::mem::replace(&mut self.assessed_at, now);
         if has_leader {
             self.leaderless_for = Duration::ZERO;
@@ -213,22 +229,22 @@ fn log_changes(shared: &Shared, before: Condition, now: Condition) {
     }
 }
 
-/// Compares this member's applied index with what its peers had applied [`LAGGING_AFTER`] ago.
+/// Compares this member's applied index with the value that another index had a fixed period ago.
 #[derive(Default)]
 struct LagDetector {
-    /// The peers' highest applied index at each assessment of that period, and at the last one before it.
+    /// The other index at each assessment of that period, and at the last one before it.
     samples: VecDeque<(Instant, u64)>,
 }
 
 impl LagDetector {
-    fn is_lagging(&mut self, now: Instant, applied: u64, applied_by_peers: u64) -> bool {
-        let is_old = |(at, _): &(Instant, u64)| now - *at >= LAGGING_AFTER;
-        self.samples.push_back((now, applied_by_peers));
+    fn is_behind(&mut self, now: Instant, period: Duration, applied: u64, other: u64) -> bool {
+        let is_old = |(at, _): &(Instant, u64)| now - *at >= period;
+        self.samples.push_back((now, other));
         while self.samples.get(1).is_some_and(is_old) {
             self.samples.pop_front();
         }
-        let (_, applied_then) = self.samples[0];
-        is_old(&self.samples[0]) && applied < applied_then
+        let (_, other_then) = self.samples[0];
+        is_old(&self.samples[0]) && applied < other_then
     }
 }
 
@@ -240,7 +256,12 @@ mod tests {
     fn member_lags_once_it_is_four_seconds_behind_however_few_the_entries() {
         let (start, mut detector) = (Instant::now(), LagDetector::default());
         let mut is_lagging = |second, applied, by_peers| {
-            detector.is_lagging(start + Duration::from_secs(second), applied, by_peers)
+            detector.is_behind(
+                start + Duration::from_secs(second),
+                LAGGING_AFTER,
+                applied,
+                by_peers,
+            )
         };
         for second in 0..20_u64 {
             assert!(!is_lagging(second, second.saturating_sub(3) * 1000, second * 1000));

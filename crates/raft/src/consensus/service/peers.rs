@@ -20,6 +20,20 @@ struct Report {
     received: Instant,
     applied: u64,
     condition: Option<Condition>,
+    /// When the first report with this applied index arrived.
+    advanced_at: Instant,
+    /// When the first of the consecutive reports with [`Condition::commits_promptly`] arrived.
+    prompt_since: Option<Instant>,
+}
+
+/// A period in which every report of a leader has said that it commits promptly.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct PromptPeriod {
+    pub(super) since: Instant,
+    /// When the latest report arrived.
+    pub(super) until: Instant,
+    /// When the leader last reported a new applied index.
+    pub(super) advanced_at: Instant,
 }
 
 /// What this member knows of a peer now.
@@ -53,7 +67,24 @@ impl PeerState {
 impl PeerReports {
     /// Records an echo response. Releases up to 0.4 report no condition.
     pub(crate) fn record(&self, peer: u64, applied: u64, condition: Option<Condition>) {
-        self.0.lock().insert(peer, Report { received: Instant::now(), applied, condition });
+        let (received, mut reports) = (Instant::now(), self.0.lock());
+        let previous = reports.get(&peer).copied();
+        let advanced_at = match previous {
+            Some(previous) if previous.applied == applied => previous.advanced_at,
+            _ => received,
+        };
+        let mut prompt_since = None;
+        if condition.is_some_and(|condition| condition.commits_promptly) {
+            prompt_since = previous.and_then(|previous| previous.prompt_since).or(Some(received));
+        }
+        reports.insert(peer, Report { received, applied, condition, advanced_at, prompt_since });
+    }
+
+    /// `None` unless the peer's latest report, however old, says that it commits promptly.
+    pub(super) fn prompt_period(&self, peer: u64) -> Option<PromptPeriod> {
+        let report = self.0.lock().get(&peer).copied()?;
+        let since = report.prompt_since?;
+        Some(PromptPeriod { since, until: report.received, advanced_at: report.advanced_at })
     }
 
     /// Forgets a peer that was removed.

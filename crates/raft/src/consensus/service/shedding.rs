@@ -25,7 +25,7 @@ const WITHOUT_OTHERS_MAX: Duration = Duration::from_secs(3);
 pub(super) enum Others {
     /// At least one serves.
     Serve,
-    /// This member has no leader, and the silent voters are enough to have elected one.
+    /// The silent voters are enough to have a leader of their own.
     MayServe,
     CannotServe,
 }
@@ -44,7 +44,7 @@ impl Others {
         }
         let voters = peers.len() + 1;
         let silent = peers.iter().filter(|peer| **peer == PeerState::Silent).count();
-        if own.is_leaderless && silent > voters / 2 {
+        if silent > voters / 2 {
             return Self::MayServe;
         }
         Self::CannotServe
@@ -70,8 +70,14 @@ impl Shedder {
         Self { state, hold, sick_at: now, others_served_at: now, resumed_at: None }
     }
 
-    /// The state from now on. `is_sick` if this member cannot serve.
-    pub(super) fn next(&mut self, now: Instant, is_sick: bool, others: Others) -> Shedding {
+    /// The state from now on. `is_sick` if this member cannot serve; `probes_pass` if its own writes commit promptly.
+    pub(super) fn next(
+        &mut self,
+        now: Instant,
+        is_sick: bool,
+        probes_pass: bool,
+        others: Others,
+    ) -> Shedding {
         if is_sick {
             self.sick_at = now;
         }
@@ -82,7 +88,7 @@ impl Shedder {
             if is_sick && others != Others::CannotServe {
                 self.begin(now);
             }
-        } else if self.may_resume(now, is_sick, others) {
+        } else if self.may_resume(now, is_sick, probes_pass, others) {
             self.state = Shedding::Off;
             self.resumed_at = Some(now);
         }
@@ -98,11 +104,14 @@ impl Shedder {
         self.state = Shedding::NewCalls;
     }
 
-    fn may_resume(&self, now: Instant, is_sick: bool, others: Others) -> bool {
+    fn may_resume(&self, now: Instant, is_sick: bool, probes_pass: bool, others: Others) -> bool {
         if is_sick {
             return now - self.others_served_at >= WITHOUT_OTHERS_MAX;
         }
-        others == Others::CannotServe || now - self.sick_at >= self.hold
+        if others == Others::CannotServe {
+            return true;
+        }
+        probes_pass && now - self.sick_at >= self.hold
     }
 }
 
@@ -110,8 +119,9 @@ impl Shedder {
 mod tests {
     use super::*;
 
-    /// The state in each second. `sick` has `x` for a second in which the member is sick; `others` has `s` while they
-    /// serve, `?` while they may, and `-` while they cannot. The result has `.`, `n` (new calls) and `A` (all calls).
+    /// The state in each second. `sick` has `x` for a second in which the member is sick, and `p` for one in which only
+    /// its probes fail; `others` has `s` while they serve, `?` while they may, and `-` while they cannot. The result has
+    /// `.`, `n` (new calls) and `A` (all calls).
     fn states(sick: &str, others: &str) -> String {
         let start = Instant::now();
         let mut shedder = Shedder::new(start);
@@ -122,7 +132,12 @@ mod tests {
                 '?' => Others::MayServe,
                 _ => Others::CannotServe,
             };
-            match shedder.next(start + Duration::from_secs(second), sick == 'x', others) {
+            match shedder.next(
+                start + Duration::from_secs(second),
+                sick == 'x',
+                sick == '.',
+                others,
+            ) {
                 Shedding::Off => '.',
                 Shedding::NewCalls => 'n',
                 Shedding::AllCalls => 'A',
@@ -136,6 +151,12 @@ mod tests {
         assert_eq!(states("..xxx...", "s"), "..AAAA..");
         assert_eq!(states("..xxx...", "-"), "........");
         assert_eq!(states("xxxxxxxx", "ss------"), "AAAA....");
+    }
+
+    #[test]
+    fn member_whose_writes_stay_slow_serves_again_only_if_no_other_does() {
+        assert_eq!(states("xppppp..", "s"), "AAAAAA..");
+        assert_eq!(states("xppppp", "ss??s-"), "AAAAA.");
     }
 
     #[test]
@@ -184,6 +205,7 @@ mod tests {
             assert_eq!(Others::of(leaderless, peers), expected, "{peers:?}");
         }
         let full = Condition { is_disk_full: true, has_write_quorum: true, ..Condition::default() };
+        assert_eq!(Others::of(full, &[Silent, Silent]), Others::MayServe);
         assert_eq!(Others::of(full, &[Responds, Responds]), Others::Serve);
         assert_eq!(Others::of(full, &[Reports(full), Reports(full)]), Others::CannotServe);
     }
