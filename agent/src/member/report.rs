@@ -148,7 +148,15 @@ pub async fn ask(member: &Member, id: MemberId) -> ReportOutcome {
         return ReportOutcome::Received(Report::checked(member).await);
     }
     let (request, payload) = (PeerRequest::Report as u8, Bytes::from_static(CHECK_DISKS));
-    ReportOutcome::read(member.node.call_member(id, request, payload, ANSWER_LIMIT).await)
+    let began = host::Instant::now();
+    let mut outcome = member.node.call_member(id, request, payload.clone(), ANSWER_LIMIT).await;
+    // The connections to a member that is only slow are sometimes replaced, which fails the requests on them.
+    if outcome == Err(Error::TimeoutDueToConnectionLost) && member.node.peer_condition(id).is_some()
+    {
+        let left = ANSWER_LIMIT.saturating_sub(began.elapsed());
+        outcome = member.node.call_member(id, request, payload, left).await;
+    }
+    ReportOutcome::read(outcome)
 }
 
 /// The impairments of the local member, worst first, without waiting.
