@@ -1,4 +1,4 @@
-//! A charm directory's metadata, parsed as Juju does (juju-surface 1.1 to 1.5).
+//! A charm directory's metadata, parsed as Juju's `github.com/juju/charm` package does.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -49,7 +49,7 @@ pub(crate) struct Charm {
     pub actions: BTreeMap<String, Value>,
 }
 
-/// Action keys that are not copied into the action's JSON schema (juju-surface 1.5).
+/// Action keys that are not copied into the action's JSON schema. Juju copies unknown keys.
 const ACTION_KEYS: &[&str] = &["description", "params", "parallel", "execution-group"];
 
 impl Charm {
@@ -139,7 +139,7 @@ fn storage(metadata: &Map<String, Value>) -> BTreeMap<String, Range> {
     section(metadata, "storage").map(|(name, value)| (name.clone(), range(value))).collect()
 }
 
-/// Parses `multiple.range`: `m`, `m-n`, `m+` or `m-`. The default is exactly one (juju-surface 1.2).
+/// Parses `multiple.range`: `m`, `m-n`, `m+` or `m-`. The default is exactly one.
 fn range(storage: &Value) -> Range {
     let text = match &storage["multiple"]["range"] {
         Value::String(range) => range.clone(),

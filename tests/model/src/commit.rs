@@ -1,4 +1,4 @@
-//! Commits the writes of a hook that has succeeded (juju-surface 3.4).
+//! Commits the writes of a hook that has succeeded. Juju buffers them until the hook exits with 0.
 
 use crate::context::{Context, SecretChange};
 use crate::state::{Bag, State, app_of, overlay};

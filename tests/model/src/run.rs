@@ -383,7 +383,7 @@ fn settle(state: &mut State, name: &str, call: &Call, seen: u64, end: &End) {
     }
 }
 
-/// Power off and on; a started unit gets its start hook (juju-surface 4.2).
+/// Powers the machine off and on. As in Juju, each unit that had started runs `start` again.
 pub(crate) fn reboot(state: &mut State, number: u32) -> crate::error::Result<()> {
     if let Some(machine) = state.machines.get_mut(&number) {
         machine.power_off();

@@ -324,8 +324,8 @@ impl State {
             .collect()
     }
 
-    /// The inputs that trigger config-changed: the options as announced to the units, and the machine's address
-    /// (juju-surface 4.1).
+    /// The inputs that trigger config-changed: the options as announced to the units, and the
+    /// machine's address. Juju runs the hook when their hash differs from that of the last run.
     pub(crate) fn config_hash(&self, unit: &str) -> String {
         let address =
             self.machine_of(unit).map_or_else(String::new, |machine| machine.address.to_string());

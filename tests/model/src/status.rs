@@ -54,7 +54,8 @@ pub struct UnitStatus {
     pub ports: Vec<String>,
 }
 
-/// Worst first (juju-surface 9.1).
+/// Statuses by severity, worst first. Unless the leader sets an application's status, Juju shows
+/// that of the worst unit.
 const SEVERITY: &[&str] = &["error", "blocked", "maintenance", "waiting", "active", "unknown"];
 
 impl ModelStatus {

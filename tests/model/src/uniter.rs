@@ -1,4 +1,4 @@
-//! Which hook a unit runs next: the resolvers of the unit agent (juju-surface 4.1 to 4.3).
+//! Which hook a unit runs next: the resolvers of Juju's `uniter` package, in their order.
 
 use crate::random::Random;
 use crate::run::Runner;
@@ -231,7 +231,8 @@ fn relation(state: &State, name: &str, id: u32, scope: &Scope) -> Vec<(&'static 
     due
 }
 
-/// Order of a removal: storage first, relations, stop, remove (juju-surface 4.2).
+/// The next hook of a unit that is being removed. Juju's order is `storage-detaching`,
+/// `relation-departed`, `relation-broken` (never for a peer relation), `stop`, `remove`.
 fn dying(state: &State, random: &mut Random, name: &str, unit: &Unit) -> Option<Call> {
     if !unit.is_installed {
         return None;

@@ -1,4 +1,4 @@
-//! Puts a charm's files onto a unit as the agent does (juju-surface 1.6, 2.2).
+//! Puts a charm's files onto a unit as the manifest deployer of Juju's unit agent does.
 
 use std::collections::BTreeSet;
 use std::os::unix::fs::PermissionsExt;

@@ -18,7 +18,7 @@ const SINCE_1: Version = Version::new(1, 0, 0);
 const LEADERSHIP_SINCE: Version = Version::new(1, 23, 2);
 const SECRETS_SINCE: Version = Version::new(3, 0, 0);
 
-/// Tool, first version with it, first version without it (juju-surface 1.9, 3.2, 3.3).
+/// Each hook tool, the first Juju version that has it, and the version that removed it.
 const TOOLS: &[(&str, Version, Option<Version>)] = &[
     ("action-fail", SINCE_1, None),
     ("action-get", SINCE_1, None),

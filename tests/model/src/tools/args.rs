@@ -1,4 +1,5 @@
-//! Flags as the agent's tools parse them, and the three output formats (juju-surface 3.1).
+//! Flags as Juju's hook tools parse them (`github.com/juju/gnuflag`), and the output formats
+//! `smart`, `json` and `yaml`.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! The hook tools: arguments, outputs, errors and exit codes (juju-surface 3).
+//! The hook tools: arguments, outputs, errors and exit codes, as in Juju's `jujuc` package.
 
 mod action;
 mod args;

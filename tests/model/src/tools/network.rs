@@ -48,7 +48,7 @@ pub(super) fn network_get(job: &mut Job<'_>) -> Outcome {
     let place = json!({"hostname": "", "value": address, "cidr": "127.0.0.0/8"});
     let mut bind = json!({"mac-address": "", "interface-name": "lo", "addresses": [place]});
     if args.flag("format").is_none_or(|format| format != "json") {
-        // Only the YAML output includes the legacy key names (juju-surface 3.2).
+        // Only the YAML output includes the legacy key names.
         let old =
             json!({"hostname": "", "address": address, "value": address, "cidr": "127.0.0.0/8"});
         (bind["macaddress"], bind["interfacename"], bind["addresses"]) =

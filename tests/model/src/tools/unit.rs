@@ -114,7 +114,7 @@ pub(super) fn state_get(job: &mut Job<'_>) -> Outcome {
         job.state.units.get(&job.context.unit).map(|unit| unit.state.clone()).unwrap_or_default();
     overlay(&mut state, &job.context.pending.state);
     match args.rest.first().filter(|key| *key != "-") {
-        // Known oddity of 4.x: nothing at all is null (juju-surface 3.2).
+        // Juju 4 prints an empty state as `null`, not as an empty map.
         None if state.is_empty() && job.state.juju.major >= 4 => args.print(&Value::Null, "smart"),
         None => args.print(&json!(state), "smart"),
         Some(key) => match state.get(key) {

@@ -1,4 +1,4 @@
-//! Secrets: revisions, grants, tracked revisions (juju-surface 3.2, 3.3).
+//! The `secret-*` hook tools: revisions, grants and tracked revisions.
 
 mod content;
 mod get;
