@@ -158,7 +158,8 @@ mod tests {
     fn linked_crates_and_their_bundled_libraries_are_covered_and_tools_are_not() {
         let text = text().unwrap();
         let mentions = |name: &str| text.lines().filter(|line| line.starts_with(name)).count();
-        for name in ["Rust standard library", "openraft ", "ring ", "tokio ", "tonic-prost "] {
+        for name in ["Rust standard library", "aws-lc-sys ", "openraft ", "tokio ", "tonic-prost "]
+        {
             assert!(mentions(name) >= 2, "{name}is not in the list and above a text");
         }
         assert!(text.contains("Microsoft Corporation, Daan Leijen"), "mimalloc's C source");

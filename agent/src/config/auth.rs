@@ -5,11 +5,11 @@ use std::fmt;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use jsonwebtoken::Algorithm;
 use zeroize::Zeroizing;
 
 use super::build::FlagReader;
 use super::error::ConfigError;
+use super::jwt_algorithm::JwtAlgorithm;
 
 /// The TTL for `--auth-token-ttl` 0, and the default TTL of a JWT.
 const TTL_DEFAULT: Duration = Duration::from_secs(300);
@@ -96,7 +96,7 @@ pub enum TokenSettings {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct JwtSettings {
     /// The algorithm that signs tokens; no other algorithm is accepted.
-    pub algorithm: Algorithm,
+    pub algorithm: JwtAlgorithm,
     /// File of the verification keys; by default the public key of `private_key` is used.
     pub public_key: Option<PathBuf>,
     /// File of the key that signs, or of the secret of an HMAC; without it this member only
@@ -155,7 +155,9 @@ fn jwt<'a>(
     let get = |name| options.get(name).copied().filter(|value| !value.is_empty());
     let path = |name| get(name).map(PathBuf::from);
     let settings = JwtSettings {
-        algorithm: algorithm(get("sign-method").ok_or("jwt needs sign-method=<method>")?)?,
+        algorithm: JwtAlgorithm::parse(
+            get("sign-method").ok_or("jwt needs sign-method=<method>")?,
+        )?,
         public_key: path("pub-key"),
         private_key: path("priv-key"),
         ttl: get("ttl").map_or(Ok(TTL_DEFAULT), |text| parse_ttl(text, warn))?,
@@ -174,32 +176,6 @@ fn parse_ttl(text: &str, warn: &dyn Fn(&str)) -> Result<Duration, String> {
         warn(&format!("ttl={text} is out of range, using 1s"));
     }
     Ok(ttl.max(JWT_TTL_MIN))
-}
-
-fn algorithm(name: &str) -> Result<Algorithm, String> {
-    Ok(match name.to_ascii_uppercase().as_str() {
-        "HS256" => Algorithm::HS256,
-        "HS384" => Algorithm::HS384,
-        "HS512" => Algorithm::HS512,
-        "RS256" => Algorithm::RS256,
-        "RS384" => Algorithm::RS384,
-        "RS512" => Algorithm::RS512,
-        "PS256" => Algorithm::PS256,
-        "PS384" => Algorithm::PS384,
-        "PS512" => Algorithm::PS512,
-        "ES256" => Algorithm::ES256,
-        "ES384" => Algorithm::ES384,
-        "EDDSA" => Algorithm::EdDSA,
-        "ES512" => {
-            return Err("sign-method=ES512 is not supported because it needs the P-521 curve; use ES384 or EdDSA"
-                .to_owned());
-        }
-        _ => {
-            return Err(format!(
-                "unknown sign-method {name}: expected an RS, PS, ES or HS algorithm such as RS256, or EdDSA"
-            ));
-        }
-    })
 }
 
 #[cfg(test)]
@@ -223,7 +199,7 @@ mod tests {
     fn jwt_options_are_accepted_in_any_order() {
         let text = "jwt,priv-key=/k,ttl=10m,pub-key=/p,sign-method=RS512";
         let expected = JwtSettings {
-            algorithm: Algorithm::RS512,
+            algorithm: JwtAlgorithm::RS512,
             public_key: Some("/p".into()),
             private_key: Some("/k".into()),
             ttl: Duration::from_secs(600),
@@ -237,7 +213,6 @@ mod tests {
             ("jwt", "needs sign-method"),
             ("jwt,sign-method=RS256", "needs priv-key"),
             ("jwt,sign-method=none,priv-key=/k", "unknown sign-method"),
-            ("jwt,sign-method=ES512,priv-key=/k", "P-521"),
             ("jwt,sign-method=HS256,priv-key=/k,ttl=x", "expected a ttl"),
             ("jwt,sign-method=HS256,priv-key", "name=value"),
             ("jwt,sign-method=HS256,key=/k", "needs priv-key"),

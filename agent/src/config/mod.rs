@@ -24,6 +24,7 @@ mod feature_gates;
 mod file;
 pub mod flags;
 mod flags_page;
+mod jwt_algorithm;
 pub mod limits;
 mod log;
 mod memory;
@@ -51,6 +52,7 @@ pub use self::command_line::{help, version};
 pub use self::discovery::{Discovery, DiscoveryKeys};
 pub use self::error::ConfigError;
 pub use self::flags_page::flags_markdown;
+pub use self::jwt_algorithm::JwtAlgorithm;
 pub use self::types::{
     AutoCompaction, Checks, ClusterState, Config, FeatureGate, InitialMember, JoinSeeds, Keepalive,
     Limits, LogConfig, LogFormat, LogLevel, LogOutput, LogRotation, ProxyMode, ProxySettings,

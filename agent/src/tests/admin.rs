@@ -555,6 +555,6 @@ fn fingerprint(ca: &tls::make::Authority) -> String {
     use base64::prelude::{BASE64_STANDARD, Engine};
     let body: String = ca.cert_pem().lines().filter(|line| !line.starts_with('-')).collect();
     let der = BASE64_STANDARD.decode(body).expect("PEM");
-    let digest = ring::digest::digest(&ring::digest::SHA256, &der);
+    let digest = aws_lc_rs::digest::digest(&aws_lc_rs::digest::SHA256, &der);
     digest.as_ref().iter().map(|byte| format!("{byte:02x}")).collect()
 }

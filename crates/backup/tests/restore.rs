@@ -6,9 +6,9 @@ use std::fs;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
+use aws_lc_rs::digest::{SHA256, digest};
 use backup::{InitialCluster, Restore, RestoreError, Restored, Status};
 use bolt::Writer;
-use ring::digest::{SHA256, digest};
 use storage::{Backend, BackendOptions, DataDir};
 use store::{LeaseId, Options, Record, RecordView, Store};
 use tempfile::TempDir;

@@ -10,10 +10,7 @@ use crate::contents::Contents;
 use crate::facts::CertificateFields;
 use crate::file::{FILE_BYTES_MAX, at};
 use crate::material::{certificates, private_key};
-use crate::provider::provider;
-
-/// The kinds of keys that ring signs with.
-pub(crate) const KEYS: &str = "ECDSA P-256 or P-384, Ed25519, or RSA of 2048 to 8192 bits";
+use crate::provider::{KEY_TYPES, provider};
 
 /// The certificate chain and key that a client or server presents.
 #[derive(Debug)]
@@ -35,7 +32,7 @@ impl Identity {
         let signer = provider()
             .key_provider
             .load_private_key(secret)
-            .map_err(|_| in_key(format!("the key cannot be used: use {KEYS}")))?;
+            .map_err(|_| in_key(format!("the key cannot be used: use {KEY_TYPES}")))?;
         let public = signer.public_key().map(|public| public.to_vec());
         if let Some(public) = public.filter(|public| *public != facts.public_key) {
             let has_key =

@@ -30,8 +30,6 @@ mod client_hello;
 mod contents;
 #[cfg(feature = "connections")]
 mod crl;
-#[cfg(feature = "curves")]
-mod ecdsa;
 mod error;
 #[cfg(feature = "connections")]
 mod expiry;
@@ -62,8 +60,6 @@ mod reload;
 mod server;
 #[cfg(feature = "connections")]
 mod shared_ca;
-#[cfg(feature = "curves")]
-mod signatures;
 #[cfg(feature = "connections")]
 mod sources;
 #[cfg(feature = "connections")]

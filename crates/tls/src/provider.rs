@@ -1,28 +1,23 @@
-//! The one provider of cryptography: ring (docs/design/decisions/0009).
+//! The one provider of cryptography: aws-lc-rs (docs/design/decisions/0009).
 
 use std::sync::{Arc, LazyLock};
 
 use rustls::crypto::CryptoProvider;
+use rustls::crypto::aws_lc_rs::default_provider;
 
-static PROVIDER: LazyLock<Arc<CryptoProvider>> = LazyLock::new(|| {
-    #[allow(deprecated, reason = "ring has no post-quantum key exchange; see decision 0009")]
-    let provider = rustls::crypto::ring::default_provider();
-    #[cfg(feature = "curves")]
-    let provider = CryptoProvider {
-        signature_verification_algorithms: crate::signatures::beyond(
-            provider.signature_verification_algorithms,
-        ),
-        ..provider
-    };
-    Arc::new(provider)
-});
+/// The key types that error messages recommend.
+pub(crate) const KEY_TYPES: &str =
+    "ECDSA P-256, P-384 or P-521, Ed25519, or RSA of 2048 to 8192 bits";
+
+/// Prefers the key exchange X25519MLKEM768, as a client and as a server.
+static PROVIDER: LazyLock<Arc<CryptoProvider>> = LazyLock::new(|| Arc::new(default_provider()));
 
 /// The crypto provider that this whole crate uses.
 pub(crate) fn provider() -> &'static Arc<CryptoProvider> {
     &PROVIDER
 }
 
-/// Installs ring as the process-wide default provider, for libraries that use the default (reqwest). Does nothing if
+/// Installs aws-lc-rs as the process-wide default provider, for libraries that use the default (reqwest). Does nothing if
 /// one is already installed.
 pub fn install_provider() {
     // Fails only if the process already has a provider, which then stays in use.

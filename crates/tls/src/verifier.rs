@@ -15,10 +15,9 @@ use webpki::EndEntityCert;
 use crate::crl::Revoked;
 use crate::facts::CertificateFields;
 use crate::handshake::note_refused;
-use crate::identity::KEYS;
 use crate::leaf::Leaf;
 use crate::make::Usage;
-use crate::provider::provider;
+use crate::provider::{KEY_TYPES, provider};
 use crate::trust::{Trust, Untrusted};
 use crate::{Policy, TrustedCertificate};
 
@@ -179,7 +178,7 @@ pub(crate) fn words(error: &CertificateError) -> String {
         // These concern the handshake signature; errors in the chain's signatures already arrive as messages.
         CertificateError::UnsupportedSignatureAlgorithmContext { .. }
         | CertificateError::UnsupportedSignatureAlgorithmForPublicKeyContext { .. } => {
-            format!("unsupported key type: use {KEYS}")
+            format!("unsupported key type: use {KEY_TYPES}")
         }
         CertificateError::BadSignature => {
             "the handshake signature does not match the certificate's key, or the key is RSA below 2048 bits".to_owned()

@@ -26,8 +26,8 @@ const FIRST_VERSION: &str =
 /// Since glibc 2.38 the headers redirect [`INTEGER_PARSERS`] to names with this prefix. The C23
 /// variants differ only in accepting `0b` for binary numbers.
 const C23_PREFIX: &str = "__isoc23_";
-const INTEGER_PARSERS: [&str; 6] =
-    ["strtol", "strtoul", "strtoll", "strtoull", "strtoimax", "strtoumax"];
+const INTEGER_PARSERS: [&str; 7] =
+    ["sscanf", "strtol", "strtoul", "strtoll", "strtoull", "strtoimax", "strtoumax"];
 
 /// Got a new version in glibc 2.38, which dropped SVID error handling; the results are the same.
 const REVERSIONED: [&str; 2] = ["fmod", "fmodf"];
@@ -140,9 +140,15 @@ mod tests {
         let main = r#"
             extern void optional(void) __attribute__((weak));
             long __isoc23_strtol(const char *, char **, int);
+            int __isoc23_sscanf(const char *, const char *, ...);
             double fmod(double, double);
-            int main(void) { return optional ? 1 : __isoc23_strtol("40", 0, 10) + fmod(7, 5); }"#;
-        let program = linked(place.path(), &["optional", "__isoc23_strtol", "fmod"], main);
+            int main(void) {
+                int ten = 0;
+                __isoc23_sscanf("10", "%d", &ten);
+                return optional ? 1 : __isoc23_strtol("30", 0, 10) + ten + fmod(7, 5);
+            }"#;
+        let symbols = ["optional", "__isoc23_strtol", "__isoc23_sscanf", "fmod"];
+        let program = linked(place.path(), &symbols, main);
         let refused = Command::new(&program).output().unwrap();
         assert!(String::from_utf8_lossy(&refused.stderr).contains("GLIBC_2.99"), "{refused:?}");
         check("main", &program).unwrap_err();

@@ -1,11 +1,11 @@
 //! Quorate's extension of Status: takes the report of a backup, and tells what etcd's message has no field for.
 
 use api::Error;
+use aws_lc_rs::digest::{SHA256, digest};
 use client::details::{
     BackupReport, Details, DetailsRequest, DetailsResponse, FindingsRequest, FindingsResponse,
     ReportedFinding,
 };
-use ring::digest::{SHA256, digest};
 
 use crate::member::Member;
 use crate::member::auth::Access;

@@ -1,8 +1,8 @@
 //! A data directory that etcd's `snapshot restore` made, and in whose WAL no etcd has written since. Each member of
 //! such a cluster can be imported on its own, because none has data that the others lack.
 
+use aws_lc_rs::digest::{Context, SHA256};
 use prost::Message;
-use ring::digest::{Context, SHA256};
 use store::RowKind;
 
 use super::log::EtcdLog;

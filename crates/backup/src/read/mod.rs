@@ -19,9 +19,9 @@ use std::sync::Arc;
 
 use api::etcdserverpb::AlarmMember;
 use api::{Version, authpb};
+use aws_lc_rs::digest::{Context, SHA256, SHA256_OUTPUT_LEN};
 use bolt::{Cipher, Reader};
 use prost::Message;
-use ring::digest::{Context, SHA256, SHA256_OUTPUT_LEN};
 use store::{LeaseId, Role, User};
 
 pub use error::ReadError;

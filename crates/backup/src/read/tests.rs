@@ -2,8 +2,8 @@
 
 use std::fs;
 
+use aws_lc_rs::digest::digest;
 use bolt::Writer;
-use ring::digest::digest;
 use store::{RecordView, Revision};
 use tempfile::TempDir;
 

@@ -8,9 +8,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use age::stream::{StreamReader, StreamWriter};
+use aws_lc_rs::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
+use aws_lc_rs::hmac;
 use base64::prelude::{BASE64_STANDARD, Engine};
-use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
-use ring::hmac;
 
 use super::entry::Entry;
 use super::error::{Error, Problem};
@@ -212,10 +212,10 @@ fn unseal<'a>(
     })
 }
 
-/// Random bytes from the operating system.
+/// Random bytes for keys and nonces.
 pub(super) fn random<const N: usize>() -> io::Result<[u8; N]> {
     let mut bytes = [0; N];
-    ring::rand::SecureRandom::fill(&ring::rand::SystemRandom::new(), &mut bytes)
+    aws_lc_rs::rand::fill(&mut bytes)
         .map_err(|_| io::Error::other("the system has no random numbers"))?;
     Ok(bytes)
 }
@@ -278,6 +278,15 @@ pub(super) mod tests {
         let mut identities = Identities::default();
         identities.add(private).expect("a private key");
         identities
+    }
+
+    /// Pins the stored format. The sealed text was computed with OpenSSL's HMAC-SHA256 and ChaCha20-Poly1305.
+    #[test]
+    fn sealed_state_has_a_fixed_format() {
+        let key = "age1example".to_owned();
+        let sealed = "AAECAwQFBgcICQoLwSzMnWGFoInEnFm17E1LSctVRygx".to_owned();
+        let sealed = BTreeMap::from([(label(&key), sealed)]);
+        assert_eq!(unseal([&key].into_iter(), &sealed).expect("it opens"), b"state");
     }
 
     #[test]

@@ -7,8 +7,8 @@ use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use aws_lc_rs::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use bolt::Cipher;
-use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use rustix::fs::{AtFlags, CWD, FallocateFlags, fallocate, linkat};
 
 use super::error::Error;
@@ -119,7 +119,7 @@ impl Write for TempBackupFile {
 }
 
 impl ScratchCipher {
-    /// ring has no bare stream cipher. Sealing without the tag is one, and so is its own inverse.
+    /// aws-lc-rs has no bare ChaCha20. Sealing without the tag is one, and so is its own inverse.
     fn apply_to_block(&self, number: u64, block: &mut [u8]) {
         let mut nonce = [0; NONCE_LEN];
         nonce[..8].copy_from_slice(&number.to_le_bytes());

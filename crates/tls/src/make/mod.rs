@@ -8,17 +8,13 @@ mod auto;
 mod inspect;
 mod pair;
 mod request;
-#[cfg(feature = "rsa")]
-mod rsa_key;
 mod subject;
 
 pub use authority::{Authority, Request};
 pub use auto::{AutoPair, auto};
 pub use inspect::{Inspected, inspect, matches, verify_chain};
-pub use pair::{Pair, new_key};
+pub use pair::{Pair, new_key, new_rsa_key};
 pub use request::{Requested, requested, signing_request};
-#[cfg(feature = "rsa")]
-pub use rsa_key::new_rsa_key;
 
 /// How far a certificate's validity starts before it is made, for clocks that are behind.
 pub const CLOCK_SKEW_S: i64 = 300;

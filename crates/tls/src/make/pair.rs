@@ -4,10 +4,11 @@ use std::fmt;
 use std::path::Path;
 
 use linux::files::{self, Access};
-use rcgen::KeyPair;
+use rcgen::{KeyPair, PKCS_RSA_SHA256, RsaKeySize};
 
 use super::subject;
 use crate::file::at;
+use crate::provider::KEY_TYPES;
 use crate::{Error, material};
 
 /// Only the owner reads a key.
@@ -51,6 +52,17 @@ pub fn new_key() -> Result<String, Error> {
     Ok(generate()?.serialize_pem())
 }
 
+/// A new RSA key, PKCS#8 PEM, for CAs that sign only RSA keys. Every CA accepts its 2048 bits, and a longer key would
+/// slow each handshake.
+///
+/// # Errors
+///
+/// [`Error::Material`] if the system's random number generator fails.
+pub fn new_rsa_key() -> Result<String, Error> {
+    let key = KeyPair::generate_rsa_for(&PKCS_RSA_SHA256, RsaKeySize::_2048);
+    Ok(key.map_err(subject::cannot("an RSA key"))?.serialize_pem())
+}
+
 pub(super) fn generate() -> Result<KeyPair, Error> {
     KeyPair::generate().map_err(subject::cannot("a key"))
 }
@@ -58,11 +70,8 @@ pub(super) fn generate() -> Result<KeyPair, Error> {
 /// Parses a PEM private key for signing.
 pub(super) fn key(key_pem: &str) -> Result<KeyPair, Error> {
     let der = material::private_key(key_pem.as_bytes()).map_err(Error::Material)?;
-    KeyPair::try_from(&der).map_err(|error| {
-        Error::Material(format!(
-            "the private key cannot be used ({error}): convert it to PKCS#8 (openssl pkcs8 -topk8 -nocrypt)"
-        ))
-    })
+    KeyPair::try_from(&der)
+        .map_err(|_| Error::Material(format!("the private key cannot be used: use {KEY_TYPES}")))
 }
 
 fn replace(path: &Path, text: &str, mode: u32) -> Result<(), Error> {

@@ -161,7 +161,6 @@ fn options_that_cannot_be_used_are_refused_at_the_start() {
     Client::open(files, Policy::default()).unwrap_err();
 }
 
-/// ring cannot sign with P-521, which etcd supports.
 #[test]
 fn unsupported_key_type_is_rejected_with_alternatives() {
     let site = Site::new();
@@ -170,10 +169,10 @@ fn unsupported_key_type_is_rejected_with_alternatives() {
         fs::read(folder.join("tests/tls/made_by_openssl").join(name)).unwrap()
     };
     let files = ServerFiles {
-        cert: site.write("p521.pem", made("p521.pem")),
-        key: site.write("p521.key", made("p521.key")),
+        cert: site.write("p224.pem", made("p224.pem")),
+        key: site.write("p224.key", made("p224.key")),
         ..site.server_files()
     };
     let text = why(&site, files);
-    assert!(text.starts_with("p521.key: the key cannot be used: use ECDSA P-256"), "{text}");
+    assert!(text.starts_with("p224.key: the key cannot be used: use ECDSA P-256"), "{text}");
 }

@@ -255,8 +255,7 @@ fn resuming(site: &Site, version: &'static SupportedProtocolVersion) -> TlsConne
     let mut roots = rustls::RootCertStore::empty();
     roots.add_parsable_certificates(certificates("ca.pem"));
     let key = PrivateKeyDer::from_pem_file(site.path("client.key")).unwrap();
-    #[allow(deprecated, reason = "ring has no post-quantum key exchange; see decision 0009")]
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
     let config = rustls::ClientConfig::builder_with_provider(provider)
         .with_protocol_versions(&[version])
         .unwrap()

@@ -1,4 +1,4 @@
-//! Certificates that etcd accepts, but that webpki with ring alone rejects.
+//! Less common certificates that etcd accepts: X.509 version 1, the CA flag on a leaf, P-521 and SHA-512.
 
 use tls::make::{Usage, verify_chain};
 use tls::{Client, HandshakeError, Policy, Version};

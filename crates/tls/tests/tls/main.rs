@@ -4,6 +4,7 @@
 
 mod files;
 mod handshakes;
+mod key_exchange;
 mod kinds;
 mod making;
 mod refusals;

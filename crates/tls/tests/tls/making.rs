@@ -210,6 +210,7 @@ fn openssl_keys_match_their_certificates() {
         ("rsa.pem", "rsa-pkcs8.key"),
         ("p256.pem", "p256-sec1.key"),
         ("p384.pem", "p384-pkcs8.key"),
+        ("p521.pem", "p521.key"),
         ("ed25519.pem", "ed25519-pkcs8.key"),
     ] {
         assert!(matches(&read(cert), &read(key)), "{key}");

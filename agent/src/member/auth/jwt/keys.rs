@@ -3,16 +3,14 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use jsonwebtoken::{Algorithm, AlgorithmFamily, DecodingKey, EncodingKey};
-use ring::signature::KeyPair;
 use thiserror::Error;
 use tls::pem::{Block, blocks};
 use x509_parser::prelude::{FromDer, X509Certificate};
 use x509_parser::x509::SubjectPublicKeyInfo;
 use zeroize::Zeroizing;
 
-use super::{provider, sec1};
-use crate::config::JwtSettings;
+use super::algorithm::{SigningKey, VerifyingKey, shared_key};
+use crate::config::{JwtAlgorithm, JwtSettings};
 
 /// Maximum size of a key file.
 const FILE_BYTES_MAX: u64 = 64 * 1024;
@@ -84,15 +82,15 @@ fn read(option: &'static str, path: &Path) -> Result<Vec<u8>, KeyError> {
 /// The signing key and the verification keys.
 pub(super) struct Keys {
     /// `None` on a member that only verifies.
-    pub(super) signing: Option<EncodingKey>,
-    pub(super) verifying: Vec<DecodingKey>,
+    pub(super) signing: Option<SigningKey>,
+    pub(super) verifying: Vec<VerifyingKey>,
 }
 
 impl Keys {
     /// Parses the key files.
     pub(super) fn parse(settings: &JwtSettings, files: &Files) -> Result<Self, KeyError> {
-        if settings.algorithm.family() == AlgorithmFamily::Hmac {
-            return secret(files);
+        if settings.algorithm.is_hmac() {
+            return secret(settings.algorithm, files);
         }
         let unusable = |option, path: &Option<PathBuf>| {
             let path = path.clone().unwrap_or_default();
@@ -116,30 +114,33 @@ impl Keys {
         if verifying.is_empty() {
             return Err(KeyError::Missing);
         }
-        let verifying = verifying.iter().map(|key| decoding(settings.algorithm, key)).collect();
+        let verifying = verifying
+            .iter()
+            .filter_map(|key| VerifyingKey::from_public(settings.algorithm, key))
+            .collect();
         let signing = (!private.is_empty()).then(|| private.swap_remove(0).signing);
         Ok(Self { signing, verifying })
     }
 }
 
 /// As in etcd, the whole file is the secret, including a trailing newline.
-fn secret(files: &Files) -> Result<Keys, KeyError> {
-    let secret = files.private.as_ref().ok_or(KeyError::Missing)?;
-    // Only an empty secret is refused.
+fn secret(algorithm: JwtAlgorithm, files: &Files) -> Result<Keys, KeyError> {
+    let secret = files.private.as_ref().filter(|secret| !secret.is_empty());
+    let key = secret.and_then(|secret| shared_key(algorithm, secret)).ok_or(KeyError::Missing)?;
     Ok(Keys {
-        signing: Some(EncodingKey::from_secret(secret).map_err(|_| KeyError::Missing)?),
-        verifying: vec![DecodingKey::from_secret(secret).map_err(|_| KeyError::Missing)?],
+        signing: Some(SigningKey::Hmac(key.clone())),
+        verifying: vec![VerifyingKey::Hmac(key)],
     })
 }
 
-/// A signing key and its public key in ring's format.
+/// A signing key and the bits of its public key.
 struct Private {
-    signing: EncodingKey,
+    signing: SigningKey,
     public: Vec<u8>,
 }
 
 /// Every private key of the file.
-fn private_keys(algorithm: Algorithm, text: &[u8]) -> Result<Vec<Private>, String> {
+fn private_keys(algorithm: JwtAlgorithm, text: &[u8]) -> Result<Vec<Private>, String> {
     let keys = read_blocks(text)?.into_iter().filter(|block| block.label.ends_with("PRIVATE KEY"));
     let keys: Vec<_> = keys.map(|block| private_key(algorithm, block)).collect::<Result<_, _>>()?;
     if keys.is_empty() {
@@ -148,41 +149,20 @@ fn private_keys(algorithm: Algorithm, text: &[u8]) -> Result<Vec<Private>, Strin
     bounded(keys)
 }
 
-fn private_key(algorithm: Algorithm, block: Block) -> Result<Private, String> {
+fn private_key(algorithm: JwtAlgorithm, block: Block) -> Result<Private, String> {
     let line = block.line;
     if block.is_encrypted || block.label == "ENCRYPTED PRIVATE KEY" {
         return Err(format!(
             "contains an encrypted key at line {line}: remove the passphrase (openssl pkey)"
         ));
     }
-    pair(algorithm, block)
+    SigningKey::from_der(algorithm, &Zeroizing::new(block.der))
+        .map(|(signing, public)| Private { signing, public })
         .ok_or_else(|| format!("contains no private key for {algorithm:?} at line {line}"))
 }
 
-fn pair(algorithm: Algorithm, block: Block) -> Option<Private> {
-    let der = Zeroizing::new(match &*block.label {
-        "EC PRIVATE KEY" => sec1::to_pkcs8(algorithm, &block.der)?,
-        _ => block.der,
-    });
-    Some(match algorithm.family() {
-        AlgorithmFamily::Rsa => Private {
-            public: provider::rsa_pair(&der).ok()?.public_key().as_ref().to_vec(),
-            signing: EncodingKey::from_rsa_der(&der),
-        },
-        AlgorithmFamily::Ec => {
-            let pair = provider::ecdsa_pair(provider::ecdsa_signing(algorithm)?, &der).ok()?;
-            let public = pair.public_key().as_ref().to_vec();
-            Private { public, signing: EncodingKey::from_ec_der(&der) }
-        }
-        _ => Private {
-            public: provider::ed_pair(&der).ok()?.public_key().as_ref().to_vec(),
-            signing: EncodingKey::from_ed_der(&der),
-        },
-    })
-}
-
 /// Every public key in the file, bare or in a certificate. Private keys are skipped.
-fn public_keys(algorithm: Algorithm, text: &[u8]) -> Result<Vec<Vec<u8>>, String> {
+fn public_keys(algorithm: JwtAlgorithm, text: &[u8]) -> Result<Vec<Vec<u8>>, String> {
     let blocks = read_blocks(text)?.into_iter();
     let keys = blocks.filter_map(|block| public_key(algorithm, block).transpose());
     let keys: Vec<_> = keys.collect::<Result<_, _>>()?;
@@ -192,7 +172,7 @@ fn public_keys(algorithm: Algorithm, text: &[u8]) -> Result<Vec<Vec<u8>>, String
     bounded(keys)
 }
 
-fn public_key(algorithm: Algorithm, block: Block) -> Result<Option<Vec<u8>>, String> {
+fn public_key(algorithm: JwtAlgorithm, block: Block) -> Result<Option<Vec<u8>>, String> {
     let Block { label, line, der, .. } = block;
     let key = match &*label {
         "PUBLIC KEY" => bare(&der),
@@ -206,7 +186,7 @@ fn public_key(algorithm: Algorithm, block: Block) -> Result<Option<Vec<u8>>, Str
         }
     };
     let key = key.ok_or_else(|| format!("contains a malformed public key at line {line}"))?;
-    match is_for(algorithm, &key) {
+    match VerifyingKey::from_public(algorithm, &key).is_some() {
         true => Ok(Some(key)),
         false => Err(format!("contains a public key that is not for {algorithm:?} at line {line}")),
     }
@@ -233,22 +213,4 @@ fn bare(der: &[u8]) -> Option<Vec<u8>> {
 fn certified(der: &[u8]) -> Option<Vec<u8>> {
     let (_, certificate) = X509Certificate::from_der(der).ok()?;
     Some(certificate.public_key().subject_public_key.data.to_vec())
-}
-
-/// Kinds of keys differ in shape: a sequence for RSA, an uncompressed point for a curve.
-fn is_for(algorithm: Algorithm, key: &[u8]) -> bool {
-    match (algorithm.family(), algorithm) {
-        (AlgorithmFamily::Rsa, _) => key.first() == Some(&0x30),
-        (_, Algorithm::ES256) => key.len() == 65,
-        (_, Algorithm::ES384) => key.len() == 97,
-        _ => key.len() == 32,
-    }
-}
-
-fn decoding(algorithm: Algorithm, key: &[u8]) -> DecodingKey {
-    match algorithm.family() {
-        AlgorithmFamily::Rsa => DecodingKey::from_rsa_der(key),
-        AlgorithmFamily::Ec => DecodingKey::from_ec_der(key),
-        _ => DecodingKey::from_ed_der(key),
-    }
 }

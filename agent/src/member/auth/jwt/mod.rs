@@ -5,9 +5,9 @@
 //! immediately when a token fails verification. The public key file may hold several keys; all of them
 //! verify.
 
+mod algorithm;
+mod compact;
 mod keys;
-mod provider;
-mod sec1;
 #[cfg(test)]
 mod tests;
 
@@ -17,9 +17,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use api::Error;
-use jsonwebtoken::{Algorithm, Header, Validation};
 use parking_lot::RwLock;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 use tokio::time::Instant;
 
 pub use self::keys::KeyError;
@@ -55,7 +54,18 @@ struct Claims<'a> {
 struct ForeignClaims {
     username: String,
     revision: f64,
-    exp: Option<f64>,
+    #[serde(default, deserialize_with = "seconds")]
+    exp: Option<u64>,
+    #[serde(default, deserialize_with = "seconds")]
+    nbf: Option<u64>,
+}
+
+/// Parses a time claim. The claim may be absent, but a token with `null` or a negative time is invalid.
+fn seconds<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<u64>, D::Error> {
+    match f64::deserialize(deserializer)? {
+        seconds if seconds >= 0.0 => Ok(Some(seconds as u64)),
+        _ => Err(serde::de::Error::custom("a negative time")),
+    }
 }
 
 /// The claims of a verified token.
@@ -81,7 +91,6 @@ struct Generation {
 /// Issues and verifies JWTs.
 pub struct JwtTokens {
     settings: JwtSettings,
-    validation: Validation,
     generation: RwLock<Arc<Generation>>,
     started: Instant,
     /// When the files were last read, milliseconds after the start.
@@ -94,11 +103,9 @@ impl JwtTokens {
     /// # Errors
     /// One line that says which file or option is wrong.
     pub fn new(settings: JwtSettings) -> Result<Self, KeyError> {
-        provider::install();
         let files = Files::read(&settings)?;
         let keys = Keys::parse(&settings, &files)?;
         Ok(Self {
-            validation: validation(settings.algorithm),
             settings,
             generation: RwLock::new(Arc::new(Generation::new(files, keys))),
             started: Instant::now(),
@@ -118,8 +125,8 @@ impl JwtTokens {
         };
         let exp = now_s().saturating_add(self.settings.ttl.as_secs());
         let claims = Claims { username: user, revision, exp };
-        jsonwebtoken::encode(&Header::new(self.settings.algorithm), &claims, key)
-            .map_err(|error| Error::Internal(format!("etcdserver: could not sign: {error}")))
+        compact::encode(self.settings.algorithm, &claims, key)
+            .ok_or_else(|| Error::Internal("etcdserver: could not sign the token".to_owned()))
     }
 
     /// Returns the claims, or `None` if the token is invalid or expired. Reloads the key files
@@ -161,14 +168,8 @@ impl JwtTokens {
         if let Some(claims) = known {
             return claims.holds_at(now_s).then_some(claims);
         }
-        let claims = generation
-            .keys
-            .verifying
-            .iter()
-            .find_map(|key| {
-                jsonwebtoken::decode::<ForeignClaims>(token, key, &self.validation).ok()
-            })
-            .and_then(|data| VerifiedClaims::from_claims(data.claims))?;
+        let claims = compact::decode(self.settings.algorithm, token, &generation.keys.verifying)?;
+        let claims = VerifiedClaims::from_claims(claims, now_s)?;
         generation.remember(token, &claims, now_s);
         Some(claims)
     }
@@ -233,29 +234,22 @@ impl Generation {
 }
 
 impl VerifiedClaims {
-    fn from_claims(claims: ForeignClaims) -> Option<Self> {
+    /// `None` if the token is not valid at `now_s`. As in etcd, each time is checked only if the token has it.
+    fn from_claims(claims: ForeignClaims, now_s: u64) -> Option<Self> {
+        let has_begun = claims.nbf.is_none_or(|nbf| nbf <= now_s);
         // Float-to-integer casts saturate.
-        Some(Self {
+        let claims = Self {
             user: claims.username.into(),
             revision: claims.revision as u64,
-            ends_s: claims.exp.map(|exp| exp as u64),
+            ends_s: claims.exp,
             is_awaited: false,
-        })
+        };
+        (has_begun && claims.holds_at(now_s)).then_some(claims)
     }
 
     fn holds_at(&self, now_s: u64) -> bool {
         self.ends_s.is_none_or(|ends_s| now_s < ends_s)
     }
-}
-
-/// What etcd's library checks: the algorithm, the signature, and the times if they are there.
-fn validation(algorithm: Algorithm) -> Validation {
-    let mut validation = Validation::new(algorithm);
-    validation.required_spec_claims.clear();
-    validation.validate_aud = false;
-    validation.validate_nbf = true;
-    validation.leeway = 0;
-    validation
 }
 
 fn now_s() -> u64 {

@@ -5,11 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use api::Error;
-use jsonwebtoken::Algorithm;
 use tempfile::TempDir;
 
 use super::{JwtTokens, KeyError, VERIFY_ONLY};
-use crate::config::JwtSettings;
+use crate::config::{JwtAlgorithm as Algorithm, JwtSettings};
 
 fn data(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("src/member/auth/jwt/testdata").join(name)
@@ -54,6 +53,8 @@ async fn public_key_alone_verifies_tokens_of_every_algorithm() {
         (Algorithm::ES256, "p256.pub.pem", "p256-sec1.pem"),
         (Algorithm::ES384, "p384.pub.pem", "p384.pem"),
         (Algorithm::ES384, "p384.pub.pem", "p384-sec1.pem"),
+        (Algorithm::ES512, "p521.pub.pem", "p521.pem"),
+        (Algorithm::ES512, "p521.pub.pem", "p521-sec1.pem"),
         (Algorithm::EdDSA, "ed25519.pub.pem", "ed25519.pem"),
     ];
     for (algorithm, public, private) in kinds.chain(others) {
@@ -67,6 +68,38 @@ async fn public_key_alone_verifies_tokens_of_every_algorithm() {
                 }
             }
         }
+    }
+}
+
+/// Each line has an algorithm, the file with its verification key, and a token that PyJWT signed.
+#[tokio::test]
+async fn tokens_of_another_library_verify_with_every_algorithm() {
+    let lines = text("pyjwt-tokens.txt");
+    assert_eq!(lines.lines().count(), 13);
+    for line in lines.lines() {
+        let [name, key, token] = line.split(' ').collect::<Vec<_>>()[..] else { panic!("{line}") };
+        let algorithm = Algorithm::parse(name).expect("a known algorithm");
+        let tokens = if algorithm.is_hmac() {
+            tokens(algorithm, "", key)
+        } else {
+            tokens(algorithm, key, "")
+        };
+        assert_eq!(&*tokens.read(token).await.expect(name).user, "alice");
+        // Three spaces before the claims leave them valid JSON.
+        let changed = token.replacen(".eyJ", ".ICAgeyJ", 1);
+        assert_eq!(tokens.read(&changed).await, None, "{name}");
+    }
+}
+
+#[tokio::test]
+async fn header_must_name_the_configured_algorithm() {
+    let tokens = tokens(Algorithm::EdDSA, "", "ed25519.pem");
+    let generation = tokens.generation.read().clone();
+    let key = generation.keys.signing.as_ref().expect("a signing key");
+    let claims = serde_json::json!({"username": "a", "revision": 1});
+    for (named, is_valid) in [(Algorithm::ES256, false), (Algorithm::EdDSA, true)] {
+        let token = super::compact::encode(named, &claims, key).expect("signed");
+        assert_eq!(tokens.read(&token).await.is_some(), is_valid, "{named:?}");
     }
 }
 
@@ -112,9 +145,9 @@ async fn token_signed_with_another_key_or_algorithm_is_rejected() {
 async fn token_expires() {
     let tokens = tokens(Algorithm::EdDSA, "", "ed25519.pem");
     let sign = |claims: serde_json::Value| {
-        let header = jsonwebtoken::Header::new(Algorithm::EdDSA);
-        let key = tokens.generation.read().keys.signing.clone().expect("a signing key");
-        jsonwebtoken::encode(&header, &claims, &key).expect("signed")
+        let generation = tokens.generation.read();
+        let key = generation.keys.signing.as_ref().expect("a signing key");
+        super::compact::encode(Algorithm::EdDSA, &claims, key).expect("signed")
     };
     let past = sign(serde_json::json!({"username": "a", "revision": 1, "exp": super::now_s() - 1}));
     assert_eq!(tokens.read(&past).await, None);
@@ -123,6 +156,12 @@ async fn token_expires() {
     assert_eq!(tokens.read(&early).await, None);
     for without in [serde_json::json!({"revision": 1}), serde_json::json!({"username": "a"})] {
         assert_eq!(tokens.read(&sign(without)).await, None);
+    }
+    for time in [serde_json::json!(null), serde_json::json!("never"), serde_json::json!(-1)] {
+        for claim in ["exp", "nbf"] {
+            let token = sign(serde_json::json!({"username": "a", "revision": 1, claim: time}));
+            assert_eq!(tokens.read(&token).await, None, "{claim}: {time}");
+        }
     }
     // etcd's library does not require `exp`, and parses every number as a float.
     let endless = sign(serde_json::json!({"username": "a", "revision": 3.0}));
@@ -167,6 +206,8 @@ fn key_file_errors_name_the_path() {
         (refusal(Algorithm::RS256, "p256.pub.pem", ""), "not for RS256"),
         (refusal(Algorithm::ES256, "p384.pub.pem", ""), "not for ES256"),
         (refusal(Algorithm::ES256, "", "p384.pem"), "no private key for ES256"),
+        (refusal(Algorithm::ES512, "p384.pub.pem", ""), "not for ES512"),
+        (refusal(Algorithm::ES512, "", "p384-sec1.pem"), "no private key for ES512"),
         (refusal(Algorithm::EdDSA, "rsa.pub.pem", ""), "not for EdDSA"),
         (refusal(Algorithm::RS256, "", "rsa.pub.pem"), "no private key in PEM format"),
         (refusal(Algorithm::RS256, "rsa.pem", ""), "no public key in PEM format"),

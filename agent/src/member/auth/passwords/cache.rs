@@ -2,8 +2,8 @@
 
 use std::collections::HashMap;
 
+use aws_lc_rs::hmac;
 use rand::Rng;
-use ring::hmac;
 use zeroize::Zeroizing;
 
 use super::password::Password;

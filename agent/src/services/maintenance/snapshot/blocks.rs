@@ -3,8 +3,8 @@
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
 
+use aws_lc_rs::digest::{Context, SHA256};
 use bytes::Bytes;
-use ring::digest::{Context, SHA256};
 
 use super::error::SnapshotError;
 
@@ -111,7 +111,7 @@ mod tests {
             content.extend_from_slice(&bytes);
         }
         assert_eq!(content.len(), 100_000);
-        assert_eq!(digest, ring::digest::digest(&SHA256, &content).as_ref());
+        assert_eq!(digest, aws_lc_rs::digest::digest(&SHA256, &content).as_ref());
     }
 
     #[test]
