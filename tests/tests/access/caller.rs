@@ -43,8 +43,8 @@ impl Caller {
 
     pub fn is_permitted(self, rule: Rule, protocol: Protocol) -> bool {
         let (v3_user, v2_user) = match (self, protocol) {
-            // The JSON gateway rejects every request whose certificate has a common name.
-            (Self::Certificate(_), Protocol::Json) => return false,
+            // The JSON gateway takes no user from a certificate.
+            (Self::Certificate(_), Protocol::Json) => ("", ""),
             (Self::Certificate(name), Protocol::Grpc) => (name, name),
             (Self::Token(name), _) => (name, ""),
             (Self::Basic(name) | Self::Certificate(name), _) => ("", name),

@@ -19,13 +19,8 @@ use crate::access::table::{Protocol, Route};
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The error texts of failed authentication or authorization in the v3 API.
-const DENIALS: [&str; 5] = [
-    "permission denied",
-    "user name is empty",
-    "invalid auth token",
-    "does not authenticate clients by certificate",
-    "user name not found",
-];
+const DENIALS: [&str; 4] =
+    ["permission denied", "user name is empty", "invalid auth token", "user name not found"];
 
 /// A request that is valid enough to reach the permission check. Keys start with `k`; lease 7 holds
 /// the key `k/leased`, and lease 9 does not exist, so no lock is ever waited for.

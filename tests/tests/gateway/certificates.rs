@@ -4,13 +4,14 @@ use bytes::Bytes;
 use http::{Method, Request, StatusCode};
 use http_body_util::{BodyExt, Full};
 use hyper_util::rt::{TokioExecutor, TokioIo};
-use quorate_tests::{Certificates, Cluster, ClusterConfig, Page, Port, Server};
+use quorate_tests::{Certificates, Cluster, ClusterConfig, Kind, Page, Port, Server};
 use tls::{Alpn, Client, ClientFiles, Policy};
 use tokio::net::TcpStream;
 
 use super::ask::{json, post};
 
 const RANGE: &str = r#"{"key":"YQ=="}"#;
+const USER_EMPTY: &str = "etcdserver: user name is empty";
 
 /// A member with TLS, and its certificates.
 struct TlsMember {
@@ -90,9 +91,8 @@ impl TlsMember {
     }
 }
 
-/// A client whose certificate has a common name would expect to act as that user. The gateway rejects its requests
-/// before processing them, even with a token. Routes outside the gateway are not affected.
-pub async fn a_name_is_refused(server: Server) {
+/// Without a token, root's certificate gives no access. Routes outside the gateway are not affected.
+pub async fn a_name_gives_no_access(server: Server) {
     let site = TlsMember::start(&server).await;
     let range = |token| site.request(Method::POST, "/v3/kv/range", token);
     for alpn in [Alpn::Http11, Alpn::H2] {
@@ -105,19 +105,12 @@ pub async fn a_name_is_refused(server: Server) {
     }
     let token = site.enable_auth().await;
     for alpn in [Alpn::Http11, Alpn::H2] {
-        for (verb, path) in [
-            (Method::POST, "/v3/kv/range"),
-            (Method::POST, "/v3/watch"),
-            (Method::POST, "/v3/auth/authenticate"),
-            (Method::POST, "/v3/nothing"),
-            (Method::GET, "/v3/kv/range"),
-            (Method::OPTIONS, "/v3/kv/range"),
-        ] {
-            for token in [None, Some(token.as_str())] {
-                let page = site.ask("root", alpn, site.request(verb.clone(), path, token)).await;
-                assert_eq!(page.status, StatusCode::BAD_REQUEST, "{verb} {path}: {page:?}");
-                assert_eq!(page.headers["content-type"], "text/plain; charset=utf-8");
-                assert!(!page.body.trim().is_empty(), "the response gives a reason");
+        for path in ["/v3/kv/range", "/v3beta/kv/range", "/v3/kv/put", "/v3/auth/user/list"] {
+            let page = site.ask("root", alpn, site.request(Method::POST, path, None)).await;
+            assert_eq!(page.status, StatusCode::BAD_REQUEST, "{path}: {page:?}");
+            if server.kind != Kind::Etcd {
+                // Patroni logs in when it gets this text.
+                assert_eq!(json(&page)["message"], USER_EMPTY, "{path}");
             }
         }
         for path in ["/version", "/health", "/metrics"] {
@@ -126,8 +119,33 @@ pub async fn a_name_is_refused(server: Server) {
         }
         let page = site.ask("", alpn, range(None)).await;
         assert_eq!(page.status, StatusCode::BAD_REQUEST);
-        assert_eq!(json(&page)["message"], "etcdserver: user name is empty");
+        assert_eq!(json(&page)["message"], USER_EMPTY);
         let page = site.ask("", alpn, range(Some(&token))).await;
         assert_eq!(page.status, StatusCode::OK, "a token is enough: {page:?}");
+    }
+}
+
+/// Regression: as in etcd, a certificate with a common name was rejected even with a token. `quoratectl tls client` and
+/// the charm issue no other kind, so Patroni could not use their clusters.
+pub async fn the_token_names_the_user(server: Server) {
+    const LOGIN: &str = r#"{"name":"idle","password":"secret"}"#;
+    let site = TlsMember::start(&server).await;
+    site.certificates.issue_client("idle");
+    let added = post(&site.cluster.members[0].client_address(), "auth/user/add", LOGIN).await;
+    assert_eq!(added.status, StatusCode::OK, "{added:?}");
+    let root = site.enable_auth().await;
+    let range = |token: &str| site.request(Method::POST, "/v3/kv/range", Some(token));
+    for alpn in [Alpn::Http11, Alpn::H2] {
+        let login = site.request(Method::POST, "/v3/auth/authenticate", None);
+        let page = site.ask("root", alpn, login.map(|_| Full::from(LOGIN))).await;
+        let idle = json(&page)["token"].as_str().unwrap().to_owned();
+        for (certificate, token, status) in [
+            ("root", idle.as_str(), StatusCode::FORBIDDEN),
+            ("root", "invalid.1", StatusCode::UNAUTHORIZED),
+            ("idle", root.as_str(), StatusCode::OK),
+        ] {
+            let page = site.ask(certificate, alpn, range(token)).await;
+            assert_eq!(page.status, status, "{certificate} with {token}: {page:?}");
+        }
     }
 }

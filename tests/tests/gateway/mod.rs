@@ -21,7 +21,8 @@ pub fn add(suite: &mut Suite) {
         sockets::as_etcd(ours, reference.expect("skipped without one")).await;
     });
     suite.on_ours("token_authenticates_a_web_socket", None, sockets::a_token);
-    suite.on_each("certificate_with_a_common_name_is_rejected", certificates::a_name_is_refused);
+    suite.on_each("common_name_gives_no_access", certificates::a_name_gives_no_access);
+    suite.on_ours("token_works_with_any_common_name", None, certificates::the_token_names_the_user);
     // etcd's HTTP/1 server reads a body to its end before it answers.
     suite.on_ours("watch_streams_while_the_request_body_is_open", None, streams::a_watch_goes_on);
     suite.on_ours(

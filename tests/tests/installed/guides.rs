@@ -63,6 +63,7 @@ async fn three_hosts() {
     assert_eq!(voters(lab).unwrap().len(), 3);
     accepts_only_tls_with_a_certificate(lab);
     lab.run_as_root(&guide.take("Give an application access"));
+    assert_has(&lab.run(&guide.take("Connect a JSON client")), &[r#""value":"aGVsbG8=""#]);
     requires_a_user_with_permission(lab);
     assert_has(&lab.run(&guide.take("Scrape hosts")), &["etcd_server_has_leader 1"]);
     assert_has(&lab.run_as_root(&guide.take("Check the cluster")), &["app/", "3 of 3 members"]);
@@ -192,7 +193,7 @@ fn requires_a_user_with_permission(lab: &Lab) {
     // The HTTP APIs take no user from a certificate, so these requests are anonymous.
     let curl = "curl --silent --cacert tls/ca.pem --cert tls/stranger.pem --key tls/stranger.key";
     for (request, expected) in [
-        (r#"v3/kv/range -d '{"key":"YQ=="}'"#, "send a token"),
+        (r#"v3/kv/range -d '{"key":"YQ=="}'"#, "user name is empty"),
         ("v2/keys", "requires user authentication"),
     ] {
         let refusal = lab.run(&format!("{curl} https://{}:2379/{request}", HOSTS[0]));

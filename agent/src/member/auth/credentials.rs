@@ -35,7 +35,8 @@ impl Credentials {
             return Self::Token(token);
         }
         match &caller.connection.common_name {
-            // A gateway connection may carry requests of many users.
+            // The JSON gateway needs a token. Otherwise a reverse proxy would lend its certificate to all its
+            // clients, and a browser to any web page.
             Some(name) if caller.entry != Entry::Gateway => Self::Certificate(name.clone()),
             _ => Self::Nobody,
         }

@@ -79,12 +79,10 @@ fn refusal(
     request: &Request<Incoming>,
 ) -> Option<Response<Answer>> {
     // TLS prevents DNS rebinding: the attacker's host name would not match our certificate.
-    let foreign = if connection.is_secure { None } else { member.web.access.foreign_host(request) };
-    if let Some(host) = foreign {
-        return Some(misdirected(&host));
+    if connection.is_secure {
+        return None;
     }
-    has_named_certificate(member, connection, request.uri().path())
-        .then(|| reply::error(StatusCode::BAD_REQUEST, CERTIFICATE_UNUSED))
+    member.web.access.foreign_host(request).map(|host| misdirected(&host))
 }
 
 /// Records an API request that [`refusal`] has rejected before any handler saw it.
@@ -96,19 +94,6 @@ fn record_refusal(member: &Member, api: Api, connection: &Connection, request: &
         event.add_target(request.method().as_str(), v2::logged_path(request.uri().path()));
     });
     context.finish(RequestResult::Grpc(Code::PermissionDenied, ""), 0);
-}
-
-const CERTIFICATE_UNUSED: &str = "the JSON gateway does not authenticate clients by certificate: use a certificate without a common name, \
- and send a token";
-
-/// Whether a gateway request comes with a certificate that names a user. The client would expect to act as
-/// that user, but the gateway ignores the name: otherwise a proxy would lend its identity to all its
-/// clients.
-fn has_named_certificate(member: &Member, connection: &Connection, path: &str) -> bool {
-    connection.common_name.as_deref().is_some_and(|name| !name.is_empty())
-        && member.web.gateway
-        && json::asked(path).is_some()
-        && member.store.auth_is_enabled()
 }
 
 fn misdirected(host: &str) -> Response<Answer> {
