@@ -9,7 +9,7 @@ use crate::manifests::rendered::{Rendered, items};
 use crate::manifests::{rules, schemas};
 
 /// The cases that need only Helm.
-pub const CASES: [(&str, fn()); 19] = [
+pub const CASES: [(&str, fn()); 20] = [
     ("mounts_the_configuration", mounts_the_configuration),
     (
         "fills_in_the_defaults_that_reused_values_lack",
@@ -22,6 +22,7 @@ pub const CASES: [(&str, fn()); 19] = [
     ("keeps_witness_and_password_with_the_claims", keeps_witness_and_password_with_the_claims),
     ("exposes_the_peer_port_to_members_only", exposes_the_peer_port_to_members_only),
     ("has_the_documented_alerts", has_the_documented_alerts),
+    ("names_a_job_that_etcds_alerts_select", names_a_job_that_etcds_alerts_select),
     ("writes_an_audit_log_only_on_request", writes_an_audit_log_only_on_request),
     (
         "refuses_a_rolling_update_without_a_spare_voter",
@@ -194,6 +195,28 @@ fn has_the_documented_alerts() {
         let expression = alert["expr"].as_str().expect("text");
         assert!(expression.contains("{namespace=") && !expression.contains("}{"), "{expression}");
     }
+}
+
+fn names_a_job_that_etcds_alerts_select() {
+    let monitor = |flags: &[&str]| {
+        let flags = [&[NO_AUTH, "--set=metrics.podMonitor.enabled=true"], flags].concat();
+        render(&flags).one("PodMonitor").clone()
+    };
+    let relabelings =
+        |monitor: &Value| monitor["spec"]["podMetricsEndpoints"][0]["relabelings"].clone();
+    let usual = monitor(&[]);
+    assert_eq!((&usual["metadata"]["name"], relabelings(&usual)), (&json!("x-etcd"), Value::Null));
+    let renamed = monitor(&[
+        "--set=fullnameOverride=kv",
+        "--set=metrics.podMonitor.relabelings[0].action=keep",
+    ]);
+    let job =
+        json!({"action": "replace", "targetLabel": "job", "replacement": "monitoring/kv-etcd"});
+    assert_eq!(
+        relabelings(&renamed),
+        json!([job, {"action": "keep"}]),
+        "the user's rules come last"
+    );
 }
 
 fn refuses_a_rolling_update_without_a_spare_voter() {

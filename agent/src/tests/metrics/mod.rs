@@ -76,6 +76,14 @@ async fn all_metrics_of_etcds_mixin_are_exported() {
     }
 }
 
+/// The mixin's alerts select `job=~".*etcd.*"`.
+#[test]
+fn etcds_mixin_selects_the_job_in_the_guide() {
+    let guide = include_str!("../../../../docs/guide/monitor.md");
+    let jobs: Vec<_> = guide.lines().filter_map(|line| line.strip_prefix("- job_name: ")).collect();
+    assert!(!jobs.is_empty() && jobs.iter().all(|job| job.contains("etcd")), "{jobs:?}");
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn alerts_and_dashboard_use_only_exported_metrics() {
     const ALERTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/alerts.yml");

@@ -1,6 +1,13 @@
 {{- include "quorate.defaults" . -}}
 {{- $monitor := .Values.metrics.podMonitor }}
 {{- if $monitor.enabled }}
+{{- /* The operator names the job after the PodMonitor, and etcd's alerts select only jobs whose name contains "etcd". */}}
+{{- $job := printf "%s/%s" ($monitor.namespace | default (include "quorate.namespace" .)) (include "quorate.fullname" .) }}
+{{- $relabelings := $monitor.relabelings }}
+{{- if not (contains "etcd" $job) }}
+{{- $own := include "quorate.render" (list . ($relabelings | default list)) | fromYamlArray }}
+{{- $relabelings = prepend $own (dict "action" "replace" "targetLabel" "job" "replacement" (printf "%s-etcd" $job)) }}
+{{- end }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
@@ -13,7 +20,8 @@ spec:
   podMetricsEndpoints:
     - port: {{ eq $monitor.scheme "https" | ternary "client" "metrics" }}
       path: /metrics
-      {{- include "quorate.fields" (list . $monitor "scheme" "interval" "scrapeTimeout" "tlsConfig" "relabelings") | indent 6 }}
+      {{- include "quorate.fields" (list . $monitor "scheme" "interval" "scrapeTimeout" "tlsConfig") | indent 6 }}
+      {{- include "quorate.fields" (list . (dict "relabelings" $relabelings) "relabelings") | indent 6 }}
 {{- end }}
 {{- $rule := .Values.metrics.prometheusRule }}
 {{- if $rule.enabled }}

@@ -16,7 +16,7 @@ pub fn of(app: &str, settings: &Settings, trust: &str, client: &Entries) -> Valu
     let url = metrics_url(settings);
     let (scheme, target) = url.split_once("://").unwrap_or(("http", &url));
     let mut job = json!({
-        "job_name": app,
+        "job_name": job_name(app),
         "metrics_path": "/metrics",
         "scheme": scheme,
         "static_configs": [{ "targets": [target] }],
@@ -31,6 +31,11 @@ pub fn of(app: &str, settings: &Settings, trust: &str, client: &Entries) -> Valu
         job["tls_config"] = tls;
     }
     job
+}
+
+/// etcd's published alerts select only jobs whose name contains `etcd`.
+fn job_name(app: &str) -> String {
+    if app.contains("etcd") { app.to_owned() } else { format!("{app}-etcd") }
 }
 
 /// The dedicated metrics URL if there is one, otherwise the client URL.
@@ -59,4 +64,17 @@ fn own_url(arguments: &[String]) -> Option<&str> {
         }
     };
     urls.split(',').next().filter(|url| !url.is_empty())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn etcds_alerts_select_the_job_of_any_application() {
+        assert_eq!(
+            ["etcd", "my-etcd", "quorate"].map(job_name),
+            ["etcd", "my-etcd", "quorate-etcd"]
+        );
+    }
 }
