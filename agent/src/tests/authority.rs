@@ -1,4 +1,4 @@
-//! Requests whose `:authority` is a URL, as etcdctl 3.4 sends them.
+//! Requests whose `:authority` is no host, as etcd's Go clients send them.
 
 use api::etcdserverpb::StatusResponse;
 use prost::Message;
@@ -59,9 +59,9 @@ async fn status(stream: &mut TcpStream, id: u32, block: &[u8]) -> StatusResponse
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn repeated_requests_with_a_url_as_authority_are_served() {
+async fn repeated_requests_with_an_odd_authority_are_served() {
     let member = TestMember::start(&[]).await;
-    for authority in ["http://127.0.0.1:2379", "http://127.0.0.1:2379/", "https://[::1]:2379"] {
+    for authority in ["http://127.0.0.1:2379", "#initially=[a:2379;b:2379]", "/run/etcd.sock", ""] {
         let mut stream = TcpStream::connect(member.address).await.expect("connected");
         stream.write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").await.expect("sent");
         send(&mut stream, SETTINGS, 0, 0, &[]).await;

@@ -116,9 +116,8 @@ async fn play(member: &TestMember, seed: u64) {
         }
         let answer = sender.send_request(request(member, &mut random));
         if let Ok(Ok(answer)) = tokio::time::timeout(ANSWER_MAX, answer).await {
-            // HTTP/2 itself rejects oversized headers; every other response must be a gRPC response.
             let is_in_form = answer.headers().contains_key("content-type");
-            assert!(is_in_form || answer.status() == 431, "seed {seed}: {answer:?}");
+            assert!(is_in_form, "seed {seed}: {answer:?}");
             let _ = tokio::time::timeout(ANSWER_MAX, answer.into_body().collect()).await;
         }
     }

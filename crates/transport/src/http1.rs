@@ -1,7 +1,9 @@
 //! One HTTP/1 connection, from its first request to its end.
 
+use std::pin::Pin;
 use std::sync::Arc;
 
+use futures::TryFutureExt;
 use http::{Request, Response};
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
@@ -13,14 +15,16 @@ use tokio::sync::watch;
 use super::activity::{Activity, CallBody};
 use super::http1_timeouts::{Ended, Timeouts};
 use super::listener::DRAIN_MAX;
+use super::rejections::Rejections;
 use super::shedding::{self, HTTP1_DRAIN_MAX, Shedding};
 
 const BUFFER_BYTES_MAX: usize = 64 << 10;
 
 /// Serves the connection until the client closes it or times out, or the member stops or sheds all calls. A request in
-/// progress may then finish. Errors caused by the client are not logged.
+/// progress may then finish.
 pub async fn serve<S, H, F>(
     stream: S,
+    rejections: Rejections,
     handler: H,
     mut stop: watch::Receiver<bool>,
     mut shedding: watch::Receiver<Shedding>,
@@ -42,8 +46,10 @@ pub async fn serve<S, H, F>(
         .serve_connection(stream, service)
         .with_upgrades();
     let mut connection = std::pin::pin!(connection);
+    let mut logging = connection.as_mut().inspect_err(|error| rejections.log_violation(error));
+    let logging = Pin::new(&mut logging);
     let is_shed = tokio::select! {
-        ended = timeouts.drive(connection.as_mut()) => match ended {
+        ended = timeouts.drive(logging) => match ended {
             Ended::Over | Ended::Slow => return,
             Ended::Idle => false,
         },
@@ -96,7 +102,7 @@ mod tests {
             let answer = Response::new(Answer::Full(Bytes::from_static(BODY)));
             Ok(answer.map(|answer| call.answer(answer)))
         };
-        tokio::spawn(serve(server, handler, stopped, shedding::never()));
+        tokio::spawn(serve(server, Rejections::default(), handler, stopped, shedding::never()));
         Client { stream, stop }
     }
 

@@ -13,6 +13,7 @@ mod http1_timeouts;
 pub mod http2;
 pub mod listener;
 pub mod open_files;
+mod rejections;
 pub mod rpc;
 pub mod scheduling;
 pub mod shedding;

@@ -16,6 +16,7 @@ use super::cadence::IS_BACK_TO_BACK;
 use super::detect::{Protocol, Rewind, recognize};
 use super::http2::{self, Closing};
 use super::open_files::{self, Slots};
+use super::rejections::Rejections;
 use super::shedding::{self, READY_FOR, SETTINGS_DELAY, Shedding};
 use super::socket::{Listening, Socket};
 use super::threads::ConnectionThreads;
@@ -107,6 +108,7 @@ pub struct Acceptor<S> {
     settings: http2::Settings,
     slots: Slots,
     openings: Arc<HandshakeSlots>,
+    rejections: Rejections,
     threads: Arc<ConnectionThreads>,
     stop: watch::Receiver<bool>,
 }
@@ -121,7 +123,15 @@ impl<S: Service> Acceptor<S> {
     ) -> Self {
         let slots = open_files::slots();
         let openings = HandshakeSlots::new(slots.clients.handshakes_max(PENDING_HANDSHAKES_MAX));
-        Self { service, settings, slots, openings, threads, stop }
+        Self {
+            service,
+            settings,
+            slots,
+            openings,
+            rejections: Rejections::default(),
+            threads,
+            stop,
+        }
     }
 
     /// Accepts until told to stop.
@@ -202,13 +212,15 @@ impl<S: Service> Acceptor<S> {
             if port == Port::Metrics { shedding::never() } else { self.service.shedding() };
         let is_shedding = *shedding.borrow_and_update() != Shedding::Off;
         let is_secure = connection.is_secure;
+        let rejections = self.rejections.of_client(connection.address);
         let handler = Handler { service: self.service, port, connection: Arc::new(connection) };
         match protocol {
             Protocol::Http1 => {
                 // hyper reserves space for the handler's future for the life of the connection, which can be hours for
                 // a long poll. Boxing allocates that memory only while a request is being handled.
                 let handler = |request, activity| Box::pin(handler.clone().call(request, activity));
-                Box::pin(super::http1::serve(stream, handler, self.stop, shedding)).await;
+                Box::pin(super::http1::serve(stream, rejections, handler, self.stop, shedding))
+                    .await;
             }
             Protocol::Http2 => {
                 let mut closing = Closing { stop: self.stop, shedding, ready_until: None };
@@ -216,7 +228,15 @@ impl<S: Service> Acceptor<S> {
                     closing.ready_until = Box::pin(withhold_settings(&mut stream)).await;
                 }
                 let handler = |request, activity| handler.clone().call(request, activity);
-                Box::pin(http2::serve(stream, &self.settings, is_secure, handler, closing)).await;
+                Box::pin(http2::serve(
+                    stream,
+                    &self.settings,
+                    is_secure,
+                    rejections,
+                    handler,
+                    closing,
+                ))
+                .await;
             }
             Protocol::Tls => {}
         }

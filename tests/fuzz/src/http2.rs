@@ -1,4 +1,4 @@
-//! An HTTP/2 connection: protocol detection, the repair of `:authority`, the ping policy, write coalescing and gRPC
+//! An HTTP/2 connection: protocol detection, the repair of headers, the ping policy, write coalescing and gRPC
 //! message framing, together with the HTTP/2 library.
 //!
 //! The first byte is the size of the parts in which the bytes arrive. Each piece is a frame's type, flags, stream and
@@ -46,7 +46,6 @@ fn run(input: &[u8]) -> bool {
             (repaired(&sent, sent.len()).await, repaired(&sent, part_bytes).await);
         let common = whole.len().min(in_parts.len());
         assert_eq!(whole[..common], in_parts[..common], "the size of the parts matters");
-        assert!(whole.len().max(in_parts.len()) <= sent.len(), "the repair has added bytes");
         let served = tokio::time::timeout(CONNECTION_TIME_MAX, serve(&sent, part_bytes)).await;
         served.expect("the server closes the connection after the client")
     });

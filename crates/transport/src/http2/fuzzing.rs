@@ -9,10 +9,11 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt, duplex};
 use tokio::sync::watch;
 use tonic::Code;
 
+use super::Settings;
 use super::compat::{CompatStream, Pings};
-use super::{FRAME_BYTES_MAX, Settings};
 use crate::activity::{Activity, Call};
 use crate::detect::{Protocol, recognize};
+use crate::rejections::Rejections;
 use crate::rpc::frame::Frame;
 use crate::rpc::method::{Method, is_call, unknown_text};
 use crate::rpc::response_body::Answer;
@@ -46,6 +47,7 @@ pub async fn serve(sent: &[u8], part_bytes: usize) -> Vec<u8> {
                 stream,
                 &SETTINGS,
                 false,
+                Rejections::default(),
                 handler,
                 super::Closing {
                     stop: stopped,
@@ -89,7 +91,7 @@ pub async fn repaired(sent: &[u8], part_bytes: usize) -> Vec<u8> {
     let sending = async move { client.write_all(sent).await };
     let reading = async {
         let pings = Pings::new(Duration::ZERO, Arc::default());
-        CompatStream::new(stream, FRAME_BYTES_MAX as usize, pings).read_to_end(&mut read).await
+        CompatStream::new(stream, pings, Rejections::default()).read_to_end(&mut read).await
     };
     let _ = tokio::join!(sending, reading);
     read

@@ -7,9 +7,11 @@ pub mod fuzzing;
 mod inline_executor;
 mod write_coalescing;
 
+use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::TryFutureExt;
 use http::{Request, Response};
 use hyper::body::Incoming;
 use hyper::server::conn::http2;
@@ -22,6 +24,7 @@ use self::compat::{CompatStream, Pings};
 use self::inline_executor::InlineExecutor;
 pub use self::write_coalescing::WriteCoalescer;
 use super::activity::{Activity, CallBody};
+use super::rejections::Rejections;
 use super::scheduling::in_turn_if;
 
 const STREAM_WINDOW_BYTES: u32 = 1 << 20;
@@ -29,7 +32,8 @@ const CONNECTION_WINDOW_BYTES: u32 = 8 << 20;
 const FRAME_BYTES_MAX: u32 = 64 << 10;
 /// Answer bytes buffered for one stream whose client reads slowly.
 const SEND_BUFFER_BYTES_MAX: usize = 1 << 20;
-const HEADER_LIST_BYTES_MAX: u32 = 16 << 10;
+/// The headers of one request; etcd's limit on a TLS port.
+const HEADER_LIST_BYTES_MAX: u32 = 1 << 20;
 
 /// HTTP/2 connection settings from the operator's flags.
 #[derive(Clone, Copy, Debug)]
@@ -45,11 +49,12 @@ pub struct Settings {
 }
 
 /// Serves the connection until the client closes it, pings too often or misses a keepalive, or `closing` ends it.
-/// Calls in progress may then finish. Errors caused by the client are not logged.
-pub async fn serve<S, H, F>(
+/// Calls in progress may then finish.
+pub(crate) async fn serve<S, H, F>(
     stream: S,
     settings: &Settings,
     is_secure: bool,
+    rejections: Rejections,
     handler: H,
     mut closing: Closing,
 ) where
@@ -62,13 +67,15 @@ pub async fn serve<S, H, F>(
         true => Pings::lenient(activity.clone()),
         false => Pings::new(settings.keepalive_min_time, activity.clone()),
     };
-    let stream = CompatStream::new(stream, FRAME_BYTES_MAX as usize, pings);
+    let stream = CompatStream::new(stream, pings, rejections.clone());
     let coalescer = WriteCoalescer::new(stream);
     let service = service_fn(|request| handler(request, activity.clone()));
     let io = TokioIo::new(coalescer.clone());
     let mut connection = std::pin::pin!(builder(settings).serve_connection(io, service));
+    let mut logging = connection.as_mut().inspect_err(|error| rejections.log_violation(error));
+    let logging = Pin::new(&mut logging);
     let cause = tokio::select! {
-        () = in_turn_if(|| activity.is_woken_among_others(), coalescer.drive(connection.as_mut())) => return,
+        () = in_turn_if(|| activity.is_woken_among_others(), coalescer.drive(logging)) => return,
         cause = closing.go_away(&activity) => cause,
     };
     connection.as_mut().graceful_shutdown();
@@ -98,7 +105,6 @@ fn builder(settings: &Settings) -> http2::Builder<InlineExecutor> {
 #[cfg(test)]
 mod tests {
     use std::io;
-    use std::pin::Pin;
     use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
     use std::task::{Context, Poll};
 
@@ -192,7 +198,9 @@ mod tests {
         };
         let closing =
             Closing { stop: stopped, shedding: crate::shedding::never(), ready_until: None };
-        tokio::spawn(async move { serve(stream, &SETTINGS, false, handler, closing).await });
+        tokio::spawn(async move {
+            serve(stream, &SETTINGS, false, Rejections::default(), handler, closing).await
+        });
         let io = TokioIo::new(client);
         let (sender, connection) = handshake(TokioExecutor::new(), io).await.expect("HTTP/2");
         tokio::spawn(connection);

@@ -9,8 +9,9 @@ pub fn is_call<B>(request: &Request<B>) -> bool {
     request.method() == http::Method::POST
         && request
             .headers()
-            .get(CONTENT_TYPE)
-            .is_some_and(|kind| kind.as_bytes().starts_with(b"application/grpc"))
+            .get_all(CONTENT_TYPE)
+            .iter()
+            .any(|kind| kind.as_bytes().starts_with(b"application/grpc"))
 }
 
 /// How messages flow in a call; the label `grpc_type` of the metrics.

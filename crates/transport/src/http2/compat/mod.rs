@@ -1,156 +1,157 @@
-//! Accepts clients that send a whole URL in `:authority`, where HTTP/2 requires a host and a port.
+//! Accepts the requests that grpc-go's server accepts and the HTTP/2 library does not.
 //!
-//! Some calls of etcd's Go client dial one endpoint as it stands in `--endpoints`: the maintenance
-//! calls of etcdctl 3.4 (`endpoint status`, `endpoint hashkv`, `defrag`, `move-leader`) do. The
-//! gRPC library of that time takes the dialled text for `:authority`, so the requests say
-//! `:authority: http://127.0.0.1:2379`. etcd's server never looks at it. Ours would reset the
-//! stream with `PROTOCOL_ERROR`: the HTTP/2 library parses the authority before anybody else sees
-//! the request, and has no switch for it.
+//! etcd's Go clients put whatever they dialled into `:authority`: a URL (`http://127.0.0.1:2379`), the path of a Unix
+//! socket, a list (`#initially=[a:2379;b:2379]`, client 3.5.0) or nothing. grpc-go's server never looks at that field,
+//! nor at `:scheme` or `te`. The library parses them before anybody else sees the request, resets the stream without
+//! reporting why, and has no switch for either.
 //!
-//! Dialling a unix socket, it takes the path: `:authority: /run/quorate.sock`.
-//!
-//! So the bytes are repaired before the library reads them. A [`CompatStream`] walks the frames of a connection
-//! ([`frames`]) and the fields of their header blocks ([`hpack_authority`]), and turns `http://` into `httpx--`, and
-//! every other slash into a dash. Nothing moves: the replaced characters have Huffman codes as long as the new ones, so
-//! the field keeps its length, coded and decoded. Frames need no new lengths, and the dynamic tables of both ends keep
-//! the same entries (theirs has the name with `://`, ours with `x--`, and both count the same bytes).
-//!
-//! Every other byte passes through unchanged, and the library validates it.
+//! So a [`CompatStream`] inspects the bytes before the library reads them. It finds the header blocks ([`frames`]),
+//! decodes them ([`hpack`]), and repairs or rejects a request if necessary ([`requests`]). The bytes of a connection
+//! that needs neither pass unchanged.
 //!
 //! The same scan counts pings ([`ping_policy`]), which the library acknowledges without counting. A client that sends
 //! too many is disconnected, as in grpc-go: the library sees end of file, flushes and closes, and a GOAWAY with the
 //! reason is written just before the close.
 
+mod field;
 mod frames;
-mod hpack_authority;
+mod hpack;
+mod huffman;
 mod ping_policy;
+mod requests;
 
+use std::collections::VecDeque;
 use std::io;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
+use h2::Reason;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::Instant;
 
-use self::frames::Frames;
+use self::frames::{ConnectionError, Frames, Step, put_frame};
 pub use self::ping_policy::Pings;
+use self::requests::Requests;
+use crate::rejections::Rejections;
 
-/// GOAWAY (RFC 9113, section 6.8): length, type, flags and stream; then the highest stream, the
-/// error code and the reason, in the words that grpc's clients know.
-const GOAWAY_HEAD: [u8; 9] = [0, 0, 22, 7, 0, 0, 0, 0, 0];
-const ENHANCE_YOUR_CALM: u32 = 0xb;
-const TOO_MANY_PINGS: &[u8; 14] = b"too_many_pings";
-const GOAWAY_BYTES: usize = GOAWAY_HEAD.len() + 8 + TOO_MANY_PINGS.len();
+const GOAWAY: u8 = 7;
 
-/// The server's side of an HTTP/2 connection from its preface on, with URLs in `:authority` made
-/// valid.
+/// gRPC clients know this text, and react by pinging less often.
+const TOO_MANY_PINGS: ConnectionError =
+    ConnectionError(Reason::ENHANCE_YOUR_CALM, "too_many_pings");
+
+/// Scanning pauses while this much output waits for the library, because a replaced header block can be a thousand
+/// times as long as the original.
+const OUTPUT_BYTES_MAX: usize = 64 << 10;
+
+/// The server's side of an HTTP/2 connection from its preface on, with requests made acceptable to the library.
 ///
-/// Bytes are read into the caller's buffer and changed there. Only a header block that has not
-/// arrived whole is set aside, at most one frame of the size given to [`new`](Self::new).
+/// Bytes are read into the caller's buffer. They are copied only if they follow an incomplete or a replaced part.
 #[derive(Debug)]
 pub struct CompatStream<S> {
     frames: Frames,
-    /// The part of a header frame's payload received so far; nearly always empty.
-    held: Vec<u8>,
-    /// Bytes of `held` already returned to the caller. Nonzero only once `held` is complete.
-    given: usize,
-    held_is_whole: bool,
+    /// Bytes received but not scanned: at most one header block and one read. Nearly always empty.
+    input: Vec<u8>,
+    /// Bytes scanned but not yet returned to the caller. Nearly always empty.
+    output: VecDeque<u8>,
     pings: Pings,
-    /// The final GOAWAY frame, set once the client has sent too many pings.
+    rejections: Rejections,
+    /// The final GOAWAY frame, set once the client has caused a connection error.
     goaway: Option<Goaway>,
     stream: S,
 }
 
 #[derive(Debug)]
 struct Goaway {
-    frame: [u8; GOAWAY_BYTES],
+    frame: Vec<u8>,
     written: usize,
 }
 
-impl Goaway {
-    fn new(last_stream: u32) -> Self {
-        let mut frame = [0; GOAWAY_BYTES];
-        let (head, rest) = frame.split_at_mut(GOAWAY_HEAD.len());
-        head.copy_from_slice(&GOAWAY_HEAD);
-        rest[..4].copy_from_slice(&last_stream.to_be_bytes());
-        rest[4..8].copy_from_slice(&ENHANCE_YOUR_CALM.to_be_bytes());
-        rest[8..].copy_from_slice(TOO_MANY_PINGS);
-        Self { frame, written: 0 }
-    }
-}
-
 impl<S> CompatStream<S> {
-    /// Wraps a connection nothing was read from yet. Header frames of more than `frame_bytes_max`
-    /// pass unseen: this must be the size the connection's settings allow.
-    pub fn new(stream: S, frame_bytes_max: usize, pings: Pings) -> Self {
-        let (frames, held) = (Frames::new(frame_bytes_max), Vec::new());
-        Self { frames, held, given: 0, held_is_whole: false, pings, goaway: None, stream }
+    /// Wraps a connection from which nothing was read yet.
+    pub fn new(stream: S, pings: Pings, rejections: Rejections) -> Self {
+        let frames = Frames::new(Requests::new(rejections.clone()));
+        let (input, output) = (Vec::new(), VecDeque::new());
+        Self { frames, input, output, pings, rejections, goaway: None, stream }
     }
 
-    /// Applies the ping policy to the pings in the bytes just scanned.
-    fn judge(&mut self) {
-        let count = self.frames.take_pings();
-        if count == 0 || self.goaway.is_some() {
-            return;
+    /// Scans bytes that follow all earlier output. Returns the length of the prefix that passes unchanged. What the
+    /// remainder yields goes to `output`, and what cannot be scanned yet to `input`.
+    fn scan_in_place(&mut self, bytes: &[u8]) -> usize {
+        let mut passed = 0;
+        while passed < bytes.len() {
+            match self.step(&bytes[passed..]) {
+                Step::Pass(count) => passed += count,
+                Step::Replace { bytes: count, frames } => {
+                    self.output = frames.into();
+                    self.input.extend_from_slice(&bytes[passed + count..]);
+                    break;
+                }
+                Step::Wait => {
+                    self.input.extend_from_slice(&bytes[passed..]);
+                    break;
+                }
+            }
         }
-        let now = Instant::now();
-        if (0..count).any(|_| self.pings.take(now)) {
-            tracing::debug!("closing a client connection that sent too many pings");
-            self.goaway = Some(Goaway::new(self.frames.last_stream()));
+        passed
+    }
+
+    /// Moves as much as possible from `input` to `output`.
+    fn scan_input(&mut self) {
+        let mut input = std::mem::take(&mut self.input);
+        let mut scanned = 0;
+        while scanned < input.len() && self.output.len() < OUTPUT_BYTES_MAX {
+            match self.step(&input[scanned..]) {
+                Step::Pass(count) => {
+                    self.output.extend(&input[scanned..scanned + count]);
+                    scanned += count;
+                }
+                Step::Replace { bytes, frames } => {
+                    self.output.extend(&frames);
+                    scanned += bytes;
+                }
+                Step::Wait => break,
+            }
         }
+        if scanned < input.len() {
+            input.drain(..scanned);
+            self.input = input;
+        }
+    }
+
+    /// Takes the scanner's next step and applies the ping policy. Nothing passes after a connection error.
+    fn step(&mut self, bytes: &[u8]) -> Step {
+        if self.goaway.is_some() {
+            return Step::Wait;
+        }
+        let step = self.frames.step(bytes).unwrap_or_else(|error| {
+            self.close(error);
+            Step::Wait
+        });
+        if (0..self.frames.take_pings()).any(|_| self.pings.take(Instant::now())) {
+            self.close(TOO_MANY_PINGS);
+        }
+        step
+    }
+
+    fn close(&mut self, ConnectionError(reason, text): ConnectionError) {
+        self.rejections.log(&format!("closing the connection: {text}"), None);
+        let (last_stream, code) = (self.frames.last_stream(), u32::from(reason));
+        let payload = [&last_stream.to_be_bytes(), &code.to_be_bytes(), text.as_bytes()].concat();
+        let mut frame = Vec::new();
+        put_frame(&mut frame, GOAWAY, 0, 0, &payload);
+        self.goaway = Some(Goaway { frame, written: 0 });
     }
 
     fn give(&mut self, buffer: &mut ReadBuf<'_>) {
-        let count = buffer.remaining().min(self.held.len() - self.given);
-        buffer.put_slice(&self.held[self.given..self.given + count]);
-        self.given += count;
-        if self.given == self.held.len() {
-            // Free the buffer too: few of the thousands of connections need it twice.
-            (self.held, self.given, self.held_is_whole) = (Vec::new(), 0, false);
+        let (front, _) = self.output.as_slices();
+        let count = buffer.remaining().min(front.len());
+        buffer.put_slice(&front[..count]);
+        self.output.drain(..count);
+        if self.output.is_empty() {
+            // Free the buffer too: most of the thousands of connections are idle.
+            self.output = VecDeque::new();
         }
-    }
-}
-
-impl<S: AsyncRead + Unpin> CompatStream<S> {
-    /// Reads while no partial frame is held. Returns true if the caller got bytes or end of file.
-    fn poll_through(
-        &mut self,
-        context: &mut Context<'_>,
-        buffer: &mut ReadBuf<'_>,
-    ) -> Poll<io::Result<bool>> {
-        let before = buffer.filled().len();
-        ready!(Pin::new(&mut self.stream).poll_read(context, buffer))?;
-        let fresh = &mut buffer.filled_mut()[before..];
-        let through = self.frames.scan(fresh);
-        self.judge();
-        let fresh = &buffer.filled()[before..];
-        if through == fresh.len() {
-            return Poll::Ready(Ok(true));
-        }
-        self.held.extend_from_slice(&fresh[through..]);
-        buffer.set_filled(before + through);
-        // The caller would mistake an empty read for end of file.
-        Poll::Ready(Ok(through > 0))
-    }
-
-    /// Reads on to the end of the frame held, with the caller's buffer for scratch space.
-    fn poll_held(
-        &mut self,
-        context: &mut Context<'_>,
-        buffer: &mut ReadBuf<'_>,
-    ) -> Poll<io::Result<()>> {
-        let missing = self.frames.block_bytes() - self.held.len();
-        let mut part = buffer.take(missing);
-        ready!(Pin::new(&mut self.stream).poll_read(context, &mut part))?;
-        self.held.extend_from_slice(part.filled());
-        if part.filled().len() == missing {
-            self.frames.scan(&mut self.held);
-            self.held_is_whole = true;
-        } else if part.filled().is_empty() {
-            // The client closed the connection; pass the partial frame on unchanged.
-            self.held_is_whole = true;
-        }
-        Poll::Ready(Ok(()))
     }
 }
 
@@ -160,21 +161,33 @@ impl<S: AsyncRead + Unpin> AsyncRead for CompatStream<S> {
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        if buffer.remaining() == 0 {
-            return Poll::Ready(Ok(()));
+        let before = buffer.filled().len();
+        // Terminates: an iteration that returns nothing adds to a header block of bounded size.
+        while buffer.remaining() > 0 && buffer.filled().len() == before {
+            if self.output.is_empty() {
+                self.scan_input();
+            }
+            if !self.output.is_empty() {
+                self.give(buffer);
+                break;
+            }
+            if self.goaway.is_some() {
+                // Report end of file to the HTTP/2 library.
+                break;
+            }
+            ready!(Pin::new(&mut self.stream).poll_read(context, buffer))?;
+            let fresh = &buffer.filled()[before..];
+            if fresh.is_empty() {
+                break;
+            }
+            let passed = if self.input.is_empty() {
+                self.scan_in_place(fresh)
+            } else {
+                self.input.extend_from_slice(fresh);
+                0
+            };
+            buffer.set_filled(before + passed);
         }
-        if self.goaway.is_some() && self.held.is_empty() {
-            // Report end of file to the HTTP/2 library.
-            return Poll::Ready(Ok(()));
-        }
-        if self.held.is_empty() && ready!(self.poll_through(context, buffer))? {
-            return Poll::Ready(Ok(()));
-        }
-        // Terminates: each iteration adds at least one byte to a frame of bounded size, or completes it.
-        while !self.held_is_whole {
-            ready!(self.poll_held(context, buffer))?;
-        }
-        self.give(buffer);
         Poll::Ready(Ok(()))
     }
 }

@@ -1,17 +1,20 @@
-//! Checks that the output never depends on how the input is split into reads.
+//! Sends hand-made requests to the HTTP/2 library behind the repair, and checks what it makes of them.
 
-use std::collections::VecDeque;
 use std::sync::Arc;
 use std::task::Waker;
 use std::time::Duration;
 
+use bytes::Bytes;
 use proptest::prelude::*;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
+use super::field::Field;
 use super::*;
 use crate::activity::{Activity, Call};
+use crate::http2::{FRAME_BYTES_MAX, HEADER_LIST_BYTES_MAX};
 
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
-const FRAME_BYTES_MAX: usize = 64 << 10;
+const RANGE: &str = "/etcdserverpb.KV/Range";
 
 const DATA: u8 = 0;
 const HEADERS: u8 = 1;
@@ -35,39 +38,71 @@ fn hex(text: &str) -> Vec<u8> {
     digits.chunks(2).map(|pair| (pair[0] << 4 | pair[1]) as u8).collect()
 }
 
-/// RFC 7541, appendix B, as far as these tests write it.
-const CODES: &str = "0:00000 1:00001 2:00010 a:00011 c:00100 e:00101 i:00110 o:00111 s:01000 \
-    t:01001 %:010101 -:010110 .:010111 /:011000 3:011001 7:011101 8:011110 9:011111 A:100001 \
-    f:100101 h:100111 l:101000 m:101010 n:101010 p:101011 r:101100 u:101101 ::1011100 k:1110101 \
-    x:1111001 y:1111010 [:1111111111011 ]:1111111111100";
-
-fn coded(text: &str) -> Vec<u8> {
-    let code = |c: char| {
-        let entry = CODES.split_whitespace().find(|entry| entry.starts_with(c));
-        entry.unwrap_or_else(|| panic!("no code for {c}"))[2..].to_owned()
-    };
-    let mut bits: String = text.chars().map(code).collect();
-    bits.extend(std::iter::repeat_n('1', bits.len().next_multiple_of(8) - bits.len()));
-    let byte = |at: usize| u8::from_str_radix(&bits[at..at + 8], 2).expect("bits");
-    (0..bits.len()).step_by(8).map(byte).collect()
-}
-
-/// A string literal shorter than 127 bytes.
-fn string(is_coded: bool, text: &str) -> Vec<u8> {
-    let bytes = if is_coded { coded(text) } else { text.as_bytes().to_vec() };
-    assert!(bytes.len() < 0x7f);
-    let len = bytes.len() as u8 | if is_coded { 0x80 } else { 0 };
-    [&[len][..], &bytes].concat()
-}
-
 fn frame(kind: u8, flags: u8, payload: &[u8]) -> Vec<u8> {
-    let [_, len @ ..] = (payload.len() as u32).to_be_bytes();
-    [&len[..], &[kind, flags, 0, 0, 0, 1], payload].concat()
+    let mut frame = Vec::new();
+    put_frame(&mut frame, kind, flags, 1, payload);
+    frame
 }
 
-/// POST, http, `/` and the authority, with the first byte of its field given.
-fn block(field: &[u8], is_coded: bool, authority: &str) -> Vec<u8> {
-    [b"\x83\x86\x84", field, &string(is_coded, authority), b"\x40\x02te\x08trailers"].concat()
+fn literals(fields: &[(&str, &str)]) -> Vec<u8> {
+    let field = |(name, value): &(&str, &str)| {
+        Field::new(name.to_string().into(), value.to_string().into())
+    };
+    hpack::encode(&fields.iter().map(field).collect::<Vec<_>>())
+}
+
+/// The header block of a gRPC call in which `name` has this value, or is missing.
+fn call_with(name: &str, value: Option<&str>) -> Vec<u8> {
+    let mut fields = vec![
+        (":method", "POST"),
+        (":scheme", "http"),
+        (":path", RANGE),
+        (":authority", "a:1"),
+        ("content-type", "application/grpc"),
+    ];
+    fields.retain(|(other, _)| *other != name);
+    let position = if name.starts_with(':') { 0 } else { fields.len() };
+    if let Some(value) = value {
+        fields.insert(position, (name, value));
+    }
+    literals(&fields)
+}
+
+fn call() -> Vec<u8> {
+    call_with("te", Some("trailers"))
+}
+
+/// A connection with one request for each block, in frames of 16 KiB as Go's clients send them.
+fn connection(blocks: &[Vec<u8>]) -> Vec<u8> {
+    let mut sent = PREFACE.to_vec();
+    put_frame(&mut sent, SETTINGS, 0, 0, &[]);
+    for (stream, block) in (1..).step_by(2).zip(blocks) {
+        let parts: Vec<&[u8]> = block.chunks(16 << 10).collect();
+        for (position, part) in parts.iter().enumerate() {
+            let (kind, flags) = if position == 0 { (HEADERS, 1) } else { (CONTINUATION, 0) };
+            let end = if position + 1 == parts.len() { 4 } else { 0 };
+            put_frame(&mut sent, kind, flags | end, stream, part);
+        }
+    }
+    sent
+}
+
+/// The first `count` requests that the library accepts, and the reasons that were logged.
+async fn accepted(sent: &[u8], count: usize) -> (Vec<http::Request<()>>, Vec<String>) {
+    let (mut client, server) = tokio::io::duplex(4 << 20);
+    client.write_all(sent).await.expect("the pipe is large enough");
+    let rejections = Rejections::default();
+    let stream = CompatStream::new(server, Pings::lenient(Arc::default()), rejections.clone());
+    let mut builder = h2::server::Builder::new();
+    builder.max_frame_size(FRAME_BYTES_MAX).max_header_list_size(HEADER_LIST_BYTES_MAX);
+    let mut server = builder.handshake::<_, Bytes>(stream).await.expect("a preface");
+    let mut requests = Vec::new();
+    while requests.len() < count {
+        let next = tokio::time::timeout(Duration::from_secs(1), server.accept()).await;
+        let (request, _) = next.expect("a request").expect("an open connection").expect("no error");
+        requests.push(request.map(drop));
+    }
+    (requests, rejections.logged())
 }
 
 /// A connection that hands out these pieces, one per read, and is not ready before each.
@@ -103,7 +138,7 @@ fn read(pieces: &[&[u8]], buffer_bytes: usize) -> Vec<u8> {
     let activity = Arc::<Activity>::default();
     let _open = Call::open(activity.clone());
     let pings = Pings::new(Duration::ZERO, activity);
-    let mut stream = CompatStream::new(pieces, FRAME_BYTES_MAX, pings);
+    let mut stream = CompatStream::new(pieces, pings, Rejections::default());
     let mut context = Context::from_waker(Waker::noop());
     let mut all = Vec::new();
     loop {
@@ -118,141 +153,171 @@ fn read(pieces: &[&[u8]], buffer_bytes: usize) -> Vec<u8> {
     all
 }
 
-/// What becomes of frames after the preface, checked for every cut and small buffers.
-fn mended(frames: &[Vec<u8>]) -> Vec<u8> {
-    let bytes = [PREFACE, &frames.concat()].concat();
-    let whole = read(&[&bytes], 1 << 20);
-    for at in 0..bytes.len() {
-        let (head, tail) = bytes.split_at(at);
-        assert_eq!(read(&[head, tail], 1 << 20), whole, "cut at {at}");
-        // A connection closed in the middle of a header block still delivers all bytes received.
-        assert_eq!(read(&[head], 7).len(), at);
-    }
-    let single: Vec<&[u8]> = bytes.chunks(1).collect();
-    assert_eq!(read(&single, 1 << 20), whole);
-    for buffer_bytes in [1, 2, 5, 9, 64] {
-        assert_eq!(read(&[&bytes], buffer_bytes), whole, "buffers of {buffer_bytes}");
-    }
-    assert_eq!(whole[..PREFACE.len()], *PREFACE);
-    whole[PREFACE.len()..].to_vec()
+#[tokio::test(start_paused = true)]
+async fn call_of_etcdctl_with_a_url_as_authority_is_accepted() {
+    // The second request repeats the seven fields that the first has added to the dynamic table.
+    let again = b"\x83\x86\xc4\xc3\xc2\xc1\xc0\xbf\xbe".to_vec();
+    let (requests, logged) = accepted(&connection(&[hex(&STATUS_BLOCK.concat()), again]), 2).await;
+    assert_eq!(requests[0].uri(), "http://invalid/etcdserverpb.Maintenance/Status");
+    assert_eq!(requests[0].headers()["content-type"], "application/grpc");
+    assert_eq!(requests[0].uri(), requests[1].uri());
+    assert_eq!(requests[0].headers(), requests[1].headers());
+    assert_eq!(logged, [""; 0]);
 }
 
-#[test]
-fn a_url_of_etcdctl_becomes_an_authority() {
-    let block = |authority: &str| {
-        let mut block = STATUS_BLOCK.map(hex);
-        block[1] = [b"\x41", &string(true, authority)[..]].concat();
-        block.concat()
-    };
-    let captured = STATUS_BLOCK.map(hex).concat();
-    assert_eq!(captured, block("http://127.0.0.1:23800/"), "the codes of these tests are right");
-    let data = frame(DATA, 1, &[0; 5]);
-    let frames = |block: &[u8]| [frame(SETTINGS, 0, &[]), frame(HEADERS, 4, block), data.clone()];
-    let expected = frames(&block("httpx--127.0.0.1:23800-")).concat();
-    assert_eq!(mended(&frames(&captured)), expected);
-}
-
-#[test]
-fn every_scheme_is_repaired_raw_and_huffman_coded_under_every_name() {
-    let names: [&[u8]; 6] = [
-        b"\x41",
-        b"\x01",
-        b"\x11",
-        b"\x40\x0a:authority",
-        b"\x00\x0a:authority",
-        b"\x10\x88\xb8\x3b\x53\x39\xec\x32\x7d\x7f",
+#[tokio::test(start_paused = true)]
+async fn calls_that_grpc_go_accepts_are_accepted() {
+    let authorities = [
+        "",
+        "#initially=[127.0.0.1:2379]",
+        "#initially=[https://[::1]:2379;https://[::2]:2379]",
+        "a:2379,b:2379",
+        "/run/my etcd.sock",
+        "unix:///run/etcd.sock",
+        "%2Frun%2Fetcd.sock",
+        "@abstract",
+        "user@",
+        "::1:2379",
+        "[fe80::1%eth0]:2379",
+        "fe80::1%eth0",
+        "a:port",
+        "b\u{fc}cher.example:2379",
     ];
-    for (authority, expected) in [
-        ("http://127.0.0.1:2379", "httpx--127.0.0.1:2379"),
-        ("https://a.example", "httpsx--a.example"),
-        ("http://[::1]:2379/", "httpx--[::1]:2379-"),
-        ("unix://localhost:2379", "unixx--localhost:2379"),
-        ("unixs:///run/e", "unixsx---run-e"),
-        ("/run/e", "-run-e"),
-    ] {
-        for (name, is_coded) in names.iter().flat_map(|name| [(name, true), (name, false)]) {
-            let sent = frame(HEADERS, 4, &block(name, is_coded, authority));
-            let wanted = frame(HEADERS, 4, &block(name, is_coded, expected));
-            assert_eq!(mended(&[sent]), wanted, "{authority} {name:x?} {is_coded}");
-            assert!(expected.parse::<http::uri::Authority>().is_ok(), "{expected}");
-            assert!(authority.parse::<http::uri::Authority>().is_err(), "{authority}");
-        }
+    let large = "x".repeat(900_000);
+    let others = [
+        (":authority", None),
+        (":scheme", None),
+        (":scheme", Some("")),
+        (":scheme", Some("unix://")),
+        (":path", Some(&RANGE[1..])),
+        ("content-type", Some("application/grpc+proto")),
+        ("te", None),
+        ("te", Some("trailers, deflate")),
+        ("connection", Some("keep-alive")),
+        ("transfer-encoding", Some("chunked")),
+        ("baggage", Some(large.as_str())),
+    ];
+    for (name, value) in
+        authorities.map(|value| (":authority", Some(value))).into_iter().chain(others)
+    {
+        let (requests, logged) =
+            accepted(&connection(&[call(), call_with(name, value), call()]), 3).await;
+        assert!(requests.iter().all(|request| request.uri().path() == RANGE), "{name} {value:?}");
+        assert_eq!(logged, [""; 0], "{name} {value:?}");
     }
 }
 
-#[test]
-fn other_authorities_and_other_fields_stay_as_they_are() {
-    for is_coded in [true, false] {
-        for authority in ["127.0.0.1:2379", "http", "http:", "http:/", "http:/a", "a://a", ""] {
-            let sent = frame(HEADERS, 4, &block(b"\x41", is_coded, authority));
-            assert_eq!(mended(std::slice::from_ref(&sent)), sent, "{authority}");
-        }
-        // :path, a name nobody knows, a name as long as the authority's
-        for name in [&b"\x44"[..], b"\x40\x01a", b"\x40\x0a:authoriti"] {
-            let sent = frame(HEADERS, 4, &block(name, is_coded, "http://a"));
-            assert_eq!(mended(std::slice::from_ref(&sent)), sent, "{name:x?}");
-        }
-    }
-}
-
-#[test]
-fn padding_and_priority_are_skipped() {
-    let (url, authority) = (block(b"\x41", true, "http://a"), block(b"\x41", true, "httpx--a"));
-    let padded = |block: &[u8]| [&[3][..], block, b"\x01\x08h"].concat();
-    let weighed = |block: &[u8]| [&[0x80, 0, 0, 0, 16][..], block].concat();
-    let both = |block: &[u8]| [&[2, 0, 0, 0, 0, 16][..], block, &[0, 0]].concat();
-    for (flags, payload) in [
-        (0x4 | 0x8, &padded as &dyn Fn(&[u8]) -> Vec<u8>),
-        (0x4 | 0x20, &weighed),
-        (0x4 | 0x8 | 0x20, &both),
-    ] {
-        let sent = frame(HEADERS, flags, &payload(&url));
-        assert_eq!(mended(&[sent]), frame(HEADERS, flags, &payload(&authority)));
-    }
-    for payload in [&[][..], &[9], &[1, 0, 0, 0, 0, 0]] {
-        let sent = frame(HEADERS, 0x2c, payload);
-        assert_eq!(mended(std::slice::from_ref(&sent)), sent, "padding that does not fit");
-    }
-}
-
-#[test]
-fn authority_is_repaired_in_a_continuation_frame() {
-    let frames = |authority| {
-        let block = block(b"\x41", true, authority);
-        let (first, rest) = block.split_at(2);
-        [
-            frame(HEADERS, 0, first),
-            frame(CONTINUATION, 0, &[]),
-            frame(CONTINUATION, 4, rest),
-            // The next request finds a fresh start, a stray continuation does not.
-            frame(HEADERS, 4, &block),
-            frame(CONTINUATION, 4, b"\x01\x03a:b"),
-        ]
+#[tokio::test(start_paused = true)]
+async fn rejected_request_is_logged_and_the_next_one_is_accepted() {
+    let repeats_a_large_entry =
+        [&call()[..], b"\x40\x01a\x7e", &[b'x'; 126], &[0xbe; 200]].concat();
+    let page = |name, value| {
+        literals(&[(":method", "GET"), (":path", "/health"), (":scheme", "http"), (name, value)])
     };
-    assert_eq!(mended(&frames("http://a")), frames("httpx--a").concat());
-    let stray = frame(CONTINUATION, 4, &block(b"\x41", true, "http://a"));
-    assert_eq!(mended(std::slice::from_ref(&stray)), stray);
+    for (block, why) in [
+        (call_with(":method", None), "the request has no :method"),
+        (call_with(":path", None), "the request has no :path"),
+        (call_with(":path", Some("")), "the header :path has an invalid name or value"),
+        (call_with(":status", Some("200")), "the header :status has an invalid name or value"),
+        (call_with("token", Some("secret\n")), "the header token has an invalid name or value"),
+        (call_with("A\n", Some("")), r"the header A\n has an invalid name or value"),
+        ([b"\x83", &call()[..]].concat(), "the pseudo-header :method is repeated"),
+        ([&call()[..], b"\x83"].concat(), "the pseudo-header :method follows a regular header"),
+        (page("upgrade", "h2c"), "HTTP/2 forbids the header upgrade"),
+        (repeats_a_large_entry, "the headers exceed "),
+    ] {
+        let (requests, logged) =
+            accepted(&connection(&[block, call_with("next", Some("1"))]), 1).await;
+        assert_eq!(requests[0].headers()["next"], "1", "{why}");
+        assert!(logged.len() == 1 && logged[0].starts_with(why), "{why}: {logged:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn call_with_another_content_type_is_logged() {
+    let (_, logged) =
+        accepted(&connection(&[call_with("content-type", Some("text/plain"))]), 1).await;
+    assert!(logged[0].ends_with("not a POST with text/plain"), "{logged:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn entries_from_before_and_from_a_rejected_request_stay_usable() {
+    let first = [&call()[..], b"\x40\x05token\x03one"].concat();
+    let rejected = b"\x7e\x03two".to_vec();
+    let (older, newer) = ([&call()[..], b"\xbf"].concat(), [&call()[..], b"\xbe"].concat());
+    let (requests, _) = accepted(&connection(&[first, rejected, older, newer]), 3).await;
+    let tokens: Vec<_> = requests.iter().map(|request| &request.headers()["token"]).collect();
+    assert_eq!(tokens, ["one", "one", "two"]);
+}
+
+/// The library's encoder uses Huffman code and the whole static table, and evicts from the dynamic table.
+#[tokio::test(start_paused = true)]
+async fn headers_from_the_encoder_of_the_library_survive_the_repair() {
+    let (client, server) = tokio::io::duplex(1 << 20);
+    let stream = CompatStream::new(server, Pings::lenient(Arc::default()), Rejections::default());
+    let (mut sender, client) = h2::client::handshake(client).await.expect("HTTP/2");
+    tokio::spawn(client);
+    let mut server = h2::server::handshake(stream).await.expect("a preface");
+    let every_byte: Vec<u8> = (b'!'..=u8::MAX).filter(|byte| *byte != 0x7f).collect();
+    let names = "accept-charset accept age authorization content-range cookie from if-range link range \
+        server user-agent via www-authenticate token";
+    for round in 0..100 {
+        let mut request =
+            http::Request::post("http://a/b").header("content-type", "application/grpc");
+        for name in names.split(' ') {
+            request = request.header(name, &every_byte[round % 7..round * 2 + 20]);
+        }
+        let mut request = request.body(()).expect("valid");
+        let headers = request.headers().clone();
+        if round == 0 {
+            *request.uri_mut() = "http://a/rejected".parse().expect("valid");
+            *request.method_mut() = http::Method::CONNECT;
+            let _rejected = sender.send_request(request, true).expect("sent");
+            continue;
+        }
+        sender = sender.ready().await.expect("open");
+        let _response = sender.send_request(request, true).expect("sent");
+        let (received, mut respond) = server.accept().await.expect("open").expect("no error");
+        assert_eq!(*received.headers(), headers, "round {round}");
+        respond.send_response(http::Response::new(()), true).expect("sent");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn padding_priority_and_a_field_split_between_frames_are_understood() {
+    let block = call_with(":authority", Some("#a"));
+    let padded = [&[2, 0, 0, 0, 0, 16][..], &block[..5], &[0, 0]].concat();
+    let frames = [
+        frame(HEADERS, 0x28, &padded),
+        frame(CONTINUATION, 0, &[]),
+        frame(CONTINUATION, 4, &block[5..]),
+    ];
+    let (requests, _) = accepted(&[connection(&[]), frames.concat()].concat(), 1).await;
+    assert_eq!(requests[0].uri().path(), RANGE);
 }
 
 #[test]
-fn preceding_long_fields_and_table_size_updates_are_skipped() {
-    let path = "/".repeat(300);
-    let block = |authority| {
-        // A size update, an indexed field with a long index, a path of 127 + 173 bytes.
-        let before = [&b"\x3f\xe1\x1f\xff\x01\x04\x7f\xad\x01"[..], path.as_bytes()].concat();
-        [before, block(b"\x41", false, authority)].concat()
-    };
-    let sent = frame(HEADERS, 4, &block("http://a"));
-    assert_eq!(mended(&[sent]), frame(HEADERS, 4, &block("httpx--a")));
+fn ordinary_connection_passes_unchanged() {
+    let sent = [connection(&[call(), call()]), frame(DATA, 1, &[7; 100])].concat();
+    for at in 0..sent.len() {
+        let (head, tail) = sent.split_at(at);
+        assert_eq!(read(&[head, tail], 1 << 20), sent, "cut at {at}");
+    }
 }
 
 #[test]
-fn oversized_header_frame_passes_unbuffered() {
-    let mut payload = block(b"\x41", false, "http://a");
-    payload.resize(FRAME_BYTES_MAX + 1, 0x82);
-    let bytes = [PREFACE, &frame(HEADERS, 4, &payload)].concat();
-    let (head, tail) = bytes.split_at(100);
-    assert_eq!(read(&[head, tail], 1 << 20), bytes);
+fn nothing_passes_after_a_block_that_cannot_be_decoded() {
+    let endless = [frame(HEADERS, 0, &[]), frame(CONTINUATION, 0, &[]).repeat(1000)].concat();
+    for frames in [
+        frame(HEADERS, 4, b"\xbe"),
+        frame(HEADERS, 4, b"\x3f\xe2\x1f"),
+        frame(HEADERS, 0xc, &[9]),
+        frame(HEADERS, 4, &vec![0x82; FRAME_BYTES_MAX as usize + 1]),
+        [frame(HEADERS, 0, b"\x83"), frame(DATA, 0, &[])].concat(),
+        endless,
+    ] {
+        assert_eq!(read(&[PREFACE, &frames, &frame(HEADERS, 4, &call())], 1 << 20), PREFACE);
+    }
 }
 
 fn pieces_of(bytes: &[u8], cuts: &[prop::sample::Index]) -> Vec<Vec<u8>> {
@@ -270,14 +335,15 @@ fn any_frame() -> impl Strategy<Value = Vec<u8>> {
     let payload = prop_oneof![
         garbage.clone(),
         garbage.prop_map(|tail| [&b"\x41\x86\x9d\x29\xae\xe3\x0c"[..], &tail].concat()),
-        Just(block(b"\x41", true, "http://127.0.0.1:2379")),
+        Just(hex(&STATUS_BLOCK.concat())),
+        Just(call()),
     ];
     (kind, any::<u8>(), payload).prop_map(|(kind, flags, payload)| frame(kind, flags, &payload))
 }
 
 proptest! {
     #[test]
-    fn garbage_keeps_its_length_however_it_is_split(
+    fn output_does_not_depend_on_how_the_input_is_split(
         start in prop_oneof![Just(PREFACE.to_vec()), prop::collection::vec(any::<u8>(), 0..40)],
         frames in prop::collection::vec(any_frame(), 0..8),
         tail in prop::collection::vec(any::<u8>(), 0..60),
@@ -286,7 +352,6 @@ proptest! {
     ) {
         let bytes = [start, frames.concat(), tail].concat();
         let whole = read(&[&bytes], 1 << 20);
-        prop_assert_eq!(whole.len(), bytes.len());
         let pieces = pieces_of(&bytes, &cuts);
         let pieces: Vec<&[u8]> = pieces.iter().map(Vec::as_slice).collect();
         prop_assert_eq!(read(&pieces, buffer_bytes), whole);
@@ -296,12 +361,10 @@ proptest! {
 /// A client that pings every second is disconnected with a GOAWAY that gives the reason.
 #[tokio::test(start_paused = true)]
 async fn client_that_pings_too_often_gets_goaway_and_is_disconnected() {
-    use tokio::io::{AsyncReadExt, AsyncWriteExt};
-
     let (mut client, server) = tokio::io::duplex(1024);
     let pings = Pings::new(Duration::from_secs(5), Arc::default());
-    let mut stream = CompatStream::new(server, FRAME_BYTES_MAX, pings);
-    let opening = [PREFACE, &frame(HEADERS, 4, &hex(&STATUS_BLOCK.concat()))].concat();
+    let mut stream = CompatStream::new(server, pings, Rejections::default());
+    let opening = [PREFACE, &frame(HEADERS, 4, &call())].concat();
     client.write_all(&opening).await.expect("room");
     let ping = frame(6, 0, &[0; 8]);
     let pinging = async {
