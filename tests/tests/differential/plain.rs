@@ -133,8 +133,9 @@ impl Normalise for pb::WatchResponse {
         if self.cancel_reason == "mvcc: watcher range is empty" {
             self.cancel_reason.clear();
         }
-        // The header of such a cancellation is empty up to 3.5 and full from 3.6 on.
-        if self.canceled && !self.created && self.compact_revision != 0 {
+        // Quorate reports how far a canceled watcher has got, and etcd the store's revision or, up to 3.5 after a
+        // compaction, nothing.
+        if self.canceled && !self.created {
             self.header = None;
         }
     }

@@ -127,6 +127,18 @@ async fn as_one_of_a_member(server: Server) {
     watch.send(pb::WatchRequest { ask: Some(cancel) }).await;
     let canceled = watch.expect().await;
     assert!(canceled.canceled && canceled.watch_id == 1, "{canceled:?}");
+    // A cancellation reports how far its own watcher has got, not another one of the stream.
+    client.put(put("b", 0)).await.unwrap();
+    watch.send(create("a", 8)).await;
+    let watch_id = watch.expect().await.watch_id;
+    assert_eq!(watch.expect().await.header.unwrap().revision, 9);
+    client.put(put("b", 1)).await.unwrap();
+    watch.send(create("b", 10)).await;
+    assert!(watch.expect().await.created);
+    assert_eq!(watch.expect().await.header.unwrap().revision, 10);
+    let cancel = pb::WatchAsk::Cancel(pb::WatchCancelRequest { watch_id });
+    watch.send(pb::WatchRequest { ask: Some(cancel) }).await;
+    assert_eq!(watch.expect().await.header.unwrap().revision, 9);
     for negative in [-1, i64::MIN] {
         watch.send(create("a", negative)).await;
         let refused = watch.expect().await;

@@ -121,6 +121,7 @@ impl Hub {
             }
         }
         self.advance(&replay);
+        self.note_empty_revisions();
         self.settle_bookmarks();
         self.publish();
     }

@@ -182,8 +182,9 @@ impl Hub {
     /// Cancels a watcher and sends the confirmation. Does nothing if the ID is unknown.
     pub fn cancel(&mut self, stream: StreamId, watch_id: i64, current: i64) {
         let Some(&slot) = self.streams[stream.0].watchers.get(&watch_id) else { return };
+        let delivered = self.watchers[slot].delivered(self.position).min(current);
         self.remove(slot);
-        let answer = WatchResponse { watch_id, canceled: true, ..at_revision(current) };
+        let answer = WatchResponse { watch_id, canceled: true, ..at_revision(delivered) };
         self.control(stream.0, answer);
         self.settle_bookmarks();
         self.publish();
@@ -203,9 +204,10 @@ impl Hub {
         for (watch_id, slot) in watchers {
             let (key, range_end) = self.watchers[slot].span.to_request();
             let Some(cancel_reason) = refusal(key, range_end) else { continue };
+            let delivered = self.watchers[slot].delivered(self.position).min(current);
             self.remove(slot);
             let answer =
-                WatchResponse { watch_id, canceled: true, cancel_reason, ..at_revision(current) };
+                WatchResponse { watch_id, canceled: true, cancel_reason, ..at_revision(delivered) };
             self.control(stream.0, answer);
             revoked.push(watch_id);
         }
@@ -341,7 +343,10 @@ impl Hub {
         watcher.quiet = false;
         let (stream, watch_id, event_options) =
             (watcher.stream, watcher.watch_id, watcher.event_options);
-        self.stage(stream, Item::Event { watch_id, event: event.clone(), event_options });
+        self.stage(
+            stream,
+            Item::Event { watch_id, event: event.clone(), event_options, empty_revisions: 0 },
+        );
     }
 
     /// Whether the outbox of the watcher's stream has space for another revision.
@@ -357,11 +362,27 @@ impl Hub {
         self.waiting = waiting;
     }
 
+    /// Records in each watcher's last staged events how far the watcher has got beyond them. So the response that
+    /// completes a catch-up has the current revision in its header, as in etcd.
+    pub(super) fn note_empty_revisions(&mut self) {
+        for &slot in &self.touched {
+            let stream = &mut self.streams[slot];
+            for item in &mut stream.staged {
+                let Item::Event { watch_id, event, empty_revisions, .. } = item else { continue };
+                let watcher = &self.watchers[stream.watchers[&*watch_id]];
+                if event.revision().main == watcher.last {
+                    let count = watcher.delivered(self.position) - watcher.last;
+                    *empty_revisions = u32::try_from(count).unwrap_or(0);
+                }
+            }
+        }
+    }
+
     /// Moves what was staged into the outboxes.
     pub(super) fn publish(&mut self) {
         for slot in self.touched.drain(..) {
             let stream = &mut self.streams[slot];
-            stream.outbox.append(&mut stream.staged, stream.staged_bytes, self.position);
+            stream.outbox.append(&mut stream.staged, stream.staged_bytes);
             stream.staged_bytes = 0;
         }
     }

@@ -28,6 +28,10 @@
 //!
 //! **Progress.** A bookmark (etcd's progress notification) carries the position and enters the outbox after all events
 //! up to it, and only when every watcher it covers is synced; it can never overtake an event.
+//!
+//! **Headers.** Clients resume after the revision in a header, so the watcher has been sent every event up to that
+//! revision. The exception is the `created` response, whose header has the store's revision as in etcd, also if the watch
+//! starts in the past.
 
 mod catch_up;
 mod counters;

@@ -23,6 +23,8 @@ pub(super) enum Item {
         event: Arc<Event>,
         /// The watcher's `prev_kv` and `fragment` options.
         event_options: EventOptions,
+        /// The number of revisions after the event's that are known to have no event for the watcher.
+        empty_revisions: u32,
     },
     /// A response without events; of its header only the revision is set.
     Control(Box<WatchResponse>),
@@ -47,15 +49,12 @@ pub(super) struct Taken {
     pub(super) items: Vec<Item>,
     /// The sum of the items' [`Item::cost`].
     pub(super) bytes: usize,
-    /// The hub's position when the last item was put in.
-    pub(super) position: i64,
 }
 
 #[derive(Debug, Default)]
 struct Queue {
     items: Vec<Item>,
     bytes: usize,
-    position: i64,
     waker: Option<Waker>,
     end: Option<api::Error>,
 }
@@ -89,7 +88,7 @@ impl Outbox {
     }
 
     /// Moves all of `items`, which cost `bytes`, to the end and wakes the stream.
-    pub(super) fn append(&self, items: &mut Vec<Item>, bytes: usize, position: i64) {
+    pub(super) fn append(&self, items: &mut Vec<Item>, bytes: usize) {
         self.pending_bytes.fetch_add(bytes, Ordering::SeqCst);
         self.counters.pending_bytes.fetch_add(bytes, Ordering::Relaxed);
         self.counters.pending_events.fetch_add(items.len(), Ordering::Relaxed);
@@ -100,7 +99,6 @@ impl Outbox {
             queue.items.append(items);
         }
         queue.bytes += bytes;
-        queue.position = position;
         wake(queue);
     }
 
@@ -126,7 +124,7 @@ impl Outbox {
         }
         let items = std::mem::take(&mut queue.items);
         let bytes = std::mem::take(&mut queue.bytes);
-        Poll::Ready(Ok(Taken { items, bytes, position: queue.position }))
+        Poll::Ready(Ok(Taken { items, bytes }))
     }
 
     /// Releases the space of items that were written. Returns true if a watcher was waiting for space, in which case

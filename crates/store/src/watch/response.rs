@@ -1,5 +1,6 @@
 //! Encodes the items of an outbox as gRPC messages.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
@@ -34,9 +35,9 @@ pub struct Delivery {
     items: std::vec::IntoIter<Item>,
     /// Cost of the items.
     bytes: usize,
-    position: i64,
-    /// Watchers that lost their permission. Their events are dropped until their cancellation response.
-    muted: Vec<i64>,
+    /// Watchers that lost their permission, each with the highest revision that its cancellation response may report.
+    /// Their events are dropped until that response.
+    muted: BTreeMap<i64, i64>,
     /// Whether the output of [`Self::encode`] may end in the middle of a message.
     splits_messages: bool,
     /// The large revision that the first items belong to, once its encoding has begun.
@@ -93,8 +94,7 @@ impl Delivery {
             limits,
             items: Vec::new().into_iter(),
             bytes: 0,
-            position: 0,
-            muted: Vec::new(),
+            muted: BTreeMap::new(),
             splits_messages: false,
             large: None,
         }
@@ -117,7 +117,6 @@ impl Delivery {
         self.outbox.poll_take(cx).map_ok(|mut taken| {
             group_by_watcher(&mut taken.items);
             self.bytes = taken.bytes;
-            self.position = taken.position;
             self.items = taken.items.into_iter();
         })
     }
@@ -125,7 +124,9 @@ impl Delivery {
     /// Drops the queued events of these watchers ([`super::Hub::revoke`]) up to their cancellation response, because
     /// the events may be newer than the loss of permission.
     pub fn mute(&mut self, revoked: Vec<i64>) {
-        self.muted.extend(revoked);
+        for watch_id in revoked {
+            self.muted.entry(watch_id).or_insert(i64::MAX);
+        }
     }
 
     /// Removes the events and progress notifications of muted watchers, and releases their outbox space.
@@ -134,33 +135,44 @@ impl Delivery {
         if self.muted.is_empty() || self.large.is_some() {
             return Encoded { made_room: false };
         }
-        let (muted, mut items, mut bytes) = (&mut self.muted, 0, 0);
-        let kept: Vec<Item> = std::mem::take(&mut self.items)
-            .filter(|item| {
-                let is_dropped = match item {
-                    Item::Event { watch_id, .. } => muted.contains(watch_id),
-                    Item::Control(response) if response.created || response.canceled => {
-                        // Only a cancellation for lack of permission has both a reason and a watch ID.
-                        if response.canceled && !response.cancel_reason.is_empty() {
-                            muted.retain(|id| *id != response.watch_id);
-                        }
-                        false
-                    }
-                    // A client resumes after the revision of a progress notification, and would skip the dropped events.
-                    Item::Control(progress) => {
-                        muted.iter().any(|id| [*id, NO_WATCHER].contains(&progress.watch_id))
-                    }
-                };
-                if is_dropped {
-                    items += 1;
-                    bytes += item.cost();
-                }
-                !is_dropped
-            })
-            .collect();
+        let (mut kept, mut items, mut bytes) = (Vec::new(), 0, 0);
+        for mut item in std::mem::take(&mut self.items) {
+            if self.silence(&mut item) {
+                items += 1;
+                bytes += item.cost();
+            } else {
+                kept.push(item);
+            }
+        }
         self.items = kept.into_iter();
         self.bytes -= bytes;
         Encoded { made_room: self.outbox.release(items, bytes) }
+    }
+
+    /// Returns true if `item` must be dropped. Lowers the header of a muted watcher's cancellation to the revision
+    /// before the first dropped event.
+    fn silence(&mut self, item: &mut Item) -> bool {
+        match item {
+            Item::Event { watch_id, event, .. } => {
+                let Some(delivered) = self.muted.get_mut(watch_id) else { return false };
+                *delivered = (*delivered).min(event.revision().main - 1);
+                true
+            }
+            Item::Control(response) if response.created || response.canceled => {
+                // Only a cancellation for lack of permission has both a reason and a watch ID.
+                let is_revocation = response.canceled && !response.cancel_reason.is_empty();
+                if is_revocation
+                    && let Some(delivered) = self.muted.remove(&response.watch_id)
+                    && let Some(header) = &mut response.header
+                {
+                    header.revision = header.revision.min(delivered);
+                }
+                false
+            }
+            // A client resumes after the revision of a progress notification, and would skip the dropped events.
+            Item::Control(progress) if progress.watch_id == NO_WATCHER => !self.muted.is_empty(),
+            Item::Control(progress) => self.muted.contains_key(&progress.watch_id),
+        }
     }
 
     /// Appends whole gRPC messages (length-prefixed `WatchResponse`s) to `out` until nothing is
@@ -208,18 +220,20 @@ impl Delivery {
             return Some(1);
         }
         if self.large.is_none() {
-            let run = Run::start_of(items, self.limits.response_bytes_max);
-            let revision = if run.more { run.last_revision } else { self.position };
-            let header = ResponseHeader { revision, ..*header };
+            // Only a single revision is ever fragmented, so no fragment's header is ahead of its events.
+            let bytes_max = self.limits.response_bytes_max.min(self.limits.fragment_bytes_max);
+            let run = Run::start_of(items, bytes_max);
             self.outbox.count_sent(run.items);
             if run.bytes <= self.limits.fragment_bytes_max {
+                let revision = run.last_revision + empty_revisions(&items[run.items - 1]);
+                let header = ResponseHeader { revision, ..*header };
                 out.reserve(PREFIX_BYTES + RESPONSE_OVERHEAD_BYTES + run.bytes);
                 encode_response(&header, run.watch_id, &items[..run.items], out);
                 return Some(run.items);
             }
             let fragment_bytes_max = self.limits.fragment_bytes_max - RESPONSE_OVERHEAD_BYTES;
             self.large = Some(LargeRevision {
-                header,
+                header: ResponseHeader { revision: run.last_revision, ..*header },
                 watch_id: run.watch_id,
                 message_bytes_max: if run.fragments { fragment_bytes_max } else { EVENT_BYTES_MAX },
                 events_left: run.items,
@@ -244,8 +258,6 @@ struct Run {
     items: usize,
     bytes: usize,
     last_revision: i64,
-    /// More events of the same watcher follow this run.
-    more: bool,
 }
 
 impl Run {
@@ -261,7 +273,6 @@ impl Run {
             items: 0,
             bytes: 0,
             last_revision: 0,
-            more: false,
         };
         let (mut end, mut bytes, mut revision) = (0, 0, 0);
         for item in items {
@@ -272,7 +283,6 @@ impl Run {
             }
             bytes += event.field_len(previous);
             if bytes > bytes_max && run.items > 0 {
-                run.more = true;
                 return run;
             }
             end += 1;
@@ -289,7 +299,7 @@ impl Run {
 
     fn own<'a>(&self, item: &'a Item) -> Option<(&'a Event, bool)> {
         match item {
-            Item::Event { watch_id, event, event_options } if *watch_id == self.watch_id => {
+            Item::Event { watch_id, event, event_options, .. } if *watch_id == self.watch_id => {
                 Some((event, event_options.previous))
             }
             _ => None,
@@ -320,6 +330,13 @@ fn fitting(events: &[Item], bytes_max: usize) -> usize {
 fn field_len(item: &Item) -> usize {
     match item {
         Item::Event { event, event_options, .. } => event.field_len(event_options.previous),
+        Item::Control(_) => 0,
+    }
+}
+
+fn empty_revisions(item: &Item) -> i64 {
+    match item {
+        Item::Event { empty_revisions, .. } => i64::from(*empty_revisions),
         Item::Control(_) => 0,
     }
 }

@@ -87,6 +87,14 @@ impl Watcher {
         }
     }
 
+    /// The revision up to which the watcher has been given every event that it wants, if the hub is at `position`.
+    pub(super) fn delivered(&self, position: i64) -> i64 {
+        match self.progress {
+            Progress::Synced => position.max(self.start - 1),
+            Progress::Ready { next, .. } | Progress::Parked(next) => next - 1,
+        }
+    }
+
     /// Whether a bookmark at `position` may be sent: the watcher is synced and `position` has reached `bookmark_from`.
     pub(super) fn allows_bookmark(&self, position: i64) -> bool {
         self.progress == Progress::Synced && position >= self.bookmark_from

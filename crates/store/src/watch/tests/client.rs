@@ -117,6 +117,8 @@ impl Client {
     fn check_canceled(&mut self, model: &Model, response: &WatchResponse) {
         let watched = self.watched.remove(&response.watch_id).expect("an answer for a watcher");
         assert!(watched.pieces.is_empty());
+        let missed = watched.missed(model, response.header.unwrap().revision);
+        assert_eq!(missed, Vec::<i64>::new(), "the header is ahead of the events");
         if response.compact_revision != 0 {
             assert_eq!(response.header.unwrap().revision, 0);
             assert!(response.compact_revision <= model.compacted);
@@ -174,6 +176,11 @@ impl Watched {
             assert_eq!(event, expected);
         }
         self.cursor = last;
+        assert_eq!(
+            self.missed(model, header),
+            Vec::<i64>::new(),
+            "the header is ahead of the events"
+        );
     }
 
     /// Revisions up to `to` that it should have seen and has not.

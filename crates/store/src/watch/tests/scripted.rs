@@ -165,7 +165,7 @@ fn live_events_are_filtered_and_delivered_in_whole_revisions() {
             "2 @1 created",
             "0 @3 a=2 b=2 a-3 c=3",
             "1 @3 a-3",
-            "2 @3 b=2",
+            "2 @2 b=2",
         ]
     );
 }
@@ -295,7 +295,7 @@ fn watcher_far_behind_does_not_delay_one_slightly_behind() {
     }
     assert_eq!(
         scene.sent(),
-        ["0 @101 created", "1 @101 created", "0 @101 a=2 a=3 a=4 a=5", "1 @101 a=100 a=101"]
+        ["0 @101 created", "1 @101 created", "0 @5 a=2 a=3 a=4 a=5", "1 @101 a=100 a=101"]
     );
     scene.catch_up();
     assert_eq!(scene.hub.counters().slow_watchers(), 0);
@@ -360,8 +360,24 @@ fn revoked_watcher_gets_no_progress_beyond_its_dropped_events() {
     (0..2).for_each(|_| scene.hub.tick(stream));
     let revoked = scene.hub.revoke(stream, |_, _| Some("denied".to_owned()), 2);
     scene.client.delivery.mute(revoked);
-    let sent = scene.sent();
-    assert!(matches!(sent.as_slice(), [only] if only.contains("canceled")), "{sent:?}");
+    assert_eq!(scene.sent(), ["0 @1 canceled (denied)"]);
+}
+
+/// Regression test: every response of a catch-up had the newest revision, so a client that resumed from the first
+/// header lost the events of the others.
+#[test]
+fn headers_of_a_catch_up_claim_only_what_was_delivered() {
+    let mut scene = Scene::new(Limits { catch_up_revisions_max: 2, ..Limits::default() });
+    b"ababab".iter().for_each(|key| scene.put(*key, b""));
+    scene.create(WatchCreateRequest { key: "a".into(), start_revision: 2, ..Default::default() });
+    assert_eq!(scene.sent(), ["0 @7 created"]);
+    for expected in ["0 @3 a=2", "0 @5 a=4"] {
+        let replay = scene.hub.plan(0).unwrap().read(&scene.model).unwrap();
+        scene.hub.replay(replay, 0);
+        assert_eq!(scene.sent(), [expected]);
+    }
+    scene.hub.cancel(scene.client.stream, 0, scene.model.current);
+    assert_eq!(scene.sent(), ["0 @5 canceled"]);
 }
 
 #[test]

@@ -82,6 +82,8 @@ struct Client {
 struct Watcher {
     end: AbortHandle,
     asks: mpsc::Sender<()>,
+    /// The client has been sent all events up to this revision.
+    delivered: i64,
 }
 
 /// A pending progress request.
@@ -130,11 +132,10 @@ impl Client {
             Some(RequestUnion::CancelRequest(request)) => {
                 if let Some(watcher) = self.watchers.remove(&request.watch_id) {
                     watcher.end.abort();
-                    self.say(
-                        request.watch_id,
-                        WatchResponse { canceled: true, ..Default::default() },
-                    )
-                    .await;
+                    let header =
+                        Some(ResponseHeader { revision: watcher.delivered, ..Default::default() });
+                    let response = WatchResponse { header, canceled: true, ..Default::default() };
+                    self.say(request.watch_id, response).await;
                     self.answered(request.watch_id, None).await;
                 }
             }
@@ -171,6 +172,11 @@ impl Client {
         };
         let (asks, asked) = mpsc::channel(1);
         self.creating = Some(id);
+        if let Some(pending) = &mut self.asked {
+            // The client applies the response to every watcher that exists when it arrives.
+            pending.waiting.insert(id);
+            let _ = asks.try_send(());
+        }
         let follower =
             Follower::new(self.watches.clone(), self.credentials.clone(), request, id, asked);
         let told = stream::unfold(follower, async |mut follower| {
@@ -178,7 +184,7 @@ impl Client {
         });
         let (told, end) = abortable(told);
         self.told.push(told.boxed());
-        self.watchers.insert(id, Watcher { end, asks });
+        self.watchers.insert(id, Watcher { end, asks, delivered: 0 });
     }
 
     fn free_id(&mut self) -> i64 {
@@ -194,6 +200,9 @@ impl Client {
             return Err(failure);
         }
         self.revision = self.revision.max(told.revision);
+        if let Some(watcher) = self.watchers.get_mut(&told.id) {
+            watcher.delivered = watcher.delivered.max(told.delivered);
+        }
         if let Some(frame) = told.frame {
             self.creating.take_if(|id| *id == told.id);
             self.send(frame).await;

@@ -40,8 +40,10 @@ pub struct WatcherOutput {
     pub frame: Option<Frame>,
     /// In reply to a progress request: the revision up to which all events have been delivered.
     pub progress: Option<i64>,
-    /// The store's revision at the time of this output.
+    /// The revision in the response's header.
     pub revision: i64,
+    /// The revision up to which the watcher's events have been delivered with this output; 0 if it does not tell.
+    pub delivered: i64,
     /// The watcher has ended.
     pub is_last: bool,
     /// Ends the client's whole stream.
@@ -252,10 +254,16 @@ impl Follower {
             true => fragments(id, response),
             false => Frame::numbered(WATCH_ID, id.cast_unsigned(), encoded),
         };
+        let revision = response.header.as_ref().map_or(0, |header| header.revision);
+        let delivered = match self.request.start_revision {
+            start @ 1.. if response.created => revision.min(start - 1),
+            _ => revision,
+        };
         WatcherOutput {
             id: self.id,
             frame: Some(frame),
-            revision: response.header.as_ref().map_or(0, |header| header.revision),
+            revision,
+            delivered,
             is_last: response.canceled,
             ..WatcherOutput::default()
         }
