@@ -16,7 +16,8 @@ const LISTED_MAX: usize = 200;
 /// Precedes a backup ID that Juju would read as a number.
 const ID_PREFIX: &str = "id-";
 
-/// Creates a backup from this unit's member. With `incremental`, saves only the changes since the last backup.
+/// Creates a backup from this unit's member, or from another if this one is sick. With `incremental`, saves only the
+/// changes since the last backup.
 ///
 /// # Errors
 ///
@@ -30,6 +31,8 @@ pub(crate) fn create_backup(unit: &Unit, parameters: &Parameters) -> Outcome {
         Failure::new("this unit is not a cluster member yet: run the action on another unit")
     })?;
     quoratectl.log_in(&facts, url)?;
+    let urls = status.members.iter().filter_map(|member| member.client_urls.first());
+    quoratectl.add_endpoints(urls.filter(|other| *other != url));
     let is_incremental = parameters.bool("incremental")?.unwrap_or(false);
     unit.show_progress(&format!("writing a backup to {}", quoratectl.store));
     let Backup { id, kind, revision, time, bytes, warnings, .. } =

@@ -57,4 +57,4 @@ pub use source::{PointInTime, UNKNOWN_LEASE_TTL_S};
 pub use status::print::size;
 pub use status::{Format, Status};
 pub use v2::{V2Changes, V2Gap, V2Node, V2Scope, V2Summary, position_of as v2_position_of};
-pub use write::{WriteError, storage_version, write, write_for};
+pub use write::{WriteError, outline, storage_version, stream, write, write_for};

@@ -7,6 +7,7 @@
 //! and docs/design/decisions/0013-own-bolt-file.md explains why we have our own implementation.
 //!
 //! - [`Writer`], [`BucketWriter`]: write a file from sorted pairs, page by page.
+//! - [`Sequential`]: lets a writer send a file to a stream, in two passes.
 //! - [`Reader`], [`Bucket`]: iterate over a bucket in key order, with one page in memory per tree level.
 //! - [`Reader::check`]: verifies that each page is either in use or free, exactly once.
 
@@ -16,4 +17,4 @@ mod writer;
 
 pub use format::{DEPTH_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX};
 pub use reader::{Bucket, Cipher, Names, PageCensus, ReadError, Reader};
-pub use writer::{BUCKETS_MAX, BucketWriter, Finished, WriteError, Writer};
+pub use writer::{BUCKETS_MAX, BucketWriter, Finished, Outline, Sequential, WriteError, Writer};

@@ -2,6 +2,7 @@
 
 #[cfg(test)]
 mod tests;
+mod uncommitted;
 mod v2;
 
 use std::collections::HashMap;
@@ -13,14 +14,15 @@ use bytes::Bytes;
 use prost::Message;
 use rusqlite::types::Type;
 use rusqlite::{Connection, Row};
-use store::{LeaseId, MemberAttributes, MemberId, RecordView, Revision, RowKind};
+use store::{Change, LeaseId, MemberAttributes, MemberId, RecordView, Revision, RowKind};
 
+use self::uncommitted::{Uncommitted, merge};
 use crate::backend::digest::{self, Digests};
 use crate::backend::history::row_kind;
 use crate::backend::holds::{FrozenVersions, Pass, RowHold, Version};
 use crate::backend::readers::Generation;
 use crate::backend::tables::Table;
-use crate::backend::{Backend, BackendError, CorruptionReport, auth, files, schema};
+use crate::backend::{Backend, BackendError, Batch, CorruptionReport, auth, files, schema};
 use crate::position::LogPosition;
 
 /// A consistent view of the state. While it exists, either compacted rows stay in the database or SQLite's
@@ -39,6 +41,7 @@ pub struct Export {
     /// The compacted revision, if the database may still have rows that this compaction discards.
     untrimmed: Option<i64>,
     versions: FrozenVersions,
+    uncommitted: Uncommitted,
 }
 
 /// For each key, the version that is visible at the compacted revision. Takes memory for every such key, as the index
@@ -68,9 +71,9 @@ pub struct ExportedAuth {
 }
 
 impl Backend {
-    /// Opens a view of the state as of the last commit; flush first to include enqueued batches. `trimmed_at` is a
-    /// compacted revision whose superseded rows were all removed before the last commit. If the state has been
-    /// compacted further, the export filters superseded rows out. Blocks.
+    /// Opens a view of the state with every enqueued batch, committed or not. Needs no disk space. `trimmed_at` is a
+    /// compacted revision whose superseded rows have all been enqueued for removal. Until those removals are committed,
+    /// or if the state has been compacted further, the export filters superseded rows out. Blocks.
     ///
     /// # Errors
     /// If another connection to the database cannot be opened, or a read fails.
@@ -88,8 +91,8 @@ impl Backend {
         hold: Option<RowHold>,
     ) -> Result<Export, BackendError> {
         let generation = self.generation();
-        let export =
-            Export::open(&generation, trimmed_at, hold, self.corruption_report(&generation));
+        let report = self.corruption_report(&generation);
+        let export = Export::open(&generation, self.uncommitted(), trimmed_at, hold, report);
         if self.generation().number == generation.number {
             return export;
         }
@@ -97,7 +100,8 @@ impl Backend {
         // described the old database, so it no longer applies.
         drop(export);
         let generation = self.generation();
-        Export::open(&generation, None, None, self.corruption_report(&generation))
+        let report = self.corruption_report(&generation);
+        Export::open(&generation, self.uncommitted(), None, None, report)
     }
 
     /// Creates an unlinked file in the database directory. Its disk space is freed when it is closed, even if the
@@ -111,8 +115,10 @@ impl Backend {
 }
 
 impl Export {
+    /// `batches` are those that were uncommitted before this call.
     fn open(
         generation: &Generation,
+        batches: Vec<Batch>,
         trimmed_at: Option<i64>,
         hold: Option<RowHold>,
         report: CorruptionReport,
@@ -129,16 +135,22 @@ impl Export {
             schema::meta(&connection, schema::META_MEMBERSHIP).map_err(at)?;
         let compacted = schema::meta(&connection, schema::META_COMPACTED).map_err(at)?;
         let versions = FrozenVersions::new(&connection, hold).map_err(at)?;
+        let mut changes = batches.iter().flat_map(|batch| &batch.changes);
+        let awaits_removals = changes.any(|change| matches!(change, Change::RowsRemoved(_)));
+        let uncommitted = Uncommitted::after(position, batches);
+        let compacted = uncommitted.compacted.or(compacted);
+        let is_trimmed = compacted == trimmed_at && !awaits_removals;
         Ok(Self {
             connection,
             path,
             report,
             expected,
-            position,
-            membership: membership.map(Bytes::from),
+            position: uncommitted.position.or(position),
+            membership: uncommitted.membership.clone().or(membership.map(Bytes::from)),
             compacted,
-            untrimmed: compacted.filter(|_| compacted != trimmed_at),
+            untrimmed: if is_trimmed { None } else { compacted },
             versions,
+            uncommitted,
         })
     }
 
@@ -176,8 +188,9 @@ impl Export {
     /// # Errors
     /// When the database cannot be read.
     pub fn cluster_version(&self) -> Result<Option<String>, BackendError> {
-        schema::meta(self.tables(), schema::META_CLUSTER_VERSION)
-            .map_err(|error| self.failed(&error))
+        let stored = schema::meta(self.tables(), schema::META_CLUSTER_VERSION);
+        let stored = stored.map_err(|error| self.failed(&error))?;
+        Ok(self.uncommitted.cluster_version.clone().or(stored))
     }
 
     /// Every version of every key that compaction leaves, in order of revision. With a hold this may be called only once,
@@ -187,6 +200,25 @@ impl Export {
     /// Any error from `visit`; also if the database cannot be read or has a damaged row.
     pub fn each_row<E: From<BackendError>>(
         &self,
+        visit: impl FnMut(ExportedRow<'_>) -> Result<(), E>,
+    ) -> Result<(), E> {
+        self.each_row_in(Pass::Last, visit)
+    }
+
+    /// As [`Self::each_row`], but keeps the rows for another pass.
+    ///
+    /// # Errors
+    /// As [`Self::each_row`].
+    pub fn preview_rows<E: From<BackendError>>(
+        &self,
+        visit: impl FnMut(ExportedRow<'_>) -> Result<(), E>,
+    ) -> Result<(), E> {
+        self.each_row_in(Pass::First, visit)
+    }
+
+    fn each_row_in<E: From<BackendError>>(
+        &self,
+        pass: Pass,
         mut visit: impl FnMut(ExportedRow<'_>) -> Result<(), E>,
     ) -> Result<(), E> {
         let mut read = || -> rusqlite::Result<Result<(), E>> {
@@ -201,7 +233,7 @@ impl Export {
             };
             let (mut found, mut outcome) = (Digests::default(), Ok(()));
             let digest = found.of_mut(digest::VERSIONS);
-            let is_complete = self.versions.each(&self.connection, Pass::Last, |version| {
+            let is_complete = self.versions.each(&self.connection, pass, |version| {
                 let row = exported(version)?;
                 digest.add_version(row.revision);
                 if survives(&row) {
@@ -209,10 +241,11 @@ impl Export {
                 }
                 Ok(outcome.is_ok())
             })?;
-            if is_complete {
-                self.expected.check(digest::VERSIONS, &found)?;
+            if !is_complete {
+                return Ok(outcome);
             }
-            Ok(outcome)
+            self.expected.check(digest::VERSIONS, &found)?;
+            Ok(self.uncommitted_rows().filter(survives).try_for_each(&mut visit))
         };
         read().map_err(|error| E::from(self.failed(&error)))?
     }
@@ -227,7 +260,19 @@ impl Export {
             }
             Ok(is_compacted)
         })?;
+        for row in self.uncommitted_rows().take_while(|row| row.revision.main <= compacted) {
+            survivors.insert(row.key.into(), row.revision);
+        }
         Ok(survivors)
+    }
+
+    fn uncommitted_rows(&self) -> impl Iterator<Item = ExportedRow<'_>> {
+        self.uncommitted.rows.iter().map(|row| ExportedRow {
+            revision: row.revision,
+            kind: row.kind,
+            record: row.record.as_bytes(),
+            key: row.record.view().key,
+        })
     }
 
     /// Every lease and its time to live in seconds, in the order of the ids as unsigned numbers.
@@ -242,7 +287,13 @@ impl Export {
             "SELECT * FROM lease WHERE id >= 0 ORDER BY id",
             "SELECT * FROM lease WHERE id < 0 ORDER BY id",
         ];
-        self.each_pair(Table::LEASE, &queries, |row| Ok(visit(LeaseId(row.get(0)?), row.get(1)?)))
+        let visit = |id: &u64, ttl_s: &i64| visit(LeaseId(id.cast_signed()), *ttl_s);
+        merge(&self.uncommitted.leases, visit, |stored| {
+            self.each_pair(Table::LEASE, &queries, |row| {
+                let (id, ttl_s): (i64, i64) = (row.get(0)?, row.get(1)?);
+                Ok(stored(&id.cast_unsigned(), &ttl_s))
+            })
+        })
     }
 
     /// Every user by name: the name and the encoded `authpb.User`.
@@ -253,7 +304,7 @@ impl Export {
         &self,
         visit: impl FnMut(&str, &[u8]) -> Result<(), E>,
     ) -> Result<(), E> {
-        self.each_named(Table::USER, visit)
+        merge(&self.uncommitted.users, visit, |stored| self.each_named(Table::USER, stored))
     }
 
     /// Every role by name: the name and the encoded `authpb.Role`.
@@ -264,7 +315,7 @@ impl Export {
         &self,
         visit: impl FnMut(&str, &[u8]) -> Result<(), E>,
     ) -> Result<(), E> {
-        self.each_named(Table::ROLE, visit)
+        merge(&self.uncommitted.roles, visit, |stored| self.each_named(Table::ROLE, stored))
     }
 
     fn each_named<E: From<BackendError>>(
@@ -286,7 +337,10 @@ impl Export {
         let enabled = schema::meta(self.tables(), schema::META_AUTH_ENABLED);
         let enabled = enabled.map_err(|error| self.failed(&error))?;
         let (_, revision) = auth::standing(self.tables()).map_err(|error| self.failed(&error))?;
-        Ok(ExportedAuth { enabled, revision })
+        Ok(ExportedAuth {
+            enabled: self.uncommitted.auth_enabled.or(enabled),
+            revision: self.uncommitted.auth_revision.or(revision),
+        })
     }
 
     /// The active alarms.
@@ -300,6 +354,10 @@ impl Export {
             alarms.push(AlarmMember { member_id, alarm: row.get(1)? });
             Ok(Ok::<_, BackendError>(()))
         })?;
+        let changed = &self.uncommitted.alarms;
+        alarms.retain(|alarm| !changed.contains_key(&(alarm.member_id, alarm.alarm)));
+        let raised = changed.iter().filter(|(_, raised)| raised.is_some());
+        alarms.extend(raised.map(|(&(member_id, alarm), _)| AlarmMember { member_id, alarm }));
         Ok(alarms)
     }
 
@@ -318,6 +376,9 @@ impl Export {
             });
             Ok(Ok::<_, BackendError>(()))
         })?;
+        let changed = &self.uncommitted.members;
+        members.retain(|attributes| !changed.contains_key(&attributes.member));
+        members.extend(changed.values().flatten().cloned());
         Ok(members)
     }
 

@@ -6,6 +6,7 @@ mod cloud;
 mod damage;
 mod encoding;
 mod fixture;
+mod full_member;
 mod history;
 mod into_cluster;
 mod mock;
@@ -39,6 +40,11 @@ pub fn add(suite: &mut Suite) {
     );
     suite.on_ours("mistakes_get_one_line", None, damage::mistakes);
     suite.on_ours("a_full_disk_is_told_before", quorate_tests::cannot_mount(), damage::full_disk);
+    suite.on_ours(
+        "a_member_with_a_full_disk_gives_a_snapshot_and_a_backup",
+        quorate_tests::cannot_mount(),
+        full_member::sheds_its_clients,
+    );
     suite.on_ours("a_doubtful_timeline_stops_the_restore", None, history::doubtful_timeline);
     suite.on_ours("boot_restores_its_own_backups_at_new_revisions", None, automatic::own_backups);
     suite.on_ours("boot_waits_if_all_backups_are_foreign", None, automatic::only_a_stranger);

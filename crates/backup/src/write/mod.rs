@@ -1,12 +1,12 @@
 //! Writes a member's state into the buckets of an etcd database. Creates every bucket that etcd does, even if empty.
 
-use std::io::{Seek, Write};
+use std::io::{self, Seek, Write};
 
 use api::ETCD_CLUSTER_VERSION;
-use bolt::{BucketWriter, Finished, Writer};
+use bolt::{BucketWriter, Finished, Outline, Sequential, Writer};
 use prost::Message;
 use raft::FrozenState;
-use storage::BackendError;
+use storage::{BackendError, ExportedRow};
 use store::{LeaseId, Revision};
 use thiserror::Error;
 
@@ -54,6 +54,54 @@ pub fn write_for<W: Write + Seek>(
     scope: &V2Scope,
     sink: W,
 ) -> Result<Finished<W>, WriteError> {
+    write_pass(state, scope, Pass::Last, sink)
+}
+
+/// Reads the whole state to find the outline that [`stream`] needs. `discard` can abort that with an error. Blocks.
+///
+/// # Errors
+/// As [`write()`].
+pub fn outline(
+    state: &FrozenState,
+    scope: &V2Scope,
+    discard: impl Write,
+) -> Result<Outline, WriteError> {
+    let finished = write_pass(state, scope, Pass::First, Sequential::first_pass(discard))?;
+    Ok(finished.sink.into_outline())
+}
+
+/// As [`write_for`], into a sink that cannot seek.
+///
+/// # Errors
+/// As [`write()`]; also if `outline` is not that of this state and scope. The sink's content is then invalid.
+pub fn stream(
+    state: &FrozenState,
+    scope: &V2Scope,
+    outline: &Outline,
+    sink: impl Write,
+) -> Result<(), WriteError> {
+    let finished = write_pass(state, scope, Pass::Last, Sequential::second_pass(sink, outline))?;
+    if finished.sink.into_outline() != *outline {
+        let error = io::Error::other("the state changed between two passes");
+        return Err(bolt::WriteError::Io(error).into());
+    }
+    Ok(())
+}
+
+/// Whether the state will be read again.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Pass {
+    First,
+    /// Releases the state as it goes.
+    Last,
+}
+
+fn write_pass<W: Write + Seek>(
+    state: &FrozenState,
+    scope: &V2Scope,
+    pass: Pass,
+    sink: W,
+) -> Result<Finished<W>, WriteError> {
     let mut file = Writer::new(sink).map_err(bolt::WriteError::Io)?;
     fill(&mut file, v2::BUCKET, |bucket| v2::write(&state.rows, scope, bucket))?;
     if scope.is_v2_only {
@@ -74,9 +122,11 @@ pub fn write_for<W: Write + Seek>(
     fill(&mut file, "members", |bucket| members(state, bucket))?;
     fill(&mut file, "members_removed", |bucket| removed(state, bucket))?;
     fill(&mut file, "meta", |bucket| meta(state, bucket))?;
-    // The keys take longest, and need no open transaction.
-    state.rows.release_tables()?;
-    fill(&mut file, "key", |bucket| keys(state, bucket))?;
+    if pass == Pass::Last {
+        // The keys take longest, and need no open transaction.
+        state.rows.release_tables()?;
+    }
+    fill(&mut file, "key", |bucket| keys(state, pass, bucket))?;
     Ok(file.finish()?)
 }
 
@@ -92,9 +142,16 @@ fn fill<W: Write + Seek>(
 
 fn keys<W: Write + Seek>(
     state: &FrozenState,
+    pass: Pass,
     bucket: &mut BucketWriter<'_, W>,
 ) -> Result<(), WriteError> {
-    state.rows.each_row(|row| Ok(records::row(&row, |key, value| bucket.put(key, value))?))
+    let put = |row: ExportedRow<'_>| -> Result<(), WriteError> {
+        Ok(records::row(&row, |key, value| bucket.put(key, value))?)
+    };
+    match pass {
+        Pass::First => state.rows.preview_rows(put),
+        Pass::Last => state.rows.each_row(put),
+    }
 }
 
 /// Writes every lease with its full TTL, because etcd also restarts the TTL.

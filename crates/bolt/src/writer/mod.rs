@@ -4,6 +4,7 @@ mod branch;
 mod error;
 mod leaf;
 mod pages;
+mod sequential;
 mod tree;
 
 use std::collections::BTreeMap;
@@ -12,6 +13,7 @@ use std::io::{self, Seek, Write};
 pub use error::WriteError;
 use error::shown;
 use pages::Pages;
+pub use sequential::{Outline, Sequential};
 use tree::Tree;
 
 use crate::format::{

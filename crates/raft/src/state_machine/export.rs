@@ -3,15 +3,16 @@
 use std::io;
 use std::time::Duration;
 
-use storage::Export;
+use storage::{Export, Health};
 use store::MemberId;
 
 use super::snapshot::stored_membership;
 use super::state::MachineState;
 use crate::model::member_info::{MemberInfo, listed};
 
-/// Timeout for the database to commit and fsync earlier applied entries. On a full disk it would never finish.
-const FLUSH_LIMIT: Duration = Duration::from_secs(60);
+/// How long a backup waits for the database's writer, and for the entries that are being applied. Either may be blocked
+/// by a full disk. Without them the backup is complete too, but needs more memory, or makes SQLite's WAL grow.
+const WAIT_MAX: Duration = Duration::from_secs(5);
 
 /// A consistent view of a member's applied state: the rows and the membership.
 pub struct FrozenState {
@@ -24,11 +25,14 @@ pub struct FrozenState {
 }
 
 impl MachineState {
-    /// Freezes the state, with everything that was acknowledged here before the call. Blocks.
+    /// Freezes the state, with everything that was acknowledged here before the call. Needs no disk space.
+    /// Blocks.
     pub(crate) fn freeze(&self) -> io::Result<FrozenState> {
         let hold = self.backend.hold_rows();
         let trimmed_at = self.trimmed_at();
-        self.flush_here()?;
+        if self.backend.health() != Health::DiskFull {
+            self.try_flush()?;
+        }
         let rows = self.backend.export_holding(trimmed_at, hold).map_err(io::Error::other)?;
         let membership = stored_membership(rows.membership())?;
         let attributes = rows.members().map_err(io::Error::other)?;
@@ -41,20 +45,20 @@ impl MachineState {
 
     /// The compacted revision, if the removal of every compacted row has been queued for the database.
     fn trimmed_at(&self) -> Option<i64> {
-        let removals = self.changing.lock();
+        let removals = self.changing.try_lock_for(WAIT_MAX)?;
         self.store
             .read(|store| store.is_trimmed().then(|| store.compact_revision()))
             .filter(|_| removals.is_empty())
     }
 
-    /// A blocking version of [`MachineState::flush`].
-    fn flush_here(&self) -> io::Result<()> {
+    /// Commits the earlier deletions, which makes a hold effective. A timeout is not an error.
+    fn try_flush(&self) -> io::Result<()> {
         let (sender, receiver) = host::thread::oneshot();
         self.backend.flush(Box::new(move |outcome| sender.send(outcome)));
-        match receiver.wait_for(FLUSH_LIMIT) {
+        match receiver.wait_for(WAIT_MAX) {
             Ok(Some(outcome)) => outcome.map(drop).map_err(io::Error::other),
             Ok(None) => Err(io::Error::other("the database thread has stopped")),
-            Err(_) => Err(io::Error::other("timed out flushing the database; check its disk")),
+            Err(_) => Ok(()),
         }
     }
 }

@@ -468,6 +468,11 @@ impl Backend {
         self.0.shared.incoming.fetch_add(1, Ordering::Relaxed)
     }
 
+    /// The enqueued batches that a view of the database, opened afterwards, may lack.
+    pub(crate) fn uncommitted(&self) -> Vec<Batch> {
+        self.0.shared.queue.uncommitted()
+    }
+
     pub(crate) fn corruption_report(&self, generation: &Generation) -> CorruptionReport {
         CorruptionReport { shared: Arc::downgrade(&self.0.shared), generation: generation.number }
     }

@@ -1,6 +1,7 @@
 //! Batches that are enqueued but not committed: the writer's queue, and an overlay that makes their rows readable.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -184,6 +185,8 @@ pub(super) struct Queue {
 #[derive(Default)]
 struct State {
     batches: VecDeque<(Instant, Batch)>,
+    /// The batches that the writer is working on. It may have committed some of them.
+    in_progress: Option<Arc<[Batch]>>,
     /// The size of `batches`, plus the batches that the writer has taken but not committed.
     waiting: BatchSize,
     /// Rises with new rows, and falls with queued deletions.
@@ -207,7 +210,7 @@ struct State {
 /// What the writer does next.
 pub(super) enum Work {
     /// Commit these. Non-empty.
-    Commit(Vec<Batch>),
+    Commit(Arc<[Batch]>),
     /// Everything queued before the order is committed.
     WriterRequest(WriterRequest),
     /// Sync the committed transactions, then call these callbacks.
@@ -307,7 +310,9 @@ impl Queue {
             let urgent = state.closing || !state.orders.is_empty() || state.is_due(self.batching);
             match deadline {
                 Some(deadline) if urgent || Instant::now() >= deadline => {
-                    return Work::Commit(state.take_batches(self.batching));
+                    let batches: Arc<[Batch]> = state.take_batches(self.batching).into();
+                    state.in_progress = Some(batches.clone());
+                    return Work::Commit(batches);
                 }
                 None if state.closing => return Work::Close,
                 _ if spare_time.is_some_and(|from| Instant::now() >= from) => return Work::Idle,
@@ -326,6 +331,18 @@ impl Queue {
         state.removals_per_row = removals_per_row;
         drop(state);
         self.drained.notify_all();
+    }
+
+    /// Records that all batches of the last [`Work::Commit`] were committed.
+    pub fn finish_commit(&self) {
+        self.state.lock().in_progress = None;
+    }
+
+    /// Every batch that is not committed, in order, possibly after some that are.
+    pub fn uncommitted(&self) -> Vec<Batch> {
+        let state = self.state.lock();
+        let in_progress = state.in_progress.as_deref().unwrap_or_default();
+        in_progress.iter().chain(state.batches.iter().map(|(_, batch)| batch)).cloned().collect()
     }
 
     /// Pauses after a failed commit, ending early if a sync is requested. Returns true if there must be no further

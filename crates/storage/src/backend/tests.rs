@@ -330,6 +330,13 @@ impl Shared {
     }
 }
 
+impl Backend {
+    /// Simulates a disk on which the database cannot grow, or lifts that limit.
+    pub(crate) fn set_disk_full(&self, is_full: bool) {
+        self.0.shared.pages_max.store(if is_full { 1 } else { 1_000_000 }, Ordering::Relaxed);
+    }
+}
+
 #[test]
 fn full_disk_is_reported_loses_nothing_and_clears_automatically() {
     let temporary = directory();

@@ -155,6 +155,7 @@ impl Writer {
                     if !self.commit(&batches)? {
                         return Ok(());
                     }
+                    self.shared.queue.finish_commit();
                     // Under load there is no idle moment.
                     self.shrink_step()?;
                 }

@@ -1,12 +1,13 @@
 //! Tests of the export.
 
 use api::etcdserverpb::AlarmType;
+use store::v2::{DeleteScope, New, Path, Request, Tree, UnixNanos, Write};
 use store::{AuthChange, Change, LeaseId, Previous, Record, Role, Row as StoreRow};
 use tempfile::TempDir;
 
 use super::*;
-use crate::BackendOptions;
-use crate::backend::tests::{batch, flush};
+use crate::backend::tests::{batch, flush, until};
+use crate::{BackendOptions, Health};
 
 fn open(directory: &TempDir) -> Backend {
     Backend::open(BackendOptions::new(directory.path())).expect("the database opens")
@@ -245,4 +246,96 @@ fn scratch_file_is_unlinked_and_crash_leftovers_are_removed() {
     let backend = open(&temporary);
     assert!(names().is_empty(), "{:?}", names());
     backend.scratch_file().unwrap();
+}
+
+/// Everything that an export holds, as lines.
+fn described(export: &Export) -> Vec<String> {
+    let (mut alarms, mut members) = (export.alarms().unwrap(), export.members().unwrap());
+    alarms.sort_by_key(|alarm| alarm.member_id);
+    members.sort_by_key(|attributes| attributes.member);
+    let has_v2_node = |path| export.has_v2_node(&Path::parse(path).unwrap()).unwrap();
+    let mut lines = vec![
+        format!("{:?} {:?}", export.position(), export.membership()),
+        format!("{:?} {:?}", export.compacted_revision(), export.cluster_version().unwrap()),
+        format!("{:?} {alarms:?} {members:?}", export.auth().unwrap()),
+        format!("{:?}", ["/1", "/2", "/3", "/4"].map(has_v2_node)),
+    ];
+    let mut note = |line: String| {
+        lines.push(line);
+        Ok::<_, BackendError>(())
+    };
+    export.each_lease(|id, ttl_s| note(format!("lease {} {ttl_s}", id.0))).unwrap();
+    export.each_user(|name, user| note(format!("user {name} {user:?}"))).unwrap();
+    export.each_role(|name, role| note(format!("role {name} {role:?}"))).unwrap();
+    export.each_v2_node(|path, node| note(format!("node {path} {node:?}"))).unwrap();
+    export.each_v2_event(|event| note(format!("{event:?}"))).unwrap();
+    export.preview_rows(|row| note(format!("{row:?}"))).unwrap();
+    export.each_row(|row| note(format!("{row:?}"))).unwrap();
+    lines
+}
+
+/// Writes the entries `written` of every small table with a value that depends on `round`, and deletes `deleted`.
+fn table_changes(tree: &mut Tree, round: i64, written: &[i64], deleted: &[i64]) -> Vec<Change> {
+    let mut v2 = |write| {
+        let applied = tree.apply(&Request { at: UnixNanos(5), write }).unwrap();
+        applied.into_iter().map(|applied| Change::V2(applied.into())).collect::<Vec<_>>()
+    };
+    let path = |number: i64| Path::parse(&format!("/{number}")).unwrap();
+    let alarm = |number: i64| AlarmMember { member_id: number.cast_unsigned(), alarm: 1 };
+    let mut changes = vec![
+        Change::ClusterVersion(format!("3.{round}.0")),
+        Change::Auth(AuthChange::Enabled(round == 2)),
+        Change::Auth(AuthChange::Revision(round.cast_unsigned())),
+    ];
+    for &number in written {
+        let (name, member) = (number.to_string(), MemberId(number.cast_unsigned()));
+        let password = store::PasswordHash(round.to_string().into());
+        let (no_password, roles) = (false, Default::default());
+        let user = store::User { name: name.clone(), password, no_password, roles };
+        let client_urls = vec![round.to_string()];
+        changes.extend([
+            Change::Lease { id: LeaseId(number), ttl_s: round },
+            Change::AlarmRaised(alarm(number)),
+            Change::Auth(AuthChange::User(user)),
+            Change::Auth(AuthChange::Role(Role { name: name.clone(), permissions: Vec::new() })),
+            Change::MemberAttributes(MemberAttributes { member, name, client_urls }),
+        ]);
+        let new = New { value: round.to_string().as_str().into(), ..New::default() };
+        changes.extend(v2(Write::Set(path(number), new)));
+    }
+    for &number in deleted {
+        changes.extend([
+            Change::LeaseRemoved(LeaseId(number)),
+            Change::AlarmCleared(alarm(number)),
+            Change::Auth(AuthChange::UserRemoved(number.to_string())),
+            Change::Auth(AuthChange::RoleRemoved(number.to_string())),
+            Change::MemberRemoved(MemberId(number.cast_unsigned())),
+        ]);
+        changes.extend(v2(Write::Delete(path(number), DeleteScope::Subtree)));
+    }
+    changes
+}
+
+#[test]
+fn export_on_a_full_disk_equals_the_one_after_space_is_freed() {
+    let (temporary, mut tree) = (tempfile::tempdir().unwrap(), Tree::default());
+    let backend = open(&temporary);
+    backend.enqueue(batch(1, history()));
+    backend.enqueue(batch(2, table_changes(&mut tree, 1, &[2, 4, 6, -5], &[])));
+    flush(&backend);
+
+    backend.set_disk_full(true);
+    backend.enqueue(batch(3, (9..2_000).map(|main| put(main, "c")).collect()));
+    until("the commit fails", || backend.health() == Health::DiskFull);
+    backend.enqueue(batch(4, table_changes(&mut tree, 2, &[1, 3, 4, 7, -9, -1], &[2, 3])));
+    let changes = vec![Change::Compacted(1_998)];
+    backend.enqueue(Batch { membership: Some("members".into()), ..batch(5, changes) });
+    backend.enqueue(batch(5, vec![Change::RowsRemoved(vec![Revision::new(2, 0)])]));
+    let export = backend.export(Some(1_998)).unwrap();
+    assert_eq!(backend.durable(), Some(LogPosition::new(1, 2)));
+    assert_eq!(mains(&export), [6, 1_998, 1_999]);
+
+    backend.set_disk_full(false);
+    assert_eq!(flush(&backend), Some(LogPosition::new(1, 5)));
+    assert_eq!(described(&export), described(&backend.export(None).unwrap()));
 }

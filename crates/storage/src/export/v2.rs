@@ -3,6 +3,7 @@
 use rusqlite::Row;
 use store::v2::{Event, Path};
 
+use super::uncommitted::merge;
 use super::{Export, damaged};
 use crate::backend::tables::Table;
 use crate::backend::{BackendError, v2};
@@ -14,10 +15,12 @@ impl Export {
     /// Any error from `visit`; also if the database cannot be read or has a damaged row.
     pub fn each_v2_node<E: From<BackendError>>(
         &self,
-        mut visit: impl FnMut(&str, &[u8]) -> Result<(), E>,
+        visit: impl FnMut(&str, &[u8]) -> Result<(), E>,
     ) -> Result<(), E> {
-        self.each_v2(Table::V2_NODE, "SELECT * FROM v2_node ORDER BY path", |row| {
-            Ok(visit(row.get_ref(0)?.as_str()?, row.get_ref(1)?.as_blob()?))
+        merge(&self.uncommitted.v2_nodes, visit, |stored| {
+            self.each_v2(Table::V2_NODE, "SELECT * FROM v2_node ORDER BY path", |row| {
+                Ok(stored(row.get_ref(0)?.as_str()?, row.get_ref(1)?.as_blob()?))
+            })
         })
     }
 
@@ -29,8 +32,18 @@ impl Export {
         &self,
         mut visit: impl FnMut(Event) -> Result<(), E>,
     ) -> Result<(), E> {
-        self.each_v2(Table::V2_EVENT, "SELECT * FROM v2_event ORDER BY idx", |row| {
-            Ok(visit(Event::from_bytes(row.get_ref(1)?.as_blob()?).map_err(damaged(1))?))
+        let decode = |index: &u64, bytes: &[u8]| {
+            if *index < self.uncommitted.v2_events_from {
+                return Ok(());
+            }
+            let event = Event::from_bytes(bytes).map_err(damaged(1));
+            visit(event.map_err(|error| E::from(self.failed(&error)))?)
+        };
+        merge(&self.uncommitted.v2_events, decode, |stored| {
+            self.each_v2(Table::V2_EVENT, "SELECT * FROM v2_event ORDER BY idx", |row| {
+                let index: i64 = row.get(0)?;
+                Ok(stored(&index.cast_unsigned(), row.get_ref(1)?.as_blob()?))
+            })
         })
     }
 
@@ -39,6 +52,9 @@ impl Export {
     /// # Errors
     /// When the database cannot be read.
     pub fn has_v2_node(&self, path: &Path) -> Result<bool, BackendError> {
+        if let Some(node) = self.uncommitted.v2_nodes.get(path.as_str()) {
+            return Ok(node.is_some());
+        }
         let find = || {
             let sql = "SELECT 1 FROM v2_node WHERE path = ?1";
             Ok(v2::is_there(self.tables())?

@@ -3,10 +3,13 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use api::etcdserverpb::MemberListRequest;
 use backup::stores::{Capture, Head, Session, Store, cluster, note, races, retention};
 use clap::Args;
+use client::{CallError, REFUSED};
 
 use super::flags::To;
+use crate::cluster::target::Target;
 use crate::commands::context::Context;
 use crate::model::failure::{Failure, explained};
 use crate::output::Format;
@@ -32,8 +35,7 @@ impl Create {
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         context.printer.takes(&[Format::Simple, Format::Json])?;
         let (store, encoding) = (self.store.open()?, self.store.encoding()?);
-        let session = Session::from(context.session().await?);
-        let cluster = cluster::header(&session).await?.cluster_id;
+        let (session, cluster) = connect(&context.target().await?).await?;
         store.create()?;
         let directory = self.spool_dir.or_else(|| store.directory().map(PathBuf::from));
         let directory = directory.unwrap_or_else(std::env::temp_dir);
@@ -73,4 +75,41 @@ impl Create {
         })?;
         Ok(retention::apply(&store, entry.line, self.keep).await?)
     }
+}
+
+/// Opens a session, and returns it with the cluster ID. If the endpoints send their clients away, as a member with a
+/// full disk does, the session is with the other members. A backup of the sick member could be older than the last one.
+async fn connect(target: &Target) -> Result<(Session, u64), Failure> {
+    let session = Session::from(target.open().await?);
+    let refusal = match cluster::header(&session).await {
+        Ok(header) => return Ok((session, header.cluster_id)),
+        Err(CallError::Late(reason)) if reason.contains(REFUSED) => CallError::Late(reason),
+        Err(error) => return Err(error.into()),
+    };
+    let Some((others, cluster)) = other_members(target).await else { return Err(refusal.into()) };
+    note(format!(
+        "the member sends its clients to the others: taking the backup from {}",
+        others.endpoints.join(",")
+    ));
+    let session = Session::from(others.open().await?);
+    // A URL such as localhost:2379 leads elsewhere from this host.
+    if cluster::header(&session).await?.cluster_id != cluster {
+        return Err(refusal.into());
+    }
+    Ok((session, cluster))
+}
+
+/// The voters besides the responding member, and their cluster ID. A session with TLS never continues without it.
+async fn other_members(target: &Target) -> Option<(Target, u64)> {
+    let session = target.open().await.ok()?;
+    let list = session.ask(&MemberListRequest { linearizable: false }).await.ok()?.message;
+    let header = list.header?;
+    let needs_tls = target.endpoints.iter().any(|endpoint| target.is_tls(endpoint));
+    let others = list.members.into_iter().filter(|it| it.id != header.member_id && !it.is_learner);
+    let urls = others.flat_map(|member| member.client_ur_ls);
+    let endpoints: Vec<String> = urls.filter(|url| !needs_tls || target.is_tls(url)).collect();
+    if endpoints.is_empty() {
+        return None;
+    }
+    Some((Target { endpoints, ..target.clone() }, header.cluster_id))
 }

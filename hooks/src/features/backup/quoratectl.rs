@@ -173,6 +173,16 @@ impl<'a> Quoratectl<'a> {
         Ok(())
     }
 
+    /// Adds endpoints for the case that the member of [`Self::log_in`] sends its clients away.
+    pub fn add_endpoints<'u>(&mut self, urls: impl IntoIterator<Item = &'u String>) {
+        let Some(endpoints) = self.variables.get_mut("ETCDCTL_ENDPOINTS") else { return };
+        // Members differ while TLS is being turned on or off.
+        let is_tls = endpoints.starts_with("https://");
+        for url in urls.into_iter().filter(|url| url.starts_with("https://") == is_tls) {
+            *endpoints = format!("{endpoints},{url}");
+        }
+    }
+
     /// Adds the private keys of option `backup-identity`, for a restore. They are never written to disk.
     ///
     /// # Errors
@@ -190,7 +200,10 @@ impl<'a> Quoratectl<'a> {
     /// Returns quoratectl's error message.
     pub fn create(&self, is_incremental: bool) -> Result<Backup, String> {
         let mut command = self.command(&["backup", "create", "--to", &self.store]);
-        command.arg("--spool-dir").arg(self.unit.paths.backup_spool());
+        // The spool may share the member's full disk. A directory holds the temporary file itself.
+        if !self.store.starts_with('/') {
+            command.arg("--spool-dir").arg(self.unit.paths.backup_spool());
+        }
         command.args(self.encrypt_to.iter().flat_map(|keys| ["--encrypt-to", keys]));
         command.args(is_incremental.then_some("--incremental"));
         parse(&self.run(command, TRANSFER_MAX)?)

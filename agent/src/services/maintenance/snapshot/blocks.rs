@@ -1,7 +1,7 @@
 //! Sends a file in blocks followed by its SHA-256, as etcd does.
 
 use std::fs::File;
-use std::io::{self, Read, Seek, SeekFrom};
+use std::io::{self, BufReader, ErrorKind, Read, Seek, Write};
 
 use aws_lc_rs::digest::{Context, SHA256};
 use bytes::Bytes;
@@ -25,6 +25,66 @@ pub(super) enum Block {
     Digest(Bytes),
 }
 
+/// Cuts a file of a known size into blocks while it is written, and passes each to `take`. Writes fail with
+/// `BrokenPipe` once `take` has returned false.
+pub(super) struct BlockWriter<T> {
+    take: T,
+    digest: Context,
+    /// The beginning of the next block.
+    block: Vec<u8>,
+    /// Bytes of the file that have not been written yet.
+    remaining_bytes: u64,
+    is_closed: bool,
+}
+
+impl<T: FnMut(Block) -> bool> BlockWriter<T> {
+    /// For a file of `size_bytes`.
+    pub fn new(size_bytes: u64, take: T) -> Self {
+        let (digest, block) = (Context::new(&SHA256), Vec::with_capacity(BLOCK_BYTES));
+        Self { take, digest, block, remaining_bytes: size_bytes, is_closed: false }
+    }
+
+    /// Sends the checksum, which tells the client that the file is complete.
+    ///
+    /// # Errors
+    /// When the file is shorter than it should be, or the checksum is not taken.
+    pub fn finish(mut self) -> Result<(), SnapshotError> {
+        if self.remaining_bytes > 0 {
+            return Err(io::Error::other("the snapshot file was truncated").into());
+        }
+        let digest = Bytes::copy_from_slice(self.digest.finish().as_ref());
+        if (self.take)(Block::Digest(digest)) {
+            Ok(())
+        } else {
+            Err(SnapshotError::ClientDisconnected)
+        }
+    }
+}
+
+impl<T: FnMut(Block) -> bool> Write for BlockWriter<T> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        if bytes.len() as u64 > self.remaining_bytes {
+            return Err(io::Error::other("the snapshot is longer than announced"));
+        }
+        let count = bytes.len().min(BLOCK_BYTES - self.block.len());
+        self.block.extend_from_slice(&bytes[..count]);
+        self.remaining_bytes -= count as u64;
+        let is_complete = self.block.len() == BLOCK_BYTES || self.remaining_bytes == 0;
+        // A buffered writer writes again when it is dropped, which must not wait for a stalled client a second time.
+        if is_complete && !self.is_closed {
+            let block = std::mem::replace(&mut self.block, Vec::with_capacity(BLOCK_BYTES));
+            let (bytes, remaining_bytes) = (Bytes::from(block), self.remaining_bytes);
+            self.digest.update(&bytes);
+            self.is_closed = !(self.take)(Block::Piece { remaining_bytes, bytes });
+        }
+        if self.is_closed { Err(ErrorKind::BrokenPipe.into()) } else { Ok(count) }
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
 /// Reads `file` from the start and passes each block to `take`, until `take` returns false. Blocks.
 ///
 /// # Errors
@@ -32,39 +92,16 @@ pub(super) enum Block {
 pub(super) fn send(
     mut file: File,
     size_bytes: u64,
-    mut take: impl FnMut(Block) -> bool,
+    take: impl FnMut(Block) -> bool,
 ) -> Result<(), SnapshotError> {
-    file.seek(SeekFrom::Start(0))?;
-    let mut digest = Context::new(&SHA256);
-    let mut remaining_bytes = size_bytes;
-    while remaining_bytes > 0 {
-        let bytes = read(&mut file, remaining_bytes.min(BLOCK_BYTES as u64))?;
-        digest.update(&bytes);
-        remaining_bytes -= bytes.len() as u64;
-        if !take(Block::Piece { remaining_bytes, bytes }) {
-            return Err(SnapshotError::ClientDisconnected);
-        }
-    }
-    if take(Block::Digest(Bytes::copy_from_slice(digest.finish().as_ref()))) {
-        Ok(())
-    } else {
-        Err(SnapshotError::ClientDisconnected)
-    }
-}
-
-fn read(file: &mut File, length: u64) -> io::Result<Bytes> {
-    let mut block = Vec::with_capacity(BLOCK_BYTES);
-    file.take(length).read_to_end(&mut block)?;
-    if block.len() as u64 != length {
-        return Err(io::Error::other("the snapshot file was truncated"));
-    }
-    Ok(block.into())
+    file.rewind()?;
+    let mut blocks = BlockWriter::new(size_bytes, take);
+    io::copy(&mut BufReader::with_capacity(BLOCK_BYTES, file.take(size_bytes)), &mut blocks)?;
+    blocks.finish()
 }
 
 #[cfg(test)]
 mod tests {
-    use std::io::Write;
-
     use super::*;
 
     fn file(bytes: usize) -> File {

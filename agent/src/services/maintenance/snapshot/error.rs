@@ -10,10 +10,8 @@ use tonic::Code;
 /// A snapshot cannot be made or sent.
 #[derive(Debug, Error)]
 pub(super) enum SnapshotError {
-    /// The file would use disk space that the WAL and the database need.
-    #[error(
-        "not enough disk space for the temporary snapshot file; free disk space or use another member"
-    )]
+    /// The scratch file would use disk space that the WAL and the database need. The snapshot is then sent without it.
+    #[error("not enough disk space for the temporary snapshot file")]
     NoDiskSpace,
     /// The client disconnected; this error is not reported.
     #[error("the client disconnected")]

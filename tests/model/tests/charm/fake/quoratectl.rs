@@ -68,7 +68,8 @@ impl World {
         let variable = |name: &str| variables.get(name).map_or("", String::as_str);
         let file = |name: &str| fs::read_to_string(variable(name)).unwrap_or_default();
         let cluster = self.connect(
-            variable("ETCDCTL_ENDPOINTS"),
+            // The first endpoint is the member of this unit.
+            variable("ETCDCTL_ENDPOINTS").split(',').next().unwrap_or_default(),
             &file("ETCDCTL_CACERT"),
             &file("ETCDCTL_CERT"),
             variable("ETCDCTL_USER"),
