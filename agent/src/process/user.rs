@@ -46,6 +46,9 @@ pub fn drop_root(config: &mut Config) {
 /// The owner of etcd's database in the data directory. A member that stayed root would add files that this user cannot
 /// open to the imported directory.
 fn etcd_user(config: &Config) -> Option<String> {
+    if !storage::DataDir::holds_etcd_data(&config.data_dir) {
+        return None;
+    }
     Some(fs::symlink_metadata(config.data_dir.join("member/snap/db")).ok()?.uid().to_string())
 }
 

@@ -40,8 +40,8 @@ pub use backend::{
 };
 pub use data_dir::{
     ARCHIVES_KEPT, ArchivedMember, BootRecord, DataDir, DataDirError, DiskSpace, Identity,
-    Incarnation, KnownCluster, MembershipStatus, Note, PinMismatch, PriorMembership, Replacement,
-    StagedDir,
+    Incarnation, KnownCluster, MARKER_TITLE, MembershipStatus, Note, PinMismatch, PriorMembership,
+    Replacement, StagedDir,
 };
 pub use export::{Export, ExportedAuth, ExportedRow};
 pub use log::{

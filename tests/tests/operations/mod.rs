@@ -8,6 +8,7 @@ mod downgrade;
 mod import;
 mod import_restored;
 mod import_wal;
+mod launchers;
 mod load;
 mod offline;
 mod ownership;
@@ -71,6 +72,14 @@ pub fn add(suite: &mut Suite) {
         "members_with_the_same_history_report_the_same_size_which_defragmenting_keeps_small",
         None,
         sizes::reported,
+    );
+    suite.on_ours("marker_for_launchers_follows_the_data", None, launchers::marker);
+    suite.on_ours("marker_is_created_on_a_full_disk", cannot_mount(), launchers::full_disk);
+    with_etcd(suite, "marker_is_no_empty_store_for", launchers::etcd_fails);
+    suite.on_ours(
+        "snapshot_on_a_full_disk_has_every_acknowledged_write",
+        cannot_mount(),
+        small_disk::snapshot,
     );
     database::cases(suite);
     backups(suite);

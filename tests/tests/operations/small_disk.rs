@@ -8,6 +8,8 @@ use quorate_tests::{
 };
 use tonic::Code;
 
+use super::snapshot::{restored, save, write};
+
 /// Deadline for a member to stop, start or free space, with a margin for busy machines.
 const WITHIN: Duration = Duration::from_secs(60);
 /// Writes of 50 kB that must fit: twice as many as an earlier version could store.
@@ -127,6 +129,30 @@ pub async fn filled_by_others(server: Server) {
     .await;
     let refusal = put(&client, acknowledged).await.unwrap_err();
     assert_eq!(refusal.code(), Code::ResourceExhausted, "{refusal}");
+    std::fs::remove_file(ballast).unwrap();
+    eventually_within(WITHIN, "the member accepts writes", async || put(&client, 0).await.ok())
+        .await;
+    cluster.members[0].kill();
+}
+
+/// Regression: a snapshot needed a temporary file, and a commit of the writes that were only in the raft log.
+pub async fn snapshot(server: Server) {
+    let mut cluster = Cluster::prepare(&server, ClusterConfig::of(1));
+    let disk = Tmpfs::mount(&cluster.members[0].data_dir(), "size=45m").unwrap();
+    cluster.members[0].start();
+    cluster.all_ready().await;
+    let client = cluster.client().with_timeout(CALL);
+    put(&client, 0).await.unwrap();
+    let ballast = disk.fill();
+    let mut acknowledged = 1;
+    while put(&client, acknowledged).await.is_ok() {
+        acknowledged += 1;
+    }
+    let file = write(&cluster, "full.db", &save(&client).await);
+    client.hash_kv(pb::HashKvRequest::default()).await.expect("a hash needs no disk space");
+    let copy = restored(&server, &file).await;
+    assert_eq!(count(&copy.client()).await, Some(50 * acknowledged as i64));
+
     std::fs::remove_file(ballast).unwrap();
     eventually_within(WITHIN, "the member accepts writes", async || put(&client, 0).await.ok())
         .await;

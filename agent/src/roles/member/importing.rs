@@ -2,6 +2,7 @@
 
 use anyhow::Context;
 use backup::{EtcdDir, Owner};
+use storage::DataDir;
 
 use super::settings::{self, texts};
 use crate::config::Config;
@@ -20,7 +21,10 @@ pub async fn import(config: &Config, lifecycle: &Lifecycle) -> anyhow::Result<bo
         tracing::info!(%data_dir, "finished an interrupted import of an etcd data directory");
         return Ok(true);
     }
-    let Some(found) = find(config)? else { return Ok(false) };
+    let Some(mut found) = find(config)? else { return Ok(false) };
+    if config.web.is_v2_requested {
+        found.keep_v2_index();
+    }
     let found_text = found.to_string();
     tracing::info!(found = found_text, "found an etcd data directory; importing it");
     lifecycle.enter(State::Starting, format!("importing the data of {found_text}"));
@@ -68,7 +72,7 @@ pub fn describe_pending_import(config: &Config) -> anyhow::Result<Option<String>
 /// # Errors
 /// When it cannot be imported.
 fn find(config: &Config) -> anyhow::Result<Option<EtcdDir>> {
-    if !config.data_dir.join("member/snap/db").exists() {
+    if !DataDir::holds_etcd_data(&config.data_dir) {
         return Ok(None);
     }
     let peer_urls = texts(&config.urls.advertise_peer);

@@ -4,7 +4,7 @@
 pub(super) const START_BYTES: usize = 64;
 
 /// File signatures and their descriptions, most specific first.
-const STARTS: [(&[u8], &str); 10] = [
+const STARTS: [(&[u8], &str); 11] = [
     (b"\x1f\x8b", "a gzip archive; unpack it first (gunzip)"),
     (b"\x28\xb5\x2f\xfd", "a zstd archive; unpack it first (unzstd)"),
     (b"\xfd7zXZ", "an xz archive; unpack it first (unxz)"),
@@ -13,6 +13,11 @@ const STARTS: [(&[u8], &str); 10] = [
     (
         b"SQLite format 3\0",
         "the database of a Quorate member; only snapshot restore --skip-hash-check reads it",
+    ),
+    (
+        storage::MARKER_TITLE.as_bytes(),
+        "the marker of a Quorate member, which holds no data; use a file from snapshot save, or restore the \
+         member's member/snap/state-*.db with --skip-hash-check",
     ),
     (b"\x7fELF", "an executable"),
     (b"{", "JSON; decode and concatenate the blobs in the responses of /v3/maintenance/snapshot"),
@@ -47,6 +52,7 @@ mod tests {
             (b"\x1f\x8b\x08\0\0", "gzip"),
             (b"{\"result\":{", "JSON"),
             (b"name: m1\ndata-dir: x\n", "a text file"),
+            (b"quorate marker 1\nThis file", "holds no data"),
             (&[0; START_BYTES], "zeros"),
         ] {
             let file_type = detect(start).expect("no sample is a database");

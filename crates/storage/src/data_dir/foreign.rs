@@ -16,14 +16,14 @@ use super::related_clusters::SUCCESSOR;
 use super::staged::{UNFINISHED, database_of_etcd, is_etcd_archive};
 use super::{
     DATABASE, DataDirError, IDENTITY, LOCK, LOG, MEMBER, PINS, archive, layout, log_location,
-    mounts, replacement, switch,
+    marker, mounts, replacement, switch,
 };
 
 /// The certificates of auto-TLS, which an interrupted first start may leave.
 const FIXTURES: &str = "fixtures";
 
 /// Files that exist only in a member's own directory.
-const MEMBER_FILES: [&str; 3] = [IDENTITY, PINS, "db"];
+const MEMBER_FILES: [&str; 3] = [IDENTITY, PINS, marker::FILE];
 
 /// Suffixes of WAL segments, etcd's snapshot files and SQLite's write-ahead file.
 const DATA_SUFFIXES: [&str; 3] = [".wal", ".snap", ".db-wal"];
@@ -45,7 +45,8 @@ pub(super) fn check(path: &Path) -> Result<(), DataDirError> {
     }
     let foreign =
         |what: &str| Err(DataDirError::Foreign { path: path.to_owned(), what: what.to_owned() });
-    if is_there(&database_of_etcd(path))? {
+    let database = database_of_etcd(path);
+    if is_there(&database)? && !marker::is_marker(&database) {
         return foreign(
             "holds the data of an etcd member; start quorate on it to import the data, or choose an empty \
              directory",

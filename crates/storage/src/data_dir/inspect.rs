@@ -29,6 +29,9 @@ impl DataDir {
         let found = Self::open_as_found(path.to_owned())?;
         let log = found.log_directory();
         match (dedicated, found.identity()) {
+            (Some(root), Some(identity)) if log_location::is_unused(&log, &identity) => {
+                check_is_writable(root)?;
+            }
             (Some(root), Some(identity)) if fs::symlink_metadata(&log).is_ok() => {
                 log_location::settle(&log, root, &identity)?;
             }

@@ -9,7 +9,7 @@ use std::io;
 use std::os::unix::fs::{DirBuilderExt, symlink};
 use std::path::{Path, PathBuf};
 
-use super::{DataDirError, Identity, Incarnation, LOG, MEMBER, PRIVATE, foreign, sealed};
+use super::{DataDirError, Identity, Incarnation, LOG, MEMBER, PRIVATE, foreign, mounts, sealed};
 
 /// Whether `log` is a symlink made by [`settle`], which belongs to one member. An operator's symlink belongs to the
 /// data directory.
@@ -42,6 +42,9 @@ fn resolved(path: &Path) -> PathBuf {
 pub(super) fn settle(link: &Path, root: &Path, identity: &Identity) -> Result<(), DataDirError> {
     let at = |error| DataDirError::io("finding", root, &error);
     let place = std::path::absolute(root).map_err(at)?.join(identity.incarnation.to_string());
+    if is_unused(link, identity) {
+        fs::remove_dir(link).map_err(|error| DataDirError::io("removing", link, &error))?;
+    }
     match fs::symlink_metadata(link) {
         Ok(found) => {
             let is = if found.is_symlink() { target(link)? } else { link.to_owned() };
@@ -63,6 +66,15 @@ pub(super) fn settle(link: &Path, root: &Path, identity: &Identity) -> Result<()
         }
         Err(error) => Err(DataDirError::io("reading", link, &error)),
     }
+}
+
+/// Whether `log` is the empty directory of a restored member that has never run, which a link may replace.
+pub(super) fn is_unused(log: &Path, identity: &Identity) -> bool {
+    !identity.has_log
+        && log.is_dir()
+        && !log.is_symlink()
+        && !mounts::is_mount(log)
+        && foreign::names(log).is_ok_and(|names| names.is_empty())
 }
 
 /// Whether `link` is a symlink, ours or the operator's, to a folder that is missing or has no log segment: its disk

@@ -9,6 +9,7 @@
 //! member/acknowledged, addresses  cached information about peers; notes.rs
 //! member/wal/         the raft log, or a link to where it is; log_location.rs
 //! member/snap/        the database
+//! member/snap/db      a marker for programs that launch etcd; marker.rs
 //! member/heir, parent the clusters after and before a recovery; docs/design/formats/identity.md
 //! member/owner, genesis, reseed, quarantine  of `quorate boot`; record.rs
 //! member.old-*/       archived data of removed members; archive.rs
@@ -30,6 +31,7 @@ mod identity;
 mod inspect;
 mod layout;
 mod log_location;
+mod marker;
 mod mounts;
 mod notes;
 mod pins;
@@ -57,6 +59,7 @@ pub use archive_space::DiskSpace;
 use claim::IncarnationPurpose;
 pub use error::{DataDirError, PinMismatch};
 pub use identity::{Identity, Incarnation, MembershipStatus};
+pub use marker::MARKER_TITLE;
 pub use notes::Note;
 use pins::Pins;
 pub use record::BootRecord;

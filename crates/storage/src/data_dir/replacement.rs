@@ -22,7 +22,7 @@ use super::identity::{Identity, Incarnation, MembershipStatus};
 use super::related_clusters::{self, KnownCluster};
 use super::{
     BootRecord, DATABASE, DataDir, DataDirError, IDENTITY, LOCK, LOG, MEMBER, PRIVATE, Switch,
-    foreign, layout, lock, log_location, sealed, switch,
+    foreign, layout, lock, log_location, marker, sealed, switch,
 };
 use crate::backend::{Backend, BackendError};
 use crate::log::LogOptions;
@@ -167,6 +167,7 @@ impl DataDir {
     }
 
     fn settle(&self, made: &Replacement) -> Result<(), DataDirError> {
+        marker::write(&made.database_directory())?;
         let member = self.path.join(MEMBER);
         let owner =
             fs::metadata(&member).map_err(|error| DataDirError::io("reading", &member, &error))?;

@@ -17,8 +17,8 @@ use std::path::{Path, PathBuf};
 use store::MemberId;
 
 use super::{
-    DATABASE, DataDir, DataDirError, IDENTITY, Identity, Incarnation, LOCK, MEMBER, PRIVATE,
-    Switch, foreign, layout, lock, log_location, mounts, sealed, switch,
+    DATABASE, DataDir, DataDirError, IDENTITY, Identity, Incarnation, LOCK, LOG, MEMBER, PRIVATE,
+    Switch, foreign, layout, lock, log_location, marker, mounts, sealed, switch,
 };
 
 pub(super) const UNFINISHED: &str = "unfinished";
@@ -117,6 +117,7 @@ impl StagedDir {
         dedicated: Option<&Path>,
     ) -> Result<Identity, DataDirError> {
         let directory = self.directory();
+        marker::write(&directory.database_directory())?;
         let identity = directory.create_identity(cluster_id, member_id)?;
         if let Some(root) = log_location::unless_default(&self.path, dedicated) {
             log_location::settle(&directory.log_directory(), root, &identity)?;
@@ -151,6 +152,9 @@ impl StagedDir {
             self.directory = None;
         }
         outcome?;
+        // Some launchers take this directory to mean that the member has data. It may exist, as a mount or a link;
+        // after any other failure the first start creates it.
+        let _ = fs::DirBuilder::new().mode(PRIVATE).create(self.path.join(MEMBER).join(LOG));
         // The data directory itself may be new.
         let parent =
             std::path::absolute(&self.path).ok().and_then(|it| it.parent().map(Path::to_owned));
@@ -239,7 +243,7 @@ fn remove_locked(path: &Path, held: impl Sized) -> Result<(), DataDirError> {
 
 /// The database of an etcd member in a data directory, if there is one.
 pub(super) fn database_of_etcd(path: &Path) -> PathBuf {
-    path.join(MEMBER).join(DATABASE).join("db")
+    path.join(MEMBER).join(DATABASE).join(marker::FILE)
 }
 
 #[cfg(test)]

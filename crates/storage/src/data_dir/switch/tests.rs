@@ -8,7 +8,7 @@ use store::MemberId;
 use tempfile::TempDir;
 
 use super::*;
-use crate::data_dir::{ARCHIVES_KEPT, DataDir, StagedDir};
+use crate::data_dir::{ARCHIVES_KEPT, DataDir, StagedDir, marker};
 use crate::{Backend, BackendOptions, Log, LogOptions};
 
 /// The directories that are links, in each layout.
@@ -63,6 +63,7 @@ impl Machine {
         data.create_identity(7, MemberId(id)).unwrap();
         data.open_log(None, LogOptions::new("")).unwrap().0.close();
         Backend::open(BackendOptions::new(data.database_directory())).unwrap().close();
+        data.mark_as_having_data();
         data
     }
 
@@ -87,6 +88,7 @@ impl Machine {
         assert_eq!(data.identity().unwrap().cluster_id, cluster);
         data.check_log().unwrap();
         assert!(data.database_directory().join("state-00000001.db").exists());
+        assert!(marker::is_marker(&data.database_directory().join(marker::FILE)));
         assert!(!self.data.join(MEMBER).join(JOURNAL).exists());
         for link in self.links {
             assert_eq!(fs::read_link(self.data.join(link)).unwrap(), self.disk(link));
