@@ -55,6 +55,9 @@ observing:
 operations:
   quick: [ours::a_restored_revision_can_be_raised, ours::a_corrupt_member_does_not_start_with_the_initial_check]
   paths: [tests/tests/operations, agent/src/background, agent/src/services/maintenance, crates/backup, crates/bolt, crates/storage]
+programs:
+  needs: [programs]
+  paths: [tests/tests/programs, docs/guide/programs.md, agent/src/roles/member/importing.rs, agent/src/routes/json, crates/transport]
 proxies:
   quick: [ours::grpc_proxy_forwards_calls]
   paths: [tests/tests/proxies, agent/src/roles/proxy]

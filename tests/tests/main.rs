@@ -17,6 +17,7 @@ mod manifests;
 mod migrate;
 mod observing;
 mod operations;
+mod programs;
 mod proxies;
 mod recover;
 mod releases;
@@ -46,6 +47,7 @@ fn main() -> ExitCode {
         ("migrate", migrate::add),
         ("observing", observing::add),
         ("operations", operations::add),
+        ("programs", programs::add),
         ("proxies", proxies::add),
         ("recover", recover::add),
         ("releases", releases::add),

@@ -155,6 +155,25 @@ const TOOLS: [Tool; 17] = [
     },
 ];
 
+/// The clients of the suite `programs`. A directory's name has the version, so that a new pin is installed.
+const PROGRAMS: [Tool; 7] = [
+    program("bin/coredns", Source::CondaForge("programs/coredns-1.8.4"), "coredns==1.8.4"),
+    program("bin/etcdctl", Source::CondaForge("programs/etcd-3.3.9"), "etcd==3.3.9"),
+    program("bin/etcdctl", Source::CondaForge("programs/etcd-3.4.16"), "etcd==3.4.16"),
+    program("bin/psql", Source::CondaForge("programs/postgresql-18.6"), "postgresql==18.6"),
+    program("bin/traefik", Source::CondaForge("programs/traefik-3.6.12"), "traefik==3.6.12"),
+    program("bin/vault", Source::CondaForge("programs/vault-1.19.0"), "vault==1.19.0"),
+    program(
+        "bin/patroni",
+        Source::PyPi("programs/patroni-4.1.5"),
+        "patroni[etcd3,psycopg2-binary]==4.1.5",
+    ),
+];
+
+/// Installs only wheels, except for two pure Python dependencies of Patroni that have none.
+const PIP_INSTALL: &str =
+    "-m pip install --quiet --only-binary=:all: --no-binary=python-etcd,ydiff --upgrade --target";
+
 /// The image's shell.
 const BUSYBOX: Tool = Tool {
     executable: "busybox",
@@ -172,7 +191,9 @@ const REQUIRE_TOOLS: &str = "QUORATE_TEST_REQUIRE_TOOLS";
 /// # Errors
 /// If a tool is still missing and `QUORATE_TEST_REQUIRE_TOOLS` is set.
 pub(crate) fn provide(needs: &BTreeSet<Need>) -> Result<()> {
-    let tools = TOOLS.iter().chain(on_path("docker").map(|_| &BUSYBOX));
+    // The old releases are pinned to their x86-64 builds. Elsewhere their suite is listed as skipped.
+    let programs: &[Tool] = if cfg!(target_arch = "x86_64") { &PROGRAMS } else { &[] };
+    let tools = TOOLS.iter().chain(programs).chain(on_path("docker").map(|_| &BUSYBOX));
     let missing: Vec<&Tool> =
         tools.filter(|tool| needs.contains(&tool.need) && !tool.is_there()).collect();
     if missing.iter().any(|tool| matches!(tool.source, Source::Debian | Source::DebianUnpacked(_)))
@@ -212,6 +233,10 @@ pub(crate) fn provide_busybox() -> Result<()> {
     BUSYBOX.install().context("the image needs a shell; install the package busybox")
 }
 
+const fn program(executable: &'static str, source: Source, package: &'static str) -> Tool {
+    Tool { executable, variable: None, source, package, need: Need::Programs }
+}
+
 impl Tool {
     fn is_there(&self) -> bool {
         let is_installed = match self.source {
@@ -234,9 +259,7 @@ impl Tool {
                 "create --yes --quiet --override-channels --channel=conda-forge --prefix",
                 place,
             ),
-            Source::PyPi(place) => {
-                ("python3", "-m pip install --quiet --only-binary=:all: --upgrade --target", place)
-            }
+            Source::PyPi(place) => ("python3", PIP_INSTALL, place),
         };
         let program = on_path(program).with_context(|| format!("{program} not found"))?;
         let mut command = Command::new(program);

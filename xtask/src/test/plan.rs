@@ -28,6 +28,8 @@ pub(crate) enum Need {
     Helm,
     Kubectl,
     Minio,
+    /// Patroni, Vault and the other clients of the suite `programs`.
+    Programs,
     RequirerLibrary,
     Schemas,
     Strace,
@@ -130,7 +132,7 @@ mod tests {
     fn every_suite_has_a_quick_case_unless_all_its_cases_need_more() {
         let without = read().unwrap().into_iter().filter(|(_, suite)| suite.quick.is_empty());
         let names: Vec<String> = without.map(|(name, _)| name).collect();
-        assert_eq!(names, ["docker", "installed", "manifests"]);
+        assert_eq!(names, ["docker", "installed", "manifests", "programs"]);
     }
 
     #[test]

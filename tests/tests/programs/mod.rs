@@ -1,0 +1,26 @@
+//! Third-party programs with the settings of `docs/guide/programs.md`. They all share one cluster, to keep the suite short.
+
+mod coredns;
+mod etcdctl;
+mod events;
+mod guide;
+mod operation;
+mod patroni;
+mod tools;
+mod traefik;
+mod vault;
+mod workload;
+
+use quorate_tests::{Server, Suite};
+
+pub fn add(suite: &mut Suite) {
+    let skip = tools::missing().or_else(patroni::lacks_namespaces);
+    suite.on_ours("programs_start_on_a_new_cluster", skip.clone(), events::new_cluster);
+    let no_etcd = Server::references().is_empty().then(|| "no real etcd installed".to_owned());
+    suite.on_ours(
+        "programs_survive_migration_rolling_restart_and_killed_leaders",
+        skip.or(no_etcd),
+        events::migration_restarts_and_kills,
+    );
+    suite.blocking_case("guide_names_the_tested_versions", None, guide::names_the_tested_versions);
+}
