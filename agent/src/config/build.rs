@@ -322,6 +322,7 @@ fn web(get: &FlagReader<'_>) -> Result<Web, ConfigError> {
         hosts: get.list("host-whitelist")?,
         gateway: get.bool("enable-grpc-gateway")?,
         v2: get.bool("enable-v2")?,
+        is_v2_requested: get.bool("enable-v2")? && get.settings.is_given("enable-v2"),
         // Set by the `discovery` subcommand, not by a flag.
         discovery: false,
     })

@@ -232,6 +232,8 @@ pub struct Web {
     pub gateway: bool,
     /// Serve the v2 API.
     pub v2: bool,
+    /// `--enable-v2` is on and was given explicitly, which etcd requires before it serves that API.
+    pub is_v2_requested: bool,
     /// Serve the discovery service's endpoints (`quorate discovery`).
     pub discovery: bool,
 }

@@ -5,7 +5,7 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread;
 
 use bytes::Bytes;
-use storage::{BackendError, BulkRow, DatabaseBuilder, DatabaseMetadata};
+use storage::{BackendError, BulkRow, DatabaseBuilder, DatabaseMetadata, LogPosition};
 use store::{LeaseId, MemberAttributes};
 
 use crate::error::RestoreError;
@@ -20,6 +20,8 @@ const BATCHES_MAX: usize = 4;
 
 /// The initial state of the new database that does not come from the backup.
 pub(crate) struct InitialState<'a> {
+    /// The raft log entry with which the database ends.
+    pub position: LogPosition,
     /// The membership, as the raft layer stores it.
     pub membership: Bytes,
     /// The members' names and client URLs.
@@ -76,7 +78,7 @@ pub(crate) fn fill(
         compacted = Some(current);
     }
     database.finish(&DatabaseMetadata {
-        position: raft::restored_position(),
+        position: initial_state.position,
         membership: initial_state.membership.clone(),
         compacted,
         current,

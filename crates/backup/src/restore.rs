@@ -2,13 +2,13 @@
 //!
 //! Each member of a cluster is restored separately with the same file, member list and token. All then have the same
 //! initial state and cluster ID. A member restored from different inputs gets a different cluster ID, and it and the
-//! others reject each other.
+//! others reject each other. A single member gets a new ID every time.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use linux::files::is_system_entry;
-use raft::{RestoredMember, restored_cluster_id, restored_membership};
+use raft::{RestoredMember, restored_cluster_id, restored_membership, restored_position};
 use storage::{ArchivedMember, Backend, StagedDir};
 use store::{MemberAttributes, MemberId};
 
@@ -192,7 +192,8 @@ impl Restore {
             client_urls: Vec::new(),
         });
         let initial_state = InitialState {
-            membership: restored_membership(&restored.collect::<Vec<_>>()),
+            position: restored_position(),
+            membership: restored_membership(&restored.collect::<Vec<_>>(), restored_position()),
             members: &names.collect::<Vec<_>>(),
             bump: self.bump_revision,
             has_alarms: false,
@@ -200,6 +201,9 @@ impl Restore {
         let filled = plan.fill(&staged, &initial_state)?;
 
         let ids: Vec<MemberId> = members.iter().map(|member| member.id).collect();
+        if let Some(incarnation) = incarnation {
+            plan.origin.extend(incarnation.0);
+        }
         let cluster = restored_cluster_id(&ids, &plan.origin);
         staged.identify(cluster, self.initial_members.own, self.wal_dir.as_deref())?;
         staged.put_in_place()?;

@@ -69,6 +69,15 @@ impl Fixture {
         bytes
     }
 
+    /// The cluster ID of several members depends only on the inputs.
+    fn restore_one_of_two(&self) -> Restore {
+        let members = format!("m={URL},n=http://127.0.0.1:1");
+        Restore {
+            initial_members: InitialCluster::parse("m", &members, "t", URL).unwrap(),
+            ..self.restore()
+        }
+    }
+
     fn restore(&self) -> Restore {
         Restore {
             file: self.path("backup.db"),
@@ -132,13 +141,23 @@ fn restores_share_a_cluster_only_when_made_from_the_same_file() {
     place.file(&[put("a", 2, 1, 0)], None);
     let cluster = |name: &str, bump_revision| {
         let data_dir = place.path(name);
-        Restore { data_dir, bump_revision, ..place.restore() }.run().unwrap().cluster
+        Restore { data_dir, bump_revision, ..place.restore_one_of_two() }.run().unwrap().cluster
     };
     let first = cluster("1", None);
     assert_eq!(cluster("2", None), first);
     assert_ne!(cluster("3", Some(1)), first);
     place.file(&[put("b", 2, 1, 0)], None);
     assert_ne!(cluster("4", None), first);
+}
+
+/// Under the same ID, clients would see the term, the index and the revision fall.
+#[test]
+fn repeated_restore_of_a_single_member_gives_another_cluster() {
+    let place = Fixture::new();
+    place.file(&[put("a", 2, 1, 0)], None);
+    let cluster =
+        |name| Restore { data_dir: place.path(name), ..place.restore() }.run().unwrap().cluster;
+    assert_ne!(cluster("1"), cluster("2"));
 }
 
 #[test]
@@ -219,7 +238,7 @@ fn archived_snapshot_restores_like_the_plain_one() {
     let place = Fixture::new();
     let plain = place.file(&[put("a", 2, 1, 0)], None);
     let status = Status::of(&place.path("backup.db")).unwrap();
-    let cluster = place.restore().run().unwrap().cluster;
+    let cluster = place.restore_one_of_two().run().unwrap().cluster;
     for archive in [
         gzip(&plain),
         zip("../../etcd-snapshot-1", &plain),
@@ -229,7 +248,7 @@ fn archived_snapshot_restores_like_the_plain_one() {
         fs::remove_dir_all(place.path("data")).unwrap();
         fs::write(place.path("backup.db"), archive).unwrap();
         assert_eq!(Status::of(&place.path("backup.db")).unwrap(), status);
-        assert_eq!(place.restore().run().unwrap().cluster, cluster);
+        assert_eq!(place.restore_one_of_two().run().unwrap().cluster, cluster);
     }
 }
 

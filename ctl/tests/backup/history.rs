@@ -55,7 +55,8 @@ pub async fn points_in_time(server: Server) {
     assert_eq!(fixture.restore(&format!("--time {time}")).await.0.state(), at_middle);
 
     let cluster = |flags: &str| {
-        fixture.json(&format!("backup restore --from STORE {flags}"))["restored_cluster_id"].clone()
+        let members = "--initial-cluster default=http://localhost:2380,b=http://localhost:1";
+        fixture.json(&format!("backup restore --from STORE {members} {flags}"))["restored_cluster_id"].clone()
     };
     let first = cluster("--revision 4 --data-dir x");
     assert_eq!(first, cluster("--revision 4 --data-dir y"));

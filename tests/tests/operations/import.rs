@@ -37,6 +37,7 @@ async fn goes_on(ours: Server, reference: Server, is_killed: bool) {
     for number in 0..30 {
         last = put(&client, "last", format!("{number}"), 0).await;
     }
+    let mut status = client.status(pb::Empty {}).await.unwrap();
     let member = &mut cluster.members[0];
     if is_killed {
         member.kill();
@@ -63,6 +64,11 @@ async fn goes_on(ours: Server, reference: Server, is_killed: bool) {
         assert_eq!((found.header.unwrap().revision, &found.kvs[0].value[..]), (last, &b"29"[..]));
         assert_eq!((found.kvs[0].mod_revision, found.kvs[0].version), (last, 30));
         assert_eq!(self::member(&cluster).await, identity);
+        let earlier = std::mem::replace(&mut status, client.status(pb::Empty {}).await.unwrap());
+        let cluster_id = |status: &pb::StatusResponse| status.header.as_ref().unwrap().cluster_id;
+        assert_eq!(cluster_id(&status), cluster_id(&earlier));
+        assert!(status.raft_term >= earlier.raft_term, "{earlier:?}, then {status:?}");
+        assert!(status.raft_index >= earlier.raft_index, "{earlier:?}, then {status:?}");
         // As before the last writes.
         before.assert_same(&Contents::up_to(&client, &url, oldest, before.revision).await);
         eventually("the import is audited once", async || (audited() == 1).then_some(())).await;
@@ -123,12 +129,24 @@ pub async fn restored(ours: Server, reference: Server) {
 
     let mut cluster = Cluster::prepare(&ours, ClusterConfig::of(1));
     let member = &mut cluster.members[0];
-    restore_with_tool(&reference, member, file).await;
+    restore_with_tool(&reference, member, file.clone()).await;
     member.start();
     serves(member).await;
     let url = member.client_url();
     before.assert_same(&Contents::of(&cluster.client(), &url, oldest).await);
     assert_eq!(put(&cluster.client(), "next", "1", 0).await, before.revision + 1);
+
+    // etcd derives the same cluster ID for a second restore, under which the revision would fall.
+    let first = cluster.client().status(pb::Empty {}).await.unwrap().header.unwrap();
+    let member = &mut cluster.members[0];
+    member.kill();
+    std::fs::remove_dir_all(member.data_dir()).unwrap();
+    restore_with_tool(&reference, member, file).await;
+    member.start();
+    serves(member).await;
+    let second = cluster.client().status(pb::Empty {}).await.unwrap().header.unwrap();
+    assert_ne!(second.cluster_id, first.cluster_id);
+    assert_eq!(put(&cluster.client(), "next", "2", 0).await, before.revision + 1);
 }
 
 async fn restore_with_tool(reference: &Server, member: &mut Member, file: String) {

@@ -64,7 +64,27 @@ pub async fn unapplied(ours: Server, reference: Server) {
     before.assert_same(&Contents::of(&member.client(), &member.client_url(), oldest).await);
 }
 
+/// A client that waits for the first v2 key would miss it if the index fell.
+async fn v2_without_keys(ours: &Server, reference: &Server) {
+    let mut cluster = Cluster::start(reference, ClusterConfig::of(1).flag("--enable-v2")).await;
+    let index = async |member: &Member| {
+        let headers = as_root(member, "GET keys/").await.headers;
+        headers["x-etcd-index"].to_str().unwrap().parse::<u64>().unwrap()
+    };
+    let member = &mut cluster.members[0];
+    let before = index(member).await;
+    member.kill();
+    member.run_as(ours);
+    member.start();
+    serves(member).await;
+    let imported = index(member).await;
+    assert!(imported >= before, "{before}, then {imported}");
+    write(member, "PUT keys/a?value=1").await;
+    assert_eq!(index(member).await, imported + 1);
+}
+
 pub async fn v2(ours: Server, reference: Server) {
+    v2_without_keys(&ours, &reference).await;
     let shape = ClusterConfig::of(1)
         .flag("--enable-v2")
         .flag("--snapshot-count=25")

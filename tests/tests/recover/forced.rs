@@ -62,6 +62,31 @@ pub async fn alone(server: Server) {
     }
 }
 
+/// The other members elect three more leaders while the survivor is down.
+pub async fn term(server: Server) {
+    let (mut cluster, survivor, _) = three(&server).await;
+    let others = [(survivor + 1) % 3, (survivor + 2) % 3];
+    lose(&mut cluster, survivor, false);
+    for _ in 0..3 {
+        for member in others {
+            lose(&mut cluster, member, false);
+        }
+        for member in others {
+            cluster.members[member].start();
+        }
+        writes(&cluster.members[others[0]], "elected").await;
+    }
+    let before = cluster.members[others[0]].client().status(pb::Empty {}).await.unwrap();
+    for member in others {
+        lose(&mut cluster, member, true);
+    }
+    cluster.members[survivor].flags_mut().extra.push(FLAG.to_owned());
+    cluster.members[survivor].start();
+    writes(&cluster.members[survivor], "on").await;
+    let now = cluster.members[survivor].client().status(pb::Empty {}).await.unwrap();
+    assert!(now.raft_term > before.raft_term, "{before:?}, then {now:?}");
+}
+
 pub async fn others(server: Server) {
     let (mut cluster, survivor, _) = three(&server).await;
     let others = [(survivor + 1) % 3, (survivor + 2) % 3];

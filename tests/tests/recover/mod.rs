@@ -20,6 +20,8 @@ pub fn add(suite: &mut Suite) {
     );
     suite.on_ours("archive_is_restored_with_the_writes_in_its_log", None, restored::archive);
     suite.on_ours("same_snapshot_is_restored_again_after_a_recovery", None, restored::twice);
+    suite.on_ours("term_does_not_fall_in_a_repeated_restore", None, restored::term);
+    suite.on_ours("term_does_not_fall_with_force_new_cluster", None, forced::term);
     suite.on_ours("a_recovery_that_is_killed_is_repeated", None, interrupted::killed);
     suite.on_each("force_new_cluster_restarts_the_survivor_alone", forced::alone);
     suite.on_ours("force_new_cluster_is_refused_while_other_members_run", None, forced::others);

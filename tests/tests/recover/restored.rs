@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::PathBuf;
+use std::time::UNIX_EPOCH;
 
 use quorate_tests::{Cluster, ClusterConfig, Member, Process, Server, eventually, pb};
 
@@ -58,6 +59,35 @@ pub async fn twice(server: Server) {
         assert_eq!(values(&member.client()).await, ["saved"]);
         assert_ne!(cluster_id(member).await, first);
     }
+}
+
+/// Without a witness, the second restore has the cluster ID of the first.
+pub async fn term(server: Server) {
+    let mut source = Cluster::start(&server, ClusterConfig::of(1)).await;
+    source.members[0].terminate();
+    source.members[0].exits_within(WAIT_TIMEOUT).await;
+    let database = source.members[0].database();
+    let saved = [database.to_str().unwrap(), "--skip-hash-check"];
+
+    let mut cluster = Cluster::prepare(&server, ClusterConfig::of(3));
+    restore_all(&server, &mut cluster, &saved).await;
+    let leader = cluster.leader().await;
+    lose(&mut cluster, leader, true);
+    let others = [(leader + 1) % 3, (leader + 2) % 3];
+    writes(&cluster.members[others[0]], "elected").await;
+    let before = cluster.members[others[0]].client().status(pb::Empty {}).await.unwrap();
+    for member in others {
+        lose(&mut cluster, member, true);
+    }
+    eventually("the cluster has had less than one election per second", async || {
+        (UNIX_EPOCH.elapsed().unwrap().as_secs() >= before.raft_term).then_some(())
+    })
+    .await;
+
+    restore_all(&server, &mut cluster, &saved).await;
+    writes(&cluster.members[0], "on").await;
+    let now = cluster.members[0].client().status(pb::Empty {}).await.unwrap();
+    assert!(now.raft_term > before.raft_term, "{before:?}, then {now:?}");
 }
 
 fn self_healing(members: usize) -> ClusterConfig {

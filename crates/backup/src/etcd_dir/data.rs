@@ -5,6 +5,7 @@ use std::path::Path;
 
 use bytes::Bytes;
 use prost::Message;
+use store::v2::Index;
 
 use super::error::ImportError;
 use super::log::{self, EtcdLog};
@@ -23,6 +24,8 @@ pub(crate) struct EtcdData {
     pub(super) log: EtcdLog,
     pub(super) members: BTreeMap<u64, StoredMember>,
     pub v2: V2State,
+    /// The index of etcd's v2 store. That of `v2` is 0 instead if no client has written a key.
+    pub(super) v2_index: Index,
     /// What is left out, one line each.
     pub warnings: Vec<String>,
 }
@@ -66,8 +69,9 @@ impl EtcdData {
                 store.apply(&request);
             }
         }
+        let v2_index = store.index();
         let (v2, warnings) = v2_state(store, &log, database)?;
-        Ok(Some(Self { log, members, v2, warnings }))
+        Ok(Some(Self { log, members, v2, v2_index, warnings }))
     }
 
     /// The number of WAL entries that are not yet in the database.

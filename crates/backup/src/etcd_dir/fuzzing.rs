@@ -136,7 +136,7 @@ fn wal(snapshot_index: u64, requests: impl Iterator<Item = Vec<u8>>) -> Vec<Vec<
         piece(METADATA, Metadata { member: MEMBER, cluster: 9 }.encode_to_vec()),
         piece(SNAPSHOT, mark.encode_to_vec()),
         entry(CONF_CHANGE, 1, ConfChange { kind: 0, member: MEMBER, context }.encode_to_vec()),
-        piece(STATE, HardState { commit: 1 }.encode_to_vec()),
+        piece(STATE, HardState { term: 1, commit: 1 }.encode_to_vec()),
         vec![CUT],
     ];
     pieces.extend((2..).zip(requests).map(|(index, data)| entry(NORMAL, index, data)));

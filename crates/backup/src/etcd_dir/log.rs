@@ -32,6 +32,8 @@ pub(super) struct EtcdLog {
     pub end: (u64, u64),
     /// The last index that is known to be committed.
     pub commit: u64,
+    /// The highest term that etcd has seen. An election without a winner leaves no entry, so it can exceed that of `end`.
+    pub term: u64,
     /// Kept open, because the thread that replays them may run as a user who cannot open them.
     segments: Vec<(PathBuf, File)>,
     /// Positions of the entries after the applied index, in order.
@@ -143,6 +145,7 @@ struct WalScan {
     has_run: bool,
     end: (u64, u64),
     commit: u64,
+    term: u64,
     v2_entries: Vec<(u64, RecordLocation)>,
     /// Index of the first of `pending`.
     first: Option<u64>,
@@ -160,7 +163,10 @@ impl WalScan {
                     self.snapshot = mark;
                 }
             }
-            STATE => self.commit = HardState::decode(data).map_err(wrong)?.commit,
+            STATE => {
+                let state = HardState::decode(data).map_err(wrong)?;
+                (self.term, self.commit) = (state.term, state.commit);
+            }
             ENTRY => self.take_entry(Entry::decode(data).map_err(wrong)?, place)?,
             _ => {}
         }
@@ -239,6 +245,7 @@ impl WalScan {
             has_run: self.has_run,
             end: self.end,
             commit: self.commit,
+            term: self.term.max(last_term).max(term),
             segments: segments.into_iter().map(open).collect::<Result<_, _>>()?,
             pending: self.pending,
             v2_entries: self.v2_entries,

@@ -42,6 +42,8 @@ pub(super) struct Metadata {
 /// Raft's persistent state. etcd does not sync it when only the commit index changes, so that index may be behind.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct HardState {
+    #[prost(uint64, tag = "1")]
+    pub term: u64,
     #[prost(uint64, tag = "3")]
     pub commit: u64,
 }

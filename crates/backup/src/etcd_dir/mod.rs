@@ -28,10 +28,12 @@ use std::fs::File;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-use raft::{MemberInfo, RestoredMember, restored_cluster_id, restored_membership};
+use raft::{
+    MemberInfo, RestoredMember, restored_cluster_id, restored_membership, restored_position,
+};
 use rustix::fs::FlockOperation;
 use rustix::io::Errno;
-use storage::StagedDir;
+use storage::{DataDir, LogPosition, StagedDir};
 use store::{MemberAttributes, MemberId};
 
 pub(crate) use data::EtcdData;
@@ -62,6 +64,8 @@ pub struct EtcdDir {
     members: Vec<StoredMember>,
     /// Whether this member continues a cluster that was serving, as opposed to a restored one.
     has_served: bool,
+    /// Whether etcd's `snapshot restore` has made the directory, and no etcd has written to it since.
+    is_restored: bool,
     version: Option<String>,
     _lock: File,
 }
@@ -93,7 +97,7 @@ impl EtcdDir {
     ) -> Result<Option<Self>, ImportError> {
         let member = path.join("member");
         let database = member.join("snap/db");
-        if member.join("identity").exists() || !database.exists() {
+        if !DataDir::holds_etcd_data(path) {
             return Ok(None);
         }
         let lock = lock(path, &database)?;
@@ -101,7 +105,9 @@ impl EtcdDir {
         let data = EtcdData::read(&member, wal_dir, &database)?;
         let mut data = data.ok_or_else(|| ImportError::NoLog(path.to_owned()))?;
         let own = own(&database, &data, peer_urls)?;
-        let restored = restored::members(&data.log).filter(|members| members.len() > 1);
+        let restored = restored::members(&data.log);
+        let is_restored = restored.is_some();
+        let restored = restored.filter(|members| members.len() > 1);
         let voters = data.members.values().filter(|it| !it.is_learner).count();
         let is_survivor = voters == 2 && !own.is_learner && member.join(SURVIVOR).exists();
         let has_served =
@@ -132,7 +138,17 @@ impl EtcdDir {
         let own =
             members.iter().find(|member| member.id == data.log.member).cloned().unwrap_or(own);
         let path = path.to_owned();
-        Ok(Some(Self { path, database, data, own, members, has_served, version, _lock: lock }))
+        Ok(Some(Self {
+            path,
+            database,
+            data,
+            own,
+            members,
+            has_served,
+            is_restored,
+            version,
+            _lock: lock,
+        }))
     }
 
     /// The ID of the member that the directory belongs to.
@@ -156,9 +172,19 @@ impl EtcdDir {
         &self.data.warnings
     }
 
+    /// Continues etcd's v2 index even if no v2 key was ever written, because clients may be waiting for the first one.
+    /// The cluster then counts as a user of the v2 API.
+    pub fn keep_v2_index(&mut self) {
+        let data = &mut self.data;
+        if self.has_served && data.v2.tree.index() < data.v2_index {
+            data.v2.tree.restart_history(data.v2_index.next());
+        }
+    }
+
     /// Builds a Quorate data directory with the same name, IDs, URLs and revisions next to etcd's data, then swaps the
     /// two. `wal_dir` is for the new WAL. `now_s` (Unix seconds) goes into the name under which etcd's data is
-    /// archived. A restored cluster of several members gets a new cluster ID, which depends on its data. Blocks.
+    /// archived. Terms and indexes continue from etcd's. A restored directory gets a new cluster ID instead: etcd derives
+    /// the ID of the snapshot's cluster again, which has had higher revisions. Blocks.
     ///
     /// A member that has served gets `client_urls`, so that its first start does not wait for more voters. The URLs in
     /// etcd's database do not show that: 3.5 omits them, and a restore by 3.4 keeps those of the old cluster.
@@ -176,9 +202,11 @@ impl EtcdDir {
         let staged = StagedDir::begin(&self.path)?;
         let ids: Vec<MemberId> = self.members.iter().map(|member| MemberId(member.id)).collect();
         // Several members must start with the same membership, and do not know each other's incarnations yet.
-        let (cluster, incarnation) = match ids.len() {
-            1 => (self.data.log.cluster, Some(staged.incarnation()?)),
-            _ => (restored_cluster_id(&ids, &restored::checksum(&source)?), None),
+        let incarnation = if ids.len() == 1 { Some(staged.incarnation()?) } else { None };
+        let (cluster, position) = match incarnation {
+            Some(_) if !self.is_restored => (self.data.log.cluster, self.next_position()?),
+            Some(incarnation) => (restored_cluster_id(&ids, &incarnation.0), restored_position()),
+            None => (restored_cluster_id(&ids, &restored::checksum(&source)?), restored_position()),
         };
         let members = self.members.iter().map(|member| RestoredMember {
             id: MemberId(member.id),
@@ -193,7 +221,8 @@ impl EtcdDir {
         let (members, attributes): (Vec<_>, Vec<_>) = (members.collect(), attributes.collect());
         let replayed = self.data.log.pending();
         let initial_state = InitialState {
-            membership: restored_membership(&members),
+            position,
+            membership: restored_membership(&members, position),
             members: &attributes,
             bump: None,
             // Replay needs the alarms, because they were active when etcd applied the pending entries.
@@ -207,6 +236,14 @@ impl EtcdDir {
         staged.identify(cluster, self.member_id(), wal_dir)?;
         let kept = staged.replace_etcd_member(now_s)?;
         Ok(Imported { kept, revision, replayed, warnings: self.data.warnings })
+    }
+
+    /// A log position beyond every term and index that etcd has reported to a client.
+    fn next_position(&self) -> Result<LogPosition, ImportError> {
+        let (log, applied) = (&self.data.log, self.database.applied_index()?.unwrap_or(0));
+        let (_, last_index) = log.end;
+        let index = last_index.max(log.snapshot.index).max(applied);
+        Ok(LogPosition { term: log.term, index: index.saturating_add(1) })
     }
 
     /// Whether [`Self::resume`] has something to do. Changes nothing.

@@ -73,7 +73,7 @@ impl Replay {
         self.waiting.clear();
         self.bytes = 0;
         self.rows += changes.iter().filter(|it| matches!(it, store::Change::Row(_))).count() as u64;
-        let position = raft::restored_position();
+        let position = self.backend.position().unwrap_or_default();
         self.backend.enqueue(Batch { position, membership: None, changes });
         Ok(())
     }

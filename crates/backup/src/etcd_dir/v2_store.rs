@@ -140,6 +140,11 @@ impl V2Store {
         self.has_deleted |= applied.iter().flatten().any(|applied| !applied.removed.is_empty());
     }
 
+    /// The index of the last write, including etcd's own.
+    pub fn index(&self) -> Index {
+        self.tree.index()
+    }
+
     /// The peer URLs and learner flag of a member.
     pub fn member(&self, id: u64) -> Option<StoredMember> {
         let path = Path::parse(&format!("/0/members/{id:x}/raftAttributes")).ok()?;

@@ -216,7 +216,7 @@ impl OpenedStorage {
             on_short: Some(on_short.clone()),
             ..LogOptions::new(data_dir.log_directory())
         };
-        let (log, log_state) = data_dir.open_log(config.disk.log_dir.as_deref(), options)?;
+        let (log, mut log_state) = data_dir.open_log(config.disk.log_dir.as_deref(), options)?;
         let fatal = hooks.clone();
         let backend = Backend::open(BackendOptions {
             on_fatal: Some(Arc::new(move |error| fatal.fatal(error.into()))),
@@ -226,6 +226,7 @@ impl OpenedStorage {
             ..BackendOptions::new(data_dir.database_directory())
         })?;
         data_dir.check_agreement(&log_state, &backend)?;
+        data_dir.mark_as_having_data();
         let history = Arc::new(backend.clone());
         let store = match config.force_new_cluster {
             // This is about to become the only copy.
@@ -251,6 +252,10 @@ impl OpenedStorage {
         };
         if origin == Some(ClusterOrigin::Restored) {
             recovery::quarantine_minority(config, &data_dir, &members)?;
+            let position = backend.position().unwrap_or_default();
+            log_state =
+                recovery::save_first_vote(config, &identity, &members, position, (&log, log_state))
+                    .await?;
         }
         let log_state = match config.force_new_cluster {
             true => recovery::become_only_member(config, &identity, &log, log_state, &membership)?,

@@ -173,7 +173,8 @@ pub(crate) async fn observe(shared: Arc<Shared>, leadership: watch::Sender<Leade
             let current = Leadership {
                 // A single voter always has a quorum, even if a learner never connects.
                 leader: leader.filter(|_| is_only_voter || contact_left.is_some()),
-                term: now.vote.leader_id().term,
+                // openraft reports term 0 until its core has started.
+                term: now.vote.leader_id().term.max(leadership.borrow().term),
                 is_self,
             };
             leadership.send_if_modified(|known| {

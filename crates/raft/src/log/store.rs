@@ -79,6 +79,11 @@ impl LogStore {
         Self { history, ..self }
     }
 
+    /// The term of the saved vote.
+    pub(crate) fn term(&self) -> u64 {
+        self.reader.vote.lock().map_or(0, |vote| vote.leader_id().term)
+    }
+
     pub(crate) fn reader(&self) -> LogReader {
         self.reader.clone()
     }

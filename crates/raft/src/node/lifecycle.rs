@@ -95,7 +95,7 @@ impl Node {
             // If the queue is full, the peer repeats its request.
             Notice::CallBack(number) => drop(called.try_send(Call { by, number })),
         }));
-        let log_reader = log_store.reader();
+        let (log_reader, term) = (log_store.reader(), log_store.term());
         let machine = Machine(machine, log_reader.clone());
         let raft = Raft::new(
             opened.member.0,
@@ -106,7 +106,8 @@ impl Node {
         )
         .await
         .map_err(|error| StartError::Raft(error.to_string()))?;
-        let (leadership, leadership_seen) = watch::channel(Leadership::default());
+        let (leadership, leadership_seen) =
+            watch::channel(Leadership { term, ..Leadership::default() });
         let (group_commit, proposals) = GroupCommit::new();
         let shared = Arc::new(Shared {
             role: crate::consensus::leadership::follow_role(&raft),

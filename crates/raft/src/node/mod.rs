@@ -179,13 +179,18 @@ impl Node {
         // Call this before borrowing the metrics: a nested borrow can deadlock.
         let voting_status = self.voting_status();
         let leadership = *self.leadership.borrow();
+        let applied_index = self.shared.local.machine.applied_index().unwrap_or_default();
         let metrics = self.shared.raft.metrics();
         let metrics = metrics.borrow_watched();
         Status {
             leader: leadership.leader,
             term: leadership.term,
-            committed_index: metrics.local_committed.map_or(0, |log_id| log_id.index),
-            applied_index: self.shared.local.machine.applied_index().unwrap_or_default(),
+            // openraft's metrics are empty just after a start.
+            committed_index: metrics
+                .local_committed
+                .map_or(0, |log_id| log_id.index)
+                .max(applied_index),
+            applied_index,
             voting_status,
             is_leader: leadership.is_self,
         }

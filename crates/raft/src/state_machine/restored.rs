@@ -8,7 +8,7 @@ use sha1::Digest;
 use storage::{Incarnation, LogPosition};
 use store::MemberId;
 
-use crate::log::to_position;
+use crate::log::{from_position, to_position};
 use crate::model::codec::{Wire, log_id};
 use crate::model::ids::first_eight;
 use crate::model::types::{Membership, Peer, StoredMembership};
@@ -36,11 +36,11 @@ pub struct RestoredMember {
     pub incarnation: Option<Incarnation>,
 }
 
-/// Encodes the membership of a restored cluster. All members are voters.
+/// Encodes the membership of a restored cluster, as an entry at `position`. All members are voters.
 ///
 /// # Panics
 /// If `members` is empty.
-pub fn restored_membership(members: &[RestoredMember]) -> Bytes {
+pub fn restored_membership(members: &[RestoredMember], position: LogPosition) -> Bytes {
     let voters: BTreeSet<u64> = members.iter().map(|member| member.id.0).collect();
     let peer = |member: &RestoredMember| Peer {
         peer_urls: member.peer_urls.clone(),
@@ -50,12 +50,13 @@ pub fn restored_membership(members: &[RestoredMember]) -> Bytes {
     let nodes: BTreeMap<u64, Peer> =
         members.iter().map(|member| (member.id.0, peer(member))).collect();
     let membership = Membership::new(vec![voters], nodes).expect("voters are nodes, one at least");
-    let stored = StoredMembership::new(Some(log_id(TERM, INDEX)), membership);
+    let stored = StoredMembership::new(Some(from_position(position)), membership);
     ClusterMembership { stored, ..ClusterMembership::default() }.to_bytes()
 }
 
 /// The ID of a restored cluster. `origin` identifies the backup. Members bootstrapped from empty directories or
-/// restored from another backup get a different cluster ID, so their states are never mixed.
+/// restored from another backup get a different cluster ID, so their states are never mixed. A single member adds its
+/// incarnation to `origin`: a repeated restore would otherwise go back to earlier revisions under the same ID.
 pub fn restored_cluster_id(members: &[MemberId], origin: &[u8]) -> u64 {
     let mut ids: Vec<u64> = members.iter().map(|member| member.0).collect();
     ids.sort_unstable();
@@ -79,7 +80,8 @@ mod tests {
             peer_urls: vec![format!("http://{id}")],
             incarnation: None,
         });
-        let stored = stored_membership(Some(restored_membership(&members))).expect("our own");
+        let stored = stored_membership(Some(restored_membership(&members, restored_position())))
+            .expect("our own");
         assert_eq!(stored.stored.voter_ids().collect::<Vec<_>>(), [1, 2]);
         assert_eq!(stored.stored.get_node(&1).expect("a node").peer_urls, ["http://1"]);
         assert_eq!(stored.stored.log_id().map(to_position), Some(restored_position()));

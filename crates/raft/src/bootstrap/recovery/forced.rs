@@ -4,6 +4,7 @@
 use host::task::blocking;
 use storage::{DataDirError, Identity, Log, LogRecord, LogState};
 
+use super::first_term::term_from_clock;
 use super::rebuild::{only_member, wait};
 use super::survivor::{READ_BYTES_MAX, newest_membership};
 use super::{PeerStatus, QuorumAssessment, RecoverError, SurveyedMember, Survivor};
@@ -96,7 +97,9 @@ pub(crate) fn become_only_member(
     );
 
     let voted = state.vote.clone().and_then(|mut vote| Vote::parse(&mut vote).ok());
-    let term = voted.map_or(0, |vote| vote.leader_id().term).max(last.term) + 1;
+    let own_term = voted.map_or(0, |vote| vote.leader_id().term).max(last.term);
+    // The lost members may have held elections without this one.
+    let term = term_from_clock().max(own_term + 1);
     let vote = Vote::new(term, own).to_bytes();
     let addressed = || Peer { peer_urls: config.advertise_peer_urls.clone(), ..Peer::default() };
     let peer = newest.stored.get_node(&own).cloned().unwrap_or_else(addressed);

@@ -12,6 +12,7 @@
 //! - [`mod@rebuild`]: builds the new cluster's directory, from a survivor or a restored database, and swaps it in.
 //! - [`mod@origin`]: recognizes such a directory at its first start.
 //! - [`mod@first_start`]: keeps a directory that was built offline from starting a second cluster.
+//! - [`mod@first_term`]: keeps the term of a cluster ID from falling.
 //! - [`mod@forced`]: etcd's flag.
 //! - [`mod@archived`]: reads the data that a recovery has left behind.
 //!
@@ -21,6 +22,7 @@
 
 mod archived;
 mod first_start;
+mod first_term;
 mod forced;
 mod origin;
 mod others;
@@ -36,6 +38,7 @@ use thiserror::Error;
 
 pub use archived::replay_archive;
 pub(crate) use first_start::{check_parent, quarantine_minority};
+pub(crate) use first_term::save_first_vote;
 pub(crate) use forced::{become_only_member, check_lost};
 pub use origin::ClusterOrigin;
 pub use others::{PeerStatus, QuorumAssessment, SurveyedMember};

@@ -4,6 +4,8 @@
 use storage::{LogPosition, LogState};
 
 use crate::log::to_position;
+use crate::model::codec::Wire;
+use crate::model::types::Vote;
 use crate::state_machine::ClusterMembership;
 use crate::state_machine::restored::restored_position;
 
@@ -35,6 +37,15 @@ impl ClusterOrigin {
         if entry == restored || (is_alone && entry == after_restored) {
             return Some(Self::Restored);
         }
-        (is_alone && !membership.lineage.parents.is_empty()).then_some(Self::Recovered)
+        if !is_alone {
+            return None;
+        }
+        if !membership.lineage.parents.is_empty() {
+            return Some(Self::Recovered);
+        }
+        // An import continues at etcd's position. Any other member has followed a leader to its position.
+        let vote = log.vote.clone().and_then(|mut vote| Vote::parse(&mut vote).ok());
+        let has_had_leader = vote.is_some_and(|vote| vote.is_committed());
+        (!has_had_leader).then_some(Self::Restored)
     }
 }
