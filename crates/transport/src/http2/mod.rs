@@ -32,8 +32,11 @@ const CONNECTION_WINDOW_BYTES: u32 = 8 << 20;
 const FRAME_BYTES_MAX: u32 = 64 << 10;
 /// Answer bytes buffered for one stream whose client reads slowly.
 const SEND_BUFFER_BYTES_MAX: usize = 1 << 20;
-/// The headers of one request; etcd's limit on a TLS port.
-const HEADER_LIST_BYTES_MAX: u32 = 1 << 20;
+/// The headers of one request, as for HTTP/1. etcd takes 1 MiB, but a stream holds its headers before it is
+/// authenticated, and that many can fill a `HeaderMap`, so that a proxy panics when it adds one.
+const HEADER_LIST_BYTES_MAX: u32 = 64 << 10;
+// A header counts for at least 32 bytes, and a `HeaderMap` holds 24,576.
+const _: () = assert!(HEADER_LIST_BYTES_MAX / 32 < 24_000);
 
 /// HTTP/2 connection settings from the operator's flags.
 #[derive(Clone, Copy, Debug)]

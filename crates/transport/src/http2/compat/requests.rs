@@ -7,7 +7,7 @@ use crate::rejections::{Rejections, printable};
 use crate::rpc::method::Method;
 
 /// A header list may be this much larger than [`EXPANSION_MAX`] times its encoding. The limit keeps a few bytes that
-/// repeat one entry of the dynamic table from occupying a megabyte.
+/// repeat one entry of the dynamic table from occupying much memory.
 const EXPANSION_SLACK_BYTES: usize = 16 << 10;
 const EXPANSION_MAX: usize = 4;
 

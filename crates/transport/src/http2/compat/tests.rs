@@ -183,7 +183,7 @@ async fn calls_that_grpc_go_accepts_are_accepted() {
         "a:port",
         "b\u{fc}cher.example:2379",
     ];
-    let large = "x".repeat(900_000);
+    let large = "x".repeat(60_000);
     let others = [
         (":authority", None),
         (":scheme", None),
