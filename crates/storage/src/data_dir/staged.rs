@@ -154,7 +154,10 @@ impl StagedDir {
         outcome?;
         // Some launchers take this directory to mean that the member has data. It may exist, as a mount or a link;
         // after any other failure the first start creates it.
-        let _ = fs::DirBuilder::new().mode(PRIVATE).create(self.path.join(MEMBER).join(LOG));
+        let member = self.path.join(MEMBER);
+        if fs::DirBuilder::new().mode(PRIVATE).create(member.join(LOG)).is_ok() {
+            sealed::sync_directory(&member)?;
+        }
         // The data directory itself may be new.
         let parent =
             std::path::absolute(&self.path).ok().and_then(|it| it.parent().map(Path::to_owned));
