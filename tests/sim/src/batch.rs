@@ -15,7 +15,7 @@ use crate::machine::steps::REACHED;
 use crate::report::Report;
 use crate::rules;
 
-/// A run that takes longer in real time spins without advancing the simulated time.
+/// A run that takes longer in real time is deadlocked. One that spins ends itself sooner.
 const RUN_TIME_MAX: Duration = Duration::from_secs(300);
 
 const PROGRESS_EVERY: Duration = Duration::from_secs(30);

@@ -120,6 +120,12 @@ impl Damage {
         self.ever_destroyed.extend((kind >= LossKind::Destroyed).then_some(id));
     }
 
+    /// For a survivor that keeps its cluster ID, and has only the writes up to `kept_revision`.
+    pub fn force_without_all_writes(&mut self, survivor: MachineId, kept_revision: i64) {
+        self.durable.set(survivor, Some(kept_revision));
+        self.allow_fork("--force-new-cluster continues a log that lacks committed entries");
+    }
+
     /// For servers with new peer URLs. If nothing answers at an old address, the others must confirm the move.
     pub fn moved(&mut self) {
         self.recent.has_moved = true;

@@ -5,9 +5,9 @@
 //! |---|---|
 //! | `entropy`, `huge_pages`, `machine`, `trace`, `events` | seeded randomness; time, network, disks, threads and processes; the timeline |
 //! | `setup`, `backup_store`, `pod`, `server`, `cluster` | members, and what starts them |
-//! | `health`, `excuse`, `damage`, `operator`, `faults`, `availability`, `intact_disks`, `late_leases`, `progress`, `restrictions`, `clients`, `service`, `rules` | what is done to a cluster, and what must hold |
+//! | `state`, `health`, `excuse`, `damage`, `operator`, `faults`, `availability`, `intact_disks`, `late_leases`, `progress`, `restrictions`, `clients`, `service`, `rules` | what is done to a cluster, and what must hold |
 //! | `simulation`, `random_run`, `scenarios` | one run |
-//! | `report`, `batch` | one process for each run |
+//! | `report`, `spin`, `batch` | one process for each run |
 
 mod availability;
 mod backup_store;
@@ -36,6 +36,8 @@ mod server;
 mod service;
 mod setup;
 mod simulation;
+mod spin;
+mod state;
 mod trace;
 
 use std::path::PathBuf;
@@ -79,6 +81,9 @@ struct Options {
     /// Print every fault and log line of a single run.
     #[arg(long, conflicts_with_all = ["seeds", "minutes"])]
     verbose: bool,
+    /// Makes the run spin at once, to test that it is ended.
+    #[arg(long, hide = true)]
+    spin: bool,
     /// Marks the child process of one run.
     #[arg(long, hide = true)]
     run_in: Option<PathBuf>,
@@ -94,6 +99,11 @@ fn main() -> Result<ExitCode> {
     let seed = options.seed.unwrap_or_default();
     if let Some(directory) = &options.run_in {
         huge_pages::enable();
+        if options.spin {
+            spin::watch(spin::PERIOD / 100);
+            spin::loop_forever();
+        }
+        spin::watch(spin::PERIOD);
         report::run_and_exit(seed, directory, options.verbose, || match &options.scenario {
             Some(name) => scenarios::run(name),
             None => random_run::run(options.harsh),
@@ -130,6 +140,7 @@ fn run_one(seed: u64, options: &Options) -> Result<bool> {
     args.extend(options.scenario.iter().map(|name| format!("--scenario={name}")));
     let replay = args.join(" ");
     args.extend(options.verbose.then(|| "--verbose".to_owned()));
+    args.extend(options.spin.then(|| "--spin".to_owned()));
     let report = batch::run_child(&args)?;
     let is_missed = report.failure.as_ref().is_some_and(|it| it.contains(scenarios::NOT_REACHED));
     if is_missed && options.seed.is_none() && seed + 1 < SCRIPT_SEEDS_MAX {

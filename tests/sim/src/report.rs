@@ -26,6 +26,14 @@ pub struct Report {
     pub counts: BTreeMap<String, u64>,
 }
 
+impl Report {
+    pub fn print_and_exit(&self) -> ! {
+        // Fails only if the parent has been interrupted.
+        let _ = writeln!(std::io::stdout(), "{}", serde_json::to_string(self).expect("plain data"));
+        std::process::exit(0)
+    }
+}
+
 /// Calls `run` in `directory`, prints its report as JSON, and exits. Must be the first user of random numbers in
 /// this process.
 pub fn run_and_exit(
@@ -60,9 +68,7 @@ fn exit_with(failure: Option<String>) -> ! {
         simulated_s: clock::now().as_secs(),
         counts: trace.counts.clone().into_iter().chain(steps::counts()).collect(),
     });
-    // Fails only if the parent has been interrupted.
-    let _ = writeln!(std::io::stdout(), "{}", serde_json::to_string(&report).expect("plain data"));
-    std::process::exit(0)
+    report.print_and_exit()
 }
 
 /// The setup, the faults, and the members' last decisions and warnings.

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use raft::Milestone;
+use raft::{Milestone, RemovalReason};
 use store::MemberId;
 
 use crate::cluster::{Cluster, QUORUM_LOSS_AFTER};
@@ -15,13 +15,14 @@ use crate::events::{self, Event};
 use crate::machine::clock;
 use crate::machine::network::MachineId;
 use crate::server::Role;
+use crate::state::{self, StateChecker};
 use crate::{
     availability, backup_store, clients, health, late_leases, progress, restrictions, service,
     trace,
 };
 
 /// The names under which the summary counts how often each rule was applied.
-pub const NAMES: [&str; 18] = [
+pub const NAMES: [&str; 24] = [
     availability::RULE,
     clients::KEY_RULE,
     clients::WATCH_RULE,
@@ -34,6 +35,12 @@ pub const NAMES: [&str; 18] = [
     service::BALANCING_RULE,
     service::LAST_RESORT_RULE,
     service::SHEDDING_RULE,
+    state::PROMISE_RULE,
+    state::FRESHNESS_RULE,
+    state::SAME_STATE_RULE,
+    state::STORED_STATE_RULE,
+    state::SYNCED_DATABASE_RULE,
+    REPLACEMENT,
     SURVIVOR,
     RECOVERY,
     EMPTY_CLUSTER,
@@ -47,11 +54,22 @@ const EMPTY_CLUSTER: &str = "empty-cluster";
 const WRONG_DISK: &str = "wrong-disk";
 const REMOVAL: &str = "removal";
 const OWN_REMOVAL: &str = "own-removal";
+const REPLACEMENT: &str = "replacement";
+
+/// A member that has served and had no fault for this long is not being replaced for an earlier outage.
+const REPLACEMENT_MAX: Duration = Duration::from_secs(10);
+
+/// A member stops serving up to this long before the leader lists it as removed.
+const BREAK_MIN: Duration = Duration::from_secs(1);
 
 #[derive(Default)]
 pub struct Rules {
     /// The member that each server last served as.
     served_as: BTreeMap<MachineId, MemberId>,
+    /// When each member last served as a voter, and since when it had done so without a break.
+    serving: BTreeMap<MemberId, (Duration, Duration)>,
+    /// The members that a leader has listed as replaced.
+    replaced: BTreeSet<MemberId>,
     last_states: BTreeMap<MachineId, LastState>,
     /// The servers that have found all disks lost, and have run no member since.
     recreating: BTreeSet<MachineId>,
@@ -77,6 +95,7 @@ struct LastState {
 pub struct Facts<'a> {
     pub cluster: &'a Cluster,
     pub damage: &'a Damage,
+    pub state: &'a StateChecker,
     pub last_acknowledged_at: Duration,
     /// No fault has lately disturbed a member or the network.
     pub is_undisturbed: bool,
@@ -86,6 +105,7 @@ impl Rules {
     /// Checks the decisions since the last call.
     pub fn check(&mut self, facts: &Facts<'_>) -> Result<(), String> {
         self.observe(facts.cluster);
+        self.check_replacements(facts)?;
         let holders = self.holders(facts);
         self.survivors.retain(|id, member| holders.contains(&(*id, *member)));
         events::take().into_iter().try_for_each(|event| self.check_event(event, facts))?;
@@ -106,8 +126,16 @@ impl Rules {
                 revision: it.store.current_revision(),
             });
             self.last_states.extend(state.map(|state| (id, state)));
-            if health::serves(server) {
-                self.served_as.extend(server.with_member(|it| (id, it.node.member_id())));
+            if health::serves(server)
+                && let Some(member) = server.with_member(|it| it.node.member_id())
+            {
+                self.served_as.insert(id, member);
+                let now = clock::now();
+                let (last, since) = self.serving.entry(member).or_insert((now, now));
+                if now - *last > BREAK_MIN {
+                    *since = now;
+                }
+                *last = now;
             }
         }
         let leader = cluster.leader().map(|id| &cluster.servers[id]);
@@ -115,6 +143,28 @@ impl Rules {
         {
             self.voters = members.iter().filter(|it| it.votes).map(|it| it.id).collect();
         }
+    }
+
+    /// The leader replaces only a member that is really gone.
+    fn check_replacements(&mut self, facts: &Facts<'_>) -> Result<(), String> {
+        let leader = facts.cluster.leader().map(|id| &facts.cluster.servers[id]);
+        let tombstones = leader.and_then(|server| server.with_member(|it| it.node.tombstones()));
+        for tombstone in tombstones.unwrap_or_default() {
+            if tombstone.reason != RemovalReason::Replaced || !self.replaced.insert(tombstone.id) {
+                continue;
+            }
+            trace::count(format!("rule {REPLACEMENT}"));
+            let was_serving = self.serving.get(&tombstone.id).is_some_and(|(last, since)| {
+                clock::now() - *last <= BREAK_MIN && *last - *since >= REPLACEMENT_MAX
+            });
+            if was_serving && facts.is_undisturbed {
+                return Err(format!(
+                    "{} was replaced while it served, without any fault",
+                    tombstone.name
+                ));
+            }
+        }
+        Ok(())
     }
 
     fn check_event(&mut self, event: Event, facts: &Facts<'_>) -> Result<(), String> {
@@ -142,7 +192,9 @@ impl Rules {
                 let outcome = outcome.and_then(|()| self.check_recovery(facts));
                 (
                     RECOVERY,
-                    outcome.and_then(|()| self.check_newest_copy(facts, parent, last_revision)),
+                    outcome.and_then(|()| {
+                        self.check_newest_copy(facts, source, parent, last_revision)
+                    }),
                 )
             }
             Event::Milestone(source, Milestone::Admitted)
@@ -218,21 +270,28 @@ impl Rules {
         })
     }
 
-    /// The loss of a quorum excuses only the writes that no intact member has.
+    /// The loss of a quorum excuses only the writes that no intact member has applied or has in its synced log.
     fn check_newest_copy(
         &self,
         facts: &Facts<'_>,
+        source: MachineId,
         parent: u64,
         last_revision: i64,
     ) -> Result<(), String> {
         for (id, member) in self.holders(facts) {
             let server = &facts.cluster.servers[id];
-            let LastState { member: last_member, cluster, revision: held } = self.last_states[&id];
+            let LastState { member: last_member, cluster, revision: applied } =
+                self.last_states[&id];
             let is_of_parent = last_member == member && cluster == parent;
-            if is_of_parent
-                && held > last_revision
-                && (server.revision().is_some() || self.is_just_stopped(id))
-            {
+            let mut held = facts.state.newest_on_disk(id, parent).revision;
+            // A member that is killed loses the entries that it has applied and not yet written.
+            let was_stopped_for_it = id == source || is_of_parent && self.is_just_stopped(id);
+            if is_of_parent && server.revision().is_some() {
+                held = held.max(applied);
+            } else if !was_stopped_for_it {
+                continue;
+            }
+            if held > last_revision {
                 return Err(format!(
                     "the recovery keeps revisions up to {last_revision}, although {} has revision {held}",
                     server.label

@@ -69,6 +69,8 @@ pub struct Server {
     pub has_seeds: bool,
     /// The error with which the last process has exited, until another has run for a while.
     pub exit_error: Option<anyhow::Error>,
+    /// The number of processes that have started so far.
+    pub starts: u64,
     running: Option<Running>,
     variables: BTreeMap<&'static str, String>,
     start_at: Duration,
@@ -106,6 +108,7 @@ impl Server {
             forces_new_cluster: false,
             has_seeds: false,
             exit_error: None,
+            starts: 0,
             running: None,
             variables: BTreeMap::new(),
             start_at: clock::now() + clock::seconds_between(0.0, 2.0),
@@ -139,6 +142,7 @@ impl Server {
     /// Starts `quorate`.
     pub fn start(&mut self, config: Config) {
         trace::set_source(&self.label);
+        self.starts += 1;
         self.hardware.network.lock().interface(self.hardware.id).is_up = true;
         let process = Process::new(self.hardware.clone(), std::mem::take(&mut self.variables));
         let timers = settings::timers(&config);

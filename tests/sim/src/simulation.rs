@@ -25,6 +25,7 @@ use crate::restrictions::{self, Restrictions};
 use crate::rules::{Facts, Rules};
 use crate::server::{Role, Server};
 use crate::setup::{Platform, Setup};
+use crate::state::StateChecker;
 use crate::{health, operator, trace};
 
 /// How often the members' status is read, and how often the operator acts.
@@ -49,6 +50,7 @@ pub struct Simulation {
     /// `None` in a script, which may damage disks without a fault.
     intact_disks: Option<IntactDisks>,
     rules: Rules,
+    state: StateChecker,
     progress: Progress,
     restrictions: Restrictions,
     active: Vec<ActiveFault>,
@@ -81,6 +83,7 @@ impl Simulation {
             availability: Availability::default(),
             intact_disks: None,
             rules: Rules::default(),
+            state: StateChecker::default(),
             progress: Progress::default(),
             restrictions: Restrictions::default(),
             active: Vec::new(),
@@ -114,6 +117,7 @@ impl Simulation {
         trace::note(format!("fault begins: {fault:?}"));
         self.check_before_excuse(&fault);
         self.intact_disks.iter_mut().for_each(|it| it.note_fault(&fault));
+        self.state.has_damaged_disk |= matches!(fault, Fault::FlipBit(_));
         let known = self.cluster.servers.len();
         let repair = fault.clone().inject(&mut self.cluster, &mut self.damage);
         let mut record = self.clients.record();
@@ -241,6 +245,7 @@ impl Simulation {
     fn tick(&mut self) {
         self.clients.tick();
         self.cluster.tick();
+        self.state.check_tick(&self.cluster);
         clock::advance();
         self.end_faults_due(clock::now());
         if is_multiple(OBSERVE_EVERY_MS) {
@@ -261,6 +266,10 @@ impl Simulation {
             if let Fault::SwapDisks(one, other) = fault.fault {
                 self.damage.judge_swap(&self.cluster, [one, other]);
             }
+        }
+        let verdict = self.state.take_verdict(&self.cluster);
+        if !self.damage.may_have_forked() {
+            self.require(verdict);
         }
         self.settle_excuse();
         self.back_up();
@@ -342,6 +351,7 @@ impl Simulation {
         let facts = Facts {
             cluster: &self.cluster,
             damage: &self.damage,
+            state: &self.state,
             last_acknowledged_at: record.last_acknowledged_at,
             is_undisturbed: clock::now() >= self.faulty_at + AFTERMATH
                 && !self.damage.may_need_operator,

@@ -84,7 +84,13 @@ pub fn note_setting(text: String) {
 }
 
 pub fn count(what: impl Into<String>) {
-    TRACE.with_borrow_mut(|trace| *trace.counts.entry(what.into()).or_default() += 1);
+    count_many(what, 1);
+}
+
+pub fn count_many(what: impl Into<String>, times: u64) {
+    if times > 0 {
+        TRACE.with_borrow_mut(|trace| *trace.counts.entry(what.into()).or_default() += times);
+    }
 }
 
 /// Adds what the network has delivered to the hash.

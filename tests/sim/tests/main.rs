@@ -26,6 +26,11 @@ fn add(suite: &mut Suite) {
         });
     }
     suite.blocking_case("the_seed_decides_the_trace", None, the_seed_decides_the_trace);
+    suite.blocking_case(
+        "run_that_spins_fails_and_says_where",
+        None,
+        run_that_spins_fails_and_says_where,
+    );
     suite.blocking_case("rows_marked_as_simulated_have_a_script", None, move || {
         rows_marked_as_simulated_have_a_script(&scenarios);
     });
@@ -46,6 +51,15 @@ fn the_seed_decides_the_trace() {
     assert!(first.contains("trace hash"), "{first}");
     assert_eq!(run("1"), first);
     assert_ne!(run("2"), first);
+}
+
+fn run_that_spins_fails_and_says_where() {
+    let output =
+        Command::new(env!("CARGO_BIN_EXE_quorate-sim")).args(["--seed=1", "--spin"]).output();
+    let output = output.expect("cargo has built the simulator");
+    let text = String::from_utf8_lossy(&output.stdout);
+    assert!(!output.status.success(), "{text}");
+    assert!(text.contains("the code spins in quorate_sim::spin::loop_forever"), "{text}");
 }
 
 /// The simulator's output. Panics with it if the run failed.

@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
+use api::etcdserverpb::ResponseHeader;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use h2::client::SendRequest;
 use h2::{RecvStream, SendStream};
@@ -12,9 +13,11 @@ use prost::Message;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
+use super::linearizable;
 use super::optional::auth;
 use crate::machine::clock;
 use crate::machine::network::{MachineId, Network};
+use crate::state::freshness::Baseline;
 use crate::{restrictions, trace};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
@@ -38,6 +41,13 @@ pub struct Connection {
     requests: SendRequest<Bytes>,
     /// Dropping it closes the connection.
     task: JoinSet<Result<(), h2::Error>>,
+}
+
+/// Every response but that of `RangeStream` begins like this.
+#[derive(Message)]
+pub struct AnyResponse {
+    #[prost(message, optional, tag = "1")]
+    pub header: Option<ResponseHeader>,
 }
 
 /// A call whose requests are still open.
@@ -105,11 +115,14 @@ impl Connection {
         method: &str,
         request: &impl Message,
     ) -> Result<R> {
-        let sent_at = clock::now();
-        let call = async { self.begin(method, request, true, false).await?.next().await };
+        let (sent_at, baseline) = (clock::now(), Baseline::now());
+        let call = async { self.begin(method, request, true, false).await?.next_encoded().await };
         let response = timeout(self.request_timeout, call).await??;
         restrictions::note_success(self.server, method, sent_at);
-        Ok(response)
+        if let Some(header) = linearizable::header(method, request, &response) {
+            baseline.check(method, &header);
+        }
+        Ok(decode(response))
     }
 
     /// Opens a stream. Half of them require a leader.
@@ -158,13 +171,16 @@ impl Call {
 
     /// The next response. Cancel safe. The end of the stream is an error.
     pub async fn next<R: Message + Default>(&mut self) -> Result<R> {
+        self.next_encoded().await.map(decode)
+    }
+
+    async fn next_encoded(&mut self) -> Result<Bytes> {
         loop {
             let length = self.unread.get(1..PREFIX_BYTES).map(|mut size| size.get_u32() as usize);
             if let Some(length) = length.filter(|length| self.unread.len() >= PREFIX_BYTES + length)
             {
                 self.unread.advance(PREFIX_BYTES);
-                return Ok(R::decode(self.unread.split_to(length).freeze())
-                    .expect("members send valid messages"));
+                return Ok(self.unread.split_to(length).freeze());
             }
             let Some(chunk) = self.responses.data().await.transpose()? else {
                 bail!("{}", message_of(&self.responses.trailers().await?.context("no status")?));
@@ -180,6 +196,10 @@ impl Call {
 pub fn is_unprocessed(error: &anyhow::Error) -> bool {
     let Some(error) = error.downcast_ref::<h2::Error>() else { return false };
     error.is_remote() && (error.is_go_away() || error.reason() == Some(h2::Reason::REFUSED_STREAM))
+}
+
+fn decode<R: Message + Default>(bytes: Bytes) -> R {
+    R::decode(bytes).expect("members send valid messages")
 }
 
 fn encode(message: &impl Message) -> Bytes {

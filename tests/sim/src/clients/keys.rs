@@ -12,13 +12,14 @@ use api::etcdserverpb::{
     RangeResponse, RequestOp, ResponseHeader, TxnRequest, TxnResponse,
 };
 use quorate_tests::Outcome;
+use rand::seq::IndexedRandom;
 use tokio::time::{Instant, sleep};
 
 use super::grpc::{Connection, REQUEST_TIMEOUT, is_unprocessed};
 use super::optional::has_text;
 use super::record::text;
-use super::{PATIENT_CLIENT, Shared};
-use crate::machine::clock::seconds_between;
+use super::{PATIENT_CLIENT, Shared, mix};
+use crate::machine::clock::{self, seconds_between};
 use crate::machine::network::MachineId;
 use crate::setup::pick;
 use crate::trace;
@@ -36,6 +37,24 @@ const RECONNECT_PROBABILITY: f64 = 0.05;
 
 /// Filler for some values, so that rows span pages and the log changes its segment now and then.
 const FILLER_BYTES: [usize; 8] = [0, 0, 0, 0, 0, 0, 300, 9000];
+
+#[derive(Clone, Copy)]
+enum Kind {
+    PutNewKey,
+    Put,
+    CompareAndSwap,
+    Compaction,
+    Read { serializable: bool },
+}
+
+const KINDS: [(&str, u32, Kind); 6] = [
+    ("put of a new key", 10, Kind::PutNewKey),
+    ("put", 25, Kind::Put),
+    ("compare-and-swap", 15, Kind::CompareAndSwap),
+    ("compaction", 2, Kind::Compaction),
+    ("linearizable read", 28, Kind::Read { serializable: false }),
+    ("serializable read", 20, Kind::Read { serializable: true }),
+];
 
 pub struct Session<'a> {
     pub shared: &'a Shared,
@@ -73,6 +92,19 @@ pub async fn write_megabytes(shared: Rc<Shared>, server: MachineId, count: usize
     let session = Session { shared: &shared, client: usize::MAX, connection };
     for number in 0..count {
         session.put_padded(&format!("large/{number}"), 0, 1 << 20).await?;
+    }
+    Ok(())
+}
+
+pub async fn write_back_to_back(
+    shared: Rc<Shared>,
+    server: MachineId,
+    until: Duration,
+) -> Result<()> {
+    let connection = shared.connect_to(server).await?;
+    let session = Session { shared: &shared, client: usize::MAX, connection };
+    while clock::now() < until {
+        session.put(&new_key(), 0).await?;
     }
     Ok(())
 }
@@ -115,15 +147,26 @@ fn record_put(shared: &Shared, write: usize, outcome: Result<PutResponse>) -> Re
 impl Session<'_> {
     async fn request(&self) -> Result<()> {
         let key = pick(&KEYS);
-        let first = if self.shared.is_read_only.get() { 52 } else { 0 };
-        match rand::random_range(first..100) {
-            0..10 => self.put(&new_key(), 0).await,
-            10..35 => self.put(key, 0).await,
-            35..50 => self.compare_and_swap(key).await,
-            50..52 => self.compact(key).await,
-            52..80 => self.read(key, false).await.map(drop),
-            _ => self.read(key, true).await.map(drop),
+        match self.choose_kind() {
+            Kind::PutNewKey => self.put(&new_key(), 0).await,
+            Kind::Put => self.put(key, 0).await,
+            Kind::CompareAndSwap => self.compare_and_swap(key).await,
+            Kind::Compaction => self.compact(key).await,
+            Kind::Read { serializable } => self.read(key, serializable).await.map(drop),
         }
+    }
+
+    /// The seed changes the mix of one client only, because the availability rule needs the others to keep writing.
+    fn choose_kind(&self) -> Kind {
+        if self.shared.is_read_only.get() {
+            return Kind::Read { serializable: rand::random() };
+        }
+        if self.client == PATIENT_CLIENT {
+            return mix::choose(&KINDS);
+        }
+        let chosen = KINDS.choose_weighted(&mut rand::rng(), |(_, weight, _)| *weight);
+        let (_, _, kind) = chosen.expect("the weights are positive");
+        *kind
     }
 
     pub async fn put(&self, key: &str, lease: i64) -> Result<()> {

@@ -7,6 +7,8 @@ mod final_state;
 mod grpc;
 mod keys;
 mod leases;
+mod linearizable;
+mod mix;
 mod model;
 mod optional;
 mod probes;
@@ -108,6 +110,7 @@ impl Clients {
         let timeout = || Duration::from_secs(pick(&REQUEST_TIMEOUTS_S));
         drop(self.process.spawn(keys::run_with_timeout(shared(), PATIENT_CLIENT, timeout())));
         drop(self.process.spawn(shared().alternate_load()));
+        drop(self.process.spawn(linearizable::run(shared())));
         for _ in 0..pick(&MODEL_KV_CLIENTS) {
             drop(self.process.spawn(model::kv_client::run(shared(), timeout())));
         }
@@ -212,6 +215,12 @@ impl Clients {
         server: MachineId,
     ) -> tokio::task::JoinHandle<anyhow::Result<()>> {
         self.process.spawn(final_state::check(self.shared.clone(), server))
+    }
+
+    /// Writes new keys through `server` without a pause, for `duration` or until a write fails.
+    pub fn write_back_to_back(&self, server: MachineId, duration: Duration) {
+        let until = clock::now() + duration;
+        drop(self.process.spawn(keys::write_back_to_back(self.shared.clone(), server, until)));
     }
 
     pub fn write_megabytes(

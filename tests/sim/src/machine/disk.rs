@@ -3,9 +3,9 @@
 //! A power cut loses any of the sectors that the raft log has not synced, and the transactions that the database has
 //! not synced. Directory changes and the small files, which are replaced and synced in one call, are always durable.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::ffi::OsStrExt;
-use std::os::unix::fs::MetadataExt;
+use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -53,6 +53,31 @@ struct State {
     /// Every fsync fails with an I/O error.
     is_failing: bool,
     open: Vec<Weak<OpenFile>>,
+    /// The files that have got their name since the last fsync of their directory.
+    unsynced_names: BTreeSet<PathBuf>,
+    syncs: u64,
+}
+
+/// A file as a power cut would leave it at worst.
+pub struct SyncedFile {
+    file: fs::File,
+    handles: Vec<Arc<OpenFile>>,
+}
+
+impl SyncedFile {
+    /// `None` beyond the end of the file.
+    pub fn read(&self, offset: u64, length: usize) -> Option<Vec<u8>> {
+        let (mut bytes, end) = (vec![0; length], offset + length as u64);
+        self.file.read_exact_at(&mut bytes, offset).ok()?;
+        for handle in &self.handles {
+            for (at, sector) in handle.unsynced.lock().range(offset - offset % SECTOR_BYTES..end) {
+                for position in offset.max(*at)..end.min(at + sector.len() as u64) {
+                    bytes[(position - offset) as usize] = sector[(position - at) as usize];
+                }
+            }
+        }
+        Some(bytes)
+    }
 }
 
 #[derive(Clone, Copy, Default)]
@@ -156,8 +181,41 @@ impl Disk {
         }
     }
 
+    /// The number of fsyncs so far. What is durable changes only with this number.
+    pub fn syncs(&self) -> u64 {
+        self.0.lock().syncs
+    }
+
+    /// `None` if the file does not exist, or its name is not durable.
+    pub fn open_synced(&self, path: &Path) -> Option<SyncedFile> {
+        let state = self.0.lock();
+        if state.unsynced_names.contains(path) {
+            return None;
+        }
+        let file = fs::File::open(path).ok()?;
+        let inode = file.metadata().ok()?.ino();
+        let open = state.open.iter().filter_map(Weak::upgrade);
+        Some(SyncedFile { file, handles: open.filter(|handle| handle.inode == inode).collect() })
+    }
+
+    /// Reverts the files in `copy`, a copy of the database in `directory`, as a power cut would revert the originals.
+    pub fn revert_database_copy(&self, directory: &Path, copy: &Path) -> io::Result<()> {
+        let open: Vec<_> = self.0.lock().open.iter().filter_map(Weak::upgrade).collect();
+        for handle in open.iter().filter(|handle| handle.is_still_at_its_path()) {
+            for (path, bytes) in handle.synced_database.lock().iter() {
+                if let Ok(name) = path.strip_prefix(directory)
+                    && copy.join(name).exists()
+                {
+                    fs::write(copy.join(name), bytes)?;
+                }
+            }
+        }
+        Ok(())
+    }
+
     /// Forgets the files of a process that has died. With `loses_power`, their unsynced writes are lost first.
     pub fn close_all(&self, loses_power: bool) {
+        self.0.lock().unsynced_names.clear();
         let open = std::mem::take(&mut self.0.lock().open);
         for file in open.iter().filter(|_| loses_power).filter_map(Weak::upgrade) {
             file.lose_unsynced().expect("the simulator's files are writable");
@@ -168,7 +226,9 @@ impl Disk {
         let slowness = self.0.lock().impairment(path).slowness;
         wait_for_disk(slowness + Duration::from_millis(rand::random_range(0..=SYNC_MS_MAX)));
         hang(|| self.0.lock().impairment(path).is_hung);
-        if self.0.lock().is_failing { Err(io::Error::from_raw_os_error(EIO)) } else { Ok(()) }
+        let mut state = self.0.lock();
+        state.syncs += 1;
+        if state.is_failing { Err(io::Error::from_raw_os_error(EIO)) } else { Ok(()) }
     }
 
     fn track(&self, file: Arc<dyn File>, path: &Path) -> io::Result<Arc<dyn File>> {
@@ -194,6 +254,7 @@ impl Fs for Disk {
     }
 
     fn create(&self, path: &Path) -> io::Result<Arc<dyn File>> {
+        self.0.lock().unsynced_names.insert(path.to_owned());
         self.track(files::Disk.create(path)?, path)
     }
 
@@ -202,6 +263,7 @@ impl Fs for Disk {
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
+        self.0.lock().unsynced_names.insert(to.to_owned());
         files::Disk.rename(from, to)
     }
 
@@ -210,7 +272,9 @@ impl Fs for Disk {
     }
 
     fn sync_dir(&self, directory: &Path) -> io::Result<()> {
-        self.sync(directory)
+        self.sync(directory)?;
+        self.0.lock().unsynced_names.retain(|path| path.parent() != Some(directory));
+        Ok(())
     }
 
     fn free_bytes(&self, directory: &Path) -> u64 {

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::task::Waker;
 use std::time::Duration;
 
-use bytes::BytesMut;
+use bytes::{Bytes, BytesMut};
 use host::net::{SimulatedListener, SimulatedStream};
 use parking_lot::{Mutex, MutexGuard};
 use tokio::time::sleep;
@@ -65,6 +65,17 @@ pub struct State {
     /// The connections that have segments in flight.
     pub(super) sending: BTreeSet<u64>,
     connections_opened: u64,
+    /// What servers have written to each other. The simulation empties this list in every tick.
+    pub written: Vec<Written>,
+}
+
+/// The bytes of one write to a socket.
+pub struct Written {
+    pub connection: u64,
+    /// 0 for the end that has connected.
+    pub side: usize,
+    pub machine: MachineId,
+    pub bytes: Bytes,
 }
 
 /// A machine's attachment to the network.
@@ -216,8 +227,19 @@ impl State {
         own.into_iter().for_each(|(id, side)| self.close(id, side));
     }
 
+    /// Whether a process still holds either end of the connection.
+    pub fn is_open(&self, connection: u64) -> bool {
+        self.connections.contains_key(&connection)
+    }
+
     pub(super) fn send(&mut self, id: u64, side: usize, segment: Segment) {
         let ends = &self.connections[&id];
+        if let Segment::Data(bytes) = &segment
+            && is_between_servers(ends)
+        {
+            let (machine, bytes) = (ends[side].machine, Bytes::copy_from_slice(bytes));
+            self.written.push(Written { connection: id, side, machine, bytes });
+        }
         let mut due = clock::now() + self.delay(ends[side].machine, ends[1 - side].address.ip());
         let bytes_per_s = self.link_bytes_per_s;
         let End { sent, busy_until, .. } = &mut self.ends(id)[side];

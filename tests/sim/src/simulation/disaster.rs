@@ -1,7 +1,7 @@
 //! The loss of a quorum's disks or of all disks, data that outgrows a disk, and the operator's ways out of each.
 //!
-//! A disaster strikes after the cluster has healed from the schedule's faults and its history has been checked. Most leave a
-//! survivor or a backup with every acknowledged write, and so need no excuse.
+//! A disaster strikes after the cluster has healed from the schedule's faults and its history has been checked. It
+//! strikes under load, and excuses exactly the writes that the surviving disks or the backup lack.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -11,8 +11,9 @@ use rand::seq::SliceRandom;
 use super::Simulation;
 use crate::cluster::InitialData;
 use crate::damage::LossKind;
-use crate::faults::Fault;
+use crate::faults::{Fault, HARMLESS_SYNC_MAX};
 use crate::machine::clock::{self, seconds_between};
+use crate::machine::disk::Disks;
 use crate::machine::image::Image;
 use crate::machine::network::MachineId;
 use crate::operator::{recovery, restore};
@@ -33,8 +34,12 @@ const RESTORING_FOR_S_MAX: f64 = 20.0;
 /// Responses of the former cluster may arrive for this long. No process restarts sooner.
 const LAST_RESPONSES_FOR: Duration = Duration::from_secs(1);
 
-/// The share of the recoveries and restores that may lose writes. All excuses together must stay below 5% of the runs.
-const LOSSY_PROBABILITY: f64 = 0.08;
+/// The share of the restores whose backup is older than the last write.
+const OLD_BACKUP_PROBABILITY: f64 = 0.4;
+
+/// How long clients write back to back before a disaster, at most. They go on for a second afterwards.
+const LOAD_FOR_S_MAX: f64 = 1.5;
+const LOAD_AFTER: Duration = Duration::from_secs(1);
 
 /// By how many megabytes the data grows, and how many bytes are free on the smallest disk. A member reserves 4 MiB.
 const GROWTH_MEGABYTES: Range<usize> = 6..10;
@@ -44,7 +49,7 @@ const TIGHT_DISK_FREE_BYTES: Range<u64> = 5 << 20..10 << 20;
 pub enum Disaster {
     /// Just too many disks are lost, and the others may be too small for a recovery.
     QuorumLoss,
-    /// Only the leader is left.
+    /// Only one member is left.
     ForceNewCluster,
     /// The data grows while a member with little disk space is down.
     Growth,
@@ -108,38 +113,49 @@ impl Disaster {
 
 fn lose_quorum(simulation: &mut Simulation) {
     let mut lost = simulation.cluster.members();
-    let spared = simulation.cluster.leader().filter(|_| !rand::random_bool(LOSSY_PROBABILITY));
     lost.shuffle(&mut rand::rng());
-    lost.sort_by_key(|id| Some(*id) == spared);
     let survivors = lost.split_off(lost.len() + 1 - quorum(lost.len()));
     if survivors.is_empty() {
         return;
     }
+    let cluster_id = cluster_id(simulation);
+    run_under_load(simulation);
     if rand::random_bool(SMALL_DISKS_PROBABILITY) {
         trace::note("the survivors' disks are small");
         for server in survivors.iter().map(|id| &simulation.cluster.servers[*id]) {
             server.hardware.disk.shrink(&server.data_dir(), SMALL_DISK_FREE_BYTES);
         }
     }
-    match spared {
-        Some(_) => lose_followers(simulation, lost),
-        None => simulation.inject(Fault::WipeDisk(lost), Duration::MAX),
-    }
+    simulation.inject(Fault::WipeDisk(lost), Duration::MAX);
+    let on_disk = |id: &MachineId| simulation.state.newest_on_disk(*id, cluster_id).revision;
+    let kept_revision = survivors.iter().map(on_disk).max();
+    survivors.iter().for_each(|id| simulation.damage.durable.set(*id, kept_revision));
     simulation.run_for(seconds_between(0.0, 10.0));
     if !simulation.cluster.setup.recovers_automatically && rand::random() {
         recovery::recover_stopped(&mut simulation.cluster);
     }
 }
 
-/// The leader has every acknowledged write, so nothing is excused.
-fn lose_followers(simulation: &mut Simulation, lost: Vec<MachineId>) {
-    simulation.inject(Fault::PowerCut(lost.clone()), Duration::MAX);
-    for id in lost {
-        simulation.cluster.servers[id].replace_disk(&Image::default());
-        simulation.damage.lose(id, LossKind::Removed);
+fn cluster_id(simulation: &Simulation) -> u64 {
+    let mut members = simulation.cluster.members().into_iter();
+    let id_on =
+        |id: MachineId| simulation.cluster.servers[id].with_member(|it| it.node.cluster_id());
+    members.find_map(id_on).expect("the cluster is healthy")
+}
+
+/// Returns while writes are in flight on all members. A slow disk often keeps one member behind the others.
+fn run_under_load(simulation: &mut Simulation) {
+    let members = simulation.cluster.members();
+    if rand::random() {
+        let slowness = seconds_between(0.02, HARMLESS_SYNC_MAX.as_secs_f64());
+        simulation
+            .inject(Fault::SlowDisk(vec![pick(&members)], Disks::Log, slowness), Duration::MAX);
     }
-    // A leader may commit an entry before its own fsync.
-    simulation.run_for(seconds_between(2.0, 8.0));
+    let duration = seconds_between(0.2, LOAD_FOR_S_MAX);
+    members
+        .into_iter()
+        .for_each(|id| simulation.clients.write_back_to_back(id, duration + LOAD_AFTER));
+    simulation.run_for(duration);
 }
 
 fn outgrow_a_disk(simulation: &mut Simulation) {
@@ -160,11 +176,22 @@ fn outgrow_a_disk(simulation: &mut Simulation) {
 
 fn force_new_cluster(simulation: &mut Simulation) -> Result<(), String> {
     let mut lost = simulation.cluster.members();
-    let Some(survivor) = simulation.cluster.leader().filter(|_| lost.len() > 1) else {
+    if lost.len() == 1 {
         return Ok(());
-    };
+    }
+    let (survivor, cluster_id) = (pick(&lost), cluster_id(simulation));
     lost.retain(|id| *id != survivor);
-    lose_followers(simulation, lost);
+    run_under_load(simulation);
+    simulation.inject(Fault::PowerCut(lost.clone()), Duration::MAX);
+    for id in lost {
+        simulation.cluster.servers[id].replace_disk(&Image::default());
+        simulation.damage.lose(id, LossKind::Removed);
+    }
+    simulation.run_for(seconds_between(0.2, 8.0));
+    let on_disk = simulation.state.newest_on_disk(survivor, cluster_id);
+    if on_disk.index < simulation.state.newest(cluster_id).index {
+        simulation.damage.force_without_all_writes(survivor, on_disk.revision);
+    }
     let stops: [fn(&mut Server); 3] = [Server::terminate, Server::kill, Server::cut_power];
     let server = &mut simulation.cluster.servers[survivor];
     server.forces_new_cluster = true;
@@ -186,12 +213,13 @@ fn force_new_cluster(simulation: &mut Simulation) -> Result<(), String> {
 
 /// Takes a backup, loses all disks, and lets the machines return one by one.
 fn begin_restore(simulation: &mut Simulation, method: RestoreMethod) -> Result<(), String> {
+    run_under_load(simulation);
     let members = simulation.cluster.members();
     let servers = members.iter().map(|id| &simulation.cluster.servers[*id]);
     let newest = servers.max_by_key(|it| it.with_member(|it| it.node.status().applied_index));
     restore::back_up(newest.expect("a cluster has members"))?;
     let mut loss = LossKind::Removed;
-    if rand::random_bool(LOSSY_PROBABILITY) {
+    if rand::random_bool(OLD_BACKUP_PROBABILITY) {
         loss = LossKind::Destroyed;
         simulation.run_for(seconds_between(0.0, 5.0));
         if rand::random() {

@@ -15,8 +15,8 @@ use api::etcdserverpb::{
 
 use super::journal::Journal;
 use super::requests::{Generator, read_all};
-use crate::clients::Shared;
 use crate::clients::grpc::Connection;
+use crate::clients::{Shared, mix};
 use crate::machine::clock::seconds_between;
 use crate::setup::pick;
 use crate::trace;
@@ -30,6 +30,19 @@ const RECONNECT_PROBABILITY: f64 = 0.05;
 /// The client attaches keys to its newest leases, and never renews one.
 const LEASES_MAX: usize = 2;
 const TTLS_S: [i64; 3] = [5, 12, 30];
+
+#[derive(Clone, Copy)]
+enum Kind {
+    Grant,
+    Revoke,
+    KeyValue,
+}
+
+const KINDS: [(&str, u32, Kind); 3] = [
+    ("model lease grant", 7, Kind::Grant),
+    ("model lease revocation", 3, Kind::Revoke),
+    ("model key-value request", 90, Kind::KeyValue),
+];
 
 struct Session<'a> {
     shared: &'a Shared,
@@ -56,10 +69,10 @@ impl Session<'_> {
         let first = RangeRequest { serializable: true, ..read_all() };
         self.exchange(Request::RequestRange(first)).await?;
         while !self.shared.is_read_only.get() && !rand::random_bool(RECONNECT_PROBABILITY) {
-            match rand::random_range(0..100) {
-                0..7 => self.grant().await?,
-                7..10 => self.revoke().await?,
-                _ => {
+            match mix::choose(&KINDS) {
+                Kind::Grant => self.grant().await?,
+                Kind::Revoke => self.revoke().await?,
+                Kind::KeyValue => {
                     let request = self.generator.request(&self.journal());
                     self.exchange(request).await?;
                 }

@@ -14,6 +14,7 @@ use rand::seq::{IndexedRandom, SliceRandom};
 
 use super::journal::Journal;
 use super::{PREFIX, PREFIX_END};
+use crate::clients::mix;
 use crate::setup::pick;
 
 /// The numbers of the keys. They have one digit, so that their order is the keys' order.
@@ -23,6 +24,25 @@ const FILLER_BYTES: [usize; 6] = [0, 0, 0, 0, 100, 1500];
 
 /// How far a past revision lies behind the newest one.
 const REVISIONS_BEHIND: [i64; 10] = [0, 0, 1, 1, 2, 3, 5, 10, 20, 60];
+
+#[derive(Clone, Copy)]
+enum Kind {
+    Put,
+    Delete,
+    Txn,
+    ReadOnlyTxn,
+    Range,
+    ReadAll,
+}
+
+const KINDS: [(&str, u32, Kind); 6] = [
+    ("model put", 30, Kind::Put),
+    ("model deletion", 7, Kind::Delete),
+    ("model transaction", 25, Kind::Txn),
+    ("model read-only transaction", 5, Kind::ReadOnlyTxn),
+    ("model range", 18, Kind::Range),
+    ("model read of all keys", 15, Kind::ReadAll),
+];
 
 /// What a client remembers in order to choose requests that often succeed.
 #[derive(Default)]
@@ -36,14 +56,17 @@ pub struct Generator {
 impl Generator {
     pub fn request(&self, journal: &Journal) -> Request {
         let (revision, serializable) = (pick(&[0, some_revision(journal)]), rand::random());
-        match rand::random_range(0..100) {
-            0..30 => Request::RequestPut(self.put(KEYS)),
-            30..37 => Request::RequestDeleteRange(delete(KEYS)),
-            37..65 => Request::RequestTxn(self.txn(KEYS)),
-            65..85 => {
+        match mix::choose(&KINDS) {
+            Kind::Put => Request::RequestPut(self.put(KEYS)),
+            Kind::Delete => Request::RequestDeleteRange(delete(KEYS)),
+            Kind::Txn => Request::RequestTxn(self.txn(KEYS)),
+            Kind::ReadOnlyTxn => Request::RequestTxn(self.read_only_txn()),
+            Kind::Range => {
                 Request::RequestRange(RangeRequest { revision, serializable, ..self.range() })
             }
-            _ => Request::RequestRange(RangeRequest { revision, serializable, ..read_all() }),
+            Kind::ReadAll => {
+                Request::RequestRange(RangeRequest { revision, serializable, ..read_all() })
+            }
         }
     }
 
@@ -96,6 +119,11 @@ impl Generator {
             success: self.branch(keys.clone()),
             failure: self.branch(keys),
         }
+    }
+
+    fn read_only_txn(&self) -> TxnRequest {
+        let read = || vec![RequestOp { request: Some(Request::RequestRange(self.range())) }];
+        TxnRequest { compare: vec![self.compare()], success: read(), failure: read() }
     }
 
     /// At least one operation. Each writes its own part of `keys`, because etcd rejects two writes of one key.

@@ -10,8 +10,8 @@ use crate::trace;
 
 const LEASE_HOLDERS_PROBABILITY: f64 = 0.6;
 const LOCKS_PROBABILITY: f64 = 0.2;
-const V2_PROBABILITY: f64 = 0.2;
-const AUTH_PROBABILITY: f64 = 0.12;
+const V2_PROBABILITY: f64 = 0.3;
+const AUTH_PROBABILITY: f64 = 0.3;
 
 impl Clients {
     /// Starts the clients that the seed chooses, for a cluster of `size` initial members.

@@ -1,25 +1,29 @@
 //! Enables authentication, and grants and revokes one user's permission after another while clients use that user.
 //!
-//! A request is judged only if no change was in progress between its start and its response. A change without a response
-//! may be applied at any later time, so its user is abandoned. All other clients log in as root.
+//! A change without a response may be applied at any later time, so its user is abandoned. All other clients log in as
+//! root.
+
+mod requests;
+mod rights;
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 use api::authpb::Permission;
 use api::authpb::permission::Type;
 use api::etcdserverpb::{
     AuthRoleAddRequest, AuthRoleDeleteRequest, AuthRoleGrantPermissionRequest,
     AuthRoleRevokePermissionRequest, AuthUserAddRequest, AuthUserChangePasswordRequest,
     AuthUserDeleteRequest, AuthUserGrantRoleRequest, AuthUserRevokeRoleRequest,
-    AuthenticateRequest, AuthenticateResponse, PutRequest, RangeRequest,
+    AuthenticateRequest, AuthenticateResponse, ResponseHeader,
 };
 use tokio::time::sleep;
 
+use self::rights::{Change, Rights};
 use super::{has_text, unique_value};
-use crate::clients::grpc::Connection;
+use crate::clients::grpc::{AnyResponse, Connection};
 use crate::clients::{Clients, Shared};
 use crate::machine::clock::{self, seconds_between};
 use crate::setup::pick;
@@ -28,12 +32,12 @@ use crate::trace;
 const ROOT: &str = "root";
 const PASSWORD: &str = "password";
 
-/// The key that each user may read and write.
-const KEY: &str = "auth/key";
+/// The range that each user may read and write, keys within it, and keys just outside it.
+const PERMITTED_RANGE: (&str, &str) = ("auth/b", "auth/d");
+const PERMITTED_KEYS: [&str; 3] = ["auth/b", "auth/c", "auth/cz"];
+const FORBIDDEN_KEYS: [&str; 2] = ["auth/az", "auth/d"];
 
 const USER_CLIENTS: usize = 2;
-const PAUSE_MAX_S: f64 = 1.0;
-const RECONNECT_PROBABILITY: f64 = 0.05;
 
 /// The longest time between two changes of a user, in seconds.
 const PHASE_MAX_S: f64 = 5.0;
@@ -52,26 +56,7 @@ struct User {
     token: String,
     /// The epoch in which the user was created.
     epoch: usize,
-    /// `None` while a change has no response.
-    phase: Cell<Option<Phase>>,
-}
-
-/// The time after an acknowledged change.
-#[derive(Clone, Copy, PartialEq, Eq)]
-struct Phase {
-    change: Change,
-    since: Duration,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Change {
-    GrantPermission,
-    GrantRole,
-    RevokePermission,
-    RevokeRole,
-    DeleteRole,
-    DeleteUser,
-    NewPassword,
+    rights: RefCell<Rights>,
 }
 
 /// What happens to a user who has the permission. The last change revokes it.
@@ -89,11 +74,12 @@ type NewestUser = RefCell<Option<Rc<User>>>;
 
 pub fn start(clients: &Clients) {
     IS_USED.set(true);
-    let newest = Rc::default();
+    let newest = Rc::<NewestUser>::default();
     drop(clients.process.spawn(administer(clients.shared.clone(), Rc::clone(&newest))));
     for _ in 0..USER_CLIENTS {
-        drop(clients.process.spawn(use_key(clients.shared.clone(), Rc::clone(&newest))));
+        drop(clients.process.spawn(requests::use_keys(clients.shared.clone(), Rc::clone(&newest))));
     }
+    drop(clients.process.spawn(requests::watch_keys(clients.shared.clone(), newest)));
 }
 
 /// Gives a new connection a token of root, if authentication is enabled. Tokens do not survive a member's restart.
@@ -122,7 +108,7 @@ async fn administer(shared: Rc<Shared>, newest: Rc<NewestUser>) {
             return;
         }
         if connection.token.is_some() {
-            let _abandoned = manage_user(&connection, &newest, shared.epoch()).await;
+            let _abandoned = manage_user(&shared, &connection, &newest).await;
         } else {
             let _unknown = enable(&connection).await;
         }
@@ -149,87 +135,50 @@ async fn add_user(connection: &Connection, name: &str) -> Result<()> {
 }
 
 /// Creates a user, hands it to the clients, and changes its rights.
-async fn manage_user(connection: &Connection, newest: &NewestUser, epoch: usize) -> Result<()> {
-    let name = unique_value();
+async fn manage_user(shared: &Shared, connection: &Connection, newest: &NewestUser) -> Result<()> {
+    let (name, epoch) = (unique_value(), shared.epoch());
     add_user(connection, &name).await?;
     connection.unary::<()>("Auth/RoleAdd", &AuthRoleAddRequest { name: name.clone() }).await?;
     Change::GrantPermission.send(connection, &name).await?;
     let token = authenticate(connection, &name).await?;
-    let user = Rc::new(User { epoch, name, token, phase: Cell::new(None) });
-    user.change(connection, Change::GrantRole).await?;
+    let user = Rc::new(User { epoch, name, token, rights: RefCell::default() });
+    user.change(shared, connection, Change::GrantRole).await?;
     *newest.borrow_mut() = Some(user.clone());
     for change in pick(&SEQUENCES) {
         sleep(seconds_between(0.5, PHASE_MAX_S)).await;
-        user.change(connection, *change).await?;
+        user.change(shared, connection, *change).await?;
     }
     Ok(())
 }
 
-/// Stays on a server for as long as it responds, whether or not it permits the requests.
-async fn use_key(shared: Rc<Shared>, newest: Rc<NewestUser>) {
-    loop {
-        let mut connection = shared.connect().await;
-        while !rand::random_bool(RECONNECT_PROBABILITY) {
-            sleep(seconds_between(0.0, PAUSE_MAX_S)).await;
-            if shared.is_read_only.get() {
-                return;
-            }
-            let Some(user) = newest.borrow().clone() else { continue };
-            connection.token = Some(user.token.clone());
-            if user.request(&shared, &connection).await.is_err() {
-                break;
-            }
-        }
-    }
-}
-
 impl User {
-    async fn change(&self, connection: &Connection, change: Change) -> Result<()> {
-        self.phase.set(None);
-        change.send(connection, &self.name).await?;
-        self.phase.set(Some(Phase { change, since: clock::now() }));
+    /// Root then writes a key, so that a watch which has wrongly outlived a revocation gets an event.
+    async fn change(&self, shared: &Shared, connection: &Connection, change: Change) -> Result<()> {
+        self.rights.borrow_mut().begin_change();
+        let header = change.send(connection, &self.name).await?;
+        self.rights.borrow_mut().end_change(change, header.revision);
+        self.judge_uses(shared);
         trace::count("client change of rights");
-        Ok(())
+        connection.unary("KV/Put", &requests::put(pick(&PERMITTED_KEYS))).await
     }
 
-    /// Sends a put or a linearizable read, and judges the response. An invalid token is never a violation, because a
-    /// member forgets its tokens when it restarts or installs a snapshot.
-    async fn request(&self, shared: &Shared, connection: &Connection) -> Result<()> {
-        let (phase, sent) = (self.phase.get(), clock::now());
-        let (method, outcome) = if rand::random() {
-            let value = unique_value().into();
-            let put = PutRequest { key: KEY.into(), value, ..PutRequest::default() };
-            ("put", connection.unary::<()>("KV/Put", &put).await)
-        } else {
-            let range = RangeRequest { key: KEY.into(), ..RangeRequest::default() };
-            ("read", connection.unary::<()>("KV/Range", &range).await)
-        };
-        let is_permitted = match outcome {
-            Ok(()) => true,
-            Err(error) if has_text(&error, "permission denied") => false,
-            Err(error) if has_text(&error, "invalid auth token") => return Ok(()),
-            Err(error) => return Err(error),
-        };
-        let verdict = if is_permitted { "permitted" } else { "denied" };
-        trace::count(format!("client {verdict} request"));
-        if let Some(Phase { change, since }) = phase.filter(|_| phase == self.phase.get())
-            && is_permitted != matches!(change, Change::GrantPermission | Change::GrantRole)
-        {
-            shared.record.borrow_mut().violation_unless_writes_are_lost(self.epoch, format!(
-                "server {} {verdict} a {method} that user {} sent at {sent:.2?}, although {change:?} was acknowledged \
-                 at {since:.2?}",
-                connection.server, self.name
-            ));
+    fn judge_uses(&self, shared: &Shared) {
+        if let Err(violation) = self.rights.borrow_mut().judge_uses() {
+            self.report(shared, &violation);
         }
-        Ok(())
+    }
+
+    fn report(&self, shared: &Shared, violation: &str) {
+        let text = format!("for user {}, {violation}", self.name);
+        shared.record.borrow_mut().violation_unless_writes_are_lost(self.epoch, text);
     }
 }
 
 impl Change {
-    async fn send(self, connection: &Connection, name: &str) -> Result<()> {
+    async fn send(self, connection: &Connection, name: &str) -> Result<ResponseHeader> {
         let (name, role) = (name.to_owned(), name.to_owned());
-        let (key, range_end) = (KEY.into(), Default::default());
-        match self {
+        let (key, range_end) = (PERMITTED_RANGE.0.into(), PERMITTED_RANGE.1.into());
+        let response: Result<AnyResponse> = match self {
             Self::GrantPermission => {
                 let perm = Some(Permission { perm_type: Type::Readwrite.into(), key, range_end });
                 let request = AuthRoleGrantPermissionRequest { name, perm };
@@ -258,6 +207,7 @@ impl Change {
                 let request = AuthUserChangePasswordRequest { name, password, hashed_password };
                 connection.unary("Auth/UserChangePassword", &request).await
             }
-        }
+        };
+        response?.header.context("no header")
     }
 }
