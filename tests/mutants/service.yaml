@@ -9,7 +9,7 @@
 - name: readiness_ignores_the_disks
   file: agent/src/member/readiness.rs
   original: if condition.is_log_stalled {
-  replacement: if MUTANT { return Ok(()); } ORIGINAL
+  replacement: if MUTANT { return None; } ORIGINAL
 
 - name: stalled_disk_is_not_noticed
   file: crates/raft/src/consensus/service/monitor.rs

@@ -1,13 +1,17 @@
 //! `cargo xtask mutants`: measures which deliberate faults the simulator and the in-process tests find. A build for each
-//! mutant would take minutes, so one build contains all of them, and an environment variable switches one on.
+//! mutant would take minutes, so one build contains all of them, and an environment variable switches them on. The same
+//! build records the guards that a run reaches, for `cargo xtask guards`.
 
 mod copy;
+mod groups;
+mod guards;
 mod in_process;
 mod list;
 mod simulator;
 
+use std::collections::BTreeSet;
 use std::fmt;
-use std::process::ExitCode;
+use std::process::{Command, ExitCode};
 use std::sync::Mutex;
 use std::time::Instant;
 
@@ -18,7 +22,7 @@ use self::copy::MutatedCopy;
 use self::in_process::InProcessTests;
 use self::list::Mutant;
 use self::simulator::Simulator;
-use crate::step::has_cargo;
+use crate::step::{self, has_cargo};
 
 /// The value of the switch that leaves every mutant off.
 const NO_MUTANT: &str = "";
@@ -32,7 +36,7 @@ pub(crate) struct Options {
     #[arg(value_name = "NAME")]
     names: Vec<String>,
     /// The most seeds for each mutant.
-    #[arg(long, value_name = "N", default_value_t = 500)]
+    #[arg(long, value_name = "N", default_value_t = 200)]
     seeds: u64,
     /// Run only seeds: neither the simulator's scripts nor the in-process tests.
     #[arg(long)]
@@ -41,7 +45,7 @@ pub(crate) struct Options {
 
 /// What found a mutant.
 enum Verdict {
-    /// Seeds run from 1, so the seed is also the number of seeds that it took.
+    /// The mutant fails this seed alone.
     Seed(u64, String),
     Script(String),
     Test(String),
@@ -67,11 +71,16 @@ pub(crate) fn run(options: &Options) -> Result<ExitCode> {
     };
     let mut verdicts: Vec<_> = selected.into_iter().map(|it| (it, initial(it))).collect();
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
-    judge_survivors(&mut verdicts, "seeds", cores, |mutant| {
-        let found = simulator.failing_seed(&mutant.name, options.seeds)?;
-        let shortened = |failure: String| failure.chars().take(FAILURE_CHARS_MAX).collect();
-        Ok(found.map(|(seed, failure)| Verdict::Seed(seed, shortened(failure))))
+    let survivors = verdicts.iter().filter(|(_, verdict)| matches!(verdict, Verdict::Survived));
+    let names: Vec<&str> = survivors.map(|&(mutant, _)| mutant.name.as_str()).collect();
+    let found = groups::search(&names, options.seeds, cores, |on, seeds| {
+        simulator.failing_seed(on, seeds)
     })?;
+    for (mutant, verdict) in &mut verdicts {
+        if let Some((seed, failure)) = found.get(mutant.name.as_str()) {
+            *verdict = Verdict::Seed(*seed, failure.chars().take(FAILURE_CHARS_MAX).collect());
+        }
+    }
     if !options.no_tests {
         let tests = InProcessTests::build(&copy, &mutants)?;
         // nextest uses every core itself.
@@ -83,6 +92,23 @@ pub(crate) fn run(options: &Options) -> Result<ExitCode> {
         })?;
     }
     Ok(report(&verdicts, options))
+}
+
+/// Runs the simulator with `args` and no mutant, then lists the guards that no run has reached.
+pub(crate) fn count_guards(args: &[String]) -> Result<ExitCode> {
+    let copy = MutatedCopy::update(&list::mutated_files(&list::read()?)?)?;
+    let record = tempfile::NamedTempFile::new()?;
+    let mut simulator = Command::new(copy.build_simulator()?);
+    let exit_code = step::run(simulator.args(args).env(guards::VARIABLE, record.path()))?;
+    let record = std::fs::read_to_string(record.path())?;
+    let reached: BTreeSet<&str> = record.lines().collect();
+    let all: Vec<_> = list::read_guards()?.into_values().flatten().collect();
+    println!("\nGuards that no run has reached:");
+    for guard in all.iter().filter(|guard| !reached.contains(guard.place.as_str())) {
+        println!("{}  {}", guard.place, guard.line);
+    }
+    println!("\nReached {} of {} guards", reached.len(), all.len());
+    Ok(exit_code)
 }
 
 fn select<'a>(mutants: &'a [Mutant], names: &[String]) -> Result<Vec<&'a Mutant>> {
@@ -130,7 +156,7 @@ fn report(verdicts: &[(&Mutant, Verdict)], options: &Options) -> ExitCode {
     let width = verdicts.iter().map(|(mutant, _)| mutant.name.len()).max().unwrap_or(0);
     let (mut total, mut by_seeds, mut found) = (0_usize, 0_usize, 0_usize);
     for (mutant, verdict) in verdicts {
-        println!("{:8}{:width$}  {verdict}", mutant.group, mutant.name);
+        println!("{:10}{:width$}  {verdict}", mutant.group, mutant.name);
         if mutant.harmless.is_none() {
             total += 1;
             by_seeds += usize::from(matches!(verdict, Verdict::Seed(..)));

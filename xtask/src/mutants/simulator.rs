@@ -1,6 +1,7 @@
 //! Runs the mutated simulator's seeds and scripts. The simulator itself ends a run that hangs.
 
 use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::process::{Command, Output};
 use std::sync::Mutex;
@@ -8,6 +9,7 @@ use std::sync::Mutex;
 use anyhow::{Context, Result, bail, ensure};
 
 use super::NO_MUTANT;
+use super::groups::Finding;
 use super::list::{PROBE, VARIABLE};
 use crate::step::output;
 
@@ -40,9 +42,13 @@ impl Simulator {
         Ok(())
     }
 
-    /// The first seed from 1 to `last` that fails with the mutant and passes without it, and its failure.
-    pub(super) fn failing_seed(&self, mutant: &str, last: u64) -> Result<Option<(u64, String)>> {
-        let mut first = 1;
+    /// The first of `seeds` that fails with all of `mutants` on, and passes without them.
+    pub(super) fn failing_seed(
+        &self,
+        mutants: &[&str],
+        seeds: RangeInclusive<u64>,
+    ) -> Result<Option<Finding>> {
+        let (mutant, (mut first, last)) = (&mutants.join(","), seeds.into_inner());
         while first <= last
             && let Some((seed, failure)) = self.run_seeds(mutant, first, last)?
         {
