@@ -21,7 +21,7 @@ use crate::model::types::{Entry, LogId, TypeConfig, Vote};
 /// The raft log of this member.
 ///
 /// openraft calls it from its single core task and awaits most calls there, so writes are handed to the log thread.
-/// The caller waits only for a vote, a truncation and a purge.
+/// The caller waits only for a vote, a truncation and a purge of the whole log.
 pub(crate) struct LogStore {
     reader: LogReader,
     /// The command that replaces the blank first entry of a term, given that term's leader.
@@ -233,10 +233,17 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     async fn purge(&mut self, upto: LogId) -> Result<(), io::Error> {
         self.reader.recent.lock().purge(upto.index);
         self.history.lock().purge(to_position(upto));
+        let (_, last) = self.reader.log.state();
+        let is_for_snapshot = last.is_none_or(|last| last.index <= upto.index);
         let (done, wait) = self.done();
         self.reader.log.purge(to_position(upto), done);
         host::step("log purge queued");
-        wait.await
+        // A crash that undoes any other purge only leaves more entries in the log, and a failure stops the next write.
+        // Waiting would hold up raft, and so every write through this member, for up to two fsyncs.
+        if is_for_snapshot {
+            wait.await?;
+        }
+        Ok(())
     }
 }
 
@@ -266,6 +273,22 @@ mod tests {
         assert!(futures::poll!(&mut acknowledged).is_pending());
         drop(release);
         acknowledged.await.expect("a result").expect("synced");
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn only_a_purge_of_the_whole_log_waits_for_the_disk() {
+        let directory = tempfile::tempdir().expect("a temporary directory");
+        let (mut store, _machine) = parts(directory.path(), Arc::new(NoHooks));
+        store.append((0..5).map(blank), IOFlushed::noop()).await.expect("queued");
+        let (release, held) = mpsc::channel::<()>();
+        let stall: Done = Box::new(move |_| held.recv().unwrap_or_default());
+        store.reader.log.save_vote(Vote::new(1, 1).to_bytes(), stall);
+
+        assert!(futures::poll!(Box::pin(store.purge(log_id(1, 2)))).is_ready());
+        let mut whole = Box::pin(store.purge(log_id(1, 9)));
+        assert!(futures::poll!(&mut whole).is_pending());
+        drop(release);
+        whole.await.expect("synced");
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

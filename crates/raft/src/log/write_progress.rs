@@ -54,6 +54,11 @@ impl WriteProgress {
         self.committed.load(Relaxed)
     }
 
+    /// The number of writes that were submitted so far.
+    pub(crate) fn submitted_count(&self) -> u64 {
+        self.handed.load(Relaxed)
+    }
+
     /// The number of completed writes, and whether any are pending.
     pub(crate) fn write_counts(&self) -> (u64, bool) {
         // Read in this order, so that a concurrent completion cannot hide a pending write.

@@ -59,7 +59,8 @@ impl LastingFault {
         Self { fault, sick: Vec::new(), doubtful: Vec::new() }
     }
 
-    fn borderline(fault: Fault, doubtful: &[MachineId]) -> Self {
+    /// A fault during which the members `doubtful` may or may not serve.
+    pub fn borderline(fault: Fault, doubtful: &[MachineId]) -> Self {
         Self { fault, sick: Vec::new(), doubtful: doubtful.to_vec() }
     }
 

@@ -17,7 +17,8 @@ pub const ALL: &[Scenario] = &[
     ("log_disk_of_a_follower_hangs", || disable(Fault::HungDisk, Disks::Log, follower)),
     ("database_disk_of_the_leader_hangs", || disable(Fault::HungDisk, Disks::Database, leader)),
     ("disk_of_a_follower_is_full", || disable(Fault::FullDisk, Disks::Both, follower)),
-    ("disk_of_a_follower_is_slower_than_its_clients_wait", disk_of_a_follower_is_very_slow),
+    ("fsyncs_of_a_follower_take_seconds", fsyncs_of_a_follower_take_seconds),
+    ("fsyncs_of_a_follower_outlast_its_clients", fsyncs_of_a_follower_outlast_its_clients),
     ("firewall_forgets_idle_connections", firewall_forgets_idle_connections),
 ];
 
@@ -35,9 +36,18 @@ fn disable(
     script.expect_same_members(20, &before)
 }
 
-/// A write through the follower takes up to two fsyncs, although its disk never stalls.
-fn disk_of_a_follower_is_very_slow() -> Script {
-    let slow = |members, disks| Fault::SlowDisk(members, disks, Duration::from_millis(2600));
+/// The disk never counts as stalled. No write may wait for two fsyncs when the follower purges its log.
+fn fsyncs_of_a_follower_take_seconds() -> Script {
+    let mut script = Script::running(Setup::of_size(3));
+    let (before, slow) = (script.member_ids(), follower(&script));
+    let fault = Fault::SlowDisk(slow.clone(), Disks::Log, Duration::from_millis(2800));
+    assert_eq!(script.check_service(&LastingFault::borderline(fault, &slow)), Ok(()));
+    script.expect_same_members(20, &before)
+}
+
+/// The follower must not take its clients back between two stalls.
+fn fsyncs_of_a_follower_outlast_its_clients() -> Script {
+    let slow = |members, disks| Fault::SlowDisk(members, disks, Duration::from_millis(6500));
     disable(slow, Disks::Log, follower)
 }
 

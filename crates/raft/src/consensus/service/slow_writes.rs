@@ -28,6 +28,9 @@ const BYTES_JUDGED_MAX: usize = 1 << 20;
 const PROBES_NEEDED: u32 = 3;
 const PROBE_PAUSE: Duration = Duration::from_millis(400);
 
+/// How often a probe looks whether the raft log has synced its entry.
+const SYNC_POLL: Duration = Duration::from_millis(20);
+
 impl Shared {
     /// Whether a write through this follower has waited too long, although the leader commits promptly.
     pub(super) fn has_slow_write(&self, now: Instant) -> bool {
@@ -58,12 +61,31 @@ impl Shared {
         }
         match self.peer_state(leader.0) {
             PeerState::Reports(condition) if condition.commits_promptly => {
-                self.commit_empty_entry(self.latency_unit().mul_f64(PROMPT_UNITS)).await.is_ok()
+                self.writes_promptly().await
             }
             // Nothing shows that writes are faster through another member.
             PeerState::Reports(_) | PeerState::Responds => true,
             PeerState::Down | PeerState::Silent => false,
         }
+    }
+
+    /// Whether an entry commits and reaches this member's own disk in time. A follower applies an entry before its own
+    /// fsync, but only until the leader's window of unacknowledged appends is full.
+    async fn writes_promptly(&self) -> bool {
+        let limit = self.latency_unit().mul_f64(PROMPT_UNITS);
+        let deadline = Instant::now() + limit;
+        if self.commit_empty_entry(limit).await.is_err() {
+            return false;
+        }
+        let submitted = self.write_progress.submitted_count();
+        while Instant::now() < deadline {
+            let (completed, _) = self.write_progress.write_counts();
+            if completed >= submitted {
+                return true;
+            }
+            sleep(SYNC_POLL).await;
+        }
+        false
     }
 }
 
