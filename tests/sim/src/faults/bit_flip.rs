@@ -10,6 +10,9 @@ use crate::trace;
 
 const PAGE_BYTES: usize = 4096;
 
+/// No member reads this file.
+const LAUNCHER_MARKER: &str = "member/snap/db";
+
 /// Kills the process and damages one of its files, within the part that has been written.
 pub fn flip(server: &mut Server) -> LossKind {
     server.kill();
@@ -25,6 +28,7 @@ pub fn flip(server: &mut Server) -> LossKind {
         .files_mut(Path::new("member/wal"))
         .into_iter()
         .filter(|(path, bytes)| path.starts_with(directory) && written(bytes).is_some())
+        .filter(|(path, _)| path != Path::new(LAUNCHER_MARKER))
         .collect();
     if files.is_empty() {
         return loss;
