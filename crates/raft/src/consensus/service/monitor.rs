@@ -89,8 +89,11 @@ impl Monitor {
         // A learner and a member whose client ports are closed have no clients to send away.
         let has_clients = is_voter && shared.local.may(Action::AcceptClients);
 
+        // Every peer seems silent in the first assessment after this process was suspended.
+        let was_leaderless = !self.leaderless_for.is_zero();
         let mut condition = self.observe(shared, now, has_responsive_leader(shared, &peers));
-        condition.is_lagging |= has_clients && shared.has_slow_write(now);
+        let is_isolated = was_leaderless && Others::of(condition, &peers) == Others::MayServe;
+        condition.is_lagging |= has_clients && shared.has_slow_write(now, is_isolated);
         let own_logs = usize::from(is_voter && !condition.is_log_stalled);
         let working_logs = own_logs + peers.iter().filter(|peer| peer.stores_entries()).count();
         condition.has_write_quorum = working_logs > membership.voter_ids().count() / 2;

@@ -32,8 +32,9 @@ const PROBE_PAUSE: Duration = Duration::from_millis(400);
 const SYNC_POLL: Duration = Duration::from_millis(20);
 
 impl Shared {
-    /// Whether a write through this follower has waited too long, although the leader commits promptly.
-    pub(super) fn has_slow_write(&self, now: Instant) -> bool {
+    /// Whether a write through this follower has waited too long, although the leader commits promptly. `is_isolated`
+    /// if no quorum's echo responses arrive, so that the leader cannot confirm that.
+    pub(super) fn has_slow_write(&self, now: Instant, is_isolated: bool) -> bool {
         let waiters = &self.local.machine.waiters;
         let is_light = (1..=WRITES_JUDGED_MAX).contains(&waiters.in_flight())
             && waiters.bytes_in_flight() <= BYTES_JUDGED_MAX;
@@ -43,7 +44,12 @@ impl Shared {
         let Some(leader) = self.leadership.borrow().leader else { return false };
         let Some(prompt) = self.service.peers.prompt_period(leader.0) else { return false };
         let Some(deadline) = waiters.earliest_deadline() else { return false };
-        is_slow(deadline - self.request_timeout, now, prompt, self.latency_unit())
+        let (began, unit) = (deadline - self.request_timeout, self.latency_unit());
+        // The leader is still known, so its appends trickle in: the link is congested, and not cut.
+        if is_isolated {
+            return now >= began + unit.mul_f64(SLOW_AFTER_UNITS);
+        }
+        is_slow(began, now, prompt, unit)
     }
 
     /// The election timeout, and at least a second. Operators raise that timeout where writes take longer.
