@@ -164,7 +164,7 @@ pub async fn full(server: Server) {
     assert!((expected..=expected + 1).contains(&present), "{present} of {expected} are there");
 }
 
-/// A backup whose temporary file would fill the disk is aborted in time, and succeeds once there is free space.
+/// A backup that is twice as large as the free space succeeds, and leaves that space to the writes.
 pub async fn backup_without_space(server: Server) {
     const LEFT_BYTES: u64 = 8 << 20;
     let directory = tempfile::tempdir().unwrap();
@@ -195,9 +195,7 @@ pub async fn backup_without_space(server: Server) {
     while free() > LEFT_BYTES {
         file.write_all(&[1; 1 << 20]).unwrap();
     }
-    let refusal = backup(&client).await.unwrap_err();
-    assert_eq!(refusal.code(), tonic::Code::ResourceExhausted, "{refusal}");
-    assert!(refusal.message().contains("not enough disk space"), "{refusal}");
+    assert!(backup(&client).await.unwrap() > 16_000_000);
     fill(&client, 100).await;
     assert!(!member.log().contains("the disk is full"), "{}", member.log());
     drop(file);

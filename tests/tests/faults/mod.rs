@@ -88,9 +88,5 @@ pub fn add(suite: &mut Suite) {
         cannot_mount(),
         disks::snapshot_without_space,
     );
-    suite.on_ours(
-        "backup_without_disk_space_fails_safely",
-        cannot_mount(),
-        disks::backup_without_space,
-    );
+    suite.on_ours("backup_needs_no_disk_space", cannot_mount(), disks::backup_without_space);
 }
