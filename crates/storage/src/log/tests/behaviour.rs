@@ -167,9 +167,10 @@ fn purged_segments_are_recycled_and_their_stale_records_are_not_seen() {
         wait(|done| log.purge(at(1, from + 10), done)).unwrap();
         assert_eq!(all(&log), records(1, from + 11..from + 20, 100));
     }
-    until("purged files are removed", || log.bytes_on_disk() <= 6 * SEGMENT_BYTES);
+    // `bytes_on_disk` omits the purged files that still wait for the spares' thread, and `close` does not wait for them.
+    until("purged files are recycled or deleted", || fs.paths(".wal").len() <= 3);
+    until("the spares are within their limit", || log.bytes_on_disk() <= 6 * SEGMENT_BYTES);
     log.close();
-    assert!(fs.paths(".wal").len() <= 3, "{:?}", fs.paths(""));
     let (log, state) = open(&fs);
     assert_eq!((state.purged, state.last), (Some(at(1, 790)), Some(at(1, 799))));
     assert_eq!(all(&log), records(1, 791..800, 100));
