@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
 
+use crate::refusals::SocketAddresses;
 use crate::{HandshakeError, PeerCertificate, Server, Stream};
 
 /// Every TLS connection begins with a record of this type (RFC 8446, section 5.1), and no HTTP
@@ -64,6 +65,20 @@ pub struct AcceptedConnection<S> {
     pub peer: Option<PeerCertificate>,
 }
 
+/// The result of [`AcceptPolicy::screen`].
+#[derive(Debug)]
+pub enum Screened<S> {
+    /// The connection has passed every check.
+    Accepted(AcceptedConnection<S>),
+    /// The client holds the key of a certificate that would be accepted if it were not revoked.
+    Revoked {
+        /// The connection, on which no request may be served.
+        stream: Stream<S>,
+        /// The error that [`AcceptPolicy::enter`] would have returned.
+        reason: HandshakeError,
+    },
+}
+
 /// Why a connection was rejected.
 #[derive(Debug, thiserror::Error)]
 pub enum AcceptError {
@@ -117,39 +132,77 @@ impl AcceptPolicy {
     /// [`AcceptError`]; the connection is closed.
     pub async fn enter<S: Peek>(&self, stream: S) -> Result<AcceptedConnection<S>, AcceptError> {
         let ends = stream.ends();
-        let entered = self.look(stream).await;
-        if let Err(why) = &entered {
-            self.count_refused();
-            match (&self.tls, why) {
-                (None, _)
-                | (_, AcceptError::Ended(_) | AcceptError::Handshake(HandshakeError::Lost(_))) => {
-                    tracing::debug!(?ends, %why, "connection closed before any data was received");
-                }
-                (Some(server), _) => server.refusals().tell(ends, why),
-            }
-        }
-        entered
+        self.accept(stream).await.inspect_err(|why| self.record_rejection(ends, why))
     }
 
-    async fn look<S: Peek>(&self, stream: S) -> Result<AcceptedConnection<S>, AcceptError> {
-        let Some(server) = &self.tls else {
-            return Ok(AcceptedConnection { stream: Stream::Plain(stream), peer: None });
+    /// As [`Self::enter`], but keeps the connection of a revoked certificate open, so that its holder can be told why it
+    /// is rejected. That rejection is counted and logged like any other.
+    ///
+    /// # Errors
+    /// As [`Self::enter`], for every other fault.
+    pub async fn screen<S: Peek>(&self, stream: S) -> Result<Screened<S>, AcceptError> {
+        let ends = stream.ends();
+        let screened = match self.detect(stream).await {
+            Ok(Protocol::Plain(connection)) => Ok(Screened::Accepted(connection)),
+            Ok(Protocol::Tls(server, stream)) => {
+                server.screen(stream).await.map_err(AcceptError::Handshake)
+            }
+            Err(why) => Err(why),
         };
-        let end = || io::Error::from(io::ErrorKind::UnexpectedEof);
-        let first = stream.first_byte().await?.ok_or_else(end)?;
-        if first == TLS_FIRST_BYTE {
-            let accepted = match self.negotiates_http2 {
-                true => server.accept(stream).await?,
-                false => Box::pin(server.accept_http1(stream)).await?,
-            };
-            return Ok(AcceptedConnection { stream: accepted.stream.into(), peer: accepted.peer });
+        match &screened {
+            Ok(Screened::Accepted(_)) => {}
+            Ok(Screened::Revoked { reason, .. }) => {
+                self.record_rejection(ends, &AcceptError::Handshake(reason.clone()));
+            }
+            Err(why) => self.record_rejection(ends, why),
         }
-        if self.takes_plain {
-            return Ok(AcceptedConnection { stream: Stream::Plain(stream), peer: None });
-        }
-        reject_plaintext(stream).await;
-        Err(AcceptError::Plain)
+        screened
     }
+
+    fn record_rejection(&self, ends: SocketAddresses, why: &AcceptError) {
+        self.count_refused();
+        match (&self.tls, why) {
+            (None, _)
+            | (_, AcceptError::Ended(_) | AcceptError::Handshake(HandshakeError::Lost(_))) => {
+                tracing::debug!(?ends, %why, "connection closed before any data was received");
+            }
+            (Some(server), _) => server.refusals().tell(ends, why),
+        }
+    }
+
+    async fn accept<S: Peek>(&self, stream: S) -> Result<AcceptedConnection<S>, AcceptError> {
+        let (server, stream) = match self.detect(stream).await? {
+            Protocol::Plain(connection) => return Ok(connection),
+            Protocol::Tls(server, stream) => (server, stream),
+        };
+        let accepted = if self.negotiates_http2 {
+            server.accept(stream).await?
+        } else {
+            Box::pin(server.accept_http1(stream)).await?
+        };
+        Ok(AcceptedConnection { stream: accepted.stream.into(), peer: accepted.peer })
+    }
+
+    async fn detect<S: Peek>(&self, stream: S) -> Result<Protocol<'_, S>, AcceptError> {
+        if let Some(server) = &self.tls {
+            let end = || io::Error::from(io::ErrorKind::UnexpectedEof);
+            let first = stream.first_byte().await?.ok_or_else(end)?;
+            if first == TLS_FIRST_BYTE {
+                return Ok(Protocol::Tls(server, stream));
+            }
+            if !self.takes_plain {
+                reject_plaintext(stream).await;
+                return Err(AcceptError::Plain);
+            }
+        }
+        Ok(Protocol::Plain(AcceptedConnection { stream: Stream::Plain(stream), peer: None }))
+    }
+}
+
+/// What a connection's first byte announces.
+enum Protocol<'a, S> {
+    Plain(AcceptedConnection<S>),
+    Tls(&'a Server, S),
 }
 
 /// Rejects a plaintext connection. HTTP/1 clients get a response that says to use TLS; others are just disconnected.

@@ -73,7 +73,9 @@ mod verifier;
 mod watch;
 
 #[cfg(feature = "connections")]
-pub use accept_policy::{AcceptError, AcceptPolicy, AcceptedConnection, Peek, TLS_FIRST_BYTE};
+pub use accept_policy::{
+    AcceptError, AcceptPolicy, AcceptedConnection, Peek, Screened, TLS_FIRST_BYTE,
+};
 #[cfg(feature = "connections")]
 pub use cipher::CipherSuite;
 #[cfg(feature = "connections")]

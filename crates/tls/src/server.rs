@@ -11,14 +11,16 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::TlsAcceptor;
 
 use crate::contents::{Checksum, Contents};
+use crate::crl::Revoked;
+use crate::facts::subject;
 use crate::handshake::within;
 use crate::identity::Identity;
 use crate::policy::Alpn;
 use crate::refusals::RejectionLog;
 use crate::verifier::Verifier;
 use crate::{
-    Error, Expiry, HandshakeError, PeerCertificate, Policy, Reloaded, ServerStream,
-    TrustedCertificate, sources,
+    AcceptedConnection, Error, Expiry, HandshakeError, PeerCertificate, Policy, Reloaded, Screened,
+    ServerStream, TrustedCertificate, sources,
 };
 
 /// A TLS server's files and client authentication mode. The files can be reloaded at run time.
@@ -74,6 +76,9 @@ struct Shared {
 #[derive(Debug)]
 struct Loaded {
     config: Arc<ServerConfig>,
+    /// For [`Server::screen`], which checks `revoked` after the handshake.
+    config_without_crl: Arc<ServerConfig>,
+    revoked: Arc<Revoked>,
     expiry: Expiry,
     trusted: Vec<TrustedCertificate>,
     sum: Checksum,
@@ -132,6 +137,26 @@ impl Server {
         let mut config = ServerConfig::clone(&self.0.loaded.read().config);
         config.alpn_protocols.retain(|name| name != Alpn::H2.name());
         self.accept_with(Arc::new(config), stream).await
+    }
+
+    /// As [`Server::accept`], but completes the handshake with a client whose only fault is a revoked certificate.
+    pub(crate) async fn screen<S>(&self, stream: S) -> Result<Screened<S>, HandshakeError>
+    where
+        S: AsyncRead + AsyncWrite + Unpin,
+    {
+        let (config, revoked) = {
+            let loaded = self.0.loaded.read();
+            (loaded.config_without_crl.clone(), loaded.revoked.clone())
+        };
+        let Accepted { stream, peer, .. } = self.accept_with(config, stream).await?;
+        let chain = stream.get_ref().1.peer_certificates().unwrap_or_default();
+        if let Err(why) = revoked.check(chain.iter().map(AsRef::as_ref)) {
+            self.0.refused.fetch_add(1, Ordering::Relaxed);
+            let subject = chain.first().and_then(|leaf| subject(leaf));
+            let reason = HandshakeError::Certificate { why, subject };
+            return Ok(Screened::Revoked { stream: stream.into(), reason });
+        }
+        Ok(Screened::Accepted(AcceptedConnection { stream: stream.into(), peer }))
     }
 
     async fn accept_with<S>(
@@ -198,6 +223,22 @@ fn load(files: &ServerFiles, policy: &Policy) -> Result<Loaded, Error> {
     let ca = verifier.as_ref().and_then(|verifier| verifier.not_after());
     let trusted = files.client_ca.as_ref().and(verifier.as_ref()).map(Verifier::trusted);
     let trusted = trusted.unwrap_or_default();
+    let (verifier_without_crl, revoked) = verifier.as_ref().map(Verifier::split_off_crl).unzip();
+    Ok(Loaded {
+        config: configure(&identity, verifier, policy)?,
+        config_without_crl: configure(&identity, verifier_without_crl, policy)?,
+        revoked: revoked.unwrap_or_default(),
+        expiry: Expiry { leaf: Some(identity.not_after), ca },
+        trusted,
+        sum: contents.sum(),
+    })
+}
+
+fn configure(
+    identity: &Identity,
+    verifier: Option<Verifier>,
+    policy: &Policy,
+) -> Result<Arc<ServerConfig>, Error> {
     let is_asking = verifier.is_some();
     let builder = ServerConfig::builder_with_provider(policy.provider())
         .with_protocol_versions(&policy.versions())
@@ -210,7 +251,7 @@ fn load(files: &ServerFiles, policy: &Policy) -> Result<Loaded, Error> {
         Some(verifier) => builder.with_client_cert_verifier(Arc::new(verifier)),
         None => builder.with_no_client_auth(),
     };
-    let mut config = builder.with_cert_resolver(identity.shown);
+    let mut config = builder.with_cert_resolver(identity.shown.clone());
     config.alpn_protocols = policy.alpn_names();
     if is_asking {
         // A resumed session reuses the original client certificate without verifying it again, which would admit a
@@ -218,8 +259,7 @@ fn load(files: &ServerFiles, policy: &Policy) -> Result<Loaded, Error> {
         config.session_storage = Arc::new(NoServerSessionStorage {});
         config.send_tls13_tickets = 0;
     }
-    let expiry = Expiry { leaf: Some(identity.not_after), ca };
-    Ok(Loaded { config: Arc::new(config), expiry, trusted, sum: contents.sum() })
+    Ok(Arc::new(config))
 }
 
 fn verifier(

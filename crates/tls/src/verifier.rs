@@ -22,18 +22,18 @@ use crate::trust::{Trust, Untrusted};
 use crate::{Policy, TrustedCertificate};
 
 /// Verifies either client certificates or server certificates.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Verifier {
     /// `None` accepts any certificate (`skip_verify`).
-    trust: Option<Trust>,
-    revoked: Revoked,
+    trust: Option<Arc<Trust>>,
+    revoked: Arc<Revoked>,
     allowed: Allowed,
     is_mandatory: bool,
     hints: Vec<DistinguishedName>,
 }
 
 /// The names that the policy allows in a verified certificate.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 enum Allowed {
     Everybody,
     CommonNames(Vec<String>),
@@ -59,22 +59,28 @@ impl Verifier {
         policy: &Policy,
         is_mandatory: bool,
     ) -> Result<Self, crate::Error> {
+        let (trust, revoked) = (trust.map(Arc::new), Arc::new(revoked));
         Ok(Self { trust, revoked, allowed: Allowed::new(policy)?, is_mandatory, hints: Vec::new() })
+    }
+
+    /// A verifier with every check but the CRL, and the CRL that its caller must then check.
+    pub(crate) fn split_off_crl(&self) -> (Self, Arc<Revoked>) {
+        (Self { revoked: Arc::default(), ..self.clone() }, self.revoked.clone())
     }
 
     /// Sends clients the names of the trusted CAs, so that a client with several certificates can choose.
     pub(crate) fn with_hints(mut self) -> Self {
-        let subjects = self.trust.iter().flat_map(Trust::subjects);
+        let subjects = self.trust.iter().flat_map(|trust| trust.subjects());
         self.hints = subjects.map(DistinguishedName::in_sequence).collect();
         self
     }
 
     pub(crate) fn trusted(&self) -> Vec<TrustedCertificate> {
-        self.trust.as_ref().map(Trust::list).unwrap_or_default()
+        self.trust.as_deref().map(Trust::list).unwrap_or_default()
     }
 
     pub(crate) fn not_after(&self) -> Option<i64> {
-        self.trust.as_ref().and_then(Trust::not_after)
+        self.trust.as_deref().and_then(Trust::not_after)
     }
 
     fn verify(

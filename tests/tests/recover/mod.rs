@@ -7,6 +7,7 @@ mod lost;
 mod old_data;
 mod program;
 mod restored;
+mod revoked;
 mod secured;
 
 use quorate_tests::Suite;
@@ -28,4 +29,7 @@ pub fn add(suite: &mut Suite) {
     suite.on_ours("healthy_cluster_is_not_recovered", None, edge_cases::not_lost);
     suite.on_ours("a_learner_may_be_the_survivor", None, edge_cases::learner);
     suite.on_ours("peers_are_queried_over_tls", None, secured::over_tls);
+    suite.on_ours("revoked_quorum_learns_of_the_recovery", None, revoked::from_a_member);
+    suite.on_ours("revoked_quorum_learns_of_the_recovery_from_a_seed", None, revoked::from_a_seed);
+    suite.on_ours("revoked_member_learns_only_of_its_removal", None, revoked::removal);
 }

@@ -50,7 +50,7 @@ pub(crate) use leader_loop::run_leader_loop;
 pub use leave::{LeaveError, RemoveError};
 pub(crate) use leave::{RemovalReply, RemovalRequest};
 pub(crate) use moves::{AddressAnnouncement, AnnounceReply, announce_addresses};
-pub(crate) use removal_check::ask_seeds_when_forgotten;
+pub(crate) use removal_check::{ask_seeds_for_successor, ask_seeds_when_forgotten};
 pub(crate) use report::VoterReport;
 pub(crate) use slow_leader::SlowSyncs;
 pub(crate) use stability_timer::StabilityTimer;

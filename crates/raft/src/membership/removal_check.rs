@@ -11,7 +11,7 @@ use crate::consensus::Shared;
 use crate::model::seeds::SeedSource;
 use crate::model::stop_reason::StopReason;
 use crate::model::url::PeerAddress;
-use crate::peer::{BootstrapStatus, Discovered, InitialMemberIdentity, discover_as};
+use crate::peer::{BootstrapStatus, Discovered, InitialMemberIdentity, discover_as, successor_at};
 use storage::KnownCluster;
 
 /// Pause between two rounds of queries to the seeds.
@@ -59,6 +59,34 @@ pub(crate) async fn ask_seeds_when_forgotten(shared: Arc<Shared>, seeds: SeedSou
             }
             return;
         }
+    }
+}
+
+/// Asks the seeds for a recovery while any member is silent, and so at every start. A quorum of a superseded cluster
+/// has a leader, and misses only the survivor. The members' own addresses are left out, because raft dials them.
+pub(crate) async fn ask_seeds_for_successor(shared: Arc<Shared>, seeds: SeedSource) {
+    let local = &shared.local;
+    let is_silent = |member: u64| {
+        member != local.member
+            && local.last_heard(member).is_none_or(|silence| silence > 2 * shared.election_timeout)
+    };
+    loop {
+        let members = shared.members();
+        // After a crash, no membership may be applied yet.
+        if members.is_empty() || members.iter().any(|member| is_silent(member.id.0)) {
+            let mut urls = host::task::blocking(|| seeds());
+            urls.retain(|url| !members.iter().any(|member| member.peer_urls.contains(url)));
+            let addresses = urls.iter().filter_map(|url| PeerAddress::parse(url)).take(SEEDS_MAX);
+            // Each response takes effect at once: an election must not overtake it while another seed times out.
+            let requests = addresses.map(|address| async move {
+                if let Some(cluster) = successor_at(&local.dialer, &address, local.cluster).await {
+                    let peer_urls = vec![address.to_string()];
+                    local.record_successor(KnownCluster { cluster, peer_urls });
+                }
+            });
+            join_all(requests).await;
+        }
+        tokio::time::sleep(ASK_PAUSE).await;
     }
 }
 

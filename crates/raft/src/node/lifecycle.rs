@@ -38,8 +38,8 @@ use crate::consensus::watchdog::watch_disk;
 use crate::membership::Controller;
 use crate::membership::tasks;
 use crate::membership::{
-    MoveHold, SlowSyncs, announce_addresses, ask_seeds_when_forgotten, run_leader_loop,
-    watch_first_sync,
+    MoveHold, SlowSyncs, announce_addresses, ask_seeds_for_successor, ask_seeds_when_forgotten,
+    run_leader_loop, watch_first_sync,
 };
 use crate::model::hooks::Hooks;
 use crate::model::participation::Restriction;
@@ -169,6 +169,7 @@ impl Node {
             tasks.spawn_boxed(note_peers(shared.clone()));
             tasks.spawn_boxed(run_leader_loop(controller.clone()));
             tasks.spawn_boxed(ask_seeds_when_forgotten(shared.clone(), join.seeds.clone()));
+            tasks.spawn_boxed(ask_seeds_for_successor(shared.clone(), join.seeds.clone()));
             tasks.spawn_boxed(watch_first_sync(controller.clone(), join.seeds));
         }
         if let Some(monitor) = monitor {

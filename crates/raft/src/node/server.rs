@@ -31,7 +31,7 @@ use crate::peer::Stream;
 use crate::peer::connection::written;
 use crate::peer::frame::{self, Frame, Kind, PREFACE};
 use crate::peer::halves::{ReadHalf, WriteHalf, split};
-use crate::peer::listener::{ConnectionChecks, first_frame};
+use crate::peer::listener::{Caller, ConnectionChecks, first_frame};
 use crate::peer::message as wire;
 use crate::peer::message::{HandshakeRejection, Hello, Method};
 use crate::peer::opening::OpenedConnection;
@@ -101,7 +101,12 @@ async fn exchange(
     place: HandshakeSlot,
 ) -> io::Result<()> {
     let opening = async {
-        let mut stream = connection_checks.enter(stream).await?;
+        let mut stream = match connection_checks.enter(stream).await? {
+            Caller::Accepted(stream) => stream,
+            Caller::Rejected(caller) => {
+                return Err(caller.refuse(Some(&*controller.shared.local)).await);
+            }
+        };
         let opened = open(&controller.shared, &mut stream).await?;
         io::Result::Ok((stream, opened))
     };

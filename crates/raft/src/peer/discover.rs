@@ -12,6 +12,7 @@ use tokio::io::AsyncWriteExt;
 
 use super::dial::Dialer;
 use super::frame::{self, Frame, Kind, PREFACE};
+use super::message::HandshakeRejection;
 use super::presence::{Presence, TAG};
 use crate::model::codec::{DecodeError, Wire};
 use crate::model::url::PeerAddress;
@@ -275,8 +276,39 @@ pub(crate) async fn ask(
     payload: Bytes,
     limit: Duration,
 ) -> io::Result<Bytes> {
-    let asked = tokio::time::timeout(limit, exchange(dialer, address, kind, payload)).await;
-    asked.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
+    let mut response =
+        tokio::time::timeout(limit, exchange(dialer, address, kind, payload)).await??;
+    match response.kind {
+        Kind::Reply => Ok(response.payload),
+        Kind::Refused => {
+            let refusal =
+                HandshakeRejection::parse(&mut response.payload).map_err(io::Error::other)?;
+            Err(io::Error::new(io::ErrorKind::PermissionDenied, refusal.text))
+        }
+        _ => Err(io::Error::new(
+            io::ErrorKind::InvalidData,
+            "unexpected frame instead of a response",
+        )),
+    }
+}
+
+/// The ID of the cluster at `address`, if it responds and supersedes `cluster`. A caller with a revoked certificate is
+/// told that too.
+pub(crate) async fn successor_at(
+    dialer: &Dialer,
+    address: &PeerAddress,
+    cluster: u64,
+) -> Option<u64> {
+    let asking = exchange(dialer, address, Kind::Discover, cluster.to_bytes());
+    let mut response = tokio::time::timeout(ANSWER_TIMEOUT, asking).await.ok()?.ok()?;
+    match response.kind {
+        Kind::Reply => {
+            let found = Discovered::parse(&mut response.payload).ok()?;
+            found.lineage.is_recovered_from(cluster).then_some(found.cluster)
+        }
+        Kind::Refused => HandshakeRejection::parse(&mut response.payload).ok()?.successor_cluster,
+        _ => None,
+    }
 }
 
 async fn exchange(
@@ -284,19 +316,9 @@ async fn exchange(
     address: &PeerAddress,
     kind: Kind,
     payload: Bytes,
-) -> io::Result<Bytes> {
-    let connecting = tokio::time::timeout(CONNECT_TIMEOUT, dialer.connect(address)).await;
-    let mut stream = connecting.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))?;
+) -> io::Result<Frame> {
+    let mut stream = tokio::time::timeout(CONNECT_TIMEOUT, dialer.connect(address)).await??;
     stream.write_all(PREFACE).await?;
     frame::write(&mut stream, &Frame::new(kind, 0, payload)).await?;
-    let answer = frame::read(&mut stream)
-        .await?
-        .ok_or_else(|| io::Error::from(io::ErrorKind::ConnectionReset))?;
-    if answer.kind != Kind::Reply {
-        return Err(io::Error::new(
-            io::ErrorKind::InvalidData,
-            "unexpected frame instead of a response",
-        ));
-    }
-    Ok(answer.payload)
+    frame::read(&mut stream).await?.ok_or_else(|| io::ErrorKind::ConnectionReset.into())
 }

@@ -18,7 +18,7 @@ use transport::socket::Socket;
 
 use super::discover::{BootstrapStatus, Discovered, InitialMemberIdentity, Responder};
 use super::frame::{self, Frame, Kind, PREFACE};
-use super::listener::{ConnectionChecks, first_frame};
+use super::listener::{Caller, ConnectionChecks, first_frame};
 use super::message::Hello;
 use super::presence::{Presence, TAG};
 use crate::model::codec::Wire;
@@ -144,7 +144,10 @@ impl DiscoveryServer {
     }
 
     async fn answer(&self, connection_checks: &ConnectionChecks, stream: Socket) -> io::Result<()> {
-        let mut stream = connection_checks.enter(stream).await?;
+        let mut stream = match connection_checks.enter(stream).await? {
+            Caller::Accepted(stream) => stream,
+            Caller::Rejected(caller) => return Err(caller.refuse(None).await),
+        };
         let mut preface = [0; PREFACE.len()];
         stream.read_exact(&mut preface).await?;
         if &preface != PREFACE {

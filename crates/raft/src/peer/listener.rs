@@ -6,11 +6,12 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use tls::AcceptPolicy;
+use tls::{AcceptPolicy, Screened};
 use transport::socket::{Listening, Socket};
 
 use super::frame::{self, Frame};
 use super::origin;
+use super::rejected_caller::RejectedCaller;
 use super::socket::Stream;
 
 /// Maximum size of the first frame; the largest join request is far smaller. Any client may send one, on every
@@ -46,6 +47,12 @@ impl PeerListener {
 /// Returns every host name of an address; none if the lookup fails.
 pub type ReverseLookup = fn(std::net::IpAddr) -> futures::future::BoxFuture<'static, Vec<String>>;
 
+/// The result of the [`ConnectionChecks`].
+pub(crate) enum Caller {
+    Accepted(Stream),
+    Rejected(RejectedCaller),
+}
+
 /// The TLS and SAN checks that a connection passes before its first byte is read.
 #[derive(Clone)]
 pub(crate) struct ConnectionChecks {
@@ -60,21 +67,26 @@ impl ConnectionChecks {
         Self { door, origin_check, complained: Arc::default() }
     }
 
-    pub(crate) async fn enter(&self, stream: Socket) -> io::Result<Stream> {
+    pub(crate) async fn enter(&self, stream: Socket) -> io::Result<Caller> {
         let from = super::socket::prepare(&stream)?;
-        let entered = self.door.enter(stream).await.map_err(io::Error::other)?;
+        let entered = match self.door.screen(stream).await.map_err(io::Error::other)? {
+            Screened::Accepted(entered) => entered,
+            Screened::Revoked { stream, reason } => {
+                return Ok(Caller::Rejected(RejectedCaller::new(stream, reason.to_string())));
+            }
+        };
         if let (Some(certificate), Some(from), Some(names_of)) =
             (entered.peer, from, self.origin_check)
             && let Err(reason) = origin::check(&certificate, from, names_of).await
         {
             self.door.count_refused();
             self.warn_once(from, &reason);
-            return Err(io::Error::new(io::ErrorKind::PermissionDenied, reason));
+            return Ok(Caller::Rejected(RejectedCaller::new(entered.stream, reason)));
         }
-        Ok(entered.stream)
+        Ok(Caller::Accepted(entered.stream))
     }
 
-    /// Logs a rejection here, because the peer only sees its connection closed.
+    /// Logs the first rejection of each address.
     fn warn_once(&self, from: IpAddr, reason: &str) {
         let mut complained = self.complained.lock();
         if complained.len() < WARNINGS_MAX && complained.insert(from) {

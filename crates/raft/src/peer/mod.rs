@@ -24,6 +24,7 @@ mod path;
 mod pool;
 pub(crate) mod presence;
 pub(crate) mod recall;
+mod rejected_caller;
 pub(crate) mod releases;
 mod resolver;
 pub(crate) mod snapshot_space;
@@ -38,7 +39,7 @@ pub use discover::DiscoverError;
 pub(crate) use discover::Responder;
 pub(crate) use discover::{
     BootstrapStatus, Discovered, DiscoveredMember, InitialMemberIdentity, ask, discover,
-    discover_as, discover_at, survey,
+    discover_as, discover_at, successor_at, survey,
 };
 pub(crate) use discovery_server::DiscoveryServer;
 pub use forks::ForkStatus;

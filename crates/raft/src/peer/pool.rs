@@ -269,34 +269,22 @@ impl LocalMember {
     /// pin is made durable before any message from the peer is processed.
     pub(crate) fn check_peer(&self, hello: &Hello) -> Result<(), HandshakeRejection> {
         let refuse =
-            |removed, text| Err(HandshakeRejection { removed, text, successor_cluster: None });
+            |text| Err(HandshakeRejection { removed: false, text, successor_cluster: None });
+        // Before the other checks: every member that the peer knows may have been replaced since.
+        if let Some(notice) = self.end_of_membership(hello) {
+            return Err(notice);
+        }
         if hello.cluster != self.cluster {
             let (theirs, ours) = (hello.cluster, self.cluster);
-            if self.machine.membership.read().lineage.is_recovered_from(theirs) {
-                let text = format!("cluster {theirs:x} was recovered and is now cluster {ours:x}");
-                return Err(HandshakeRejection {
-                    removed: true,
-                    text,
-                    successor_cluster: Some(ours),
-                });
-            }
-            return refuse(
-                false,
-                format!("cluster ID mismatch: cluster {theirs:x} is not our cluster {ours:x}"),
-            );
-        }
-        // Before the next check: every member that the peer knows may have been replaced since its removal.
-        if self.machine.is_removed(hello.from) {
-            return refuse(true, format!("member {:x} was removed from the cluster", hello.from));
+            return refuse(format!(
+                "cluster ID mismatch: cluster {theirs:x} is not our cluster {ours:x}"
+            ));
         }
         if hello.to != self.member {
             let (wanted, ours) = (hello.to, self.member);
-            return refuse(
-                false,
-                format!(
-                    "member ID mismatch: the request is for member {wanted:x}, but this is member {ours:x}"
-                ),
-            );
+            return refuse(format!(
+                "member ID mismatch: the request is for member {wanted:x}, but this is member {ours:x}"
+            ));
         }
         let member = MemberId(hello.from);
         if let Some(pinned) = self.recorded_incarnation(hello.from) {
@@ -305,7 +293,7 @@ impl LocalMember {
                 return Ok(());
             }
             let mismatch = PinMismatch::Different { member, pinned, offered };
-            return refuse(false, format!("member {:x}: {mismatch}", hello.from));
+            return refuse(format!("member {:x}: {mismatch}", hello.from));
         }
         let is_new = self.data_dir.pinned(member).is_none();
         self.data_dir.pin(member, hello.incarnation).map_err(|error| HandshakeRejection {
@@ -318,6 +306,28 @@ impl LocalMember {
             self.machine.members_to_tend.notify_one();
         }
         Ok(())
+    }
+
+    /// The notice for a peer that was removed, or whose cluster was recovered without it.
+    pub(super) fn end_of_membership(&self, hello: &Hello) -> Option<HandshakeRejection> {
+        if hello.cluster != self.cluster {
+            return self.recovery_notice(hello.cluster);
+        }
+        if self.machine.is_removed(hello.from) {
+            let text = format!("member {:x} was removed from the cluster", hello.from);
+            return Some(HandshakeRejection { removed: true, text, successor_cluster: None });
+        }
+        None
+    }
+
+    /// The notice for a member of the cluster `theirs`, if this cluster supersedes that cluster.
+    pub(super) fn recovery_notice(&self, theirs: u64) -> Option<HandshakeRejection> {
+        let ours = self.cluster;
+        if theirs != ours && self.machine.membership.read().lineage.is_recovered_from(theirs) {
+            let text = format!("cluster {theirs:x} was recovered and is now cluster {ours:x}");
+            return Some(HandshakeRejection { removed: true, text, successor_cluster: Some(ours) });
+        }
+        None
     }
 
     /// Handles a removal notice from a peer, with the same effect as applying the removal from the log.

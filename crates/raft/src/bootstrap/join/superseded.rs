@@ -37,8 +37,8 @@ impl JoinProcedure<'_> {
         }
         Ok(RoundOutcome::after(
             "the cluster was recovered without this member, and no member of the recovered cluster answers; \
-             this member keeps its data. Start that cluster; if it is permanently lost, stop this member and \
-             run quorate recover"
+             this member keeps its data. Start that cluster, or replace this member's certificate if it was \
+             revoked. If that cluster is permanently lost, stop this member and run quorate recover"
                 .to_owned(),
         ))
     }
