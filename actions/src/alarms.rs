@@ -31,9 +31,10 @@ pub(crate) fn alarm_disarm(unit: &Unit, _parameters: &Parameters) -> Outcome {
     if !alarms.is_empty() {
         refresh(unit);
     }
-    let output = match alarms.is_empty() {
-        true => "no alarms were raised".to_owned(),
-        false => format!("disarmed:\n{}", text(&alarms)),
+    let output = if alarms.is_empty() {
+        "no alarms were raised".to_owned()
+    } else {
+        format!("disarmed:\n{}", text(&alarms))
     };
     Ok(results([("output", output), ("disarmed", alarms.len().to_string())]))
 }

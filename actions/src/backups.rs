@@ -196,11 +196,10 @@ fn source(parameters: &Parameters) -> Result<RestoreSource, Failure> {
             ));
         }
     };
-    match skips_hash_check {
-        true => {
-            Err(Failure::new("parameter skip-hash-check applies only to a snapshot: remove it"))
-        }
-        false => Ok(RestoreSource::Backup(point)),
+    if skips_hash_check {
+        Err(Failure::new("parameter skip-hash-check applies only to a snapshot: remove it"))
+    } else {
+        Ok(RestoreSource::Backup(point))
     }
 }
 

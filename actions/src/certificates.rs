@@ -23,12 +23,13 @@ pub(crate) fn renew_certificates(unit: &Unit, parameters: &Parameters) -> Outcom
         CredentialStore { is_renewal_asked: true, is_new_authority_asked, ..before.clone() };
     asked.write(&path).map_err(Error::from)?;
     hooks::reconcile(unit)?;
-    let (state, output) = match read()?.active(MEMBER) == before.active(MEMBER) {
-        false => ("renewed", "this unit uses its new certificates"),
-        true => (
+    let (state, output) = if read()?.active(MEMBER) == before.active(MEMBER) {
+        (
             "requested",
             "new certificates requested; the unit will use them as soon as they are issued",
-        ),
+        )
+    } else {
+        ("renewed", "this unit uses its new certificates")
     };
     Ok(results([("output", output.to_owned()), ("state", state.to_owned())]))
 }

@@ -52,9 +52,10 @@ pub(crate) fn package_client_credentials(unit: &Unit, _parameters: &Parameters) 
 /// The archive goes into the home directory of the user that `juju scp` logs in as, or else into a directory owned by
 /// root.
 fn archive_path(unit: &Unit) -> PathBuf {
-    match unit.paths.operator_home().is_dir() {
-        true => unit.paths.client_archive(),
-        false => unit.paths.charm_state().join(CLIENT_ARCHIVE),
+    if unit.paths.operator_home().is_dir() {
+        unit.paths.client_archive()
+    } else {
+        unit.paths.charm_state().join(CLIENT_ARCHIVE)
     }
 }
 

@@ -101,10 +101,7 @@ fn line(status: &AgentStatus, member: &Member) -> String {
 
 /// The member that returned the status is alive, whatever it knows about the others.
 fn is_alive(status: &AgentStatus, member: &Member) -> Option<bool> {
-    match Some(&member.id) == status.member_id.as_ref() {
-        true => Some(true),
-        false => member.is_alive,
-    }
+    if Some(&member.id) == status.member_id.as_ref() { Some(true) } else { member.is_alive }
 }
 
 #[cfg(test)]

@@ -39,12 +39,13 @@ pub(crate) fn member_list(unit: &Unit, _parameters: &Parameters) -> Outcome {
 
 fn status_with_members(unit: &Unit) -> Result<AgentStatus, Failure> {
     let status = status(unit)?;
-    match status.members.is_empty() {
-        false => Ok(status),
-        true => Err(Failure::new(format!(
+    if status.members.is_empty() {
+        Err(Failure::new(format!(
             "this unit is {} and has no member list yet: run the action on another unit",
             status.state.as_str()
-        ))),
+        )))
+    } else {
+        Ok(status)
     }
 }
 

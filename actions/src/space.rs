@@ -32,9 +32,10 @@ pub(crate) fn compact(unit: &Unit, parameters: &Parameters) -> Outcome {
         answer => answer.map_err(|error| not_compacted(unit, error))?,
     };
     let revision = number(&answer, "revision");
-    let output = match answer["was_compacted"] == true {
-        true => format!("nothing to compact: revision {revision} is already compacted"),
-        false => format!("compacted revision {revision}"),
+    let output = if answer["was_compacted"] == true {
+        format!("nothing to compact: revision {revision} is already compacted")
+    } else {
+        format!("compacted revision {revision}")
     };
     refresh_after_alarm(unit);
     Ok(results([("output", output), ("revision", revision), ("physical", is_physical.to_string())]))

@@ -127,9 +127,10 @@ fn find(directory: &Path, depth: usize, files: &mut Vec<PathBuf>) -> Result<()> 
 fn standard_text(package: &Package) -> Result<String> {
     let licence = package.license.as_deref().unwrap_or_default();
     let offers = |name| licence.replace('/', " OR ").split(" OR ").any(|it| it.trim() == name);
-    let holders = match package.authors.is_empty() {
-        true => format!("the authors of {}", package.name),
-        false => package.authors.join(", "),
+    let holders = if package.authors.is_empty() {
+        format!("the authors of {}", package.name)
+    } else {
+        package.authors.join(", ")
     };
     let terms = if offers("MIT") {
         MIT.to_owned()

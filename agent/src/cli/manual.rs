@@ -139,9 +139,12 @@ fn entry(name: &str, value: &str, help: &str) -> String {
 
 /// Converts help text to troff. Indented lines keep their line breaks.
 fn paragraphs(text: &str) -> String {
-    let each = text.split("\n\n").map(|paragraph| match paragraph.starts_with(' ') {
-        true => format!(".PP\n{}", verbatim(paragraph)),
-        false => format!(".PP\n{}\n", lines(paragraph)),
+    let each = text.split("\n\n").map(|paragraph| {
+        if paragraph.starts_with(' ') {
+            format!(".PP\n{}", verbatim(paragraph))
+        } else {
+            format!(".PP\n{}\n", lines(paragraph))
+        }
     });
     format!("\n{}", each.collect::<String>())
 }

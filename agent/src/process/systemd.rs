@@ -78,9 +78,10 @@ fn extend() {
 /// One line, whatever the reason contains.
 fn line(stage: &Stage) -> String {
     let reason = stage.reason.replace(['\n', '\r'], " ");
-    match reason.is_empty() {
-        true => stage.state.as_str().to_owned(),
-        false => format!("{}: {reason}", stage.state.as_str()),
+    if reason.is_empty() {
+        stage.state.as_str().to_owned()
+    } else {
+        format!("{}: {reason}", stage.state.as_str())
     }
 }
 

@@ -59,9 +59,10 @@ impl WebClient {
             })
         });
         let policy = Policy { alpn: vec![Alpn::Http11], ..Policy::default() };
-        let tls = match files == ClientFiles::default() {
-            true => Client::open(files, policy).map_err(|error| error.to_string()),
-            false => Ok(Client::open(files, policy)?),
+        let tls = if files == ClientFiles::default() {
+            Client::open(files, policy).map_err(|error| error.to_string())
+        } else {
+            Ok(Client::open(files, policy)?)
         };
         Ok(Self { tls, proxy: proxy.transpose()? })
     }
@@ -114,14 +115,14 @@ impl WebClient {
         let connected = connected.map_err(|_| format!("{at} does not accept connections"))?;
         let mut stream = connected.map_err(|error| error.to_string())?;
         // A proxy needs the absolute URL, unless it is tunnelling.
-        let target = match self.proxy.is_some() && !is_secure {
-            true => url.clone(),
-            false => url
-                .path_and_query()
+        let target = if self.proxy.is_some() && !is_secure {
+            url.clone()
+        } else {
+            url.path_and_query()
                 .map(PathAndQuery::as_str)
                 .unwrap_or("/")
                 .parse()
-                .map_err(|error: http::uri::InvalidUri| error.to_string())?,
+                .map_err(|error: http::uri::InvalidUri| error.to_string())?
         };
         let mut request = Request::new(Bytes::from(body.to_owned()));
         *request.headers_mut() = headers;

@@ -34,10 +34,7 @@ impl Service for Routes {
             Port::Http => !is_call(&request),
             Port::Metrics => return Box::pin(page(&self.0, None, request)).await,
         };
-        match is_served {
-            true => handle(self.0, &connection, request).await,
-            false => elsewhere(port),
-        }
+        if is_served { handle(self.0, &connection, request).await } else { elsewhere(port) }
     }
 
     fn shedding(&self) -> watch::Receiver<Shedding> {

@@ -100,9 +100,10 @@ impl WatchPermissions {
 
 impl Permissions for WatchPermissions {
     fn may_watch(&mut self, key: &[u8], range_end: &[u8]) -> Result<(), Error> {
-        let outcome = match self.member.store.auth_is_enabled() {
-            true => self.prove(key, range_end).map(|access| self.access = OnceCell::from(access)),
-            false => Ok(()),
+        let outcome = if self.member.store.auth_is_enabled() {
+            self.prove(key, range_end).map(|access| self.access = OnceCell::from(access))
+        } else {
+            Ok(())
         };
         self.record(key, range_end, &outcome);
         outcome

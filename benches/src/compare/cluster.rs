@@ -341,9 +341,10 @@ impl Member {
 
     fn spawn(&self, server: &Server, processes: &Processes, sync_delay: Duration) -> Result<u32> {
         let log = File::options().create(true).append(true).open(self.log())?;
-        let mut command = match sync_delay.is_zero() {
-            true => Command::new(&server.program),
-            false => slow_disk::command(&server.program, sync_delay),
+        let mut command = if sync_delay.is_zero() {
+            Command::new(&server.program)
+        } else {
+            slow_disk::command(&server.program, sync_delay)
         };
         command.args(&self.arguments);
         // etcd refuses a variable beside its flag.
@@ -351,9 +352,10 @@ impl Member {
             command.env(QUOTA.0, QUOTA.1);
         }
         command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log);
-        match sync_delay.is_zero() {
-            true => processes.spawn(&mut command),
-            false => slow_disk::without_direct_io(|| processes.spawn(&mut command)),
+        if sync_delay.is_zero() {
+            processes.spawn(&mut command)
+        } else {
+            slow_disk::without_direct_io(|| processes.spawn(&mut command))
         }
     }
 }
@@ -374,9 +376,10 @@ fn disk_bytes(path: &Path) -> Result<u64> {
     for entry in fs::read_dir(path)? {
         let entry = entry?;
         let Ok(metadata) = entry.metadata() else { continue }; // renamed meanwhile
-        bytes += match metadata.is_dir() {
-            true => disk_bytes(&entry.path())?,
-            false => metadata.blocks() * BLOCK_BYTES,
+        bytes += if metadata.is_dir() {
+            disk_bytes(&entry.path())?
+        } else {
+            metadata.blocks() * BLOCK_BYTES
         };
     }
     Ok(bytes)

@@ -121,9 +121,10 @@ fn write_figures(text: &mut String, outcome: &Outcome) -> std::fmt::Result {
 fn line<'a>(figure: &Figure, kinds: impl Iterator<Item = &'a ServerKind>) -> String {
     let values = kinds.map(|kind| cell(figure.values.get(kind).copied()));
     let ratio = ratio_cell(figure.ratio());
-    let last = match figure.values.contains_key(&ServerKind::Earlier) {
-        true => format!(" {} |", ratio_cell(figure.ratio_to_earlier())),
-        false => String::new(),
+    let last = if figure.values.contains_key(&ServerKind::Earlier) {
+        format!(" {} |", ratio_cell(figure.ratio_to_earlier()))
+    } else {
+        String::new()
     };
     let (bar, goal) = match figure.bar {
         Some(bar) => (bar.first.to_string(), bar.goal.to_string()),

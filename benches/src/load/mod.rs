@@ -33,10 +33,8 @@ pub fn main() -> anyhow::Result<()> {
     let options = options::Options::parse();
     let workload = options.workload()?;
     let report = options::with_progress(&workload, |edge| run(&workload, edge))?;
-    let text = match options.json() {
-        true => serde_json::to_string(&report)? + "\n",
-        false => report.to_string(),
-    };
+    let text =
+        if options.json() { serde_json::to_string(&report)? + "\n" } else { report.to_string() };
     std::io::stdout().write_all(text.as_bytes())?;
     anyhow::ensure!(report.operations > 0, "no operation succeeded");
     Ok(())

@@ -34,9 +34,10 @@ fn credentials(part: &str, follows_scheme: bool) -> Option<Range<usize>> {
     let mut colons = before.match_indices(':').map(|(at, _)| at);
     let colon = colons.find(|at| !is_port(&before[at + 1..]))?;
     let user = &before[..colon];
-    let is_address = match follows_scheme {
-        true => !user.starts_with('['),
-        false => host.split(':').skip(1).any(|port| port.starts_with(|c: char| c.is_ascii_digit())),
+    let is_address = if follows_scheme {
+        !user.starts_with('[')
+    } else {
+        host.split(':').skip(1).any(|port| port.starts_with(|c: char| c.is_ascii_digit()))
     };
     let start = user.rfind(['"', '=', ',', '(', '[']).map_or(0, |at| at + 1);
     (is_address && !user.contains('/')).then_some(start..before.len())

@@ -38,18 +38,20 @@ pub fn check_head<B>(response: &Response<B>) -> Result<(), CallError> {
     if response.status() != StatusCode::OK {
         return Err(http_error(response.status()));
     }
-    match response.headers().contains_key("grpc-status") {
-        true => check_trailers(response.headers()),
-        false => Ok(()),
+    if response.headers().contains_key("grpc-status") {
+        check_trailers(response.headers())
+    } else {
+        Ok(())
     }
 }
 
 /// Maps the HTTP status 404 to `Unimplemented`, as gRPC does. For methods that a server may lack; for others, a 404
 /// means a wrong endpoint and the next one is tried.
 pub fn not_found_as_unimplemented(error: CallError) -> CallError {
-    match error == http_error(StatusCode::NOT_FOUND) {
-        true => CallError::Status { code: UNIMPLEMENTED, message: error.to_string() },
-        false => error,
+    if error == http_error(StatusCode::NOT_FOUND) {
+        CallError::Status { code: UNIMPLEMENTED, message: error.to_string() }
+    } else {
+        error
     }
 }
 

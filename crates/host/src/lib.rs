@@ -62,8 +62,9 @@ pub fn run_program(command: &mut Command) -> io::Result<Output> {
 
 /// The number of threads that can run at once; at least 1.
 pub fn processors() -> usize {
-    match simulation::is_active() {
-        true => 1,
-        false => std::thread::available_parallelism().map_or(1, usize::from),
+    if simulation::is_active() {
+        1
+    } else {
+        std::thread::available_parallelism().map_or(1, usize::from)
     }
 }

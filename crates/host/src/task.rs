@@ -54,9 +54,10 @@ pub fn spawn_blocking<T: Send + 'static>(
 }
 
 fn spawn_blocking_boxed(work: Box<dyn FnOnce() -> AnyOutput + Send>) -> JoinHandle<AnyOutput> {
-    match simulation::is_active() {
-        true => tokio::spawn(async move { work() }),
-        false => tokio::task::spawn_blocking(work),
+    if simulation::is_active() {
+        tokio::spawn(async move { work() })
+    } else {
+        tokio::task::spawn_blocking(work)
     }
 }
 

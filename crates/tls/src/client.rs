@@ -122,9 +122,10 @@ fn load(files: &ClientFiles, policy: &Policy) -> Result<Loaded, Error> {
         Some((cert, key)) => Some(Identity::read(cert, key, &mut contents)?),
         None => None,
     };
-    let trust = match files.skip_verify {
-        true => None,
-        false => Some(sources::trust(files.ca.as_deref(), &mut contents)?),
+    let trust = if files.skip_verify {
+        None
+    } else {
+        Some(sources::trust(files.ca.as_deref(), &mut contents)?)
     };
     let revoked = sources::revoked(files.crl.as_deref(), &mut contents)?;
     let verifier = Verifier::new(trust, revoked, policy, true)?;

@@ -54,12 +54,11 @@ impl<'a> SessionLease<'a> {
         tokio::pin!(work);
         let outcome = tokio::select! {
             outcome = &mut work => outcome,
-            () = self.ends() => match goes_on {
-                false => Err(Failure::Other(lost.to_owned())),
-                true => {
-                    complain(lost)?;
+            () = self.ends() => if goes_on {
+                complain(lost)?;
                     work.await
-                }
+            } else {
+                Err(Failure::Other(lost.to_owned()))
             },
         };
         // If the revocation fails, the lease expires by itself.

@@ -301,9 +301,10 @@ impl Connection {
 /// Percent-encodes all but the unreserved characters of RFC 3986.
 pub fn encoded(bytes: &[u8]) -> String {
     bytes.iter().fold(String::new(), |mut text, byte| {
-        match byte.is_ascii_alphanumeric() || b"-._~".contains(byte) {
-            true => text.push(char::from(*byte)),
-            false => write!(text, "%{byte:02X}").expect("writing to a string cannot fail"),
+        if byte.is_ascii_alphanumeric() || b"-._~".contains(byte) {
+            text.push(char::from(*byte))
+        } else {
+            write!(text, "%{byte:02X}").expect("writing to a string cannot fail")
         }
         text
     })
@@ -350,9 +351,10 @@ fn cause(error: CallError) -> String {
 
 /// `None` when the future takes longer than `limit`; a limit of zero is no limit.
 async fn within<T>(limit: Duration, future: impl Future<Output = T>) -> Option<T> {
-    match limit.is_zero() {
-        true => Some(future.await),
-        false => tokio::time::timeout(limit, future).await.ok(),
+    if limit.is_zero() {
+        Some(future.await)
+    } else {
+        tokio::time::timeout(limit, future).await.ok()
     }
 }
 

@@ -124,9 +124,10 @@ fn show(response: &UsageResponse) -> String {
     let mut prefixes: Vec<_> =
         response.prefixes.iter().map(|usage| prefix_row(usage, name(usage))).collect();
     if let Some(rest) = response.unprefixed.as_ref().filter(|rest| rest.bytes() > 0) {
-        let label = match response.total.name.is_empty() {
-            true => NO_PREFIX.to_owned(),
-            false => format!("{} (no further prefix)", name(&response.total)),
+        let label = if response.total.name.is_empty() {
+            NO_PREFIX.to_owned()
+        } else {
+            format!("{} (no further prefix)", name(&response.total))
         };
         let position = response.prefixes.partition_point(|it| it.bytes() >= rest.bytes());
         prefixes.insert(position, prefix_row(rest, label));

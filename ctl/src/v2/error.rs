@@ -60,9 +60,10 @@ impl Error {
 
 impl From<Failure> for Error {
     fn from(failure: Failure) -> Self {
-        match failure.should_print() {
-            true => Self::plain(failure),
-            false => Self { code: failure.code(), text: String::new() },
+        if failure.should_print() {
+            Self::plain(failure)
+        } else {
+            Self { code: failure.code(), text: String::new() }
         }
     }
 }

@@ -77,9 +77,10 @@ async fn check(connection: &Connection, member: &MemberInfo) -> Result<bool, Err
             Err(why) => say(format!("failed to check the health of member {id} on {url}: {why}"))?,
         }
     }
-    let why = match client_urls.is_empty() {
-        true => "no available published client urls".to_owned(),
-        false => format!("[{}] are all unreachable", client_urls.join(" ")),
+    let why = if client_urls.is_empty() {
+        "no available published client urls".to_owned()
+    } else {
+        format!("[{}] are all unreachable", client_urls.join(" "))
     };
     say(format!("member {id} is unreachable: {why}"))?;
     Ok(false)

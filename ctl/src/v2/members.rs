@@ -92,11 +92,10 @@ async fn print_list(connection: &mut Connection) -> Result<(), Error> {
     for MemberInfo { id, name, peer_urls, client_urls } in members {
         let (peers, clients, is_leader) =
             (peer_urls.join(","), client_urls.join(","), id == leader.id);
-        say(match name.is_empty() {
-            true => format!("{id}[unstarted]: peerURLs={peers}"),
-            false => format!(
-                "{id}: name={name} peerURLs={peers} clientURLs={clients} isLeader={is_leader}"
-            ),
+        say(if name.is_empty() {
+            format!("{id}[unstarted]: peerURLs={peers}")
+        } else {
+            format!("{id}: name={name} peerURLs={peers} clientURLs={clients} isLeader={is_leader}")
         })?;
     }
     Ok(())

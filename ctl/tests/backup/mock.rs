@@ -341,15 +341,13 @@ impl State {
         let last = names.iter().nth(PAGE_NAMES - 1).filter(|_| names.len() > PAGE_NAMES);
         let next =
             |element| last.map(|last| format!("<{element}>{last}</{element}>")).unwrap_or_default();
-        ok(match is_azure {
-            true => format!(
+        ok(if is_azure {
+            format!(
                 "<EnumerationResults><Blobs>{items}</Blobs>{}</EnumerationResults>",
                 next("NextMarker")
-            ),
-            false => format!(
-                "<ListBucketResult>{items}{}</ListBucketResult>",
-                next("NextContinuationToken")
-            ),
+            )
+        } else {
+            format!("<ListBucketResult>{items}{}</ListBucketResult>", next("NextContinuationToken"))
         })
     }
 }

@@ -22,9 +22,10 @@ pub type Entries = BTreeMap<&'static str, String>;
 /// peer URLs. Under TLS the peer ports accept only members, so client URLs are used.
 pub fn proxy_string(members: &[Member]) -> String {
     let mut urls = members.iter().flat_map(|member| &member.client_urls);
-    match urls.any(|url| url.starts_with("https://")) {
-        true => client_string(members),
-        false => cluster_string(members),
+    if urls.any(|url| url.starts_with("https://")) {
+        client_string(members)
+    } else {
+        cluster_string(members)
     }
 }
 
@@ -80,9 +81,12 @@ pub fn in_space(
     endpoint: &str,
     own: Option<&String>,
 ) -> AgentStatus {
-    let address = |unit: UnitName| match unit == facts.unit {
-        true => own,
-        false => facts.peer.as_ref()?.units.get(&unit)?.get(address_key(endpoint)),
+    let address = |unit: UnitName| {
+        if unit == facts.unit {
+            own
+        } else {
+            facts.peer.as_ref()?.units.get(&unit)?.get(address_key(endpoint))
+        }
     };
     let mut agent = agent.clone();
     for member in &mut agent.members {

@@ -48,9 +48,10 @@ pub fn blocks(text: &str) -> Result<Vec<String>, String> {
         }
     }
     check_between(text, at, text.len())?;
-    match blocks.len() <= BLOCKS_MAX {
-        true => Ok(blocks),
-        false => Err(format!("{} certificates: more than {BLOCKS_MAX}", blocks.len())),
+    if blocks.len() <= BLOCKS_MAX {
+        Ok(blocks)
+    } else {
+        Err(format!("{} certificates: more than {BLOCKS_MAX}", blocks.len()))
     }
 }
 

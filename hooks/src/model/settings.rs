@@ -187,9 +187,10 @@ impl Settings {
 
     /// The unit file line that creates the audit log's directory and makes it writable; empty without an audit log.
     fn logs_line(&self, paths: &Paths) -> String {
-        match self.options.is_audited {
-            true => format!("LogsDirectory={}\n", paths.runtime_directory()),
-            false => String::new(),
+        if self.options.is_audited {
+            format!("LogsDirectory={}\n", paths.runtime_directory())
+        } else {
+            String::new()
         }
     }
 
@@ -197,18 +198,20 @@ impl Settings {
     /// empty without storage.
     fn storage_line(&self, paths: &Paths) -> String {
         let mark = owner_marker(&self.data_dir).display().to_string();
-        match self.data_dir == paths.data() {
-            true => String::new(),
-            false => STORAGE_LINE.replace("@MARK@", &mark),
+        if self.data_dir == paths.data() {
+            String::new()
+        } else {
+            STORAGE_LINE.replace("@MARK@", &mark)
         }
     }
 }
 
 /// Formats a URL, with brackets around an IPv6 address.
 pub fn url(scheme: &str, host: &str, port: u16) -> String {
-    match host.contains(':') && !host.starts_with('[') {
-        true => format!("{scheme}://[{host}]:{port}"),
-        false => format!("{scheme}://{host}:{port}"),
+    if host.contains(':') && !host.starts_with('[') {
+        format!("{scheme}://[{host}]:{port}")
+    } else {
+        format!("{scheme}://{host}:{port}")
     }
 }
 

@@ -19,9 +19,10 @@ fn application(number: u32, pause: Pause, bags: [Bag; 3]) -> Facts {
     let mut facts = Facts { pause: Ok(pause), ..member(number, &others) };
     facts.stored.running = Some(Generation { release: "old".into(), ..Generation::default() });
     for (unit, bag) in [0, 9, 10].into_iter().zip(bags) {
-        match unit == number {
-            true => facts.peer.as_mut().unwrap().own = entries(bag),
-            false => set_bag(&mut facts, &format!("etcd/{unit}"), bag),
+        if unit == number {
+            facts.peer.as_mut().unwrap().own = entries(bag)
+        } else {
+            set_bag(&mut facts, &format!("etcd/{unit}"), bag)
         }
     }
     facts

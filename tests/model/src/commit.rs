@@ -54,12 +54,13 @@ pub(crate) fn flush(state: &mut State, mut context: Context) -> Result<(), Strin
 }
 
 fn check_leader(state: &State, unit: &str) -> Result<(), String> {
-    match state.is_leader(unit) {
-        true => Ok(()),
-        false => Err(format!(
+    if state.is_leader(unit) {
+        Ok(())
+    } else {
+        Err(format!(
             "committing requested changes failed: \"{unit}\" is not leader of \"{}\"",
             app_of(unit)
-        )),
+        ))
     }
 }
 
@@ -81,9 +82,10 @@ fn check_secret(state: &State, context: &Context, change: &SecretChange) -> Resu
             }
             let mut labels =
                 state.secrets.values().filter(|one| one.owner == *owner).map(|one| &one.label);
-            match !new.label.is_empty() && labels.any(|label| *label == new.label) {
-                true => Err(format!("secret with label \"{}\" already exists", new.label)),
-                false => Ok(()),
+            if !new.label.is_empty() && labels.any(|label| *label == new.label) {
+                Err(format!("secret with label \"{}\" already exists", new.label))
+            } else {
+                Ok(())
             }
         }
         SecretChange::Grant(_, relation, _)

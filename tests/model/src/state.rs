@@ -291,9 +291,10 @@ impl State {
 
     /// The UUID of the model that an application or unit is in.
     pub(crate) fn model_of(&self, entity: &str) -> &str {
-        match self.remote_apps.contains(app_of(entity)) {
-            true => "00000000-0000-4000-9000-000000000002",
-            false => &self.model_uuid,
+        if self.remote_apps.contains(app_of(entity)) {
+            "00000000-0000-4000-9000-000000000002"
+        } else {
+            &self.model_uuid
         }
     }
 

@@ -64,11 +64,12 @@ impl Availability {
             self.minority_down_since = None;
             trace::count(format!("rule {RULE}"));
         }
-        match now > self.excused_at.max(last_acknowledged_at) + STALL_MAX {
-            true => Err(format!(
+        if now > self.excused_at.max(last_acknowledged_at) + STALL_MAX {
+            Err(format!(
                 "no write has succeeded for {STALL_MAX:?} although {running} of {wanted} members run"
-            )),
-            false => Ok(()),
+            ))
+        } else {
+            Ok(())
         }
     }
 }

@@ -188,23 +188,25 @@ impl Cluster {
                 && pod.state() == Some(State::Member)
                 && pod.with_member(|it| it.has_leader()) == Some(true)
         };
-        let facts = match self.is_orchestrator_down {
-            true => raft::Platform::default(),
-            false => raft::Platform {
+        let facts = if self.is_orchestrator_down {
+            raft::Platform::default()
+        } else {
+            raft::Platform {
                 desired_size: Some(self.members().len()),
                 desired_names: names(&|pod| pod.role == Role::Member),
                 existing_names: names(&|_| true),
                 ready_names: names(&is_ready),
                 ..raft::Platform::default()
-            },
+            }
         };
         sender.send_if_modified(|known| std::mem::replace(known, facts) != *known);
     }
 
     pub fn peer_url(&self, id: MachineId) -> String {
-        match self.setup.uses_names {
-            true => format!("http://{}:{PEER_PORT}", self.servers[id].label),
-            false => format!("http://{}:{PEER_PORT}", self.ip(id)),
+        if self.setup.uses_names {
+            format!("http://{}:{PEER_PORT}", self.servers[id].label)
+        } else {
+            format!("http://{}:{PEER_PORT}", self.ip(id))
         }
     }
 

@@ -40,17 +40,15 @@ pub fn remove(at: &Server, whom: &Server) {
         let Some(member) = lifecycle.member() else { return };
         let node = &member.node;
         let removing = async {
-            match rand::random() {
-                true => {
-                    node.remove_member(id, RemovalReason::Operator).await.map_err(|it| Rejection {
-                        is_timeout: matches!(it, RemoveError::NoQuorum(_)),
-                        text: it.to_string(),
-                    })
-                }
-                false => node
-                    .member_remove(id)
+            if rand::random() {
+                node.remove_member(id, RemovalReason::Operator).await.map_err(|it| Rejection {
+                    is_timeout: matches!(it, RemoveError::NoQuorum(_)),
+                    text: it.to_string(),
+                })
+            } else {
+                node.member_remove(id)
                     .await
-                    .map_err(|it| Rejection { is_timeout: is_timeout(&it), text: it.to_string() }),
+                    .map_err(|it| Rejection { is_timeout: is_timeout(&it), text: it.to_string() })
             }
         };
         if id != node.member_id() {

@@ -28,9 +28,10 @@ pub async fn an_error(server: Server) {
 
 pub async fn other_verbs(server: Server) {
     let (_cluster, address) = one(&server).await;
-    let expected = match server.at_least(3, 6) {
-        true => StatusCode::NOT_IMPLEMENTED,
-        false => StatusCode::METHOD_NOT_ALLOWED,
+    let expected = if server.at_least(3, 6) {
+        StatusCode::NOT_IMPLEMENTED
+    } else {
+        StatusCode::METHOD_NOT_ALLOWED
     };
     for (verb, path) in [("GET", "kv/range"), ("PUT", "kv/range"), ("DELETE", "watch")] {
         let verb = Method::from_bytes(verb.as_bytes()).unwrap();

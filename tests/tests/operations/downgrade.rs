@@ -47,9 +47,10 @@ pub async fn answers(server: Server) {
         assert_eq!(ask(&client, VALIDATE, text).await, invalid, "{text}");
         assert_eq!(ask(&client, ENABLE, text).await, invalid, "{text}");
     }
-    let none = match server.at_least(3, 6) {
-        true => Ok(own_told.clone()),
-        false => refused(Code::FailedPrecondition, "no inflight downgrade job"),
+    let none = if server.at_least(3, 6) {
+        Ok(own_told.clone())
+    } else {
+        refused(Code::FailedPrecondition, "no inflight downgrade job")
     };
     assert_eq!(ask(&client, CANCEL, "").await, none);
     assert_eq!(ask(&client, VALIDATE, &format!("{below}.9")).await, Ok(own_told.clone()));

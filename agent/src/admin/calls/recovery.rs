@@ -155,9 +155,10 @@ fn explain(plan: &RecoveryPlan) -> (&'static str, String) {
     match plan.verdict() {
         RecoveryVerdict::RecoverHere => {
             let lost: Vec<String> = plan.unaccounted().map(|member| name(member.id)).collect();
-            let loss = match lost.is_empty() {
-                true => "a rolled-back disk had".to_owned(),
-                false => format!("{} had", lost.join(", ")),
+            let loss = if lost.is_empty() {
+                "a rolled-back disk had".to_owned()
+            } else {
+                format!("{} had", lost.join(", "))
             };
             let advice = format!(
                 "quorum is lost and this member has the newest log; recovery discards the writes that only \
@@ -167,9 +168,10 @@ fn explain(plan: &RecoveryPlan) -> (&'static str, String) {
             ("recover-here", advice)
         }
         RecoveryVerdict::RecoverOn(id) => {
-            let step = match is_rolled_back(id) {
-                true => "stop that member and run there: quorate recover".to_owned(),
-                false => format!("run there: {}", confirm()),
+            let step = if is_rolled_back(id) {
+                "stop that member and run there: quorate recover".to_owned()
+            } else {
+                format!("run there: {}", confirm())
             };
             let advice = format!("quorum is lost and {} has the newest log; {step}", name(id));
             ("recover-elsewhere", advice)

@@ -50,9 +50,10 @@ pub async fn reset_password(
     let member = member(lifecycle)?;
     member.node.read_index().await?;
     let password = format!("{:032x}", rand::rng().random::<u128>());
-    match v2 {
-        true => reset_v2(&member, &user, &password).await?,
-        false => reset_v3(&member, &user, &password).await?,
+    if v2 {
+        reset_v2(&member, &user, &password).await?
+    } else {
+        reset_v3(&member, &user, &password).await?
     }
     tracing::warn!(user, v2, "reset a password through the admin socket");
     Ok(ResetResponse { user, password })

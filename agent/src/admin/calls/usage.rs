@@ -37,8 +37,9 @@ pub async fn usage(
     let (depth, limit) = (depth.unwrap_or(DEPTH_DEFAULT), limit.unwrap_or(LIMIT_DEFAULT));
     let request = UsageRequest { prefix: prefix.into(), depth, limit };
     let member = member(lifecycle)?;
-    Ok(match v2 {
-        true => diagnostics::usage_v2_of_all(&member, &request).await?,
-        false => diagnostics::usage_of_all(&member, &request).await?,
+    Ok(if v2 {
+        diagnostics::usage_v2_of_all(&member, &request).await?
+    } else {
+        diagnostics::usage_of_all(&member, &request).await?
     })
 }

@@ -89,9 +89,10 @@ pub fn initial_data(config: &Config) -> Option<Arc<dyn RestoreSource>> {
     let location = boot.initial_backup.clone()?;
     let selection = [std::slice::from_ref(&location), &boot.initial_backup_flags].concat();
     Some(Arc::new(InitialBackup {
-        kind: match boot.initial_backup == boot.restore_from {
-            true => RestoreKind::InitialFromBackups,
-            false => RestoreKind::Initial,
+        kind: if boot.initial_backup == boot.restore_from {
+            RestoreKind::InitialFromBackups
+        } else {
+            RestoreKind::Initial
         },
         fingerprint: fingerprint(selection.join("\n").as_bytes()),
         flags: boot.initial_backup_flags.clone(),

@@ -211,9 +211,10 @@ async fn change(
                 role.grant.iter().for_each(|rules| add_rules(event, "grant", rules));
                 role.revoke.iter().for_each(|rules| add_rules(event, "revoke", rules));
             });
-            match role.is_change() {
-                true => Ok((StatusCode::OK, json(&role.change(member, root).await?))),
-                false => Ok((StatusCode::CREATED, json(&role.create(member, root).await?))),
+            if role.is_change() {
+                Ok((StatusCode::OK, json(&role.change(member, root).await?)))
+            } else {
+                Ok((StatusCode::CREATED, json(&role.create(member, root).await?)))
             }
         }
         Page::Enable | Page::Users | Page::Roles => {
@@ -273,9 +274,10 @@ async fn read<T: DeserializeOwned>(request: &mut Request<Incoming>) -> Result<T,
 }
 
 fn check_name(what: &str, name: &str, given: &str) -> Result<(), Refusal> {
-    match name == given {
-        true => Ok(()),
-        false => Err(bad(format!("{what} JSON name does not match the name in the URL"))),
+    if name == given {
+        Ok(())
+    } else {
+        Err(bad(format!("{what} JSON name does not match the name in the URL")))
     }
 }
 

@@ -85,9 +85,10 @@ fn has_form(method: &Method, headers: &HeaderMap) -> Result<bool, String> {
 }
 
 fn unreadable(error: Box<dyn std::error::Error + Send + Sync>) -> String {
-    match error.is::<LengthLimitError>() {
-        true => "http: POST too large".to_owned(),
-        false => error.to_string(),
+    if error.is::<LengthLimitError>() {
+        "http: POST too large".to_owned()
+    } else {
+        error.to_string()
     }
 }
 

@@ -157,9 +157,10 @@ async fn change(
     let credentials = Credentials::of(&caller);
     let told = |error| refusal(member, name, &error);
     admission::admit_voter(member).map_err(told)?;
-    let access = match member.store.auth_is_enabled() {
-        true => Box::pin(auth::identify(member, &credentials)).await.map_err(told)?,
-        false => Access::open(),
+    let access = if member.store.auth_is_enabled() {
+        Box::pin(auth::identify(member, &credentials)).await.map_err(told)?
+    } else {
+        Access::open()
     };
     match (id.map(MemberId), request.method() == Method::DELETE) {
         (None, _) => {
@@ -204,9 +205,10 @@ fn refusal(member: &Member, name: &str, error: &Error) -> Refusal {
         Error::PeerUrlExist => (StatusCode::CONFLICT, "membership: peerURL exists".to_owned()),
         Error::MemberNotFound => {
             let id = u64::from_str_radix(name, 16).unwrap_or_default();
-            match member.node.was_removed(MemberId(id)) {
-                true => (StatusCode::GONE, format!("Member permanently removed: {name}")),
-                false => unknown(name),
+            if member.node.was_removed(MemberId(id)) {
+                (StatusCode::GONE, format!("Member permanently removed: {name}"))
+            } else {
+                unknown(name)
             }
         }
         Error::UserEmpty | Error::PermissionDenied | Error::InvalidAuthToken => {

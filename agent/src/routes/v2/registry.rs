@@ -180,9 +180,10 @@ async fn check_known(member: &Arc<Member>, token: &str) -> Result<(), Error> {
     let directory = Path::parse(&format!("{REGISTRY}/{token}"))?;
     let (is_known, index) =
         member.store.read(|store| (store.v2().is_directory(&directory), store.v2().index()));
-    match is_known {
-        true => Ok(()),
-        false => Err(Error::new(ErrorCode::KeyNotFound, format!("/{token}"), index)),
+    if is_known {
+        Ok(())
+    } else {
+        Err(Error::new(ErrorCode::KeyNotFound, format!("/{token}"), index))
     }
 }
 

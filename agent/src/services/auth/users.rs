@@ -38,10 +38,8 @@ pub async fn add(member: &Member, access: &Access, raw: Bytes) -> Result<Frame, 
     if request.name.is_empty() {
         return Err(Error::UserEmpty.into());
     }
-    let hashed_password = match no_password {
-        true => PasswordHash::default(),
-        false => hash(member, password).await?,
-    };
+    let hashed_password =
+        if no_password { PasswordHash::default() } else { hash(member, password).await? };
     let name = request.name.clone();
     let op = AuthOp::UserAdd { name: request.name, hashed_password, no_password };
     let header = propose(member, access, op).await?;
@@ -106,14 +104,15 @@ pub async fn change_password(
     let mut request: AuthUserChangePasswordRequest = decode(raw)?;
     let given = !request.password.is_empty();
     let password = Password::new(mem::take(&mut request.password));
-    let hashed_password = match given {
-        true => hash(member, password).await?,
-        false => PasswordHash(
+    let hashed_password = if given {
+        hash(member, password).await?
+    } else {
+        PasswordHash(
             STANDARD
                 .decode(&request.hashed_password)
                 .map_err(|_| Error::Unknown(NO_HASH.to_owned()))?
                 .into(),
-        ),
+        )
     };
     let name = request.name.clone();
     let op = AuthOp::UserChangePassword { name: request.name, hashed_password };

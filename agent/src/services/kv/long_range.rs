@@ -183,10 +183,8 @@ impl Sending {
         let bytes = piece.unwrap_or_default();
         backlog::admit(bytes.len()).map_err(|error| failure(error, applied_at))?;
         let piece = Bytes::from_owner(Piece { bytes, _place: place.ok() });
-        let frame = match has_begun {
-            false => Frame::opening(message_bytes, piece),
-            true => Frame::plain(piece),
-        };
+        let frame =
+            if has_begun { Frame::plain(piece) } else { Frame::opening(message_bytes, piece) };
         Ok(Some((frame, Self { range, ahead, has_begun: true })))
     }
 }

@@ -22,9 +22,12 @@ pub async fn time_to_live(member: &Member, access: &Access, raw: Bytes) -> Resul
     // Permissions are checked against the keys that the lease has now.
     member.node.read_index().await?;
     let lease = LeaseId(request.id);
-    let right = access.permit(member, |store, who| match request.keys {
-        true => store.check_lease_time_to_live(who, lease),
-        false => store.auth().check_any_user(who),
+    let right = access.permit(member, |store, who| {
+        if request.keys {
+            store.check_lease_time_to_live(who, lease)
+        } else {
+            store.auth().check_any_user(who)
+        }
     })?;
     let answer = member.node.call_leader(PeerRequest::LeaseTimeToLive as u8, raw).await?;
     let mut response: LeaseTimeToLiveResponse = decode(answer)?;

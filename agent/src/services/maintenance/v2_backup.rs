@@ -48,9 +48,10 @@ pub(super) async fn status(
 ) -> Result<Frame, Failure> {
     member.read_index().await?;
     let is_root = v2_root(member, caller, query).await.is_some();
-    let status = match is_root || !auth::is_enabled(member) {
-        true => member.store.read(|store| compare(store.v2(), query.since.unwrap_or_default())),
-        false => V2Status { is_withheld: true, ..V2Status::default() },
+    let status = if is_root || !auth::is_enabled(member) {
+        member.store.read(|store| compare(store.v2(), query.since.unwrap_or_default()))
+    } else {
+        V2Status { is_withheld: true, ..V2Status::default() }
     };
     Ok(Frame::encode(&V2Response { status: Some(status) }))
 }

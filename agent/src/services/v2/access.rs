@@ -53,9 +53,10 @@ pub struct RequestedKeys {
 impl RequestedKeys {
     /// The text that role patterns must match.
     fn spelling(&self) -> Cow<'_, str> {
-        match self.has_trailing_slash {
-            true => format!("{}/", self.path.as_str()).into(),
-            false => key(&self.path).into(),
+        if self.has_trailing_slash {
+            format!("{}/", self.path.as_str()).into()
+        } else {
+            key(&self.path).into()
         }
     }
 }
@@ -195,11 +196,10 @@ pub async fn may_change_members(
     credentials: &Credentials,
     login: &BasicLogin,
 ) -> bool {
-    match member.store.auth_is_enabled() {
-        true => v3_root(member, context, credentials).await.is_ok(),
-        false => {
-            Principal::admit(member, context, credentials, login, Permission::Root).await.is_ok()
-        }
+    if member.store.auth_is_enabled() {
+        v3_root(member, context, credentials).await.is_ok()
+    } else {
+        Principal::admit(member, context, credentials, login, Permission::Root).await.is_ok()
     }
 }
 

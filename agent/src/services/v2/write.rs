@@ -64,10 +64,7 @@ fn check_directories(member: &Member, write: &Write) -> Result<(), Error> {
 
 /// The response to an applied write. It lacks the values when there is no memory for them.
 async fn answer(event: &Event, tells_values: bool) -> Answer {
-    let json = match tells_values || event.action.removes() {
-        true => event_json(event).await,
-        false => None,
-    };
+    let json = if tells_values || event.action.removes() { event_json(event).await } else { None };
     let json = json.unwrap_or_else(|| json::acknowledgement(event.action).into());
     Answer {
         is_creation: event.is_creation(),

@@ -132,9 +132,10 @@ impl Actor<'_> {
 
     async fn delete(&mut self, key: Bytes, revision: i64) -> Result<(), CallError> {
         let (deleted, _) = self.txn(requests::delete_if_unchanged(key, revision)).await?;
-        match deleted {
-            true => Ok(()),
-            false => Err(CallError::Reply("a key of this client was changed by somebody else")),
+        if deleted {
+            Ok(())
+        } else {
+            Err(CallError::Reply("a key of this client was changed by somebody else"))
         }
     }
 
@@ -147,9 +148,10 @@ impl Actor<'_> {
         let frame = requests::list(key, range_end, PAGE_KEYS as i64, false);
         let reply = self.channel.call(Method::Range, frame, Keep::Head).await?;
         let expected = PAGE_KEYS.min(end - first) as usize * keyspace.key_bytes;
-        match reply.bytes >= expected {
-            true => Ok(()),
-            false => Err(CallError::Reply("keys missing in the list: load keys first")),
+        if reply.bytes >= expected {
+            Ok(())
+        } else {
+            Err(CallError::Reply("keys missing in the list: load keys first"))
         }
     }
 

@@ -32,9 +32,10 @@ fn check(reply: &Reply, keys: u64, key_bytes: usize) -> Result<(), CallError> {
             Err(CallError::Reply("key not found: load keys first"))
         };
     }
-    match reply.bytes >= keys as usize * key_bytes {
-        true => Ok(()),
-        false => Err(CallError::Reply("keys missing in the list: load keys first")),
+    if reply.bytes >= keys as usize * key_bytes {
+        Ok(())
+    } else {
+        Err(CallError::Reply("keys missing in the list: load keys first"))
     }
 }
 

@@ -60,12 +60,15 @@ impl Iterator for Bucket<'_> {
 
     fn next(&mut self) -> Option<Self::Item> {
         let name = &self.name;
-        self.entries.next(|reader, entry| match entry.is_bucket {
-            false => Ok((entry.key, entry.value)),
-            true => Err(ReadError::Nested {
-                path: reader.path.clone(),
-                bucket: name.escape_ascii().to_string(),
-            }),
+        self.entries.next(|reader, entry| {
+            if entry.is_bucket {
+                Err(ReadError::Nested {
+                    path: reader.path.clone(),
+                    bucket: name.escape_ascii().to_string(),
+                })
+            } else {
+                Ok((entry.key, entry.value))
+            }
         })
     }
 }

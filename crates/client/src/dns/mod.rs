@@ -200,16 +200,18 @@ fn read(id: u16, packet: &[u8]) -> Result<Option<ParsedResponse>, String> {
     let mut records: Vec<Service> = records.collect();
     if records.is_empty() {
         let names = reverse::targets(&packet);
-        return Ok(Some(ParsedResponse::Whole(match names.is_empty() {
-            true => Answer::None("no SRV records"),
-            false => Answer::Names(names),
+        return Ok(Some(ParsedResponse::Whole(if names.is_empty() {
+            Answer::None("no SRV records")
+        } else {
+            Answer::Names(names)
         })));
     }
     records.retain(|record| !record.host.is_empty());
     records.sort_by_key(|record| record.priority);
-    Ok(Some(ParsedResponse::Whole(match records.is_empty() {
-        true => Answer::Unavailable,
-        false => Answer::Records(records),
+    Ok(Some(ParsedResponse::Whole(if records.is_empty() {
+        Answer::Unavailable
+    } else {
+        Answer::Records(records)
     })))
 }
 

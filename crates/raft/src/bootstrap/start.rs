@@ -228,10 +228,11 @@ impl OpenedStorage {
         data_dir.check_agreement(&log_state, &backend)?;
         data_dir.mark_as_having_data();
         let history = Arc::new(backend.clone());
-        let store = match config.force_new_cluster {
+        let store = if config.force_new_cluster {
             // This is about to become the only copy.
-            true => backend.load(config.store.clone())?,
-            false => backend.load_to_serve(config.store.clone())?,
+            backend.load(config.store.clone())?
+        } else {
+            backend.load_to_serve(config.store.clone())?
         };
         let store = Arc::new(SharedStore::new(store, history));
         snapshot_trigger.reset(backend.position().map_or(0, |position| position.index));
@@ -246,9 +247,10 @@ impl OpenedStorage {
         if let Some(boot) = config.boot() {
             Owner::record(&data_dir, &config.name, boot.token.as_ref());
         }
-        let origin = match config.force_new_cluster {
-            true => Some(ClusterOrigin::Recovered),
-            false => ClusterOrigin::of_first_start(&log_state, backend.position(), &membership),
+        let origin = if config.force_new_cluster {
+            Some(ClusterOrigin::Recovered)
+        } else {
+            ClusterOrigin::of_first_start(&log_state, backend.position(), &membership)
         };
         if origin == Some(ClusterOrigin::Restored) {
             recovery::quarantine_minority(config, &data_dir, &members)?;
@@ -257,16 +259,17 @@ impl OpenedStorage {
                 recovery::save_first_vote(config, &identity, &members, position, (&log, log_state))
                     .await?;
         }
-        let log_state = match config.force_new_cluster {
-            true => recovery::become_only_member(config, &identity, &log, log_state, &membership)?,
-            false => log_state,
+        let log_state = if config.force_new_cluster {
+            recovery::become_only_member(config, &identity, &log, log_state, &membership)?
+        } else {
+            log_state
         };
-        let initial_members = match log_state.last.is_none()
-            && membership == ClusterMembership::default()
-        {
-            true => witnessed(&data_dir, &identity)?.or_else(|| initial_members(config, &identity)),
-            false => None,
-        };
+        let initial_members =
+            if log_state.last.is_none() && membership == ClusterMembership::default() {
+                witnessed(&data_dir, &identity)?.or_else(|| initial_members(config, &identity))
+            } else {
+                None
+            };
         // The peers would mistake this member for its former self from before the disk loss, or for a new member.
         if !may_bootstrap
             && initial_members.as_ref().is_some_and(|initial_members| initial_members.len() > 1)

@@ -76,9 +76,10 @@ pub(crate) async fn track_forks(shared: Arc<Shared>) {
             let (directory, fence) = (&local.data_dir, due.1.map(|index| index.to_string()));
             let save = || {
                 directory.write_note(Note::History, &line)?;
-                match directory.boot_record(BootRecord::Forked).is_ok_and(|known| known == fence) {
-                    true => Ok(()),
-                    false => directory.set_boot_record(BootRecord::Forked, fence.as_deref()),
+                if directory.boot_record(BootRecord::Forked).is_ok_and(|known| known == fence) {
+                    Ok(())
+                } else {
+                    directory.set_boot_record(BootRecord::Forked, fence.as_deref())
                 }
             };
             match blocking(save) {

@@ -52,11 +52,10 @@ impl Shared {
     /// Whether this member is a leader with a quorum, or has recently heard from a leader.
     pub(crate) fn sees_quorum(&self) -> bool {
         let leadership = *self.leadership.borrow();
-        match leadership.is_self {
-            true => self.leads_undisputed(),
-            false => {
-                leadership.leader.is_some() && self.local.silence() < 2 * self.election_timeout
-            }
+        if leadership.is_self {
+            self.leads_undisputed()
+        } else {
+            leadership.leader.is_some() && self.local.silence() < 2 * self.election_timeout
         }
     }
 

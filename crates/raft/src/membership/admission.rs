@@ -75,9 +75,10 @@ impl ClusterView {
         let [is_desired, is_ready] = [desired_names, ready_names]
             .map(|names| names.as_ref().is_some_and(|names| names.contains(&member.name)));
         // The platform will recreate a desired member, possibly with its disk.
-        let limit = match self.is_absent(member) && !is_desired {
-            true => self.timers.gone_after(),
-            false => self.timers.dead_after(),
+        let limit = if self.is_absent(member) && !is_desired {
+            self.timers.gone_after()
+        } else {
+            self.timers.dead_after()
         };
         member.liveness == Liveness::Silent && member.silence >= limit && !is_ready
     }
@@ -129,9 +130,10 @@ pub(crate) fn decide(
     }
     let claimant = Some(join_request.incarnation.0);
     if let Some(own) = now.members.iter().find(|member| member.incarnation == claimant) {
-        return Ok(match join_request.is_at(&own.peer_urls) {
-            true => AdmissionDecision::Granted(own.id),
-            false => AdmissionDecision::IncarnationTaken,
+        return Ok(if join_request.is_at(&own.peer_urls) {
+            AdmissionDecision::Granted(own.id)
+        } else {
+            AdmissionDecision::IncarnationTaken
         });
     }
     if let Some(joining_member) = silent_predecessor(join_request, now)
@@ -197,9 +199,10 @@ fn silent_predecessor<'a>(
 fn busy(join_request: &JoinRequest, now: &ClusterView) -> Option<AdmissionDecision> {
     match &now.operation {
         Some(open) if open.incarnation == Some(join_request.incarnation.0) => {
-            return Some(match join_request.is_at(&open.peer_urls) {
-                true => AdmissionDecision::Resume,
-                false => AdmissionDecision::IncarnationTaken,
+            return Some(if join_request.is_at(&open.peer_urls) {
+                AdmissionDecision::Resume
+            } else {
+                AdmissionDecision::IncarnationTaken
             });
         }
         Some(open) => {

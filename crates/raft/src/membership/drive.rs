@@ -47,9 +47,10 @@ impl Controller {
     pub(crate) fn operation(&self) -> Option<Operation> {
         let open = self.shared.open_operation()?;
         // Only the leader knows which members are alive, so other members cannot show that it is waiting for that.
-        let removal_safety = match self.shared.leadership.borrow().is_self {
-            true => self.removal_safety(&open),
-            false => RemovalSafety::Clear,
+        let removal_safety = if self.shared.leadership.borrow().is_self {
+            self.removal_safety(&open)
+        } else {
+            RemovalSafety::Clear
         };
         let phase = self.step_with(&open, removal_safety).phase();
         Some(Operation {

@@ -237,9 +237,10 @@ impl Controller {
         } else {
             self.drive().await?;
         }
-        Ok(match self.shared.local.machine.is_removed(asked.member) {
-            true => RemovalVerdict::Removed,
-            false => RemovalVerdict::Busy("the set of live members has just changed".to_owned()),
+        Ok(if self.shared.local.machine.is_removed(asked.member) {
+            RemovalVerdict::Removed
+        } else {
+            RemovalVerdict::Busy("the set of live members has just changed".to_owned())
         })
     }
 

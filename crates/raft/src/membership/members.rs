@@ -246,9 +246,10 @@ impl Controller {
         let is_enough = |answers: &dyn Fn(u64) -> bool| {
             voters.iter().filter(|id| answers(**id)).count() >= majority
         };
-        match voters.len() == 1 || self.hear_until(is_enough).await {
-            true => Ok(()),
-            false => Err(Error::Unhealthy),
+        if voters.len() == 1 || self.hear_until(is_enough).await {
+            Ok(())
+        } else {
+            Err(Error::Unhealthy)
         }
     }
 

@@ -96,9 +96,10 @@ fn awaited_voters(facts: &MoveFacts) -> Vec<BTreeSet<u64>> {
             || facts.removed.contains(id)
             || facts.voters.iter().any(|voters| voters.contains(id))
     };
-    let gone = match facts.listed_by_peers.iter().all(is_accounted_for) {
-        true => &facts.removed - &facts.confirmed,
-        false => BTreeSet::new(),
+    let gone = if facts.listed_by_peers.iter().all(is_accounted_for) {
+        &facts.removed - &facts.confirmed
+    } else {
+        BTreeSet::new()
     };
     facts.voters.iter().map(|voters| voters - &gone).collect()
 }

@@ -86,10 +86,13 @@ pub(crate) fn next_step(facts: &StepInputs<'_>) -> Step {
     }
     match operation.kind {
         OperationKind::Join | OperationKind::Replace => joining_member(facts),
-        OperationKind::Remove | OperationKind::Leave => match holds(membership, operation.member) {
-            true => remove_from_membership(facts, operation.member),
-            false => Step::Close,
-        },
+        OperationKind::Remove | OperationKind::Leave => {
+            if holds(membership, operation.member) {
+                remove_from_membership(facts, operation.member)
+            } else {
+                Step::Close
+            }
+        }
         OperationKind::Promote => match membership.get_node(&operation.member) {
             Some(_) if !votes(membership, operation.member) => Step::Promote(operation.member),
             _ => Step::Close,

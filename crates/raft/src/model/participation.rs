@@ -217,9 +217,10 @@ impl Participation {
     /// disk, because an fsync can take longer than an election.
     pub(crate) fn set(&self, restriction: Restriction, applies: bool) -> bool {
         let bit = restriction.bit();
-        let before = match applies {
-            true => self.restrictions.fetch_or(bit, Ordering::AcqRel),
-            false => self.restrictions.fetch_and(!bit, Ordering::AcqRel),
+        let before = if applies {
+            self.restrictions.fetch_or(bit, Ordering::AcqRel)
+        } else {
+            self.restrictions.fetch_and(!bit, Ordering::AcqRel)
         };
         let is_change = (before & bit != 0) != applies;
         if is_change {

@@ -159,9 +159,10 @@ impl Comparison {
     fn with_addresses(&self, resolved: &Resolved) -> Result<Vec<String>, UrlMismatch> {
         let unresolved = resolved.iter().filter(|(_, addresses)| addresses.is_empty());
         let unresolved: Vec<&str> = unresolved.map(|(name, _)| name.as_str()).collect();
-        let mismatch = match unresolved.is_empty() {
-            true => UrlMismatch::ResolvedElsewhere,
-            false => UrlMismatch::Unresolved(unresolved.join(", ")),
+        let mismatch = if unresolved.is_empty() {
+            UrlMismatch::ResolvedElsewhere
+        } else {
+            UrlMismatch::Unresolved(unresolved.join(", "))
         };
         self.only_match(resolved).unwrap_or(Err(mismatch))
     }

@@ -175,9 +175,10 @@ pub(crate) async fn read_at_most(
     stream.read_exact(&mut header[1..]).await?;
     let length = u32::from_le_bytes(header[..4].try_into().expect("four bytes")) as usize;
     if length > bytes_max {
-        return Err(invalid(match is_http(&header) {
-            true => ANSWERED_IN_HTTP.to_owned(),
-            false => format!("a frame of {length} bytes is over the limit"),
+        return Err(invalid(if is_http(&header) {
+            ANSWERED_IN_HTTP.to_owned()
+        } else {
+            format!("a frame of {length} bytes is over the limit")
         }));
     }
     let mut payload = BytesMut::zeroed(length);

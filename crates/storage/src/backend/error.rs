@@ -59,9 +59,10 @@ impl BackendError {
 
     /// Classifies a failed fsync of a new database. NFS reports a full disk only then.
     pub(crate) fn syncing(path: &Path, error: &io::Error) -> Self {
-        match host::files::is_full(error) {
-            true => Self::DiskFull { path: path.to_owned() },
-            false => Self::io("syncing", path, error),
+        if host::files::is_full(error) {
+            Self::DiskFull { path: path.to_owned() }
+        } else {
+            Self::io("syncing", path, error)
         }
     }
 

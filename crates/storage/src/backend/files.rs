@@ -50,9 +50,12 @@ pub(super) fn mark_damaged(directory: &Path) {
 pub(crate) fn scratch(directory: &Path, number: u64) -> Result<fs::File, BackendError> {
     let path = directory.join(format!("{SCRATCH_PREFIX}{number:08}"));
     let file = fs::File::options().read(true).write(true).create_new(true).open(&path);
-    let file = file.map_err(|error| match host::files::is_full(&error) {
-        true => BackendError::DiskFull { path: path.clone() },
-        false => BackendError::io("making", &path, error),
+    let file = file.map_err(|error| {
+        if host::files::is_full(&error) {
+            BackendError::DiskFull { path: path.clone() }
+        } else {
+            BackendError::io("making", &path, error)
+        }
     })?;
     remove(&path)?;
     Ok(file)
@@ -107,9 +110,10 @@ pub(super) fn check(directory: &Path) -> Result<(), BackendError> {
         .and_then(|file| file.take(WRITE_VERSION_AT as u64 + 1).read_to_end(&mut start));
     opened.map_err(|error| BackendError::io("opening", &path, error))?;
     let is_writable = start.get(WRITE_VERSION_AT).is_some_and(|it| *it <= WRITE_VERSION_MAX);
-    match start.is_empty() || (start.starts_with(SQLITE_START) && is_writable) {
-        true => Ok(()),
-        false => Err(BackendError::Corrupt { path, reason: "file is not a database".to_owned() }),
+    if start.is_empty() || (start.starts_with(SQLITE_START) && is_writable) {
+        Ok(())
+    } else {
+        Err(BackendError::Corrupt { path, reason: "file is not a database".to_owned() })
     }
 }
 

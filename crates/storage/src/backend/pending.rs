@@ -396,9 +396,10 @@ impl State {
     fn count(&mut self, more: BatchSize) {
         self.waiting.add(more);
         let earned = more.removals_earned(self.removals_per_row);
-        let due = match more.rows > more.removals {
-            true => self.removals_due.min(REMOVALS_SAVED_MAX as f64) + earned,
-            false => (self.removals_due - more.removals as f64).max(0.0),
+        let due = if more.rows > more.removals {
+            self.removals_due.min(REMOVALS_SAVED_MAX as f64) + earned
+        } else {
+            (self.removals_due - more.removals as f64).max(0.0)
         };
         self.removals_due = due.min(self.waiting.removals_earned(self.removals_per_row));
     }

@@ -104,9 +104,10 @@ fn read(connection: &Connection, bytes: u64) -> rusqlite::Result<StoredState> {
     let store = loader.finish();
     let membership: Option<Vec<u8>> = schema::meta(connection, schema::META_MEMBERSHIP)?;
     let last_event = "SELECT coalesce(max(idx), 0) FROM v2_event";
-    let v2_index: i64 = match super::v2::is_there(connection)? {
-        true => connection.query_row(last_event, [], |row| row.get(0))?,
-        false => 0,
+    let v2_index: i64 = if super::v2::is_there(connection)? {
+        connection.query_row(last_event, [], |row| row.get(0))?
+    } else {
+        0
     };
     Ok(StoredState {
         v2_index: v2_index.cast_unsigned(),

@@ -164,9 +164,8 @@ fn remove_unless_live(path: &Path, directory: &Path) -> Result<(), DataDirError>
 
 /// Deletes a file or a directory, if it exists. Symlinks are not followed.
 pub(super) fn remove_tree(path: &Path) -> Result<(), DataDirError> {
-    let removed = fs::symlink_metadata(path).and_then(|found| match found.is_dir() {
-        true => fs::remove_dir_all(path),
-        false => fs::remove_file(path),
+    let removed = fs::symlink_metadata(path).and_then(|found| {
+        if found.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) }
     });
     match removed {
         Err(error) if !is_absence(&error) => Err(DataDirError::io("deleting", path, &error)),

@@ -86,10 +86,7 @@ pub(super) fn is_lost(link: &Path) -> bool {
 
 /// The operator's directory for logs, if this log is outside the data directory.
 pub(super) fn root(link: &Path) -> Result<Option<PathBuf>, DataDirError> {
-    match is_dedicated(link) {
-        true => Ok(target(link)?.parent().map(Path::to_owned)),
-        false => Ok(None),
-    }
+    if is_dedicated(link) { Ok(target(link)?.parent().map(Path::to_owned)) } else { Ok(None) }
 }
 
 /// Deletes a log outside the data directory that `link` leads to, if it is one.

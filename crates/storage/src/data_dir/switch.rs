@@ -165,9 +165,10 @@ fn read(path: &Path) -> Result<Option<Switch>, DataDirError> {
     let step = |prefix: &str| text.lines().find_map(|it| it.strip_prefix(prefix).map(String::from));
     let switch = Switch { archive: step(ARCHIVE), install: step(INSTALL) };
     let is_known = switch.archive.iter().chain(&switch.install).all(|it| layout::is_inactive(it));
-    match is_known && text.starts_with(TITLE) {
-        true => Ok(Some(switch)),
-        false => Err(DataDirError::Newer { path: journal }),
+    if is_known && text.starts_with(TITLE) {
+        Ok(Some(switch))
+    } else {
+        Err(DataDirError::Newer { path: journal })
     }
 }
 
@@ -214,9 +215,10 @@ fn move_out(path: &Path, name: &str) -> Result<(), DataDirError> {
     let (member, archive) = (path.join(MEMBER), layout::make(path, name, &PARTS)?);
     move_entry(&member, &archive, IDENTITY)?;
     let database = member.join(DATABASE);
-    match layout::is_fixed(&database) {
-        true => move_entry(&database, &archive.join(DATABASE), ETCD_DATABASE)?,
-        false => move_entry(&member, &archive, DATABASE)?,
+    if layout::is_fixed(&database) {
+        move_entry(&database, &archive.join(DATABASE), ETCD_DATABASE)?
+    } else {
+        move_entry(&member, &archive, DATABASE)?
     }
     move_all_but_identity(&member, &member, &archive)?;
     if member.is_symlink() && !archive::is_one(name) {
@@ -229,9 +231,10 @@ fn move_out(path: &Path, name: &str) -> Result<(), DataDirError> {
 /// Moves a member between `member` and an inactive directory, in either direction.
 fn move_all_but_identity(member: &Path, from: &Path, to: &Path) -> Result<(), DataDirError> {
     for name in movable(from)?.iter().filter(|name| *name != IDENTITY) {
-        match PARTS.contains(&name.as_str()) && layout::is_fixed(&member.join(name)) {
-            true => move_contents(&from.join(name), &to.join(name))?,
-            false => move_entry(from, to, name)?,
+        if PARTS.contains(&name.as_str()) && layout::is_fixed(&member.join(name)) {
+            move_contents(&from.join(name), &to.join(name))?
+        } else {
+            move_entry(from, to, name)?
         }
     }
     Ok(())

@@ -273,12 +273,13 @@ impl Entry {
         let found = self.at_revision(main);
         let survives =
             |version: &PastVersion| version.main >= main || Some(version.revision()) == found;
-        let size = |version: PastVersion| match version.is_deletion() {
-            true => {
+        let size = |version: PastVersion| {
+            if version.is_deletion() {
                 let (key, mod_revision) = (&*self.key, version.main);
                 RecordView { key, mod_revision, ..RecordView::default() }.encoded_len() as u64
+            } else {
+                u64::from(version.size)
             }
-            false => u64::from(version.size),
         };
         let sizes = self.versions().take(rows).filter(survives).map(size);
         sizes.fold((0, 0), |(rows, bytes), size| (rows + 1, bytes + size))

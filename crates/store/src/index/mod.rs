@@ -202,9 +202,10 @@ fn clip<'a>(leaf: &'a Leaf, bounds: &Bounds) -> Option<&'a [Entry]> {
         true => 0,
         false => leaf.position(&bounds.start).unwrap_or_else(|position| position),
     };
-    let to = match bounds.ends_before(last.key()) {
-        true => from + entries[from..].partition_point(|entry| !bounds.ends_before(entry.key())),
-        false => entries.len(),
+    let to = if bounds.ends_before(last.key()) {
+        from + entries[from..].partition_point(|entry| !bounds.ends_before(entry.key()))
+    } else {
+        entries.len()
     };
     Some(&entries[from..to])
 }

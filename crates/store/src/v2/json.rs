@@ -77,9 +77,10 @@ pub fn listing_with_capacity(listing: &Listing, bytes: usize) -> String {
             json.close(ended, has_nodes);
         }
         if let Some((.., has_nodes)) = open.last_mut() {
-            match std::mem::replace(has_nodes, true) {
-                true => json.text.push(','),
-                false => json.literal("nodes", "["),
+            if std::mem::replace(has_nodes, true) {
+                json.text.push(',')
+            } else {
+                json.literal("nodes", "[")
             }
         }
         json.open(path, node, false, listing.at);

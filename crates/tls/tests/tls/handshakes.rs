@@ -274,9 +274,10 @@ async fn plain_and_tls_sockets_share_one_stream_type() {
     let echo = async {
         for is_tls in [false, true] {
             let (socket, _) = listener.accept().await.unwrap();
-            let mut stream = match is_tls {
-                false => Stream::Plain(socket),
-                true => server.accept(socket).await.unwrap().stream.into(),
+            let mut stream = if is_tls {
+                server.accept(socket).await.unwrap().stream.into()
+            } else {
+                Stream::Plain(socket)
             };
             assert_eq!(stream.is_tls(), is_tls);
             assert_eq!(stream.inner().local_addr().unwrap(), address);
@@ -293,9 +294,10 @@ async fn plain_and_tls_sockets_share_one_stream_type() {
     let ask = async {
         for is_tls in [false, true] {
             let socket = TcpStream::connect(address).await.unwrap();
-            let mut stream = match is_tls {
-                false => Stream::Plain(socket),
-                true => client.connect("127.0.0.1", socket).await.unwrap().into(),
+            let mut stream = if is_tls {
+                client.connect("127.0.0.1", socket).await.unwrap().into()
+            } else {
+                Stream::Plain(socket)
             };
             stream.write_all(b"ping").await.unwrap();
             stream.flush().await.unwrap();

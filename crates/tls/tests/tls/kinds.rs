@@ -78,12 +78,11 @@ async fn only_a_ca_certificate_can_issue_others() {
         let leaf = leaf.signed_by(&key, &rcgen::Issuer::new(above, above_key)).unwrap();
         site.write("client.pem", leaf.pem() + &made(&format!("{name}.pem")));
         site.write("client.key", key.serialize_pem());
-        match is_let_in {
-            true => drop(joined(&site.server(), &site.client()).await),
-            false => {
-                let why = refusal(&site.server(), &site.client()).await;
-                assert!(why.starts_with("certificate refused: "), "{why}");
-            }
+        if is_let_in {
+            drop(joined(&site.server(), &site.client()).await)
+        } else {
+            let why = refusal(&site.server(), &site.client()).await;
+            assert!(why.starts_with("certificate refused: "), "{why}");
         }
     }
 }

@@ -66,9 +66,10 @@ pub(crate) async fn serve<S, H, F>(
     F: Future<Output = Result<Response<CallBody>, h2::Error>> + Send + 'static,
 {
     let activity = Arc::<Activity>::default();
-    let pings = match is_secure {
-        true => Pings::lenient(activity.clone()),
-        false => Pings::new(settings.keepalive_min_time, activity.clone()),
+    let pings = if is_secure {
+        Pings::lenient(activity.clone())
+    } else {
+        Pings::new(settings.keepalive_min_time, activity.clone())
     };
     let stream = CompatStream::new(stream, pings, rejections.clone());
     let coalescer = WriteCoalescer::new(stream);

@@ -60,9 +60,10 @@ pub fn read(path: &Path, visit: impl FnMut(AuditLine<'static>)) -> Result<FileSu
 }
 
 fn open(path: &Path) -> io::Result<Box<dyn BufRead>> {
-    let mut input: Box<dyn BufRead> = match path.as_os_str() == "-" {
-        true => Box::new(io::stdin().lock()),
-        false => Box::new(BufReader::new(File::open(path)?)),
+    let mut input: Box<dyn BufRead> = if path.as_os_str() == "-" {
+        Box::new(io::stdin().lock())
+    } else {
+        Box::new(BufReader::new(File::open(path)?))
     };
     if input.fill_buf()?.starts_with(&GZIP_MAGIC) {
         input = Box::new(BufReader::new(MultiGzDecoder::new(input)));

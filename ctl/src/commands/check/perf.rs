@@ -75,21 +75,24 @@ fn judge(printer: &mut Printer, measured: &LoadResult, rate: f64) -> std::io::Re
     }
     let answered = measured.per_second as u64 + 1;
     let enough = measured.per_second / rate > THROUGHPUT_RATIO_MIN;
-    printer.line(&match enough {
-        true => format!("PASS: Throughput is {answered} writes/s"),
-        false => format!("FAIL: Throughput too low: {answered} writes/s"),
+    printer.line(&if enough {
+        format!("PASS: Throughput is {answered} writes/s")
+    } else {
+        format!("FAIL: Throughput too low: {answered} writes/s")
     })?;
     let slowest = measured.slowest_s;
     let fast = slowest <= SLOWEST_MAX_S;
-    printer.line(&match fast {
-        true => format!("PASS: Slowest request took {slowest:.6}s"),
-        false => format!("Slowest request took too long: {slowest:.6}s"),
+    printer.line(&if fast {
+        format!("PASS: Slowest request took {slowest:.6}s")
+    } else {
+        format!("Slowest request took too long: {slowest:.6}s")
     })?;
     let deviation = measured.deviation_s;
     let even = deviation <= DEVIATION_MAX_S;
-    printer.line(&match even {
-        true => format!("PASS: Stddev is {deviation:.6}s"),
-        false => format!("Stddev too high: {deviation:.6}s"),
+    printer.line(&if even {
+        format!("PASS: Stddev is {deviation:.6}s")
+    } else {
+        format!("Stddev too high: {deviation:.6}s")
     })?;
     Ok(whole && enough && fast && even)
 }

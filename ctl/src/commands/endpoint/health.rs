@@ -36,9 +36,10 @@ pub async fn run(context: &mut Context, cluster: bool) -> Result<(), Failure> {
     let found = join_all(endpoints.iter().map(|endpoint| check(&target, endpoint))).await;
     show(&mut context.printer, &found)?;
     context.printer.flush()?;
-    match found.iter().any(|health| health.error.is_some()) {
-        true => Err(Failure::Other("unhealthy cluster".to_owned())),
-        false => Ok(()),
+    if found.iter().any(|health| health.error.is_some()) {
+        Err(Failure::Other("unhealthy cluster".to_owned()))
+    } else {
+        Ok(())
     }
 }
 

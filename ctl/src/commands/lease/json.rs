@@ -24,9 +24,10 @@ pub fn renewed(answer: &LeaseKeepAliveResponse) -> String {
 /// The JSON output of `lease timetolive`.
 pub fn time_to_live(answer: &LeaseTimeToLiveResponse) -> String {
     let keys = answer.keys.iter().map(|key| format!("\"{}\"", STANDARD.encode(key)));
-    let keys = match answer.keys.is_empty() {
-        true => "null".to_owned(),
-        false => format!("[{}]", keys.collect::<Vec<_>>().join(",")),
+    let keys = if answer.keys.is_empty() {
+        "null".to_owned()
+    } else {
+        format!("[{}]", keys.collect::<Vec<_>>().join(","))
     };
     let LeaseTimeToLiveResponse { id, ttl, granted_ttl, .. } = answer;
     let rest = format!(r#""id":{id},"ttl":{ttl},"granted-ttl":{granted_ttl},"keys":{keys}"#);

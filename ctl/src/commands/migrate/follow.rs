@@ -99,9 +99,10 @@ impl<'a> Migration<'a> {
     /// Stops after losing the claim to another run. With `--finish` this is an error, because success tells a script to
     /// switch clients.
     fn check_not_superseded(&self) -> Result<(), AttemptError> {
-        match self.flags.finish {
-            true => Err(Failure::Interrupted(TAKEN_OVER.into()).into()),
-            false => Ok(say(TAKEN_OVER)?),
+        if self.flags.finish {
+            Err(Failure::Interrupted(TAKEN_OVER.into()).into())
+        } else {
+            Ok(say(TAKEN_OVER)?)
         }
     }
 

@@ -52,9 +52,10 @@ impl Revision {
     /// A transaction that runs `success` unless the target already has this revision.
     pub fn once(&self, success: Vec<RequestOp>) -> TxnRequest {
         let first = &self.0[0];
-        let before = match is_put(first) {
-            true => version(first, CompareResult::Equal, first.version - 1),
-            false => version(first, CompareResult::Greater, 0),
+        let before = if is_put(first) {
+            version(first, CompareResult::Equal, first.version - 1)
+        } else {
+            version(first, CompareResult::Greater, 0)
         };
         let compare = vec![before, modified(first, CompareResult::Less)];
         TxnRequest { compare, success, failure: Vec::new() }
@@ -96,9 +97,10 @@ pub fn any_order(revisions: &[Revision]) -> TxnRequest {
     let Some(middle) = early.last().map(|revision| &revision.0[0]) else {
         return late[0].after(None);
     };
-    let is_missing = match is_put(middle) {
-        true => modified(middle, CompareResult::Less),
-        false => version(middle, CompareResult::Greater, 0),
+    let is_missing = if is_put(middle) {
+        modified(middle, CompareResult::Less)
+    } else {
+        version(middle, CompareResult::Greater, 0)
     };
     let [success, failure] =
         [early, late].map(|half| vec![op(Request::RequestTxn(any_order(half)))]);
@@ -113,9 +115,10 @@ pub fn is_put(change: &KeyValue) -> bool {
 /// The operation that makes one change.
 pub fn operation(change: &KeyValue) -> RequestOp {
     let KeyValue { key, value, lease, .. } = change.clone();
-    match is_put(change) {
-        true => op(Request::RequestPut(PutRequest { key, value, lease, ..Default::default() })),
-        false => delete(key, Bytes::new()),
+    if is_put(change) {
+        op(Request::RequestPut(PutRequest { key, value, lease, ..Default::default() }))
+    } else {
+        delete(key, Bytes::new())
     }
 }
 

@@ -100,11 +100,10 @@ fn lines(finding: Finding<u64>, cluster: &ClusterStatus, now_s: i64) -> Vec<Stri
     match finding {
         Finding::NoQuorum(unreachable) => {
             let voters = voters(cluster).count();
-            let remedy = match cluster.members.iter().any(|seen| seen.other_cluster.is_some()) {
-                true => " in this cluster; resolve the different cluster IDs first",
-                false => {
-                    "; start the others, or if they are permanently lost, see quorate recover --help"
-                }
+            let remedy = if cluster.members.iter().any(|seen| seen.other_cluster.is_some()) {
+                " in this cluster; resolve the different cluster IDs first"
+            } else {
+                "; start the others, or if they are permanently lost, see quorate recover --help"
             };
             vec![format!(
                 "no quorum: {} of {voters} voters reachable{remedy}",
@@ -177,15 +176,16 @@ fn different_clusters(ids: &[u64], cluster: &ClusterStatus) -> String {
 }
 
 fn wrong_size(ClusterSize { voters, desired }: ClusterSize, when: &str) -> String {
-    match voters < desired {
-        true => format!(
+    if voters < desired {
+        format!(
             "the cluster has {voters} of {desired} desired voters: {when}start or add the missing members, or lower \
              --cluster-size"
-        ),
-        false => format!(
+        )
+    } else {
+        format!(
             "the cluster has {voters} voters, more than the desired {desired}: {when}run member remove for the \
              extra members, or raise --cluster-size"
-        ),
+        )
     }
 }
 

@@ -30,9 +30,10 @@ pub fn read(path: &Path) -> Result<String, Failure> {
 /// # Errors
 /// When the file is unreadable or too large.
 pub fn read_if_present(path: &Path) -> Result<Option<String>, Failure> {
-    match path.try_exists().map_err(|error| failed("read", path, &error))? {
-        true => read(path).map(Some),
-        false => Ok(None),
+    if path.try_exists().map_err(|error| failed("read", path, &error))? {
+        read(path).map(Some)
+    } else {
+        Ok(None)
     }
 }
 

@@ -99,9 +99,12 @@ pub fn backup_variables(store: &str, flags: &[String]) -> Variables {
 /// The text of an environment file for systemd.
 pub fn environment_file(variables: &Variables) -> String {
     let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_./:+=@,".contains(letter);
-    let line = |(name, value): (&String, &String)| match value.chars().all(is_plain) {
-        true => format!("{name}={value}\n"),
-        false => format!("{name}=\"{}\"\n", value.replace('\\', r"\\").replace('"', "\\\"")),
+    let line = |(name, value): (&String, &String)| {
+        if value.chars().all(is_plain) {
+            format!("{name}={value}\n")
+        } else {
+            format!("{name}=\"{}\"\n", value.replace('\\', r"\\").replace('"', "\\\""))
+        }
     };
     variables.iter().map(line).collect()
 }
@@ -125,9 +128,10 @@ pub fn write_root_environment(
     let export =
         |(name, value): (&str, &String)| format!("export ETCDCTL_{name}={}\n", shell_word(value));
     let text = settings.map(export).concat();
-    match files::read_if_present(path)?.is_some_and(|present| present == text) {
-        true => Ok(()),
-        false => files::replace(path, &text, PRIVATE),
+    if files::read_if_present(path)?.is_some_and(|present| present == text) {
+        Ok(())
+    } else {
+        files::replace(path, &text, PRIVATE)
     }
 }
 

@@ -81,10 +81,7 @@ impl Ledger<'_> {
             let found = inspect(&files::read(&path)?);
             let found =
                 found.map_err(|error| Failure::Other(format!("{}: {error}", path.display())))?;
-            match found.not_after < self.now_s {
-                true => files::remove(&path)?,
-                false => all.push(found),
-            }
+            if found.not_after < self.now_s { files::remove(&path)? } else { all.push(found) }
         }
         all.sort_by(|one, other| one.serial.cmp(&other.serial));
         Ok(all)

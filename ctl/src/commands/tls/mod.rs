@@ -120,9 +120,10 @@ impl Tls {
                 command.nothing.checked("tls renew command accepts no arguments")?;
                 let pki = Pki::open(&command.place.dir)?;
                 let renewed = pki.for_each_ca(|ca| ca.renew(command.days, command.all))?;
-                let lines = match renewed.is_empty() {
-                    true => vec!["no certificate expires within 30 days".to_owned()],
-                    false => renewed.iter().map(|name| format!("renewed {name}")).collect(),
+                let lines = if renewed.is_empty() {
+                    vec!["no certificate expires within 30 days".to_owned()]
+                } else {
+                    renewed.iter().map(|name| format!("renewed {name}")).collect()
                 };
                 lines.iter().try_for_each(|line| Ok(context.printer.line(line)?))
             }

@@ -57,9 +57,12 @@ impl Txn {
         }
         context.printer.takes(MESSAGE)?;
         let session = context.session().await?;
-        let mut prompt = |text| match self.interactive {
-            true => context.printer.line(text).and_then(|()| context.printer.flush()),
-            false => Ok(()),
+        let mut prompt = |text| {
+            if self.interactive {
+                context.printer.line(text).and_then(|()| context.printer.flush())
+            } else {
+                Ok(())
+            }
         };
         let bytes_left = (context.global.max_request_bytes as u64)
             .saturating_mul(INPUT_BYTES_PER_BYTE)
@@ -111,11 +114,10 @@ impl<R: BufRead> Input<R> {
     /// The next complete line, without surrounding white space or a byte-order mark.
     fn line(&mut self) -> Result<Option<Vec<u8>>, Failure> {
         let line = bounded::read_line(&mut self.stream, self.bytes_left).map_err(|error| {
-            Failure::Input(match bounded::is_too_large(&error) {
-                true => {
-                    "the transaction is too large; split it, or raise --max-request-bytes".into()
-                }
-                false => format!("cannot read stdin: {error}"),
+            Failure::Input(if bounded::is_too_large(&error) {
+                "the transaction is too large; split it, or raise --max-request-bytes".into()
+            } else {
+                format!("cannot read stdin: {error}")
             })
         })?;
         self.bytes_left -= line.len() as u64;

@@ -85,10 +85,8 @@ impl Watch {
         if end.is_some() && self.prefix {
             return Err(wrong("`range_end` and `--prefix` are mutually exclusive"));
         }
-        let (key, range_end) = match self.prefix {
-            true => ranges::prefixed(key),
-            false => (key, end.unwrap_or_default()),
-        };
+        let (key, range_end) =
+            if self.prefix { ranges::prefixed(key) } else { (key, end.unwrap_or_default()) };
         let request = WatchCreateRequest {
             key,
             range_end,

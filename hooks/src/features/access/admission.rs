@@ -188,13 +188,13 @@ impl Admission<'_> {
             ));
         }
         let mut others = state.prefixes.iter().filter(|one| one.app != wanted.app);
-        match self.overlaps_other_clients(prefix) || others.any(|one| overlaps(&one.prefix, prefix))
-        {
-            true => Err(format!(
+        if self.overlaps_other_clients(prefix) || others.any(|one| overlaps(&one.prefix, prefix)) {
+            Err(format!(
                 "prefix `{}` overlaps that of another application: use another prefix",
                 shown(prefix)
-            )),
-            false => Ok(()),
+            ))
+        } else {
+            Ok(())
         }
     }
 }

@@ -255,14 +255,13 @@ impl Context<'_> {
         let is_tls = self.tls.phase == Phase::Tls;
         let (app, _) =
             self.found.clients.iter().find(|(_, certificate)| !is_tls || certificate.is_none())?;
-        match self.is_tls_off() {
-            true => blocked(format!(
+        if self.is_tls_off() {
+            blocked(format!(
                 "option auth: application {app} can authenticate only by certificate: set option tls or relate \
                  endpoint certificates"
-            )),
-            false => waiting(format!(
-                "authentication: waiting until application {app} uses its certificate"
-            )),
+            ))
+        } else {
+            waiting(format!("authentication: waiting until application {app} uses its certificate"))
         }
     }
 
@@ -280,9 +279,10 @@ impl Context<'_> {
     ) -> impl Iterator<Item = &'m Member> + use<'m> {
         let id = state.trust_id();
         member.members.iter().filter(move |one| {
-            let confirmed = match one.name == member.name {
-                true => Some(&self.confirmed),
-                false => self.bag_of(one).and_then(|bag| bag.get(CONFIRMED)),
+            let confirmed = if one.name == member.name {
+                Some(&self.confirmed)
+            } else {
+                self.bag_of(one).and_then(|bag| bag.get(CONFIRMED))
             };
             let unit = UnitName::from_member_name(&one.name);
             confirmed != Some(&id) && unit.is_some_and(|unit| self.facts.stays(&unit))

@@ -37,12 +37,13 @@ impl AuthOptions {
             );
         }
         let uri = text(config, "system-users", "")?;
-        let root = match is_on && !uri.is_empty() {
-            true => password(&uri, unit).map_or_else(
+        let root = if is_on && !uri.is_empty() {
+            password(&uri, unit).map_or_else(
                 |remedy| RootPassword::Invalid(format!("option system-users: {remedy}")),
                 RootPassword::Given,
-            ),
-            false => RootPassword::Unset,
+            )
+        } else {
+            RootPassword::Unset
         };
         Ok(Self { is_on, root })
     }
@@ -60,9 +61,9 @@ fn password(uri: &str, unit: &Unit) -> Result<RedactedString, &'static str> {
 /// A value that came from a file may have a byte order mark and a line end.
 pub(super) fn checked(value: &str) -> Result<RedactedString, &'static str> {
     let password = value.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']);
-    match (1..=PASSWORD_BYTES_MAX).contains(&password.len()) && !password.contains(char::is_control)
-    {
-        true => Ok(RedactedString(password.to_owned())),
-        false => Err("root's password must be one line of 1 to 72 bytes"),
+    if (1..=PASSWORD_BYTES_MAX).contains(&password.len()) && !password.contains(char::is_control) {
+        Ok(RedactedString(password.to_owned()))
+    } else {
+        Err("root's password must be one line of 1 to 72 bytes")
     }
 }

@@ -82,9 +82,10 @@ pub(super) fn user(config: &Config, unit: &Unit) -> Result<Option<String>, Strin
     }
     let has_both =
         given.split_once(':').is_some_and(|(name, rest)| !name.is_empty() && !rest.is_empty());
-    match has_both && !given.contains(char::is_control) {
-        true => Ok(Some(given)),
-        false => Err("option backup-user: use name:password, or the URI of a secret".to_owned()),
+    if has_both && !given.contains(char::is_control) {
+        Ok(Some(given))
+    } else {
+        Err("option backup-user: use name:password, or the URI of a secret".to_owned())
     }
 }
 

@@ -86,9 +86,8 @@ fn parse(bag: &Databag) -> Result<Bucket, BackupError> {
     let get = |key: &str| bag.get(key).map(|text| text.trim()).filter(|text| !text.is_empty());
     let need = |key| get(key).map(str::to_owned).ok_or(BackupError::Incomplete(key));
     let refused = |what| format!("relation {ENDPOINT}: {what}: correct the related application");
-    let with_scheme = |endpoint: &str| match endpoint.contains("://") {
-        true => endpoint.to_owned(),
-        false => format!("https://{endpoint}"),
+    let with_scheme = |endpoint: &str| {
+        if endpoint.contains("://") { endpoint.to_owned() } else { format!("https://{endpoint}") }
     };
     // Amazon's global endpoint accepts only requests that are signed for us-east-1.
     let regional = |endpoint: String| match (endpoint.split_once("://"), get("region")) {

@@ -50,9 +50,10 @@ pub(super) fn is_storage_present(facts: &Facts, disk: &Disk) -> bool {
     let stored = &facts.stored;
     let is_known = stored.data_dir.as_ref() == Some(&disk.data.path);
     // For units from before owner markers, the member directory serves as the marker.
-    let is_marked = match stored.is_marked {
-        true => disk.data.has_mark,
-        false => disk.data.has_member || stored.running.is_none(),
+    let is_marked = if stored.is_marked {
+        disk.data.has_mark
+    } else {
+        disk.data.has_member || stored.running.is_none()
     };
     disk.is_mounted || !is_known || is_marked
 }

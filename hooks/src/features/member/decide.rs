@@ -148,10 +148,11 @@ pub fn formed(facts: &Facts, peer: &PeerRelation, agent: Option<&AgentStatus>) -
     }
     let is_there = facts.expected_units().is_none_or(|units| units.contains(&bootstrap_unit));
     let mut others = peer.units.values().chain(peer.departed.values());
-    match is_there {
-        true => peer.units.get(&bootstrap_unit).and_then(cluster_of_member).cloned(),
+    if is_there {
+        peer.units.get(&bootstrap_unit).and_then(cluster_of_member).cloned()
+    } else {
         // The bootstrap unit's last databag may be readable for only one hook. After that, use the members' reports.
-        false => own().or_else(|| others.find_map(cluster_of_member).cloned()),
+        own().or_else(|| others.find_map(cluster_of_member).cloned())
     }
 }
 

@@ -96,9 +96,10 @@ pub fn space_warning(facts: &Facts, agent: &AgentStatus) -> Option<String> {
 }
 
 fn size(bytes: u64) -> String {
-    match bytes.is_multiple_of(GIB) || bytes >= 10 * GIB {
-        true => format!("{} GiB", bytes / GIB),
-        false => format!("{} MiB", bytes / MIB),
+    if bytes.is_multiple_of(GIB) || bytes >= 10 * GIB {
+        format!("{} GiB", bytes / GIB)
+    } else {
+        format!("{} MiB", bytes / MIB)
     }
 }
 

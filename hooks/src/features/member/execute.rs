@@ -171,12 +171,13 @@ impl Executor<'_> {
             Ok(finished) => {
                 let reason = finished.reason();
                 let reason = reason.trim_start_matches("quorate: ");
-                Ok(Some(match self.is_only_the_release_new(settings, &release.id) {
-                    true => format!(
+                Ok(Some(if self.is_only_the_release_new(settings, &release.id) {
+                    format!(
                         "release {} cannot run here: {reason}; {}",
                         release.id, self.release.remedy
-                    ),
-                    false => options::refusal(reason, &settings.options),
+                    )
+                } else {
+                    options::refusal(reason, &settings.options)
                 }))
             }
             // If the check cannot even run, blame the release and not the machine.

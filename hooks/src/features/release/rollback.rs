@@ -72,12 +72,13 @@ pub fn roll_back_release(unit: &Unit) -> Result<RollbackOutcome, Error> {
     if lock == RestartLock::Held {
         restart::release_lock(unit);
     }
-    Ok(match is_ready {
-        true => RollbackOutcome::Done { from, to },
-        false => RollbackOutcome::Refused(format!(
+    Ok(if is_ready {
+        RollbackOutcome::Done { from, to }
+    } else {
+        RollbackOutcome::Refused(format!(
             "release {to} did not become ready, {from} is running again: see journalctl -u {}",
             unit.paths.service()
-        )),
+        ))
     })
 }
 

@@ -130,11 +130,12 @@ pub fn check_certificate(check: &CertificateCheck) -> CertificateDetails {
             };
         }
     };
-    let problem = match matches(&check.chain, &check.key.0) {
-        false => Some("it does not match the private key of the CSR".to_owned()),
-        true => verify_chain(&check.chain, &check.authority, tls_usage(check.usage), check.now_s)
+    let problem = if matches(&check.chain, &check.key.0) {
+        verify_chain(&check.chain, &check.authority, tls_usage(check.usage), check.now_s)
             .err()
-            .map(|error| error.to_string()),
+            .map(|error| error.to_string())
+    } else {
+        Some("it does not match the private key of the CSR".to_owned())
     };
     CertificateDetails {
         common_name: found.common_name,

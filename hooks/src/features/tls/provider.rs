@@ -128,9 +128,10 @@ impl Provider {
         let has_signed = !self.entries::<SignedEntry>("certificates").is_empty();
         let has_made =
             |bag: &BTreeMap<String, String>| bag.keys().any(|key| key.ends_with(".server.cert"));
-        match has_signed || self.unit_bags.iter().any(has_made) {
-            true => ProviderState::Issuing,
-            false => ProviderState::Silent,
+        if has_signed || self.unit_bags.iter().any(has_made) {
+            ProviderState::Issuing
+        } else {
+            ProviderState::Silent
         }
     }
 

@@ -89,11 +89,10 @@ impl UnitDatabag {
 
     /// Serializes to databag entries. An empty value removes the key.
     pub fn entries(&self) -> Entries {
-        let requests = match self.requests.is_empty() {
-            true => String::new(),
-            false => {
-                serde_json::to_string(&self.requests).expect("strings always serialize to JSON")
-            }
+        let requests = if self.requests.is_empty() {
+            String::new()
+        } else {
+            serde_json::to_string(&self.requests).expect("strings always serialize to JSON")
         };
         let phase = if self.phase == Phase::Plain { "" } else { self.phase.as_str() };
         Entries::from([

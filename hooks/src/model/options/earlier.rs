@@ -67,13 +67,12 @@ fn refuse_replaced(config: &Config) -> Result<(), String> {
             return Err(format!("option {earlier} is not supported: reset it and {remedy}"));
         }
     }
-    match boolean(config, "bind_with_insecure_http", false)? {
-        true => {
-            Err("option bind_with_insecure_http is not supported: reset it; option tls decides \
+    if boolean(config, "bind_with_insecure_http", false)? {
+        Err("option bind_with_insecure_http is not supported: reset it; option tls decides \
                      between http and https"
-                .to_owned())
-        }
-        false => Ok(()),
+            .to_owned())
+    } else {
+        Ok(())
     }
 }
 

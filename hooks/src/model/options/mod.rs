@@ -241,9 +241,10 @@ pub fn refusal(reason: &str, options: &Options) -> String {
             return format!("{before}option {option}: {after}");
         }
     }
-    match options.extra_args.is_empty() {
-        true => format!("the agent rejects the configuration: {reason}"),
-        false => format!("option extra-args: {reason}"),
+    if options.extra_args.is_empty() {
+        format!("the agent rejects the configuration: {reason}")
+    } else {
+        format!("option extra-args: {reason}")
     }
 }
 

@@ -23,9 +23,10 @@ pub fn paused_and_resumed(juju: Version) {
             let status = etcd.model.status();
             etcd.units().iter().all(|unit| {
                 let shown = &status.units[unit].status;
-                match refreshed.contains(&unit.as_str()) {
-                    true => current(etcd, unit) != old && shown.status == "active",
-                    false => current(etcd, unit) == old && shown.message.contains("resume-refresh"),
+                if refreshed.contains(&unit.as_str()) {
+                    current(etcd, unit) != old && shown.status == "active"
+                } else {
+                    current(etcd, unit) == old && shown.message.contains("resume-refresh")
                 }
             })
         });

@@ -226,21 +226,18 @@ impl Session<'_> {
         // The read precedes the transaction's own write.
         let before =
             ResponseHeader { revision: header.revision - i64::from(response.succeeded), ..header };
-        match response.succeeded {
-            true => {
-                record.acknowledge(write, &header);
-                record.stale_read(
-                    self.client,
-                    self.connection.server,
-                    0,
-                    &before,
-                    outcome(key, found, &before),
-                );
-            }
-            false => {
-                record.reject(write);
-                record.read(self.client, began, &header, outcome(key, found, &header));
-            }
+        if response.succeeded {
+            record.acknowledge(write, &header);
+            record.stale_read(
+                self.client,
+                self.connection.server,
+                0,
+                &before,
+                outcome(key, found, &before),
+            );
+        } else {
+            record.reject(write);
+            record.read(self.client, began, &header, outcome(key, found, &header));
         }
         trace::count("client transaction");
         Ok(())

@@ -271,11 +271,12 @@ impl Record {
 
     /// With `only`, checks one cluster, which may or may not have inherited the writes of the others.
     fn check_history(&self, only: Option<u64>) -> Result<(), String> {
-        let in_view = |(cluster, operation): &(Option<u64>, Operation)| match only.is_none()
-            || *cluster == only
-        {
-            true => Some(operation.clone()),
-            false => without_response(operation),
+        let in_view = |(cluster, operation): &(Option<u64>, Operation)| {
+            if only.is_none() || *cluster == only {
+                Some(operation.clone())
+            } else {
+                without_response(operation)
+            }
         };
         let mut history = History::default();
         history.extend(self.operations.iter().flatten().filter_map(in_view));

@@ -141,9 +141,12 @@ pub const KINDS: &[Kind] = &[
     ("HungDisk", always, |it| Some(Fault::HungDisk(it.some(), pick(&DISKS)))),
     ("FullDisk", always, |it| Some(Fault::FullDisk(it.some(), pick(&DISKS)))),
     ("FailingDisk", always, |it| Some(Fault::FailingDisk(it.one()))),
-    ("WipeDisk", heals, |it| match it.may_destroy_quorum {
-        true => Some(Fault::WipeDisk(pick(&[it.some(), it.just_too_many()]))),
-        false => it.spare().map(|id| Fault::WipeDisk(vec![id])),
+    ("WipeDisk", heals, |it| {
+        if it.may_destroy_quorum {
+            Some(Fault::WipeDisk(pick(&[it.some(), it.just_too_many()])))
+        } else {
+            it.spare().map(|id| Fault::WipeDisk(vec![id]))
+        }
     }),
     ("RollBackDisk", always, |it| {
         // A plain member cannot come back from an empty disk.

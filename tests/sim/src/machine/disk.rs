@@ -175,9 +175,10 @@ impl Disk {
     }
 
     fn check_growth(&self, file: &Path, bytes: u64) -> io::Result<()> {
-        match bytes == 0 || self.free_bytes(file.parent().unwrap_or(file)) >= bytes {
-            true => Ok(()),
-            false => Err(io::ErrorKind::StorageFull.into()),
+        if bytes == 0 || self.free_bytes(file.parent().unwrap_or(file)) >= bytes {
+            Ok(())
+        } else {
+            Err(io::ErrorKind::StorageFull.into())
         }
     }
 

@@ -106,9 +106,10 @@ impl Visit<'_> {
     fn remove(&mut self, id: MachineId, message: &str) -> Result<(), String> {
         let Some(leader) = health::serving_leader(self.cluster) else { return Ok(()) };
         super::remove(&self.cluster.servers[leader], &self.cluster.servers[id]);
-        match self.cluster.setup.is_self_healing {
-            true => self.give_up_copy(id, message),
-            false => self.replace(id, message),
+        if self.cluster.setup.is_self_healing {
+            self.give_up_copy(id, message)
+        } else {
+            self.replace(id, message)
         }
     }
 
@@ -148,9 +149,10 @@ impl Visit<'_> {
         }
         restore::discard_cluster(self.cluster, self.damage, LossKind::Destroyed);
         self.cluster.list_initial_members();
-        match self.cluster.setup.is_self_healing {
-            true => restore::place_restore_file(&self.cluster.servers[self.cluster.members()[0]]),
-            false => restore::restore_offline(self.cluster)?,
+        if self.cluster.setup.is_self_healing {
+            restore::place_restore_file(&self.cluster.servers[self.cluster.members()[0]])
+        } else {
+            restore::restore_offline(self.cluster)?
         }
         Ok(true)
     }

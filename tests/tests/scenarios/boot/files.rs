@@ -13,9 +13,12 @@ fn entries(directory: &Path) -> impl Iterator<Item = PathBuf> + use<> {
 
 /// Every file below a directory.
 pub fn contents(directory: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
-    let read = |path: PathBuf| match path.is_dir() {
-        true => contents(&path),
-        false => BTreeMap::from([(path.clone(), fs::read(path).unwrap())]),
+    let read = |path: PathBuf| {
+        if path.is_dir() {
+            contents(&path)
+        } else {
+            BTreeMap::from([(path.clone(), fs::read(path).unwrap())])
+        }
     };
     entries(directory).flat_map(read).collect()
 }

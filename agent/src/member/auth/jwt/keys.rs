@@ -70,12 +70,13 @@ const PUBLIC: &str = "pub-key";
 const PRIVATE: &str = "priv-key";
 
 fn read(option: &'static str, path: &Path) -> Result<Vec<u8>, KeyError> {
-    bounded::read_file(path, FILE_BYTES_MAX).map_err(|error| match bounded::is_too_large(&error) {
-        true => {
+    bounded::read_file(path, FILE_BYTES_MAX).map_err(|error| {
+        if bounded::is_too_large(&error) {
             let reason = format!("is too large for a key file: {error}");
             KeyError::Unusable { option, path: path.to_owned(), reason }
+        } else {
+            KeyError::Unreadable { option, path: path.to_owned(), error }
         }
-        false => KeyError::Unreadable { option, path: path.to_owned(), error },
     })
 }
 
@@ -186,9 +187,10 @@ fn public_key(algorithm: JwtAlgorithm, block: Block) -> Result<Option<Vec<u8>>, 
         }
     };
     let key = key.ok_or_else(|| format!("contains a malformed public key at line {line}"))?;
-    match VerifyingKey::from_public(algorithm, &key).is_some() {
-        true => Ok(Some(key)),
-        false => Err(format!("contains a public key that is not for {algorithm:?} at line {line}")),
+    if VerifyingKey::from_public(algorithm, &key).is_some() {
+        Ok(Some(key))
+    } else {
+        Err(format!("contains a public key that is not for {algorithm:?} at line {line}"))
     }
 }
 

@@ -21,11 +21,11 @@ impl ConfigMapWitness {
                 json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": self.name}}),
             );
         };
-        match object["kind"] == "ConfigMap"
-            && matches!(object["data"], Value::Null | Value::Object(_))
+        if object["kind"] == "ConfigMap" && matches!(object["data"], Value::Null | Value::Object(_))
         {
-            true => Ok(object),
-            false => Err(format!("Kubernetes at {} did not return a ConfigMap", self.api.server())),
+            Ok(object)
+        } else {
+            Err(format!("Kubernetes at {} did not return a ConfigMap", self.api.server()))
         }
     }
 }

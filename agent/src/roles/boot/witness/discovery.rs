@@ -46,10 +46,7 @@ impl Witness for DiscoveryWitness {
         Box::pin(async {
             let text = self.token.get(FORMED).await?.map(|key| key.value);
             // Read after the marker, so that a service wiped in between reports a short uptime.
-            let volatile_uptime = match self.is_volatile {
-                true => Some(self.uptime().await?),
-                false => None,
-            };
+            let volatile_uptime = if self.is_volatile { Some(self.uptime().await?) } else { None };
             let doubt = if text.is_none() { self.token.size().await.err() } else { None };
             Ok(WitnessReading { text, doubt, volatile_uptime })
         })

@@ -309,9 +309,10 @@ impl HasKeys for WatchRequest {
     fn rewrite(&mut self, namespace: &Namespace) {
         if let Some(RequestUnion::CreateRequest(create)) = &mut self.request_union {
             // Only in a watch does an empty key mean the first key.
-            let key = match create.key.is_empty() {
-                true => Bytes::from_static(END_OF_KEYS),
-                false => create.key.clone(),
+            let key = if create.key.is_empty() {
+                Bytes::from_static(END_OF_KEYS)
+            } else {
+                create.key.clone()
             };
             create.key = namespace.key(&key);
             create.range_end = namespace.range_end(&create.range_end);

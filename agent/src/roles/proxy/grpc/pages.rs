@@ -57,8 +57,9 @@ async fn health(members: &Arc<Members<Upstream>>) -> Response<Answer> {
         Err(_) => format!("GET ERROR:no response within {HEALTH_WAIT_MAX:?}"),
     };
     let body = json!({ "health": reason.is_empty().to_string(), "reason": reason }).to_string();
-    match reason.is_empty() {
-        true => reply::text(StatusCode::OK, body),
-        false => reply::error(StatusCode::SERVICE_UNAVAILABLE, &body),
+    if reason.is_empty() {
+        reply::text(StatusCode::OK, body)
+    } else {
+        reply::error(StatusCode::SERVICE_UNAVAILABLE, &body)
     }
 }

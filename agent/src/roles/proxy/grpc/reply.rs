@@ -68,9 +68,10 @@ impl Reply {
         let is_empty = data.is_none() && trailers.is_none();
         let buffered = data.into_iter().chain(trailers.map(BodyFrame::trailers));
         let frames = stream::iter(buffered.map(Ok::<_, Status>)).chain(BodyStream::new(unread));
-        let mut response = Response::new(match is_empty {
-            true => Answer::Empty,
-            false => Answer::Frames(Box::pin(StreamBody::new(frames))),
+        let mut response = Response::new(if is_empty {
+            Answer::Empty
+        } else {
+            Answer::Frames(Box::pin(StreamBody::new(frames)))
         });
         *response.headers_mut() = self.headers.clone();
         Some(response)

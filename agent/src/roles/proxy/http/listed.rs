@@ -106,9 +106,10 @@ impl MemberListFetcher {
         }
         let members: Vec<Member> =
             serde_json::from_slice(&page.body).map_err(|error| format!("{url}: {error}"))?;
-        match members.iter().any(|member| !member.client_urls.is_empty()) {
-            true => Ok(members),
-            false => Err(format!("{url} lists no member with a client URL")),
+        if members.iter().any(|member| !member.client_urls.is_empty()) {
+            Ok(members)
+        } else {
+            Err(format!("{url} lists no member with a client URL"))
         }
     }
 }

@@ -170,9 +170,10 @@ impl Service for ProxyService {
         let members = proxy.members.lock().clone();
         let only_reads = proxy.settings.mode == ProxyMode::ReadOnly;
         if is_call(&request) {
-            return match only_reads && !READS.contains(&request.uri().path()) {
-                true => status::failure(Code::Unimplemented, "this proxy is read-only"),
-                false => forward::call(&members, request.map(RequestBody::Network)).await,
+            return if only_reads && !READS.contains(&request.uri().path()) {
+                status::failure(Code::Unimplemented, "this proxy is read-only")
+            } else {
+                forward::call(&members, request.map(RequestBody::Network)).await
             };
         }
         if request.method() == Method::GET && request.uri().path() == OWN_PAGE {

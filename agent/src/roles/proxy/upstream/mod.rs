@@ -109,10 +109,8 @@ impl Upstream {
         };
         let authority =
             address.parse().map_err(|_| format!("{address:?} is not a valid host:port"))?;
-        let (scheme, security) = match is_secure {
-            true => (Scheme::HTTPS, Some(security.clone())),
-            false => (Scheme::HTTP, None),
-        };
+        let (scheme, security) =
+            if is_secure { (Scheme::HTTPS, Some(security.clone())) } else { (Scheme::HTTP, None) };
         let (keepalive, calls, connecting, spare) = Default::default();
         Ok(Self { address, authority, scheme, security, keepalive, calls, connecting, spare })
     }
@@ -246,9 +244,10 @@ impl Upstream {
         let stream = socket::connect(&self.address).await?;
         let stream = self.secured(stream, |security| &security.http2).await?;
         let calls = Calls::open(stream, self.keepalive).await.map_err(io::Error::other)?;
-        match self.has_common_name() {
-            true => calls.masked(self.uri(&Uri::from_static("/version"))).await,
-            false => Ok(calls),
+        if self.has_common_name() {
+            calls.masked(self.uri(&Uri::from_static("/version"))).await
+        } else {
+            Ok(calls)
         }
     }
 

@@ -140,9 +140,10 @@ pub fn until(end_s: i64, now_s: i64) -> String {
 fn footer(page: &mut Html, facts: &Facts, is_live: bool) {
     page.markup("<footer><p>As seen by <bdi>").text(own_name(facts)).markup("</bdi> at ");
     page.text(words::moment(facts.now_s)).markup(". ");
-    page.markup(match is_live {
-        true => "Refreshing every 10 seconds. <a href=\"?\">Stop refreshing</a>",
-        false => "<a href=\"?live\">Refresh every 10 seconds</a>",
+    page.markup(if is_live {
+        "Refreshing every 10 seconds. <a href=\"?\">Stop refreshing</a>"
+    } else {
+        "<a href=\"?live\">Refresh every 10 seconds</a>"
     });
     page.markup("</p></footer>");
 }

@@ -161,9 +161,12 @@ impl Role {
             ..Self::default()
         };
         let made = put(member, by, place(&[ROLES, &self.role]), &role, None).await;
-        made.map_err(|error| match is_late(&error) {
-            true => Refusal::new(409, format!("Role {} already exists.", self.role)),
-            false => error.into(),
+        made.map_err(|error| {
+            if is_late(&error) {
+                Refusal::new(409, format!("Role {} already exists.", self.role))
+            } else {
+                error.into()
+            }
         })?;
         Ok(role)
     }
@@ -197,16 +200,20 @@ impl Role {
     pub async fn delete(member: &Arc<Member>, by: &Principal, name: &str) -> Result<(), Refusal> {
         Self { role: name.to_owned(), ..Self::default() }.check_may_change()?;
         let removed = remove(member, by, place(&[ROLES, name])).await;
-        removed.map_err(|error| match is_late(&error) {
-            true => Refusal::new(404, format!("Role {name} doesn't exist.")),
-            false => error.into(),
+        removed.map_err(|error| {
+            if is_late(&error) {
+                Refusal::new(404, format!("Role {name} doesn't exist."))
+            } else {
+                error.into()
+            }
         })
     }
 
     fn check_may_change(&self) -> Result<(), Refusal> {
-        match self.role == ROOT {
-            true => Err(Refusal::new(403, format!("Cannot modify role {ROOT}: is root role."))),
-            false => Ok(()),
+        if self.role == ROOT {
+            Err(Refusal::new(403, format!("Cannot modify role {ROOT}: is root role.")))
+        } else {
+            Ok(())
         }
     }
 }
@@ -247,9 +254,12 @@ impl User {
         }
         let user = self.created(self.hash(member).await?);
         let made = put(member, by, place(&[USERS, &self.user]), &user, None).await;
-        made.map_err(|error| match is_late(&error) {
-            true => Refusal::new(409, format!("User {} already exists.", self.user)),
-            false => error.into(),
+        made.map_err(|error| {
+            if is_late(&error) {
+                Refusal::new(409, format!("User {} already exists.", self.user))
+            } else {
+                error.into()
+            }
         })?;
         Ok(user)
     }
@@ -259,10 +269,7 @@ impl User {
     /// # Errors
     /// If the user does not exist or would not change.
     pub async fn change(&self, member: &Arc<Member>, by: &Principal) -> Result<Self, Refusal> {
-        let hash = match self.password.is_empty() {
-            true => None,
-            false => Some(self.hash(member).await?),
-        };
+        let hash = if self.password.is_empty() { None } else { Some(self.hash(member).await?) };
         let path = place(&[USERS, &self.user]);
         let mut attempts = 0;
         loop {
@@ -289,9 +296,12 @@ impl User {
             return Err(Refusal::new(403, text.to_owned()));
         }
         let removed = remove(member, by, place(&[USERS, name])).await;
-        removed.map_err(|error| match is_late(&error) {
-            true => Refusal::new(404, format!("User {name} does not exist")),
-            false => error.into(),
+        removed.map_err(|error| {
+            if is_late(&error) {
+                Refusal::new(404, format!("User {name} does not exist"))
+            } else {
+                error.into()
+            }
         })
     }
 }

@@ -333,13 +333,10 @@ fn no_quorum(now: &JoinInputs<'_>, cluster: u64) -> JoinAction {
              election, check that they reach each other's peer URLs"
         ));
     }
-    let remedy = match now.boot.is_some_and(|boot| boot.recovers) {
-        true => {
-            "it recovers automatically once all members have been reachable for --quorum-loss-after"
-        }
-        false => {
-            "if the others are permanently lost, stop a member that has data and run quorate recover"
-        }
+    let remedy = if now.boot.is_some_and(|boot| boot.recovers) {
+        "it recovers automatically once all members have been reachable for --quorum-loss-after"
+    } else {
+        "if the others are permanently lost, stop a member that has data and run quorate recover"
     };
     JoinAction::Wait(format!(
         "cluster {cluster:x} has no quorum: {} of {all} members are up with data; {remedy}",

@@ -58,9 +58,10 @@ impl JoinProcedure<'_> {
             peer_urls: own.peer_urls.clone(),
             client_urls: self.settings.client_urls.clone(),
             incarnation: self.incarnation(&directory)?,
-            kind: match is_listed(&own.peer_urls, answers) {
-                true => JoinRequestKind::ReplaceSelf,
-                false => JoinRequestKind::Join,
+            kind: if is_listed(&own.peer_urls, answers) {
+                JoinRequestKind::ReplaceSelf
+            } else {
+                JoinRequestKind::Join
             },
         };
         let mut last = "no member responded to the join request".to_owned();
@@ -87,12 +88,11 @@ impl JoinProcedure<'_> {
                 }
                 Ok(JoinResponse::Wait { reason, after_ms }) => {
                     let pause = Duration::from_millis(after_ms);
-                    return Ok(match answer.has_quorum() {
-                        true => RoundOutcome::Deferred { reason, pause },
-                        false => {
-                            let reason = format!("{reason}; start the cluster's other members");
-                            RoundOutcome::After { reason, hint: Some(pause) }
-                        }
+                    return Ok(if answer.has_quorum() {
+                        RoundOutcome::Deferred { reason, pause }
+                    } else {
+                        let reason = format!("{reason}; start the cluster's other members");
+                        RoundOutcome::After { reason, hint: Some(pause) }
                     });
                 }
                 Ok(JoinResponse::Standby { reason, after_ms }) => {

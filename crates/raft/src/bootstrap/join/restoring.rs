@@ -50,9 +50,10 @@ impl JoinProcedure<'_> {
         let is_restore = action == JoinAction::Restore;
         if let Err(reason) = self.fetch(&directory, earlier, is_restore).await? {
             blocking(|| directory.clear_scratch())?;
-            return match is_restore {
-                true => Err(StartError::Restore(reason)),
-                false => Ok(RoundOutcome::after(reason)),
+            return if is_restore {
+                Err(StartError::Restore(reason))
+            } else {
+                Ok(RoundOutcome::after(reason))
             };
         }
         // Fetching took time, during which a member with data may have appeared. This member announces itself before it
@@ -183,9 +184,10 @@ impl JoinProcedure<'_> {
                 true
             }
         };
-        match is_repeatable || (is_store_silent && boot.witness.is_none()) {
-            true => lowest.max(revision_from_clock()),
-            false => lowest,
+        if is_repeatable || (is_store_silent && boot.witness.is_none()) {
+            lowest.max(revision_from_clock())
+        } else {
+            lowest
         }
     }
 }

@@ -81,9 +81,10 @@ impl JoinProcedure<'_> {
     /// The cluster may only be restarting.
     pub(super) fn refuse_token(&mut self, reason: String) -> Result<RoundOutcome, StartError> {
         let limit = self.config.controller_config.timers.scaled(USED_TOKEN_FOR).max(USED_TOKEN_MIN);
-        match self.debounce.has_lasted(&reason, limit) {
-            true => Err(StartError::Refused { fault: StartFault::Foreign, reason }),
-            false => Ok(RoundOutcome::after(reason)),
+        if self.debounce.has_lasted(&reason, limit) {
+            Err(StartError::Refused { fault: StartFault::Foreign, reason })
+        } else {
+            Ok(RoundOutcome::after(reason))
         }
     }
 }

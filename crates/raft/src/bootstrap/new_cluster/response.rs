@@ -106,19 +106,21 @@ fn read(
     found: &Discovered,
 ) -> BootstrapResponse {
     if found.lineage.is_recovered_from(own.cluster) {
-        return match found.lineage.misses(own.member, peer_urls) {
-            true => BootstrapResponse::Recovered(found.cluster),
-            false => BootstrapResponse::Bootstrapped,
+        return if found.lineage.misses(own.member, peer_urls) {
+            BootstrapResponse::Recovered(found.cluster)
+        } else {
+            BootstrapResponse::Bootstrapped
         };
     }
     if found.cluster != own.cluster {
-        return match found.members.iter().any(|member| member.id == own.member) {
-            true => BootstrapResponse::Bootstrapped,
-            false => BootstrapResponse::Silent(format!(
+        return if found.members.iter().any(|member| member.id == own.member) {
+            BootstrapResponse::Bootstrapped
+        } else {
+            BootstrapResponse::Silent(format!(
                 "is configured for another cluster, {:x}: compare --initial-cluster and \
                  --initial-cluster-token",
                 found.cluster
-            )),
+            ))
         };
     }
     match found.responder.map(|responder| responder.bootstrap_status) {

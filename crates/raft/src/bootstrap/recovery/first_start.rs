@@ -53,9 +53,10 @@ fn check_no_rival(config: &Config, marker: &Marker) -> Result<(), StartError> {
     let lineage = stored_membership(stored.membership)?.lineage;
     let is_known = lineage.is_recovered_from(cluster)
         || directory.identity().is_some_and(|it| it.cluster_id == cluster);
-    match !is_known && lineage.parents.last().is_some_and(|it| marker.supersedes(*it)) {
-        true => Err(StartError::RecoveredElsewhere { cluster }),
-        false => Ok(()),
+    if !is_known && lineage.parents.last().is_some_and(|it| marker.supersedes(*it)) {
+        Err(StartError::RecoveredElsewhere { cluster })
+    } else {
+        Ok(())
     }
 }
 

@@ -138,9 +138,10 @@ fn judge(membership: &StoredMembership, own: u64, others: &[SurveyedMember]) -> 
     }
     running.insert(own);
     // A survivor that forms a quorum by itself does not need a recovery either.
-    match is_majority(&running) {
-        true => QuorumAssessment::HasQuorum { with_this: true },
-        false => QuorumAssessment::Lost,
+    if is_majority(&running) {
+        QuorumAssessment::HasQuorum { with_this: true }
+    } else {
+        QuorumAssessment::Lost
     }
 }
 

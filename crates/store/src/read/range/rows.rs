@@ -19,9 +19,10 @@ pub(super) enum Rows {
 
 impl Rows {
     pub fn new(walk: Walk, request: &RangeRequest) -> Self {
-        match is_custom(request) {
-            true => Self::Unsorted(walk, Box::new(request.clone())),
-            false => Self::Index(walk),
+        if is_custom(request) {
+            Self::Unsorted(walk, Box::new(request.clone()))
+        } else {
+            Self::Index(walk)
         }
     }
 

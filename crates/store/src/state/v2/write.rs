@@ -58,10 +58,8 @@ impl Tree {
             Err(error) if error.code == ErrorCode::KeyNotFound => {}
             Err(error) => return Err(error),
         }
-        let content = match new.directory {
-            true => Content::Directory,
-            false => Content::File(new.value.clone()),
-        };
+        let content =
+            if new.directory { Content::Directory } else { Content::File(new.value.clone()) };
         Ok(self.place(Action::Create, path, content, None, new, at))
     }
 

@@ -40,9 +40,12 @@ impl KeyList {
             return Vec::new();
         }
         let mut lines = vec![format!("{label}: {} ({action})", self.count)];
-        lines.extend(self.listed.iter().map(|key| match key.len() > SHOWN_KEY_BYTES_MAX {
-            true => format!("  {}... ({} bytes)", quoted(&key[..SHOWN_KEY_BYTES_MAX]), key.len()),
-            false => format!("  {}", quoted(key)),
+        lines.extend(self.listed.iter().map(|key| {
+            if key.len() > SHOWN_KEY_BYTES_MAX {
+                format!("  {}... ({} bytes)", quoted(&key[..SHOWN_KEY_BYTES_MAX]), key.len())
+            } else {
+                format!("  {}", quoted(key))
+            }
         }));
         let unlisted = self.count - self.listed.len() as u64;
         lines.extend((unlisted > 0).then(|| format!("  and {unlisted} more (see --list-limit)")));

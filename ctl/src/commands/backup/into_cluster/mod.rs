@@ -117,9 +117,10 @@ async fn apply(
         }
         result = Writer::new(session, keys, plan, options, &mut outcome).run().await;
     }
-    printer.line(&match is_json {
-        true => report.json(&outcome).to_string(),
-        false => report.outcome_text(&outcome, result.is_ok()),
+    printer.line(&if is_json {
+        report.json(&outcome).to_string()
+    } else {
+        report.outcome_text(&outcome, result.is_ok())
     })?;
     printer.flush()?;
     report.verdict(&outcome, result)

@@ -45,9 +45,10 @@ impl Report<'_> {
             format!("cluster: revision {} of cluster {:x}", cluster.revision, cluster.id),
             String::new(),
         ];
-        let changed = match options.may_overwrite {
-            true => "to overwrite",
-            false => "kept; --overwrite restores the backup's values",
+        let changed = if options.may_overwrite {
+            "to overwrite"
+        } else {
+            "kept; --overwrite restores the backup's values"
         };
         lines.extend(plan.missing.lines("missing", "to create"));
         lines.extend(plan.changed.lines("changed", changed));
@@ -72,9 +73,10 @@ impl Report<'_> {
         let mut lines = outcome.conflicts.lines("changed after the plan", "kept");
         lines.extend(outcome.expired.lines("lease expired after the plan", "not written"));
         lines.extend(outcome.too_large.lines("too large", too_large));
-        lines.push(match is_complete {
-            true => format!("wrote {} of {}", outcome.written, keys(planned)),
-            false => format!("{} of {} confirmed as written", outcome.written, keys(planned)),
+        lines.push(if is_complete {
+            format!("wrote {} of {}", outcome.written, keys(planned))
+        } else {
+            format!("{} of {} confirmed as written", outcome.written, keys(planned))
         });
         lines.join("\n")
     }

@@ -67,9 +67,10 @@ pub(crate) fn respond(
                 );
             }
         }
-        let mut entries = match requirer.is_v1 {
-            true => version_1(responses),
-            false => responses.pop().map(|(_, response)| response).unwrap_or_default(),
+        let mut entries = if requirer.is_v1 {
+            version_1(responses)
+        } else {
+            responses.pop().map(|(_, response)| response).unwrap_or_default()
         };
         if requirer.is_remote
             && let Some(id) = sharer.share_key(requirer)?

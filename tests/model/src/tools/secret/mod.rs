@@ -67,9 +67,12 @@ pub(crate) fn apply(state: &mut State, change: SecretChange) {
             let Some(secret) = state.secrets.get_mut(&id) else { return };
             let is_by_prefix = state.juju.removes_revisions_by_prefix();
             secret.revisions.retain(|other, _| {
-                revision.is_some_and(|revision| match is_by_prefix {
-                    true => !other.to_string().starts_with(&revision.to_string()),
-                    false => *other != revision,
+                revision.is_some_and(|revision| {
+                    if is_by_prefix {
+                        !other.to_string().starts_with(&revision.to_string())
+                    } else {
+                        *other != revision
+                    }
                 })
             });
             if secret.revisions.is_empty() {

@@ -31,9 +31,10 @@ pub fn lifecycle(juju: Version) {
         let pair = pair(&authority, app);
         let chain = format!("{}{}", pair.cert_pem, authority.cert_pem());
         let config = [("version", version), ("prefix", prefix), ("cert", &chain)];
-        match is_remote {
-            true => etcd.model.deploy_remote(charm.path(), app, 1, &config).unwrap(),
-            false => etcd.model.deploy(charm.path(), app, 1, &config, &[]).unwrap(),
+        if is_remote {
+            etcd.model.deploy_remote(charm.path(), app, 1, &config).unwrap()
+        } else {
+            etcd.model.deploy(charm.path(), app, 1, &config, &[]).unwrap()
         };
         let relation = etcd.model.relate(&format!("{app}:etcd"), "etcd:etcd-client").unwrap();
         etcd.model.drain().unwrap();

@@ -88,9 +88,10 @@ impl World {
     }
 
     pub(super) fn set_machine(&mut self, root: &Path, address: String, is_up: bool) {
-        let was_up = match is_up {
-            true => self.addresses.insert(root.to_owned(), address).is_some(),
-            false => self.addresses.remove(root).is_some(),
+        let was_up = if is_up {
+            self.addresses.insert(root.to_owned(), address).is_some()
+        } else {
+            self.addresses.remove(root).is_some()
         };
         let own: Vec<_> = self
             .services

@@ -100,9 +100,10 @@ impl Gateway {
         tls::install_provider();
         let builder = Client::builder().no_proxy().timeout(REQUEST_MAX);
         let builder = builder.tls_certs_only(Certificate::from_pem_bundle(self.trust.as_bytes())?);
-        match self.identity.is_empty() {
-            true => builder.tls_danger_accept_invalid_certs(self.trust.is_empty()).build(),
-            false => builder.identity(Identity::from_pem(self.identity.as_bytes())?).build(),
+        if self.identity.is_empty() {
+            builder.tls_danger_accept_invalid_certs(self.trust.is_empty()).build()
+        } else {
+            builder.identity(Identity::from_pem(self.identity.as_bytes())?).build()
         }
     }
 }

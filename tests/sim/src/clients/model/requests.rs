@@ -87,13 +87,12 @@ impl Generator {
     /// A linearizable read of the current revision.
     fn range(&self) -> RangeRequest {
         let (key, range_end) = some_range(KEYS);
-        let (order, target) = match rand::random_bool(0.6) {
-            true => (SortOrder::None, SortTarget::Key),
-            false => {
-                use SortTarget::{Create, Key, Mod, Value, Version};
-                let order = pick(&[SortOrder::Ascend, SortOrder::Descend]);
-                (order, pick(&[Key, Version, Create, Mod, Value]))
-            }
+        let (order, target) = if rand::random_bool(0.6) {
+            (SortOrder::None, SortTarget::Key)
+        } else {
+            use SortTarget::{Create, Key, Mod, Value, Version};
+            let order = pick(&[SortOrder::Ascend, SortOrder::Descend]);
+            (order, pick(&[Key, Version, Create, Mod, Value]))
         };
         let rarely = |revision: i64| if rand::random_bool(0.07) { revision } else { 0 };
         RangeRequest {

@@ -98,10 +98,9 @@ fn check_missing_key(
         let state = history.states.get(&revision);
         state.is_some_and(|it| it.execute(request, revision + 1).is_some())
     };
-    match (first..=last).all(is_accepted) {
-        true => {
-            Err(format!("a put was rejected, but its key exists from revision {first} to {last}"))
-        }
-        false => Ok(()),
+    if (first..=last).all(is_accepted) {
+        Err(format!("a put was rejected, but its key exists from revision {first} to {last}"))
+    } else {
+        Ok(())
     }
 }

@@ -122,9 +122,10 @@ impl Watcher<'_> {
         };
         // As in etcd, an event has no `prev_kv` if the revision before it is compacted.
         let may_be_compacted = event.prev_kv.is_none() && before < compacted_max;
-        match may_be_compacted || event.prev_kv.as_ref() == expected {
-            true => Ok(()),
-            false => Err(format!("the prev_kv of {event:?} must be {expected:?}")),
+        if may_be_compacted || event.prev_kv.as_ref() == expected {
+            Ok(())
+        } else {
+            Err(format!("the prev_kv of {event:?} must be {expected:?}"))
         }
     }
 

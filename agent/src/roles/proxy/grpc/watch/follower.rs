@@ -168,9 +168,10 @@ impl Follower {
     /// Gets the current revision with a linearizable read, which also checks the client's permission for
     /// the range.
     async fn current_header(&self) -> Result<ResponseHeader, Failure> {
-        let key = match self.request.key.is_empty() {
-            true => Bytes::from_static(b"\0"),
-            false => self.request.key.clone(),
+        let key = if self.request.key.is_empty() {
+            Bytes::from_static(b"\0")
+        } else {
+            self.request.key.clone()
         };
         let range_end = self.request.range_end.clone();
         let request = RangeRequest { key, range_end, count_only: true, ..Default::default() };
@@ -182,10 +183,8 @@ impl Follower {
 
     /// Switches to a private feed, because the watcher starts in the past or fell behind the shared feed.
     fn switch_to_private_feed(&mut self) {
-        let start_revision = match self.is_created {
-            true => self.after + 1,
-            false => self.request.start_revision,
-        };
+        let start_revision =
+            if self.is_created { self.after + 1 } else { self.request.start_revision };
         let request = WatchCreateRequest { start_revision, ..self.request.clone() };
         let mut feed = Feed::new(self.watches.clone(), self.credentials.clone(), &request);
         let (sender, updates) = mpsc::channel(OWN_UPDATES_MAX);
@@ -250,9 +249,10 @@ impl Follower {
 
     fn say(&self, response: &WatchResponse, encoded: Bytes) -> WatcherOutput {
         let id = if response.created && response.canceled { NO_WATCHER } else { self.id };
-        let frame = match self.request.fragment && encoded.len() > FRAGMENT_BYTES_MAX {
-            true => fragments(id, response),
-            false => Frame::numbered(WATCH_ID, id.cast_unsigned(), encoded),
+        let frame = if self.request.fragment && encoded.len() > FRAGMENT_BYTES_MAX {
+            fragments(id, response)
+        } else {
+            Frame::numbered(WATCH_ID, id.cast_unsigned(), encoded)
         };
         let revision = response.header.as_ref().map_or(0, |header| header.revision);
         let delivered = match self.request.start_revision {

@@ -212,9 +212,10 @@ fn corrupt(now: &JoinInputs<'_>, cluster: u64) -> JoinAction {
              from; start the other members, or restore a backup"
         ));
     }
-    match now.may_bootstrap && now.boot.is_some_and(|boot| boot.recovers && boot.has_backup) {
+    if now.may_bootstrap && now.boot.is_some_and(|boot| boot.recovers && boot.has_backup) {
         // Once this directory is empty, the cluster has lost all its disks and is restored from the backup.
-        true => now.veto().map_or(JoinAction::Archive, JoinAction::Wait),
-        false => JoinAction::Unrecoverable,
+        now.veto().map_or(JoinAction::Archive, JoinAction::Wait)
+    } else {
+        JoinAction::Unrecoverable
     }
 }

@@ -190,9 +190,10 @@ impl Exchange {
 }
 
 fn check_index(index: u64, index_min: u64, source: &str) -> Result<(), String> {
-    match index >= index_min {
-        true => Ok(()),
-        false => Err(format!("{source} returned index {index}, not {index_min} or later")),
+    if index >= index_min {
+        Ok(())
+    } else {
+        Err(format!("{source} returned index {index}, not {index_min} or later"))
     }
 }
 
