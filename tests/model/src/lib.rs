@@ -8,6 +8,7 @@
 //!
 //! - [`Model`]: the `juju` commands (deploy, relate, config, run) and hook scheduling ([`Model::step`],
 //!   [`Model::settle`])
+//! - [`Controller`]: a model behind a `juju` executable
 //! - [`Options`], [`Version`]: the seed and the simulated Juju version
 //! - [`Simulation`]: hooks and services inside the test's process, on simulated time
 //! - [`Fault`]: fault injection during a hook
@@ -22,6 +23,7 @@ mod charm;
 mod clock;
 mod commit;
 mod context;
+mod controller;
 mod disk;
 mod error;
 mod init;
@@ -44,6 +46,7 @@ mod unpack;
 mod version;
 mod wire;
 
+pub use controller::Controller;
 pub use error::{Error, Result};
 pub use init::machine_init;
 pub use journal::{End, Entry, Fault, FaultKind};

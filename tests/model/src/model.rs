@@ -107,14 +107,14 @@ pub struct Outcome {
 /// A Juju model with its machines. Dropping it terminates every process that it started.
 #[derive(Debug)]
 pub struct Model {
-    state: Arc<Mutex<State>>,
+    pub(crate) state: Arc<Mutex<State>>,
     network: Mutex<Network>,
-    runner: Arc<Runner>,
+    pub(crate) runner: Arc<Runner>,
     busy: Arc<MachineLocks>,
     scheduler: Scheduler,
     created: Instant,
-    options: Options,
-    programs: PathBuf,
+    pub(crate) options: Options,
+    pub(crate) programs: PathBuf,
     /// Held while hooks are scheduled and, without `is_parallel`, while a hook or action runs. Separate from the state
     /// lock, which the running hook's tools need.
     turn: Mutex<()>,

@@ -17,7 +17,7 @@ use crate::state::{State, app_of, dashed};
 use crate::uniter::{Call, Kind, complete, restart_agent};
 
 /// The Juju agent's own PATH.
-const SYSTEM_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+pub(crate) const SYSTEM_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 /// Poll interval for a running hook.
 const POLL: Duration = Duration::from_millis(10);
 /// Another thread's fork can hold a just written file open for a moment (ETXTBSY).

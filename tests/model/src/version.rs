@@ -98,6 +98,11 @@ impl Version {
         })
     }
 
+    /// Whether a new model accepts the client's ssh key without `juju add-ssh-key` (juju/juju#21159).
+    pub(crate) fn adds_ssh_key(self) -> bool {
+        self.major < 4
+    }
+
     /// Whether non-leader units get `leader-settings-changed`.
     pub(crate) fn notifies_non_leaders(self) -> bool {
         self.major < 4 && self >= LEADERSHIP_SINCE

@@ -35,6 +35,13 @@ pub struct Answer {
     pub wants_stdin: bool,
 }
 
+impl Answer {
+    /// A success with this standard output.
+    pub(crate) fn printing(stdout: String) -> Self {
+        Self { stdout, ..Self::default() }
+    }
+}
+
 /// Sends one line and reads one.
 pub(crate) fn exchange(socket: &Path, line: &str) -> std::io::Result<String> {
     let mut stream = UnixStream::connect(socket)?;

@@ -147,7 +147,7 @@ impl Model {
         self.busy.wait(&machines, IDLE) || has_begun
     }
 
-    pub(super) fn turn(&self) -> std::sync::MutexGuard<'_, ()> {
+    pub(crate) fn turn(&self) -> std::sync::MutexGuard<'_, ()> {
         self.turn.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
     }
 
