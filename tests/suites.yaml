@@ -101,13 +101,16 @@ charm_certificates:
 charm_cluster:
   quick: [the_juju_leader_is_removed]
   paths: *charm
-charm_operator:
+charm_lifecycle:
   quick: [readme_juju_commands_run_as_printed]
+  needs: [newest-release, released-charms]
+  paths: *charm
+charm_operator:
+  quick: [actions_reject_undeclared_parameters]
   needs: [minio, packed-charm]
   paths: *charm
 charm_safety:
   quick: [fault_db_follows_its_space_binding_juju_3_order_00]
-  needs: [newest-release, released-charms]
   paths: *charm
 charm_simulated:
   quick: ["*"]

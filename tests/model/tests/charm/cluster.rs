@@ -12,8 +12,6 @@ pub fn add(suite: &mut Suite<'_>) {
     suite.case("the_juju_leader_is_removed", scale::without_juju_leader);
     suite.case("the_raft_leader_is_removed_under_load", scale::without_raft_leader);
 
-    suite.case("a_dead_raft_leader_is_replaced_and_cleaned_up", faults::dead_raft_leader);
-
     suite.case("a_member_resumes_after_power_loss", faults::power_comes_back);
     suite.case("all_members_resume_after_power_loss", faults::power_fails_everywhere);
     suite.fault("lost_quorum_blocks", faults::quorum_lost);

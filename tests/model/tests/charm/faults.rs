@@ -9,22 +9,10 @@ const KILL_POINTS: [u32; 5] = [1, 6, 13, 19, 25];
 /// The highest kill point of an extended run. No hook makes more tool calls.
 const KILL_POINTS_MAX: u32 = 60;
 
-/// The raft leader's machine loses power. Another member takes over, the unit is force-removed, and the Juju leader
-/// removes its member.
-pub fn dead_raft_leader() {
-    let etcd = Etcd::healthy(31, 3);
-    let dead = etcd.raft_leader();
-    dead_unit(&etcd, &dead);
-}
-
 /// The Juju leader's machine loses power. Another unit is elected and removes the dead member.
 pub fn dead_juju_leader() {
     let etcd = Etcd::healthy(32, 3);
-    let dead = etcd.juju_leader();
-    dead_unit(&etcd, &dead);
-}
-
-fn dead_unit(etcd: &Etcd, dead: &str) {
+    let dead = &etcd.juju_leader();
     etcd.store().put("before", "kept");
     etcd.model.kill_machine(dead).unwrap();
     etcd.allow_update_status();

@@ -18,6 +18,7 @@ mod deploy;
 mod fake;
 mod faults;
 mod leaders;
+mod lifecycle;
 mod machines;
 mod operator;
 mod packed;
@@ -45,6 +46,7 @@ fn main() -> ExitCode {
         ("charm_auth", |suite| authentication::add(&mut Suite(suite))),
         ("charm_certificates", |suite| certificates::add(&mut Suite(suite))),
         ("charm_cluster", |suite| cluster::add(&mut Suite(suite))),
+        ("charm_lifecycle", |suite| lifecycle::add(&mut Suite(suite))),
         ("charm_operator", |suite| operator::add(&mut Suite(suite))),
         ("charm_safety", |suite| safety::add(&mut Suite(suite))),
         ("charm_simulated", |suite| simulated::add(&mut Suite(suite))),

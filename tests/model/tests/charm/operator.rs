@@ -50,10 +50,6 @@ pub fn add(suite: &mut Suite<'_>) {
     suite.case("storage_all_units_removed_at_once_come_back", storage::all_at_once);
     suite.case("storage_of_a_removed_member_is_archived", storage::one_of_three);
     suite.case("storage_that_was_not_reattached_is_requested", storage::forgotten);
-    suite.case("readme_juju_commands_run_as_printed", readme::juju_commands);
-    let etcdctl = quorate_tests::etcdctl().ok_or_else(|| "no etcdctl on this machine".to_owned());
-    suite.case_with("guide_juju_commands_run_as_printed", etcdctl, readme::guide);
-    suite.case("guide_for_recovery_runs_as_printed", readme::guide_for_recovery);
     suite.case_with("guide_for_s3_runs_as_printed", backups::s3::minio(), readme::guide_for_s3);
     suite.case("relations_proxy_text_leads_to_the_cluster_and_follows_it", relations::proxy);
     suite.case("relations_client_and_db_have_the_earlier_charms_keys", relations::client_and_db);

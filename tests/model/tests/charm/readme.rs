@@ -1,91 +1,95 @@
-//! The `juju` commands of the README and the guide, as printed, in the Juju simulator.
+//! The `juju` commands of the README and the guide, as printed.
 
 use std::collections::BTreeMap;
-use std::fs;
-use std::process::Command;
 
-use model::{Model, Options};
+use model::Version;
 use quorate_tests::{PrintedCommands, Recipes};
 use serde_json::Value;
-use tempfile::TempDir;
 
 use super::actions::done;
 use super::backups::s3;
-use super::common::{APP, Etcd, tree};
-use super::relations::{cluster_text, every_unit_publishes, read_through};
-use super::{collector, rebuild};
-
-/// The file that `cargo xtask charm` writes on amd64. The charm under test is deployed in its place.
-const CHARM: &str = "./target/charm/quorate_amd64.charm";
-
-/// `juju exec` and `juju scp`. The root directory of a unit's machine is linked as `units/APP/N`.
-const UNIT_ACCESS: &str = r#"juju() {
-    case "$1 $2" in
-    "exec --unit") sh -c "${4// \// units/$3/}" ;;
-    scp*) cp "units/${2/:/}" "$3" ;;
-    *) return 1 ;;
-    esac
-}"#;
+use super::common::Etcd;
+use super::lifecycle::{CHARM, Workstation};
+use super::relations::read_through;
 
 pub fn juju_commands() {
-    let shell = Shell::new();
-    let etcd = &shell.etcd;
-    let lines = PrintedCommands::of("README.md").lines();
-    lines.iter().filter(|line| line.starts_with("juju ")).for_each(|line| shell.run(line));
-    every_unit_publishes(etcd, 3);
-    etcd.store().put("key", "value");
-    assert_eq!(read_through(&cluster_text(etcd, "etcd/0"), "key").as_deref(), Some("value"));
-    etcd.hooks_never_failed();
+    let juju = Workstation::new(Version::V3_6, 72);
+    juju.deploy_client("myapp", "etcd-proxy");
+    let mut lines = PrintedCommands::of("README.md").lines();
+    lines.retain(|line| line.starts_with("juju "));
+    juju.run(&lines.join("\n"));
+    let member =
+        |number| format!("etcd-{number}=http://{}:2380", juju.address(&format!("etcd/{number}")));
+    let cluster = [0, 1, 2].map(member).join(",");
+    juju.settle("every unit publishes the members", || {
+        let bags = juju.published("myapp", "proxy");
+        bags.len() == 3 && bags.values().all(|bag| bag.get("cluster") == Some(&cluster))
+    });
+    juju.store().put("key", "value");
+    assert_eq!(read_through(&cluster, "key").as_deref(), Some("value"));
+    juju.becomes_healthy();
 }
 
 pub fn guide() {
-    let (mut guide, shell) = (Recipes::of("juju"), Shell::new());
-    let etcd = &shell.etcd;
-    for section in ["Deploy", "Check cluster health", "Connect applications"] {
-        shell.run(&guide.take(section));
+    let (mut guide, juju) = (Recipes::of("juju"), Workstation::new(Version::V3_6, 72));
+    juju.deploy_client("myapp", "etcd");
+    for section in ["Deploy", "Check cluster health", "Connect applications", "monitor.md"] {
+        juju.run(&guide.take(section));
     }
-    shell.run(&guide.take("monitor.md"));
-    etcd.settle("the collector has a target", |etcd| collector::told(etcd, "etcd/0").is_some());
-    find_a_deletion(&shell, &guide.take("audit.md"));
-    etcd.store().put("key", "value");
-    let store = shell.directory.path().to_str().unwrap();
-    shell.run(&guide.take("Schedule backups").replace("/srv/backups", store));
-    let listed = done(etcd, "etcd/0", "list-backups", Value::Null);
-    let backups: Vec<Value> = serde_json::from_str(&listed.results["backups"]).unwrap();
-    let time = backups.last().unwrap()["time"].as_str().unwrap();
-    etcd.store().put("key", "wrong");
-    shell.run(&guide.take("Restore to a point").replace("2026-01-31T12:00:00Z", time));
+    juju.settle("the collector has a target", || {
+        juju.published("opentelemetry-collector", "cos-agent")
+            .values()
+            .any(|bag| bag.contains_key("config"))
+    });
+    find_a_deletion(&juju, &guide.take("audit.md"));
+    juju.store().put("key", "value");
+    undo_a_write(&juju, &mut guide);
 
-    shell.run(&guide.take("members.md"));
-    etcd.settle("the unit is replaced", |etcd| etcd.units() == ["etcd/0", "etcd/1", "etcd/3"]);
-    etcd.becomes_healthy();
-    shell.run(&guide.take("upgrade.md"));
-    assert_eq!(etcd.store().get_everywhere("key"), vec![Some("value".to_owned()); 3]);
+    juju.run(&guide.take("members.md"));
+    juju.settle("the unit is replaced", || {
+        juju.units().into_keys().eq(["etcd/0", "etcd/1", "etcd/3"])
+    });
+    juju.becomes_healthy();
+    juju.run(&guide.take("upgrade.md"));
+    assert_eq!(juju.store().get_everywhere("key"), vec![Some("value".to_owned()); 3]);
 
-    etcd.model.set_config(APP, &[("tls-grace", "0")]).unwrap();
+    juju.run("juju config etcd tls-grace=0");
     // Ubuntu's images have this directory.
-    shell.bash("mkdir -p units/etcd/0/home/ubuntu");
-    shell.run(&guide.take("secure.md"));
-    let is_enabled = |etcd: &Etcd| etcd.admin("etcd/0", &["auth"]).1["enabled"] == true;
-    etcd.settle("authentication is enabled", is_enabled);
-    let address = etcd.model.address("etcd/0").unwrap().to_string();
-    let connect = guide.take("Connect as the operator").replace("10.0.0.1", &address);
-    assert_eq!(shell.bash(&connect.replace("get x", "get key")), "key\nvalue\n");
-    etcd.hooks_never_failed();
+    juju.exec("etcd/0", "mkdir -p /home/ubuntu").unwrap();
+    juju.run(&guide.take("secure.md"));
+    juju.settle("authentication is enabled", || juju.admin("etcd/0", "auth")["enabled"] == true);
+    let connect =
+        guide.take("Connect as the operator").replace("10.0.0.1", &juju.address("etcd/0"));
+    assert_eq!(juju.run(&connect.replace("get x", "get key")), "key\nvalue\n");
+    juju.becomes_healthy();
 }
 
-fn find_a_deletion(shell: &Shell, search: &str) {
-    let etcd = &shell.etcd;
-    shell.run("juju config etcd audit-log=true");
-    let has_log = |unit: &String| {
-        let path = format!("var/log/quorate-{}/audit.log", unit.replace('/', "-"));
-        etcd.model.root(unit).unwrap().join(path).exists()
-    };
-    etcd.settle("every member has an audit log", |etcd| etcd.units().iter().all(has_log));
-    etcd.becomes_healthy();
-    etcd.store().put("app/greeting", "hello");
-    shell.bash(&format!("etcdctl --endpoints {} del app/greeting", etcd.client_url("etcd/1")));
-    etcd.eventually("the deletion is found", || shell.bash(search).find("DeleteRange"));
+/// The member that served the deletion has 17 MB of logs, more than `juju exec` returns.
+fn find_a_deletion(juju: &Workstation, search: &str) {
+    juju.run("juju config etcd audit-log=true");
+    let has_log = |unit: &String| juju.exec(unit, "ls /var/log/quorate-*/audit.log").is_ok();
+    juju.settle("every member has an audit log", || juju.units().keys().all(has_log));
+    juju.becomes_healthy();
+    juju.exec("etcd/1", "seq -f %01000g 17000 | gzip > /var/log/quorate-etcd-1/audit-old.log.gz")
+        .unwrap();
+    juju.store().put("app/greeting", "hello");
+    juju.run(&format!("etcdctl --endpoints {}:2379 del app/greeting", juju.address("etcd/1")));
+    juju.settle("the deletion is found", || juju.run(search).contains("DeleteRange"));
+}
+
+fn undo_a_write(juju: &Workstation, guide: &mut Recipes) {
+    let create =
+        |unit: String| juju.exec(&unit, "mkdir -p /srv/backups; echo /srv/backups").unwrap();
+    let stores = Vec::from_iter(juju.units().into_keys().map(create));
+    juju.run(&guide.take("Schedule backups").replace("/srv/backups", &stores[0]));
+    juju.becomes_healthy();
+    let listed = juju.results("etcd/0", "list-backups");
+    let backups: Vec<Value> = serde_json::from_str(listed["backups"].as_str().unwrap()).unwrap();
+    let time = backups.last().unwrap()["time"].as_str().unwrap();
+    juju.store().put("key", "wrong");
+    juju.run(&guide.take("Restore to a point").replace("2026-01-31T12:00:00Z", time));
+    // The machine of a later unit has no such directory.
+    juju.run("juju config etcd backup-directory=");
 }
 
 /// The integrator is a stand-in that publishes its options, and the content of a secret that it was granted.
@@ -125,113 +129,35 @@ pub fn guide_for_s3() {
 }
 
 pub fn guide_for_recovery() {
-    let (mut guide, shell) = (Recipes::of("juju recovery"), Shell::new());
-    let etcd = &shell.etcd;
-    shell.run(&format!("juju deploy {CHARM} etcd -n 2\njuju status"));
-    etcd.allow_update_status();
-    etcd.store().put("key", "value");
+    let (mut guide, juju) = (Recipes::of("juju recovery"), Workstation::new(Version::V3_6, 72));
+    juju.run(&format!("juju deploy {CHARM} etcd -n 2\njuju status"));
+    juju.store().put("key", "value");
     let survives = |recover: &mut dyn FnMut(&str)| {
-        let before = etcd.peer_bag(APP)["cluster-id"].clone();
-        etcd.model.kill_machine("etcd/1").unwrap();
-        recover(&rebuild::plan(etcd, "etcd/0").results["confirm"]);
-        etcd.eventually("the survivor serves", || {
-            etcd.agent("etcd/0").filter(|it| it["state"] == "member" && it["cluster_id"] != *before)
+        assert_eq!(juju.store().get_everywhere("key"), vec![Some("value".to_owned()); 2]);
+        let (before, mut plan) = (juju.admin("etcd/0", "status"), Value::Null);
+        juju.power_off("etcd/1");
+        juju.settle("the action shows a plan", || {
+            plan = juju.results("etcd/0", "rebuild-cluster");
+            plan["confirm"].is_string()
         });
-        etcd.model.start_machine("etcd/1").unwrap();
-        etcd.settle("the cluster is adopted", |etcd| etcd.peer_bag(APP)["cluster-id"] != before);
-        etcd.becomes_healthy();
-        assert_eq!(etcd.store().get_everywhere("key"), vec![Some("value".to_owned()); 2]);
+        recover(plan["confirm"].as_str().unwrap());
+        let is_recovered = |unit| {
+            let status = juju.admin(unit, "status");
+            status["state"] == "member" && status["cluster_id"] != before["cluster_id"]
+        };
+        juju.settle("the survivor serves", || is_recovered("etcd/0"));
+        juju.power_on("etcd/1");
+        juju.settle("the other unit has joined", || is_recovered("etcd/1"));
+        juju.becomes_healthy();
     };
     survives(&mut |token| {
         let script = guide.take("With Juju").replace("etcd-1-d6979e8119cef18b", token);
-        shell.run(&script.replace("etcd/1", "etcd/0"));
+        let (show, confirm) = script.split_once('\n').unwrap();
+        assert!(juju.try_run(show).unwrap().contains(token));
+        juju.run(&confirm.replace("etcd/1", "etcd/0"));
     });
-    survives(&mut |_| shell.run_on("etcd/0", &guide.take("by hand")));
-}
-
-/// Interprets command lines in a model that has the reader's own application.
-struct Shell {
-    etcd: Etcd,
-    /// The working directory.
-    directory: TempDir,
-}
-
-impl Shell {
-    fn new() -> Self {
-        let options = Options { seed: 72, is_parallel: true, ..Options::default() };
-        let etcd = Etcd::of(Model::new(options).unwrap());
-        etcd.model.deploy_consumer("myapp", 1).unwrap();
-        Self { etcd, directory: tempfile::tempdir().unwrap() }
-    }
-
-    fn run(&self, script: &str) {
-        for line in script.lines() {
-            let words: Vec<_> = line.split_whitespace().take_while(|word| *word != "#").collect();
-            match words[..] {
-                ["cargo", "xtask", "charm"] => {}
-                ["touch", file] => fs::write(self.directory.path().join(file), "").unwrap(),
-                ["juju", ref rest @ ..] => self.juju(rest),
-                _ => panic!("this test cannot run `{line}`"),
-            }
-        }
-    }
-
-    fn run_on(&self, unit: &str, script: &str) {
-        for line in script.lines() {
-            match Vec::from_iter(line.split(' '))[..] {
-                ["systemctl", ref words @ ..] => {
-                    assert_eq!(self.etcd.model.systemctl(unit, words).unwrap().0, 0, "{line}");
-                }
-                _ => drop(self.bash(&line.replace(" /", &format!(" units/{unit}/")))),
-            }
-        }
-    }
-
-    /// Runs a script that changes nothing in the model, and returns its output.
-    fn bash(&self, script: &str) -> String {
-        let links = self.etcd.units().into_iter().map(|unit| {
-            format!("ln -sfn '{}' units/{unit}\n", self.etcd.model.root(&unit).unwrap().display())
-        });
-        let (links, programs) = (String::from_iter(links), self.etcd.charm().join("bin"));
-        let path = format!("{}:{}", programs.display(), std::env::var("PATH").unwrap());
-        let mut command = Command::new("bash");
-        command.args(["-ec", &format!("mkdir -p units/{APP}\n{links}{UNIT_ACCESS}\n{script}")]);
-        command.current_dir(&self.directory).env_clear().env("PATH", path);
-        let output = command.output().unwrap();
-        assert!(output.status.success(), "{script}\n{}", String::from_utf8_lossy(&output.stderr));
-        String::from_utf8(output.stdout).unwrap()
-    }
-
-    fn juju(&self, words: &[&str]) {
-        let (model, charm) = (&self.etcd.model, tree().unwrap());
-        match *words {
-            ["deploy", CHARM, app] => self.juju(&["deploy", CHARM, app, "-n", "1"]),
-            ["deploy", CHARM, app, "-n", count] => {
-                model.deploy(&charm, app, count.parse().unwrap(), &[], &[]).unwrap();
-            }
-            ["deploy", app] => drop(model.deploy_consumer(app, 1).unwrap()),
-            ["add-unit", app, "-n", count] => {
-                model.add_units(app, count.parse().unwrap(), &[]).unwrap();
-            }
-            ["remove-unit", unit] => model.remove_unit(unit).unwrap(),
-            // The pages say to repeat it until all units are active.
-            ["status"] => self.etcd.becomes_healthy(),
-            ["config", app, ref options @ ..] => model.set_config(app, &pairs(options)).unwrap(),
-            ["run", unit, "rebuild-cluster"] => drop(rebuild::plan(&self.etcd, unit)),
-            ["run", unit, action] => drop(done(&self.etcd, unit, action, Value::Null)),
-            ["run", unit, action, "--wait", _, "--string-args", ref parameters @ ..]
-            | ["run", unit, action, "--wait", _, ref parameters @ ..] => {
-                done(&self.etcd, unit, action, pairs(parameters).into_iter().collect());
-            }
-            ["integrate", one, other] => drop(model.relate(one, other).unwrap()),
-            ["refresh", app, "--path", CHARM, "--resource", resource] => {
-                let (name, file) = pairs(&[resource])[0];
-                let file = self.directory.path().join(file);
-                model.refresh_with(app, &charm, &[(name, file.as_path())]).unwrap();
-            }
-            _ => panic!("this test cannot run `juju {}`", words.join(" ")),
-        }
-    }
+    survives(&mut |_| drop(juju.exec("etcd/0", &guide.take("by hand")).unwrap()));
+    assert_eq!(juju.store().get_everywhere("key"), vec![Some("value".to_owned()); 2]);
 }
 
 fn pairs<'a>(words: &[&'a str]) -> Vec<(&'a str, &'a str)> {

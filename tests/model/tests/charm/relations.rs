@@ -111,7 +111,7 @@ pub fn broken() {
 }
 
 /// Waits until every unit publishes the `count` current members.
-pub fn every_unit_publishes(etcd: &Etcd, count: usize) {
+fn every_unit_publishes(etcd: &Etcd, count: usize) {
     etcd.settle("every unit publishes the members", |etcd| {
         let units = etcd.units();
         let url = |unit: &String| {
@@ -125,7 +125,7 @@ pub fn every_unit_publishes(etcd: &Etcd, count: usize) {
 }
 
 /// The `cluster` value that a unit publishes on `proxy`.
-pub fn cluster_text(etcd: &Etcd, unit: &str) -> String {
+fn cluster_text(etcd: &Etcd, unit: &str) -> String {
     etcd.model.databag("etcd:proxy", unit).get("cluster").cloned().unwrap_or_default()
 }
 

@@ -366,7 +366,8 @@ fn names(told: &Value) -> Vec<String> {
     names
 }
 
-fn wrong_members(unit: &str, told: &Value, units: &[String]) -> Option<String> {
+/// Why the status that `unit` reports is not that of a ready voter among exactly `units`, if so.
+pub fn wrong_members(unit: &str, told: &Value, units: &[String]) -> Option<String> {
     let mut wanted: Vec<String> = units.iter().map(|unit| unit.replace('/', "-")).collect();
     wanted.sort();
     let names = names(told);

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use model::{Bag, Observer};
+use model::Bag;
 use tempfile::TempDir;
 
 use super::{APP, Etcd};
@@ -35,7 +35,8 @@ impl Etcdctl {
         Self::of_databag(&etcd.model.databag(endpoint, unit))
     }
 
-    fn of_databag(bag: &Bag) -> Self {
+    /// Creates a client from the endpoints and credentials in a databag.
+    pub fn of_databag(bag: &Bag) -> Self {
         let text = |key: &str| bag.get(key).cloned().unwrap_or_default();
         let files = bag
             .contains_key("client_key")
@@ -128,9 +129,17 @@ pub struct Written {
 impl SteadyWrites {
     /// Starts writing as a unit that is related at `etcd:db`.
     pub fn start(etcd: &Etcd) -> Self {
+        let model = etcd.model.observer();
+        Self::following(move || {
+            model.unit_databags(APP, "db").into_iter().next().unwrap_or_default()
+        })
+    }
+
+    /// Starts writing with the databag that `relation` returns.
+    pub fn following(relation: impl Fn() -> Bag + Send + 'static) -> Self {
         let must_end = Arc::new(AtomicBool::new(false));
-        let (model, end) = (etcd.model.observer(), Arc::clone(&must_end));
-        let thread = Some(std::thread::spawn(move || write_until(&model, &end)));
+        let end = Arc::clone(&must_end);
+        let thread = Some(std::thread::spawn(move || write_until(relation, &end)));
         Self { must_end, thread }
     }
 
@@ -154,14 +163,13 @@ impl Drop for SteadyWrites {
 
 /// Reads the relation before every attempt, as a related application's hooks do. The test's own thread cannot do that:
 /// on a busy machine, all TLS phases can pass before it next evaluates a condition.
-fn write_until(model: &Observer, must_end: &AtomicBool) -> Written {
+fn write_until(relation: impl Fn() -> Bag, must_end: &AtomicBool) -> Written {
     let mut written = Written::default();
     while !must_end.load(Ordering::Relaxed) && written.failures.is_empty() {
         let began = Instant::now();
         let key = format!("load/{}", written.acknowledged);
         loop {
-            let bags = model.unit_databags(APP, "db");
-            let client = Etcdctl::of_databag(&bags.into_iter().next().unwrap_or_default());
+            let client = Etcdctl::of_databag(&relation());
             match client.run(&["put", &key, "x"]) {
                 Ok(_) => {
                     written.acknowledged += 1;

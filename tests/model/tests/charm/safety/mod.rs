@@ -1,4 +1,4 @@
-//! The charm's safety: a seeded random operator, a refresh from an earlier release, and the scenarios of faults that
+//! The charm's safety: a seeded random operator, and the scenarios of faults that
 //! the charm once had. Runs real hooks and members in the Juju simulator.
 
 mod backups;
@@ -11,8 +11,6 @@ mod plan;
 pub mod refresh;
 pub mod scenarios;
 
-use model::Version;
-
 use crate::common::Suite;
 
 pub fn add(suite: &mut Suite<'_>) {
@@ -24,12 +22,4 @@ pub fn add(suite: &mut Suite<'_>) {
     suite.fault("s3_uses_secret_keys_legacy_proxy_and_region", backups::s3_through_a_proxy);
     let name = "schedule_writes_to_a_directory_of_another_user";
     suite.fault_with(name, &backups::root(), backups::directory_of_another_user);
-    for juju in [Version::V3_6, Version::V4_0] {
-        for (release, variable) in refresh::EARLIER_CHARMS {
-            let name = format!("refresh_from_release_{release}_juju_{}", juju.major);
-            suite.case_with(name, refresh::earlier_charm(variable), move || {
-                refresh::under_writes(juju, variable)
-            });
-        }
-    }
 }

@@ -1,0 +1,27 @@
+//! The lifecycles that an operator drives with the `juju` client. They run on the stand-in, or with
+//! `cargo xtask test --juju` on a real controller. Only [`cloud`] knows the difference.
+
+mod cloud;
+mod lost_unit;
+mod refresh;
+mod workstation;
+
+pub use self::workstation::{CHARM, Workstation};
+use crate::common::Suite;
+use crate::readme;
+
+pub fn add(suite: &mut Suite<'_>) {
+    let etcdctl = quorate_tests::etcdctl().ok_or_else(|| "no etcdctl on this machine".to_owned());
+    suite.case("readme_juju_commands_run_as_printed", readme::juju_commands);
+    suite.case_with("guide_juju_commands_run_as_printed", etcdctl, readme::guide);
+    suite.case("guide_for_recovery_runs_as_printed", readme::guide_for_recovery);
+    suite.case("a_dead_raft_leader_is_replaced_and_cleaned_up", lost_unit::raft_leader);
+    for (name, juju, variable) in cloud::refreshes() {
+        let charm = std::env::var(variable).map_err(|_| {
+            format!("needs a released charm in {variable}: run `cargo xtask test --all`")
+        });
+        suite.case_with(format!("refresh_from_{name}"), charm.clone(), move || {
+            refresh::under_writes(*juju, charm.unwrap().as_ref());
+        });
+    }
+}
