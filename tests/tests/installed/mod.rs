@@ -3,6 +3,7 @@
 
 mod beside_etcd;
 mod by_hand;
+mod charm;
 mod from_etcd;
 mod guides;
 mod hosts;
@@ -15,6 +16,7 @@ use quorate_tests::Suite;
 pub fn add(suite: &mut Suite) {
     beside_etcd::add(suite);
     by_hand::add(suite);
+    charm::add(suite);
     from_etcd::add(suite);
     guides::add(suite);
     hosts::add(suite);
