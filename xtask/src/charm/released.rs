@@ -5,7 +5,7 @@ use std::{env, fs};
 
 use anyhow::{Context, Result};
 
-use super::build::{Executables, SHIPPED, program_names};
+use super::build::{Executables, SHIPPED, architecture, program_names};
 use super::{plan, tree};
 use crate::step::{cargo, must, target_dir};
 use crate::workspace::git;
@@ -45,6 +45,25 @@ pub(crate) fn of_release(commit: &str) -> Result<PathBuf> {
     let (hooks, actions) = (program_names(source, "hooks")?, program_names(source, "actions")?);
     let built = Executables { hooks, actions, launcher, member, tool, program };
     tree::write(&plan::deployable(source, &built), &charm)?;
+    Ok(charm)
+}
+
+/// The charm that the release at `commit` packs itself. Unlike a debug build, it runs on every base. It is built once.
+pub(crate) fn packed_release(commit: &str) -> Result<PathBuf> {
+    let packed = cache_dir().join("packed");
+    let charm = packed.join(format!("{commit}.charm"));
+    if !charm.exists() {
+        eprintln!(
+            "packing release {commit:.8}; this takes minutes, and is kept in {}",
+            packed.display()
+        );
+        fs::create_dir_all(&packed)?;
+        let source = tempfile::tempdir_in(&packed)?;
+        let target = source.path().join("target");
+        extract(commit, source.path())?;
+        must(cargo(["xtask", "charm"]).current_dir(&source).env("CARGO_TARGET_DIR", &target))?;
+        fs::rename(target.join(format!("charm/quorate_{}.charm", architecture()?)), &charm)?;
+    }
     Ok(charm)
 }
 

@@ -1,5 +1,6 @@
 //! `cargo xtask test`: runs the quick tier, everything, or the tests that a filter selects.
 
+mod juju;
 mod plan;
 mod prepare;
 mod repeat;
@@ -23,6 +24,9 @@ pub(crate) struct Options {
     /// Run every suite in full, with the package, the image, MinIO, Helm, a browser and the newest release.
     #[arg(long)]
     all: bool,
+    /// Run the charm's lifecycles on the current Juju controller, each in a model of its own that is then destroyed.
+    #[arg(long, conflicts_with_all = ["all", "since", "repeat"])]
+    juju: bool,
     /// Also run in full the suites that cover the files changed since this commit (tests/suites.yaml).
     ///
     /// With --repeat: the commit to compare with to find changed files [default: HEAD].
@@ -37,7 +41,10 @@ pub(crate) struct Options {
 }
 
 pub(crate) fn run(options: &Options) -> Result<ExitCode> {
-    let Options { all, since, repeat, filter } = options;
+    let Options { all, juju, since, repeat, filter } = options;
+    if *juju {
+        return juju::run(filter);
+    }
     if let Some(times) = repeat {
         return repeat::run(*times, since.as_deref().unwrap_or("HEAD"), filter, *all);
     }

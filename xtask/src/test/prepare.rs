@@ -20,7 +20,7 @@ const BINARY: &str = "QUORATE_TEST_BINARY";
 /// The unpacked charm under test.
 const CHARM: &str = "QUORATE_TEST_CHARM";
 /// The packed charm under test.
-const PACKED_CHARM: &str = "QUORATE_TEST_PACKED_CHARM";
+pub(super) const PACKED_CHARM: &str = "QUORATE_TEST_PACKED_CHARM";
 /// The Debian package under test, with the release archive in the same directory.
 const PACKAGE: &str = "QUORATE_TEST_PACKAGE";
 /// The image archive under test.
@@ -31,6 +31,8 @@ const EARLIER_CHARM: &str = "QUORATE_TEST_EARLIER_CHARM";
 const CHARM_0_2: &str = "QUORATE_TEST_CHARM_0_2";
 /// The `quorate` binary of the newest release, with `quoratectl` in the same directory.
 const EARLIER_BINARY: &str = "QUORATE_TEST_EARLIER_BINARY";
+/// Makes the charm's lifecycles use the `juju` on the PATH instead of the stand-in. Only `--juju` passes it on.
+pub(super) const REAL_JUJU: &str = "QUORATE_TEST_JUJU";
 /// Starts each test without the library path that cargo sets. No test needs it, and the dynamic loader would search its
 /// directories in every child process, which is a third of the time of the hooks' tests.
 pub(crate) const RUNNER: &str = r#"target.'cfg(all())'.runner = ["env", "-u", "LD_LIBRARY_PATH"]"#;
@@ -83,7 +85,7 @@ impl Prepared {
 
     /// Gives a test runner's command the variables and the packages of this run.
     pub(super) fn configure<'a>(&self, command: &'a mut Command) -> &'a mut Command {
-        command.env_remove(CASES).envs(self.variables.iter().cloned());
+        command.env_remove(CASES).env_remove(REAL_JUJU).envs(self.variables.iter().cloned());
         command.args(self.is_workspace.then_some("--workspace"))
     }
 
@@ -115,7 +117,7 @@ impl Prepared {
     }
 
     /// The path in `variable`, or else the one that `build` returns, which the run then gets in that variable.
-    fn provide(
+    pub(super) fn provide(
         &mut self,
         variable: &'static str,
         build: impl FnOnce() -> Result<PathBuf>,
