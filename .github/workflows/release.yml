@@ -3,6 +3,8 @@ name: Release
 on:
   push:
     tags: ["v*"]
+  # A manual run builds everything and publishes nothing, also if it is started on a tag.
+  workflow_dispatch:
 
 permissions:
   contents: read
@@ -19,7 +21,8 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
-      - run: .ci/release check "$GITHUB_REF_NAME"
+      - if: github.ref_type == 'tag'
+        run: .ci/release check "$GITHUB_REF_NAME"
 
   build:
     name: build (${{ matrix.architecture }})
@@ -59,21 +62,42 @@ jobs:
           path: target/publish/${{ matrix.architecture }}
           if-no-files-found: error
 
-  publish:
+  merge:
     needs: build
     runs-on: ubuntu-24.04
     timeout-minutes: 15
-    permissions:
-      contents: write
     steps:
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0
           persist-credentials: false
       - uses: actions/download-artifact@v4
         with:
           path: target/publish
       - run: .ci/release merge
+      - uses: actions/upload-artifact@v4
+        with:
+          name: all
+          path: target/publish/all
+          if-no-files-found: error
+
+  # Every other job that publishes needs this one, and is skipped with it.
+  github:
+    if: github.event_name == 'push'
+    needs: merge
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    permissions:
+      attestations: write
+      contents: write
+      id-token: write
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          name: all
+          path: target/publish/all
+      - uses: actions/attest-build-provenance@v3
+        with:
+          subject-path: target/publish/all/*
       # gh keeps the release a draft until every file is uploaded.
       - name: Create the release
         env:
@@ -85,3 +109,56 @@ jobs:
           notes="[Changelog]($source/CHANGELOG.md), [install]($source/docs/guide/install.md), [upgrade]($source/docs/guide/upgrade.md)"
           gh release create "$GITHUB_REF_NAME" target/publish/all/* --verify-tag --prerelease="$PRERELEASE" \
             --title "Quorate ${GITHUB_REF_NAME#v}" --notes "$notes"
+
+  charmhub:
+    needs: github
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # The tags show whether a newer version is released.
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: actions/download-artifact@v4
+        with:
+          name: all
+          path: target/publish/all
+      - run: sudo snap install charmcraft --classic
+      - run: .ci/publish charm "$GITHUB_REF_NAME"
+        env:
+          CHARMCRAFT_AUTH: ${{ secrets.CHARMCRAFT_AUTH }}
+
+  registry:
+    needs: github
+    # This runner has skopeo, helm and jq.
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    permissions:
+      attestations: write
+      contents: read
+      id-token: write
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v4
+        with:
+          name: all
+          path: target/publish/all
+      - id: pushed
+        run: .ci/publish oci "$GITHUB_REF_NAME" >>"$GITHUB_OUTPUT"
+        env:
+          OCI_REPOSITORY: ${{ vars.OCI_REPOSITORY }}
+          OCI_USERNAME: ${{ vars.OCI_USERNAME }}
+          OCI_PASSWORD: ${{ secrets.OCI_PASSWORD }}
+      - if: steps.pushed.outputs.image
+        uses: actions/attest-build-provenance@v3
+        with:
+          subject-name: ${{ vars.OCI_REPOSITORY }}/quorate
+          subject-digest: ${{ steps.pushed.outputs.image }}
+      - if: steps.pushed.outputs.chart
+        uses: actions/attest-build-provenance@v3
+        with:
+          subject-name: ${{ vars.OCI_REPOSITORY }}/charts/quorate
+          subject-digest: ${{ steps.pushed.outputs.chart }}
