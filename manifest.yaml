@@ -10,3 +10,8 @@ bases:
     architectures:
       - amd64
       - arm64
+  - name: ubuntu
+    channel: "26.04"
+    architectures:
+      - amd64
+      - arm64

@@ -6,7 +6,7 @@ variable "app_name" {
 }
 
 variable "base" {
-  description = "Operating system of the machines: ubuntu@22.04 or ubuntu@24.04."
+  description = "Operating system of the machines: ubuntu@22.04, ubuntu@24.04 or ubuntu@26.04."
   type        = string
   default     = null
 }

@@ -111,8 +111,12 @@ fn the_charm_is_of_format_two() {
             architectures.iter().map(move |name| (channel, name.as_str().unwrap()))
         })
         .collect();
-    let expected = [("22.04", "amd64"), ("22.04", "arm64"), ("24.04", "amd64"), ("24.04", "arm64")];
-    assert_eq!(found, expected.into());
+    let expected = ["22.04", "24.04", "26.04"].map(|base| [(base, "amd64"), (base, "arm64")]);
+    assert_eq!(found, BTreeSet::from_iter(expected.concat()));
+    let mut platforms = keys(&section(&descriptor("charmcraft.yaml"), "platforms"));
+    platforms.sort();
+    let named = found.iter().map(|(base, architecture)| format!("ubuntu@{base}:{architecture}"));
+    assert_eq!(platforms, Vec::from_iter(named));
 }
 
 #[test]
@@ -262,7 +266,7 @@ fn a_packed_manifest_names_one_architecture() {
         let manifest = descriptors::manifest_for(&root(), architecture).unwrap();
         let manifest: Mapping = serde_yaml::from_str(&manifest).unwrap();
         let bases = manifest["bases"].as_sequence().unwrap();
-        assert_eq!(bases.len(), 2);
+        assert_eq!(bases.len(), 3);
         for base in bases {
             assert_eq!(base["architectures"], Value::Sequence(vec![architecture.into()]));
             assert!(base["channel"].is_string());
