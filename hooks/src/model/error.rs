@@ -117,6 +117,18 @@ pub enum AgentError {
 }
 
 impl AgentError {
+    /// True if the same request may succeed later without an operator: the member is slow, restarts or has no leader.
+    pub fn is_transient(&self) -> bool {
+        match self {
+            Self::NotResponding(_) | Self::NoResponse(_) => true,
+            Self::Command(error) => matches!(error, CommandError::TimedOut { .. }),
+            Self::Refused { code, .. } => {
+                ["no-member", "no-quorum", "timeout"].contains(&code.as_str())
+            }
+            Self::InvalidResponse(_) => false,
+        }
+    }
+
     /// The error code of a rejected request; empty for other errors.
     pub fn code(&self) -> &str {
         match self {

@@ -39,6 +39,11 @@ pub enum Reason {
 }
 
 impl Reason {
+    /// True if the member is only slow, and recovers without the operator.
+    pub fn is_transient(&self) -> bool {
+        matches!(self, Self::Impaired(_, Impairment::Lagging | Impairment::Shedding))
+    }
+
     /// True if some client requests are rejected until the operator acts.
     pub fn is_refusing(&self) -> bool {
         !matches!(

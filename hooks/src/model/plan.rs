@@ -105,6 +105,8 @@ pub struct Outcome {
     pub problem: Option<String>,
     /// A message about work that a later hook continues.
     pub pending: Option<String>,
+    /// An obstacle that clears without the operator.
+    pub waiting: Option<String>,
     /// Advice for the operator on a healthy unit.
     pub hint: Option<String>,
     /// The newest directory of archived data on this unit.
@@ -120,6 +122,13 @@ pub struct Outcome {
 }
 
 impl Outcome {
+    /// Adds the reason why a change was not applied, unless an earlier reason of that status is known.
+    pub(crate) fn hindered_by(mut self, (status, line): StatusMessage) -> Self {
+        let field = if status == Status::Waiting { &mut self.waiting } else { &mut self.problem };
+        field.get_or_insert(line);
+        self
+    }
+
     /// True if the unit is leaving, but its member keeps serving until another unit has the data.
     pub fn is_handing_over(&self, member_plan: &MemberPlan) -> bool {
         matches!(member_plan, MemberPlan::Leave(_)) && self.pending.is_some()

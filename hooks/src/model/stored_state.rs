@@ -159,6 +159,9 @@ pub struct BackupState {
     pub(crate) is_checked: bool,
     /// The problem found by the last check.
     pub(crate) problem: Option<String>,
+    /// Since when `problem` is that the member does not serve the check, in Unix seconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) unavailable_since_s: Option<u64>,
     /// The revision that a later check expects in the backup store.
     pub(crate) awaited: Option<AwaitedRevision>,
 }

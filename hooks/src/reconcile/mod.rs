@@ -122,7 +122,8 @@ fn round(
         outcome.backups = backup::reconcile(unit, &facts, &outcome, &mut stored.backups)?;
     }
     unit.save(&stored)?;
-    let is_settled = outcome.problem.is_none() && outcome.pending.is_none();
+    let is_settled =
+        outcome.problem.is_none() && outcome.pending.is_none() && outcome.waiting.is_none();
     if let Some(settings) = &outcome.settings {
         let port = settings.options.port;
         endpoints::publish(unit, &facts, &tls.state, outcome.agent.as_ref(), port)?;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use health::{Impairment, Verdict};
+use health::Verdict;
 use juju::{Status, UnitName};
 
 use crate::features::member::defaults;
@@ -65,15 +65,23 @@ fn most_urgent(facts: &Facts, member_plan: &MemberPlan, outcome: &Outcome) -> St
     if let Some(pending) = &outcome.pending {
         return (Status::Maintenance, pending.clone());
     }
+    if let (None, Some(waiting)) = (&outcome.agent, &outcome.waiting) {
+        return (Status::Waiting, waiting.clone());
+    }
+    let service = facts.paths.service();
     let shown = match &outcome.agent {
         Some(agent) => {
             with_security(facts, agent, agent_status(facts, agent, outcome.archive.as_deref()))
         }
-        None if outcome.service.unwrap_or(facts.service) == ServiceState::Up => {
+        None if outcome.service == Some(ServiceState::Up) => {
             (Status::Maintenance, "starting".to_owned())
         }
+        None if outcome.service.unwrap_or(facts.service) == ServiceState::Up => {
+            let line =
+                format!("the member does not respond: if this lasts, see journalctl -u {service}");
+            (Status::Waiting, line)
+        }
         None => {
-            let service = facts.paths.service();
             (Status::Blocked, format!("service {service} is down: see journalctl -u {service}"))
         }
     };
@@ -84,7 +92,8 @@ fn most_urgent(facts: &Facts, member_plan: &MemberPlan, outcome: &Outcome) -> St
     };
     let hint = outcome.hint.clone().or_else(|| unused_storage(facts, member_plan));
     let hint = hint.or_else(|| outcome.agent.as_ref()?.version_notice.clone());
-    let notes = outcome.backups.iter().chain(&outcome.auth);
+    let waiting = outcome.waiting.clone().map(|line| (Status::Waiting, line));
+    let notes = outcome.backups.iter().chain(&outcome.auth).chain(&waiting);
     match (shown, notes.max_by_key(|(status, _)| rank(*status)), hint) {
         ((Status::Active, line), Some((status, note)), _) => (*status, format!("{line}; {note}")),
         ((Status::Active, line), None, Some(hint)) => (Status::Active, format!("{line}; {hint}")),
@@ -166,7 +175,7 @@ fn member_status(facts: &Facts, agent: &AgentStatus) -> StatusMessage {
     let (word, status) = match (health, reason) {
         (_, Reason::QuorumLost(_)) => ("Down", Status::Blocked),
         (Verdict::Down, _) => ("Down", Status::Waiting),
-        (_, Reason::Impaired(unit, Impairment::Lagging | Impairment::Shedding)) if *unit == own => {
+        (_, Reason::Impaired(unit, _)) if *unit == own && reason.is_transient() => {
             ("Degraded", Status::Waiting)
         }
         (_, Reason::Impaired(unit, _)) if *unit == own => ("Degraded", Status::Blocked),

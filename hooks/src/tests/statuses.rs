@@ -51,10 +51,10 @@ fn each_state_of_the_agent_has_its_status() {
 }
 
 #[test]
-fn an_agent_that_does_not_answer_starts_or_is_down() {
+fn an_agent_that_does_not_answer_is_awaited_or_down() {
     let mut facts = member(0, &[]);
     facts.agent = None;
-    assert_eq!(shown(&facts).0, Status::Maintenance);
+    assert_eq!(shown(&facts).0, Status::Waiting);
     facts.service = ServiceState::Failed;
     let (status, message) = shown(&facts);
     assert_eq!(status, Status::Blocked);

@@ -39,7 +39,8 @@ pub(super) fn execute(
             }
             (Step::ChangeUsers(changes), _) => match change_users(unit, &changes) {
                 Err(Error::Agent(error)) => {
-                    status = Some((Status::Blocked, format!("cannot update users: {error}")));
+                    let kind = if error.is_transient() { Status::Waiting } else { Status::Blocked };
+                    status = Some((kind, format!("cannot update users: {error}")));
                     break;
                 }
                 result => result?,

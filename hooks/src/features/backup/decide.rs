@@ -8,7 +8,7 @@ use crate::model::facts::Facts;
 use crate::model::stored_state::AwaitedRevision;
 
 /// Seconds that a backup may be overdue. Allows for the upload of a full backup.
-const GRACE_S: u64 = 600;
+pub(super) const GRACE_S: u64 = 600;
 
 /// The problem with the backups, if any. Only the raft leader's unit reports overdue backups.
 pub(super) fn decide(

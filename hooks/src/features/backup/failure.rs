@@ -31,8 +31,7 @@ enum Kind {
 
 /// The message for a command that failed with this `stdout`; `None` if it reported no error, as after a crash.
 pub(crate) fn explain(stdout: &str, store: &str, is_restore: bool) -> Option<String> {
-    let report: Report = serde_json::from_str(stdout.lines().last()?).ok()?;
-    let Reported { kind, cause, message } = report.error;
+    let Reported { kind, cause, message } = reported(stdout)?;
     let remedy = match kind {
         Kind::Denied => {
             return Some(format!("{cause}: set option backup-user to a user with role root"));
@@ -48,6 +47,15 @@ pub(crate) fn explain(stdout: &str, store: &str, is_restore: bool) -> Option<Str
         }
     };
     Some(format!("{cause}; {remedy}"))
+}
+
+/// True if the member rejected the user or its permissions.
+pub(super) fn is_denied(stdout: &str) -> bool {
+    reported(stdout).is_some_and(|error| matches!(error.kind, Kind::Denied))
+}
+
+fn reported(stdout: &str) -> Option<Reported> {
+    Some(serde_json::from_str::<Report>(stdout.lines().last()?).ok()?.error)
 }
 
 #[cfg(test)]

@@ -19,6 +19,7 @@ use crate::model::error::{Error, FileError};
 use crate::model::facts::Facts;
 use crate::model::plan::{Outcome, StatusMessage};
 use crate::model::stored_state::BackupState;
+use quoratectl::Login;
 use read::Schedule;
 
 pub use quoratectl::{Backup, Quoratectl, RestorePoint};
@@ -67,9 +68,16 @@ pub(crate) fn reconcile(
     outcome: &Outcome,
     state: &mut BackupState,
 ) -> Result<Option<StatusMessage>, Error> {
-    let blocked = |line| (Status::Blocked, format!("backups are failing: {line}"));
     match run_schedule(unit, facts, outcome, state) {
-        Ok(()) => Ok(state.problem.clone().map(blocked)),
+        Ok(()) => {
+            let is_recent = |since_s| facts.now_s.saturating_sub(since_s) <= decide::GRACE_S;
+            let status = if state.unavailable_since_s.is_some_and(is_recent) {
+                Status::Waiting
+            } else {
+                Status::Blocked
+            };
+            Ok(state.problem.as_ref().map(|line| (status, format!("backups are failing: {line}"))))
+        }
         Err(BackupError::NoStore) => execute::end(unit, state).map(|()| None),
         Err(error @ BackupError::Incomplete(_)) => Ok(Some((Status::Waiting, error.to_string()))),
         // The service keeps running with the last good settings.
@@ -115,7 +123,13 @@ fn run_schedule(
                 &mut state.awaited,
             )
         };
-        state.problem = quoratectl.probe().and_then(decide).err();
+        let login = quoratectl.probe_member();
+        let since_s = state.unavailable_since_s.unwrap_or(facts.now_s);
+        state.unavailable_since_s = matches!(login, Login::Unavailable(_)).then_some(since_s);
+        state.problem = match login {
+            Login::Accepted => quoratectl.probe_store().and_then(decide).err(),
+            Login::Denied(line) | Login::Unavailable(line) => Some(line),
+        };
         state.is_checked = true;
     }
     Ok(())

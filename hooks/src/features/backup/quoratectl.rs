@@ -66,6 +66,15 @@ struct Restored {
     lost: Option<IgnoredAny>,
 }
 
+/// Whether the member would serve a backup.
+pub(super) enum Login {
+    Accepted,
+    /// The backup user is wrong, which the operator must fix.
+    Denied(String),
+    /// The member is slow or sends its clients away.
+    Unavailable(String),
+}
+
 /// The point to restore to.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RestorePoint {
@@ -218,9 +227,24 @@ impl<'a> Quoratectl<'a> {
         self.list_within(LIST_MAX, &[])
     }
 
-    /// Lists the backups for a hook, after a cheap request that needs the same permission as a snapshot.
-    pub(super) fn probe(&self) -> Result<Vec<Backup>, String> {
-        self.run(self.command(&["role", "list"]), PROBE_MAX)?;
+    /// Sends a cheap request that needs the same permission as a snapshot.
+    pub(super) fn probe_member(&self) -> Login {
+        let finished = match self.unit.host.output(self.command(&["role", "list"]), PROBE_MAX) {
+            Ok(finished) if finished.is_success() => return Login::Accepted,
+            Ok(finished) => finished,
+            Err(error) => return Login::Unavailable(error.to_string()),
+        };
+        let line = failure::explain(&finished.stdout, &self.store, false)
+            .unwrap_or_else(|| finished.reason());
+        if failure::is_denied(&finished.stdout) {
+            Login::Denied(line)
+        } else {
+            Login::Unavailable(line)
+        }
+    }
+
+    /// Lists the backups for a hook.
+    pub(super) fn probe_store(&self) -> Result<Vec<Backup>, String> {
         self.list_within(PROBE_MAX, &[PROBE_RETRY])
     }
 

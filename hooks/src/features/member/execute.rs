@@ -18,11 +18,11 @@ use crate::machine::restart::{self, RestartLock};
 use crate::machine::unit::Unit;
 use crate::model::agent::{AgentStatus, State, is_ready};
 use crate::model::data::DataLocation;
-use crate::model::error::{Error, FileError};
+use crate::model::error::{CommandError, Error, FileError};
 use crate::model::facts::{Facts, ServiceState};
 use crate::model::options;
 use crate::model::phase::Phase;
-use crate::model::plan::{MemberPlan, Outcome, Plan, Progress, ReleaseChoice, Run};
+use crate::model::plan::{MemberPlan, Outcome, Plan, Progress, ReleaseChoice, Run, StatusMessage};
 use crate::model::settings::Settings;
 use crate::model::stored_state::{Generation, RefusedGeneration, StoredState};
 
@@ -115,10 +115,7 @@ impl Executor<'_> {
                 }
                 self.run_with(run, &wanted)?
             }
-            Some(line) => {
-                let outcome = self.run_with_last_good(run)?;
-                Outcome { problem: outcome.problem.or(Some(line)), ..outcome }
-            }
+            Some(obstacle) => self.run_with_last_good(run)?.hindered_by(obstacle),
         };
         let archive = newest_archive(&run.claim.data.path);
         let running = self.stored.running.clone().unwrap_or_default().release;
@@ -158,7 +155,7 @@ impl Executor<'_> {
         &self,
         settings: &Settings,
         release: &str,
-    ) -> Result<Option<String>, Error> {
+    ) -> Result<Option<StatusMessage>, Error> {
         let releases = Releases::new(self.facts.paths.software());
         let Some(release) = releases.get(&ReleaseId::new(release)?)? else { return Ok(None) };
         let mut command = Command::new(release.executable());
@@ -171,17 +168,24 @@ impl Executor<'_> {
             Ok(finished) => {
                 let reason = finished.reason();
                 let reason = reason.trim_start_matches("quorate: ");
-                Ok(Some(if self.is_only_the_release_new(settings, &release.id) {
+                let line = if self.is_only_the_release_new(settings, &release.id) {
                     format!(
                         "release {} cannot run here: {reason}; {}",
                         release.id, self.release.remedy
                     )
                 } else {
                     options::refusal(reason, &settings.options)
-                }))
+                };
+                Ok(Some((Status::Blocked, line)))
+            }
+            Err(error @ CommandError::TimedOut { .. }) => {
+                Ok(Some((Status::Waiting, format!("cannot check the new settings yet: {error}"))))
             }
             // If the check cannot even run, blame the release and not the machine.
-            Err(error) => Ok(Some(format!("release {} does not work: {error}", release.id))),
+            Err(error) => {
+                let line = format!("release {} does not work: {error}", release.id);
+                Ok(Some((Status::Blocked, line)))
+            }
         }
     }
 
@@ -276,7 +280,7 @@ impl Executor<'_> {
         }
         let result = match self.obstacle_to_restart(wanted) {
             None => self.try_change(run, wanted, step, outcome),
-            problem => Ok(Outcome { problem, ..outcome }),
+            Some(obstacle) => Ok(outcome.hindered_by(obstacle)),
         };
         restart::release_lock(self.unit);
         result
@@ -284,7 +288,7 @@ impl Executor<'_> {
 
     /// The status message if the restart must wait for another voter. The faulty unit itself does not wait, because the
     /// change may be what repairs it.
-    fn obstacle_to_restart(&self, wanted: &Generation) -> Option<String> {
+    fn obstacle_to_restart(&self, wanted: &Generation) -> Option<StatusMessage> {
         let running = self.stored.running.as_ref();
         let (purpose, what) = if running.is_some_and(|running| running.release != wanted.release) {
             (restart::RestartPurpose::Upgrade, "upgrade")
@@ -292,7 +296,8 @@ impl Executor<'_> {
             (restart::RestartPurpose::Change, "restart")
         };
         let fault = restart::obstacle_to_restart(self.unit, purpose)?;
-        Some(format!("{what} postponed, {fault}"))
+        let status = if fault.is_transient() { Status::Waiting } else { Status::Blocked };
+        Some((status, format!("{what} postponed, {fault}")))
     }
 
     /// The settings derived from the last good options.

@@ -1,6 +1,6 @@
 //! Rolls out release and option changes. One member tries a change first, and the others skip it if it fails.
 
-use juju::UnitName;
+use juju::{Status, UnitName};
 
 use super::decide::Step;
 use super::execute::Executor;
@@ -8,7 +8,7 @@ use super::read::ports_in_use;
 use crate::machine::agent::Agent;
 use crate::model::agent::is_ready;
 use crate::model::error::Error;
-use crate::model::plan::{Outcome, Run};
+use crate::model::plan::{Outcome, Run, StatusMessage};
 use crate::model::settings::Settings;
 use crate::model::stored_state::Generation;
 use crate::model::trial::{self, TRIAL_TTL};
@@ -19,21 +19,23 @@ impl Executor<'_> {
         &self,
         settings: &Settings,
         wanted: &Generation,
-    ) -> Result<Option<String>, Error> {
+    ) -> Result<Option<StatusMessage>, Error> {
         let change = self.change(settings, wanted);
         if let Some(refused) = &self.stored.refused
             && (refused.generation == *wanted || change.is_some() && refused.change == change)
             && (!refused.is_for_ports || !self.taken_ports(settings).is_empty())
             && !(refused.is_inconclusive && is_ready(self.facts.agent.as_ref()))
         {
-            return Ok(Some(refused.message.clone()));
+            return Ok(Some((Status::Blocked, refused.message.clone())));
         }
         if self.stored.running.as_ref() == Some(wanted) {
             return Ok(None);
         }
         let peer = self.facts.peer.as_ref();
         match peer.zip(change).and_then(|(peer, change)| trial::failed_at(peer, &change)) {
-            Some(unit) => Ok(Some(self.failed_elsewhere(wanted, &unit.to_string()))),
+            Some(unit) => {
+                Ok(Some((Status::Blocked, self.failed_elsewhere(wanted, &unit.to_string()))))
+            }
             None => self.check(settings, &wanted.release),
         }
     }

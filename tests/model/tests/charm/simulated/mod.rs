@@ -3,6 +3,7 @@
 mod data;
 mod member;
 mod releases;
+mod slow_member;
 mod strict_juju;
 
 use std::fs;
@@ -67,6 +68,7 @@ pub fn add(suite: &mut Suite<'_>) {
     data::add(suite);
     member::add(suite);
     releases::add(suite);
+    slow_member::add(suite);
     strict_juju::add(suite);
     for place in faults::places() {
         suite.simulated(
