@@ -113,7 +113,7 @@ rollback-release:
   additionalProperties: false
 create-backup:
   description: |
-    Create a backup now, in the bucket of relation s3-credentials or in backup-directory. The
+    Create a backup now, in the related S3, Azure or GCS bucket or in backup-directory. The
     cluster keeps serving clients.
   params:
     incremental:

@@ -128,7 +128,7 @@ options:
     type: string
     default: ""
     description: |
-      Directory for backups, as an alternative to relation s3-credentials. It must exist on every
+      Directory for backups, as an alternative to a related bucket. It must exist on every
       machine and should be one shared mount, because the raft leader's unit writes the backups.
   backup-encrypt-to:
     type: string

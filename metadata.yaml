@@ -48,6 +48,14 @@ requires:
     interface: s3
     limit: 1
     optional: true
+  azure-credentials:
+    interface: azure_storage
+    limit: 1
+    optional: true
+  gcs-credentials:
+    interface: gcs
+    limit: 1
+    optional: true
 
 peers:
   cluster:

@@ -142,7 +142,7 @@ fn endpoints_have_valid_names_and_each_is_declared_once() {
             assert_name("endpoint", &name);
             assert!(seen.insert(name.clone()), "endpoint {name} is declared twice");
             let interface = section(&endpoints, &name);
-            // One interface name is defined by other charms and has an underscore, which Juju accepts.
+            // Some interface names are defined by other charms and have an underscore, which Juju accepts.
             let named = text(&interface, "interface").replace('_', "-");
             assert_name("interface", &named);
             let known = ["interface", "limit", "optional", "scope"];
@@ -157,12 +157,14 @@ fn endpoints_have_valid_names_and_each_is_declared_once() {
     assert_eq!(
         found,
         [
+            "azure-credentials",
             "certificates",
             "client",
             "cluster",
             "cos-agent",
             "db",
             "etcd-client",
+            "gcs-credentials",
             "proxy",
             "s3-credentials"
         ]

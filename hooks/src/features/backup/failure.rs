@@ -2,6 +2,8 @@
 
 use serde::Deserialize;
 
+use super::bucket::Service;
+
 /// Commands and flags that quoratectl's messages about the choice of a backup mention, and their Juju equivalents.
 const TERMS: [(&str, &str); 2] =
     [("backup list", "action list-backups"), ("--line", "parameter line")];
@@ -37,7 +39,10 @@ pub(crate) fn explain(stdout: &str, store: &str, is_restore: bool) -> Option<Str
             return Some(format!("{cause}: set option backup-user to a user with role root"));
         }
         Kind::Store if store.starts_with('/') => return Some(message),
-        Kind::Store => "check the bucket and the application at s3-credentials",
+        Kind::Store => {
+            let endpoint = Service::of(store).endpoint();
+            return Some(format!("{cause}; check the bucket and the application at {endpoint}"));
+        }
         Kind::Key if is_restore => {
             "set option backup-identity to a secret with the matching private key"
         }

@@ -3,6 +3,7 @@
 //! `quoratectl backup` does the work. A service runs it next to every member, but only the one next to the raft leader
 //! is active. Nothing in this module restarts a member, and no backup error stops one.
 
+mod bucket;
 mod decide;
 mod execute;
 mod failure;
@@ -10,7 +11,6 @@ mod keys;
 mod quoratectl;
 mod read;
 pub mod restore;
-mod s3;
 
 use juju::{Hook, Status};
 
@@ -29,12 +29,18 @@ pub use quoratectl::{Backup, Quoratectl, RestorePoint};
 pub enum BackupError {
     /// No backup location is configured.
     #[error(
-        "no backup location is configured: relate endpoint s3-credentials, or set option backup-directory"
+        "no backup location is configured: relate endpoint s3-credentials, azure-credentials or gcs-credentials, or \
+         set option backup-directory"
     )]
     NoStore,
-    /// The related application has not published this key yet.
-    #[error("waiting for {0} from relation s3-credentials")]
-    Incomplete(&'static str),
+    /// The related application has not published a key yet.
+    #[error("waiting for {key} from relation {endpoint}")]
+    Incomplete {
+        /// The missing key of the databag or the secret.
+        key: &'static str,
+        /// This charm's endpoint of the relation.
+        endpoint: &'static str,
+    },
     /// A problem that the operator must fix.
     #[error("{0}")]
     Failed(String),
@@ -79,7 +85,9 @@ pub(crate) fn reconcile(
             Ok(state.problem.as_ref().map(|line| (status, format!("backups are failing: {line}"))))
         }
         Err(BackupError::NoStore) => execute::end(unit, state).map(|()| None),
-        Err(error @ BackupError::Incomplete(_)) => Ok(Some((Status::Waiting, error.to_string()))),
+        Err(error @ BackupError::Incomplete { .. }) => {
+            Ok(Some((Status::Waiting, error.to_string())))
+        }
         // The service keeps running with the last good settings.
         Err(BackupError::Failed(line)) => Ok(Some((Status::Blocked, line))),
         Err(BackupError::Hook(error)) => Err(error),
@@ -95,11 +103,12 @@ fn run_schedule(
     if facts.leaving().is_some() {
         return Ok(execute::end(unit, state)?);
     }
+    let integrators = bucket::integrators(unit)?;
     if facts.is_juju_leader {
-        s3::request_bucket(unit)?;
+        integrators.iter().try_for_each(|integrator| integrator.request(unit))?;
     }
     let Some(settings) = &outcome.settings else { return Ok(()) };
-    let mut quoratectl = Quoratectl::new(unit, &facts.config)?;
+    let mut quoratectl = Quoratectl::with_integrators(unit, &facts.config, &integrators)?;
     let Some(schedule) = Schedule::read(&facts.config)? else {
         return Ok(execute::end(unit, state)?);
     };

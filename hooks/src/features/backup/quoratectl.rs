@@ -9,7 +9,8 @@ use juju::Config;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 
-use super::{BackupError, failure, keys, read, s3};
+use super::bucket::{self, Bucket, Integrator};
+use super::{BackupError, failure, keys, read};
 use crate::machine::files::{self, PRIVATE_MODE};
 use crate::machine::secrets::generated_passwords;
 use crate::machine::unit::Unit;
@@ -31,6 +32,9 @@ const TRANSFER_MAX: Duration = Duration::from_secs(6 * 3600);
 
 /// Retries of the backup store end this early in a hook, so that the error arrives before [`PROBE_MAX`].
 const PROBE_RETRY: &str = "--retry-for=2s";
+
+/// Holds [`Bucket::file`]. All services share the name, so that no key outlives its relation.
+const STORE_FILE: &str = "store.txt";
 
 /// One backup in the store.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -110,7 +114,7 @@ impl RestorePoint {
 /// `quoratectl`, configured for this unit.
 pub struct Quoratectl<'a> {
     unit: &'a Unit,
-    /// A directory, or `s3://bucket/prefix`.
+    /// A directory, or a URL such as `s3://bucket/prefix`.
     pub store: String,
     pub(super) variables: Variables,
     /// Fingerprints of the files that the environment variables refer to.
@@ -126,20 +130,37 @@ impl<'a> Quoratectl<'a> {
     ///
     /// When there is no backup store, there are two, or its configuration is incomplete.
     pub fn new(unit: &'a Unit, config: &Config) -> Result<Self, BackupError> {
-        let (store, variables, authorities) = match (read::directory(config)?, s3::read(unit)?) {
-            (None, None) => return Err(BackupError::NoStore),
-            (Some(directory), None) => (directory, Variables::new(), None),
-            (None, Some(bucket)) => (bucket.url, bucket.variables, bucket.authorities),
-            (Some(_), Some(_)) => {
-                let line = "two backup locations are configured: reset option backup-directory, or remove relation \
-                 s3-credentials";
-                return Err(line.to_owned().into());
+        Self::with_integrators(unit, config, &bucket::integrators(unit)?)
+    }
+
+    pub(super) fn with_integrators(
+        unit: &'a Unit,
+        config: &Config,
+        integrators: &[Integrator],
+    ) -> Result<Self, BackupError> {
+        let two = |remedy: String| {
+            BackupError::Failed(format!("two backup locations are configured: {remedy}"))
+        };
+        let Bucket { url: store, variables, file } = match (read::directory(config)?, integrators) {
+            (None, []) => return Err(BackupError::NoStore),
+            (Some(url), []) => Bucket { url, variables: Variables::new(), file: None },
+            (None, [integrator]) => integrator.bucket(unit)?,
+            (Some(_), [integrator, ..]) => {
+                let endpoint = integrator.service.endpoint();
+                return Err(two(format!(
+                    "reset option backup-directory, or remove relation {endpoint}"
+                )));
+            }
+            (None, [first, second, ..]) => {
+                let (first, second) = (first.service.endpoint(), second.service.endpoint());
+                return Err(two(format!("remove relation {first} or {second}")));
             }
         };
         let mut this =
             Self { unit, store, variables, fingerprints: String::new(), encrypt_to: None };
-        if let Some(pem) = authorities {
-            this.set_file("AWS_CA_BUNDLE", "s3-ca.crt", &pem)?;
+        match file {
+            Some(file) => this.set_file(file.variable, STORE_FILE, &file.text)?,
+            None => files::remove(&unit.paths.backup_settings().join(STORE_FILE))?,
         }
         let proxies = &unit.environment.proxies;
         this.set("HTTP_PROXY", proxies.http.clone());

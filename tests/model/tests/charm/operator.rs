@@ -70,6 +70,7 @@ pub fn add(suite: &mut Suite<'_>) {
         backups::schedule::with_tls_and_authentication,
     );
     suite.case_with("backups_go_to_a_related_bucket", backups::s3::minio(), backups::s3::relation);
+    suite.case("backups_go_to_azure_or_gcs", backups::clouds::azure_then_gcs);
     suite.case_with("packed_charm_deploys_from_its_own_files", packed::archive(), packed::deploys);
     suite.on_both_jujus("backups_restore_from_a_snapshot_file", backups::snapshot::from_resource);
     suite.on_both_jujus("defaults_of_a_new_application", defaults::new_application);

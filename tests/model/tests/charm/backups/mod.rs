@@ -1,5 +1,6 @@
 //! Backup and restore tests, and their shared helpers.
 
+pub mod clouds;
 pub mod encryption;
 pub mod restore;
 pub mod s3;
