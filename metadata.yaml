@@ -44,6 +44,10 @@ requires:
     interface: tls-certificates
     limit: 1
     optional: true
+  client-certificates:
+    interface: tls-certificates
+    limit: 1
+    optional: true
   s3-credentials:
     interface: s3
     limit: 1

@@ -19,7 +19,7 @@ output "provides" {
 output "requires" {
   description = "The endpoints that the charm requires."
   value = {
-    for endpoint in ["azure-credentials", "certificates", "gcs-credentials", "s3-credentials"] :
+    for endpoint in ["azure-credentials", "certificates", "client-certificates", "gcs-credentials", "s3-credentials"] :
     replace(endpoint, "-", "_") => { kind = "endpoint", name = juju_application.quorate.name, endpoint = endpoint }
   }
 }

@@ -23,7 +23,10 @@ pub(crate) fn renew_certificates(unit: &Unit, parameters: &Parameters) -> Outcom
         CredentialStore { is_renewal_asked: true, is_new_authority_asked, ..before.clone() };
     asked.write(&path).map_err(Error::from)?;
     hooks::reconcile(unit)?;
-    let (state, output) = if read()?.active(MEMBER) == before.active(MEMBER) {
+    let after = read()?;
+    let is_pending = after.active(MEMBER) == before.active(MEMBER)
+        || after.for_clients().active(MEMBER) == before.for_clients().active(MEMBER);
+    let (state, output) = if is_pending {
         (
             "requested",
             "new certificates requested; the unit will use them as soon as they are issued",

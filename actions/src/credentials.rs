@@ -29,6 +29,7 @@ const MODE: u32 = 0o600;
 pub(crate) fn package_client_credentials(unit: &Unit, _parameters: &Parameters) -> Outcome {
     let store =
         CredentialStore::read(&unit.paths.credential_store()).map_err(hooks::Error::from)?;
+    let store = store.for_clients();
     let Some(active) = store.active(OPERATOR) else {
         return Err(Failure::new(
             "this unit has no client certificate: set option tls or relate endpoint certificates, and wait \
@@ -37,7 +38,7 @@ pub(crate) fn package_client_credentials(unit: &Unit, _parameters: &Parameters) 
     };
     let endpoints = hooks::model::databag::connection_string(&status(unit)?.members);
     let path = archive_path(unit);
-    let written = archive(&store, active, &endpoints).and_then(|bytes| write(&path, &bytes));
+    let written = archive(store, active, &endpoints).and_then(|bytes| write(&path, &bytes));
     written.map_err(|error| Failure::new(format!("cannot write {}: {error}", path.display())))?;
     let path = path.display().to_string();
     let copy = format!("juju scp {}:{path} .", unit.environment.unit);

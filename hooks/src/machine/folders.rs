@@ -18,6 +18,7 @@ pub fn settings(paths: &Paths) -> String {
         ("d", paths.settings(), "0750 root quorate"),
         ("d", paths.certificates(), "0750 root quorate"),
         ("z", paths.member_pem(), "0640 root quorate"),
+        ("z", paths.server_pem(), "0640 root quorate"),
         ("z", paths.trust_pem(), "0640 root quorate"),
         ("z", paths.client_trust_pem(), "0640 root quorate"),
         ("z", paths.member_env(), "0640 root quorate"),

@@ -113,6 +113,9 @@ pub struct CredentialStore {
     pub is_renewal_asked: bool,
     /// Set on the Juju leader when action `renew-certificates` asks for a new CA.
     pub is_new_authority_asked: bool,
+    /// The certificates and CAs of the client port, from relation `client-certificates`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub client_port: Option<Box<CredentialStore>>,
 }
 
 impl ActiveCertificate {
@@ -136,6 +139,19 @@ impl Credential {
 }
 
 impl CredentialStore {
+    /// True while the client port has CAs of its own.
+    pub fn has_client_ca(&self) -> bool {
+        self.client_port.as_ref().is_some_and(|port| !port.trust.is_empty())
+    }
+
+    /// The certificates and CAs that are in force on the client port.
+    pub fn for_clients(&self) -> &Self {
+        match &self.client_port {
+            Some(port) if self.has_client_ca() => port,
+            _ => self,
+        }
+    }
+
     /// The active certificate for a purpose.
     pub fn active(&self, purpose: &str) -> Option<&ActiveCertificate> {
         self.credentials.get(purpose)?.active.as_ref()

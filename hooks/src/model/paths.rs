@@ -99,12 +99,17 @@ impl Paths {
         self.certificates().join("member.pem")
     }
 
+    /// The certificate and key of the client port. The member uses the file while that port has CAs of its own.
+    pub fn server_pem(&self) -> PathBuf {
+        self.certificates().join("server.pem")
+    }
+
     /// The CA certificates that the member trusts.
     pub fn trust_pem(&self) -> PathBuf {
         self.certificates().join("trust.pem")
     }
 
-    /// What the member trusts on the client port under option `auth`: the CAs and the certificates of `etcd-client`.
+    /// What the member trusts on the client port: the CAs of that port and the certificates of `etcd-client`.
     pub fn client_trust_pem(&self) -> PathBuf {
         self.certificates().join("client-trust.pem")
     }

@@ -17,6 +17,8 @@ pub struct Security {
     pub member_name: Option<String>,
     /// True if client certificates identify users, as option `auth` needs.
     pub identifies_users: bool,
+    /// True if the client port has other TLS files than the peer port.
+    pub has_client_ca: bool,
     /// What this unit waits for.
     pub waiting: Option<String>,
     /// A problem that the operator must fix.
@@ -33,6 +35,7 @@ impl Default for Security {
             phase: Some(Phase::Plain),
             member_name: None,
             identifies_users: false,
+            has_client_ca: false,
             waiting: None,
             problem: None,
             progress: None,

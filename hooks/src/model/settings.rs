@@ -234,9 +234,11 @@ fn tls_variables(
     }
     let member = paths.member_pem().display().to_string();
     let trust = paths.trust_pem().display().to_string();
+    let client_trust = paths.client_trust_pem().display().to_string();
+    let server = if security.has_client_ca { paths.server_pem() } else { paths.member_pem() };
     let mut variables = vec![
-        ("ETCD_CERT_FILE", member.clone()),
-        ("ETCD_KEY_FILE", member.clone()),
+        ("ETCD_CERT_FILE", server.display().to_string()),
+        ("ETCD_KEY_FILE", server.display().to_string()),
         ("ETCD_PEER_CERT_FILE", member.clone()),
         ("ETCD_PEER_KEY_FILE", member),
         ("ETCD_PEER_TRUSTED_CA_FILE", trust.clone()),
@@ -247,13 +249,16 @@ fn tls_variables(
         variables.push(("ETCD_PEER_CERT_ALLOWED_CN", name.clone()));
     }
     if security.identifies_users {
-        variables.push(("ETCD_TRUSTED_CA_FILE", paths.client_trust_pem().display().to_string()));
+        variables.push(("ETCD_TRUSTED_CA_FILE", client_trust));
         variables.push(("ETCD_CLIENT_CERT_AUTH", "true".to_owned()));
         if !options.is_client_cert_demanded {
             variables.push(("ETCD_CLIENT_CERT_OPTIONAL", "true".to_owned()));
         }
     } else if options.is_client_cert_demanded {
-        variables.push(("ETCD_TRUSTED_CA_FILE", trust));
+        variables.push((
+            "ETCD_TRUSTED_CA_FILE",
+            if security.has_client_ca { client_trust } else { trust },
+        ));
         variables.push(("ETCD_CLIENT_CERT_AUTH", "true".to_owned()));
     }
     variables

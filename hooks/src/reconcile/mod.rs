@@ -138,12 +138,14 @@ fn round(
 
 /// True when a hook must change nothing, on a unit that is not known to be leaving.
 ///
-/// `certificates-relation-departed` exists only to tell a dying unit so. A `-relation-broken` hook
+/// A provider's `-relation-departed` exists only to tell a dying unit so. A `-relation-broken` hook
 /// without `goal-state` cannot distinguish the end of the relation from the end of this unit; if the
 /// unit stays, its next hook finds the relation gone.
 pub(crate) fn is_skipped(facts: &Facts) -> bool {
     let is_ambiguous = matches!(facts.hook, Hook::Relation { event: RelationEvent::Broken, .. })
         && facts.goal.is_none();
-    let is_notice = facts.hook == Hook::relation(provider::ENDPOINT, RelationEvent::Departed);
+    let is_notice = [provider::ENDPOINT, provider::CLIENT_ENDPOINT]
+        .into_iter()
+        .any(|endpoint| facts.hook == Hook::relation(endpoint, RelationEvent::Departed));
     (is_ambiguous || is_notice) && facts.leaving().is_none()
 }

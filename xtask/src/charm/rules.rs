@@ -160,6 +160,7 @@ fn endpoints_have_valid_names_and_each_is_declared_once() {
             "azure-credentials",
             "certificates",
             "client",
+            "client-certificates",
             "cluster",
             "cos-agent",
             "db",

@@ -144,9 +144,10 @@ impl Context<'_> {
         {
             return Some(status);
         }
-        let operator = self.tls.store.active(OPERATOR).map(|one| one.certificate.as_str());
+        let operator =
+            self.tls.store.for_clients().active(OPERATOR).map(|one| one.certificate.as_str());
         let conflict = admit_administrators(&mut state, operator, clients);
-        let authorities = self.tls.store.trust.concat();
+        let authorities = self.tls.store.for_clients().trust.concat();
         let admission = Admission {
             store,
             authorities: &authorities,
@@ -316,7 +317,7 @@ fn warning(store: &StoreAuth, state: &AuthState, admission: &Admission<'_>) -> O
         .iter()
         .find(|grant| is_signed(&grant.user) && !state.administrators.contains(&grant.user))?;
     Some(format!(
-        "application {} shares the members' CA, which must not sign other names for it",
+        "application {} shares the client port's CA, which must not sign other names for it",
         grant.app
     ))
 }

@@ -61,7 +61,8 @@ pub(super) fn in_space(
 /// This unit's separate address for `endpoint`. Under TLS it is withheld until the member's certificate has it as a SAN.
 fn address<'a>(facts: &'a Facts, tls: &TlsState, endpoint: &str) -> Option<&'a String> {
     let address = facts.addresses.spaces.get(endpoint)?.address.as_ref()?;
-    tls.store.active(MEMBER).is_none_or(|one| one.names.sans.contains(address)).then_some(address)
+    let certificate = tls.store.for_clients().active(MEMBER);
+    certificate.is_none_or(|one| one.names.sans.contains(address)).then_some(address)
 }
 
 /// Opens the client port and closes any other port that this unit opened. Returns the problem if another unit of the

@@ -49,7 +49,7 @@ pub(super) fn execute(
             (Step::Respond(refusals), Some(state)) => {
                 let Some(member) = context.member else { continue };
                 let member = endpoints::in_space(context.facts, context.tls, member, ETCD_CLIENT);
-                let authorities = context.tls.store.trust.concat();
+                let authorities = context.tls.store.for_clients().trust.concat();
                 let sharer = Sharer::new(unit, &mut state.secrets, grants, &found.relations)?;
                 responses::respond(
                     sharer,

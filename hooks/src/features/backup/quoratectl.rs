@@ -195,6 +195,7 @@ impl<'a> Quoratectl<'a> {
             return Ok(());
         }
         let credentials = CredentialStore::read(&self.unit.paths.credential_store())?;
+        let credentials = credentials.for_clients();
         self.set_file("ETCDCTL_CACERT", "ca.crt", &credentials.trust.concat())?;
         if let Some(operator) = credentials.active(OPERATOR) {
             self.set_file("ETCDCTL_CERT", "client.crt", &operator.chain())?;

@@ -43,7 +43,7 @@ pub(crate) fn reconcile(
 ) -> Result<(), Error> {
     for (id, bag) in read(unit)? {
         let client = tls.client_entries.get(&id).cloned().unwrap_or_default();
-        let entries = decide(facts, settings, &tls.store.trust.concat(), &client);
+        let entries = decide(facts, settings, &tls.store.for_clients().trust.concat(), &client);
         write_entries(unit, &id, Scope::Unit, &bag, &entries)?;
     }
     Ok(())

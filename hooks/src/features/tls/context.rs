@@ -28,6 +28,8 @@ pub(super) struct Context<'a> {
     pub(super) options: Option<&'a Options>,
     pub(super) provider: Option<Provider>,
     pub(super) provider_state: ProviderState,
+    /// True while `client-certificates` is related, which keeps TLS on.
+    pub(super) has_client_provider: bool,
     /// Whether option `tls` asks for the built-in CA.
     pub(super) is_own_wanted: bool,
     pub(super) issuer: Option<Issuer>,
@@ -45,7 +47,8 @@ pub(super) struct Context<'a> {
 impl Context<'_> {
     /// The final target phase.
     pub(super) fn target(&self, current: Phase) -> Phase {
-        if self.auth_conflict(current, true) == Some(AuthConflict::TlsOff) {
+        let is_kept_for_clients = self.has_client_provider && current == Phase::Tls;
+        if is_kept_for_clients || self.auth_conflict(current, true) == Some(AuthConflict::TlsOff) {
             return current;
         }
         self.configured_target(current)

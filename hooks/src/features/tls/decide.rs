@@ -13,7 +13,7 @@ use super::handover::contains;
 use super::provider::{self, Offer, Refusal};
 use crate::model::auth::AuthState;
 use crate::model::credentials::{
-    ActiveCertificate, CredentialStore, Issuer, MEMBER, relation_purpose,
+    ActiveCertificate, CredentialStore, Issuer, MEMBER, SubjectNames, relation_purpose,
 };
 use crate::model::databag::Entries;
 use crate::model::error::Error;
@@ -32,7 +32,7 @@ pub(super) struct Decision {
     pub(super) requests: Entries,
     /// The certificates that are offered to this unit, and the provider's refusals, by purpose.
     pub(super) offers: BTreeMap<String, Offer>,
-    refusals: BTreeMap<String, Refusal>,
+    pub(super) refusals: BTreeMap<String, Refusal>,
     pub(super) log: Vec<(Level, String)>,
 }
 
@@ -50,6 +50,24 @@ impl Context<'_> {
             credential.active.take_if(|active| !contains(&app_databag.trust, &active.authority));
             store.credentials.insert(purpose, credential);
         }
+        let needs = self.request(&mut decision)?;
+        if self.facts.is_juju_leader {
+            self.lead(&mut decision)?;
+        }
+        if self.issuer == Some(Issuer::Own) {
+            decision.offers = decision.app_databag.offers(&decision.store.credentials);
+        }
+        self.take_over(&mut decision, &needs)?;
+        self.choose_trust(&mut decision);
+        Ok(decision)
+    }
+
+    /// Creates the CSRs that are due, and collects the provider's responses. Returns the needed certificates.
+    pub(super) fn request(
+        &self,
+        decision: &mut Decision,
+    ) -> Result<BTreeMap<String, SubjectNames>, Error> {
+        let Decision { store, app_databag, .. } = decision;
         let clients = app_databag.clients.as_ref().filter(|_| self.facts.is_juju_leader);
         certificates::adopt_client_certificates(store, clients.unwrap_or(&BTreeMap::new()));
         let needs = self.needs(store, app_databag);
@@ -62,15 +80,7 @@ impl Context<'_> {
                 Err(refusal) => drop(decision.refusals.insert(purpose, refusal)),
             }
         }
-        if self.facts.is_juju_leader {
-            self.lead(&mut decision)?;
-        }
-        if self.issuer == Some(Issuer::Own) {
-            decision.offers = decision.app_databag.offers(&decision.store.credentials);
-        }
-        self.take_over(&mut decision, &needs)?;
-        self.choose_trust(&mut decision);
-        Ok(decision)
+        Ok(needs)
     }
 
     /// The Juju leader's step: the next phase and CAs, and the built-in CA's certificates.
@@ -147,7 +157,7 @@ impl Context<'_> {
     }
 
     /// Takes the usable offers. Returns the reason if the member's certificate is unusable.
-    fn choose_certificates(&self, decision: &mut Decision) -> Option<String> {
+    pub(super) fn choose_certificates(&self, decision: &mut Decision) -> Option<String> {
         let Decision { store, app_databag, offers, log, .. } = decision;
         let databags = self.databags(store, offers);
         let is_trusted = |authority: &str| {
@@ -199,7 +209,7 @@ impl Context<'_> {
     }
 
     /// The Juju leader's client certificates for all relations. Every unit publishes the same ones.
-    fn clients(&self, store: &CredentialStore) -> BTreeMap<String, ActiveCertificate> {
+    pub(super) fn clients(&self, store: &CredentialStore) -> BTreeMap<String, ActiveCertificate> {
         let purposes = self.relations.keys().map(relation_purpose);
         purposes
             .filter_map(|purpose| Some((purpose.clone(), store.active(&purpose)?.clone())))
@@ -207,7 +217,7 @@ impl Context<'_> {
     }
 
     /// Databag entries that publish or clear the client credentials of each relation.
-    fn client_entries(
+    pub(super) fn client_entries(
         &self,
         store: &CredentialStore,
         app_databag: &AppDatabag,

@@ -52,13 +52,15 @@ pub(super) fn write_files(paths: &Paths, store: &CredentialStore) -> Result<(), 
     if store.credentials.is_empty() && store.phase == Phase::Plain {
         return Ok(files::remove(&paths.certificates())?);
     }
+    let pem =
+        |store: &CredentialStore| store.active(MEMBER).map(|active| active.chain() + &active.key.0);
+    let for_clients = store.for_clients();
     let changed = [
         (paths.trust_pem(), store.trust.concat()),
-        (paths.client_trust_pem(), store.trust.concat() + &store.client_trust.concat()),
-        (
-            paths.member_pem(),
-            store.active(MEMBER).map(|active| active.chain() + &active.key.0).unwrap_or_default(),
-        ),
+        (paths.client_trust_pem(), for_clients.trust.concat() + &store.client_trust.concat()),
+        (paths.member_pem(), pem(store).unwrap_or_default()),
+        // A new member starts and replicates even if the clients' provider is down.
+        (paths.server_pem(), pem(for_clients).or_else(|| pem(store)).unwrap_or_default()),
     ];
     for (path, text) in changed.into_iter().filter(|(_, text)| !text.is_empty()) {
         files::write_for_group(&path, &text, MEMBER_MODE)?;

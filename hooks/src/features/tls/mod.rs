@@ -17,12 +17,13 @@
 //! every unit, and is shared among the units through the peer relation. Changing certificates or trusted CAs needs no
 //! restart, because the member reloads the files. Changing the phase needs a rolling restart.
 //!
-//! Keys and certificates are generated and parsed in [`crypto`].
+//! The [`client_port`] can have a provider of its own. Keys and certificates are generated and parsed in [`crypto`].
 
 pub(crate) mod app_databag;
 mod auth_conflict;
 mod authority;
 pub(crate) mod certificates;
+mod client_port;
 mod context;
 pub(crate) mod crypto;
 mod decide;
@@ -39,7 +40,7 @@ use std::collections::BTreeMap;
 
 use juju::Scope;
 
-use crate::machine::relations::write_entries;
+use crate::machine::relations::{listed, write_entries};
 use crate::machine::unit::Unit;
 use crate::model::credentials::{CredentialStore, MEMBER};
 use crate::model::databag::Entries;
@@ -49,6 +50,7 @@ use crate::model::phase::Phase;
 use crate::model::security::{Security, TlsState};
 use app_databag::AppDatabag;
 use authority::BAG_KEY;
+use context::Context;
 use decide::Decision;
 use provider::Offer;
 use unit_databag::UnitDatabag;
@@ -68,6 +70,8 @@ pub(crate) struct TlsOutcome {
     pub(crate) is_changed: bool,
     /// The certificates that are offered to this unit; `None` if it leaves, or has no TLS state to manage.
     offers: Option<BTreeMap<String, Offer>>,
+    /// The same for the client port, while it has CAs of its own.
+    client_offers: BTreeMap<String, Offer>,
     /// True for a unit that leaves an application with TLS.
     is_leaving: bool,
     /// True without `goal-state`, which alone shows a removal in every hook.
@@ -85,9 +89,27 @@ pub(crate) fn reconcile(
         return leave(unit, facts, found, secrets);
     }
     let Some(peer) = &facts.peer else { return Ok(TlsOutcome::default()) };
-    let Some(context) = read::read(unit, facts, peer, &found, secrets)? else {
-        return Ok(TlsOutcome::default());
-    };
+    let for_clients = listed(unit, provider::CLIENT_ENDPOINT)?;
+    let context = read::read(unit, facts, peer, &found, !for_clients.is_empty(), secrets)?;
+    let mut outcome = TlsOutcome::default();
+    if let Some(context) = &context {
+        outcome = reconcile_members(unit, context, &found, secrets)?;
+        client_port::reconcile(unit, context, &for_clients, found.is_renewal_asked, &mut outcome)?;
+    }
+    if !for_clients.is_empty() && context.is_none_or(|context| context.issuer.is_none()) {
+        outcome.security.problem.get_or_insert_with(|| client_port::NEEDS_TLS.to_owned());
+    }
+    Ok(outcome)
+}
+
+/// The round of the members' issuer, which serves both ports unless `client-certificates` is related.
+fn reconcile_members(
+    unit: &Unit,
+    context: &Context<'_>,
+    found: &CredentialStore,
+    secrets: &mut TlsSecrets,
+) -> Result<TlsOutcome, Error> {
+    let (facts, peer) = (context.facts, context.peer);
     let mut decision = context.decide(found.clone())?;
     let mut app_entries = Entries::new();
     if let Some(built_in) = &decision.built_in {
@@ -105,7 +127,7 @@ pub(crate) fn reconcile(
         app_entries.extend(app_databag.entries());
     }
     let is_changed =
-        facts.is_juju_leader && (store != found || app_databag != AppDatabag::read(&peer.app));
+        facts.is_juju_leader && (store != *found || app_databag != AppDatabag::read(&peer.app));
     let state = TlsState {
         store,
         phase: app_databag.phase,
@@ -118,6 +140,7 @@ pub(crate) fn reconcile(
         app_entries,
         is_changed,
         offers: Some(offers),
+        client_offers: BTreeMap::new(),
         is_leaving: false,
         may_be_dying: facts.goal.is_none(),
     })
@@ -153,27 +176,37 @@ fn leave(
 }
 
 impl TlsOutcome {
-    /// Records that the member is ready in `phase`.
+    /// Records that the member is ready in `phase`, with this round's settings.
     pub(crate) fn confirm(
         &mut self,
         unit: &Unit,
         facts: &Facts,
         phase: Phase,
     ) -> Result<(), Error> {
-        if self.state.store.phase != phase {
+        let store = &mut self.state.store;
+        let before = store.clone();
+        store.phase = phase;
+        if self.security.has_client_ca
+            && phase.accepts_tls()
+            && let Some(port) = &mut store.client_port
+        {
+            port.is_trust_read = store.is_trust_read;
+        }
+        if *store != before {
             self.is_changed |= facts.is_juju_leader;
-            self.state.store.phase = phase;
-            self.state.store.write(&unit.paths.credential_store())?;
+            store.write(&unit.paths.credential_store())?;
         }
         Ok(())
     }
 
     /// Entries for this unit's peer databag.
     pub(crate) fn unit_entries(&self) -> Entries {
-        match &self.offers {
+        let mut entries = match &self.offers {
             Some(offers) => UnitDatabag::own(&self.state.store, offers, true).entries(),
             None if self.is_leaving => UnitDatabag::gone(),
             None => UnitDatabag::default().entries(),
-        }
+        };
+        entries.insert(client_port::KEY, client_port::unit_entry(self));
+        entries
     }
 }

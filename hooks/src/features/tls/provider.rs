@@ -31,6 +31,9 @@ const SERVER_ERRORS: std::ops::Range<u32> = 200..300;
 /// Name of the endpoint in metadata.yaml.
 pub const ENDPOINT: &str = "certificates";
 
+/// The endpoint whose provider replaces the members' issuer on the client port.
+pub const CLIENT_ENDPOINT: &str = "client-certificates";
+
 /// The related certificate provider, as read by this hook.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Provider {

@@ -25,11 +25,11 @@ pub(super) fn read<'a>(
     facts: &'a Facts,
     peer: &'a PeerRelation,
     store: &CredentialStore,
+    has_client_provider: bool,
     secrets: &mut TlsSecrets,
 ) -> Result<Option<Context<'a>>, Error> {
     let ids = listed(unit, provider::ENDPOINT)?;
-    let read = |id: &RelationId| unless_gone(read_provider(unit, id.clone())).transpose();
-    let provider = ids.iter().find_map(read).transpose()?;
+    let provider = first_provider(unit, &ids)?;
     let options = facts.options.as_ref().ok().or(facts.stored.options.as_ref());
     let is_set = |option: &str| boolean(&facts.config, option, false) == Ok(true);
     let auth = AuthState::read(&peer.app);
@@ -69,6 +69,7 @@ pub(super) fn read<'a>(
         options,
         provider,
         provider_state,
+        has_client_provider,
         is_own_wanted,
         issuer,
         built_in,
@@ -78,6 +79,15 @@ pub(super) fn read<'a>(
         auth,
         now_s: facts.now_s.cast_signed(),
     }))
+}
+
+/// The provider of the first of these relations that was not removed by force.
+pub(super) fn first_provider(
+    unit: &Unit,
+    ids: &[RelationId],
+) -> Result<Option<Provider>, juju::Error> {
+    let read = |id: &RelationId| unless_gone(read_provider(unit, id.clone())).transpose();
+    ids.iter().find_map(read).transpose()
 }
 
 fn read_provider(unit: &Unit, relation: RelationId) -> Result<Provider, juju::Error> {

@@ -48,6 +48,7 @@ impl Context<'_> {
                 .filter(|active| active.has_asked_name)
                 .map(|active| active.names.common_name.clone()),
             identifies_users: self.auth.is_some(),
+            has_client_ca: false,
             waiting: passing.or_else(|| self.waiting(store, app_databag)),
             problem: problem
                 .or(stopping)

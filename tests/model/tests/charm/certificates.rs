@@ -25,6 +25,7 @@ pub fn add(suite: &mut Suite<'_>) {
     suite.case("provider_that_generates_keys_serves_from_deployment", provided::version_0);
     suite.case("provider_replaces_the_own_ca_until_it_is_removed", provided::takes_over);
     suite.case("provider_that_never_responds_is_awaited_until_it_is_removed", provided::silent);
+    suite.case("client_ca_is_separate_from_the_peer_ca", tls::client_ca::under_writes);
     suite.fault("relations_removed_by_force_fail_no_hook", provided::removed_by_force);
     suite.fault("tls_stays_on_without_the_leader", |juju| provided::leader_removed(juju, "false"));
     suite.fault("dying_leader_creates_no_secret", |juju| provided::leader_removed(juju, "true"));

@@ -111,7 +111,7 @@ pub fn lifecycle(juju: Version) {
 }
 
 /// Whether any member answers a request on `port` from a client that presents `pair`.
-fn is_accepted(etcd: &Etcd, response: &Bag, pair: &Pair, port: u16) -> bool {
+pub fn is_accepted(etcd: &Etcd, response: &Bag, pair: &Pair, port: u16) -> bool {
     let folder = with_files(&response["tls-ca"], &pair.cert_pem, &pair.key_pem);
     let file = |name| Some(folder.path().join(name));
     let files = ClientFiles {

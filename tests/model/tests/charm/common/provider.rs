@@ -10,9 +10,7 @@ use tls::make::{Authority, Request, Usage, Validity};
 
 use super::{APP, Etcd};
 
-/// Name of the provider's application.
-const NAME: &str = "ca";
-/// How long its certificates are valid.
+/// How long the provider's certificates are valid.
 const DAYS: u32 = 30;
 
 /// The interface version and behaviour of the provider.
@@ -28,6 +26,9 @@ pub enum Generation {
 
 /// The provider, related to the application under test.
 pub struct Provider {
+    /// The provider's application, and the endpoint of the charm that it is related to.
+    app: &'static str,
+    endpoint: &'static str,
     generation: Generation,
     relation: u32,
     authority: RefCell<Authority>,
@@ -40,11 +41,20 @@ pub struct Provider {
 impl Provider {
     /// `juju deploy` and `juju integrate`.
     pub fn related(etcd: &Etcd, generation: Generation) -> Self {
-        etcd.model.deploy_consumer(NAME, 1).unwrap();
-        let relation = etcd.model.relate("ca:certificates", "etcd:certificates").unwrap();
+        Self::at(etcd, generation, "ca", "etcd:certificates")
+    }
+
+    /// A provider for the client port only.
+    pub fn for_clients(etcd: &Etcd, generation: Generation) -> Self {
+        Self::at(etcd, generation, "client-ca", "etcd:client-certificates")
+    }
+
+    fn at(etcd: &Etcd, generation: Generation, app: &'static str, endpoint: &'static str) -> Self {
+        etcd.model.deploy_consumer(app, 1).unwrap();
+        let relation = etcd.model.relate(&format!("{app}:certificates"), endpoint).unwrap();
         let authority = RefCell::new(authority());
         let (answered, refusal) = (RefCell::default(), RefCell::default());
-        Self { generation, relation, authority, answered, refusal }
+        Self { app, endpoint, generation, relation, authority, answered, refusal }
     }
 
     /// Responds to pending requests. Call it repeatedly, in place of the provider's hooks.
@@ -93,7 +103,7 @@ impl Provider {
         let authority = self.authority.borrow();
         let (mut entries, mut errors) = (Vec::new(), Vec::new());
         for unit in etcd.model.units(APP) {
-            let bag = etcd.model.databag("etcd:certificates", &unit);
+            let bag = etcd.model.databag(self.endpoint, &unit);
             let asked = bag.get("certificate_signing_requests").cloned().unwrap_or_default();
             let asked: Vec<Value> = serde_json::from_str(&asked).unwrap_or_default();
             for one in asked {
@@ -119,14 +129,14 @@ impl Provider {
         if self.generation == Generation::Vault {
             texts.push(("request_errors", Value::from(errors).to_string()));
         }
-        self.write(etcd, NAME, &texts);
+        self.write(etcd, self.app, &texts);
     }
 
     fn make(&self, etcd: &Etcd) {
         let authority = self.authority.borrow();
         let mut texts = vec![("ca".to_owned(), authority.cert_pem().to_owned())];
         for unit in etcd.model.units(APP) {
-            let bag = etcd.model.databag("etcd:certificates", &unit);
+            let bag = etcd.model.databag(self.endpoint, &unit);
             let Some(name) = bag.get("common_name") else { continue };
             let sans: Vec<String> = serde_json::from_str(&bag["sans"]).unwrap();
             let prefix = &bag["unit_name"];
@@ -147,7 +157,7 @@ impl Provider {
         }
         let texts: Vec<(&str, String)> =
             texts.iter().map(|(key, text)| (key.as_str(), text.clone())).collect();
-        self.write(etcd, "ca/0", &texts);
+        self.write(etcd, &format!("{}/0", self.app), &texts);
     }
 
     /// A certificate and its key, made once for each request.
@@ -164,7 +174,7 @@ impl Provider {
     }
 
     fn write(&self, etcd: &Etcd, of: &str, texts: &[(&str, String)]) {
-        let before = etcd.model.databag("etcd:certificates", of);
+        let before = etcd.model.databag(self.endpoint, of);
         let changed: Vec<(&str, &str)> = texts
             .iter()
             .filter(|(key, text)| before.get(*key) != Some(text))

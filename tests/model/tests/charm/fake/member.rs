@@ -48,6 +48,7 @@ pub(super) struct Member {
     pub(super) heard: BTreeMap<u64, Duration>,
     pub(super) seeds: Vec<String>,
     certificate: Pem,
+    peer_certificate: Pem,
     peer_trust: Pem,
     client_trust: Pem,
     pub(super) read_at: Duration,
@@ -99,6 +100,7 @@ impl Member {
             heard: BTreeMap::new(),
             seeds: Vec::new(),
             certificate: Pem::default(),
+            peer_certificate: Pem::default(),
             peer_trust: Pem::default(),
             client_trust: Pem::default(),
             read_at: now,
@@ -125,6 +127,7 @@ impl Member {
         self.seeds = seeds.lines().map(str::to_owned).collect();
         let files = [
             ("ETCD_CERT_FILE", &mut self.certificate),
+            ("ETCD_PEER_CERT_FILE", &mut self.peer_certificate),
             ("ETCD_PEER_TRUSTED_CA_FILE", &mut self.peer_trust),
             ("ETCD_TRUSTED_CA_FILE", &mut self.client_trust),
         ];
@@ -187,8 +190,8 @@ impl World {
             .is_some_and(check)
     }
 
-    fn accepts_server(&self, trust: &Pem, server: &Member, url: &str) -> bool {
-        self.accepts(trust, &server.certificate, |found| {
+    fn accepts_server(&self, trust: &Pem, certificate: &Pem, url: &str) -> bool {
+        self.accepts(trust, certificate, |found| {
             parse(url).is_some_and(|(_, host, _)| found.sans.iter().any(|san| san == host))
         })
     }
@@ -199,8 +202,8 @@ impl World {
         let is_allowed =
             |found: &Inspected| allowed.is_empty() || found.common_name.as_deref() == Some(allowed);
         let has_tls = || {
-            self.accepts_server(&from.peer_trust, to, url)
-                && self.accepts(&to.peer_trust, &from.certificate, is_allowed)
+            self.accepts_server(&from.peer_trust, &to.peer_certificate, url)
+                && self.accepts(&to.peer_trust, &from.peer_certificate, is_allowed)
         };
         to.peer_urls.iter().any(|own| own == url)
             && !from.is_never_ready
@@ -244,7 +247,9 @@ impl World {
                     self.accepts(&member.client_trust, &Pem::new(certificate.to_owned()), remember)
                 }
             };
-            if !is_accepted || !self.accepts_server(&Pem::new(trust.to_owned()), member, url) {
+            if !is_accepted
+                || !self.accepts_server(&Pem::new(trust.to_owned()), &member.certificate, url)
+            {
                 return Err(refused("TLS handshake failed"));
             }
         }

@@ -244,6 +244,7 @@ impl Planner<'_> {
             // Restoring anything but the newest state would discard acknowledged writes on purpose.
             let is_calm = state.off.is_empty()
                 && state.invalid.is_empty()
+                && !state.related.contains("client-certificates")
                 && !state.related.iter().any(|name| name.ends_with("-credentials"));
             return is_calm.then_some(Step::BackupAndRestore(unit));
         }

@@ -1,5 +1,6 @@
 //! The cases that run hooks in process, against the members of [`crate::fake`].
 
+mod client_ca;
 mod data;
 mod member;
 mod releases;
@@ -65,6 +66,7 @@ pub fn add(suite: &mut Suite<'_>) {
     suite.simulated("data_is_handed_over_without_goal_state", || {
         handover::provider_replaced(Version::V3_6, false)
     });
+    client_ca::add(suite);
     data::add(suite);
     member::add(suite);
     releases::add(suite);

@@ -1,5 +1,6 @@
 //! The TLS tests, by topic, and their shared helpers.
 
+pub mod client_ca;
 pub mod credentials;
 pub mod extra_sans;
 pub mod own;
