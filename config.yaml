@@ -103,6 +103,19 @@ options:
       URI of a secret that has root's password under the key root and is granted to this application.
       Updating the secret changes the password. If empty, the password is generated and kept in the
       secret labelled quorate-passwords. Used only while option auth is true.
+  etcd-client-all-keys:
+    type: string
+    default: ""
+    description: |
+      Applications on etcd-client that may read and write all keys, whatever prefix they request,
+      separated by commas. That includes the keys of all other applications, but not the root role.
+  etcd-client-users:
+    type: string
+    default: ""
+    description: |
+      Existing users that applications on etcd-client may take over, for example from a snapshot of
+      charmed-etcd: APPLICATION=USER, separated by commas. The user must have no password, and only a
+      role of its own name. Its permissions are replaced by those that the relation grants.
   audit-log:
     type: boolean
     default: false

@@ -49,6 +49,7 @@ pub(crate) struct Grant {
     pub(crate) app: String,
     /// The certificate's common name, and so the name of the user and the role.
     pub(crate) user: String,
+    /// Empty for all keys.
     pub(crate) prefix: String,
     /// The certificate, PEM.
     pub(crate) certificate: String,
@@ -80,6 +81,12 @@ pub(crate) struct NameOwner {
     pub(crate) signed_until_s: i64,
     /// Since when the name has no user and no member trusts a requirer's certificate for it, in Unix seconds.
     pub(crate) unused_since_s: Option<u64>,
+}
+
+impl Grant {
+    pub(crate) fn has_all_keys(&self) -> bool {
+        self.prefix.is_empty()
+    }
 }
 
 impl AuthState {

@@ -7,12 +7,13 @@ use juju::{Status, UnitName};
 use super::admission::{Admission, admit_administrators};
 use super::etcd_client::requests::{Refusal, Requirer};
 use super::options::RootPassword;
+use super::policy::Policy;
 use super::read::{Context, Found};
 use super::users::{self, Change, Marker, StoreAuth};
 use super::{CONFIRMED, passwords};
 use crate::model::agent::{AgentStatus, Member};
 use crate::model::auth::{AuthState, Passwords};
-use crate::model::credentials::OPERATOR;
+use crate::model::credentials::{OPERATOR, RedactedString};
 use crate::model::facts::PeerRelation;
 use crate::model::phase::Phase;
 use crate::model::plan::StatusMessage;
@@ -31,6 +32,9 @@ pub(super) enum Step {
     SavePasswords(Passwords),
     /// If the member rejects a change, the remaining steps are skipped.
     ChangeUsers(Vec<Change>),
+    /// Gives the role for all keys its permission, with the backup user's password, and then applies the changes.
+    /// A failure does not delay the responses to other requirers.
+    GrantAllKeys(RedactedString, Vec<Change>),
     Warn(&'static str),
     /// Answers the requirers by the grants of the state.
     Respond(Vec<Refusal>),
@@ -148,8 +152,10 @@ impl Context<'_> {
             self.tls.store.for_clients().active(OPERATOR).map(|one| one.certificate.as_str());
         let conflict = admit_administrators(&mut state, operator, clients);
         let authorities = self.tls.store.for_clients().trust.concat();
+        let policy = Policy::read(&self.facts.config, &state);
         let admission = Admission {
             store,
+            policy: &policy,
             authorities: &authorities,
             has_other_clients: !clients.is_empty(),
             now_s: self.facts.now_s.cast_signed(),
@@ -160,8 +166,7 @@ impl Context<'_> {
             (found.as_ref() != Some(&generated)).then(|| Step::SavePasswords(generated.clone())),
         );
         let passwords = generated.for_store(&self.options.root, store);
-        steps.push(Step::Publish(Some(state.clone())));
-        steps.push(Step::ChangeUsers(users::converge(store, marker, &state, &passwords)));
+        steps.extend(change_users(&admission, marker, &state, passwords));
         if !state.is_enabled && self.is_tls_off() {
             steps.push(Step::Warn("authentication is on without TLS, so the peer port accepts anyone and passwords are sent in clear text: \
                  set option tls or relate endpoint certificates"));
@@ -173,7 +178,7 @@ impl Context<'_> {
             .map(|one| format!("etcd-client: application {}: {}", one.app, one.reason));
         let warning = warning(store, &state, &admission).map(|line| (Status::Active, line));
         steps.extend([Step::Publish(Some(state)), Step::Respond(refusals)]);
-        conflict.or(refused).and_then(blocked).or(locked_out).or(warning)
+        policy.problem.or(conflict).or(refused).and_then(blocked).or(locked_out).or(warning)
     }
 
     /// The status while any member has not confirmed the certificates of `state`.
@@ -293,6 +298,26 @@ impl Context<'_> {
     fn bag_of(&self, member: &Member) -> Option<&BTreeMap<String, String>> {
         self.peer.units.get(&UnitName::from_member_name(&member.name)?)
     }
+}
+
+/// An adopted user loses its earlier permissions before any member trusts the new certificate.
+fn change_users(
+    admission: &Admission<'_>,
+    marker: &Marker,
+    state: &AuthState,
+    passwords: Passwords,
+) -> Vec<Step> {
+    let (adoptions, store) = admission.adopt(state);
+    let mut steps = vec![
+        Step::ChangeUsers(adoptions),
+        Step::Publish(Some(state.clone())),
+        Step::ChangeUsers(users::converge(&store, marker, state, &passwords)),
+    ];
+    let all_keys = users::grant_all_keys(&store, state);
+    if !all_keys.is_empty() {
+        steps.push(Step::GrantAllKeys(passwords.backup, all_keys));
+    }
+    steps
 }
 
 /// Something that only the operator can judge.

@@ -9,7 +9,7 @@ use super::etcd_client::responses::{self, Connection};
 use super::etcd_client::secrets::{GrantLog, Sharer};
 use super::read::Context;
 use super::users::Change;
-use super::{AuthOutcome, endpoints};
+use super::{AuthOutcome, all_keys, endpoints};
 use crate::machine::files::{self, PRIVATE_MODE};
 use crate::machine::relations::write_entries;
 use crate::machine::secrets::PASSWORDS_LABEL;
@@ -45,6 +45,16 @@ pub(super) fn execute(
                 }
                 result => result?,
             },
+            (Step::GrantAllKeys(password, changes), _) => {
+                let permitted = all_keys::permit(unit, context, &password);
+                match permitted.and_then(|()| change_users(unit, &changes)) {
+                    Err(error @ (Error::Command(_) | Error::Agent(_))) => {
+                        status =
+                            Some((Status::Waiting, format!("cannot grant all keys yet: {error}")));
+                    }
+                    result => result?,
+                }
+            }
             (Step::Warn(line), _) => unit.log(Level::Warning, line),
             (Step::Respond(refusals), Some(state)) => {
                 let Some(member) = context.member else { continue };

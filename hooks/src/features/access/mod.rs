@@ -12,12 +12,14 @@
 //! itself ([`users`]).
 
 mod admission;
+mod all_keys;
 mod decide;
 pub(crate) mod endpoints;
 mod etcd_client;
 mod execute;
 mod options;
 mod passwords;
+mod policy;
 mod read;
 #[cfg(test)]
 mod tests;

@@ -7,7 +7,10 @@ use tls::make::{Authority, Usage, Validity};
 use super::admission::{Admission, admit_administrators};
 use super::etcd_client::requests::{Certificate, Request, Requirer};
 use super::options::{RootPassword, checked};
-use super::users::{Change, Marker, StoreAuth, StoreUser, converge, withdraw};
+use super::policy::Policy;
+use super::users::{
+    ALL_KEYS_ROLE, Change, Marker, StoreAuth, StoreUser, converge, grant_all_keys, withdraw,
+};
 use crate::model::auth::{AuthState, Grant, Passwords};
 use crate::model::credentials::RedactedString;
 
@@ -195,8 +198,13 @@ fn requirer(number: u32, app: &str, prefix: &str, pem: &str) -> Requirer {
 
 /// Returns the reasons for refusals.
 fn admit(state: &mut AuthState, requirers: &[Requirer]) -> String {
-    let admission =
-        Admission { store: &by_hand(), authorities: "", has_other_clients: true, now_s: NOW };
+    let admission = Admission {
+        store: &by_hand(),
+        policy: &Policy::default(),
+        authorities: "",
+        has_other_clients: true,
+        now_s: NOW,
+    };
     admission.admit(state, requirers).into_iter().map(|refusal| refusal.reason).collect()
 }
 
@@ -223,7 +231,7 @@ fn request_for_the_rights_of_somebody_else_is_refused() {
     let ca = authority();
     let cases = names.map(|name| ("/x/", leaf(name), "belongs to another user")).into_iter();
     let cases = cases.chain(prefixes.map(|prefix| (prefix, leaf("x"), "overlaps"))).chain([
-        ("", leaf("x"), "1 to 512 bytes"),
+        ("", leaf("x"), "etcd-client-all-keys"),
         ("\0", leaf("x"), "control character"),
         ("/x/", leaf(""), "needs a common name"),
         ("/x/", ca.cert_pem().to_owned() + &leaf("x"), "CA certificate"),
@@ -287,7 +295,13 @@ fn name_of_a_former_db_client_is_reserved_while_its_certificate_is_valid() {
 fn grant_ends_when_kubernetes_is_related_later() {
     let (mut state, store) = (AuthState::default(), by_hand());
     let requirers = [requirer(1, "a", "/reg", &leaf("a")), requirer(2, "b", "/b/", &leaf("b"))];
-    let alone = Admission { store: &store, authorities: "", has_other_clients: false, now_s: NOW };
+    let alone = Admission {
+        store: &store,
+        policy: &Policy::default(),
+        authorities: "",
+        has_other_clients: false,
+        now_s: NOW,
+    };
     assert_eq!(alone.admit(&mut state, &requirers), []);
     assert!(admit(&mut state, &requirers).contains("`/reg` overlaps"));
     assert_eq!(state.grants.iter().map(|grant| &grant.app).collect::<Vec<_>>(), ["b"]);
@@ -331,4 +345,133 @@ fn disabling_waits_for_new_confirmations_only_after_a_requirer_was_trusted() {
     assert!(state.revoke_grants());
     assert!(state.certificates().is_empty() && state.trust_id() != confirmed);
     assert!(state.revoke_grants(), "the next hook must wait too");
+}
+
+fn policy(all_keys: &str, users: &str) -> Result<Policy, String> {
+    let policy = policy_in(&AuthState::default(), all_keys, users);
+    policy.problem.clone().map_or(Ok(policy), Err)
+}
+
+fn policy_in(state: &AuthState, all_keys: &str, users: &str) -> Policy {
+    let options =
+        serde_json::json!({ "etcd-client-all-keys": all_keys, "etcd-client-users": users });
+    Policy::read(&juju::Config::from_config(serde_json::from_value(options).unwrap()), state)
+}
+
+/// One round of the Juju leader. Returns the reasons for refusals.
+fn round(
+    store: &mut StoreAuth,
+    state: &mut AuthState,
+    policy: &Policy,
+    requirers: &[Requirer],
+) -> String {
+    let admission =
+        Admission { store, policy, authorities: "", has_other_clients: false, now_s: NOW };
+    let refusals = admission.admit(state, requirers);
+    let (adoptions, adopted) = admission.adopt(state);
+    apply(store, &adoptions);
+    assert_eq!(*store, adopted);
+    *store = converged(adopted.clone(), "A", state);
+    apply(store, &grant_all_keys(&adopted, state));
+    refusals.into_iter().map(|refusal| refusal.reason).collect()
+}
+
+#[test]
+fn policy_is_read_from_a_file_and_a_bad_one_is_refused() {
+    assert_eq!(
+        policy("\u{feff}a\r\nb\r\n", "a = x y\r\nb=z,").unwrap(),
+        policy("a,b", "a=x y,b=z").unwrap()
+    );
+    for (all_keys, users) in
+        [("*", ""), ("a b", ""), ("", "a"), ("", "a="), ("", "a=root"), ("", "a=x,b=x")]
+    {
+        assert!(policy(all_keys, users).is_err(), "{all_keys} {users}");
+    }
+}
+
+#[test]
+fn existing_user_passes_only_to_the_application_that_the_operator_names() {
+    let json = r#"{"enabled":true,"v2_users":["v2"],
+        "roles":{"shop":["/shop/","/old/"],"human":[],"admin":[],"shared":[],"v2":[]},
+        "users":{"root":{"roles":["root"]},"human":{"roles":["human"]},"guest":{"roles":["shared"]},
+        "shop":{"roles":["shop"],"no_password":true},"v2":{"roles":["v2"],"no_password":true},
+        "admin":{"roles":["admin","root"],"no_password":true},
+        "shared":{"roles":["shared"],"no_password":true}}}"#;
+    let mut state = AuthState::default();
+    let before = converged(serde_json::from_str(json).unwrap(), "A", &state);
+    let mut store = before.clone();
+    for (users, app, name, prefix, reason) in [
+        ("", "shop", "shop", "/shop/", "assign it in option etcd-client-users"),
+        ("shop=shop", "a", "shop", "/shop/", "another user"),
+        ("shop=absent", "a", "absent", "/a/", "another user"),
+        ("", "a", "a", "/shop/cards/", "overlaps that of an existing user"),
+        ("a=human", "a", "human", "/a/", "another user"),
+        ("a=admin", "a", "admin", "/a/", "another user"),
+        ("a=shared", "a", "shared", "/a/", "another user"),
+        ("a=v2", "a", "v2", "/a/", "another user"),
+    ] {
+        let requirers = [requirer(1, app, prefix, &leaf(name))];
+        let refusal = round(&mut store, &mut state, &policy("", users).unwrap(), &requirers);
+        assert!(refusal.contains(reason), "{users} {name}: {refusal}");
+        assert!(store == before && state.grants.is_empty(), "{users} {name}");
+    }
+    let shop = [requirer(1, "web", "/shop/", &leaf("shop"))];
+    for users in ["web=shop", ""] {
+        assert_eq!(round(&mut store, &mut state, &policy("", users).unwrap(), &shop), "");
+        assert_eq!(store.roles["shop"], ["/shop/".to_owned()].into());
+    }
+    round(&mut store, &mut state, &Policy::default(), &[]);
+    assert!(!store.users.contains_key("shop"));
+}
+
+#[test]
+fn access_to_all_keys_follows_the_option() {
+    let (mut store, mut state) = (StoreAuth::default(), AuthState::default());
+    let requirers = [
+        requirer(1, "k8s", "/", &leaf("k8s")),
+        requirer(2, "a", "/a/", &leaf("a")),
+        requirer(3, "b", "/registry/secrets/", &leaf("b")),
+    ];
+    let holders = |store: &StoreAuth| -> Vec<String> {
+        let users = store.users.iter().filter(|(_, user)| user.roles.contains(ALL_KEYS_ROLE));
+        users.map(|(name, _)| name.clone()).collect()
+    };
+    for (apps, expected) in [("k8s,a", &["a", "k8s"][..]), ("k8s", &["k8s"][..])] {
+        let policy = policy(apps, "").unwrap();
+        assert!(
+            round(&mut store, &mut state, &policy, &requirers).starts_with("prefix `/registry/")
+        );
+        assert_eq!(holders(&store), expected);
+        assert_eq!(policy_in(&state, "typo!", "").all_keys, policy.all_keys);
+        assert!(policy_in(&state, "", "typo!").all_keys.is_empty());
+    }
+    assert_eq!(store.roles["a"], ["/a/".to_owned()].into());
+    assert!(withdrawn(store.clone(), "A").roles.is_empty());
+    assert!(round(&mut store, &mut state, &Policy::default(), &requirers).contains("`/` overlaps"));
+    assert!(!store.users.contains_key("k8s") && !store.roles.contains_key(ALL_KEYS_ROLE));
+}
+
+#[test]
+fn own_keys_of_an_application_with_all_keys_stay_closed_to_others() {
+    for (held, of_listed, later, reason) in [
+        ("/", "/", "x/", "could read the keys in `/registry/`"),
+        ("/registry/secrets/", "/", "x/", "could read the keys in `/registry/`"),
+        ("/a/", "/a/b/", "x/", "could read the keys in `/a/b/`"),
+        ("/a/b/", "/a/", "/a/c/", "`/a/c/` overlaps"),
+    ] {
+        let (mut store, mut state) = (StoreAuth::default(), AuthState::default());
+        let requirers = [
+            requirer(1, "first", held, &leaf("first")),
+            requirer(2, "listed", of_listed, &leaf("listed")),
+            requirer(3, "later", later, &leaf("later")),
+        ];
+        assert_eq!(round(&mut store, &mut state, &Policy::default(), &requirers[..1]), "");
+        let invalid = policy_in(&state, "typo!", "");
+        assert!(round(&mut store, &mut state, &invalid, &requirers).contains("is invalid"));
+        assert_eq!(state.grants.len(), 1);
+        let policy = policy("listed", "").unwrap();
+        let refusal = round(&mut store, &mut state, &policy, &requirers);
+        assert!(refusal.contains(reason) && state.grants.len() == 2, "{held}: {refusal}");
+        assert_eq!(round(&mut store, &mut state, &policy, &requirers), refusal);
+    }
 }

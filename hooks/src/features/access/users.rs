@@ -17,6 +17,9 @@ use crate::model::pem::fingerprint;
 const USER_SUFFIX: &str = ":user";
 const ENABLED_SUFFIX: &str = ":enabled";
 
+/// The role of requirers that may read and write all keys. Unlike `root`, it gives no control of users or members.
+pub(super) const ALL_KEYS_ROLE: &str = "juju:all-keys";
+
 /// The names of this application's marker roles.
 #[derive(Debug, Clone)]
 pub(super) struct Marker {
@@ -100,6 +103,24 @@ impl StoreAuth {
             && (is_managed || !self.roles.contains_key(name))
             && !self.v2_users.contains(name)
     }
+
+    /// True for a user as charmed-etcd creates it for a requirer: no password, and only a role of its own name that nobody
+    /// shares. Replacing such a user takes nothing from any other.
+    pub(super) fn is_adoptable(&self, name: &str) -> bool {
+        let Some(user) = self.users.get(name) else { return false };
+        let holders = self.users.values().filter(|user| user.roles.contains(name)).count();
+        user.no_password
+            && user.roles.iter().eq([name])
+            && holders == 1
+            && !self.v2_users.contains(name)
+    }
+
+    /// Makes an adoptable user available. Its role is deleted, because it may have permissions that are not listed here.
+    pub(super) fn adopt(&mut self, name: &str) -> Change {
+        self.roles.remove(name);
+        self.users.entry(name.to_owned()).and_modify(|user| user.roles.clear());
+        Change::DeleteRole { role: name.to_owned() }
+    }
 }
 
 /// The changes that give the store the users of `state` and enable authentication. Rights are revoked first, and any
@@ -115,15 +136,27 @@ pub(super) fn converge(
         wanted.entry(name).or_default();
     }
     for grant in state.grants.iter().filter(|grant| store.is_available(&grant.user)) {
-        wanted.entry(&grant.user).or_default().insert(grant.prefix.clone());
+        let prefixes = wanted.entry(&grant.user).or_default();
+        if !grant.has_all_keys() {
+            prefixes.insert(grant.prefix.clone());
+        }
     }
+    let with_all_keys = users_with_all_keys(store, state);
     let mut plan = Plan { store, changes: Vec::new() };
     for (name, user) in &store.users {
         if user.is_managed() && name != BACKUP_USER && !wanted.contains_key(name.as_str()) {
             plan.delete_user(name);
+        } else if user.roles.contains(ALL_KEYS_ROLE) && !with_all_keys.contains(name) {
+            plan.changes
+                .push(Change::RevokeRole { user: name.clone(), role: ALL_KEYS_ROLE.to_owned() });
         }
     }
     plan.add_role(&marker.user);
+    if with_all_keys.is_empty() {
+        plan.delete_role(ALL_KEYS_ROLE);
+    } else {
+        plan.add_role(ALL_KEYS_ROLE);
+    }
     for (name, prefixes) in &wanted {
         plan.certificate_user(name, marker, state.administrators.contains(*name), prefixes);
     }
@@ -143,6 +176,21 @@ pub(super) fn converge(
     plan.changes
 }
 
+/// The changes that follow [`converge`] once [`ALL_KEYS_ROLE`] has its permission. The member does not list that
+/// permission, so a user that lacks the role is the sign that it may be missing.
+pub(super) fn grant_all_keys(store: &StoreAuth, state: &AuthState) -> Vec<Change> {
+    let mut plan = Plan { store, changes: Vec::new() };
+    for name in users_with_all_keys(store, state) {
+        plan.grant(name, store.users.get(name), ALL_KEYS_ROLE);
+    }
+    plan.changes
+}
+
+fn users_with_all_keys<'a>(store: &StoreAuth, state: &'a AuthState) -> BTreeSet<&'a String> {
+    let grants = state.grants.iter().filter(|grant| grant.has_all_keys());
+    grants.map(|grant| &grant.user).filter(|user| store.is_available(user)).collect()
+}
+
 /// The changes that undo what this application did. The user `root` stays.
 pub(super) fn withdraw(store: &StoreAuth, marker: &Marker) -> Vec<Change> {
     let mut plan = Plan { store, changes: Vec::new() };
@@ -152,6 +200,9 @@ pub(super) fn withdraw(store: &StoreAuth, marker: &Marker) -> Vec<Change> {
     plan.delete_role(&marker.enabled);
     for (name, _) in store.users.iter().filter(|(_, user)| user.roles.contains(&marker.user)) {
         plan.delete_user(name);
+    }
+    if store.roles.contains_key(&marker.user) {
+        plan.delete_role(ALL_KEYS_ROLE);
     }
     plan.delete_role(&marker.user);
     plan.changes

@@ -2,13 +2,17 @@
 //!
 //! A requirer of `etcd-client` chooses its certificate, and with it a user name, and its prefix. Each of the three is
 //! checked so that it gives no access to what belongs to somebody else. The earlier request keeps what it has.
+//! Only the operator's [`Policy`] gives more.
+
+mod prefixes;
 
 use std::collections::BTreeSet;
 
 use tls::make::{Inspected, Usage, inspect, verify_chain};
 
 use super::etcd_client::requests::{Certificate, Refusal, Request, Requirer};
-use super::users::StoreAuth;
+use super::policy::Policy;
+use super::users::{Change, StoreAuth};
 use crate::model::auth::{AuthState, Grant, PrefixOwner, ROOT, is_reserved};
 use crate::model::options::values::shown;
 use crate::model::pem;
@@ -19,21 +23,18 @@ const SUBJECT_BYTES_MAX: usize = 512;
 
 /// Bounds the peer databag. An RSA 4096 certificate has about 2 KiB.
 const CERTIFICATE_BYTES_MAX: usize = 8 << 10;
-const PREFIX_BYTES_MAX: usize = 512;
 
 /// Limits of [`AuthState::names`]: in all, and for one application.
 const NAMES_MAX: usize = 1024;
 const NAMES_PER_APP_MAX: usize = 64;
 
-/// Limit of [`AuthState::prefixes`] for one relation: twice its number of requests.
-const PREFIXES_PER_RELATION_MAX: usize = 32;
-
-/// Where Kubernetes, Calico and flannel keep their keys. Applications on `db`, `client` and `proxy` name no prefix.
-const KNOWN_PREFIXES: [&str; 3] = ["/registry/", "/calico/", "/coreos.com/"];
+/// Why no new name or prefix is granted: the invalid option may be meant to protect it.
+const INVALID_POLICY: &str = "an option of the provider is invalid: see its status";
 
 /// What requests are checked against.
 pub(super) struct Admission<'a> {
     pub(super) store: &'a StoreAuth,
+    pub(super) policy: &'a Policy,
     /// The members' CA certificates, PEM.
     pub(super) authorities: &'a str,
     /// True if any application is related on `db`, `client` or `proxy`.
@@ -87,8 +88,13 @@ impl Admission<'_> {
         state.grants.retain(|grant| {
             let mut open =
                 requests().filter(|(_, request)| request.certificate != Certificate::Absent);
-            self.store.is_available(&grant.user)
-                && !self.overlaps_other_clients(&grant.prefix)
+            let is_permitted = if grant.has_all_keys() {
+                self.policy.all_keys.contains(&grant.app)
+            } else {
+                !self.overlaps_other_clients(&grant.prefix)
+            };
+            (self.store.is_available(&grant.user) || self.may_adopt(&grant.app, &grant.user))
+                && is_permitted
                 && open.any(|(requirer, request)| grant.is_for(requirer, request))
         });
         let mut refusals: Vec<_> =
@@ -104,9 +110,16 @@ impl Admission<'_> {
         refusals
     }
 
-    /// Also applies to existing grants, because Kubernetes may be related after the requirer.
-    fn overlaps_other_clients(&self, prefix: &str) -> bool {
-        self.has_other_clients && KNOWN_PREFIXES.iter().any(|known| overlaps(known, prefix))
+    /// The changes that hand existing users over to the requirers that were granted them, and the store afterwards.
+    pub(super) fn adopt(&self, state: &AuthState) -> (Vec<Change>, StoreAuth) {
+        let grants = state.grants.iter().filter(|grant| self.may_adopt(&grant.app, &grant.user));
+        let users: BTreeSet<_> = grants.map(|grant| &grant.user).collect();
+        let mut store = self.store.clone();
+        (users.into_iter().map(|user| store.adopt(user)).collect(), store)
+    }
+
+    fn may_adopt(&self, app: &str, user: &str) -> bool {
+        self.policy.owner_of(user) == Some(app) && self.store.is_adoptable(user)
     }
 
     /// True if the members' CA issued this certificate, so its holder has access to their certificate provider.
@@ -132,8 +145,7 @@ impl Admission<'_> {
             app: requirer.app.clone(),
             prefix: request.prefix.clone(),
         };
-        self.check_prefix(state, &owner)?;
-        state.prefixes.insert(owner);
+        let prefix = self.reserve(state, owner)?;
         let signed_until_s = if self.is_from_own_ca(text) { not_after_s } else { 0 };
         state.claim(&user, &requirer.app, true, signed_until_s);
         let grant = Grant {
@@ -141,7 +153,7 @@ impl Admission<'_> {
             request: request.id.clone(),
             app: requirer.app.clone(),
             user,
-            prefix: request.prefix.clone(),
+            prefix,
             certificate,
             is_ready: place.is_some_and(|at| state.grants[at].is_ready),
         };
@@ -153,15 +165,24 @@ impl Admission<'_> {
     }
 
     fn check_name(&self, state: &AuthState, app: &str, name: &str) -> Result<(), String> {
-        let owner = state.names.get(name);
-        if is_reserved(name)
-            || !self.store.is_available(name)
+        let (owner, assignee) = (state.names.get(name), self.policy.owner_of(name));
+        let is_taken = is_reserved(name)
             || owner.is_some_and(|owner| owner.app != app)
-        {
+            || assignee.is_some_and(|assignee| assignee != app);
+        if !is_taken && assignee.is_none() && self.store.is_adoptable(name) {
+            return Err(format!(
+                "user `{}` exists: if it belongs to this application, assign it in option etcd-client-users",
+                shown(name)
+            ));
+        }
+        if is_taken || !(self.store.is_available(name) || self.may_adopt(app, name)) {
             return Err(format!(
                 "common name `{}` belongs to another user: use another name",
                 shown(name)
             ));
+        }
+        if owner.is_none() && self.policy.problem.is_some() {
+            return Err(INVALID_POLICY.to_owned());
         }
         let own = state.names.values().filter(|owner| owner.app == app).count();
         if owner.is_none() && (own >= NAMES_PER_APP_MAX || state.names.len() >= NAMES_MAX) {
@@ -172,35 +193,6 @@ impl Admission<'_> {
         }
         Ok(())
     }
-
-    fn check_prefix(&self, state: &AuthState, wanted: &PrefixOwner) -> Result<(), String> {
-        let prefix = wanted.prefix.as_str();
-        // The members' own keys begin with a zero byte.
-        if !(1..=PREFIX_BYTES_MAX).contains(&prefix.len()) || prefix.contains(char::is_control) {
-            return Err(format!(
-                "the prefix must have 1 to {PREFIX_BYTES_MAX} bytes and no control character"
-            ));
-        }
-        let own = state.prefixes.iter().filter(|one| one.relation == wanted.relation).count();
-        if own >= PREFIXES_PER_RELATION_MAX && !state.prefixes.contains(wanted) {
-            return Err(format!(
-                "the relation has used {PREFIXES_PER_RELATION_MAX} prefixes: use an earlier one, or relate again"
-            ));
-        }
-        let mut others = state.prefixes.iter().filter(|one| one.app != wanted.app);
-        if self.overlaps_other_clients(prefix) || others.any(|one| overlaps(&one.prefix, prefix)) {
-            Err(format!(
-                "prefix `{}` overlaps that of another application: use another prefix",
-                shown(prefix)
-            ))
-        } else {
-            Ok(())
-        }
-    }
-}
-
-fn overlaps(one: &str, other: &str) -> bool {
-    one.starts_with(other) || other.starts_with(one)
 }
 
 impl Grant {

@@ -1,0 +1,164 @@
+//! Decides which keys a requirer gets, and reserves them against later requests.
+
+use super::{Admission, INVALID_POLICY};
+use crate::model::auth::{AuthState, PrefixOwner};
+use crate::model::options::values::shown;
+
+/// Bounds the peer databag.
+const PREFIX_BYTES_MAX: usize = 512;
+
+/// Limit of [`AuthState::prefixes`] for one relation: twice its number of requests.
+const PREFIXES_PER_RELATION_MAX: usize = 32;
+
+const KUBERNETES: &str = "/registry/";
+
+/// Where Kubernetes, Calico and flannel keep their keys. Applications on `db`, `client` and `proxy` name no prefix.
+const KNOWN_PREFIXES: [&str; 3] = [KUBERNETES, "/calico/", "/coreos.com/"];
+
+impl Admission<'_> {
+    /// Reserves the requested prefix, and returns the prefix to grant: empty for all keys.
+    pub(super) fn reserve(
+        &self,
+        state: &mut AuthState,
+        wanted: PrefixOwner,
+    ) -> Result<String, String> {
+        if self.policy.all_keys.contains(&wanted.app) {
+            return self.reserve_with_all_keys(state, wanted).map(|()| String::new());
+        }
+        let prefix = wanted.prefix.clone();
+        check_form(&prefix)?;
+        let is_reserved = state.prefixes.contains(&wanted);
+        let is_inherited = self.is_inherited(&wanted);
+        if !is_reserved {
+            self.check_unreserved_keys(&wanted, is_inherited)?;
+        }
+        for other in state.prefixes.iter().filter(|other| other.app != wanted.app) {
+            // Only an application with all keys can have reserved a prefix around one that was there before.
+            let was_first =
+                is_reserved || is_inherited && self.policy.all_keys.contains(&other.app);
+            if other.prefix.starts_with(&prefix) || prefix.starts_with(&other.prefix) && !was_first
+            {
+                return Err(taken(&prefix));
+            }
+        }
+        if self.overlaps_other_clients(&prefix) {
+            return Err(taken(&prefix));
+        }
+        self.record(state, wanted).map(|()| prefix)
+    }
+
+    /// Also applies to existing grants, because Kubernetes may be related after the requirer.
+    pub(super) fn overlaps_other_clients(&self, prefix: &str) -> bool {
+        self.has_other_clients && is_known(prefix)
+    }
+
+    /// The prefix of such an application says where it keeps its own keys. It may contain the prefixes of others.
+    fn reserve_with_all_keys(
+        &self,
+        state: &mut AuthState,
+        mut wanted: PrefixOwner,
+    ) -> Result<(), String> {
+        if check_form(&wanted.prefix).is_err() {
+            return Ok(());
+        }
+        // Kubernetes asks for `/`, which would leave no usual prefix to other applications.
+        if wanted.prefix == "/" {
+            KUBERNETES.clone_into(&mut wanted.prefix);
+        }
+        let is_exposed_by = |other: &PrefixOwner| {
+            let is_inside_kubernetes =
+                wanted.prefix == KUBERNETES && other.prefix.starts_with(KUBERNETES);
+            !self.policy.all_keys.contains(&other.app)
+                && (wanted.prefix.starts_with(&other.prefix) || is_inside_kubernetes)
+        };
+        if !state.prefixes.contains(&wanted) && state.prefixes.iter().any(is_exposed_by) {
+            return Err(format!(
+                "another application could read the keys in `{}`: remove its relation, or add it to option \
+                 etcd-client-all-keys",
+                shown(&wanted.prefix)
+            ));
+        }
+        // A reservation outlasts the option, so none is made on keys that are another application's.
+        let is_inside = |other: &PrefixOwner| {
+            other.app != wanted.app && wanted.prefix.starts_with(&other.prefix)
+        };
+        if state.prefixes.iter().any(is_inside) {
+            return Ok(());
+        }
+        self.record(state, wanted)
+    }
+
+    /// True if a user that the operator has assigned to the application has this prefix.
+    fn is_inherited(&self, wanted: &PrefixOwner) -> bool {
+        let mut roles = self.store.roles.iter();
+        roles.any(|(user, prefixes)| {
+            prefixes.contains(&wanted.prefix) && self.may_adopt(&wanted.app, user)
+        })
+    }
+
+    /// Protects keys whose application has reserved nothing: it is not related yet, or has all keys and no prefix.
+    fn check_unreserved_keys(
+        &self,
+        wanted: &PrefixOwner,
+        is_inherited: bool,
+    ) -> Result<(), String> {
+        let prefix = wanted.prefix.as_str();
+        for (user, prefixes) in &self.store.roles {
+            let is_overlapping = prefixes.iter().any(|held| overlaps(held, prefix));
+            if is_overlapping && self.store.is_adoptable(user) && !self.may_adopt(&wanted.app, user)
+            {
+                return Err(format!(
+                    "prefix `{}` overlaps that of an existing user: use another prefix, or see option etcd-client-users",
+                    shown(prefix)
+                ));
+            }
+        }
+        if is_known(prefix) && !is_inherited && !self.policy.all_keys.is_empty() {
+            return Err(format!("{}, or see option etcd-client-all-keys", taken(prefix)));
+        }
+        Ok(())
+    }
+
+    fn record(&self, state: &mut AuthState, wanted: PrefixOwner) -> Result<(), String> {
+        if state.prefixes.contains(&wanted) {
+            return Ok(());
+        }
+        if self.policy.problem.is_some() {
+            return Err(INVALID_POLICY.to_owned());
+        }
+        let own = state.prefixes.iter().filter(|one| one.relation == wanted.relation).count();
+        if own >= PREFIXES_PER_RELATION_MAX {
+            return Err(format!(
+                "the relation has used {PREFIXES_PER_RELATION_MAX} prefixes: use an earlier one, or relate again"
+            ));
+        }
+        state.prefixes.insert(wanted);
+        Ok(())
+    }
+}
+
+fn check_form(prefix: &str) -> Result<(), String> {
+    if prefix.is_empty() {
+        let remedy = "set one, or add the application to option etcd-client-all-keys";
+        return Err(format!("the request has no prefix: {remedy}"));
+    }
+    // The members' own keys begin with a zero byte.
+    if prefix.len() > PREFIX_BYTES_MAX || prefix.contains(char::is_control) {
+        return Err(format!(
+            "the prefix must have 1 to {PREFIX_BYTES_MAX} bytes and no control character"
+        ));
+    }
+    Ok(())
+}
+
+fn taken(prefix: &str) -> String {
+    format!("prefix `{}` overlaps that of another application: use another prefix", shown(prefix))
+}
+
+fn is_known(prefix: &str) -> bool {
+    KNOWN_PREFIXES.iter().any(|known| overlaps(known, prefix))
+}
+
+fn overlaps(one: &str, other: &str) -> bool {
+    one.starts_with(other) || other.starts_with(one)
+}
