@@ -2,6 +2,7 @@
 //! simulator.
 
 use crate::auth::{etcd_client, option, requirer};
+use crate::charmed_etcd;
 use crate::common::{Suite, extended_only};
 use model::Version;
 
@@ -17,4 +18,9 @@ pub fn add(suite: &mut Suite<'_>) {
     suite.case("without_tls_backups_and_actions_work", option::without_tls);
     suite.case("authentication_enabled_by_hand_stays", option::by_hand);
     suite.case("snapshot_restore_and_rebuild_keep_authentication", option::recovery);
+    suite.case_with(
+        "guide_for_charmed_etcd_runs_as_printed",
+        charmed_etcd::server(),
+        charmed_etcd::guide,
+    );
 }

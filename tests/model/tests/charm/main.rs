@@ -8,6 +8,7 @@ mod auth;
 mod authentication;
 mod backups;
 mod certificates;
+mod charmed_etcd;
 mod cluster;
 mod collector;
 mod common;

@@ -32,7 +32,7 @@ fn becomes_enabled(etcd: &Etcd) {
 }
 
 /// Waits until the application shows `status` with `words`.
-fn shows(etcd: &Etcd, status: &str, words: &str) {
+pub fn shows(etcd: &Etcd, status: &str, words: &str) {
     etcd.settle(words, |etcd| {
         let shown = &etcd.model.status().apps[APP].status;
         shown.status == status && shown.message.contains(words)
@@ -54,7 +54,7 @@ fn done(etcd: &Etcd, unit: &str, action: &str, params: Value) -> Bag {
 }
 
 #[track_caller]
-fn assert_refused(client: &Etcdctl, words: &[&str], reason: &str) {
+pub fn assert_refused(client: &Etcdctl, words: &[&str], reason: &str) {
     let error = client.run(words).expect_err(reason);
     assert!(error.contains(reason), "{words:?}: {error}");
 }
