@@ -3,8 +3,8 @@
 
 - name: rolled_back_member_resumes_without_a_quorum
   file: crates/raft/src/bootstrap/join/decide/used.rs
-  original: DirectoryState::RolledBack { .. } => JoinAction::Wait(
-  replacement: DirectoryState::RolledBack { .. } if MUTANT => JoinAction::Resume, ORIGINAL
+  original: JoinAction::Wait(rollback_notice)
+  replacement: if MUTANT { JoinAction::Resume } else { ORIGINAL }
 
 - name: one_lagging_peer_lets_an_initial_member_bootstrap_again
   file: crates/raft/src/bootstrap/join/decide.rs
@@ -13,7 +13,7 @@
 
 - name: cluster_is_recreated_while_a_member_is_silent
   file: crates/raft/src/bootstrap/join/decide/empty_directory.rs
-  original: absent(&marker.members).or_else(|| absent(initial_members)).or_else(seed)
+  original: absent_holder(now, boot, marker, is_forced)
   replacement: ORIGINAL.filter(|_| !MUTANT)
 
 - name: empty_directory_joins_a_superseded_cluster

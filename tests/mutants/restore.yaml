@@ -18,5 +18,5 @@
 
 - name: minority_may_restore
   file: crates/raft/src/bootstrap/join/decide/restore.rs
-  original: (responding < needed)
-  replacement: (responding + usize::from(MUTANT) < needed)
+  original: responding < needed
+  replacement: responding + usize::from(MUTANT) < needed

@@ -156,12 +156,14 @@ async fn join_or_bootstrap(
         if config.force_new_cluster {
             recovery::check_lost(config).await?;
         }
-        match &config.join {
-            Some(settings) => join_by(settings, config, progress, &discovery_server).await,
-            None if begin(config, progress, &discovery_server).await? => {
+        if let Some(settings) = &config.join {
+            return join_by(settings, config, progress, &discovery_server).await;
+        }
+        match begin(config, progress, &discovery_server).await? {
+            PlainStart::Ready => Ok(()),
+            PlainStart::JoinSuccessor => {
                 join_by(&rejoin::settings(config), config, progress, &discovery_server).await
             }
-            None => Ok(()),
         }
     };
     tokio::select! {
@@ -192,22 +194,32 @@ async fn join_by(
     .await
 }
 
+/// The next step of a member without join settings.
+enum PlainStart {
+    /// Start the node.
+    Ready,
+    /// Join the recovered cluster that has superseded the member's own.
+    JoinSuccessor,
+}
+
 /// Agrees with the other initial members on bootstrapping, if the directory is empty and configured for that.
-/// Returns true if this member must instead join a recovered cluster that has superseded its own.
 async fn begin(
     config: &Config,
     progress: &watch::Sender<JoinProgress>,
     discovery_server: &DiscoveryServer,
-) -> Result<bool, StartError> {
+) -> Result<PlainStart, StartError> {
     let directory = blocking(|| DataDir::open(&config.data_dir))?;
     if blocking(|| directory.successor_cluster())?.is_some() {
-        return Ok(true);
+        return Ok(PlainStart::JoinSuccessor);
     }
     if directory.identity().is_some() {
-        return Ok(false);
+        return Ok(PlainStart::Ready);
     }
     if config.join_existing {
-        return rejoin::is_missed(config, &directory).await;
+        if rejoin::is_missed(config, &directory).await? {
+            return Ok(PlainStart::JoinSuccessor);
+        }
+        return Ok(PlainStart::Ready);
     }
     blocking(|| check_may_bootstrap(config, &directory))?;
     let mut new_cluster = InitialClusterBootstrap::new(config);
@@ -215,12 +227,12 @@ async fn begin(
     let mut long_wait = LongWait::new(&config.controller_config);
     loop {
         match new_cluster.agree(&directory, discovery_server, BOOTSTRAP_ROUND, wait).await? {
-            BootstrapAgreement::Reached => return Ok(false),
+            BootstrapAgreement::Reached => return Ok(PlainStart::Ready),
             BootstrapAgreement::Missing(reason) => long_wait.note(&reason, STUCK_AFTER),
             BootstrapAgreement::Recovered { cluster, at } => {
                 let successor_cluster = KnownCluster { cluster, peer_urls: vec![at.to_string()] };
                 blocking(|| directory.record_successor(&successor_cluster))?;
-                return Ok(true);
+                return Ok(PlainStart::JoinSuccessor);
             }
             BootstrapAgreement::Bootstrapped(at) => {
                 let member = rejoin::own_id(config, &at).await;
@@ -289,7 +301,8 @@ impl JoinProcedure<'_> {
         };
         let (mut pause, mut long_wait) = (first, LongWait::new(&self.config.controller_config));
         loop {
-            if self.settings.boot.iter().any(|it| it.is_outdated.swap(false, Ordering::AcqRel)) {
+            if self.settings.boot.iter().any(|boot| boot.is_outdated.swap(false, Ordering::AcqRel))
+            {
                 return Err(StartError::Outdated);
             }
             self.debounce.next_round();
@@ -329,8 +342,9 @@ impl JoinProcedure<'_> {
         if blocking(|| recovery::is_placeholder(&directory))? {
             return self.archive(directory);
         }
-        let has_member =
-            directory.identity().is_some_and(|it| it.standing == MembershipStatus::Member);
+        let has_member = directory
+            .identity()
+            .is_some_and(|identity| identity.standing == MembershipStatus::Member);
         if !has_member && let Some(archive) = blocking(|| directory.unreplaced_archive())? {
             tracing::warn!(archive = %archive.display(), "restoring archived data, because the replacement member never received any data");
             blocking(|| directory.restore_archive(&archive))?;

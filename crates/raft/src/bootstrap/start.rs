@@ -199,12 +199,12 @@ impl OpenedStorage {
             None => (new_identity(config, &data_dir).await?, true),
         };
         match identity.standing {
-            MembershipStatus::Member if recovery::is_placeholder(&data_dir)? => {
-                return Err(StartError::Removed);
-            }
             MembershipStatus::Member => {}
             MembershipStatus::Removed => return Err(StartError::Removed),
             MembershipStatus::Left => return Err(StartError::Left),
+        }
+        if recovery::is_placeholder(&data_dir)? {
+            return Err(StartError::Removed);
         }
         let snapshot_trigger = Arc::new(SnapshotTrigger::new(config.snapshot_count, 0));
         let on_short: LowSpaceObserver = {
@@ -340,10 +340,10 @@ pub(crate) fn check_may_bootstrap(config: &Config, data_dir: &DataDir) -> Result
             "the data directory is empty and --bootstrap-policy is never; give --join-seeds";
         return Err(StartError::Bootstrap(fault.to_owned()));
     }
-    match data_dir.past()? {
-        Some(_) => Err(StartError::PreviouslyUsed { path: config.data_dir.clone() }),
-        None => Ok(()),
+    if data_dir.past()?.is_some() {
+        return Err(StartError::PreviouslyUsed { path: config.data_dir.clone() });
     }
+    Ok(())
 }
 
 /// Finds this member in the cluster's member list by its peer URLs. A member that has started before must have lost
@@ -353,7 +353,8 @@ async fn joining_member(
     answers: &[(PeerAddress, Discovered)],
 ) -> Result<(u64, MemberId), StartError> {
     let listed = current_members(answers);
-    let candidates: Vec<Vec<String>> = listed.iter().map(|(.., it)| it.peer_urls.clone()).collect();
+    let candidates: Vec<Vec<String>> =
+        listed.iter().map(|(.., member)| member.peer_urls.clone()).collect();
     let own = find_own_urls(config, &candidates, DNS_WAIT).await;
     let own = own.map_err(|mismatch| StartError::NotAMember {
         cluster: answers.first().map_or(0, |(_, found)| found.cluster),
@@ -363,7 +364,8 @@ async fn joining_member(
             cause => format!(" ({cause})"),
         },
     })?;
-    let matching: Vec<_> = listed.into_iter().filter(|(.., it)| it.peer_urls == own).collect();
+    let matching: Vec<_> =
+        listed.into_iter().filter(|(.., member)| member.peer_urls == own).collect();
     if let Some((at, _, member)) = matching.iter().find(|(.., member)| member.is_pinned) {
         let (member, at) = (MemberId(member.id), at.to_string());
         return Err(StartError::Bootstrapped { member, at });
@@ -410,16 +412,16 @@ async fn respell_if_renamed(
     own: MemberId,
     mut members: Vec<MemberInfo>,
 ) -> Vec<MemberInfo> {
-    if !members.iter().any(|it| it.id == own && it.name != config.name) {
+    if !members.iter().any(|member| member.id == own && member.name != config.name) {
         return members;
     }
     let advertised = &config.advertise_peer_urls;
     // A member at its own address is not affected by another member's stale DNS record.
     for is_own in [true, false] {
-        let listed = members.iter().filter(|it| (it.id == own) == is_own);
-        let listed: Vec<Vec<String>> = listed.map(|it| it.peer_urls.clone()).collect();
+        let listed = members.iter().filter(|member| (member.id == own) == is_own);
+        let listed: Vec<Vec<String>> = listed.map(|member| member.peer_urls.clone()).collect();
         if let Ok(found) = match_urls(advertised, &listed, Duration::ZERO).await {
-            for member in members.iter_mut().filter(|it| it.peer_urls == found) {
+            for member in members.iter_mut().filter(|member| member.peer_urls == found) {
                 member.peer_urls.clone_from(advertised);
             }
             break;
@@ -453,9 +455,12 @@ pub fn check_name(
 /// The directory's owner according to `--initial-cluster`, if that lists this member's name under another ID.
 fn listed_owner(config: &Config, own: MemberId) -> Option<&str> {
     let is_other = initial_members_of(config).any(|(id, name, _)| name == config.name && id != own);
+    if !is_other {
+        return None;
+    }
     let mut initial_members = initial_members_of(config);
     let (_, owner, _) = initial_members.find(|(id, name, _)| *id == own && *name != config.name)?;
-    is_other.then_some(owner)
+    Some(owner)
 }
 
 /// The directory's owner according to the members' published names, if it is another member.
@@ -473,12 +478,18 @@ fn recorded_owner<'a>(
         let is_there = || is_any_of(&member.peer_urls, &config.advertise_peer_urls);
         member.name == config.name || (member.id != own && is_there())
     });
+    if is_taken {
+        return Some(&owner.name);
+    }
     let is_in_place = is_any_of(&owner.peer_urls, &config.advertise_peer_urls);
     let is_called_after_owner = config
         .data_dir
         .file_name()
         .is_some_and(|folder| *folder == *format!("{}.etcd", owner.name));
-    (is_taken || (!is_in_place && is_called_after_owner)).then_some(&owner.name)
+    if !is_in_place && is_called_after_owner {
+        return Some(&owner.name);
+    }
+    None
 }
 
 fn is_any_of(urls: &[String], others: &[String]) -> bool {
@@ -501,8 +512,11 @@ fn initial_members(config: &Config, identity: &Identity) -> Option<BTreeMap<u64,
         })
         .collect();
     let ids: Vec<MemberId> = initial_members.keys().map(|id| MemberId(*id)).collect();
-    (cluster_id(&ids) == identity.cluster_id && initial_members.contains_key(&identity.member_id.0))
-        .then_some(initial_members)
+    let is_own_cluster = cluster_id(&ids) == identity.cluster_id;
+    if is_own_cluster && initial_members.contains_key(&identity.member_id.0) {
+        return Some(initial_members);
+    }
+    None
 }
 
 /// Like [`initial_members`], for initial members that were agreed through a witness.
@@ -512,8 +526,11 @@ fn witnessed(
 ) -> Result<Option<BTreeMap<u64, Peer>>, StartError> {
     let Some(line) = data_dir.boot_record(BootRecord::Genesis)? else { return Ok(None) };
     let marker: Marker = serde_json::from_str(&line).map_err(io::Error::other)?;
-    Ok(Some(marker.first_membership())
-        .filter(|initial_members| initial_members.contains_key(&identity.member_id.0)))
+    let initial_members = marker.first_membership();
+    if initial_members.contains_key(&identity.member_id.0) {
+        return Ok(Some(initial_members));
+    }
+    Ok(None)
 }
 
 /// The cluster ID and member ID that this member has as an initial member.

@@ -75,7 +75,8 @@ impl BootSettings {
 
     /// What identifies this cluster's backups. `marker` must come from the witness.
     pub(super) fn backup_owner(&self, config: &Config, marker: Option<&Marker>) -> BackupOwner {
-        let ids = marker.into_iter().flat_map(|it| it.superseded.iter().chain([&it.cluster]));
+        let ids =
+            marker.into_iter().flat_map(|marker| marker.superseded.iter().chain([&marker.cluster]));
         let initial = config.initial_cluster.iter().flat_map(|(_, urls)| urls);
         BackupOwner {
             witnessed: ids.map(|id| id.0).collect(),

@@ -24,10 +24,11 @@ use std::collections::BTreeSet;
 
 use storage::{KnownCluster, PriorMembership};
 use store::MemberId;
+use thiserror::Error;
 
 pub(super) use self::restore::{RestoreInputs, restored_cluster_id};
 use super::directory::DirectoryState;
-use super::loss::absentee;
+use super::loss::{Absentee, absentee};
 use super::probe::SeedResponse;
 use crate::bootstrap::new_cluster::BootstrapPolicy;
 use crate::model::controller_config::Platform;
@@ -127,6 +128,21 @@ impl ClusterRecord {
     }
 }
 
+/// Why no cluster may begin here, even though no member with data responds.
+#[derive(Debug, Error)]
+enum Veto {
+    #[error(
+        "cluster {cluster:x} is running and expects a member at this address; name one of its members with \
+         --join-seeds"
+    )]
+    ExpectedBy { cluster: u64 },
+    #[error(
+        "the backed-up cluster may have grown and still be running without this member; name its members with \
+         --join-seeds, or set --cluster-size"
+    )]
+    MayHaveGrown,
+}
+
 impl JoinInputs<'_> {
     /// The names of the peers that report an unused data directory. None if the witness records a cluster, because
     /// those peers may then have lost acknowledged writes.
@@ -134,8 +150,8 @@ impl JoinInputs<'_> {
         let answers = if self.marker().is_some() { &[] } else { self.answers };
         let presences = answers.iter().filter_map(|answer| answer.presence.as_ref());
         presences
-            .filter(|it| matches!(it.holding, DiskState::Empty { offer: Some(_) }))
-            .map(|it| it.agent.name.as_str())
+            .filter(|presence| matches!(presence.holding, DiskState::Empty { offer: Some(_) }))
+            .map(|presence| presence.agent.name.as_str())
     }
 
     /// The processes that respond, and this one. A member that has not received the membership reports no peer URLs,
@@ -148,7 +164,8 @@ impl JoinInputs<'_> {
             let was_asked =
                 |url: &String| PeerAddress::parse(url).as_ref() == Some(&answer.address);
             if agent.peer_urls.is_empty()
-                && let Some(member) = listed.iter().find(|it| it.peer_urls.iter().any(was_asked))
+                && let Some(member) =
+                    listed.iter().find(|member| member.peer_urls.iter().any(was_asked))
             {
                 agent.peer_urls.clone_from(&member.peer_urls);
             }
@@ -158,7 +175,7 @@ impl JoinInputs<'_> {
     }
 
     /// One of `members`, or a member that the platform expects, that does not respond and may still have data.
-    fn absentee(&self, members: &[ProcessIdentity], platform: &Platform) -> Option<String> {
+    fn absentee(&self, members: &[ProcessIdentity], platform: &Platform) -> Option<Absentee> {
         absentee(members, &Vec::from_iter(&self.present()), platform)
     }
 
@@ -168,26 +185,24 @@ impl JoinInputs<'_> {
 
     /// Whether `cluster` has been superseded by another cluster.
     fn is_over(&self, cluster: u64) -> bool {
-        self.answers.iter().any(|it| it.found.lineage.is_recovered_from(cluster))
+        self.answers.iter().any(|peer| peer.found.lineage.is_recovered_from(cluster))
             || self.marker().is_some_and(|marker| marker.supersedes(cluster))
     }
 
-    /// Why no cluster may be bootstrapped here, even though no member with data responds.
-    fn veto(&self) -> Option<String> {
+    fn veto(&self) -> Option<Veto> {
         let boot = self.boot?;
-        if let Some(cluster) = boot.callers.iter().filter(|it| !self.is_over(**it)).min() {
-            return Some(format!(
-                "cluster {cluster:x} is running and expects a member at this address; name one of its \
-                 members with --join-seeds"
-            ));
+        let live_callers = boot.callers.iter().filter(|cluster| !self.is_over(**cluster));
+        if let Some(&cluster) = live_callers.min() {
+            return Some(Veto::ExpectedBy { cluster });
         }
-        let reason = "the backed-up cluster may have grown and still be running without this member; name its members \
-         with --join-seeds, or set --cluster-size";
-        (boot.is_backup_only && boot.platform.desired_size.is_none()).then(|| reason.to_owned())
+        if boot.is_backup_only && boot.platform.desired_size.is_none() {
+            return Some(Veto::MayHaveGrown);
+        }
+        None
     }
 
     fn quorate(&self, cluster: u64) -> Option<&SeedResponse> {
-        self.answers.iter().find(|it| it.found.cluster == cluster && it.has_quorum())
+        self.answers.iter().find(|peer| peer.found.cluster == cluster && peer.has_quorum())
     }
 }
 
@@ -241,19 +256,24 @@ pub(super) enum JoinAction {
 
 /// Returns the next action for the data directory.
 pub(super) fn decide(now: &JoinInputs<'_>) -> JoinAction {
-    let is_listening = now.boot.is_some_and(|boot| boot.is_listening);
-    match by_state(now) {
-        JoinAction::Bootstrap | JoinAction::Recreate | JoinAction::Restore if is_listening => {
-            JoinAction::Listen
-        }
-        JoinAction::Archive | JoinAction::JoinRequest { .. } if now.marks.is_copy => JoinAction::Wait(
+    let action = by_state(now);
+    let begins_cluster =
+        matches!(action, JoinAction::Bootstrap | JoinAction::Recreate | JoinAction::Restore);
+    if begins_cluster && now.boot.is_some_and(|boot| boot.is_listening) {
+        return JoinAction::Listen;
+    }
+    let leads_to_join = matches!(action, JoinAction::Archive | JoinAction::JoinRequest { .. });
+    if leads_to_join && now.marks.is_copy {
+        return JoinAction::Wait(
             "this data directory is a copy of another member's, so it does not join in that member's name; \
              stop this process, or empty the directory if it should join"
                 .to_owned(),
-        ),
-        JoinAction::Resume if now.marks.is_recovery_due => JoinAction::Recover,
-        action => action,
+        );
     }
+    if action == JoinAction::Resume && now.marks.is_recovery_due {
+        return JoinAction::Recover;
+    }
+    action
 }
 
 fn by_state(now: &JoinInputs<'_>) -> JoinAction {
@@ -271,8 +291,10 @@ fn by_state(now: &JoinInputs<'_>) -> JoinAction {
 
 /// The remedy if the directory has to wait for long.
 pub(super) fn advice(now: &JoinInputs<'_>) -> Advice {
+    if now.answers.iter().any(SeedResponse::has_quorum) {
+        return Advice::Investigate;
+    }
     match now.state {
-        _ if now.answers.iter().any(SeedResponse::has_quorum) => Advice::Investigate,
         DirectoryState::Corrupt => Advice::RestoreBackup,
         DirectoryState::RolledBack { .. } | DirectoryState::Superseded { .. } => Advice::Recover,
         DirectoryState::New if now.answers.iter().any(SeedResponse::has_data) => Advice::Recover,
@@ -303,30 +325,39 @@ fn begin(now: &JoinInputs<'_>) -> JoinAction {
     }
     match clusters[..] {
         [] => empty_directory::decide(now),
-        [found] => match now
-            .past
-            .and_then(|past| past.cluster)
-            .filter(|own| *own != found && !now.is_over(*own))
-        {
-            Some(own) => JoinAction::Refuse { found, own },
-            None if now.may_bootstrap && is_awaited_initial_member(now, found) => {
-                JoinAction::Bootstrap
-            }
-            None if now.boot.is_some() && now.quorate(found).is_none() => no_quorum(now, found),
-            None => JoinAction::JoinRequest { cluster: found },
-        },
+        [found] => enter_cluster(now, found),
         [one, other, ..] => JoinAction::Wait(format!(
             "the seeds belong to different clusters, {one:x} and {other:x}; correct --join-seeds"
         )),
     }
 }
 
+/// Decides for an empty directory whose seeds lead to exactly one cluster.
+fn enter_cluster(now: &JoinInputs<'_>, found: u64) -> JoinAction {
+    let former_cluster = now.past.and_then(|past| past.cluster);
+    if let Some(own) = former_cluster
+        && own != found
+        && !now.is_over(own)
+    {
+        return JoinAction::Refuse { found, own };
+    }
+    if now.may_bootstrap && is_awaited_initial_member(now, found) {
+        return JoinAction::Bootstrap;
+    }
+    if now.boot.is_some() && now.quorate(found).is_none() {
+        return no_quorum(now, found);
+    }
+    JoinAction::JoinRequest { cluster: found }
+}
+
 fn no_quorum(now: &JoinInputs<'_>, cluster: u64) -> JoinAction {
     let running = || {
-        now.answers.iter().filter(|it| it.found.cluster == cluster && !it.found.members.is_empty())
+        now.answers
+            .iter()
+            .filter(|peer| peer.found.cluster == cluster && !peer.found.members.is_empty())
     };
-    let all = running().map(|it| it.found.members.len()).max().unwrap_or_default();
-    let up: BTreeSet<_> = running().map(|it| it.found.responder.map(|it| it.member)).collect();
+    let all = running().map(|peer| peer.found.members.len()).max().unwrap_or_default();
+    let up: BTreeSet<_> = running().map(SeedResponse::member).collect();
     if up.len() >= all {
         return JoinAction::Wait(format!(
             "cluster {cluster:x} has no leader although all its members are up with data; if this outlasts an \

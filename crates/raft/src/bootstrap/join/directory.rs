@@ -41,8 +41,8 @@ pub(super) fn state_of(
     is_corrupt: bool,
 ) -> DirectoryState {
     let Some(identity) = identity else { return DirectoryState::New };
-    if let Some(successor_cluster) =
-        successor_cluster.filter(|_| identity.standing != MembershipStatus::Left)
+    if let Some(successor_cluster) = successor_cluster
+        && identity.standing != MembershipStatus::Left
     {
         return DirectoryState::Superseded { successor_cluster };
     }

@@ -56,7 +56,7 @@ impl JoinFacts {
             is_lone: config.initial_cluster.len() == 1,
             has_seeds: self.has_seeds,
             past: self.past,
-            own: self.identity.map(|it| (it.cluster_id, it.member_id)),
+            own: self.identity.map(|identity| (identity.cluster_id, identity.member_id)),
             answers: &self.answers,
             boot: self.boot.as_ref(),
         }
@@ -64,7 +64,10 @@ impl JoinFacts {
 
     /// A former peer's address may have been reassigned. Unless it is a seed, keep only responses from our cluster.
     fn drop_reused_addresses(&mut self, seeds: &[String]) {
-        let own = self.identity.map(|it| it.cluster_id).or(self.past.and_then(|it| it.cluster));
+        let own = self
+            .identity
+            .map(|identity| identity.cluster_id)
+            .or(self.past.and_then(|past| past.cluster));
         let seeds: Vec<_> = seeds.iter().filter_map(|url| PeerAddress::parse(url)).collect();
         self.answers.retain(|SeedResponse { address, found, .. }| {
             seeds.contains(address)
@@ -101,7 +104,7 @@ impl JoinProcedure<'_> {
             state: state_of(
                 identity.as_ref(),
                 rollback.as_deref(),
-                successor_cluster.as_ref().map(|it| it.cluster),
+                successor_cluster.as_ref().map(|successor| successor.cluster),
                 is_corrupt,
             ),
             marks,
@@ -179,8 +182,11 @@ impl JoinProcedure<'_> {
     /// # Errors
     /// If a requested source cannot be read, for example because the operator has withdrawn it.
     fn restore_inputs(&self, state: DirectoryState) -> Result<Option<RestoreInputs>, StartError> {
+        if state != DirectoryState::New {
+            return Ok(None);
+        }
         let source = self.settings.boot.as_ref().and_then(|boot| boot.restore.as_ref());
-        let Some(source) = source.filter(|_| state == DirectoryState::New) else { return Ok(None) };
+        let Some(source) = source else { return Ok(None) };
         let (name, is_requested) = (source.describe(), source.kind() == RestoreKind::Requested);
         let fingerprint = match blocking(|| source.fingerprint()) {
             Err(error) if is_requested => {
@@ -232,7 +238,10 @@ impl JoinProcedure<'_> {
             fault: config.bootstrap_fault.clone(),
             policy: config.bootstrap_policy,
             memory: ClusterRecord::None,
-            witness_may_be_new: settings.witness.iter().any(|it| it.is_deleted_on_uninstall()),
+            witness_may_be_new: settings
+                .witness
+                .iter()
+                .any(|witness| witness.is_deleted_on_uninstall()),
             platform: config.controller_config.platform.borrow().clone(),
             recovers: settings.recovers_after.is_some(),
             is_listening: self.started.elapsed() < config.election_timeout,
@@ -243,20 +252,21 @@ impl JoinProcedure<'_> {
     fn show(&self, facts: &JoinFacts, boot: &BootInputs, is_beginning: bool) {
         let holding = match facts.state {
             DirectoryState::New if is_beginning => DiskState::Starting,
-            DirectoryState::New => {
-                DiskState::Empty { offer: boot.offer.filter(|_| boot.fault.is_none()) }
-            }
+            DirectoryState::New if boot.fault.is_some() => DiskState::Empty { offer: None },
+            DirectoryState::New => DiskState::Empty { offer: boot.offer },
             DirectoryState::Valid => DiskState::Starting,
             // Unusable data: no peer may bootstrap an empty cluster next to it, and no recovery waits for it.
             DirectoryState::Corrupt | DirectoryState::Superseded { .. } => DiskState::Corrupt,
             DirectoryState::RolledBack { last } => DiskState::RolledBack { last },
             DirectoryState::Removed | DirectoryState::Left => DiskState::Retired,
         };
-        let restores = boot.restore.as_ref().filter(|it| it.is_due).map(|it| it.offer);
+        let restores =
+            boot.restore.as_ref().filter(|restore| restore.is_due).map(|restore| restore.offer);
         let (agent, token) = (boot.agent.clone(), boot.token.clone());
         let lacks_log_disk = facts.marks.has_lost_log_disk;
         let presence = Presence { agent, token, holding, restores, lacks_log_disk };
-        self.discovery_server.show(facts.identity.map_or(0, |it| it.cluster_id), presence);
+        self.discovery_server
+            .show(facts.identity.map_or(0, |identity| identity.cluster_id), presence);
     }
 
     async fn ask_witness(
@@ -269,20 +279,23 @@ impl JoinProcedure<'_> {
             Ok(read) => read,
             Err(reason) => return (WitnessReading::default(), ClusterRecord::Unknown(reason)),
         };
+        if let Some(marker) = marker {
+            return (reading, ClusterRecord::Formed(marker));
+        }
+        if let Some(doubt) = reading.doubt.clone() {
+            return (reading, ClusterRecord::Unknown(doubt));
+        }
         let uptime_min = self.config.controller_config.timers.scaled(VOLATILE_UPTIME_MIN);
-        let memory = match (marker, reading.volatile_uptime) {
-            (Some(marker), _) => ClusterRecord::Formed(marker),
-            (None, _) if reading.doubt.is_some() => {
-                ClusterRecord::Unknown(reading.doubt.clone().unwrap_or_default())
-            }
-            (None, Some(uptime)) if uptime < uptime_min => ClusterRecord::Unknown(format!(
+        if reading.volatile_uptime.is_some_and(|uptime| uptime < uptime_min) {
+            let doubt = format!(
                 "the witness {} has just started and may have forgotten a cluster; it is trusted after \
                  {uptime_min:.0?} of uptime",
                 witness.place()
-            )),
-            (None, uptime) => ClusterRecord::Absent { is_durable: uptime.is_none() },
-        };
-        (reading, memory)
+            );
+            return (reading, ClusterRecord::Unknown(doubt));
+        }
+        let is_durable = reading.volatile_uptime.is_none();
+        (reading, ClusterRecord::Absent { is_durable })
     }
 }
 
@@ -299,7 +312,7 @@ fn former_peers(directory: &DataDir, state: DirectoryState) -> Vec<String> {
 /// bootstrap.
 fn drop_foreign_peers(answers: &mut Vec<SeedResponse>, boot: &mut BootInputs) {
     answers.retain(|answer| {
-        let token = answer.presence.as_ref().and_then(|it| it.token.as_ref());
+        let token = answer.presence.as_ref().and_then(|presence| presence.token.as_ref());
         let is_stranger = tokens_differ(token, boot.token.as_ref());
         if is_stranger {
             boot.fault = Some(format!("{} has another --initial-cluster-token", answer.address));
@@ -311,7 +324,7 @@ fn drop_foreign_peers(answers: &mut Vec<SeedResponse>, boot: &mut BootInputs) {
 /// Whether a restore goes ahead whatever the backup store holds.
 fn outranks_backups(settings: &BootSettings, boot: &BootInputs) -> bool {
     let kind = settings.restore.as_ref().map(|source| source.kind());
-    boot.restore.as_ref().is_some_and(|it| it.is_due)
+    boot.restore.as_ref().is_some_and(|restore| restore.is_due)
         && (kind != Some(RestoreKind::Initial) || boot.memory.marker().is_some())
 }
 
@@ -347,7 +360,9 @@ async fn ask_backups(settings: &BootSettings, config: &Config, boot: &mut BootIn
 
 /// Any other member creates its log before its database.
 fn is_unstarted_restore(directory: &DataDir) -> bool {
-    directory.identity().is_some_and(|it| it.standing == MembershipStatus::Member && !it.has_log)
+    directory
+        .identity()
+        .is_some_and(|identity| identity.standing == MembershipStatus::Member && !identity.has_log)
         && matches!(Backend::look(&directory.database_directory()), Ok(Some(_)))
 }
 
@@ -357,7 +372,7 @@ fn was_removed_without_data(directory: &DataDir) -> bool {
         Err(error) => matches!(error, LogError::Missing { .. }),
     };
     // A member that has noted its peers has data, so its log, which may be long, need not be read.
-    directory.identity().is_some_and(|it| it.standing == MembershipStatus::Removed)
+    directory.identity().is_some_and(|identity| identity.standing == MembershipStatus::Removed)
         && directory.note(Note::Peers).is_ok_and(|peers| peers.is_empty())
         && is_log_empty()
 }

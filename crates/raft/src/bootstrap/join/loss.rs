@@ -2,6 +2,7 @@
 //! missing response never does.
 
 use std::collections::BTreeSet;
+use std::fmt;
 
 use super::probe::SeedResponse;
 use crate::model::controller_config::Platform;
@@ -9,6 +10,35 @@ use crate::model::marker::ProcessIdentity;
 use crate::model::member_info::MemberInfo;
 use crate::model::url::PeerAddress;
 use crate::peer::DiskState;
+
+/// A process that does not respond and may still have data.
+#[derive(Debug)]
+pub(super) enum Absentee {
+    Member(ProcessIdentity),
+    /// The platform desires a member of this name.
+    Desired(String),
+    /// Fewer processes respond than the cluster has members.
+    Unnamed {
+        size: usize,
+    },
+    Seed(PeerAddress),
+}
+
+impl fmt::Display for Absentee {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Member(member) => {
+                let name = if member.name.is_empty() { "the member" } else { &member.name };
+                write!(f, "{name} at {}", member.peer_urls.join(","))
+            }
+            Self::Desired(name) => f.write_str(name),
+            Self::Unnamed { size } => write!(f, "one of {size} members"),
+            Self::Seed(seed) => {
+                write!(f, "the seed {seed} (remove it from the join seeds if it is no member)")
+            }
+        }
+    }
+}
 
 /// Returns a member that may still have data and is not among those `present`: a former member, unless the
 /// platform knows that it is gone, or one that the platform expects.
@@ -19,47 +49,58 @@ pub(super) fn absentee(
     members: &[ProcessIdentity],
     present: &[&ProcessIdentity],
     platform: &Platform,
-) -> Option<String> {
+) -> Option<Absentee> {
     let is_gone = |member: &ProcessIdentity| {
         !member.name.is_empty()
-            && platform.existing_names.iter().any(|it| !it.contains(&member.name))
+            && platform.existing_names.iter().any(|names| !names.contains(&member.name))
     };
     let mut absent = distinct(members.iter().filter(|member| !is_gone(member)));
     let mut unmatched = distinct(present.iter().copied());
     let rules: [fn(&ProcessIdentity, &ProcessIdentity) -> bool; 3] = [
-        |member, it| it.name == member.name && it.is_at(&member.peer_urls),
-        |member, it| it.name == member.name && !member.name.is_empty(),
-        |member, it| member.name.is_empty() && it.is_at(&member.peer_urls),
+        |member, process| process.name == member.name && process.is_at(&member.peer_urls),
+        |member, process| process.name == member.name && !member.name.is_empty(),
+        |member, process| member.name.is_empty() && process.is_at(&member.peer_urls),
     ];
     for accounts_for in rules {
         absent.retain(|member| {
-            let found = unmatched.iter().position(|it| accounts_for(member, it));
-            found.map(|at| unmatched.swap_remove(at)).is_none()
+            let found = unmatched.iter().position(|process| accounts_for(member, process));
+            if let Some(at) = found {
+                unmatched.swap_remove(at);
+            }
+            found.is_none()
         });
     }
-    if let Some(member) = absent.first() {
-        let name = if member.name.is_empty() { "the member" } else { &member.name };
-        return Some(format!("{name} at {}", member.peer_urls.join(",")));
+    if let Some(&member) = absent.first() {
+        return Some(Absentee::Member(member.clone()));
     }
-    let names: BTreeSet<&String> = present.iter().map(|it| &it.name).collect();
-    let named = platform.desired_names.iter().flatten().find(|name| !names.contains(name));
-    let size = platform.admitted_size().filter(|size| names.len() < *size);
-    named.cloned().or_else(|| size.map(|size| format!("one of {size} members")))
+    let names: BTreeSet<&String> = present.iter().map(|process| &process.name).collect();
+    let mut desired_names = platform.desired_names.iter().flatten();
+    if let Some(name) = desired_names.find(|name| !names.contains(name)) {
+        return Some(Absentee::Desired(name.clone()));
+    }
+    if let Some(size) = platform.admitted_size()
+        && names.len() < size
+    {
+        return Some(Absentee::Unnamed { size });
+    }
+    None
 }
 
-/// Describes a silent seed, which may be a member that nobody present knows of: a survivor may have missed its join,
+/// Returns a silent seed, which may be a member that nobody present knows of: a survivor may have missed its join,
 /// and the witness learns of a join only afterwards. Seeds can be out of date, so a known size takes precedence.
-pub(super) fn absent_seed(silent: Option<&PeerAddress>, platform: &Platform) -> Option<String> {
-    let is_unsized = platform.desired_size.is_none() && platform.desired_names.is_none();
-    let seed = silent.filter(|_| is_unsized)?;
-    Some(format!("the seed {seed} (remove it from the join seeds if it is no member)"))
+pub(super) fn absent_seed(silent: Option<&PeerAddress>, platform: &Platform) -> Option<Absentee> {
+    let is_size_known = platform.desired_size.is_some() || platform.desired_names.is_some();
+    if is_size_known {
+        return None;
+    }
+    silent.cloned().map(Absentee::Seed)
 }
 
 /// Drops repetitions: a process may answer at several addresses, and a member may be listed by several sources.
 fn distinct<'a>(agents: impl Iterator<Item = &'a ProcessIdentity>) -> Vec<&'a ProcessIdentity> {
     let mut distinct: Vec<&ProcessIdentity> = Vec::new();
     for agent in agents {
-        if !distinct.iter().any(|it| it.name == agent.name && it.is_at(&agent.peer_urls)) {
+        if !distinct.iter().any(|known| known.name == agent.name && known.is_at(&agent.peer_urls)) {
             distinct.push(agent);
         }
     }
@@ -69,9 +110,9 @@ fn distinct<'a>(agents: impl Iterator<Item = &'a ProcessIdentity>) -> Vec<&'a Pr
 /// A member that has not received the membership reports no peer URLs, and has published no name. Its ID identifies it,
 /// so this gives its response the URLs that `members` lists for that ID.
 pub(super) fn add_listed_urls(answers: &mut [SeedResponse], cluster: u64, members: &[MemberInfo]) {
-    for answer in answers.iter_mut().filter(|it| it.found.cluster == cluster) {
-        let id = answer.found.responder.map(|it| it.member);
-        if let Some(listed) = members.iter().find(|it| Some(it.id.0) == id)
+    for answer in answers.iter_mut().filter(|answer| answer.found.cluster == cluster) {
+        let id = answer.member();
+        if let Some(listed) = members.iter().find(|member| Some(member.id.0) == id)
             && let Some(presence) = &mut answer.presence
             && presence.agent.peer_urls.is_empty()
         {
@@ -109,53 +150,96 @@ pub(super) enum LossVerdict {
     Recover,
 }
 
+/// What a peer's response means for a recovery on this member.
+enum PeerData {
+    /// The peer cannot vote, and has no newer log to recover from.
+    Lost,
+    /// The member with this ID runs without a quorum. Its log is older, or equal and its ID is not higher.
+    NotAhead(u64),
+    /// The peer has a quorum or a newer log, or its data cannot be compared.
+    MayBeAhead,
+}
+
 impl LeaderlessMember {
     pub(super) fn verdict(&self, answers: &[SeedResponse], platform: &Platform) -> LossVerdict {
         let mut holders = BTreeSet::from([self.member]);
         for answer in answers {
-            match (answer.holding(), answer.found.responder) {
-                (Some(DiskState::Empty { .. } | DiskState::Retired | DiskState::Corrupt), _) => {}
-                (Some(DiskState::RolledBack { last }), _) if *last <= self.last => {}
-                (Some(DiskState::Running(other)), Some(responder))
-                    if answer.found.cluster == self.cluster
-                        && !other.has_quorum
-                        && (other.last, responder.member) <= (Some(self.last), self.member) =>
-                {
-                    holders.insert(responder.member);
+            match self.compare(answer) {
+                PeerData::Lost => {}
+                PeerData::NotAhead(member) => {
+                    holders.insert(member);
                 }
-                _ => return LossVerdict::Stay,
+                PeerData::MayBeAhead => return LossVerdict::Stay,
             }
         }
-        let present: Vec<&ProcessIdentity> =
-            answers.iter().filter_map(SeedResponse::agent).chain([&self.agent]).collect();
         let is_lost =
             |voters: &BTreeSet<u64>| voters.intersection(&holders).count() <= voters.len() / 2;
         if !self.voters.iter().any(is_lost) {
             return LossVerdict::Stay;
         }
-        let mut presences = answers.iter().filter_map(|it| it.presence.as_ref());
-        if let Some(peer) = presences.find(|it| it.lacks_log_disk) {
+        let mut presences = answers.iter().filter_map(|answer| answer.presence.as_ref());
+        if let Some(peer) = presences.find(|presence| presence.lacks_log_disk) {
             let disk = format!("the --wal-dir disk of {} (or its member/wal)", peer.agent.name);
             return LossVerdict::Await(disk);
         }
-        let running = answers.iter().filter(|it| it.running().is_some());
+        if let Some(absent) = self.absent_holder(answers, platform) {
+            return LossVerdict::Await(absent.to_string());
+        }
+        LossVerdict::Recover
+    }
+
+    fn compare(&self, answer: &SeedResponse) -> PeerData {
+        let disk = answer.holding();
+        if matches!(disk, Some(DiskState::Empty { .. } | DiskState::Retired | DiskState::Corrupt)) {
+            return PeerData::Lost;
+        }
+        if let Some(DiskState::RolledBack { last }) = disk
+            && *last <= self.last
+        {
+            return PeerData::Lost;
+        }
+        let (Some(peer), Some(member)) = (answer.running(), answer.member()) else {
+            return PeerData::MayBeAhead;
+        };
+        if answer.found.cluster != self.cluster || peer.has_quorum {
+            return PeerData::MayBeAhead;
+        }
+        if (peer.last, member) > (Some(self.last), self.member) {
+            return PeerData::MayBeAhead;
+        }
+        PeerData::NotAhead(member)
+    }
+
+    /// A member or seed that does not respond and may still have data.
+    fn absent_holder(&self, answers: &[SeedResponse], platform: &Platform) -> Option<Absentee> {
+        let present: Vec<&ProcessIdentity> =
+            answers.iter().filter_map(SeedResponse::agent).chain([&self.agent]).collect();
+        let running = answers.iter().filter(|answer| answer.running().is_some());
         let running: Vec<&ProcessIdentity> =
             running.filter_map(SeedResponse::agent).chain([&self.agent]).collect();
         // A running member reports the address that the membership has for it, which identifies it even after
         // a rename.
         let renamed = |member: &ProcessIdentity| {
-            let own = running.iter().find(|it| {
-                it.is_at(&member.peer_urls)
-                    && self.members.iter().all(|known| known.name != it.name)
+            let own = running.iter().find(|process| {
+                process.is_at(&member.peer_urls)
+                    && self.members.iter().all(|known| known.name != process.name)
             });
             own.map_or(member, |own| *own).clone()
         };
         let members: Vec<ProcessIdentity> = self.members.iter().map(renamed).collect();
-        let witnessed: Vec<ProcessIdentity> =
-            self.witnessed.iter().filter(|it| !self.members.contains(it)).cloned().collect();
-        let absent = [members, witnessed].iter().find_map(|all| absentee(all, &present, platform));
-        let absent = absent.or_else(|| absent_seed(self.silent_seed.as_ref(), platform));
-        absent.map_or(LossVerdict::Recover, LossVerdict::Await)
+        let witnessed: Vec<ProcessIdentity> = self
+            .witnessed
+            .iter()
+            .filter(|member| !self.members.contains(member))
+            .cloned()
+            .collect();
+        if let Some(member) = absentee(&members, &present, platform) {
+            return Some(member);
+        }
+        if let Some(member) = absentee(&witnessed, &present, platform) {
+            return Some(member);
+        }
+        absent_seed(self.silent_seed.as_ref(), platform)
     }
 }
 
@@ -186,6 +270,7 @@ mod tests {
             let answering = agents(present);
             let answering: Vec<&ProcessIdentity> = answering.iter().collect();
             let found = absentee(&agents(members), &answering, &Platform::default());
+            let found = found.map(|absentee| absentee.to_string());
             assert_eq!(found.as_deref(), absent, "{members} with {present}");
         }
     }

@@ -84,7 +84,9 @@ impl BootMonitor {
 
     fn members(&self) -> Vec<ProcessIdentity> {
         let members = self.shared.members().into_iter();
-        members.map(|it| ProcessIdentity { name: it.name, peer_urls: it.peer_urls }).collect()
+        members
+            .map(|member| ProcessIdentity { name: member.name, peer_urls: member.peer_urls })
+            .collect()
     }
 
     /// Checks the witness periodically, and whenever the members, the leadership or the quarantine change.
@@ -98,7 +100,9 @@ impl BootMonitor {
             let current = (members.clone(), self.shared.local.may(Action::AcceptClients));
             if current != shown || now >= due {
                 let error = self.visit(witness, members, &mut missing_since).await.err();
-                if let Some(error) = error.as_ref().filter(|_| error != complaint) {
+                if error != complaint
+                    && let Some(error) = &error
+                {
                     tracing::warn!(error, "cannot update the witness; the cluster keeps running");
                 }
                 (shown, complaint) = (current, error);
@@ -147,8 +151,8 @@ impl BootMonitor {
         members: Option<Vec<ProcessIdentity>>,
     ) -> Result<(), String> {
         let local = &self.shared.local;
-        if let Some(successor_cluster) =
-            known.as_ref().filter(|known| known.supersedes(local.cluster))
+        if let Some(successor_cluster) = &known
+            && successor_cluster.supersedes(local.cluster)
         {
             local.record_successor(KnownCluster {
                 cluster: successor_cluster.cluster.0,
@@ -226,9 +230,9 @@ impl BootMonitor {
     /// joined on the other side of a fork. Peers then reject it before any histories are compared.
     async fn watch_for_exclusion(&self) {
         let local = &self.shared.local;
-        let knows_this = |it: &SeedResponse| {
-            it.found.members.iter().any(|member| member.id == local.member)
-                || it.found.removed.contains(&local.member)
+        let knows_this = |peer: &SeedResponse| {
+            peer.found.members.iter().any(|member| member.id == local.member)
+                || peer.found.removed.contains(&local.member)
         };
         let limit = self.controller_config.timers.scaled(STUCK_AFTER);
         let mut debounce = Debounce::default();
@@ -241,8 +245,9 @@ impl BootMonitor {
                 seeds.extend(self.members().into_iter().flat_map(|member| member.peer_urls));
                 answers = probe(&local.dialer, &seeds, &[], None, PROBE_TIMEOUT).await;
             }
-            answers.retain(|it| {
-                it.found.cluster == local.cluster && it.running().is_some_and(|it| it.has_quorum)
+            answers.retain(|peer| {
+                peer.found.cluster == local.cluster
+                    && peer.running().is_some_and(|report| report.has_quorum)
             });
             let is_unlisted = !answers.is_empty() && !answers.iter().any(knows_this);
             let message = is_unlisted.then(|| {
@@ -265,7 +270,10 @@ impl BootMonitor {
             // The witness must be reachable to fence the old cluster, and it may list members unknown to this one.
             let (_, known) = marker::read(witness, WITNESS_TIMEOUT).await.ok()?;
             witnessed.extend(
-                known.into_iter().filter(|it| it.cluster.0 == cluster).flat_map(|it| it.members),
+                known
+                    .into_iter()
+                    .filter(|marker| marker.cluster.0 == cluster)
+                    .flat_map(|marker| marker.members),
             );
         }
         let mut seeds = blocking(|| (self.seeds)());
@@ -276,8 +284,10 @@ impl BootMonitor {
         else {
             return None;
         };
-        answers.retain(|it| {
-            it.presence.iter().all(|it| !tokens_differ(it.token.as_ref(), token.as_ref()))
+        answers.retain(|peer| {
+            peer.presence
+                .iter()
+                .all(|presence| !tokens_differ(presence.token.as_ref(), token.as_ref()))
         });
         loss::add_listed_urls(&mut answers, cluster, &shared.members());
         let last = own.last?;
@@ -303,7 +313,9 @@ fn renewed(mut own: Marker, known: Option<&Marker>) -> Result<Marker, String> {
     let urls: Vec<String> = known.peer_urls().collect();
     if known.cluster == own.cluster {
         own.initial_members.clone_from(&known.initial_members);
-    } else if !own.supersedes(known.cluster.0) && !own.members.iter().any(|it| it.is_at(&urls)) {
+    } else if !own.supersedes(known.cluster.0)
+        && !own.members.iter().any(|member| member.is_at(&urls))
+    {
         return Err(format!(
             "the witness belongs to cluster {:x}; give each cluster its own witness",
             known.cluster.0
@@ -311,8 +323,8 @@ fn renewed(mut own: Marker, known: Option<&Marker>) -> Result<Marker, String> {
     }
     // An initial member that has not started has not published its name.
     for member in own.members.iter_mut().filter(|member| member.name.is_empty()) {
-        let named = known.members.iter().find(|it| it.is_at(&member.peer_urls));
-        member.name = named.map(|it| it.name.clone()).unwrap_or_default();
+        let named = known.members.iter().find(|listed| listed.is_at(&member.peer_urls));
+        member.name = named.map(|listed| listed.name.clone()).unwrap_or_default();
     }
     for parent in std::mem::replace(&mut own.superseded, known.superseded.clone()) {
         own.supersede(parent.0);

@@ -33,6 +33,11 @@ pub(super) struct SeedResponse {
 }
 
 impl SeedResponse {
+    /// The ID of the responding member, if it reports one.
+    pub(super) fn member(&self) -> Option<u64> {
+        self.found.responder.map(|responder| responder.member)
+    }
+
     pub(super) fn agent(&self) -> Option<&ProcessIdentity> {
         self.presence.as_ref().map(|presence| &presence.agent)
     }
@@ -56,7 +61,7 @@ impl SeedResponse {
     pub(super) fn has_data(&self) -> bool {
         !self.found.members.is_empty()
             || self.holding() == Some(&DiskState::Starting)
-            || self.running().is_some_and(|it| it.keeps_predecessor)
+            || self.running().is_some_and(|report| report.keeps_predecessor)
             || self.is_damaged()
     }
 
@@ -68,7 +73,7 @@ impl SeedResponse {
     /// Whether the peer's cluster has a quorum and can grant a join request. Assumed if the peer does not report
     /// it.
     pub(super) fn has_quorum(&self) -> bool {
-        !self.found.members.is_empty() && self.running().is_none_or(|it| it.has_quorum)
+        !self.found.members.is_empty() && self.running().is_none_or(|report| report.has_quorum)
     }
 }
 
@@ -111,11 +116,11 @@ pub(super) async fn probe_all(
         }
     });
     // A different spelling of this member's own address leads back to this process.
-    let is_other = |it: &SeedResponse| {
-        it.running().is_some() || it.agent().is_none_or(|it| it.peer_urls != own)
+    let is_other = |answer: &SeedResponse| {
+        answer.running().is_some() || answer.agent().is_none_or(|agent| agent.peer_urls != own)
     };
     let outcomes = join_all(asked).await;
-    let silent = outcomes.iter().filter_map(|it| it.as_ref().err()).cloned().collect();
+    let silent = outcomes.iter().filter_map(|outcome| outcome.as_ref().err()).cloned().collect();
     (outcomes.into_iter().flatten().filter(is_other).collect(), silent)
 }
 

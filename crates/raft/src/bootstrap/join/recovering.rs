@@ -38,9 +38,10 @@ impl JoinProcedure<'_> {
     }
 
     async fn prefers_backup(&self, found: &SurvivorSummary) -> bool {
-        let Some(boot) = self.settings.boot.as_ref().filter(|_| self.may_bootstrap()) else {
+        let Some(boot) = &self.settings.boot else { return false };
+        if !self.may_bootstrap() {
             return false;
-        };
+        }
         self.has_newer_backup(boot, found).await.unwrap_or_else(|error| {
             tracing::warn!(
                 error,
@@ -57,13 +58,21 @@ impl JoinProcedure<'_> {
         boot: &BootSettings,
         found: &SurvivorSummary,
     ) -> Result<bool, String> {
-        let is_newer = |it: Backup| {
-            it.cluster == found.cluster
-                && may_be_ahead(it, found.revision, found.v2_index, found.entries_after_database)
+        let is_newer = |backup: Backup| {
+            backup.cluster == found.cluster
+                && may_be_ahead(
+                    backup,
+                    found.revision,
+                    found.v2_index,
+                    found.entries_after_database,
+                )
         };
-        let marker = match boot.witness.as_deref().filter(|_| boot.backups.is_some()) {
-            Some(witness) => marker::read(witness, WITNESS_TIMEOUT).await?.1,
-            None => None,
+        let marker = if boot.backups.is_some()
+            && let Some(witness) = boot.witness.as_deref()
+        {
+            marker::read(witness, WITNESS_TIMEOUT).await?.1
+        } else {
+            None
         };
         let owner = boot.backup_owner(self.config, marker.as_ref());
         if !boot.newest_backup(owner.clone()).await?.is_some_and(is_newer) {
@@ -75,7 +84,7 @@ impl JoinProcedure<'_> {
         let clear = || blocking(|| directory.clear_scratch()).map_err(|error| error.to_string());
         let restored = boot.restore_backup(owner, clear()?).await;
         clear()?;
-        restored.map(|it| is_newer(Backup { v2_index: it.v2_index.or(Some(0)), ..it }))
+        restored.map(|backup| is_newer(Backup { v2_index: backup.v2_index.or(Some(0)), ..backup }))
     }
 
     /// Fails if the backup could not be restored after this member's data has been archived.
@@ -93,12 +102,13 @@ impl JoinProcedure<'_> {
         seeds.extend(found.others.iter().flat_map(|member| member.peer_urls.clone()));
         let answers =
             probe(&self.dialer, &seeds, &config.advertise_peer_urls, None, PROBE_TIMEOUT).await;
-        match answers.iter().find(|answer| answer.is_damaged()) {
-            Some(peer) => {
-                Err(format!("{} is keeping corrupt data until there is a quorum", peer.address))
-            }
-            None => Ok(()),
+        if let Some(peer) = answers.iter().find(|answer| answer.is_damaged()) {
+            return Err(format!(
+                "{} is keeping corrupt data until there is a quorum",
+                peer.address
+            ));
         }
+        Ok(())
     }
 
     /// Recovers the cluster from a survivor, or waits for the disk space and the witness that this needs. The old cluster
@@ -145,15 +155,17 @@ impl JoinProcedure<'_> {
         let witness = self.settings.boot.as_ref().and_then(|boot| boot.witness.as_deref());
         let Some(witness) = witness else { return Ok(self.first_revision(reached, false).await) };
         let (reading, marker) = marker::read(witness, WITNESS_TIMEOUT).await?;
-        let Some(marker) = marker.filter(|it| it.cluster.0 == cluster || it.supersedes(cluster))
+        let Some(marker) =
+            marker.filter(|marker| marker.cluster.0 == cluster || marker.supersedes(cluster))
         else {
             return Ok(self.first_revision(reached, false).await);
         };
         let revision = self.first_revision(reached.max(marker.revision), false).await;
         let is_stored = marker::swap(witness, &reading, &Marker { revision, ..marker }).await?;
-        is_stored
-            .then_some(revision)
-            .ok_or_else(|| "another member updated the witness first".to_owned())
+        if !is_stored {
+            return Err("another member updated the witness first".to_owned());
+        }
+        Ok(revision)
     }
 }
 
@@ -170,9 +182,12 @@ pub(super) fn log_recovery(parent: u64, cluster: u64, last_revision: i64, revisi
 /// Whether `backup` has writes beyond a database at `revision` and `v2_index` with `entries` more in its log. An unknown
 /// v2 index may be ahead if the cluster uses the v2 API.
 fn may_be_ahead(backup: Backup, revision: i64, v2_index: u64, entries: u64) -> bool {
-    let has_later_v2 = backup.v2_index.is_none_or(|it| it > v2_index.saturating_add(entries));
-    backup.revision > revision.saturating_add_unsigned(entries)
-        || backup.revision >= revision && v2_index > 0 && has_later_v2
+    if backup.revision > revision.saturating_add_unsigned(entries) {
+        return true;
+    }
+    let uses_v2 = v2_index > 0;
+    let has_later_v2 = backup.v2_index.is_none_or(|index| index > v2_index.saturating_add(entries));
+    backup.revision >= revision && uses_v2 && has_later_v2
 }
 
 #[cfg(test)]

@@ -31,7 +31,8 @@ pub(super) fn settings(config: &Config) -> JoinSettings {
 pub(super) async fn own_id(config: &Config, at: &PeerAddress) -> MemberId {
     let found = discover_at(&config.dialer(), at).await;
     let members = found.map(|found| found.members).unwrap_or_default();
-    let candidates: Vec<Vec<String>> = members.iter().map(|it| it.peer_urls.clone()).collect();
+    let candidates: Vec<Vec<String>> =
+        members.iter().map(|member| member.peer_urls.clone()).collect();
     let own = find_own_urls(config, &candidates, Duration::ZERO).await;
     let own = own.unwrap_or_else(|_| config.advertise_peer_urls.clone());
     let listed = members.iter().find(|member| member.peer_urls.iter().any(|url| own.contains(url)));

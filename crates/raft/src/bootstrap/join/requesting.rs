@@ -65,17 +65,18 @@ impl JoinProcedure<'_> {
             },
         };
         let mut last = "no member responded to the join request".to_owned();
-        let mut members: Vec<_> = answers.iter().filter(|it| it.found.cluster == cluster).collect();
+        let mut members: Vec<_> =
+            answers.iter().filter(|peer| peer.found.cluster == cluster).collect();
         members.sort_by_key(|member| !member.has_quorum());
-        let voters_needed = members.iter().filter_map(|it| it.running()?.voters_needed).max();
+        let voters_needed = members.iter().filter_map(|peer| peer.running()?.voters_needed).max();
         for answer in members {
             let reason = format!("requesting to join cluster {cluster:x} at {}", answer.address);
             self.tell(JoinProgress::Requesting { reason });
             match request_join_at(&self.dialer, &answer.address, &join_request).await {
                 Ok(JoinResponse::Granted { cluster: granted, member, members }) => {
                     // A leader of a released version grants by incarnation alone.
-                    let listed = members.iter().find(|it| it.id == member);
-                    if listed.is_some_and(|it| !join_request.is_at(&it.peer_urls)) {
+                    let listed = members.iter().find(|listed| listed.id == member);
+                    if listed.is_some_and(|listed| !join_request.is_at(&listed.peer_urls)) {
                         return self.renew_incarnation(&directory);
                     }
                     if granted == cluster {
@@ -155,8 +156,8 @@ impl JoinProcedure<'_> {
     ) -> Result<RoundOutcome, StartError> {
         if let Some(former) = directory.identity() {
             // The archive has to name the cluster that replaces it, which may have been recovered once more.
-            if let Some(successor_cluster) =
-                blocking(|| directory.successor_cluster())?.filter(|_| former.cluster_id != cluster)
+            if let Some(successor_cluster) = blocking(|| directory.successor_cluster())?
+                && former.cluster_id != cluster
             {
                 blocking(|| {
                     directory.record_successor(&KnownCluster { cluster, ..successor_cluster })
@@ -233,10 +234,10 @@ fn is_listed(peer_urls: &[String], answers: &[SeedResponse]) -> bool {
 fn possibly_own_urls(name: &str, answers: &[SeedResponse]) -> Vec<Vec<String>> {
     let members = || answers.iter().flat_map(|answer| &answer.found.members);
     let unstarted =
-        members().filter(|it| !members().any(|seen| seen.id == it.id && seen.is_pinned));
-    let voters = answers.iter().filter_map(SeedResponse::running).flat_map(|it| &it.voters);
-    let named = voters.filter(|it| it.name == name).map(|it| it.peer_urls.clone());
-    unstarted.map(|it| it.peer_urls.clone()).chain(named).collect()
+        members().filter(|member| !members().any(|seen| seen.id == member.id && seen.is_pinned));
+    let voters = answers.iter().filter_map(SeedResponse::running).flat_map(|report| &report.voters);
+    let named = voters.filter(|voter| voter.name == name).map(|voter| voter.peer_urls.clone());
+    unstarted.map(|member| member.peer_urls.clone()).chain(named).collect()
 }
 
 #[cfg(test)]

@@ -29,7 +29,8 @@ impl JoinProcedure<'_> {
         let (settings, boot) = self.under_boot(facts);
         let marker = facts.marker().expect("the marker of the lost cluster exists");
         let is_forced = boot.policy == BootstrapPolicy::Force && !marker.is_forced;
-        let limit = settings.recovers_after.filter(|_| !is_forced).unwrap_or(Duration::ZERO);
+        let limit =
+            if is_forced { Duration::ZERO } else { settings.recovers_after.unwrap_or_default() };
         let limit = self.config.controller_config.timers.scaled(limit);
         if !self.debounce.has_lasted(&marker.to_text(), limit) {
             return Ok(RoundOutcome::after(format!(
@@ -62,8 +63,8 @@ impl JoinProcedure<'_> {
         let (_, boot) = self.under_boot(&facts);
         let inputs = |facts: &JoinFacts| {
             let boot = self.under_boot(facts).1;
-            let fingerprint = boot.restore.as_ref().map(|it| it.offer.fingerprint);
-            (facts.marker().map(|it| it.cluster), boot.has_backup, fingerprint)
+            let fingerprint = boot.restore.as_ref().map(|restore| restore.offer.fingerprint);
+            (facts.marker().map(|marker| marker.cluster), boot.has_backup, fingerprint)
         };
         if decide(&facts.situation(self.config)) != action || inputs(&facts) != inputs(earlier) {
             let reason = "the cluster has changed during the restore; deciding again".to_owned();
@@ -81,22 +82,19 @@ impl JoinProcedure<'_> {
         let (cluster, revision) = (marker.cluster.0, marker.revision);
         let new_cluster = NewCluster {
             cluster,
-            superseded: marker.superseded.iter().map(|it| it.0).collect(),
+            superseded: marker.superseded.iter().map(|id| id.0).collect(),
             peer_urls: self.initial_spelling().await,
             revision,
             voters_needed: size.unwrap_or(marker.members.len()) / 2 + 1,
         };
         new_cluster.install(self.config, directory, &restored).await?;
         fail_point("recovery:replaced");
-        match facts.marker().filter(|_| !is_restore) {
-            Some(lost) => {
-                let (parent, last_revision) = (lost.cluster.0, restored.revision);
-                Milestone::Recovered { parent, last_revision }.announce();
-                log_recovery(parent, cluster, last_revision, revision);
-            }
-            None => {
-                tracing::warn!(cluster = format!("{cluster:x}"), revision, "restored the cluster")
-            }
+        if !is_restore && let Some(lost) = facts.marker() {
+            let (parent, last_revision) = (lost.cluster.0, restored.revision);
+            Milestone::Recovered { parent, last_revision }.announce();
+            log_recovery(parent, cluster, last_revision, revision);
+        } else {
+            tracing::warn!(cluster = format!("{cluster:x}"), revision, "restored the cluster");
         }
         Ok(RoundOutcome::Done)
     }
@@ -115,7 +113,7 @@ impl JoinProcedure<'_> {
     ) -> Result<Result<(), String>, StartError> {
         let (settings, boot) = self.under_boot(facts);
         let scratch = blocking(|| directory.clear_scratch())?;
-        if let Some(source) = settings.restore.clone().filter(|_| is_restore) {
+        if is_restore && let Some(source) = settings.restore.clone() {
             let name = source.describe();
             self.wait(format!("restoring {name}"));
             let restored = spawn_blocking(move || source.restore(&scratch)).await;
@@ -126,7 +124,7 @@ impl JoinProcedure<'_> {
             return Ok(Ok(()));
         }
         self.wait("restoring the newest backup".to_owned());
-        let witnessed = facts.marker().filter(|_| !boot.is_backup_only);
+        let witnessed = if boot.is_backup_only { None } else { facts.marker() };
         let restored =
             settings.restore_backup(settings.backup_owner(self.config, witnessed), scratch).await;
         Ok(restored.map(drop).map_err(|error| format!("cannot restore a backup: {error}")))
@@ -138,11 +136,11 @@ impl JoinProcedure<'_> {
         let (settings, boot) = self.under_boot(facts);
         let mut marker = facts.marker().cloned().unwrap_or_default();
         // Members of the old cluster may return, or may be here with damaged data.
-        let is_listed = |it: &&SeedResponse| {
-            let agent = it.agent().filter(|_| !it.is_empty());
-            agent.is_some_and(|agent| boot.initial_members.iter().any(|it| it.stands_for(agent)))
+        let is_listed = |peer: &&SeedResponse| {
+            let Some(agent) = peer.agent() else { return false };
+            !peer.is_empty() && boot.initial_members.iter().any(|member| member.stands_for(agent))
         };
-        let seen = facts.answers.iter().filter(is_listed).map(|it| it.found.cluster);
+        let seen = facts.answers.iter().filter(is_listed).map(|peer| peer.found.cluster);
         // A sole initial member has not shown that a cluster which has grown since is gone.
         let unwitnessed =
             (is_restore && settings.witness.is_none() && boot.initial_members.len() > 1)
@@ -152,8 +150,11 @@ impl JoinProcedure<'_> {
                 marker.supersede(old);
             }
         }
-        let fingerprint =
-            boot.restore.as_ref().filter(|_| is_restore).and_then(|it| it.offer.fingerprint);
+        let fingerprint = if is_restore && let Some(restore) = &boot.restore {
+            restore.offer.fingerprint
+        } else {
+            None
+        };
         let fingerprint = fingerprint.unwrap_or_else(|| rand::rng().random());
         let mut members = facts.situation(self.config).present();
         members.sort_by(|one, other| one.name.cmp(&other.name));

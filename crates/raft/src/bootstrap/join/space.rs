@@ -27,21 +27,22 @@ impl SpaceNeeded {
         answers: &[SeedResponse],
         former_bytes: u64,
     ) -> Self {
-        let members = || answers.iter().filter(|it| it.found.cluster == cluster);
+        let members = || answers.iter().filter(|peer| peer.found.cluster == cluster);
         let running = || members().filter_map(SeedResponse::running);
-        let least_bytes = running().map(|it| it.in_use_bytes).min().unwrap_or_default();
-        let reported = running().map(|it| it.database_bytes).max().filter(|bytes| *bytes > 0);
+        let least_bytes = running().map(|report| report.in_use_bytes).min().unwrap_or_default();
+        let reported =
+            running().map(|report| report.database_bytes).max().filter(|bytes| *bytes > 0);
         let size = reported.unwrap_or(former_bytes).max(least_bytes);
         let is_other = |voter: &&ProcessIdentity| {
             voter.name != own.name && !voter.peer_urls.iter().any(|url| own.peer_urls.contains(url))
         };
-        let holders = running()
-            .filter(|it| it.has_quorum)
-            .map(|it| it.voters.iter().filter(is_other).count());
+        let mut other_voter_counts = running()
+            .filter(|report| report.has_quorum)
+            .map(|report| report.voters.iter().filter(is_other).count());
         Self {
             least_bytes,
             wanted_bytes: size.saturating_add(size / 4).saturating_add(size.min(WORKING_BYTES)),
-            may_empty_archives: holders.max() >= Some(2),
+            may_empty_archives: other_voter_counts.any(|count| count >= 2),
         }
     }
 

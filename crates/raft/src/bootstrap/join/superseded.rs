@@ -18,14 +18,16 @@ impl JoinProcedure<'_> {
         facts: &JoinFacts,
         recovers: bool,
     ) -> Result<RoundOutcome, StartError> {
-        let automatic = self.settings.boot.as_ref().and_then(|boot| boot.recovers_after);
-        let automatic = automatic.filter(|_| recovers);
+        let recovers_after = self.settings.boot.as_ref().and_then(|boot| boot.recovers_after);
+        let automatic = if recovers { recovers_after } else { None };
         let limit = self.config.controller_config.timers.scaled(automatic.unwrap_or(STUCK_AFTER));
         let found =
             if recovers { "recovered cluster is lost" } else { "recovered cluster is unreachable" };
         if self.debounce.has_lasted(found, limit) {
             note_recovered_cluster(&directory, true)?;
-            if let Some(marker) = facts.marker().filter(|_| automatic.is_some()) {
+            if let Some(marker) = facts.marker()
+                && automatic.is_some()
+            {
                 drop(directory);
                 // What cannot be recovered from, such as a directory without data, is left to an operator.
                 if let Ok(survivor) = blocking(|| Survivor::open(self.config)) {

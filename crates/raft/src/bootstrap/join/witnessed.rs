@@ -62,7 +62,10 @@ impl JoinProcedure<'_> {
         let witness = self.settings.boot.as_ref().and_then(|boot| boot.witness.as_deref());
         let Some(witness) = witness else { return Ok(()) };
         let is_stored = marker::swap(witness, &facts.reading, marker).await?;
-        is_stored.then_some(()).ok_or_else(|| "another member updated the witness first".to_owned())
+        if !is_stored {
+            return Err("another member updated the witness first".to_owned());
+        }
+        Ok(())
     }
 
     pub(super) fn begin_as(

@@ -92,12 +92,15 @@ pub(super) fn weigh(
     let speaks_for_itself =
         matches!(response, BootstrapResponse::Empty(_) | BootstrapResponse::Expected);
     // An address may lead to a different member, or even back to this one.
-    match found.responder.map(|responder| MemberId(responder.member)) {
-        Some(other) if speaks_for_itself && other != asked => BootstrapResponse::Silent(format!(
-            "is not at that address: member {other} answers there"
-        )),
-        _ => response,
+    let responder = found.responder.map(|responder| MemberId(responder.member));
+    if speaks_for_itself
+        && let Some(other) = responder
+        && other != asked
+    {
+        let reason = format!("is not at that address: member {other} answers there");
+        return BootstrapResponse::Silent(reason);
     }
+    response
 }
 
 fn read(
@@ -123,14 +126,21 @@ fn read(
             ))
         };
     }
-    match found.responder.map(|responder| responder.bootstrap_status) {
-        Some(BootstrapStatus::Empty(incarnation)) => BootstrapResponse::Empty(incarnation),
-        Some(BootstrapStatus::Recorded) => BootstrapResponse::Recorded,
-        // The peer has an identity but no log yet.
-        _ if found.members.is_empty() => BootstrapResponse::Silent("is starting".to_owned()),
-        _ if found.expects(MemberId(own.member)) => BootstrapResponse::Expected,
-        _ => BootstrapResponse::Bootstrapped,
+    let status = found.responder.map(|responder| responder.bootstrap_status);
+    if let Some(BootstrapStatus::Empty(incarnation)) = status {
+        return BootstrapResponse::Empty(incarnation);
     }
+    if status == Some(BootstrapStatus::Recorded) {
+        return BootstrapResponse::Recorded;
+    }
+    // The peer has an identity but no log yet.
+    if found.members.is_empty() {
+        return BootstrapResponse::Silent("is starting".to_owned());
+    }
+    if found.expects(MemberId(own.member)) {
+        return BootstrapResponse::Expected;
+    }
+    BootstrapResponse::Bootstrapped
 }
 
 #[cfg(test)]

@@ -25,9 +25,11 @@ pub(crate) async fn check_parent(config: &Config) -> Result<(), StartError> {
     let asked = parent.peer_urls.iter().filter_map(|url| PeerAddress::parse(url));
     let asked = asked.map(async |at| discover_at(&dialer, &at).await.ok());
     let found = join_all(asked).await.into_iter().flatten();
-    let found = found.filter(|it| it.cluster == parent.cluster && !it.members.is_empty());
-    let running: BTreeSet<_> = found.filter_map(|it| Some(it.responder?.member)).collect();
-    if 2 * running.len() > parent.peer_urls.len() + 1 {
+    let found = found.filter(|peer| peer.cluster == parent.cluster && !peer.members.is_empty());
+    let running: BTreeSet<_> = found.filter_map(|peer| Some(peer.responder?.member)).collect();
+    // The record has one URL for each member except this one.
+    let parent_size = parent.peer_urls.len() + 1;
+    if running.len() > parent_size / 2 {
         return Err(StartError::OriginalClusterRunning { running: running.len() });
     }
     if let Some(witness) = config.boot().and_then(|boot| boot.witness.as_deref()) {
@@ -52,12 +54,12 @@ fn check_no_rival(config: &Config, marker: &Marker) -> Result<(), StartError> {
     let stored = Backend::look(&directory.database_directory())?.unwrap_or_default();
     let lineage = stored_membership(stored.membership)?.lineage;
     let is_known = lineage.is_recovered_from(cluster)
-        || directory.identity().is_some_and(|it| it.cluster_id == cluster);
-    if !is_known && lineage.parents.last().is_some_and(|it| marker.supersedes(*it)) {
-        Err(StartError::RecoveredElsewhere { cluster })
-    } else {
-        Ok(())
+        || directory.identity().is_some_and(|identity| identity.cluster_id == cluster);
+    let has_same_parent = lineage.parents.last().is_some_and(|parent| marker.supersedes(*parent));
+    if has_same_parent && !is_known {
+        return Err(StartError::RecoveredElsewhere { cluster });
     }
+    Ok(())
 }
 
 /// Quarantines a self-healing member whose restored `members` are no majority of the desired size. The other members may
@@ -70,8 +72,9 @@ pub(crate) fn quarantine_minority(
     directory: &DataDir,
     members: &[MemberInfo],
 ) -> Result<(), StartError> {
-    let size = config.boot().and(config.controller_config.platform.borrow().admitted_size());
-    let needed = size.unwrap_or(0) / 2 + 1;
+    let admitted_size = config.controller_config.platform.borrow().admitted_size();
+    let size = if config.boot().is_some() { admitted_size.unwrap_or(0) } else { 0 };
+    let needed = size / 2 + 1;
     let has_served = members.iter().any(|member| !member.client_urls.is_empty());
     if members.len() < needed
         && !has_served

@@ -26,16 +26,17 @@ pub(crate) async fn check_lost(config: &Config) -> Result<(), StartError> {
     let survivor = match blocking(|| Survivor::open(config)) {
         Ok(survivor) => survivor,
         // The start reports a lasting problem. A temporary one may be gone by then, and the flag would act unchecked.
-        Err(error) => return temporary_failure(error).map_or(Ok(()), Err),
+        Err(error) => return fail_if_temporary(error),
     };
     let others = survivor.ask_others(config).await;
     let reason = match survivor.situation(&others) {
         QuorumAssessment::Alone | QuorumAssessment::Lost => return Ok(()),
-        QuorumAssessment::HasQuorum { with_this } if with_this && !others.iter().any(runs) => {
-            return Ok(());
-        }
-        QuorumAssessment::HasQuorum { .. } => {
-            let running: Vec<_> = others.iter().filter(|it| runs(it)).map(name).collect();
+        QuorumAssessment::HasQuorum { with_this } => {
+            let is_quorum_by_itself = with_this && !others.iter().any(runs);
+            if is_quorum_by_itself {
+                return Ok(());
+            }
+            let running: Vec<_> = others.iter().filter(|other| runs(other)).map(name).collect();
             format!(
                 "the running members ({}) form a quorum, alone or together with this member",
                 running.join(", ")
@@ -49,15 +50,18 @@ pub(crate) async fn check_lost(config: &Config) -> Result<(), StartError> {
     Err(StartError::QuorumNotLost(format!("{reason}; remove the flag and restart this member")))
 }
 
-fn temporary_failure(error: RecoverError) -> Option<StartError> {
+fn fail_if_temporary(error: RecoverError) -> Result<(), StartError> {
     let error: StartError = match error {
         RecoverError::DataDir(error) => error.into(),
         RecoverError::Backend(error) => error.into(),
         RecoverError::Log(error) => DataDirError::Log(error).into(),
         RecoverError::Stored(error) => error.into(),
-        _ => return None,
+        _ => return Ok(()),
     };
-    matches!(error.fault(), Some(StartFault::Io | StartFault::Locked)).then_some(error)
+    if matches!(error.fault(), Some(StartFault::Io | StartFault::Locked)) {
+        return Err(error);
+    }
+    Ok(())
 }
 
 fn runs(other: &SurveyedMember) -> bool {
@@ -86,7 +90,10 @@ pub(crate) fn become_only_member(
     let position = applied.stored.log_id().map(to_position);
     let newest = newest_membership(applied.clone(), position, &[], read)?;
     let is_alone = newest.stored.nodes().all(|(id, _)| *id == own);
-    let Some(last) = state.last.filter(|_| !is_alone) else { return Ok(state) };
+    if is_alone {
+        return Ok(state);
+    }
+    let Some(last) = state.last else { return Ok(state) };
     if newest.has_tombstone(own) {
         return Err(StartError::Removed);
     }

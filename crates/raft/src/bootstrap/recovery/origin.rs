@@ -26,9 +26,8 @@ impl ClusterOrigin {
         applied: Option<LogPosition>,
         membership: &ClusterMembership,
     ) -> Option<Self> {
-        let entry =
-            membership.stored.log_id().map(to_position).filter(|it| Some(*it) == applied)?;
-        if log.last > log.purged {
+        let entry = membership.stored.log_id().map(to_position)?;
+        if applied != Some(entry) || log.last > log.purged {
             return None;
         }
         let restored = restored_position();
@@ -46,6 +45,9 @@ impl ClusterOrigin {
         // An import continues at etcd's position. Any other member has followed a leader to its position.
         let vote = log.vote.clone().and_then(|mut vote| Vote::parse(&mut vote).ok());
         let has_had_leader = vote.is_some_and(|vote| vote.is_committed());
-        (!has_had_leader).then_some(Self::Restored)
+        if has_had_leader {
+            return None;
+        }
+        Some(Self::Restored)
     }
 }

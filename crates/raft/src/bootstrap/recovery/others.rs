@@ -105,12 +105,13 @@ fn weigh(found: &Discovered, asked: u64, cluster: u64, own: u64) -> PeerStatus {
     if found.members.is_empty() {
         return PeerStatus::Silent("is running without data".to_owned());
     }
-    match found.responder.map(|responder| responder.member) {
-        Some(other) if other != asked => {
-            PeerStatus::Silent(format!("is not at that address: member {other:x} answers there"))
-        }
-        _ => PeerStatus::Runs,
+    if let Some(other) = found.responder.map(|responder| responder.member)
+        && other != asked
+    {
+        let reason = format!("is not at that address: member {other:x} answers there");
+        return PeerStatus::Silent(reason);
     }
+    PeerStatus::Runs
 }
 
 fn judge(membership: &StoredMembership, own: u64, others: &[SurveyedMember]) -> QuorumAssessment {

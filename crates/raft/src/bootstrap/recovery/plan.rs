@@ -78,7 +78,10 @@ impl RecoveryPlan {
     pub fn verdict(&self) -> RecoveryVerdict {
         use MemberCondition::{HasQuorum, Recovered, RemovedThis, Running, Starting};
         let having = |test: fn(&MemberCondition) -> bool| {
-            self.members.iter().filter(move |(_, it)| test(it)).map(|(member, _)| member.id)
+            self.members
+                .iter()
+                .filter(move |(_, condition)| test(condition))
+                .map(|(member, _)| member.id)
         };
         for (_, condition) in &self.members {
             if let Recovered(cluster) = condition {
@@ -86,16 +89,20 @@ impl RecoveryPlan {
             }
         }
         let is_listed = self.members.iter().any(|(member, _)| member.id == self.own);
-        if !is_listed || having(|it| *it == RemovedThis).next().is_some() {
+        let is_removed = self.members.iter().any(|(_, condition)| *condition == RemovedThis);
+        if !is_listed || is_removed {
             return RecoveryVerdict::NotAMember;
         }
         let voting: BTreeSet<u64> =
-            having(|it| matches!(it, Running(_) | Starting)).map(|id| id.0).collect();
+            having(|condition| matches!(condition, Running(_) | Starting)).map(|id| id.0).collect();
         let is_quorum = |set: &BTreeSet<u64>| set.intersection(&voting).count() > set.len() / 2;
-        if having(|it| *it == HasQuorum).next().is_some() || self.voters.iter().all(is_quorum) {
+        let has_leader = self.members.iter().any(|(_, condition)| *condition == HasQuorum);
+        if has_leader || self.voters.iter().all(is_quorum) {
             return RecoveryVerdict::QuorumAvailable;
         }
-        if let Some(member) = having(|it| matches!(it, Running(None) | Starting)).next() {
+        if let Some(member) =
+            having(|condition| matches!(condition, Running(None) | Starting)).next()
+        {
             return RecoveryVerdict::Undecided(member);
         }
         // Of equal logs a running member's is preferred, and then the highest ID: two survivors must never both
@@ -112,8 +119,11 @@ impl RecoveryPlan {
 
     /// The members that may hold acknowledged writes which the newest survivor lacks.
     pub fn unaccounted(&self) -> impl Iterator<Item = &MemberInfo> {
-        let is_compared = |it: &MemberCondition| it.last_entry().is_some();
-        self.members.iter().filter(move |(_, it)| !is_compared(it)).map(|(member, _)| member)
+        let is_compared = |condition: &MemberCondition| condition.last_entry().is_some();
+        self.members
+            .iter()
+            .filter(move |(_, condition)| !is_compared(condition))
+            .map(|(member, _)| member)
     }
 
     /// The token that confirms this plan; `None` unless quorum is lost. It covers the cluster, the member to recover
@@ -125,8 +135,10 @@ impl RecoveryPlan {
             RecoveryVerdict::RecoverOn(member) => member,
             _ => return None,
         };
-        let compared = self.members.iter().filter(|(_, it)| it.last_entry().is_some());
-        let ids = [self.cluster, newest.0].into_iter().chain(compared.map(|(it, _)| it.id.0));
+        let compared =
+            self.members.iter().filter(|(_, condition)| condition.last_entry().is_some());
+        let ids =
+            [self.cluster, newest.0].into_iter().chain(compared.map(|(member, _)| member.id.0));
         let token = first_eight(|hash| ids.for_each(|id| hash.update(id.to_be_bytes())));
         Some(format!("{token:016x}"))
     }

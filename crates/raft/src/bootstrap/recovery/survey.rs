@@ -26,13 +26,14 @@ impl Shared {
         let own = MemberId(local.member);
         let mut members = listed(&membership, &local.machine.store.read(|store| store.members()));
         let others = members.iter().filter(|member| member.id != own);
-        let addresses =
-            others.flat_map(|it| local.addresses(it.id.0).into_iter().map(|at| (it.id, at)));
+        let addresses = others
+            .flat_map(|other| local.addresses(other.id.0).into_iter().map(|at| (other.id, at)));
         let responses =
             join_all(addresses.map(async |(id, at)| (id, self.survey_at(&at).await))).await;
 
         // Members may have swapped addresses, or have joined without this member hearing of it.
-        let running: Vec<_> = responses.iter().filter_map(|(_, it)| self.running(it)).collect();
+        let running: Vec<_> =
+            responses.iter().filter_map(|(_, response)| self.running(response)).collect();
         for (member, _) in &running {
             if members.iter().all(|known| known.id != member.id) {
                 members.push(member.clone());
@@ -40,14 +41,16 @@ impl Shared {
         }
         members.sort_by_key(|member| member.id);
         let condition = |id: MemberId| {
-            let found = running.iter().find(|(member, _)| member.id == id);
+            if id == own {
+                return self.own_condition();
+            }
+            if let Some((_, condition)) = running.iter().find(|(member, _)| member.id == id) {
+                return condition.clone();
+            }
             let at_address = responses.iter().filter(|(asked, _)| *asked == id);
-            let at_address = at_address.map(|(_, it)| it).min_by_key(|it| it.is_err());
-            match (found, at_address) {
-                _ if id == own => self.own_condition(),
-                (Some((_, condition)), _) => condition.clone(),
-                (None, Some(response)) => not_running(response, local.cluster),
-                (None, None) => MemberCondition::Unreachable("no usable peer URL".to_owned()),
+            match at_address.min_by_key(|(_, response)| response.is_err()) {
+                Some((_, response)) => not_running(response, local.cluster),
+                None => MemberCondition::Unreachable("no usable peer URL".to_owned()),
             }
         };
         let conditions: Vec<_> = members.iter().map(|member| condition(member.id)).collect();
@@ -72,17 +75,22 @@ impl Shared {
         let is_member = found.cluster == self.local.cluster
             && !found.members.is_empty()
             && !self.local.machine.is_removed(id);
-        let condition = match of_running(presence.as_ref()) {
-            _ if found.removed.contains(&self.local.member) => MemberCondition::RemovedThis,
-            MemberCondition::Running(_) if self.local.forks.is_forked_from(id) => {
-                MemberCondition::Forked
-            }
-            condition => condition,
+        if !is_member {
+            return None;
+        }
+        let reported = of_running(presence.as_ref());
+        let is_leaderless = matches!(reported, MemberCondition::Running(_));
+        let condition = if found.removed.contains(&self.local.member) {
+            MemberCondition::RemovedThis
+        } else if is_leaderless && self.local.forks.is_forked_from(id) {
+            MemberCondition::Forked
+        } else {
+            reported
         };
-        let agent = presence.as_ref().map(|it| it.agent.clone()).unwrap_or_default();
+        let agent = presence.as_ref().map(|presence| presence.agent.clone()).unwrap_or_default();
         let (name, peer_urls) = (agent.name, agent.peer_urls);
         let member = MemberInfo { id: MemberId(id), name, peer_urls, ..MemberInfo::default() };
-        is_member.then_some((member, condition))
+        Some((member, condition))
     }
 }
 
@@ -91,7 +99,7 @@ fn position((term, index): (u64, u64)) -> LogPosition {
 }
 
 fn of_running(presence: Option<&Presence>) -> MemberCondition {
-    match presence.map(|it| &it.holding) {
+    match presence.map(|presence| &presence.holding) {
         Some(DiskState::Running(running)) if running.has_quorum => MemberCondition::HasQuorum,
         Some(DiskState::Running(running)) => MemberCondition::Running(running.last.map(position)),
         _ => MemberCondition::Running(None),
@@ -114,7 +122,7 @@ fn not_running(response: &Response, cluster: u64) -> MemberCondition {
             found.cluster
         ));
     }
-    match presence.as_ref().map(|it| &it.holding) {
+    match presence.as_ref().map(|presence| &presence.holding) {
         Some(DiskState::Starting) => MemberCondition::Starting,
         Some(DiskState::RolledBack { last }) => MemberCondition::RolledBack(position(*last)),
         Some(DiskState::Corrupt) => MemberCondition::NoData("its data is corrupt"),

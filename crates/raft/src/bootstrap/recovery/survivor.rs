@@ -79,8 +79,8 @@ impl Survivor {
         };
         let is_recovered_cluster_silent =
             directory.boot_record(BootRecord::SuccessorSilent)?.is_some();
-        if let Some(successor_cluster) =
-            directory.successor_cluster()?.filter(|_| !is_recovered_cluster_silent)
+        if let Some(successor_cluster) = directory.successor_cluster()?
+            && !is_recovered_cluster_silent
         {
             return Err(RecoverError::AlreadyRecovered { cluster: successor_cluster.cluster });
         }
@@ -135,7 +135,8 @@ impl Survivor {
     pub fn findings(&self) -> SurvivorSummary {
         let own = self.identity.member_id;
         let members = listed(&self.membership.stored, &self.database.members);
-        let (own, others): (Vec<_>, Vec<_>) = members.into_iter().partition(|it| it.id == own);
+        let (own, others): (Vec<_>, Vec<_>) =
+            members.into_iter().partition(|member| member.id == own);
         let last = self.last();
         let applied = self.database.position.map_or(0, |position| position.index);
         let committed = self.log.state().committed.map_or(0, |position| position.index);

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use store::MemberId;
 
 use super::{BootInputs, ClusterRecord, JoinAction, JoinInputs};
-use crate::bootstrap::join::loss::absent_seed;
+use crate::bootstrap::join::loss::{Absentee, absent_seed};
 use crate::bootstrap::join::probe::SeedResponse;
 use crate::bootstrap::new_cluster::BootstrapPolicy;
 use crate::model::marker::{Marker, ProcessIdentity};
@@ -13,9 +13,13 @@ use crate::peer::DiskState;
 
 /// The ID of the initial member that the witness records with this directory's incarnation.
 pub(super) fn agreed_member_id(now: &JoinInputs<'_>) -> Option<MemberId> {
-    let marker = now.marker().filter(|marker| !now.is_over(marker.cluster.0))?;
+    let marker = now.marker()?;
+    if now.is_over(marker.cluster.0) {
+        return None;
+    }
     let offer = now.boot?.offer?;
-    marker.initial_members.iter().find(|it| it.incarnation == offer).map(|it| MemberId(it.id.0))
+    let own = marker.initial_members.iter().find(|member| member.incarnation == offer)?;
+    Some(MemberId(own.id.0))
 }
 
 pub(super) fn decide(now: &JoinInputs<'_>) -> JoinAction {
@@ -45,10 +49,13 @@ pub(super) fn decide(now: &JoinInputs<'_>) -> JoinAction {
             answer.address, answer.found.cluster
         ));
     }
-    if let Some(reason) = now.veto() {
-        return JoinAction::Wait(reason);
+    if let Some(veto) = now.veto() {
+        return JoinAction::Wait(veto.to_string());
     }
-    now.boot.map_or(JoinAction::Bootstrap, |boot| first_bootstrap(now, boot))
+    match now.boot {
+        Some(boot) => first_bootstrap(now, boot),
+        None => JoinAction::Bootstrap,
+    }
 }
 
 /// Whether the response shows an existing cluster. A peer with an empty member list is either another initial
@@ -65,7 +72,8 @@ fn formed(now: &JoinInputs<'_>, boot: &BootInputs, marker: &Marker) -> JoinActio
         marker.cluster.0
     );
     let is_forced = boot.policy == BootstrapPolicy::Force && !marker.is_forced;
-    if !(is_forced || boot.recovers) || !now.may_bootstrap {
+    let may_recreate = now.may_bootstrap && (is_forced || boot.recovers);
+    if !may_recreate {
         let reason = format!(
             "{used}; start its members, restore a backup (quoratectl backup restore), use a new token or \
              witness, or discard its data with --bootstrap-policy force (which works once)"
@@ -79,64 +87,93 @@ fn formed(now: &JoinInputs<'_>, boot: &BootInputs, marker: &Marker) -> JoinActio
              witness to start from the initial data again"
         ));
     }
-    let initial_members =
-        if is_forced && boot.fault.is_none() { &boot.initial_members[..] } else { &[] };
-    let absent = |awaited| now.absentee(awaited, &boot.platform);
-    let seed = || absent_seed(boot.silent_seed.as_ref().filter(|_| !is_forced), &boot.platform);
-    if let Some(absent) = absent(&marker.members).or_else(|| absent(initial_members)).or_else(seed)
-    {
+    if let Some(absent) = absent_holder(now, boot, marker, is_forced) {
         return JoinAction::Wait(format!(
             "{used}; {absent} does not answer and may have the data; start it, or restore a backup"
         ));
     }
-    let empty = now.answers.iter().filter(|it| it.is_empty()).filter_map(SeedResponse::agent);
-    match empty.map(|it| &it.name).min().filter(|first| **first <= boot.agent.name) {
-        Some(first) => {
-            JoinAction::Wait(format!("{used}; waiting for {first} to recreate the cluster"))
-        }
-        None => now.veto().map_or(JoinAction::Recreate, JoinAction::Wait),
+    let empty_peers = now.answers.iter().filter(|answer| answer.is_empty());
+    let lowest_name = empty_peers.filter_map(SeedResponse::agent).map(|peer| &peer.name).min();
+    if let Some(first) = lowest_name
+        && *first <= boot.agent.name
+    {
+        return JoinAction::Wait(format!("{used}; waiting for {first} to recreate the cluster"));
     }
+    if let Some(veto) = now.veto() {
+        return JoinAction::Wait(veto.to_string());
+    }
+    JoinAction::Recreate
+}
+
+/// A member or seed that does not respond and may have the data of the marker's cluster.
+fn absent_holder(
+    now: &JoinInputs<'_>,
+    boot: &BootInputs,
+    marker: &Marker,
+    is_forced: bool,
+) -> Option<Absentee> {
+    if let Some(member) = now.absentee(&marker.members, &boot.platform) {
+        return Some(member);
+    }
+    if !is_forced {
+        return absent_seed(boot.silent_seed.as_ref(), &boot.platform);
+    }
+    let knows_initial_members = boot.fault.is_none();
+    if knows_initial_members {
+        return now.absentee(&boot.initial_members, &boot.platform);
+    }
+    None
 }
 
 fn first_bootstrap(now: &JoinInputs<'_>, boot: &BootInputs) -> JoinAction {
-    let by_witness = matches!(boot.policy, BootstrapPolicy::Witness | BootstrapPolicy::Force);
-    match (&boot.memory, &boot.fault) {
-        (ClusterRecord::Unknown(reason), _) => {
-            JoinAction::Wait(format!("{reason}; check --witness and --restore-from"))
-        }
-        (_, Some(fault)) => JoinAction::Wait(format!(
-            "no cluster answers, and this member cannot bootstrap one: {fault}"
-        )),
-        (ClusterRecord::Absent { is_durable }, None) if by_witness => {
-            await_silent_pods(now, boot).unwrap_or_else(|| propose(now, boot, *is_durable))
-        }
-        // The cluster may have grown beyond its initial members.
-        _ if boot.policy == BootstrapPolicy::Unanimous => {
-            await_silent_pods(now, boot).unwrap_or(JoinAction::Bootstrap)
-        }
-        _ => JoinAction::Bootstrap,
+    if let ClusterRecord::Unknown(reason) = &boot.memory {
+        return JoinAction::Wait(format!("{reason}; check --witness and --restore-from"));
     }
+    if let Some(fault) = &boot.fault {
+        return JoinAction::Wait(format!(
+            "no cluster answers, and this member cannot bootstrap one: {fault}"
+        ));
+    }
+    let by_witness = matches!(boot.policy, BootstrapPolicy::Witness | BootstrapPolicy::Force);
+    if by_witness && let ClusterRecord::Absent { is_durable } = boot.memory {
+        if let Some(wait) = await_silent_pods(now, boot) {
+            return wait;
+        }
+        return propose(now, boot, is_durable);
+    }
+    // The cluster may have grown beyond its initial members.
+    if boot.policy == BootstrapPolicy::Unanimous
+        && let Some(wait) = await_silent_pods(now, boot)
+    {
+        return wait;
+    }
+    JoinAction::Bootstrap
 }
 
 /// Volumes outlive a StatefulSet and its ConfigMap. After a reinstall, a pod that has not answered may therefore hold
 /// the only copy of a cluster that the witness does not know.
 pub(super) fn await_silent_pods(now: &JoinInputs<'_>, boot: &BootInputs) -> Option<JoinAction> {
-    let initial =
-        boot.initial_members.iter().map(|it| &it.name).filter(|_| boot.witness_may_be_new);
+    let mut silent: BTreeSet<&str> = BTreeSet::new();
+    if boot.witness_may_be_new {
+        silent.extend(boot.initial_members.iter().map(|member| member.name.as_str()));
+    }
     // Only a StatefulSet has desired names, and pods that keep their volumes.
-    let pods = boot.platform.desired_names.as_ref().and(boot.platform.existing_names.as_ref());
-    let mut silent: BTreeSet<&str> =
-        initial.chain(pods.into_iter().flatten()).map(String::as_str).collect();
+    if boot.platform.desired_names.is_some()
+        && let Some(pods) = &boot.platform.existing_names
+    {
+        silent.extend(pods.iter().map(String::as_str));
+    }
     for agent in now.answers.iter().filter_map(SeedResponse::agent).chain([&boot.agent]) {
         silent.remove(agent.name.as_str());
     }
     let names = Vec::from_iter(silent).join(", ");
-    (!names.is_empty()).then(|| {
-        JoinAction::Wait(format!(
-            "not bootstrapping: no response from {names}, which may have the data of an earlier \
-             installation; start every pod, or lower the number of replicas if this is a new cluster"
-        ))
-    })
+    if names.is_empty() {
+        return None;
+    }
+    Some(JoinAction::Wait(format!(
+        "not bootstrapping: no response from {names}, which may have the data of an earlier \
+         installation; start every pod, or lower the number of replicas if this is a new cluster"
+    )))
 }
 
 /// Proposes the initial members to the witness. A durable witness needs a majority of them, a volatile one all.
@@ -146,13 +183,18 @@ fn propose(now: &JoinInputs<'_>, boot: &BootInputs, is_durable: bool) -> JoinAct
             return boot.offer;
         }
         let told = now.answers.iter().filter_map(|answer| answer.presence.as_ref());
-        told.filter(|it| it.agent.name == initial_member.name).find_map(|it| match it.holding {
-            DiskState::Empty { offer } => offer,
-            _ => None,
+        told.filter(|presence| presence.agent.name == initial_member.name).find_map(|presence| {
+            match presence.holding {
+                DiskState::Empty { offer } => offer,
+                _ => None,
+            }
         })
     };
-    let ready: Vec<_> =
-        boot.initial_members.iter().filter_map(|it| Some((it.clone(), offer_of(it)?))).collect();
+    let ready: Vec<_> = boot
+        .initial_members
+        .iter()
+        .filter_map(|member| Some((member.clone(), offer_of(member)?)))
+        .collect();
     // Copies of one empty directory share an incarnation and would all take the same member ID.
     let distinct: BTreeSet<_> = ready.iter().map(|(_, offer)| offer).collect();
     if distinct.len() < ready.len() {
@@ -162,8 +204,8 @@ fn propose(now: &JoinInputs<'_>, boot: &BootInputs, is_durable: bool) -> JoinAct
     if ready.len() > all / 2 && (is_durable || ready.len() == all) {
         return JoinAction::Propose(ready);
     }
-    let missing = boot.initial_members.iter().filter(|it| offer_of(it).is_none());
-    let missing: Vec<&str> = missing.map(|it| it.name.as_str()).collect();
+    let missing = boot.initial_members.iter().filter(|member| offer_of(member).is_none());
+    let missing: Vec<&str> = missing.map(|member| member.name.as_str()).collect();
     JoinAction::Wait(format!(
         "waiting for initial members: {}; start them, or correct --initial-cluster",
         missing.join(", ")

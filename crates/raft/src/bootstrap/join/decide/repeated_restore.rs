@@ -17,8 +17,8 @@ use crate::model::marker::{Marker, ProcessIdentity};
 /// `None` if the directory follows the rules of any superseded one.
 pub(super) fn decide(now: &JoinInputs<'_>, cluster: u64) -> Option<JoinAction> {
     let (boot, marker) = now.boot.zip(now.marker())?;
-    if !now.marks.is_unstarted_restore || !marker.supersedes(cluster) || marker.cluster.0 == cluster
-    {
+    let has_successor = marker.supersedes(cluster) && marker.cluster.0 != cluster;
+    if !now.marks.is_unstarted_restore || !has_successor {
         return None;
     }
     let (successor, next) = (marker.cluster.0, first_unused_id(marker, cluster)?);

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use storage::KnownCluster;
+use store::MemberId;
 
 use super::{BootInputs, ClusterRecord, JoinAction, JoinInputs, no_quorum, repeated_restore};
 use crate::bootstrap::join::directory::DirectoryState;
@@ -17,20 +18,30 @@ pub(super) fn of_member(now: &JoinInputs<'_>) -> JoinAction {
     if let Some(action) = misplaced(now, cluster) {
         return action;
     }
-    let has_removed =
-        |it: &SeedResponse| it.found.cluster == cluster && it.found.removed.contains(&member.0);
-    match now.state {
-        DirectoryState::Corrupt => corrupt(now, cluster),
-        DirectoryState::RolledBack { .. } if now.quorate(cluster).is_some() => {
-            JoinAction::JoinRequest { cluster }
-        }
-        DirectoryState::RolledBack { .. } => JoinAction::Wait(format!(
-            "this member's disk was rolled back; it keeps its data until cluster {cluster:x} has a quorum. \
-             If most disks were rolled back, stop the member with the newest data and run quorate recover"
-        )),
-        _ if now.answers.iter().any(has_removed) => JoinAction::Retire,
-        _ => JoinAction::Resume,
+    if now.state == DirectoryState::Corrupt {
+        return corrupt(now, cluster);
     }
+    if matches!(now.state, DirectoryState::RolledBack { .. }) {
+        return rolled_back(now, cluster);
+    }
+    let reports_removal = |peer: &SeedResponse| {
+        peer.found.cluster == cluster && peer.found.removed.contains(&member.0)
+    };
+    if now.answers.iter().any(reports_removal) {
+        return JoinAction::Retire;
+    }
+    JoinAction::Resume
+}
+
+fn rolled_back(now: &JoinInputs<'_>, cluster: u64) -> JoinAction {
+    if now.quorate(cluster).is_some() {
+        return JoinAction::JoinRequest { cluster };
+    }
+    let rollback_notice = format!(
+        "this member's disk was rolled back; it keeps its data until cluster {cluster:x} has a quorum. \
+         If most disks were rolled back, stop the member with the newest data and run quorate recover"
+    );
+    JoinAction::Wait(rollback_notice)
 }
 
 pub(super) fn of_former_member(now: &JoinInputs<'_>) -> JoinAction {
@@ -38,8 +49,11 @@ pub(super) fn of_former_member(now: &JoinInputs<'_>) -> JoinAction {
     let Some((boot, (cluster, member))) = now.boot.zip(now.own) else {
         return if has_left && !now.has_seeds { JoinAction::StayOut } else { JoinAction::Archive };
     };
-    let is_named = boot.platform.desired_names.as_ref().map(|it| it.contains(&boot.agent.name));
-    if is_named == Some(false) || (has_left && is_named.is_none()) {
+    if boot.platform.excludes(&boot.agent.name) {
+        return JoinAction::StayOut;
+    }
+    let is_desired_by_name = boot.platform.desired_names.is_some();
+    if has_left && !is_desired_by_name {
         return JoinAction::StayOut;
     }
     if let Some(action) = misplaced(now, cluster) {
@@ -51,30 +65,49 @@ pub(super) fn of_former_member(now: &JoinInputs<'_>) -> JoinAction {
              to answer; start that cluster's members, or correct --join-seeds"
         ));
     };
-    let told = || now.answers.iter().filter_map(SeedResponse::running);
-    let is_wanted = if told().any(|it| it.scaled_in.contains(&member.0)) {
-        false
-    } else if boot.was_removed_without_data {
-        // The leader evicts a joining member that does not catch up, and records that like an operator's removal.
-        true
-    } else if told().any(|it| it.dismissed.contains(&member.0)) {
-        let is_listed = !now.is_lone && is_initial_member(boot, &boot.agent.name);
-        // The member that has joined here since is lost if the disk was rolled back. An address alone may have been
-        // reassigned from a member that is down.
-        let is_own = |it: &ProcessIdentity| {
-            (it.name.is_empty() || it.name == boot.agent.name) && boot.agent.is_at(&it.peer_urls)
-        };
-        let has_successor = peer.running().is_some_and(|it| it.voters.iter().any(is_own))
-            && peer.found.members.iter().all(|it| it.id != member.0);
-        has_successor
-            || boot
-                .platform
-                .admitted_size()
-                .map_or(is_listed, |size| peer.found.members.len() < size)
-    } else {
-        true
+    if is_desired_by_name {
+        return JoinAction::Archive;
+    }
+    let reports = || now.answers.iter().filter_map(SeedResponse::running);
+    if reports().any(|report| report.scaled_in.contains(&member.0)) {
+        return JoinAction::StayOut;
+    }
+    // The leader evicts a joining member that does not catch up, and records that like an operator's removal.
+    if boot.was_removed_without_data {
+        return JoinAction::Archive;
+    }
+    if reports().any(|report| report.dismissed.contains(&member.0)) {
+        return of_dismissed(now, boot, member, peer);
+    }
+    JoinAction::Archive
+}
+
+/// Decides for a `member` that an operator has removed. `peer` is in its cluster and has a quorum.
+fn of_dismissed(
+    now: &JoinInputs<'_>,
+    boot: &BootInputs,
+    member: MemberId,
+    peer: &SeedResponse,
+) -> JoinAction {
+    // The member that has joined here since is lost if the disk was rolled back. An address alone may have been
+    // reassigned from a member that is down.
+    let is_own = |voter: &ProcessIdentity| {
+        (voter.name.is_empty() || voter.name == boot.agent.name)
+            && boot.agent.is_at(&voter.peer_urls)
     };
-    if is_named.unwrap_or(is_wanted) { JoinAction::Archive } else { JoinAction::StayOut }
+    let has_voter_here = peer.running().is_some_and(|report| report.voters.iter().any(is_own));
+    let is_still_listed = peer.found.members.iter().any(|listed| listed.id == member.0);
+    if has_voter_here && !is_still_listed {
+        return JoinAction::Archive;
+    }
+    let has_vacancy = match boot.platform.admitted_size() {
+        Some(size) => peer.found.members.len() < size,
+        None => !now.is_lone && is_initial_member(boot, &boot.agent.name),
+    };
+    if has_vacancy {
+        return JoinAction::Archive;
+    }
+    JoinAction::StayOut
 }
 
 /// The data stays in place until the recovered cluster grants a membership, because its only member may still fail.
@@ -84,25 +117,28 @@ pub(super) fn of_superseded(now: &JoinInputs<'_>, successor_cluster: u64) -> Joi
         if boot.platform.excludes(&boot.agent.name) {
             return JoinAction::StayOut;
         }
-        if let Some(reason) = other_owner(boot) {
-            return JoinAction::Foreign(reason);
+        if let Some(refusal) = refuse_other_owner(boot) {
+            return refusal;
         }
     }
-    let published = now.marker().filter(|it| it.supersedes(cluster)).map(|it| it.cluster.0);
-    let is_successor_cluster = |it: &&SeedResponse| {
-        let found = &it.found;
+    let published =
+        now.marker().filter(|marker| marker.supersedes(cluster)).map(|marker| marker.cluster.0);
+    let is_successor_cluster = |peer: &&SeedResponse| {
+        let found = &peer.found;
         let is_named = found.cluster == successor_cluster || Some(found.cluster) == published;
         (is_named || found.lineage.is_recovered_from(cluster))
             && !found.members.is_empty()
             && !now.is_over(found.cluster)
     };
-    match now.answers.iter().filter(is_successor_cluster).max_by_key(|it| it.has_quorum()) {
-        Some(peer) if peer.has_quorum() => JoinAction::JoinRequest { cluster: peer.found.cluster },
-        Some(peer) => no_quorum(now, peer.found.cluster),
-        None => {
-            JoinAction::AwaitRecoveredCluster { recovers: is_last_copy(now, successor_cluster) }
-        }
+    let successors = now.answers.iter().filter(is_successor_cluster);
+    let Some(peer) = successors.max_by_key(|peer| peer.has_quorum()) else {
+        let recovers = is_last_copy(now, successor_cluster);
+        return JoinAction::AwaitRecoveredCluster { recovers };
+    };
+    if !peer.has_quorum() {
+        return no_quorum(now, peer.found.cluster);
     }
+    JoinAction::JoinRequest { cluster: peer.found.cluster }
 }
 
 /// Whether `auto` may recover from superseded data: every member of `successor_cluster` responds and none has data. If there are
@@ -122,67 +158,91 @@ fn supersede(now: &JoinInputs<'_>, cluster: u64) -> JoinAction {
     if now.state == DirectoryState::Left {
         return JoinAction::Archive;
     }
-    let answered =
-        now.answers.iter().find(|it| it.found.lineage.is_recovered_from(cluster)).map(|it| {
-            KnownCluster { cluster: it.found.cluster, peer_urls: vec![it.address.to_string()] }
-        });
+    let recovered_peer =
+        now.answers.iter().find(|peer| peer.found.lineage.is_recovered_from(cluster));
+    let answered = recovered_peer.map(|peer| KnownCluster {
+        cluster: peer.found.cluster,
+        peer_urls: vec![peer.address.to_string()],
+    });
     let published = now.marker().map(|marker| KnownCluster {
         cluster: marker.cluster.0,
         peer_urls: marker.peer_urls().collect(),
     });
-    match answered.or(published).filter(|successor_cluster| successor_cluster.cluster != cluster) {
-        Some(successor_cluster) => JoinAction::Supersede(successor_cluster),
-        None => JoinAction::Wait(format!(
-            "the witness has fenced cluster {cluster:x} for a recovery that has not finished; this member \
-             keeps its data. If the recovering member is lost, stop this one and run quorate recover"
-        )),
+    if let Some(successor) = answered.or(published)
+        && successor.cluster != cluster
+    {
+        return JoinAction::Supersede(successor);
     }
+    JoinAction::Wait(format!(
+        "the witness has fenced cluster {cluster:x} for a recovery that has not finished; this member \
+         keeps its data. If the recovering member is lost, stop this one and run quorate recover"
+    ))
 }
 
 /// Returns an action if the directory belongs to another member or cluster, or its cluster has been superseded.
 fn misplaced(now: &JoinInputs<'_>, cluster: u64) -> Option<JoinAction> {
-    if let Some(reason) = now.boot.and_then(other_owner) {
-        return Some(JoinAction::Foreign(reason));
+    if let Some(refusal) = now.boot.and_then(refuse_other_owner) {
+        return Some(refusal);
     }
     if now.is_over(cluster) {
-        return repeated_restore::decide(now, cluster).or_else(|| Some(supersede(now, cluster)));
+        if let Some(action) = repeated_restore::decide(now, cluster) {
+            return Some(action);
+        }
+        return Some(supersede(now, cluster));
     }
-    let boot = now.boot.filter(|_| now.answers.iter().all(|it| it.found.cluster != cluster))?;
+    let boot = now.boot?;
+    let own_cluster_responds = now.answers.iter().any(|peer| peer.found.cluster == cluster);
+    if own_cluster_responds {
+        return None;
+    }
     // A response alone proves nothing: the address may have been reassigned to an unrelated cluster.
-    let expects_this = |it: &&SeedResponse| {
-        it.found.members.iter().any(|member| boot.agent.is_at(&member.peer_urls))
-            || it.agent().is_some_and(|agent| !now.is_lone && is_initial_member(boot, &agent.name))
-    };
-    // Count the responses instead of trusting the reported quorum: a member left over after a restore briefly
-    // believes that it still has a leader. A damaged or removed member reports its cluster too, but cannot vote.
-    let may_vote =
-        |it: &&SeedResponse| !it.is_damaged() && it.holding() != Some(&DiskState::Retired);
-    let lives = |one: &&SeedResponse| {
-        let fellows = now.answers.iter().filter(|it| it.found.cluster == one.found.cluster);
-        let fellows: BTreeSet<_> =
-            fellows.filter(may_vote).map(|it| it.found.responder.map(|it| it.member)).collect();
-        fellows.len() > one.found.members.len() / 2 && !one.found.members.is_empty()
-    };
-    let other = now.answers.iter().filter(lives).find(expects_this)?;
+    let mut live_peers = now.answers.iter().filter(|peer| majority_responds(now, peer));
+    let other = live_peers.find(|peer| expects_this_member(now, boot, peer))?;
     Some(JoinAction::Foreign(format!(
         "belongs to cluster {cluster:x}, but the member at {} belongs to cluster {:x}",
         other.address, other.found.cluster
     )))
 }
 
-/// Why the directory belongs to another member, if it does. A new name alone is accepted, because a recreated
-/// container gets one on the same volume.
-fn other_owner(boot: &BootInputs) -> Option<String> {
+/// Whether most members of `peer`'s cluster respond. The reported quorum is not trusted: a member left over after a
+/// restore briefly believes that it still has a leader.
+fn majority_responds(now: &JoinInputs<'_>, peer: &SeedResponse) -> bool {
+    let mut responding = BTreeSet::new();
+    for answer in now.answers {
+        // A damaged or removed member reports its cluster too.
+        let may_vote = !answer.is_damaged() && answer.holding() != Some(&DiskState::Retired);
+        if may_vote && answer.found.cluster == peer.found.cluster {
+            responding.insert(answer.member());
+        }
+    }
+    !peer.found.members.is_empty() && responding.len() > peer.found.members.len() / 2
+}
+
+fn expects_this_member(now: &JoinInputs<'_>, boot: &BootInputs, peer: &SeedResponse) -> bool {
+    let lists_this_address =
+        peer.found.members.iter().any(|member| boot.agent.is_at(&member.peer_urls));
+    let is_initial_peer =
+        !now.is_lone && peer.agent().is_some_and(|agent| is_initial_member(boot, &agent.name));
+    lists_this_address || is_initial_peer
+}
+
+/// Refuses a directory that belongs to another member. A new name alone is accepted, because a recreated container
+/// gets one on the same volume.
+fn refuse_other_owner(boot: &BootInputs) -> Option<JoinAction> {
     if tokens_differ(boot.token.as_ref(), boot.owner.token.as_ref()) {
-        return Some("belongs to a cluster with another --initial-cluster-token".to_owned());
+        let evidence = "belongs to a cluster with another --initial-cluster-token";
+        return Some(JoinAction::Foreign(evidence.to_owned()));
     }
     let is_expected = |name: &String| {
         is_initial_member(boot, name)
-            || boot.platform.desired_names.iter().any(|it| it.contains(name))
+            || boot.platform.desired_names.iter().any(|names| names.contains(name))
     };
     let (name, owner) = (&boot.agent.name, &boot.owner.name);
-    let is_other = name != owner && is_expected(name) && is_expected(owner);
-    is_other.then(|| format!("belongs to member {owner}, but this member is {name}"))
+    if name != owner && is_expected(name) && is_expected(owner) {
+        let evidence = format!("belongs to member {owner}, but this member is {name}");
+        return Some(JoinAction::Foreign(evidence));
+    }
+    None
 }
 
 fn is_initial_member(boot: &BootInputs, name: &str) -> bool {
@@ -212,10 +272,14 @@ fn corrupt(now: &JoinInputs<'_>, cluster: u64) -> JoinAction {
              from; start the other members, or restore a backup"
         ));
     }
-    if now.may_bootstrap && now.boot.is_some_and(|boot| boot.recovers && boot.has_backup) {
-        // Once this directory is empty, the cluster has lost all its disks and is restored from the backup.
-        now.veto().map_or(JoinAction::Archive, JoinAction::Wait)
-    } else {
-        JoinAction::Unrecoverable
+    let restores_backup =
+        now.may_bootstrap && now.boot.is_some_and(|boot| boot.recovers && boot.has_backup);
+    if !restores_backup {
+        return JoinAction::Unrecoverable;
     }
+    if let Some(veto) = now.veto() {
+        return JoinAction::Wait(veto.to_string());
+    }
+    // Once this directory is empty, the cluster has lost all its disks and is restored from the backup.
+    JoinAction::Archive
 }
