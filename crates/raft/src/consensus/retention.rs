@@ -91,7 +91,10 @@ fn snapshot_index(shared: &Shared) -> Option<u64> {
 /// The whole log when disk space is low; a follower that still needs it gets a snapshot.
 fn for_disk_space(shared: &Shared) -> Option<u64> {
     let health = shared.local.machine.backend.health();
-    (shared.log.is_low_on_space() || health != Health::Good).then_some(u64::MAX)
+    if shared.log.is_low_on_space() || health != Health::Good {
+        return Some(u64::MAX);
+    }
+    None
 }
 
 /// The last index that the limits allow to be purged and that no member that is catching up needs.
@@ -113,11 +116,14 @@ fn beyond_limits(
     }
     let by_entries = snapshot_index(shared).and_then(|index| index.checked_sub(limits.entries));
     let upto = by_entries.max(by_bytes(shared, limits.bytes))?;
-    let Some(slowest) = slowest.filter(|slowest| slowest.has() < Some(upto)) else {
+    let Some(slowest) = slowest else { return Some(upto) };
+    if slowest.has() >= Some(upto) {
         return Some(upto);
-    };
+    }
     let (log_bytes, free_bytes) = (shared.log.bytes_on_disk(), shared.log.free_bytes());
-    if log_bytes <= limits.bytes.min(free_bytes) || free_bytes >= log_bytes + FREE_BYTES_MIN {
+    let has_disk_space =
+        log_bytes <= limits.bytes.min(free_bytes) || free_bytes >= log_bytes + FREE_BYTES_MIN;
+    if has_disk_space {
         return slowest.has();
     }
     catch_ups.give_up(slowest.member);
@@ -176,8 +182,13 @@ fn needed_by_nobody(shared: &Shared) -> Option<u64> {
         id == shared.local.member || unanswered.is_some_and(|time| time < shared.election_timeout)
     };
     let are_all_there = metrics.membership_config.nodes().all(|(id, _)| is_there(*id));
-    let own = metrics.snapshot.filter(|_| are_all_there)?.index;
+    if !are_all_there {
+        return None;
+    }
+    let own = metrics.snapshot?.index;
     // A new leader that lacked the other survivor's entries would have no quorum until a snapshot is installed.
     let lowest = own.min(shared.peer_progress.lowest_applied().unwrap_or(own));
-    lowest.checked_sub(FOLLOWER_ENTRIES).max(by_bytes(shared, FOLLOWER_BYTES).min(Some(lowest)))
+    let before_margin = lowest.checked_sub(FOLLOWER_ENTRIES);
+    let over_size_limit = by_bytes(shared, FOLLOWER_BYTES).min(Some(lowest));
+    before_margin.max(over_size_limit)
 }

@@ -64,16 +64,18 @@ impl ClusterView {
     /// must describe a different cluster.
     pub(super) fn is_absent(&self, member: &MemberView) -> bool {
         let Some(names) = &self.platform.existing_names else { return false };
-        let is_ours =
-            self.members.iter().any(|it| it.id == self.leader && names.contains(&it.name));
+        let is_ours = self
+            .members
+            .iter()
+            .any(|listed| listed.id == self.leader && names.contains(&listed.name));
         is_ours && !member.name.is_empty() && !names.contains(&member.name)
     }
 
     /// Whether the leader and the platform consider `member` dead. The other voters must still probe it.
     pub(super) fn seems_dead(&self, member: &MemberView) -> bool {
         let Platform { desired_names, ready_names, .. } = &self.platform;
-        let [is_desired, is_ready] = [desired_names, ready_names]
-            .map(|names| names.as_ref().is_some_and(|names| names.contains(&member.name)));
+        let is_desired = desired_names.as_ref().is_some_and(|names| names.contains(&member.name));
+        let is_ready = ready_names.as_ref().is_some_and(|names| names.contains(&member.name));
         // The platform will recreate a desired member, possibly with its disk.
         let limit = if self.is_absent(member) && !is_desired {
             self.timers.gone_after()
@@ -150,11 +152,12 @@ pub(crate) fn decide(
             join_request.name
         )));
     }
-    let mut matches = now.members.iter().filter(|member| is_meant(join_request, member));
-    match (matches.next(), matches.next()) {
-        (None, _) => place(now, probed),
-        (Some(one), None) => succeed(join_request, one, probed),
-        (Some(_), Some(_)) => replace_same_name(join_request, now, probed),
+    let matching: Vec<&MemberView> =
+        now.members.iter().filter(|member| is_meant(join_request, member)).collect();
+    match matching[..] {
+        [] => place(now, probed),
+        [member] => succeed(join_request, member, probed),
+        _ => replace_same_name(join_request, now, probed),
     }
 }
 
@@ -172,10 +175,11 @@ fn replace_same_name(
     for other in &others {
         is_in_use |= reach(other, probed)? == Reachability::Reached;
     }
-    if let ([namesake], false) = (&named[..], is_in_use) {
+    if !is_in_use && let [namesake] = named[..] {
         return succeed(join_request, namesake, probed);
     }
-    let ids: Vec<_> = named.iter().chain(&others).map(|it| format!("{:x}", it.id)).collect();
+    let ids: Vec<_> =
+        named.iter().chain(&others).map(|member| format!("{:x}", member.id)).collect();
     Ok(AdmissionDecision::Refuse(format!(
         "the name and peer URLs of the joining member match several members, {}; change the name or the \
          URLs, or remove one of those members",
@@ -192,26 +196,26 @@ fn silent_predecessor<'a>(
     let joining_member = now.members.iter().find(|member| member.id == open.member)?;
     let is_same = open.name == join_request.name || is_meant(join_request, joining_member);
     let may_act = !now.is_paused && !now.is_changing;
-    (is_same && may_act && joining_member.liveness == Liveness::Silent).then_some(joining_member)
+    if is_same && may_act && joining_member.liveness == Liveness::Silent {
+        return Some(joining_member);
+    }
+    None
 }
 
 /// Allows only one joining member and one membership change at a time. Returns `None` if neither is in progress.
 fn busy(join_request: &JoinRequest, now: &ClusterView) -> Option<AdmissionDecision> {
-    match &now.operation {
-        Some(open) if open.incarnation == Some(join_request.incarnation.0) => {
-            return Some(if join_request.is_at(&open.peer_urls) {
-                AdmissionDecision::Resume
-            } else {
-                AdmissionDecision::IncarnationTaken
-            });
+    if let Some(open) = &now.operation {
+        let has_same_incarnation = open.incarnation == Some(join_request.incarnation.0);
+        if has_same_incarnation && join_request.is_at(&open.peer_urls) {
+            return Some(AdmissionDecision::Resume);
         }
-        Some(open) => {
-            let (kind, name) = (open.kind.as_str(), &open.name);
-            return Some(AdmissionDecision::Wait(format!(
-                "the {kind} operation for member {name:?} is in progress"
-            )));
+        if has_same_incarnation {
+            return Some(AdmissionDecision::IncarnationTaken);
         }
-        None => {}
+        let (kind, name) = (open.kind.as_str(), &open.name);
+        return Some(AdmissionDecision::Wait(format!(
+            "the {kind} operation for member {name:?} is in progress"
+        )));
     }
     if now.is_paused {
         return Some(AdmissionDecision::Wait(
@@ -224,13 +228,14 @@ fn busy(join_request: &JoinRequest, now: &ClusterView) -> Option<AdmissionDecisi
         return Some(AdmissionDecision::Wait("a membership change is in progress".to_owned()));
     }
     // A manually added member that is unresponsive may never start, so it does not block other joins.
-    let learner = |member: &&MemberView| {
+    for member in &now.members {
         let is_learning = member.is_to_vote && !member.votes && member.liveness != Liveness::Silent;
-        is_learning && !is_meant(join_request, member)
-    };
-    now.members.iter().find(learner).map(|member| {
-        AdmissionDecision::Wait(format!("member {:x} has not caught up yet", member.id))
-    })
+        if is_learning && !is_meant(join_request, member) {
+            let reason = format!("member {:x} has not caught up yet", member.id);
+            return Some(AdmissionDecision::Wait(reason));
+        }
+    }
+    None
 }
 
 fn is_meant(join_request: &JoinRequest, member: &MemberView) -> bool {
@@ -243,10 +248,7 @@ fn voters(now: &ClusterView) -> usize {
 
 /// Decides on a requester whose name and addresses match no member: it fills a vacancy or replaces a dead member.
 fn place(now: &ClusterView, probed: &ProbeResults) -> Result<AdmissionDecision, ProbeNeeded> {
-    // Above the initial cluster size, an even number of voters counts as one vacancy, as it does for removals.
-    let grown = |size| if voters(now) > size { voters(now) | 1 } else { size };
-    let desired = now.platform.desired_size.or(now.platform.bootstrap_size.map(grown));
-    let desired = desired.filter(|size| *size <= VOTERS_MAX);
+    let desired = desired_voters(now).filter(|size| *size <= VOTERS_MAX);
     if voters(now) < desired.unwrap_or(VOTERS_MAX) {
         return Ok(AdmissionDecision::Join);
     }
@@ -266,6 +268,19 @@ fn place(now: &ClusterView, probed: &ProbeResults) -> Result<AdmissionDecision, 
     )))
 }
 
+/// The number of voters up to which members are admitted; `None` if no size is known.
+fn desired_voters(now: &ClusterView) -> Option<usize> {
+    if let Some(size) = now.platform.desired_size {
+        return Some(size);
+    }
+    let (initial_size, count) = (now.platform.bootstrap_size?, voters(now));
+    if count <= initial_size {
+        return Some(initial_size);
+    }
+    // Above the initial cluster size, an even number of voters counts as one vacancy, as it does for removals.
+    if count % 2 == 1 { Some(count) } else { Some(count + 1) }
+}
+
 /// Decides on a requester whose name or address matches `member`, which may never have started, may have lost its
 /// disk, or may be alive.
 fn succeed(
@@ -279,18 +294,20 @@ fn succeed(
     if !has_started && !member.votes && member.liveness != Liveness::Alive {
         return Ok(AdmissionDecision::Adopt(id));
     }
-    Ok(match (reach(member, probed)?, member.liveness) {
-        (Reachability::Reached, _) => AdmissionDecision::Refuse(format!(
+    if reach(member, probed)? == Reachability::Reached {
+        return Ok(AdmissionDecision::Refuse(format!(
             "member {id:x} has the name or a peer URL of {:?} and is alive; change them, or stop \
              that member",
             join_request.name
-        )),
-        // The join request itself is evidence that the old disk is gone, so no quorum has to confirm it.
-        (_, Liveness::Silent) => AdmissionDecision::Replace(id),
-        _ => AdmissionDecision::Wait(format!(
-            "member {id:x} has not been unreachable for long enough to be replaced"
-        )),
-    })
+        )));
+    }
+    // The join request itself is evidence that the old disk is gone, so no quorum has to confirm it.
+    if member.liveness == Liveness::Silent {
+        return Ok(AdmissionDecision::Replace(id));
+    }
+    Ok(AdmissionDecision::Wait(format!(
+        "member {id:x} has not been unreachable for long enough to be replaced"
+    )))
 }
 
 fn reach(member: &MemberView, probed: &ProbeResults) -> Result<Reachability, ProbeNeeded> {

@@ -72,13 +72,17 @@ impl Controller {
         let Some(led) = self.shared.leads_since().map(|since| since.elapsed()) else {
             return Liveness::Unknown;
         };
-        match self.shared.local.last_heard(member) {
-            // Contact from before this leadership does not count: the previous leader's failure caused the
-            // election.
-            Some(silence) if silence < limit && silence <= led => Liveness::Alive,
-            _ if led >= limit => Liveness::Silent,
-            _ => Liveness::Unknown,
+        // Contact from before this leadership does not count: the previous leader's failure caused the election.
+        if let Some(silence) = self.shared.local.last_heard(member)
+            && silence < limit
+            && silence <= led
+        {
+            return Liveness::Alive;
         }
+        if led >= limit {
+            return Liveness::Silent;
+        }
+        Liveness::Unknown
     }
 
     /// Records an operation. No step may run before it is recorded. The caller holds `changing`.
@@ -134,13 +138,22 @@ impl Controller {
         // A snapshot under way is progress, unless it is one more attempt after several that failed.
         let stats =
             self.shared.local.peer_stats().into_iter().find(|stats| stats.peer.0 == joining_member);
-        let stats = stats.filter(|it| it.snapshots_sent.failed < SNAPSHOT_FAILURES_MAX);
-        let sent = stats.filter(|it| it.snapshots_sent.under_way > 0).map_or(0, |it| it.sent_bytes);
+        let sent = if let Some(stats) = stats
+            && stats.snapshots_sent.under_way > 0
+            && stats.snapshots_sent.failed < SNAPSHOT_FAILURES_MAX
+        {
+            stats.sent_bytes
+        } else {
+            0
+        };
         let leadership = *self.shared.leadership.borrow();
         let progress =
             [leadership.term, joining_member, self.shared.progress_of(joining_member).0, sent];
         let stands_for = self.joining_progress.lock().look(progress, Instant::now());
-        (leadership.is_self && stands_for >= timers.learner_stall()).then_some(JoinFailure::Stalled)
+        if leadership.is_self && stands_for >= timers.learner_stall() {
+            return Some(JoinFailure::Stalled);
+        }
+        None
     }
 
     /// Time without contact from a member, counted at most from its addition or the start of this leadership.
@@ -186,12 +199,18 @@ impl Controller {
             }
             self.shared.is_peer_impaired(id)
         };
-        let liveness = |id| match self.liveness_of(id) {
-            Liveness::Alive if is_impaired(id) && !is_impaired(target) => Liveness::Unknown,
-            Liveness::Alive if id != target && !self.takes_part(id, &membership) => {
-                Liveness::Unknown
+        let liveness = |id: u64| {
+            let observed = self.liveness_of(id);
+            if observed != Liveness::Alive {
+                return observed;
             }
-            liveness => liveness,
+            if is_impaired(id) && !is_impaired(target) {
+                return Liveness::Unknown;
+            }
+            if id != target && !self.takes_part(id, &membership) {
+                return Liveness::Unknown;
+            }
+            Liveness::Alive
         };
         membership.voter_ids().map(|id| (id, liveness(id))).collect()
     }

@@ -22,7 +22,8 @@ pub(super) const SNAPSHOT_FAILURES_MAX: u64 = 3;
 pub(crate) async fn watch_first_sync(controller: Arc<Controller>, seeds: SeedSource) {
     let (local, controller_config) = (&controller.shared.local, &controller.config);
     while controller.shared.membership().nodes().next().is_none() {
-        let failures: u64 = local.peer_stats().iter().map(|it| it.snapshots_received.failed).sum();
+        let failures: u64 =
+            local.peer_stats().iter().map(|peer| peer.snapshots_received.failed).sum();
         if failures >= SNAPSHOT_FAILURES_MAX {
             let path = local.data_dir.path().display();
             controller_config.waits.report(
@@ -55,5 +56,8 @@ pub(crate) async fn watch_first_sync(controller: Arc<Controller>, seeds: SeedSou
 async fn cluster_answers(shared: &Shared, seeds: &SeedSource) -> bool {
     let addresses = seed_addresses(seeds).await;
     let answers = join_all(addresses.iter().map(|at| discover_at(&shared.local.dialer, at))).await;
-    answers.iter().flatten().any(|it| it.cluster == shared.local.cluster && !it.members.is_empty())
+    answers
+        .iter()
+        .flatten()
+        .any(|found| found.cluster == shared.local.cluster && !found.members.is_empty())
 }

@@ -106,7 +106,7 @@ impl MoveHold {
         let is_new_name = |host: &String| {
             let prefix = format!("{host}.");
             host.parse::<IpAddr>().is_err()
-                && !hosts(listed).iter().any(|it| it.starts_with(&prefix))
+                && !hosts(listed).iter().any(|name| name.starts_with(&prefix))
         };
         self.initial == self.advertised && hosts(&self.advertised).iter().all(is_new_name)
     }
@@ -130,13 +130,13 @@ impl Controller {
             return Ok(false);
         }
         let listed = self.listed_urls(self.shared.local.member);
-        let refusal = match self.check_move(&mut is_copy, true).await {
-            MoveDecision::Unconfirmed(_) => Some(format!(
+        let decision = self.check_move(&mut is_copy, true).await;
+        if matches!(decision, MoveDecision::Unconfirmed(_)) {
+            return Err(MoveRefused(format!(
                 "a member of this cluster is starting at the old address {listed}; retry when it has started"
-            )),
-            decision => self.explain(&decision, &listed),
-        };
-        if let Some(reason) = refusal {
+            )));
+        }
+        if let Some(reason) = self.explain(&decision, &listed) {
             return Err(MoveRefused(reason));
         }
         tracing::warn!(old_address = %listed, "the operator confirmed that this member has moved");
@@ -153,8 +153,9 @@ impl Controller {
     ) {
         let advertised = &self.hold.advertised;
         let is_elsewhere = |url: &String| {
-            let address = PeerAddress::parse(url).and_then(|it| it.authority.parse().ok());
-            address.is_some_and(|at| !listeners.iter().any(|it| it.is_at(at)))
+            let address =
+                PeerAddress::parse(url).and_then(|address| address.authority.parse().ok());
+            address.is_some_and(|at| !listeners.iter().any(|listener| listener.is_at(at)))
         };
         let may_have_moved = membership.get_node(&self.shared.local.member).is_some_and(|listed| {
             BTreeSet::from_iter(&listed.peer_urls) != BTreeSet::from_iter(advertised)
@@ -209,7 +210,7 @@ impl Controller {
         let (listed, advertised) =
             (self.listed_urls(self.shared.local.member), &self.hold.advertised);
         // Behind a forwarded port the listed address is its own, and there is nothing to announce.
-        let seeds = self.hold.seeds.as_ref().filter(|_| listed != advertised.join(","));
+        let seeds = if listed == advertised.join(",") { None } else { self.hold.seeds.as_ref() };
         let mut facts = MoveFacts {
             member: self.shared.local.member,
             voters: self.shared.membership().get_joint_config().clone(),
@@ -225,8 +226,11 @@ impl Controller {
             is_decided: seeds.is_none(),
             is_operator_confirmed,
         };
-        let is_open = !*is_copy && facts.old_address <= OldAddress::Silent;
-        if let Some(seeds) = seeds.filter(|_| is_open) {
+        let is_open =
+            !*is_copy && matches!(facts.old_address, OldAddress::Vacated | OldAddress::Silent);
+        if let Some(seeds) = seeds
+            && is_open
+        {
             self.ask_peers(&mut facts, advertised, seeds).await;
         }
         let decision = decide(&facts);
@@ -314,27 +318,27 @@ impl Controller {
         self.shared.local.held_hints.lock().insert(facts.member, advertised.to_vec());
         let Sightings { peers, lost } = self.find_peers(&seeds).await;
         facts.lost = lost;
-        let at_seeds = || peers.iter().filter(|it| seeds.contains(&it.address));
-        facts.is_among_copies =
-            at_seeds().any(|it| it.running.is_copy) && !at_seeds().any(|it| it.running.has_quorum);
+        let at_seeds = || peers.iter().filter(|peer| seeds.contains(&peer.address));
+        facts.is_among_copies = at_seeds().any(|peer| peer.running.is_copy)
+            && !at_seeds().any(|peer| peer.running.has_quorum);
         if facts.is_among_copies {
             return;
         }
         let announcement = AddressAnnouncement { is_held: true, ..self.announcement(advertised) };
-        let peers = || peers.iter().filter(|it| !it.running.is_copy);
+        let peers = || peers.iter().filter(|peer| !peer.running.is_copy);
         let replies =
-            join_all(peers().map(|it| self.announce_at(&it.address, &announcement))).await;
+            join_all(peers().map(|peer| self.announce_at(&peer.address, &announcement))).await;
         for (peer, reply) in peers().zip(replies) {
             match reply {
                 Some(AnnounceReply::Noted) => drop(facts.confirmed.insert(peer.member)),
                 Some(AnnounceReply::OriginalRuns) => facts.old_address = OldAddress::Occupied,
                 None => {}
             }
-            facts.listed_by_peers.extend(peer.found.members.iter().map(|it| it.id));
+            facts.listed_by_peers.extend(peer.found.members.iter().map(|member| member.id));
             facts.removed.extend(&peer.found.removed);
-            let mut listed = peer.found.members.iter().filter(|it| it.id == facts.member);
+            let mut listed = peer.found.members.iter().filter(|member| member.id == facts.member);
             facts.is_decided |= peer.found.removed.contains(&facts.member)
-                || listed.any(|it| it.peer_urls == advertised);
+                || listed.any(|member| member.peer_urls == advertised);
         }
     }
 
@@ -351,17 +355,22 @@ impl Controller {
         if self.shared.membership().get_node(&announcement.member).is_none() {
             let listed = peers
                 .iter()
-                .flat_map(|it| &it.found.members)
-                .find(|it| it.id == announcement.member);
-            let Some(listed) = listed.filter(|_| !self.shared.is_known_copy()) else { return };
+                .flat_map(|peer| &peer.found.members)
+                .find(|member| member.id == announcement.member);
+            let Some(listed) = listed else { return };
+            if self.shared.is_known_copy() {
+                return;
+            }
             announcement.peer_urls = self.hold.urls_to_list(&listed.peer_urls).await;
             joined_at = Some(listed.peer_urls.join(","));
         }
-        let peers = peers.iter().filter(|it| it.running.process.is_some() && !it.running.is_copy);
-        let replies = join_all(peers.map(|it| self.announce_at(&it.address, &announcement))).await;
+        let peers =
+            peers.iter().filter(|peer| peer.running.process.is_some() && !peer.running.is_copy);
+        let replies =
+            join_all(peers.map(|peer| self.announce_at(&peer.address, &announcement))).await;
         // A new member was never held, and must not take over when its original restarts.
-        if let Some(listed) =
-            joined_at.filter(|_| replies.contains(&Some(AnnounceReply::OriginalRuns)))
+        if let Some(listed) = joined_at
+            && replies.contains(&Some(AnnounceReply::OriginalRuns))
         {
             self.record_copy(&listed);
         }
@@ -372,13 +381,14 @@ impl Controller {
         let (known, mut sightings) = (self.with_members(seeds), Sightings::default());
         self.sight(known.iter(), &mut sightings).await;
         // A member that was down has missed the others' moves, which their memberships already have.
-        let listed = sightings.peers.iter().flat_map(|it| &it.found.members);
-        let listed =
-            listed.filter(|it| it.id != self.shared.local.member).flat_map(|it| &it.peer_urls);
-        let relayed = sightings.peers.iter().flat_map(|it| &it.running.announced).chain(listed);
+        let listed = sightings.peers.iter().flat_map(|peer| &peer.found.members);
+        let listed = listed
+            .filter(|member| member.id != self.shared.local.member)
+            .flat_map(|member| &member.peer_urls);
+        let relayed = sightings.peers.iter().flat_map(|peer| &peer.running.announced).chain(listed);
         let relayed: BTreeSet<_> = relayed.filter_map(|url| PeerAddress::parse(url)).collect();
         self.sight(relayed.difference(&known).take(ADDRESSES_MAX), &mut sightings).await;
-        sightings.peers.retain(|it| it.member != self.shared.local.member);
+        sightings.peers.retain(|peer| peer.member != self.shared.local.member);
         sightings
     }
 
@@ -387,7 +397,8 @@ impl Controller {
         let responses = join_all(addresses.iter().map(|at| self.survey(at))).await;
         for (address, response) in addresses.into_iter().zip(responses) {
             let Ok((found, presence)) = response else { continue };
-            into.lost.extend(presence.as_ref().and_then(|it| self.lost_member(&found, it)));
+            into.lost
+                .extend(presence.as_ref().and_then(|presence| self.lost_member(&found, presence)));
             into.peers.extend(self.running_member(address, found, presence));
         }
     }
@@ -417,11 +428,11 @@ impl Controller {
 
     /// The name that `member` has published, or with which it is joining.
     fn known_name(&self, member: u64) -> Option<String> {
-        let joining = self.shared.open_operation().filter(|it| it.member == member);
+        let joining = self.shared.open_operation().filter(|open| open.member == member);
         [self.name_of(member)]
             .into_iter()
-            .chain(joining.map(|it| it.name))
-            .find(|it| !it.is_empty())
+            .chain(joining.map(|open| open.name))
+            .find(|name| !name.is_empty())
     }
 
     fn running_member(
@@ -430,21 +441,20 @@ impl Controller {
         found: Discovered,
         presence: Option<Presence>,
     ) -> Option<ObservedMember> {
-        let running = match presence.map(|it| it.holding) {
+        let running = match presence.map(|presence| presence.holding) {
             Some(DiskState::Running(running)) => running,
             Some(_) => return None,
             None => Running::default(),
         };
         // Release 0.1 does not identify the responding member.
         let is_there = |url: &String| PeerAddress::parse(url).as_ref() == Some(&address);
-        let listed = found.members.iter().find(|it| it.peer_urls.iter().any(is_there));
-        let member = found.responder.map(|it| it.member).or(listed.map(|it| it.id))?;
-        (found.cluster == self.shared.local.cluster).then_some(ObservedMember {
-            address,
-            member,
-            found,
-            running,
-        })
+        let listed = found.members.iter().find(|member| member.peer_urls.iter().any(is_there));
+        let member =
+            found.responder.map(|responder| responder.member).or(listed.map(|listed| listed.id))?;
+        if found.cluster != self.shared.local.cluster {
+            return None;
+        }
+        Some(ObservedMember { address, member, found, running })
     }
 }
 
@@ -466,22 +476,30 @@ fn classify(
             return if is_vacated { OldAddress::Vacated } else { OldAddress::Silent };
         }
     };
-    let is_member = found.responder.map(|it| it.member == member);
-    let others = found.members.iter().filter(|it| it.id != member);
-    let is_taken_over = others
-        .flat_map(|it| &it.peer_urls)
-        .any(|url| PeerAddress::parse(url).as_ref() == Some(address));
-    match (presence.map(|it| it.holding), is_member) {
-        _ if found.cluster != cluster => OldAddress::Vacated,
-        (Some(DiskState::Starting), _) => OldAddress::Starting,
-        (Some(DiskState::Running(it)), Some(true)) if mover.is_some() && it.process == mover => {
-            OldAddress::Own
-        }
-        (Some(DiskState::Running(_)), Some(true)) => OldAddress::Occupied,
-        // Release 0.1 does not say which member answers; it is most likely the one that it lists there.
-        (None, None) if !found.members.is_empty() && !is_taken_over => OldAddress::Occupied,
-        _ => OldAddress::Vacated,
+    if found.cluster != cluster {
+        return OldAddress::Vacated;
     }
+    let disk = presence.map(|presence| presence.holding);
+    if disk == Some(DiskState::Starting) {
+        return OldAddress::Starting;
+    }
+    let responder = found.responder.map(|responder| responder.member);
+    if responder == Some(member)
+        && let Some(DiskState::Running(running)) = &disk
+    {
+        let is_mover = mover.is_some() && running.process == mover;
+        return if is_mover { OldAddress::Own } else { OldAddress::Occupied };
+    }
+    // Release 0.1 does not say which member answers; it is most likely the one that it lists there.
+    let is_anonymous_member = disk.is_none() && responder.is_none() && !found.members.is_empty();
+    let others = found.members.iter().filter(|listed| listed.id != member);
+    let is_taken_over = others
+        .flat_map(|other| &other.peer_urls)
+        .any(|url| PeerAddress::parse(url).as_ref() == Some(address));
+    if is_anonymous_member && !is_taken_over {
+        return OldAddress::Occupied;
+    }
+    OldAddress::Vacated
 }
 
 #[cfg(test)]

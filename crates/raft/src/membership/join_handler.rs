@@ -75,12 +75,13 @@ impl Controller {
 
     /// Like [`Self::liveness_of`], but a member that was only just added is `Unknown` rather than `Silent`.
     fn liveness_since_added(&self, member: u64) -> Liveness {
-        match self.liveness_of(member) {
-            Liveness::Silent if self.silence_of(member) < 2 * self.shared.election_timeout => {
-                Liveness::Unknown
-            }
-            liveness => liveness,
+        let liveness = self.liveness_of(member);
+        if liveness == Liveness::Silent
+            && self.silence_of(member) < 2 * self.shared.election_timeout
+        {
+            return Liveness::Unknown;
         }
+        liveness
     }
 
     /// Rolls back the open operation, so that a repeated join request finds a vacancy.

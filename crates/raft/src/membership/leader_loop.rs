@@ -35,7 +35,7 @@ pub(crate) async fn run_leader_loop(controller: Arc<Controller>) {
         tokio::time::sleep(controller.config.timers.tick()).await;
         let now = controller.cluster_view();
         let members: Vec<_> =
-            now.members.iter().map(|it| (it.id, it.votes, it.is_corrupt)).collect();
+            now.members.iter().map(|member| (member.id, member.votes, member.is_corrupt)).collect();
         let desired = (now.platform.desired_size, now.platform.desired_names.clone());
         let steady_for =
             steady.look((controller.shared.leads_since(), members, desired), Instant::now());

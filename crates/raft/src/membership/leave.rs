@@ -186,10 +186,10 @@ impl Controller {
         if membership.get_node(&asked.member).is_none() {
             // A removal that is in the log but not committed may be rolled back.
             let applied = self.shared.local.machine.membership.read();
-            return Ok(match applied.stored.get_node(&asked.member) {
-                Some(_) => RemovalVerdict::Busy("the removal is not committed yet".to_owned()),
-                None => RemovalVerdict::NotFound,
-            });
+            if applied.stored.get_node(&asked.member).is_some() {
+                return Ok(RemovalVerdict::Busy("the removal is not committed yet".to_owned()));
+            }
+            return Ok(RemovalVerdict::NotFound);
         }
         let voters = self.liveness_of_voters(asked.member);
         match check_removal(&voters, asked.member) {
@@ -206,8 +206,9 @@ impl Controller {
                 )));
             }
         }
-        let open = self.shared.open_operation();
-        if let Some(open) = open.filter(|open| !is_about(open, asked.member)) {
+        if let Some(open) = self.shared.open_operation()
+            && !is_about(&open, asked.member)
+        {
             let (kind, name) = (open.kind.as_str(), &open.name);
             return Ok(RemovalVerdict::Busy(format!(
                 "the {kind} operation for member {name:?} is in progress"

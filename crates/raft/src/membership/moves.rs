@@ -145,20 +145,25 @@ pub(crate) async fn announce_addresses(controller: Arc<Controller>) {
         let told = join_all(addresses.iter().map(|at| controller.announce_at(at, &announcement)));
         // Also handle the announcement locally: if this member is the leader, it has to commit the move.
         let (own, replies) = tokio::join!(controller.handle_announcement(&announcement), told);
-        let is_duplicate =
-            replies.into_iter().flatten().chain([own]).any(|it| it == AnnounceReply::OriginalRuns);
+        let is_duplicate = replies
+            .into_iter()
+            .flatten()
+            .chain([own])
+            .any(|reply| reply == AnnounceReply::OriginalRuns);
         let listed = controller.listed_urls(controller.shared.local.member);
         rounds_alone =
             if controller.shared.sees_quorum() { 0 } else { rounds_alone.saturating_add(1) };
-        let message = match (is_duplicate, rounds_alone >= ROUNDS_UNREPORTED) {
-            (true, _) => Some(format!(
+        let message = if is_duplicate {
+            Some(format!(
                 "another process runs as this member at its listed address {listed}; stop this process"
-            )),
-            (false, true) => Some(format!(
+            ))
+        } else if rounds_alone >= ROUNDS_UNREPORTED {
+            Some(format!(
                 "this member has moved from {listed} and finds no quorum; start the other members, or name \
                  their current peer URLs in --join-seeds"
-            )),
-            (false, false) => None,
+            ))
+        } else {
+            None
         };
         controller.config.waits.set(WAIT, message);
         tokio::time::sleep(ANNOUNCE_PAUSE).await;
@@ -247,7 +252,8 @@ impl Controller {
     async fn finds_original(&self, announced: &AddressAnnouncement) -> bool {
         let pinged = async { announced.is_held && self.ping(announced.member).await };
         let probed = self.probe_old_address(announced.member, announced.process);
-        matches!(tokio::join!(pinged, probed), (true, _) | (_, OldAddress::Occupied))
+        let (answers_ping, old_address) = tokio::join!(pinged, probed);
+        answers_ping || old_address == OldAddress::Occupied
     }
 
     async fn commit_move(&self, announced: &AddressAnnouncement) {

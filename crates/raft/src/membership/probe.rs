@@ -46,11 +46,13 @@ impl Controller {
     pub(super) async fn probe(&self, target: u64) -> Reachability {
         let voters: Vec<u64> = self.shared.membership().voter_ids().collect();
         let findings = voters.into_iter().map(|voter| async move {
-            match voter {
-                _ if voter == self.shared.local.member => Some(self.ping(target).await),
-                _ if voter == target => None,
-                _ => self.ask(voter, REACHES, target.to_bytes()).await,
+            if voter == self.shared.local.member {
+                return Some(self.ping(target).await);
             }
+            if voter == target {
+                return None;
+            }
+            self.ask(voter, REACHES, target.to_bytes()).await
         });
         Reachability::of(&join_all(findings).await)
     }

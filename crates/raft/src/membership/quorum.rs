@@ -22,12 +22,17 @@ pub(crate) fn check_removal(voters: &[(u64, Liveness)], target: u64) -> Result<(
     let Some((_, liveness)) = voters.iter().find(|(id, _)| *id == target) else { return Ok(()) };
     let left: Vec<_> = voters.iter().filter(|(id, _)| *id != target).collect();
     let alive = left.iter().filter(|(_, liveness)| *liveness == Liveness::Alive).count();
-    match left.len() {
-        0 => Err(RemovalRisk::LastVoter),
-        _ if *liveness == Liveness::Silent => Ok(()),
-        voters if alive > voters / 2 => Ok(()),
-        voters => Err(RemovalRisk::QuorumLoss { alive, voters }),
+    if left.is_empty() {
+        return Err(RemovalRisk::LastVoter);
     }
+    if *liveness == Liveness::Silent {
+        return Ok(());
+    }
+    let voters = left.len();
+    if alive > voters / 2 {
+        return Ok(());
+    }
+    Err(RemovalRisk::QuorumLoss { alive, voters })
 }
 
 /// Whether the live voters form a quorum.

@@ -71,21 +71,28 @@ pub(super) enum MoveDecision {
 
 /// Decides whether the member may take part.
 pub(super) fn decide(facts: &MoveFacts) -> MoveDecision {
-    match facts.old_address {
-        OldAddress::Occupied => MoveDecision::Copy,
-        OldAddress::Own => MoveDecision::Release,
-        _ if facts.is_known_copy => MoveDecision::Copy,
-        _ if facts.is_among_copies => MoveDecision::AmongCopies,
-        OldAddress::Vacated => MoveDecision::Release,
-        OldAddress::Silent if facts.is_decided || is_confirmed(facts) => MoveDecision::Release,
-        OldAddress::Silent if facts.is_operator_confirmed => MoveDecision::Release,
-        OldAddress::Silent | OldAddress::Starting => {
-            let is_missing = |id: &u64| *id != facts.member && !facts.is_apart(*id);
-            MoveDecision::Unconfirmed(
-                awaited_voters(facts).into_iter().flatten().filter(is_missing).collect(),
-            )
-        }
+    if facts.old_address == OldAddress::Occupied {
+        return MoveDecision::Copy;
     }
+    if facts.old_address == OldAddress::Own {
+        return MoveDecision::Release;
+    }
+    if facts.is_known_copy {
+        return MoveDecision::Copy;
+    }
+    if facts.is_among_copies {
+        return MoveDecision::AmongCopies;
+    }
+    if facts.old_address == OldAddress::Vacated {
+        return MoveDecision::Release;
+    }
+    let has_confirmation = facts.is_decided || is_confirmed(facts) || facts.is_operator_confirmed;
+    if facts.old_address == OldAddress::Silent && has_confirmation {
+        return MoveDecision::Release;
+    }
+    let awaited = awaited_voters(facts).into_iter().flatten();
+    let missing = awaited.filter(|id| *id != facts.member && !facts.is_apart(*id));
+    MoveDecision::Unconfirmed(missing.collect())
 }
 
 /// The voters without those that were removed while this member was away, which can never confirm. A new member may

@@ -38,7 +38,7 @@ pub(crate) async fn ask_seeds_when_forgotten(shared: Arc<Shared>, seeds: SeedSou
         let answers: Vec<_> = join_all(asked).await.into_iter().flatten().collect();
         let cluster = shared.local.cluster;
         if let Some((at, found)) =
-            answers.iter().find(|(_, it)| it.lineage.is_recovered_from(cluster))
+            answers.iter().find(|(_, found)| found.lineage.is_recovered_from(cluster))
         {
             let successor_cluster =
                 KnownCluster { cluster: found.cluster, peer_urls: vec![at.to_string()] };
@@ -103,7 +103,9 @@ fn unconfirmed_identity(shared: &Shared) -> Option<InitialMemberIdentity> {
 /// A disk can be lost between its answer to the other initial members and their bootstrap.
 fn knows_another_disk(found: &Discovered, cluster: u64) -> bool {
     found.cluster == cluster
-        && found.responder.is_some_and(|it| it.bootstrap_status == BootstrapStatus::Bootstrapped)
+        && found
+            .responder
+            .is_some_and(|responder| responder.bootstrap_status == BootstrapStatus::Bootstrapped)
 }
 
 fn has_tombstone(shared: &Shared, found: &Discovered) -> bool {

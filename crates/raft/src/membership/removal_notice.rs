@@ -40,8 +40,10 @@ impl Controller {
     pub(super) async fn prepare_removal_notice(&self, member: u64) -> RemovalNotice {
         let is_there =
             member != self.shared.local.member && self.liveness_of(member) != Liveness::Silent;
-        let link = is_there.then(|| self.shared.pool.requests(member));
-        let Some(link) = link else { return RemovalNotice(None) };
+        if !is_there {
+            return RemovalNotice(None);
+        }
+        let link = self.shared.pool.requests(member);
         let is_open = matches!(timeout(REMOVAL_NOTICE_TIMEOUT, link.connect()).await, Ok(Ok(())));
         RemovalNotice(is_open.then_some(link))
     }

@@ -43,19 +43,19 @@ pub(super) fn due(now: &ClusterView, steady_for: Duration) -> Vec<Removal> {
     if now.is_paused || is_busy || !is_steady || now.platform.desired_size == Some(0) {
         return Vec::new();
     }
-    let removal = |cause| {
-        move |member: &MemberView| Removal {
-            member: member.id,
-            cause,
-            reason: reason(now, member, cause),
-        }
-    };
-    let corrupt =
-        voters(now).filter(|member| is_to_rebuild(now, member)).map(removal(RemovalCause::Corrupt));
-    let gone = voters(now).filter(|member| is_gone(now, member)).map(removal(RemovalCause::Gone));
-    let all = corrupt.chain(gone).chain(surplus(now).map(removal(RemovalCause::Surplus)));
-    let lives: Vec<_> = voters(now).map(|member| (member.id, member.liveness)).collect();
-    all.filter(|removal| check_removal(&lives, removal.member).is_ok()).collect()
+    let mut removals = Vec::new();
+    for member in voters(now).filter(|member| is_to_rebuild(now, member)) {
+        removals.push(removal_of(now, member, RemovalCause::Corrupt));
+    }
+    for member in voters(now).filter(|member| is_gone(now, member)) {
+        removals.push(removal_of(now, member, RemovalCause::Gone));
+    }
+    if let Some(member) = surplus(now) {
+        removals.push(removal_of(now, member, RemovalCause::Surplus));
+    }
+    let liveness: Vec<_> = voters(now).map(|member| (member.id, member.liveness)).collect();
+    removals.retain(|removal| check_removal(&liveness, removal.member).is_ok());
+    removals
 }
 
 /// The voters to remove before `leaver` leaves in a scale-in: those that are silent and that the platform no longer
@@ -64,10 +64,12 @@ pub(super) fn due(now: &ClusterView, steady_for: Duration) -> Vec<Removal> {
 pub(super) fn due_before_leave(now: &ClusterView, leaver: u64) -> Vec<u64> {
     let is_undesired =
         |member: &&MemberView| !member.name.is_empty() && now.platform.excludes(&member.name);
-    if now.is_paused || !voters(now).filter(is_undesired).any(|member| member.id == leaver) {
+    let is_scale_in = voters(now).filter(is_undesired).any(|member| member.id == leaver);
+    if now.is_paused || !is_scale_in {
         return Vec::new();
     }
-    let silent = voters(now).filter(is_undesired).filter(|it| it.liveness == Liveness::Silent);
+    let silent =
+        voters(now).filter(is_undesired).filter(|member| member.liveness == Liveness::Silent);
     silent.map(|member| member.id).filter(|id| *id != leaver).collect()
 }
 
@@ -79,18 +81,20 @@ pub(super) fn is_confirmed(
     reach: Reachability,
     reports: &BTreeMap<u64, VoterReport>,
 ) -> bool {
+    if reports.values().any(|report| report.is_paused) {
+        return false;
+    }
     // A wrong size on the one member that happens to lead must not shrink the cluster.
     let size = now.platform.desired_size.map(|size| size as u64);
     let agrees = |voter: &MemberView| match reports.get(&voter.id) {
         Some(report) => report.desired_size == size,
         None => voter.liveness == Liveness::Silent,
     };
-    let is_borne_out = match removal.cause {
+    match removal.cause {
         RemovalCause::Corrupt => reports.get(&removal.member).is_some_and(|report| report.rejoins),
         RemovalCause::Gone => reach == Reachability::Unreached,
         RemovalCause::Surplus => voters(now).all(agrees),
-    };
-    is_borne_out && !reports.values().any(|report| report.is_paused)
+    }
 }
 
 fn voters(now: &ClusterView) -> impl Iterator<Item = &MemberView> {
@@ -105,15 +109,21 @@ fn has_surplus(now: &ClusterView) -> bool {
 /// unknown, an even number of voters counts as a vacancy.
 fn may_vacate(now: &ClusterView) -> bool {
     let count = voters(now).count();
-    now.platform.desired_size.map_or(count % 2 == 1, |size| count >= size)
+    match now.platform.desired_size {
+        Some(size) => count >= size,
+        None => count % 2 == 1,
+    }
 }
 
-fn reason(now: &ClusterView, member: &MemberView, cause: RemovalCause) -> RemovalReason {
-    match cause {
-        RemovalCause::Corrupt => RemovalReason::Replaced,
-        _ if has_surplus(now) || now.platform.excludes(&member.name) => RemovalReason::ScaleIn,
-        _ => RemovalReason::Operator,
-    }
+fn removal_of(now: &ClusterView, member: &MemberView, cause: RemovalCause) -> Removal {
+    let reason = if cause == RemovalCause::Corrupt {
+        RemovalReason::Replaced
+    } else if has_surplus(now) || now.platform.excludes(&member.name) {
+        RemovalReason::ScaleIn
+    } else {
+        RemovalReason::Operator
+    };
+    Removal { member: member.id, cause, reason }
 }
 
 /// A corrupt member is rebuilt only if a majority of the voters is alive and not corrupt.
@@ -131,14 +141,18 @@ fn is_gone(now: &ClusterView, member: &MemberView) -> bool {
 /// voters go first and the leader last; ties go to the highest ordinal. If the names are unknown and a voter is
 /// unresponsive, none is picked until that voter is back or counts as dead.
 fn surplus(now: &ClusterView) -> Option<&MemberView> {
+    if !has_surplus(now) {
+        return None;
+    }
     let knows_names = now.platform.desired_names.is_some();
     let eligible = voters(now).filter(|member| !knows_names || now.platform.excludes(&member.name));
     let chosen = eligible.max_by_key(|member| {
         let ordinal = (member.name.len(), &member.name);
         (member.liveness != Liveness::Alive, member.id != now.leader, ordinal)
     })?;
-    let is_certain = chosen.liveness == Liveness::Alive
-        || now.seems_dead(chosen)
-        || (knows_names && !chosen.name.is_empty());
-    (has_surplus(now) && is_certain).then_some(chosen)
+    let is_excluded_by_name = knows_names && !chosen.name.is_empty();
+    if is_excluded_by_name || chosen.liveness == Liveness::Alive || now.seems_dead(chosen) {
+        return Some(chosen);
+    }
+    None
 }

@@ -118,33 +118,54 @@ fn joining_member(facts: &StepInputs<'_>) -> Step {
     let is_late = facts.now_s >= operation.deadline_s;
     if holds(membership, member) {
         let is_late = is_late || facts.join_failure == Some(JoinFailure::Stalled);
-        return match votes(membership, member) {
-            true if facts.has_caught_up => Step::Close,
-            false if facts.has_caught_up => Step::Promote(member),
-            _ if facts.join_failure == Some(JoinFailure::Silent) => Step::RollBack(member),
-            // The member is alive but slow, and the quorum may need its vote.
-            true if is_late && facts.is_responsive => Step::Close,
-            // Wait until the voter responds or times out: nothing else removes a voter that never starts.
-            true => Step::CatchUp,
-            false if is_late => Step::RollBack(member),
-            false if !raises_majority(membership) => Step::Promote(member),
-            _ => Step::CatchUp,
-        };
+        if votes(membership, member) {
+            return joining_voter(facts, is_late);
+        }
+        return joining_learner(facts, is_late);
     }
     if is_late {
         return Step::Close;
     }
-    match operation.replaces {
-        Some(old) if holds(membership, old) => remove_from_membership(facts, old),
-        _ => Step::Add(
-            member,
-            Peer {
-                peer_urls: operation.peer_urls.clone(),
-                becomes_voter: true,
-                incarnation: operation.incarnation,
-            },
-        ),
+    if let Some(old) = operation.replaces
+        && holds(membership, old)
+    {
+        return remove_from_membership(facts, old);
     }
+    let peer = Peer {
+        peer_urls: operation.peer_urls.clone(),
+        becomes_voter: true,
+        incarnation: operation.incarnation,
+    };
+    Step::Add(member, peer)
+}
+
+fn joining_voter(facts: &StepInputs<'_>, is_late: bool) -> Step {
+    if facts.has_caught_up {
+        return Step::Close;
+    }
+    if facts.join_failure == Some(JoinFailure::Silent) {
+        return Step::RollBack(facts.operation.member);
+    }
+    // The member is alive but slow, and the quorum may need its vote.
+    if is_late && facts.is_responsive {
+        return Step::Close;
+    }
+    // Wait until the voter responds or times out: nothing else removes a voter that never starts.
+    Step::CatchUp
+}
+
+fn joining_learner(facts: &StepInputs<'_>, is_late: bool) -> Step {
+    let member = facts.operation.member;
+    if facts.has_caught_up {
+        return Step::Promote(member);
+    }
+    if is_late || facts.join_failure == Some(JoinFailure::Silent) {
+        return Step::RollBack(member);
+    }
+    if !raises_majority(facts.membership) {
+        return Step::Promote(member);
+    }
+    Step::CatchUp
 }
 
 /// Removes `member` if that is still safe; otherwise aborts the operation before it has changed anything.

@@ -50,7 +50,9 @@ pub(crate) async fn follow_removals(shared: Arc<Shared>) {
     let local = &shared.local;
     let mut has_pruned = false;
     loop {
-        has_pruned = has_pruned || prune_archives(&shared);
+        if !has_pruned {
+            has_pruned = prune_archives(&shared);
+        }
         local.machine.membership_applied.notified().await;
         for (member, _) in local.data_dir.pins() {
             if local.machine.is_removed(member.0)

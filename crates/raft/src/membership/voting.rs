@@ -89,12 +89,14 @@ impl Controller {
     /// Picks the learner to promote: the first that has caught up. If one more voter does not increase the quorum
     /// size, any of them qualifies, preferably a live one.
     pub(crate) fn next_voter(&self, joining_members: &[u64]) -> Option<u64> {
-        let ready = joining_members.iter().copied().find(|id| self.has_caught_up(*id));
-        let any = || {
-            let is_there = |id: &u64| self.liveness_of(*id) == Liveness::Alive;
-            joining_members.iter().copied().max_by_key(is_there)
-        };
-        ready.or_else(|| if raises_majority(&self.shared.membership()) { None } else { any() })
+        let candidates = || joining_members.iter().copied();
+        if let Some(ready) = candidates().find(|id| self.has_caught_up(*id)) {
+            return Some(ready);
+        }
+        if raises_majority(&self.shared.membership()) {
+            return None;
+        }
+        candidates().max_by_key(|id| self.liveness_of(*id) == Liveness::Alive)
     }
 
     /// Whether a member has the log up to the newest membership change. A member that was added as a voter and is

@@ -52,7 +52,7 @@ impl CatchUpTracker {
             let new =
                 LastProgress { follower, changed: now, is_given_up: false, is_starved: false };
             let seen = self.0.entry(follower.member).or_insert(new);
-            let snapshot_index = |follower: Follower| follower.snapshot.map(|it| it.index);
+            let snapshot_index = |follower: Follower| follower.snapshot.map(|sent| sent.index);
             seen.is_given_up &= snapshot_index(seen.follower) == snapshot_index(follower);
             seen.is_given_up &= seen.follower.matched == follower.matched;
             if std::mem::replace(&mut seen.follower, follower) != follower {

@@ -149,7 +149,9 @@ fn no_sequence_of_removals_loses_quorum_or_leaves_two_vacancies() {
         let has_quorum = |now: &ClusterView| {
             voters(now).filter(|it| it.liveness == Liveness::Alive).count() > now.members.len() / 2
         };
-        while let Some((member, _)) = first(&now).filter(|_| has_quorum(&now)) {
+        while let Some((member, _)) = first(&now)
+            && has_quorum(&now)
+        {
             now.members.retain(|other| other.id != member);
             assert!(has_quorum(&now) && now.members.len() + 1 >= size, "{states} {size} {ids:?}");
             removed += 1;
