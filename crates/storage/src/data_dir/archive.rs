@@ -126,12 +126,16 @@ impl DataDir {
             let peers = member.join(Note::Peers.file());
             peers.try_exists().map_err(|error| DataDirError::io("reading", &peers, &error))
         };
-        let is_replaced = match self.identity() {
-            Some(identity) if identity.cluster_id != successor_cluster.cluster => true,
-            Some(_) => has_data(&self.path.join(MEMBER))?,
-            None => false,
-        };
-        Ok((!is_replaced && has_data(&newest)?).then_some(newest))
+        if let Some(identity) = self.identity() {
+            let is_of_other_cluster = identity.cluster_id != successor_cluster.cluster;
+            if is_of_other_cluster || has_data(&self.path.join(MEMBER))? {
+                return Ok(None);
+            }
+        }
+        if !has_data(&newest)? {
+            return Ok(None);
+        }
+        Ok(Some(newest))
     }
 
     /// Makes `archive` the member again and gives the directory up. A member that is there becomes the oldest
@@ -163,22 +167,19 @@ impl DataDir {
     /// # Errors
     /// When the directory or the newest archive cannot be read.
     pub fn past(&self) -> Result<Option<PriorMembership>, DataDirError> {
-        match self.archives()?.pop() {
-            Some(newest) => {
-                let cluster = match identity_in(&newest) {
-                    Ok(identity) => identity.map(|identity| identity.cluster_id),
-                    // Only the existence of the archive matters.
-                    Err(DataDirError::Damaged { .. } | DataDirError::Newer { .. }) => None,
-                    Err(error) => return Err(error),
-                };
-                Ok(Some(PriorMembership { cluster }))
-            }
-            None => {
-                let has_claimed =
-                    claim::read(&self.path.join(MEMBER), IncarnationPurpose::Claim)?.is_some();
-                Ok(has_claimed.then_some(PriorMembership { cluster: None }))
-            }
+        if let Some(newest) = self.archives()?.pop() {
+            let cluster = match identity_in(&newest) {
+                Ok(identity) => identity.map(|identity| identity.cluster_id),
+                // Only the existence of the archive matters.
+                Err(DataDirError::Damaged { .. } | DataDirError::Newer { .. }) => None,
+                Err(error) => return Err(error),
+            };
+            return Ok(Some(PriorMembership { cluster }));
         }
+        if claim::read(&self.path.join(MEMBER), IncarnationPurpose::Claim)?.is_some() {
+            return Ok(Some(PriorMembership { cluster: None }));
+        }
+        Ok(None)
     }
 
     /// Deletes all archives but [`ARCHIVES_KEPT`], and all members that a recovery has replaced but the newest. The
@@ -192,7 +193,8 @@ impl DataDir {
         let surplus = archives.len().saturating_sub(ARCHIVES_KEPT);
         archives.pop();
         if let Some(identity) = self.identity() {
-            archives.sort_by_cached_key(|it| !is_redundant(it, identity.cluster_id));
+            let may_be_only_copy = |archive: &PathBuf| !is_redundant(archive, identity.cluster_id);
+            archives.sort_by_cached_key(may_be_only_copy);
         }
         for archive in &archives[..surplus] {
             layout::remove(&self.path, &name_of(archive))?;

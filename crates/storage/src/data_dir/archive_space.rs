@@ -29,8 +29,8 @@ impl DataDir {
         let members = self.archives()?.into_iter().chain([self.path.join(MEMBER)]);
         let disk = layout::database_disk(&self.path);
         let sizes: Vec<u64> = members
-            .filter(|it| is_redundant(it, cluster))
-            .map(|it| data_bytes(&self.path, &it, &disk))
+            .filter(|member| is_redundant(member, cluster))
+            .map(|member| data_bytes(&self.path, &member, &disk))
             .collect();
         Ok(DiskSpace {
             free_bytes: free_bytes(&disk),
@@ -52,7 +52,7 @@ impl DataDir {
     ) -> Result<u64, DataDirError> {
         let (archives, disk) = (listed(path)?, layout::database_disk(path));
         let mut deleted = 0;
-        for archive in archives.iter().filter(|it| is_redundant(it, cluster)) {
+        for archive in archives.iter().filter(|archive| is_redundant(archive, cluster)) {
             if free_bytes(&disk) >= wanted_bytes {
                 break;
             }
@@ -66,7 +66,8 @@ impl DataDir {
 /// Whether a quorum of `cluster` has every acknowledged write of this member. A member of a cluster before a
 /// recovery may hold writes that nobody else has, and so may one whose disk was rolled back or whose history forked.
 pub(super) fn is_redundant(member: &Path, cluster: u64) -> bool {
-    let is_ours = matches!(identity_in(member), Ok(Some(it)) if it.cluster_id == cluster);
+    let is_ours =
+        matches!(identity_in(member), Ok(Some(identity)) if identity.cluster_id == cluster);
     let lacks = |record: BootRecord| matches!(member.join(record.file()).try_exists(), Ok(false));
     is_ours && lacks(BootRecord::RolledBack) && lacks(BootRecord::Forked)
 }
@@ -76,9 +77,10 @@ pub(super) fn is_redundant(member: &Path, cluster: u64) -> bool {
 fn data_bytes(path: &Path, member: &Path, disk: &Path) -> u64 {
     let device = |path: &Path| fs::metadata(path).ok().map(|found| found.dev());
     let folders = layout::PARTS.map(|name| member.join(name));
-    let here =
-        folders.iter().filter(|it| !log_location::is_dedicated(it) && device(it) == device(disk));
-    let own = here.filter(|it| member == path.join(MEMBER) || !layout::is_live(path, it));
+    let here = folders
+        .iter()
+        .filter(|folder| !log_location::is_dedicated(folder) && device(folder) == device(disk));
+    let own = here.filter(|folder| member == path.join(MEMBER) || !layout::is_live(path, folder));
     let entries = own.flat_map(fs::read_dir).flatten().flatten();
     let files = entries.filter_map(|entry| entry.metadata().ok()).filter(fs::Metadata::is_file);
     files.map(|file| file.len()).sum()

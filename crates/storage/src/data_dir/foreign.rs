@@ -53,7 +53,7 @@ pub(super) fn check(path: &Path) -> Result<(), DataDirError> {
         );
     }
     let has_files = |part: &str| {
-        switch::movable(&member.join(part)).map(|it| it.iter().any(|it| it != SCRATCH))
+        switch::movable(&member.join(part)).map(|names| names.iter().any(|name| name != SCRATCH))
     };
     if has_files(LOG)? || has_files(DATABASE)? {
         return foreign(
@@ -166,7 +166,7 @@ impl DataSearch<'_> {
 /// A WAL segment, an entry of a directory `wal`, or a member's subdirectory of `--wal-dir`.
 fn is_log(path: &Path, name: &str) -> bool {
     name.ends_with(".wal")
-        || path.parent().is_some_and(|it| it.ends_with(LOG))
+        || path.parent().is_some_and(|parent| parent.ends_with(LOG))
         || log_location::is_log_folder(name)
 }
 
@@ -179,7 +179,7 @@ fn is_data_file(path: &Path, level: usize) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     MEMBER_FILES.contains(&&*name)
         || DATA_SUFFIXES.iter().any(|suffix| name.ends_with(suffix))
-        || (level > 1 && path.parent().is_some_and(|it| it.ends_with(LOG) || it.ends_with(DATABASE)))
+        || (level > 1 && path.parent().is_some_and(|parent| parent.ends_with(LOG) || parent.ends_with(DATABASE)))
         || (name.starts_with("state-") && name.ends_with(".db"))
         // The member list of a v2 proxy: etcd would start there as a proxy again.
         || path.ends_with("proxy/cluster")

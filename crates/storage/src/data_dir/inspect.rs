@@ -27,21 +27,25 @@ impl DataDir {
             return Ok(None);
         }
         let found = Self::open_as_found(path.to_owned())?;
-        let log = found.log_directory();
-        match (dedicated, found.identity()) {
-            (Some(root), Some(identity)) if log_location::is_unused(&log, &identity) => {
-                check_is_writable(root)?;
-            }
-            (Some(root), Some(identity)) if fs::symlink_metadata(&log).is_ok() => {
-                log_location::settle(&log, root, &identity)?;
-            }
-            (Some(root), None) if log.exists() => {
-                return Err(DataDirError::LogElsewhere { is: log, wanted: root.to_owned() });
-            }
-            (Some(root), _) => check_is_writable(root)?,
-            (None, _) => {}
+        if let Some(root) = dedicated {
+            found.check_log_root(root)?;
         }
         Ok(Some(found))
+    }
+
+    /// Checks that the raft log is below `root`, or can be created there.
+    fn check_log_root(&self, root: &Path) -> Result<(), DataDirError> {
+        let log = self.log_directory();
+        let Some(identity) = self.identity() else {
+            if log.exists() {
+                return Err(DataDirError::LogElsewhere { is: log, wanted: root.to_owned() });
+            }
+            return check_is_writable(root);
+        };
+        if log_location::is_unused(&log, &identity) || fs::symlink_metadata(&log).is_err() {
+            return check_is_writable(root);
+        }
+        log_location::settle(&log, root, &identity)
     }
 }
 
@@ -51,11 +55,14 @@ impl DataDir {
     /// # Errors
     /// Those of [`DataDir::open_log`].
     pub fn check_log(&self) -> Result<(), DataDirError> {
-        match self.identity().is_some_and(|identity| identity.has_log) {
-            true if self.has_lost_log_disk() => Err(self.missing_log_disk()),
-            true => Ok(Log::check(self.log_directory())?),
-            false => Ok(()),
+        let has_log = self.identity().is_some_and(|identity| identity.has_log);
+        if !has_log {
+            return Ok(());
         }
+        if self.has_lost_log_disk() {
+            return Err(self.missing_log_disk());
+        }
+        Ok(Log::check(self.log_directory())?)
     }
 }
 

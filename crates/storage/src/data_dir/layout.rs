@@ -44,7 +44,8 @@ pub(super) fn is_fixed(directory: &Path) -> bool {
     !log_location::is_dedicated(directory)
         && (directory.is_symlink()
             || mounts::is_mount(directory)
-            || foreign::names(directory).is_ok_and(|names| names.iter().any(|it| is_inactive(it))))
+            || foreign::names(directory)
+                .is_ok_and(|names| names.iter().any(|name| is_inactive(name))))
 }
 
 /// Whether `member` can be renamed with all its data.
@@ -74,7 +75,7 @@ pub(super) fn member_directory(path: &Path, name: &str) -> PathBuf {
 /// The database directory, or its nearest ancestor that exists.
 pub(super) fn database_disk(path: &Path) -> PathBuf {
     let database = path.join(MEMBER).join(DATABASE);
-    database.ancestors().find(|it| it.exists()).unwrap_or(path).to_owned()
+    database.ancestors().find(|ancestor| ancestor.exists()).unwrap_or(path).to_owned()
 }
 
 /// Durably creates the member directory of `name`, and those of its `parts` that are fixed in `member`. Can be
@@ -126,12 +127,12 @@ pub(super) fn link(path: &Path, target: &Path, at: &Path) -> Result<(), DataDirE
 /// Whether `directory` is, contains or links to a directory of the current member. Earlier releases archived an
 /// operator's links by renaming them, and the operator may have made the same links again.
 pub(super) fn is_live(path: &Path, directory: &Path) -> bool {
-    let inode = |it: &Path| fs::metadata(it).ok().map(|found| (found.dev(), found.ino()));
+    let inode = |file: &Path| fs::metadata(file).ok().map(|found| (found.dev(), found.ino()));
     let Some(wanted) = inode(directory) else { return false };
     let member = path.join(MEMBER);
     [member.join(DATABASE), member.join(LOG), member].into_iter().any(|live| {
         let live = live.canonicalize().unwrap_or(live);
-        live.ancestors().any(|it| inode(it) == Some(wanted))
+        live.ancestors().any(|ancestor| inode(ancestor) == Some(wanted))
     })
 }
 

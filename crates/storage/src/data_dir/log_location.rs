@@ -31,7 +31,9 @@ pub(super) fn unless_default<'a>(path: &Path, dedicated: Option<&'a Path>) -> Op
 /// `path` with the symlinks resolved in the part that exists.
 fn resolved(path: &Path) -> PathBuf {
     let path = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
-    let resolve = |it: &Path| Some(it.canonicalize().ok()?.join(path.strip_prefix(it).ok()?));
+    let resolve = |ancestor: &Path| {
+        Some(ancestor.canonicalize().ok()?.join(path.strip_prefix(ancestor).ok()?))
+    };
     path.ancestors().find_map(resolve).unwrap_or_else(|| path.clone())
 }
 
@@ -97,7 +99,10 @@ pub(super) fn delete(link: &Path, identity: &Identity) -> Result<(), DataDirErro
     let place = target(link)?;
     // Delete only a directory that this member created: a symlink made by someone else may point anywhere.
     let is_ours = place.file_name().is_some_and(|name| *name == *identity.incarnation.to_string());
-    match if is_ours { fs::remove_dir_all(&place) } else { Ok(()) } {
+    if !is_ours {
+        return Ok(());
+    }
+    match fs::remove_dir_all(&place) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => {
             Err(DataDirError::io("deleting", &place, &error))
         }

@@ -314,7 +314,8 @@ impl DataDir {
 
     /// Whether the member's raft log was on a disk of its own, which is now empty or not mounted.
     pub fn has_lost_log_disk(&self) -> bool {
-        self.identity().is_some_and(|it| it.has_log) && log_location::is_lost(&self.log_directory())
+        self.identity().is_some_and(|identity| identity.has_log)
+            && log_location::is_lost(&self.log_directory())
     }
 
     fn missing_log_disk(&self) -> DataDirError {
@@ -328,12 +329,13 @@ impl DataDir {
     /// If the database is behind the purged position, because it was lost or restored from an older copy.
     pub fn check_agreement(&self, log: &LogState, backend: &Backend) -> Result<(), DataDirError> {
         let held = backend.position();
-        match log.purged.filter(|purged| held.is_none_or(|held| held.index < purged.index)) {
-            None => Ok(()),
-            Some(purged) => {
-                Err(DataDirError::DatabaseBehind { path: self.database_directory(), purged, held })
-            }
+        if let Some(purged) = log.purged
+            && held.is_none_or(|held| held.index < purged.index)
+        {
+            let path = self.database_directory();
+            return Err(DataDirError::DatabaseBehind { path, purged, held });
         }
+        Ok(())
     }
 
     /// Checks a peer's incarnation. The first one seen is pinned durably before this returns, and any other is

@@ -35,7 +35,7 @@ fn lock_file(data_dir: &Path) -> PathBuf {
 }
 
 fn is_marked(path: &Path) -> bool {
-    let modified = fs::metadata(path).and_then(|it| it.modified());
+    let modified = fs::metadata(path).and_then(|metadata| metadata.modified());
     modified.is_ok_and(|time| time == UNIX_EPOCH)
 }
 

@@ -197,13 +197,16 @@ impl DataDir {
     pub(super) fn prune_replaced(&self) -> Result<(), DataDirError> {
         let mut times_s = self.replaced_at()?;
         times_s.pop();
-        times_s.iter().try_for_each(|it| layout::remove(&self.path, &format!("{KEPT_PREFIX}{it}")))
+        times_s
+            .iter()
+            .try_for_each(|time_s| layout::remove(&self.path, &format!("{KEPT_PREFIX}{time_s}")))
     }
 
     /// The times in the names of the replaced members, oldest first.
     fn replaced_at(&self) -> Result<Vec<u64>, DataDirError> {
         let names = [foreign::names(&self.path)?, foreign::names(&self.path.join(MEMBER))?];
-        let mut times_s: Vec<u64> = names.iter().flatten().filter_map(|it| kept_at(it)).collect();
+        let mut times_s: Vec<u64> =
+            names.iter().flatten().filter_map(|name| kept_at(name)).collect();
         times_s.sort_unstable();
         // If `member` is a link, the data directory has a link to each archive in it.
         times_s.dedup();

@@ -54,12 +54,10 @@ impl StagedDir {
         }
         check_may_stage(path)?;
         let is_left = |name: &String| !is_no_data(path, name, EMPTY_LEVELS_MAX);
-        match foreign::names(path)?.into_iter().find(is_left) {
-            Some(name) => {
-                foreign(format!("is not empty ({name:?} is in it); choose an empty directory"))
-            }
-            None => Ok(()),
+        if let Some(name) = foreign::names(path)?.into_iter().find(is_left) {
+            return foreign(format!("is not empty ({name:?} is in it); choose an empty directory"));
         }
+        Ok(())
     }
 
     /// Starts building a data directory, removing any leftovers of an interrupted attempt.
@@ -160,7 +158,7 @@ impl StagedDir {
         }
         // The data directory itself may be new.
         let parent =
-            std::path::absolute(&self.path).ok().and_then(|it| it.parent().map(Path::to_owned));
+            std::path::absolute(&self.path).ok().and_then(|path| path.parent().map(Path::to_owned));
         parent.map_or(Ok(()), |parent| sealed::sync_directory(&parent))
     }
 
@@ -220,7 +218,8 @@ fn check_may_stage(path: &Path) -> Result<(), DataDirError> {
 /// Whether the entry `name` of `directory` is a leftover, or a directory with nothing but leftovers.
 fn is_no_data(directory: &Path, name: &str, levels: usize) -> bool {
     let path = directory.join(name);
-    let is_empty = |names: Vec<String>| names.iter().all(|it| is_no_data(&path, it, levels - 1));
+    let is_empty =
+        |names: Vec<String>| names.iter().all(|entry| is_no_data(&path, entry, levels - 1));
     foreign::is_harmless(name)
         || [UNFINISHED, LOCK, mounts::LIST].contains(&name)
         || name.strip_suffix(sealed::UNFINISHED_SUFFIX) == Some(switch::JOURNAL)

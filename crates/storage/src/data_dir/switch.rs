@@ -91,14 +91,13 @@ impl Switch {
     fn check(&self, path: &Path) -> Result<(), DataDirError> {
         let member = path.join(MEMBER);
         let refuse = |what: String| Err(DataDirError::Foreign { path: path.to_owned(), what });
-        match &self.archive {
-            Some(name) if foreign::is_there(&layout::locate(path, name))? => {
-                return refuse(format!("already has an archive {name}; move that archive away"));
-            }
-            None if !is_vacant(&member)? => {
-                return refuse("has a member already; choose an empty directory".to_owned());
-            }
-            _ => {}
+        if let Some(name) = &self.archive
+            && foreign::is_there(&layout::locate(path, name))?
+        {
+            return refuse(format!("already has an archive {name}; move that archive away"));
+        }
+        if self.archive.is_none() && !is_vacant(&member)? {
+            return refuse("has a member already; choose an empty directory".to_owned());
         }
         let Some(name) = &self.install else { return Ok(()) };
         let incoming = layout::member_directory(path, name);
@@ -162,9 +161,11 @@ fn read(path: &Path) -> Result<Option<Switch>, DataDirError> {
     let Some(text) = sealed::read(&journal)? else { return Ok(None) };
     // With a disk missing, the entries on that disk would look as if they had been moved.
     mounts::check(path)?;
-    let step = |prefix: &str| text.lines().find_map(|it| it.strip_prefix(prefix).map(String::from));
+    let step =
+        |prefix: &str| text.lines().find_map(|line| line.strip_prefix(prefix).map(String::from));
     let switch = Switch { archive: step(ARCHIVE), install: step(INSTALL) };
-    let is_known = switch.archive.iter().chain(&switch.install).all(|it| layout::is_inactive(it));
+    let is_known =
+        switch.archive.iter().chain(&switch.install).all(|name| layout::is_inactive(name));
     if is_known && text.starts_with(TITLE) {
         Ok(Some(switch))
     } else {
@@ -175,13 +176,15 @@ fn read(path: &Path) -> Result<Option<Switch>, DataDirError> {
 /// As [`Switch::resume`], with `member/lock` held.
 fn finish(path: &Path) -> Result<Option<Switch>, DataDirError> {
     let Some(switch) = read(path)? else { return Ok(None) };
-    match &switch.archive {
-        Some(name) if !switch.is_committed(path)? => {
-            remove_empty_archive(path, name)?;
-            remove_journal(path).map(|()| None)
-        }
-        _ => switch.move_entries(path).map(|()| Some(switch.clone())),
+    if let Some(name) = &switch.archive
+        && !switch.is_committed(path)?
+    {
+        remove_empty_archive(path, name)?;
+        remove_journal(path)?;
+        return Ok(None);
     }
+    switch.move_entries(path)?;
+    Ok(Some(switch))
 }
 
 /// Not recursive, so that no data is deleted whatever has happened since the crash.
