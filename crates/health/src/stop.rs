@@ -58,12 +58,14 @@ pub fn may_stop<M: Clone>(own: VoterState, others: &[(M, VoterState)]) -> StopVe
         return StopVerdict::Interrupts;
     }
     let faulty = others.iter().find(|(_, state)| *state != VoterState::Serving);
-    match faulty.cloned() {
-        None if serving >= quorum => StopVerdict::Safe,
-        None => StopVerdict::Interrupts,
-        Some((member, state)) if serving >= quorum => StopVerdict::OtherFault(member, state),
-        Some((member, state)) => StopVerdict::LosesQuorum(member, state),
+    let keeps_quorum = serving >= quorum;
+    let Some((member, state)) = faulty.cloned() else {
+        return if keeps_quorum { StopVerdict::Safe } else { StopVerdict::Interrupts };
+    };
+    if keeps_quorum {
+        return StopVerdict::OtherFault(member, state);
     }
+    StopVerdict::LosesQuorum(member, state)
 }
 
 #[cfg(test)]

@@ -88,12 +88,13 @@ pub async fn plan_recovery(lifecycle: &Arc<Lifecycle>) -> Result<PlanResponse, A
         RecoveryVerdict::RecoverOn(id) => member.id == id,
         _ => false,
     });
-    let may_lose = newest.and_then(|(_, it)| it.last_entry()).map(|last| PossibleLoss {
-        after_index: last.index,
-        after_revision: (verdict == RecoveryVerdict::RecoverHere)
-            .then(|| member.store.current_revision()),
-        held_by: plan.unaccounted().map(MemberName::of).collect(),
-    });
+    let may_lose =
+        newest.and_then(|(_, condition)| condition.last_entry()).map(|last| PossibleLoss {
+            after_index: last.index,
+            after_revision: (verdict == RecoveryVerdict::RecoverHere)
+                .then(|| member.store.current_revision()),
+            held_by: plan.unaccounted().map(MemberName::of).collect(),
+        });
     let (verdict, advice) = explain(&plan);
     Ok(PlanResponse {
         verdict,
@@ -101,7 +102,7 @@ pub async fn plan_recovery(lifecycle: &Arc<Lifecycle>) -> Result<PlanResponse, A
         cluster_id: hex(plan.cluster),
         member_id: hex(plan.own.0),
         recover_on: newest.map(|(member, _)| MemberName::of(member)),
-        members: plan.members.iter().map(|(member, it)| report(member, it)).collect(),
+        members: plan.members.iter().map(|(member, condition)| report(member, condition)).collect(),
         may_lose,
         confirmation: plan.confirmation(),
     })
@@ -144,13 +145,15 @@ pub async fn recover(
 
 /// The verdict as a code for programs and as a line for the operator.
 fn explain(plan: &RecoveryPlan) -> (&'static str, String) {
-    let members: Vec<MemberInfo> = plan.members.iter().map(|(it, _)| it.clone()).collect();
+    let members: Vec<MemberInfo> = plan.members.iter().map(|(member, _)| member.clone()).collect();
     let name = |id: MemberId| name_of(&members, id);
     let confirm =
         || format!("quorate admin recover --confirm {}", plan.confirmation().unwrap_or_default());
     let is_rolled_back = |id| {
         let mut all = plan.members.iter();
-        all.any(|(member, it)| member.id == id && matches!(it, MemberCondition::RolledBack(_)))
+        all.any(|(member, condition)| {
+            member.id == id && matches!(condition, MemberCondition::RolledBack(_))
+        })
     };
     match plan.verdict() {
         RecoveryVerdict::RecoverHere => {

@@ -111,7 +111,7 @@ impl Backups for BackupStore {
         let inputs = (owner.clone(), list.iter().map(timeline_of).collect());
         let known = self.last_choice.lock().clone().filter(|(known, _)| *known == inputs);
         // Without backups a choice downloads nothing, and depends on objects that the list does not show.
-        let known = known.filter(|_| !list.is_empty());
+        let known = if list.is_empty() { None } else { known };
         let choice = known.map_or_else(|| self.choose(owner), |(_, choice)| Ok(choice))?;
         *self.last_choice.lock() = Some((inputs, choice.clone()));
         let Some(timeline) = choice.timeline()? else { return Ok(None) };

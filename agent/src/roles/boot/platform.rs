@@ -95,7 +95,7 @@ impl Platform {
             witness: witness(boot.witness.as_ref(), token.as_ref(), api)?,
             founds_by_workload: !boot.has_initial_cluster && config.discovery.is_none(),
             size: boot.cluster_size,
-            service: deis::service_url(&variables).filter(|_| is_deis),
+            service: if is_deis { deis::service_url(&variables) } else { None },
             learned: Mutex::default(),
             facts: watch::Sender::default(),
             own,
@@ -166,7 +166,10 @@ impl Platform {
             );
             return None;
         };
-        is_scaled_in.then(|| deadline.saturating_duration_since(Instant::now()))
+        if !is_scaled_in {
+            return None;
+        }
+        Some(deadline.saturating_duration_since(Instant::now()))
     }
 
     /// The caller bounds the time.
@@ -258,7 +261,7 @@ impl Platform {
         let (size, members) = (token.size().await?, registration::registered(token).await?);
         self.learn(|learned| {
             // A StatefulSet may have grown since: the token's size must not stand in for its own.
-            learned.token_size = Some(size).filter(|_| self.workload.is_none());
+            learned.token_size = if self.workload.is_none() { Some(size) } else { None };
             learned.registered = members;
         });
         Ok(())

@@ -52,8 +52,9 @@ struct InitialCluster {
 impl InitialCluster {
     fn of(config: &Config) -> Self {
         let members = config.initial_members.iter();
-        let members: Vec<_> =
-            members.map(|it| (it.name.clone(), settings::texts(&it.peer_urls))).collect();
+        let members: Vec<_> = members
+            .map(|member| (member.name.clone(), settings::texts(&member.peer_urls)))
+            .collect();
         let others = members.iter().filter(|(name, _)| *name != config.name);
         Self {
             seeds: others.flat_map(|(_, urls)| urls.clone()).collect(),
@@ -120,7 +121,7 @@ impl Boot {
                 .filter(|at| !(boot.is_restore_from_optional && is_missing_directory(at)))
                 .map(|at| Arc::new(BackupStore::new(at, &self.config)) as Arc<dyn Backups>),
             restore: None,
-            recovers_after: boot.recovers_after.filter(|_| !boot.is_paused),
+            recovers_after: if boot.is_paused { None } else { boot.recovers_after },
             is_outdated: self.is_outdated.clone(),
         });
     }

@@ -90,7 +90,10 @@ async fn check_sockets(config: &Config, is_running: bool) -> anyhow::Result<Vec<
             continue;
         }
         // With --socket-reuse-port this process would be given connections of the running member.
-        for url in here.iter().filter(|_| !urls.reuse_port) {
+        if urls.reuse_port {
+            continue;
+        }
+        for url in &here {
             let bound = bind::open(purpose, std::slice::from_ref(url), urls).await;
             bound.map(drop).or_else(|error| unless_in_use(error, is_running))?;
         }

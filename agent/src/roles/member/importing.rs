@@ -62,7 +62,8 @@ pub fn describe_pending_import(config: &Config) -> anyhow::Result<Option<String>
     }
     let found = find(config)?;
     Ok(found.map(|found| {
-        let warnings: String = found.warnings().iter().map(|it| format!("; {it}")).collect();
+        let warnings: String =
+            found.warnings().iter().map(|warning| format!("; {warning}")).collect();
         format!("{data_dir} contains {found}: the next start imports it{warnings}")
     }))
 }

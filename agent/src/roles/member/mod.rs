@@ -78,16 +78,16 @@ pub fn run(config: Config) -> ExitCode {
     restarting(&config, || {
         let outcome = run_logged(config.clone(), None);
         let complete = outcome.as_ref().err().and_then(|error| error.downcast_ref());
-        match complete.filter(|_| config.falls_back_to_proxy) {
-            Some(CompleteCluster { place, seeds, .. }) => {
-                tracing::warn!(
-                    cluster = place,
-                    "the cluster already has all its initial members; falling back to proxy mode"
-                );
-                proxy::http::run_logged(&config, Some(seeds.clone()))
-            }
-            None => outcome,
+        if config.falls_back_to_proxy
+            && let Some(CompleteCluster { place, seeds, .. }) = complete
+        {
+            tracing::warn!(
+                cluster = place,
+                "the cluster already has all its initial members; falling back to proxy mode"
+            );
+            return proxy::http::run_logged(&config, Some(seeds.clone()));
         }
+        outcome
     })
 }
 
@@ -150,7 +150,7 @@ async fn run_with_admin_socket(
         None => None,
     };
     let _attending: JoinSet<()> =
-        supervisor.iter().map(|it| it.run_alongside(lifecycle.clone())).collect();
+        supervisor.iter().map(|supervisor| supervisor.run_alongside(lifecycle.clone())).collect();
     let serving = serve_and_leave(config, &lifecycle, leave_requests, supervisor);
     let outcome = systemd::with_status_updates(lifecycle.stages(), serving).await;
     if let Some(admin) = admin {
@@ -232,7 +232,8 @@ async fn refuse(
     lifecycle: &Arc<Lifecycle>,
     mut signals: Signals,
 ) -> anyhow::Result<()> {
-    if let Some(restart) = config.join.as_ref().and(Restart::after_start(&error, config.boot.is_on))
+    if config.join.is_some()
+        && let Some(restart) = Restart::after_start(&error, config.boot.is_on)
     {
         return Err(restart.into());
     }
@@ -240,21 +241,24 @@ async fn refuse(
     // A restart by the supervisor cannot fix a wrong data directory or a missing disk, so only the first such start exits.
     let is_wrong_directory = error.downcast_ref().is_some_and(StartError::is_wrong_directory);
     let lacks_disk = DataDir::lacks_disk(&config.data_dir);
-    let is_repeated =
-        || (is_wrong_directory || lacks_disk) && DataDir::note_refusal(&config.data_dir);
-    if config.boot.is_on && (!config.boot.exits_on_refusal || is_repeated()) {
-        tracing::error!("{error:#}");
-        let advice = error.downcast_ref().map_or(Advice::Investigate, StartError::advice);
-        lifecycle.waits().advise("refused", advice, format!("{error:#}"));
-        let _probes = Probes::reopen(config, lifecycle).await;
-        tokio::select! {
-            _ = signals.next() => {}
-            () = wait_for_disks(&config.data_dir), if lacks_disk => {
-                return Err(Restart::after_mount().into());
-            }
+    if !config.boot.is_on {
+        return Err(error);
+    }
+    if config.boot.exits_on_refusal {
+        let is_repeated =
+            (is_wrong_directory || lacks_disk) && DataDir::note_refusal(&config.data_dir);
+        if !is_repeated {
+            return Err(error);
         }
     }
-    Err(error)
+    tracing::error!("{error:#}");
+    let advice = error.downcast_ref().map_or(Advice::Investigate, StartError::advice);
+    lifecycle.waits().advise("refused", advice, format!("{error:#}"));
+    let _probes = Probes::reopen(config, lifecycle).await;
+    tokio::select! {
+        _ = signals.next() => Err(error),
+        () = wait_for_disks(&config.data_dir), if lacks_disk => Err(Restart::after_mount().into()),
+    }
 }
 
 async fn wait_for_disks(data_dir: &Path) {
@@ -265,7 +269,9 @@ async fn wait_for_disks(data_dir: &Path) {
 
 /// Handles a fatal stop. State is not flushed, because it cannot be trusted; the raft log has every write.
 fn end_with(reason: &StopReason, config: &Config) -> anyhow::Result<()> {
-    if let Some(restart) = config.join.as_ref().and(Restart::after_end(reason, config.boot.is_on)) {
+    if config.join.is_some()
+        && let Some(restart) = Restart::after_end(reason, config.boot.is_on)
+    {
         return Err(restart.into());
     }
     match reason {

@@ -49,7 +49,10 @@ impl Probes {
             (StartupProbeService(lifecycle.clone()), Arc::new(ConnectionThreads::start(0)?));
         let acceptor = Acceptor::new(service, bind::http2(config), stopped, threads);
         let mut probes = Self { stop, acceptors: JoinSet::new() };
-        for (port, listener) in listeners.iter().filter(|_| config.join.is_some()) {
+        if config.join.is_none() {
+            return Ok(probes);
+        }
+        for (port, listener) in listeners {
             let (Port::Metrics, Listening::Tcp(socket)) = (port, &listener.socket) else {
                 continue;
             };
@@ -63,7 +66,10 @@ impl Probes {
 
     /// Reopens the sockets after the member has stopped; `None` if they cannot be opened.
     pub async fn reopen(config: &Config, lifecycle: &Arc<Lifecycle>) -> Option<Self> {
-        for _ in (0..REOPEN_TRIES_MAX).filter(|_| config.boot.is_on) {
+        if !config.boot.is_on {
+            return None;
+        }
+        for _ in 0..REOPEN_TRIES_MAX {
             if let Ok(sockets) = Sockets::open(config).await {
                 return Self::on(&sockets.clients, config, lifecycle).ok();
             }

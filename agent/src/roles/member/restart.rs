@@ -30,22 +30,30 @@ impl Restart {
     pub fn after_start(error: &anyhow::Error, is_boot: bool) -> Option<Self> {
         let error: &StartError = error.downcast_ref()?;
         let is_final = matches!(error, StartError::Refused { .. });
-        let is_finding = error.fault() == Some(StartFault::Corrupt) && !is_final;
-        let is_due = is_finding || (is_boot && matches!(error, StartError::Removed));
-        is_due.then(|| Self { reason: error.to_string(), is_finding })
+        if error.fault() == Some(StartFault::Corrupt) && !is_final {
+            return Some(Self { reason: error.to_string(), is_finding: true });
+        }
+        if is_boot && matches!(error, StartError::Removed) {
+            return Some(Self { reason: error.to_string(), is_finding: false });
+        }
+        None
     }
 
     /// The restart for a fatal stop, if one would help. Without `boot`, the service manager restarts a
     /// removed member.
     pub fn after_end(reason: &StopReason, is_boot: bool) -> Option<Self> {
-        let (is_due, is_finding) = match reason {
-            StopReason::QuorumLost | StopReason::Corrupt(_) => (true, true),
-            StopReason::Removed | StopReason::Superseded | StopReason::RolledBack => {
-                (is_boot, false)
+        match reason {
+            StopReason::QuorumLost | StopReason::Corrupt(_) => {
+                Some(Self { reason: reason.to_string(), is_finding: true })
             }
-            StopReason::Failed(_) => (false, false),
-        };
-        is_due.then(|| Self { reason: reason.to_string(), is_finding })
+            StopReason::Removed | StopReason::Superseded | StopReason::RolledBack => {
+                if !is_boot {
+                    return None;
+                }
+                Some(Self { reason: reason.to_string(), is_finding: false })
+            }
+            StopReason::Failed(_) => None,
+        }
     }
 
     /// After a recovery through the admin socket, whether it succeeded or not.

@@ -76,7 +76,8 @@ fn parse(text: &str) -> (Vec<String>, Option<String>) {
     for (number, line) in (1..).zip(text.lines()) {
         let line = line.split('#').next().unwrap_or_default();
         let words = line.split([',', ';']).flat_map(str::split_whitespace);
-        for word in words.map(|word| word.trim_matches(['"', '\''])).filter(|it| !it.is_empty()) {
+        for word in words.map(|word| word.trim_matches(['"', '\''])).filter(|word| !word.is_empty())
+        {
             match Url::parse(word) {
                 Ok(url) => urls.push(url.as_str().to_owned()),
                 Err(reason) => complaint = complaint.or(Some(format!("line {number}: {reason}"))),

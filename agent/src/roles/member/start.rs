@@ -204,7 +204,9 @@ fn spawn_background_tasks(tasks: &mut JoinSet<()>, member: &Arc<Member>, config:
     tasks.spawn_boxed(disk_full::run(member.clone()));
     tasks.spawn_boxed(v2_expiry::run(member.clone()));
     tasks.spawn_boxed(cluster_version::run_monitor(member.clone(), config.downgrade_check));
-    if let Some(password) = config.auth.root_password.clone().filter(|it| it.is_followed) {
+    if let Some(password) =
+        config.auth.root_password.clone().filter(|password| password.is_followed)
+    {
         tasks.spawn_boxed(crate::background::root_password::run(member.clone(), password));
     }
 }
@@ -312,7 +314,8 @@ impl Running {
 
     /// Waits until the member cannot go on and says why.
     pub async fn fatal(&self) -> StopReason {
-        let reason = self.fatal.clone().wait_for(Option::is_some).await.map(|it| it.clone());
+        let reason =
+            self.fatal.clone().wait_for(Option::is_some).await.map(|reason| reason.clone());
         let ended = || StopReason::Failed("the consensus layer has stopped".to_owned());
         reason.ok().flatten().unwrap_or_else(ended)
     }
