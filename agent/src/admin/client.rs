@@ -105,7 +105,9 @@ async fn ask(command: &Command) -> Result<(StatusCode, String), RequestError> {
     let file = file.map_err(RequestError::File)?;
     let response = send(command, stream).await.map_err(incomplete)?;
     let (status, body) = (response.status(), response.into_body());
-    if let Some(file) = file.filter(|_| status.is_success()) {
+    if let Some(file) = file
+        && status.is_success()
+    {
         return Ok((status, file.fill(body).await.map_err(RequestError::File)?));
     }
     let body = http1::read_body(body, RESPONSE_BYTES_MAX).await;

@@ -38,9 +38,12 @@ pub async fn run_takeover(member: Arc<Member>, checkpoints: Option<CheckpointSet
                 // Whatever earlier leaders committed has been applied: their leases count.
                 take_over(&member, current.term, checkpoints);
             }
-            match checkpoints.filter(|_| current.is_self) {
-                Some(settings) => write_checkpoints(&member, current.term, settings).await,
-                None => std::future::pending().await,
+            if current.is_self
+                && let Some(settings) = checkpoints
+            {
+                write_checkpoints(&member, current.term, settings).await
+            } else {
+                std::future::pending().await
             }
         };
         tokio::select! {

@@ -28,7 +28,8 @@ pub async fn run(member: Arc<Member>) {
     let mut is_failing = false;
     loop {
         let leads = leadership.borrow_and_update().is_self;
-        let next = member.store.read(|store| store.v2().next_expiry()).filter(|_| leads);
+        let next_expiry = member.store.read(|store| store.v2().next_expiry());
+        let next = if leads { next_expiry } else { None };
         if next.is_some_and(|end| end <= now()) {
             let pause = match expire(&member).await {
                 Ok(()) => {

@@ -37,7 +37,7 @@ fn section(title: &str, command: &Command) -> String {
 
 fn row(flag: &Arg) -> String {
     let value = flag.get_value_names().and_then(|names| names.first());
-    let value = value.filter(|_| flag.get_action().takes_values());
+    let value = if flag.get_action().takes_values() { value } else { None };
     let default = match flag.get_default_values().first().and_then(|value| value.to_str()) {
         None | Some("") => String::new(),
         Some(text) => format!("`{text}`"),

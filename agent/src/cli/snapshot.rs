@@ -47,8 +47,10 @@ pub(super) fn parse(args: &[String]) -> Result<Request, ConfigError> {
     // etcdutl takes flags before the subcommand too, so a later word may be the subcommand.
     let parsed = parse_with_verb_at(args, 0).or_else(|error| {
         let has_leading_flag = error.kind() == ErrorKind::UnknownArgument;
-        let mut later = (1..args.len()).filter(|_| has_leading_flag);
-        later.find_map(|place| parse_with_verb_at(args, place).ok()).ok_or(error)
+        if !has_leading_flag {
+            return Err(error);
+        }
+        (1..args.len()).find_map(|place| parse_with_verb_at(args, place).ok()).ok_or(error)
     });
     match parsed {
         Ok(line) => Ok(Request::Snapshot(Box::new(line.verb))),

@@ -196,13 +196,15 @@ impl Config {
 
     /// An empty value means localhost, as in etcd. A member with seeds would announce that as its new address.
     fn check_empty_advertised(&self) -> Result<(), ConfigError> {
-        match self.boot.empty_advertised.filter(|_| self.join.is_some()) {
-            None => Ok(()),
-            Some(flag) => Err(ConfigError::Rule(format!(
+        if self.join.is_some()
+            && let Some(flag) = self.boot.empty_advertised
+        {
+            return Err(ConfigError::Rule(format!(
                 "--{flag} is empty, so this member would announce localhost to its cluster; set \
                  the flag to this member's URLs"
-            ))),
+            )));
         }
+        Ok(())
     }
 
     fn needs_witness(&self) -> bool {

@@ -160,10 +160,11 @@ fn urls(get: &FlagReader<'_>) -> Result<Urls, ConfigError> {
     let advertise_peer = get.reachable("initial-advertise-peer-urls", &ANY)?;
     let sets_local_address = get.bool("experimental-set-member-localaddr")?;
     Ok(Urls {
-        peer_local_address: advertise_peer
-            .iter()
-            .find_map(Url::source_address)
-            .filter(|_| sets_local_address),
+        peer_local_address: if sets_local_address {
+            advertise_peer.iter().find_map(Url::source_address)
+        } else {
+            None
+        },
         listen_peer: get.listen("listen-peer-urls")?,
         listen_client: get.listen("listen-client-urls")?,
         listen_client_http: get.listen("listen-client-http-urls")?,

@@ -54,7 +54,7 @@ mod tests {
     #[test]
     fn lines_over_the_rate_limit_are_counted_and_reported_in_the_next_second() {
         let limiter = Limiter::default();
-        let admitted = (0..100).filter(|_| limiter.admit_at(5).is_some()).count() as u64;
+        let admitted = (0..100).filter_map(|_| limiter.admit_at(5)).count() as u64;
         assert_eq!(admitted, LINES_PER_SECOND_MAX);
         assert_eq!(limiter.admit_at(6), Some(100 - LINES_PER_SECOND_MAX));
         assert_eq!(limiter.admit_at(6), Some(0));

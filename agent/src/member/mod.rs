@@ -276,12 +276,16 @@ impl Member {
 
     /// Records the result of [`Self::disk_has_space`], and logs a change.
     pub fn note_disk_space(&self, has_space: bool) {
-        match self.node.restrict(Restriction::DiskFull, !has_space) {
-            false => {}
-            true if has_space => tracing::info!("disk space is available again"),
-            true => tracing::error!(
+        let has_changed = self.node.restrict(Restriction::DiskFull, !has_space);
+        if !has_changed {
+            return;
+        }
+        if has_space {
+            tracing::info!("disk space is available again");
+        } else {
+            tracing::error!(
                 "the disk is full: this member refuses writes; free disk space or enlarge the disk"
-            ),
+            );
         }
     }
 

@@ -27,7 +27,9 @@ impl SnapshotTransfer {
         let mut all = Vec::new();
         for PeerStats { peer, snapshots_sent, snapshots_received, .. } in member.node.peer_stats() {
             for (direction, stats) in [("to", snapshots_sent), ("from", snapshots_received)] {
-                if let Some(progress) = stats.newest.filter(|_| stats.under_way > 0) {
+                if let Some(progress) = stats.newest
+                    && stats.under_way > 0
+                {
                     let TransferProgress { index, bytes, bytes_expected, is_installing } = progress;
                     let peer = name_of(&members, peer);
                     all.push(Self { peer, direction, index, bytes, bytes_expected, is_installing });

@@ -86,8 +86,10 @@ impl WebClient {
                 let host = authority.rsplit_once('@').map_or(authority, |(_, host)| host);
                 format!("{host}: {error}")
             })?;
-            let location = page.headers.get(LOCATION).filter(|_| page.status.is_redirection());
-            let Some(location) = location else { return Ok(page) };
+            if !page.status.is_redirection() {
+                return Ok(page);
+            }
+            let Some(location) = page.headers.get(LOCATION) else { return Ok(page) };
             url = redirect_target(&url, location.as_bytes()).ok_or_else(|| {
                 format!("{url} redirects to {location:?}, which is not a valid URL")
             })?;

@@ -35,7 +35,8 @@ pub fn https_config(bundle: Option<&Path>, skip_verify: bool) -> Result<ClientCo
     }
     crate::check_system_ca_file()?;
     trusted.extend(rustls_native_certs::load_native_certs().certs.into_iter().filter(is_usable));
-    let trust = Some(Trust::from_der(trusted).map_err(Error::Options)?).filter(|_| !skip_verify);
+    let trust = Trust::from_der(trusted).map_err(Error::Options)?;
+    let trust = if skip_verify { None } else { Some(trust) };
     let policy = Policy::default();
     let verifier = Verifier::new(trust, Revoked::default(), &policy, true)?;
     let builder = ClientConfig::builder_with_provider(policy.provider())

@@ -123,7 +123,9 @@ fn choose(
 ) -> Result<Vec<Block>, String> {
     let (wanted, others): (Vec<_>, Vec<_>) = blocks.into_iter().partition(is_wanted);
     let misplaced = others.iter().find(|block| !may_stand_beside(block));
-    if let Some(other) = misplaced.or(others.first()).filter(|_| wanted.is_empty()) {
+    if let Some(other) = misplaced.or(others.first())
+        && wanted.is_empty()
+    {
         let Block { label: found, line, .. } = other;
         return Err(format!(
             "no {what} found: the file needs a BEGIN {label} block, but line {line} begins {found}{}",

@@ -104,7 +104,8 @@ mod tests {
     #[test]
     fn repeated_rejections_of_one_client_do_not_hide_others() {
         let (refusals, now) = (RejectionLog::default(), Instant::now());
-        let told = (0..100).filter(|_| refusals.should_log(refusal(1), now)).count();
+        let verdicts = (0..100).map(|_| refusals.should_log(refusal(1), now));
+        let told = verdicts.filter(|is_logged| *is_logged).count();
         assert_eq!(told, 1);
         assert!(refusals.should_log(refusal(2), now));
         assert_eq!(refusals.suppressed(now + PERIOD), Some(99));

@@ -302,7 +302,7 @@ impl Handshake {
             self.door.count_refused();
             return None;
         }
-        let peer = peer.filter(|_| self.names_users);
+        let peer = if self.names_users { peer } else { None };
         let name = peer.map(|peer| peer.common_name.unwrap_or_default());
         let connection = Connection { common_name: name.map(Arc::from), is_secure, address };
         Some(DetectedConnection { protocol, stream, connection })

@@ -60,10 +60,10 @@ pub async fn compact(
     let outcome = kv::compact_to(&member, CompactionRequest { revision, physical }).await;
     let was_compacted =
         !is_given && matches!(&outcome, Err(failure) if *failure == Error::Compacted.into());
-    match was_compacted {
-        true if physical => member.applied.removed_up_to(revision).await,
-        true => {}
-        false => drop(outcome?),
+    if !was_compacted {
+        outcome?;
+    } else if physical {
+        member.applied.removed_up_to(revision).await;
     }
     Ok(CompactResponse { revision, was_compacted })
 }

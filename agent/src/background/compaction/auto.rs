@@ -78,7 +78,8 @@ pub async fn run(member: Arc<Member>, mode: AutoCompaction) {
             (member.store.current_revision(), member.store.compact_revision());
         // etcd samples the revision immediately and compacts only after the first interval.
         let target = policy.look(now_ms(), current, compacted);
-        if let Some(revision) = target.filter(|_| member.node.status().is_leader)
+        if let Some(revision) = target
+            && member.node.status().is_leader
             && compact(&member, revision).await
         {
             policy.compacted(now_ms());
@@ -95,7 +96,9 @@ async fn compact_on_nospace(member: &Member, policy: &Policy, now_ms: impl Fn() 
     while alarms.wait_for(|_| member.applied.is_out_of_space()).await.is_ok() {
         let store = &member.store;
         let target = policy.allows(now_ms(), store.current_revision(), store.compact_revision());
-        if let Some(revision) = target.filter(|_| member.node.status().is_leader) {
+        if let Some(revision) = target
+            && member.node.status().is_leader
+        {
             compact(member, revision).await;
         }
         tokio::time::sleep(CHECK_INTERVAL_WHEN_FULL).await;

@@ -86,7 +86,9 @@ mod tests {
             while self.now_ms < end {
                 let minute = self.now_ms / MINUTE_MS;
                 let target = self.periodic.sample(self.now_ms, revision(minute), self.compacted);
-                if let Some(target) = target.filter(|_| leads) {
+                if let Some(target) = target
+                    && leads
+                {
                     self.periodic.compacted(self.now_ms);
                     self.compacted = target;
                     self.done.push((minute, target));

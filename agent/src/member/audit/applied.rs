@@ -78,7 +78,11 @@ impl WriteTrail {
     /// The effects so far, or else the revocation that may have been applied; `None` if there is neither.
     pub(super) fn take(&self, is_outcome_unknown: bool) -> Option<AuditEvent> {
         let applied = self.applied.lock().take();
-        applied.or_else(|| self.planned.lock().take().filter(|_| is_outcome_unknown))
+        if applied.is_some() {
+            return applied;
+        }
+        let planned = self.planned.lock().take();
+        if is_outcome_unknown { planned } else { None }
     }
 }
 

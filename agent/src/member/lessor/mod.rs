@@ -232,7 +232,7 @@ impl Lessor {
             ids.clone().map(|id| state.lessor.renew(id, now_ms).unwrap_or_default()).collect();
         self.renewed_total.fetch_add(ttls.len() as u64, Relaxed);
         let is_stale = ids.any(|id| state.lessor.stale_checkpoints().contains(&id));
-        Ok(Renewed { ttls_s: ttls, uncleared_in: state.leads_in.filter(|_| is_stale) })
+        Ok(Renewed { ttls_s: ttls, uncleared_in: if is_stale { state.leads_in } else { None } })
     }
 
     /// Resets the TTL of leases from [`take_expired`](Self::take_expired) instead of revoking them.
@@ -291,7 +291,10 @@ impl Lessor {
     pub fn take_expired(&self, max: usize) -> Option<(u64, Vec<LeaseId>)> {
         let now_ms = self.now_ms();
         let mut state = self.state.lock();
-        let term = state.leads_in.filter(|_| !state.is_paused)?;
+        if state.is_paused {
+            return None;
+        }
+        let term = state.leads_in?;
         let expired = state.lessor.expired(now_ms, max);
         if expired.is_empty() {
             state.look_ahead(now_ms);
@@ -307,7 +310,7 @@ impl Lessor {
             let changed = self.changed.notified();
             let deadline_ms = {
                 let state = self.state.lock();
-                state.leads_in.and(state.wake_ms).filter(|_| !state.is_paused)
+                if state.leads_in.is_some() && !state.is_paused { state.wake_ms } else { None }
             };
             let Some(deadline_ms) = deadline_ms else {
                 changed.await;

@@ -84,7 +84,8 @@ impl<'a> RequestContext<'a> {
     /// Begins a v3 call, by gRPC or through the JSON gateway.
     pub fn of_call(member: &'a Member, method: Method, caller: &Caller<'_>) -> Self {
         // Only gRPC clients report their version.
-        let version = caller.headers.get(&VERSION_HEADER).filter(|_| caller.entry == Entry::Grpc);
+        let version =
+            if caller.entry == Entry::Grpc { caller.headers.get(&VERSION_HEADER) } else { None };
         member.metrics.client_versions.request(method.kind(), version.map(HeaderValue::as_bytes));
         member.metrics.grpc.begin(method);
         let api = match (method, caller.entry) {

@@ -111,7 +111,9 @@ impl Replay {
         if self.kept_bytes > KEPT_BYTES_MAX {
             self.kept = None;
         }
-        if let Some(kept) = self.kept.as_mut().filter(|_| !chunk.is_empty()) {
+        if let Some(kept) = self.kept.as_mut()
+            && !chunk.is_empty()
+        {
             self.kept_bytes += chunk.len();
             kept.push(chunk.clone());
         }

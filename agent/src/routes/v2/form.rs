@@ -73,10 +73,11 @@ impl Form {
 
 /// A body without a type is passed over, as one of another type.
 fn has_form(method: &Method, headers: &HeaderMap) -> Result<bool, String> {
-    let kind = headers.get(CONTENT_TYPE).map(|kind| String::from_utf8_lossy(kind.as_bytes()));
-    let Some(kind) = kind.filter(|_| [Method::PUT, Method::POST].contains(method)) else {
+    if ![Method::PUT, Method::POST].contains(method) {
         return Ok(false);
-    };
+    }
+    let Some(kind) = headers.get(CONTENT_TYPE) else { return Ok(false) };
+    let kind = String::from_utf8_lossy(kind.as_bytes());
     let word = kind.split(';').next().unwrap_or_default().trim();
     if word.is_empty() && !kind.is_empty() {
         return Err("mime: no media type".to_owned());

@@ -22,10 +22,10 @@ pub fn of(connection: &Connection, headers: &HeaderMap) -> BasicLogin {
     let read = || {
         let text = header.to_str().ok()?;
         let (kind, rest) = text.split_at_checked(BASIC.len())?;
-        let bytes = BASE64_STANDARD
-            .decode(rest.trim())
-            .ok()
-            .filter(|_| kind.eq_ignore_ascii_case(BASIC))?;
+        if !kind.eq_ignore_ascii_case(BASIC) {
+            return None;
+        }
+        let bytes = BASE64_STANDARD.decode(rest.trim()).ok()?;
         let text = String::from_utf8(bytes).ok()?;
         let (name, password) = text.split_once(':')?;
         Some(BasicLogin::User(name.to_owned(), Password::new(password.to_owned())))

@@ -73,13 +73,16 @@ impl Parameters {
     }
 
     fn check_refresh(&self) -> Result<(), Error> {
-        match (self.refresh, self.value.as_str(), self.ttl_s) {
-            (true, "", None) => Err(wrong(ErrorCode::TtlRequiredOnRefresh, "No TTL value set")),
-            (true, value, _) if !value.is_empty() => {
-                Err(wrong(ErrorCode::ValueOnRefresh, "A value was provided on a refresh"))
-            }
-            _ => Ok(()),
+        if !self.refresh {
+            return Ok(());
         }
+        if !self.value.is_empty() {
+            return Err(wrong(ErrorCode::ValueOnRefresh, "A value was provided on a refresh"));
+        }
+        if self.ttl_s.is_none() {
+            return Err(wrong(ErrorCode::TtlRequiredOnRefresh, "No TTL value set"));
+        }
+        Ok(())
     }
 
     /// Makes a PUT create-only, regardless of `prevExist`.
@@ -129,7 +132,7 @@ pub fn wrong(code: ErrorCode, cause: &str) -> Error {
 fn number(form: &Form, name: &str, code: ErrorCode) -> Result<Option<u64>, Error> {
     let Some(text) = form.get(name) else { return Ok(None) };
     // Go takes digits alone, Rust a sign too.
-    let number = text.parse::<u64>().ok().filter(|_| !text.starts_with('+'));
+    let number = if text.starts_with('+') { None } else { text.parse::<u64>().ok() };
     number.map(Some).ok_or_else(|| wrong(code, &format!("invalid value for \"{name}\"")))
 }
 

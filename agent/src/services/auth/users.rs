@@ -126,7 +126,7 @@ pub async fn change_password(
     } else {
         tracing::info!(user = name, "changed the password of a user");
     }
-    let has_effect = has_effect.filter(|_| wants_effect);
+    let has_effect = if wants_effect { has_effect } else { None };
     Ok(Frame::encode(&PasswordChangeResponse { header, has_effect }))
 }
 

@@ -53,7 +53,7 @@ async fn record(member: &Member, access: &Access, report: &BackupReport) -> Resu
 
 fn details(member: &Member, access: &Access) -> Details {
     let is_root = access.ask(member, |store, who| store.auth().check_admin(who)).is_ok();
-    let token = member.cluster_token.as_ref().filter(|_| is_root);
+    let token = if is_root { member.cluster_token.as_ref() } else { None };
     let token_sha256 = token.map(|token| digest(&SHA256, token.as_bytes()).as_ref().to_vec());
     Details {
         last_backup: member.backup_report(),

@@ -27,7 +27,8 @@ pub(in crate::services) async fn v2_root(
     let password = (!query.user.is_empty())
         .then(|| BasicLogin::User(query.user.clone(), Password::new(query.password.clone())));
     // A gateway connection may carry requests of many users.
-    let name = caller.connection.common_name.clone().filter(|_| caller.entry != Entry::Gateway);
+    let name =
+        if caller.entry == Entry::Gateway { None } else { caller.connection.common_name.clone() };
     let is_backup = |name: &str| member.authenticator.is_backup_certificate(name);
     let name = name.map(|name| if is_backup(&name) { store::ROOT.into() } else { name });
     for login in [name.map(BasicLogin::Certificate), password].into_iter().flatten() {

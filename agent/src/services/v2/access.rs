@@ -157,10 +157,15 @@ impl Principal {
                     .filter_map(|name| Role::find(member, name))
                     .collect()
             }
-            _ => Role::find(member, GUEST)
-                .filter(|_| auth::admits_guests(member))
-                .into_iter()
-                .collect(),
+            _ => {
+                if let Some(guest) = Role::find(member, GUEST)
+                    && auth::admits_guests(member)
+                {
+                    vec![guest]
+                } else {
+                    Vec::new()
+                }
+            }
         };
         roles.retain(|role| {
             role.permissions.kv.read.as_ref().is_some_and(|patterns| !patterns.is_empty())

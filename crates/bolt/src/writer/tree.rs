@@ -51,7 +51,9 @@ impl Tree {
         }
         for level in 0..DEPTH_MAX {
             let is_top = level + 1 == self.branches.len();
-            if let Some(root) = self.branches[level].only_child().filter(|_| is_top) {
+            if let Some(root) = self.branches[level].only_child()
+                && is_top
+            {
                 return Ok(root);
             }
             let branch = std::mem::take(&mut self.branches[level]);

@@ -101,7 +101,8 @@ async fn monitor_peer(shared: Arc<Shared>, id: u64) -> u64 {
 
 fn note_applied(shared: &Shared, id: u64, applied: u64, lags: &mut LagTracker) {
     let is_voter = shared.membership().voter_ids().any(|voter| voter == id);
-    let lag = lags.lag(applied).filter(|_| is_voter);
+    let measured = lags.lag(applied);
+    let lag = if is_voter { measured } else { None };
     shared.peer_progress.record(id, applied, lag);
     if shared.leadership.borrow().is_self {
         lags.log(id, lag.unwrap_or_default(), Instant::now());

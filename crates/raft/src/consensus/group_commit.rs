@@ -123,7 +123,9 @@ impl GroupCommitTask {
             let revoking = revocations.track(&command);
             let counted = (number == size).then(|| InFlightGuard::new(self.in_raft.clone(), size));
             let responder = ProposalResponder::new(move |result: ClientWriteResult<TypeConfig>| {
-                if let Some(group) = counted.filter(|_| result.is_ok()) {
+                if let Some(group) = counted
+                    && result.is_ok()
+                {
                     group.committed();
                 }
                 drop(revoking);

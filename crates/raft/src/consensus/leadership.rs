@@ -53,7 +53,7 @@ impl LeaderTenure {
     }
 
     fn since(&self, now: Instant) -> Option<Instant> {
-        self.since.filter(|_| self.next_look.is_none_or(|by| now < by))
+        if self.next_look.is_none_or(|by| now < by) { self.since } else { None }
     }
 }
 
@@ -172,7 +172,7 @@ pub(crate) async fn observe(shared: Arc<Shared>, leadership: watch::Sender<Leade
             let contact_left = shared.leader_contact_left(is_self);
             let current = Leadership {
                 // A single voter always has a quorum, even if a learner never connects.
-                leader: leader.filter(|_| is_only_voter || contact_left.is_some()),
+                leader: if is_only_voter || contact_left.is_some() { leader } else { None },
                 // openraft reports term 0 until its core has started.
                 term: now.vote.leader_id().term.max(leadership.borrow().term),
                 is_self,

@@ -26,7 +26,10 @@ impl SuspensionDetector {
                 wall_clock.duration_since(expected).unwrap_or_else(|behind| behind.duration())
                     <= DRIFT_MAX
             });
-        *self.noticed_at.insert(self.noticed_at.filter(|_| is_continuous).unwrap_or(now))
+        if !is_continuous {
+            self.noticed_at = Some(now);
+        }
+        *self.noticed_at.get_or_insert(now)
     }
 }
 

@@ -159,7 +159,7 @@ impl LogHistory {
 
     /// The term of the entry at `index`, if that entry is known and committed.
     pub(crate) fn committed_term_at(&self, index: u64) -> Option<u64> {
-        self.term_at(index).filter(|_| Some(index) <= self.committed_index)
+        if Some(index) <= self.committed_index { self.term_at(index) } else { None }
     }
 
     fn term_at(&self, index: u64) -> Option<u64> {
@@ -200,7 +200,10 @@ impl LogHistory {
     /// Fills the gaps that snapshots have left from the history of the leader, which must not contradict this one.
     /// Otherwise a cluster would forget its past as its members are replaced.
     pub(crate) fn fill_from(&mut self, leader: &Self) {
-        let Some(committed) = self.committed().filter(|_| leader.includes(self)) else { return };
+        let Some(committed) = self.committed() else { return };
+        if !leader.includes(self) {
+            return;
+        }
         let is_final = |span: &TermSpan| {
             span.term < committed.term || matches!(span.start, TermStart::Command { .. })
         };

@@ -46,7 +46,9 @@ pub(crate) fn scan_history(log: &Log, checkpoint: LogHistory) -> Result<LogHisto
 /// First and last index of each term between `first` and `last`, newest first; found by binary search.
 fn terms(log: &Log, first: u64, last: LogPosition) -> Result<Vec<(u64, u64)>, LogError> {
     let (mut terms, mut next) = (Vec::new(), Some(last));
-    while let Some(end) = next.filter(|_| terms.len() < TERMS_MAX) {
+    while let Some(end) = next
+        && terms.len() < TERMS_MAX
+    {
         let (mut low, mut high) = (first, end.index);
         while low < high {
             let middle = low + (high - low) / 2;

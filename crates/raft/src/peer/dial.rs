@@ -87,7 +87,10 @@ impl Dialer {
     }
 
     fn platform_address(&self, address: &PeerAddress) -> Option<SocketAddr> {
-        let (host, port) = address.authority.rsplit_once(':').filter(|_| !address.is_file)?;
+        if address.is_file {
+            return None;
+        }
+        let (host, port) = address.authority.rsplit_once(':')?;
         let ip = *self.platform.as_ref()?.borrow().addresses.get(host)?;
         Some(SocketAddr::new(ip, port.parse().ok()?))
     }
@@ -112,11 +115,12 @@ impl Dialer {
     }
 
     async fn connect_by_name(&self, address: &PeerAddress) -> io::Result<Socket> {
-        match self.resolver.get().filter(|_| !address.is_file) {
-            Some(resolver) => {
-                socket::connect_from(self.local, resolver.resolve(&address.authority).await?).await
-            }
-            None => socket::connect(address, self.local).await,
+        if !address.is_file
+            && let Some(resolver) = self.resolver.get()
+        {
+            socket::connect_from(self.local, resolver.resolve(&address.authority).await?).await
+        } else {
+            socket::connect(address, self.local).await
         }
     }
 

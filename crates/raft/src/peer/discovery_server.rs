@@ -180,12 +180,13 @@ impl DiscoveryServer {
             }),
             lineage: Lineage::default(),
         };
-        let answer = match (presence.filter(|_| asked.payload.ends_with(TAG)), initial_member) {
-            (Some((cluster, presence)), _) => presence.before(&found(cluster)),
-            (None, Some(initial_member)) => found(initial_member.cluster).to_bytes(),
-            (None, None) => {
-                return Err(io::Error::other("this member is not bootstrapping a cluster"));
-            }
+        let wants_presence = asked.payload.ends_with(TAG);
+        let answer = if wants_presence && let Some((cluster, presence)) = presence {
+            presence.before(&found(cluster))
+        } else if let Some(initial_member) = initial_member {
+            found(initial_member.cluster).to_bytes()
+        } else {
+            return Err(io::Error::other("this member is not bootstrapping a cluster"));
         };
         frame::write(&mut stream, &Frame::new(Kind::Reply, asked.number, answer)).await
     }

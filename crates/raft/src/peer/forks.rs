@@ -92,7 +92,11 @@ impl ForkStatus {
         }
         // A fenced member needs proof of agreement: a leader that has forgotten the forked terms would overwrite
         // its data with a snapshot.
-        self.fenced_at.filter(|_| !history.includes(own) && !own.includes(history))
+        let fenced_at = self.fenced_at?;
+        if history.includes(own) || own.includes(history) {
+            return None;
+        }
+        Some(fenced_at)
     }
 
     fn record(&mut self, role: QuorumRole, peer: MemberId, peer_leads: bool, index: u64) {
@@ -264,7 +268,9 @@ impl LocalMember {
             commits.remove(&peer);
             return Ok(());
         };
-        if let Some(committed) = history.committed().filter(|_| commits.len() < PEERS_MAX) {
+        if let Some(committed) = history.committed()
+            && commits.len() < PEERS_MAX
+        {
             commits.insert(peer, committed.index);
         }
         if *leads {

@@ -46,9 +46,9 @@ impl MachineState {
     /// The compacted revision, if the removal of every compacted row has been queued for the database.
     fn trimmed_at(&self) -> Option<i64> {
         let removals = self.changing.try_lock_for(WAIT_MAX)?;
-        self.store
-            .read(|store| store.is_trimmed().then(|| store.compact_revision()))
-            .filter(|_| removals.is_empty())
+        let trimmed_at =
+            self.store.read(|store| store.is_trimmed().then(|| store.compact_revision()));
+        if removals.is_empty() { trimmed_at } else { None }
     }
 
     /// Commits the earlier deletions, which makes a hold effective. A timeout is not an error.

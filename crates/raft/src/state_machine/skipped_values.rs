@@ -17,11 +17,12 @@ pub(crate) async fn read_skipped_values(machine: Arc<MachineState>) {
     while machine.store.has_skipped_values() {
         let (store, step_began) = (machine.store.clone(), Instant::now());
         let step = host::task::spawn_blocking(move || {
+            let error = store.read_skipped_values().err()?;
             // A read of a database that a snapshot has just replaced says nothing about the new one.
-            store
-                .read_skipped_values()
-                .err()
-                .filter(|_| store.wait_for_replacement().is_ok() && store.has_skipped_values())
+            if store.wait_for_replacement().is_ok() && store.has_skipped_values() {
+                return Some(error);
+            }
+            None
         });
         match step.await {
             // Leave half of the disk's time to the raft log and to clients.

@@ -100,7 +100,7 @@ impl Backend {
         let view = self.0.shared.view.read();
         let found = rows.iter().map(|(revision, ..)| *revision);
         let missing = view.revisions.first_missing(after, through, found);
-        let missing = missing.filter(|_| view.generation.number == generation.number);
+        let missing = if view.generation.number == generation.number { missing } else { None };
         drop(view);
         let Some(missing) = missing else { return Ok(()) };
         let reason = format!("the row of revision {missing} is missing");

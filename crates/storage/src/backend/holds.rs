@@ -209,7 +209,9 @@ impl FrozenVersions {
         mut visit: impl FnMut(Version<'_>) -> rusqlite::Result<bool>,
     ) -> rusqlite::Result<bool> {
         let (mut next, mut goes_on) = (Some(Self::START), true);
-        while let Some(after) = next.filter(|_| goes_on) {
+        while let Some(after) = next
+            && goes_on
+        {
             let mut bytes = 0;
             next = self.step(connection, after, |version| {
                 bytes += version.2.len();

@@ -192,7 +192,12 @@ impl Writer {
         }
         let is_urgent =
             self.shrinking.is_wanted() || self.is_migrating() || self.free_space.is_short();
-        Some(self.vacuum.due_at().filter(|_| !is_urgent).unwrap_or_else(Instant::now))
+        if let Some(due_at) = self.vacuum.due_at()
+            && !is_urgent
+        {
+            return Some(due_at);
+        }
+        Some(Instant::now())
     }
 
     /// Runs one step of migration or vacuuming. Returns true if there may be more.

@@ -384,7 +384,9 @@ impl Spares {
 
     fn note_shortage(&self, is_short: bool) {
         self.state.lock().is_short = is_short;
-        if let Some(on_short) = self.on_short.as_ref().filter(|_| is_short) {
+        if let Some(on_short) = self.on_short.as_ref()
+            && is_short
+        {
             on_short();
         }
     }

@@ -55,10 +55,14 @@ impl StoredLog {
             let span = self.view.span(next).ok_or_else(|| self.without(next))?;
             let before = records.len();
             read::read_span(&span, next, to, &mut bytes_left, &mut records)?;
-            match records.last().filter(|_| records.len() > before) {
-                Some(last) => next = last.position.index + 1,
-                None if bytes_left == 0 => break,
-                None => return Err(self.without(next)),
+            if let Some(last) = records.last()
+                && records.len() > before
+            {
+                next = last.position.index + 1;
+            } else if bytes_left == 0 {
+                break;
+            } else {
+                return Err(self.without(next));
             }
         }
         Ok(records)

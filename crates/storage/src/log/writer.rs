@@ -167,7 +167,9 @@ impl Writer {
             }
             job.finish(self.outcome());
         }
-        if let Some(upto) = purged.filter(|_| self.poison.is_none()) {
+        if let Some(upto) = purged
+            && self.poison.is_none()
+        {
             self.recycle(upto);
         }
     }

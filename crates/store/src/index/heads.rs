@@ -45,8 +45,12 @@ impl Heads {
     /// must then rebuild all heads.
     #[must_use]
     pub fn insert(&mut self, position: usize, key: &[u8]) -> bool {
-        let rest = key.strip_prefix(&*self.prefix).filter(|_| !self.heads.is_empty());
-        rest.map(|rest| self.heads.insert(position, head(rest))).is_some()
+        if self.heads.is_empty() {
+            return false;
+        }
+        let Some(rest) = key.strip_prefix(&*self.prefix) else { return false };
+        self.heads.insert(position, head(rest));
+        true
     }
 }
 

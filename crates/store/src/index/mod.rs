@@ -197,10 +197,13 @@ impl Index {
 fn clip<'a>(leaf: &'a Leaf, bounds: &Bounds) -> Option<&'a [Entry]> {
     let entries = leaf.entries();
     let (Some(first), Some(last)) = (entries.first(), entries.last()) else { return Some(&[]) };
-    let from = match first.key() >= bounds.start.as_ref() {
-        true if bounds.ends_before(first.key()) => return None,
-        true => 0,
-        false => leaf.position(&bounds.start).unwrap_or_else(|position| position),
+    let from = if first.key() >= bounds.start.as_ref() {
+        if bounds.ends_before(first.key()) {
+            return None;
+        }
+        0
+    } else {
+        leaf.position(&bounds.start).unwrap_or_else(|position| position)
     };
     let to = if bounds.ends_before(last.key()) {
         from + entries[from..].partition_point(|entry| !bounds.ends_before(entry.key()))

@@ -110,7 +110,9 @@ impl Event {
             out.extend_from_slice(&[TAG_TYPE, TYPE_DELETE]);
         }
         put_message(TAG_KV, self.record.as_bytes(), out);
-        if let Some(previous) = self.previous_record().filter(|_| with_previous) {
+        if let Some(previous) = self.previous_record()
+            && with_previous
+        {
             put_message(TAG_PREV_KV, previous.as_bytes(), out);
         }
     }
@@ -121,7 +123,7 @@ impl Event {
 
     fn body_len(&self, with_previous: bool) -> usize {
         let kind = if self.kind == RowKind::Delete { 2 } else { 0 };
-        let previous = self.previous_record().filter(|_| with_previous);
+        let previous = if with_previous { self.previous_record() } else { None };
         kind + message_len(self.record.as_bytes())
             + previous.map_or(0, |record| message_len(record.as_bytes()))
     }

@@ -86,7 +86,9 @@ impl<'a> Transaction<'a> {
         let returns_previous = request.prev_kv && collector.is_collecting();
         for key in &keys {
             let previous = self.delete(key);
-            replaced.extend(previous.filter(|_| returns_previous));
+            if returns_previous {
+                replaced.extend(previous);
+            }
         }
         let prev_kvs = collector.previous(replaced, self.history, &self.store.response_budget)?;
         Ok(DeleteRangeResponse {

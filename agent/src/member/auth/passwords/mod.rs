@@ -95,7 +95,10 @@ impl Passwords {
                 (right, password)
             })
             .await?;
-        let Some(hash) = hash.filter(|_| right) else { return Ok(false) };
+        if !right {
+            return Ok(false);
+        }
+        let Some(hash) = hash else { return Ok(false) };
         self.verified.lock().remember(user, hash, &password);
         Ok(true)
     }

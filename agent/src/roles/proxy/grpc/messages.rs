@@ -107,7 +107,10 @@ impl<B: Body<Data: Buf> + Unpin> Messages<B> {
 
     async fn reserve(&mut self, length: usize) -> Result<(), Failure> {
         let is_due = length > LARGE_BYTES && self.arriving.is_none();
-        let Some(budget) = self.budget.filter(|_| is_due) else { return Ok(()) };
+        if !is_due {
+            return Ok(());
+        }
+        let Some(budget) = self.budget else { return Ok(()) };
         let permits = u32::try_from(length).expect("a prefix has 32 bits");
         let Ok(Ok(permit)) = timeout(BUDGET_WAIT_MAX, budget.acquire_many(permits)).await else {
             let text = format!(

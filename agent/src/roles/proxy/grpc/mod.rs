@@ -73,7 +73,7 @@ async fn start(options: Options) -> anyhow::Result<impl Future<Output = ()>> {
     let reloader = watched.map(|sides| Reloader::start(sides, RELOAD_INTERVAL)).transpose()?;
     let clients = listen(&options.listen, server.clone()).await?;
     let scrapers = match &options.metrics {
-        Some(at) => Some(listen(&at.address, server.filter(|_| at.uses_tls)).await?),
+        Some(at) => Some(listen(&at.address, if at.uses_tls { server } else { None }).await?),
         None => None,
     };
     let security = Security::new(options.outgoing.clone());
@@ -194,7 +194,9 @@ impl Proxy {
     ) -> Response<Answer> {
         // Watches check their own requests, and a lease renewal has a fixed size.
         let has_one_request = method.is_some_and(|method| method.kind() != Kind::BidiStream);
-        if let Some(bytes_max) = self.send_bytes_max.filter(|_| has_one_request) {
+        if let Some(bytes_max) = self.send_bytes_max
+            && has_one_request
+        {
             request = match Box::pin(limits::request(request, bytes_max)).await {
                 Ok(request) => request,
                 Err(failure) => return status::failure(failure.code, &failure.text),

@@ -52,7 +52,9 @@ fn files(side: &Side) -> ClientFiles {
 /// requests with its own certificate.
 pub fn check(config: &Config) -> anyhow::Result<()> {
     let has_tls = config.urls.listen_client.iter().any(Url::speaks_tls);
-    if let Some(flag) = config.proxy.client_restriction.filter(|_| !has_tls) {
+    if let Some(flag) = config.proxy.client_restriction
+        && !has_tls
+    {
         bail!(
             "--{flag} has no effect: no URL in --listen-client-urls uses TLS; listen on https:// \
              with --cert-file and --key-file, or remove the flag"
@@ -61,7 +63,9 @@ pub fn check(config: &Config) -> anyhow::Result<()> {
     let client = config.certificates.client.as_ref();
     let has_ca = client.is_some_and(|side| side.trusted_ca.is_some());
     let asks_clients = has_ca || client.is_some_and(|side| side.names_users);
-    if let Some(flag) = config.proxy.client_restriction.filter(|_| !asks_clients) {
+    if let Some(flag) = config.proxy.client_restriction
+        && !asks_clients
+    {
         bail!("--{flag} has no effect: clients need no certificate; add --trusted-ca-file");
     }
     if has_ca && !has_tls {

@@ -32,7 +32,7 @@ impl BasicLogin {
                 let known_as = format!("v2 {name}");
                 let passwords = &member.authenticator.passwords;
                 let is_valid = passwords.verify_password(&known_as, hash, password.clone()).await;
-                user.filter(|_| is_valid == Ok(true))
+                if is_valid == Ok(true) { user } else { None }
             }
         }
     }

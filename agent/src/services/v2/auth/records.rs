@@ -101,14 +101,16 @@ pub async fn enable(member: &Arc<Member>, by: &Principal) -> Result<(), Refusal>
 async fn prepare_guest(member: &Arc<Member>, by: &Principal) -> Result<(), Error> {
     let path = place(&[ROLES, GUEST]);
     let (open, closed) = (Role::with_everything(GUEST), Role::with_nothing(GUEST));
-    match (read::<Role>(member, &path), member.store.auth_is_enabled()) {
-        (None, false) => put(member, by, path, &open, None).await,
-        (None, true) => put(member, by, path, &closed, None).await,
-        (Some((guest, index)), true) if guest == open => {
-            put(member, by, path, &closed, Some(index)).await
-        }
-        (Some(_), _) => Ok(()),
+    let stored = read::<Role>(member, &path);
+    let is_protected = member.store.auth_is_enabled();
+    let Some((guest, index)) = stored else {
+        let role = if is_protected { &closed } else { &open };
+        return put(member, by, path, role, None).await;
+    };
+    if is_protected && guest == open {
+        return put(member, by, path, &closed, Some(index)).await;
     }
+    Ok(())
 }
 
 /// Disables v2 authentication.

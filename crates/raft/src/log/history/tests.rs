@@ -97,7 +97,7 @@ fn members_of_one_history_never_contradict_each_other() {
             let starts_term = index > 0 && random.random_ratio(1, 6);
             term += 2 * u64::from(starts_term);
             let has_command = !starts_term && random.random_ratio(2, 3);
-            log.push((at(term, index), command(index).filter(|_| has_command)));
+            log.push((at(term, index), if has_command { command(index) } else { None }));
             leader.append(at(term, index), log[index as usize].1);
         }
         leader.commit(log[59].0);

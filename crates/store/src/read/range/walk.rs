@@ -31,10 +31,12 @@ impl Walk {
         let rest = Bounds::new(&request.key, &request.range_end);
         let count = store.index.count(&rest, main);
         let limit = u64::try_from(request.limit).ok().filter(|limit| *limit > 0);
-        let rows_left = match request.count_only {
-            true => 0,
-            false if super::is_custom(request) => count,
-            false => limit.map_or(count, |limit| limit.min(count)),
+        let rows_left = if request.count_only {
+            0
+        } else if super::is_custom(request) {
+            count
+        } else {
+            limit.map_or(count, |limit| limit.min(count))
         };
         let more = !request.count_only && rows_left < count;
         Self { rest, main, keys_only: request.keys_only, count, rows_left, more }

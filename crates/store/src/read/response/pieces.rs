@@ -237,7 +237,7 @@ impl ResponsePieces {
         }
         let mut piece = Vec::with_capacity(bytes_left.min(bytes_max as u64) as usize);
         while piece.len() < bytes_max && self.append_next(&mut piece)? {}
-        let left = bytes_left.checked_sub(piece.len() as u64).filter(|_| !piece.is_empty());
+        let left = if piece.is_empty() { None } else { bytes_left.checked_sub(piece.len() as u64) };
         let mismatch = || Error::Internal("etcdserver: row length differs from the index".into());
         self.bytes_left = left.ok_or_else(mismatch)?;
         Ok(Some(piece.into()))

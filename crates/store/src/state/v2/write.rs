@@ -43,10 +43,11 @@ impl Tree {
         if previous.as_ref().is_some_and(Node::is_directory) {
             return Err(self.error(ErrorCode::NotAFile, path.as_str()));
         }
-        let kept = previous.as_ref().and_then(Node::value).filter(|_| new.refresh);
-        let content = match (new.directory, kept) {
-            (true, _) => Content::Directory,
-            (false, kept) => Content::File(kept.unwrap_or(&new.value).clone()),
+        let kept = if new.refresh { previous.as_ref().and_then(Node::value) } else { None };
+        let content = if new.directory {
+            Content::Directory
+        } else {
+            Content::File(kept.unwrap_or(&new.value).clone())
         };
         Ok(self.place(Action::Set, path.clone(), content, previous, new, at))
     }
@@ -75,7 +76,7 @@ impl Tree {
     ) -> Applied {
         let index = self.index().next();
         let mut written = Vec::new();
-        let mut above = path.parent().filter(|_| previous.is_none());
+        let mut above = if previous.is_none() { path.parent() } else { None };
         while let Some(directory) = above.filter(|directory| !self.contains(directory)) {
             above = directory.parent();
             let node = Node { created: index, modified: index, ..Node::ROOT };

@@ -118,7 +118,7 @@ impl WatchHistory for Model {
     }
 
     fn version_at(&self, key: &[u8], at: i64) -> Result<Option<Record>, HistoryError> {
-        let row = self.live(key, at).filter(|_| at >= self.compacted);
+        let row = if at >= self.compacted { self.live(key, at) } else { None };
         Ok(row.map(|row| row.record.clone()))
     }
 

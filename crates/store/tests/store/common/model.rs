@@ -148,7 +148,7 @@ impl Model {
             lease: if request.ignore_lease { old.lease } else { request.lease },
         };
         self.set(&request.key, Some(kv), changed);
-        PutResponse { header: header(main), prev_kv: before.filter(|_| request.prev_kv) }
+        PutResponse { header: header(main), prev_kv: if request.prev_kv { before } else { None } }
     }
 
     fn delete(&mut self, request: &DeleteRangeRequest, changed: &mut bool) -> DeleteRangeResponse {

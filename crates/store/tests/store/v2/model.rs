@@ -111,7 +111,7 @@ impl Model {
             Err((ErrorCode::KeyNotFound, _)) if !new.refresh => None,
             Err(refused) => return Err(refused),
         };
-        let kept = previous.clone().filter(|_| new.refresh).and_then(|item| item.value);
+        let kept = if new.refresh { previous.clone().and_then(|item| item.value) } else { None };
         let value = (!new.directory).then(|| kept.unwrap_or(new.value.to_string()));
         for step in steps(path) {
             let made = Item { value: None, created: index, modified: index, expires: None };

@@ -234,7 +234,9 @@ impl Client {
     async fn answered(&mut self, id: i64, revision: Option<i64>) {
         let Some(asked) = &mut self.asked else { return };
         let was_waited_for = asked.waiting.remove(&id) || id == NO_WATCHER;
-        if let Some(revision) = revision.filter(|_| was_waited_for) {
+        if let Some(revision) = revision
+            && was_waited_for
+        {
             asked.revision = asked.revision.min(revision);
         }
         if !asked.waiting.is_empty() {
