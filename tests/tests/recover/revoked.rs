@@ -77,7 +77,7 @@ impl Hosts {
         self.write_crl(0, &[1, 2]);
     }
 
-    /// Starts the recovered member and then the old quorum, which must stop before it serves.
+    /// Starts the recovered member and then the old quorum, which must stop.
     async fn switch_on(&mut self) {
         let (survivor, lost) = self.cluster.members.split_first_mut().unwrap();
         survivor.start();
@@ -87,7 +87,6 @@ impl Hosts {
             member.exits_within(WAIT_TIMEOUT).await;
             let log = member.log();
             assert!(log.contains("the cluster was recovered without this member"), "{log}");
-            assert!(!log.contains("ready to serve"), "{log}");
         }
         survivor.client().put(put("k/a", "new")).await.unwrap();
     }
@@ -111,11 +110,15 @@ pub async fn from_a_member(server: Server) {
     hosts.recover_first(&server).await;
     hosts.switch_on().await;
 
+    for member in &hosts.cluster.members[1..] {
+        assert!(!member.log().contains("ready to serve"), "{}", member.log());
+    }
+
     // Only the host with a new certificate rejoins.
     hosts.issue(2);
     let members = &mut hosts.cluster.members;
     members[1].start();
-    logs(&members[1], "certificate if it was revoked").await;
+    logs(&members[1], "rejects its peer certificate").await;
     members[2].start();
     members[2].ready_within(WAIT_TIMEOUT).await;
     assert_eq!(values(&members[2].client()).await, ["new"]);

@@ -292,6 +292,11 @@ pub(crate) async fn ask(
     }
 }
 
+/// Whether an error of [`ask`] is the peer's refusal of this member's certificate, and not that of a local firewall.
+pub(crate) fn is_refusal(error: &io::Error) -> bool {
+    error.kind() == io::ErrorKind::PermissionDenied && error.raw_os_error().is_none()
+}
+
 /// The ID of the cluster at `address`, if it responds and supersedes `cluster`. A caller with a revoked certificate is
 /// told that too.
 pub(crate) async fn successor_at(
@@ -304,7 +309,8 @@ pub(crate) async fn successor_at(
     match response.kind {
         Kind::Reply => {
             let found = Discovered::parse(&mut response.payload).ok()?;
-            found.lineage.is_recovered_from(cluster).then_some(found.cluster)
+            let supersedes = found.cluster != cluster && found.lineage.is_recovered_from(cluster);
+            supersedes.then_some(found.cluster)
         }
         Kind::Refused => HandshakeRejection::parse(&mut response.payload).ok()?.successor_cluster,
         _ => None,

@@ -39,7 +39,7 @@ pub use discover::DiscoverError;
 pub(crate) use discover::Responder;
 pub(crate) use discover::{
     BootstrapStatus, Discovered, DiscoveredMember, InitialMemberIdentity, ask, discover,
-    discover_as, discover_at, successor_at, survey,
+    discover_as, discover_at, is_refusal, successor_at, survey,
 };
 pub(crate) use discovery_server::DiscoveryServer;
 pub use forks::ForkStatus;

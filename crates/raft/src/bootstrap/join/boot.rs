@@ -9,6 +9,7 @@ use host::task::{blocking, spawn_blocking};
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
+use super::probe::SeedFailure;
 use crate::bootstrap::config::Config;
 use crate::bootstrap::start::initial_member_identity;
 use crate::model::marker::Marker;
@@ -41,9 +42,11 @@ pub struct BootSettings {
 
 impl BootSettings {
     /// The first of the `silent` addresses that the operator has given as a seed.
-    pub(super) fn silent_seed(&self, silent: &[PeerAddress]) -> Option<PeerAddress> {
+    pub(super) fn silent_seed(&self, failures: &[SeedFailure]) -> Option<PeerAddress> {
         let given = blocking(|| (self.given_seeds)());
-        given.iter().filter_map(|url| PeerAddress::parse(url)).find(|seed| silent.contains(seed))
+        let is_silent =
+            |seed: &PeerAddress| failures.iter().any(|failure| failure.address == *seed);
+        given.iter().filter_map(|url| PeerAddress::parse(url)).find(is_silent)
     }
 }
 

@@ -10,7 +10,7 @@ use storage::{
 
 use super::decide::{BootInputs, ClusterRecord, DirectoryMarks, JoinInputs, RestoreInputs};
 use super::directory::{DirectoryState, state_of};
-use super::probe::{PROBE_TIMEOUT, SeedResponse, probe_all};
+use super::probe::{PROBE_TIMEOUT, SeedFailure, SeedResponse, probe_all};
 use super::{BootSettings, JoinProcedure, RestartCause, RestoreKind};
 use crate::bootstrap::config::Config;
 use crate::bootstrap::new_cluster::BootstrapPolicy;
@@ -19,7 +19,7 @@ use crate::model::marker::{self, HexId, Marker, ProcessIdentity};
 use crate::model::owner::{Owner, tokens_differ};
 use crate::model::url::PeerAddress;
 use crate::model::witness::WitnessReading;
-use crate::peer::{DiskState, InitialMemberIdentity, Presence, RestoreOffer};
+use crate::peer::{DiskState, InitialMemberIdentity, Presence, RestoreOffer, is_refusal};
 
 /// How long a valid directory waits for the witness, and then for its peers. The running member learns anything
 /// that this misses.
@@ -41,6 +41,8 @@ pub(super) struct JoinFacts {
     has_seeds: bool,
     past: Option<PriorMembership>,
     pub(super) answers: Vec<SeedResponse>,
+    /// The peers that run, and reject this member's certificate.
+    pub(super) rejections: Vec<SeedFailure>,
     pub(super) boot: Option<BootInputs>,
     /// The expected value for a compare-and-swap at the witness.
     pub(super) reading: WitnessReading,
@@ -113,6 +115,7 @@ impl JoinProcedure<'_> {
             has_seeds: false,
             past: blocking(|| directory.past())?,
             answers: Vec::new(),
+            rejections: Vec::new(),
             boot: None,
             reading: WitnessReading::default(),
         };
@@ -159,6 +162,8 @@ impl JoinProcedure<'_> {
                 boot.silent_seed = settings.silent_seed(&silent);
             }
             facts.answers = answers;
+            facts.rejections =
+                silent.into_iter().filter(|failure| is_refusal(&failure.error)).collect();
             facts.drop_reused_addresses(&seeds);
         }
         if let Some((settings, boot)) = self.settings.boot.as_ref().zip(facts.boot.as_mut()) {

@@ -77,6 +77,12 @@ impl SeedResponse {
     }
 }
 
+/// A seed that gave no usable response.
+pub(super) struct SeedFailure {
+    pub(super) address: PeerAddress,
+    pub(super) error: io::Error,
+}
+
 /// Queries all seeds concurrently, as `initial_member` if this is an initial member. Returns the responses that arrived in
 /// time, in seed order.
 pub(super) async fn probe(
@@ -96,7 +102,7 @@ pub(super) async fn probe_all(
     own: &[String],
     initial_member: Option<&InitialMemberIdentity>,
     limit: Duration,
-) -> (Vec<SeedResponse>, Vec<PeerAddress>) {
+) -> (Vec<SeedResponse>, Vec<SeedFailure>) {
     let mut addresses: Vec<PeerAddress> = Vec::new();
     for address in
         seeds.iter().filter(|url| !own.contains(url)).filter_map(|url| PeerAddress::parse(url))
@@ -111,7 +117,7 @@ pub(super) async fn probe_all(
             Ok((found, presence)) => Ok(SeedResponse { address, found, presence }),
             Err(error) => {
                 tracing::debug!(%address, %error, "seed does not respond");
-                Err(address)
+                Err(SeedFailure { address, error })
             }
         }
     });
@@ -119,9 +125,15 @@ pub(super) async fn probe_all(
     let is_other = |answer: &SeedResponse| {
         answer.running().is_some() || answer.agent().is_none_or(|agent| agent.peer_urls != own)
     };
-    let outcomes = join_all(asked).await;
-    let silent = outcomes.iter().filter_map(|outcome| outcome.as_ref().err()).cloned().collect();
-    (outcomes.into_iter().flatten().filter(is_other).collect(), silent)
+    let (mut answers, mut failures) = (Vec::new(), Vec::new());
+    for outcome in join_all(asked).await {
+        match outcome {
+            Ok(answer) => answers.push(answer),
+            Err(failure) => failures.push(failure),
+        }
+    }
+    answers.retain(is_other);
+    (answers, failures)
 }
 
 /// Sends the join request to one member, which forwards it to the leader.

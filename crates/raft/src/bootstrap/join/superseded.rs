@@ -18,6 +18,15 @@ impl JoinProcedure<'_> {
         facts: &JoinFacts,
         recovers: bool,
     ) -> Result<RoundOutcome, StartError> {
+        // A cluster that rejects this member is not lost, and a recovery here would supersede it.
+        if let Some(rejection) = facts.rejections.first() {
+            note_recovered_cluster(&directory, false)?;
+            return Ok(RoundOutcome::after(format!(
+                "the cluster was recovered without this member, and {} rejects its peer certificate ({}); this \
+                 member keeps its data. Give it a new certificate to rejoin, or stop it",
+                rejection.address, rejection.error
+            )));
+        }
         let recovers_after = self.settings.boot.as_ref().and_then(|boot| boot.recovers_after);
         let automatic = if recovers { recovers_after } else { None };
         let limit = self.config.controller_config.timers.scaled(automatic.unwrap_or(STUCK_AFTER));
@@ -39,8 +48,8 @@ impl JoinProcedure<'_> {
         }
         Ok(RoundOutcome::after(
             "the cluster was recovered without this member, and no member of the recovered cluster answers; \
-             this member keeps its data. Start that cluster, or replace this member's certificate if it was \
-             revoked. If that cluster is permanently lost, stop this member and run quorate recover"
+             this member keeps its data. Start that cluster; if it is permanently lost, stop this member and \
+             run quorate recover"
                 .to_owned(),
         ))
     }

@@ -12,7 +12,7 @@ use crate::bootstrap::config::Config;
 use crate::model::member_info::{MemberInfo, listed};
 use crate::model::types::StoredMembership;
 use crate::model::url::PeerAddress;
-use crate::peer::{Dialer, Discovered, discover_at};
+use crate::peer::{Dialer, Discovered, discover_at, is_refusal, successor_at};
 
 /// How long one member may take at all of its addresses.
 const ANSWER_MAX: Duration = Duration::from_secs(5);
@@ -86,6 +86,12 @@ async fn ask(dialer: &Dialer, member: &MemberInfo, cluster: u64, own: u64) -> Pe
                 PeerStatus::Silent(reason) => silence = reason,
                 testimony => return testimony,
             },
+            Err(error) if is_refusal(&error) => {
+                if let Some(successor) = successor_at(dialer, &address, cluster).await {
+                    return PeerStatus::RecoveredAs(successor);
+                }
+                silence = format!("rejects this member: {error}");
+            }
             Err(error) => silence = format!("does not answer: {error}"),
         }
     }
