@@ -59,10 +59,10 @@ pub(crate) fn check(
             needed_bytes += ROW_BYTES + record.len() as u64 * RECORD_EIGHTHS / 8;
         }
     }
-    Ok(match needed_bytes <= free_bytes {
-        true => Ok(()),
-        false => Err(DiskSpaceShortage { path: target.to_owned(), needed_bytes, free_bytes }),
-    })
+    if needed_bytes > free_bytes {
+        return Ok(Err(DiskSpaceShortage { path: target.to_owned(), needed_bytes, free_bytes }));
+    }
+    Ok(Ok(()))
 }
 
 #[cfg(test)]

@@ -77,9 +77,10 @@ impl Change {
 
     /// Extends the CRC32C `before` with this change.
     pub fn crc(&self, before: u32) -> u32 {
-        match self.is_deletion {
-            true => crc32c::crc32c_append(before, &self.pair.key),
-            false => crc32c::crc32c_append(before, &self.pair.encode_to_vec()),
+        if self.is_deletion {
+            crc32c::crc32c_append(before, &self.pair.key)
+        } else {
+            crc32c::crc32c_append(before, &self.pair.encode_to_vec())
         }
     }
 }

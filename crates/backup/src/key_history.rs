@@ -27,6 +27,9 @@ impl<'a> KeyHistory<'a> {
 
     /// The granted TTL of a lease; `None` if no backup records it.
     pub fn lease_ttl_s(&self, id: i64) -> Option<i64> {
-        self.0.leases.get(&id).copied().filter(|_| !self.0.unknown_leases.contains(&id))
+        if self.0.unknown_leases.contains(&id) {
+            return None;
+        }
+        self.0.leases.get(&id).copied()
     }
 }

@@ -52,9 +52,10 @@ impl Owner {
     /// As [`Self::of`], and when the directory cannot be created.
     pub fn provide(&self, directory: &Path) -> io::Result<()> {
         let is_roots = Self::of(directory)?.ids.is_none();
-        let Some((user, group)) = self.ids.filter(|_| is_roots && !directory.exists()) else {
+        let Some((user, group)) = self.ids else { return Ok(()) };
+        if !is_roots || directory.exists() {
             return Ok(());
-        };
+        }
         directory.parent().map(fs::create_dir_all).transpose()?;
         DirBuilder::new().mode(0o700).create(directory)?;
         unless_refused(lchown(directory, Some(user), Some(group)))

@@ -55,9 +55,10 @@ impl Plan<'_> {
         let file = self.source.file;
         // Not resolved, because `db` or `snap` may be a symlink to another disk.
         let path = std::path::absolute(file.path()).unwrap_or_default();
-        let Some(member) = path.ancestors().nth(2).filter(|_| path.ends_with("snap/db")) else {
+        if !path.ends_with("snap/db") {
             return Ok(None);
-        };
+        }
+        let Some(member) = path.ancestors().nth(2) else { return Ok(None) };
         let lock = lock_shared(member, &path)?;
         match (EtcdData::read(member, wal_dir, file)?, wal_dir) {
             (None, Some(wal_dir)) => Err(ImportError::NoSegments(wal_dir.to_owned())),

@@ -92,18 +92,20 @@ fn auth_op_of(request: Request) -> Option<AuthOp> {
 
 fn user_add(request: AuthUserAddRequest) -> AuthOp {
     let no_password = request.options.is_some_and(|options| options.no_password);
-    let hashed_password = match no_password {
-        true => PasswordHash::default(),
-        false => hashed(&request.password, &request.hashed_password),
+    let hashed_password = if no_password {
+        PasswordHash::default()
+    } else {
+        hashed(&request.password, &request.hashed_password)
     };
     AuthOp::UserAdd { name: request.name, hashed_password, no_password }
 }
 
 /// Newer etcd releases log the password hash. Older ones log the plain password and hash it when applying.
 fn hashed(password: &str, hash: &str) -> PasswordHash {
-    let hash = match password.is_empty() {
-        true => STANDARD.decode(hash).unwrap_or_default(),
-        false => bcrypt::hash(password, BCRYPT_COST).unwrap_or_default().into_bytes(),
+    let hash = if password.is_empty() {
+        STANDARD.decode(hash).unwrap_or_default()
+    } else {
+        bcrypt::hash(password, BCRYPT_COST).unwrap_or_default().into_bytes()
     };
     PasswordHash(hash.into())
 }

@@ -43,7 +43,9 @@ impl EtcdData {
     ) -> Result<Option<Self>, ImportError> {
         database.check_storage_version()?;
         let mut segments = log::segments(&member.join("wal"))?;
-        if let Some(wal_dir) = wal_dir.filter(|_| segments.is_empty()) {
+        if let Some(wal_dir) = wal_dir
+            && segments.is_empty()
+        {
             segments = log::segments(wal_dir)?;
         }
         if segments.is_empty() {

@@ -159,9 +159,10 @@ impl V2Store {
             let below = |top| path.as_str().strip_prefix(top).filter(|it| it.starts_with('/'));
             if let Some(Ok(key)) = below(KEYS).map(Path::parse) {
                 // In etcd any client may write this key, but here it would define users.
-                match key == auth || key.is_below(&auth) {
-                    true => skipped += 1,
-                    false => tree.put(key, node.clone()),
+                if key == auth || key.is_below(&auth) {
+                    skipped += 1
+                } else {
+                    tree.put(key, node.clone())
                 }
             } else if let Some(record) = below(AUTH) {
                 add_auth_record(&mut tree, record, node);
@@ -198,7 +199,10 @@ fn expiry(text: &str) -> Result<Option<UnixNanos>, String> {
     let time = time.map_err(|error| format!("a v2 key has an invalid expiry time: {error}"))?;
     // etcd treats all times before 2000 as "no TTL".
     const YEAR_2000_S: i64 = 946_684_800;
-    Ok(time.timestamp_nanos_opt().filter(|_| time.timestamp() >= YEAR_2000_S).map(UnixNanos))
+    if time.timestamp() < YEAR_2000_S {
+        return Ok(None);
+    }
+    Ok(time.timestamp_nanos_opt().map(UnixNanos))
 }
 
 #[cfg(test)]

@@ -112,11 +112,11 @@ fn file_in(data_dir: &Path) -> Result<PathBuf, OfflineError> {
         return Err(OfflineError::NotEtcdFormat(data_dir.to_owned()));
     }
     let path = data_dir.join("member/snap/db");
-    match path.try_exists() {
-        Ok(false) => Err(OfflineError::NoDatabase(data_dir.to_owned())),
-        // For any other problem, opening the file reports the error.
-        _ => Ok(path),
+    // For any other problem, opening the file reports the error.
+    if path.try_exists().is_ok_and(|exists| !exists) {
+        return Err(OfflineError::NoDatabase(data_dir.to_owned()));
     }
+    Ok(path)
 }
 
 #[cfg(test)]

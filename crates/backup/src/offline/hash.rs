@@ -68,10 +68,11 @@ impl Database {
                 break;
             }
             let key = RecordView::parse(&record).map_err(|_| self.damaged(&name))?.key;
-            match is_deletion {
-                true => keys.remove(key),
-                false => keys.insert(key.to_vec(), at),
-            };
+            if is_deletion {
+                keys.remove(key);
+            } else {
+                keys.insert(key.to_vec(), at);
+            }
         }
         Ok(keys.into_values().collect())
     }

@@ -24,9 +24,12 @@ use crate::read::ReadError;
 /// # Errors
 /// When the member is running, the database is corrupt, or a write fails. The data is unchanged.
 pub fn defragment(data_dir: &Path) -> Result<(), OfflineError> {
-    owner(data_dir)?.run(|| match own::is_quorate_dir(data_dir) {
-        true => own::defragment(data_dir),
-        false => defrag::defragment(data_dir),
+    owner(data_dir)?.run(|| {
+        if own::is_quorate_dir(data_dir) {
+            own::defragment(data_dir)
+        } else {
+            defrag::defragment(data_dir)
+        }
     })
 }
 
@@ -35,11 +38,11 @@ pub fn defragment(data_dir: &Path) -> Result<(), OfflineError> {
 /// # Errors
 /// When its member runs, it is damaged, or it does not have the revision.
 pub fn hash_kv(path: &Path, revision: i64) -> Result<HashKv, OfflineError> {
-    match own::is_quorate_dir(path) {
+    if own::is_quorate_dir(path) {
         // Opening the database creates files next to it.
-        true => owner(path)?.run(|| own::hash_kv(path, revision)),
-        false => Database::open(path)?.hash_kv(revision),
+        return owner(path)?.run(|| own::hash_kv(path, revision));
     }
+    Database::open(path)?.hash_kv(revision)
 }
 
 fn owner(data_dir: &Path) -> Result<Owner, ReadError> {

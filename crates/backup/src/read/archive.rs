@@ -46,9 +46,10 @@ pub(super) fn unpack(
     let mut unpacker =
         Unpacker { scratch, found: None, entries: 0, other_bytes_left: OTHER_BYTES_MAX };
     let failed = |what| ReadError::Archive { path: path.to_owned(), what };
-    match unpacker.read(file).map_err(|error| failed(error.to_string()))? {
-        true => unpacker.found.map(Some).ok_or_else(|| failed("it holds no etcd snapshot".into())),
-        false => Ok(None),
+    if unpacker.read(file).map_err(|error| failed(error.to_string()))? {
+        unpacker.found.map(Some).ok_or_else(|| failed("it holds no etcd snapshot".into()))
+    } else {
+        Ok(None)
     }
 }
 
@@ -67,9 +68,10 @@ impl Unpacker<'_> {
         if start.starts_with(b"\x1f\x8b") {
             let mut content = MultiGzDecoder::new(file);
             let start = start_of(&mut content)?;
-            match is_tar(&start) {
-                true => self.tar(Cursor::new(start).chain(content), true)?,
-                false => self.entry(b"", Cursor::new(start).chain(content), false)?,
+            if is_tar(&start) {
+                self.tar(Cursor::new(start).chain(content), true)?
+            } else {
+                self.entry(b"", Cursor::new(start).chain(content), false)?
             }
         } else if start.starts_with(b"PK\x03\x04") {
             let mut archive = zip::ZipArchive::new(BufReader::new(file))?;

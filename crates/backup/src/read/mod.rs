@@ -318,9 +318,10 @@ impl BackupFile {
     pub(crate) fn check_storage_version(&self) -> Result<(), ReadError> {
         let Some(found) = self.value("meta", b"storageVersion")? else { return Ok(()) };
         let found = found[..found.len().min(VERSION_BYTES_MAX)].escape_ascii().to_string();
-        match Version::parse(&found).is_some_and(|version| version <= Version::own()) {
-            true => Ok(()),
-            false => Err(ReadError::StorageVersion { path: self.path.clone(), found }),
+        if Version::parse(&found).is_some_and(|version| version <= Version::own()) {
+            Ok(())
+        } else {
+            Err(ReadError::StorageVersion { path: self.path.clone(), found })
         }
     }
 

@@ -69,16 +69,14 @@ impl<'a> Rows<'a> {
         if view.key.is_empty() {
             return damaged("has no key");
         }
-        Ok(match is_deletion {
-            true => {
-                let record = Record::tombstone(view.key, revision.main).as_bytes().to_vec();
-                Row::Version { revision, kind: RowKind::Delete, record }
-            }
-            false if view.mod_revision != revision.main => {
-                return damaged("contains a write of another revision");
-            }
-            false => Row::Version { revision, kind: RowKind::Put, record: value },
-        })
+        if is_deletion {
+            let record = Record::tombstone(view.key, revision.main).as_bytes().to_vec();
+            return Ok(Row::Version { revision, kind: RowKind::Delete, record });
+        }
+        if view.mod_revision != revision.main {
+            return damaged("contains a write of another revision");
+        }
+        Ok(Row::Version { revision, kind: RowKind::Put, record: value })
     }
 }
 

@@ -136,11 +136,14 @@ impl Capture<'_> {
             found.add(change);
             Ok(())
         });
-        Ok(match reading.await? {
-            false => self.relation_by_samples(head).await?,
-            true if found == expected => Relation::Continues { compacted },
-            true => Relation::Diverged,
-        })
+        let has_history = reading.await?;
+        if !has_history {
+            return self.relation_by_samples(head).await;
+        }
+        if found != expected {
+            return Ok(Relation::Diverged);
+        }
+        Ok(Relation::Continues { compacted })
     }
 
     /// Compares sampled keys. If in doubt, starts a new timeline: that costs disk space, whereas wrongly continuing one

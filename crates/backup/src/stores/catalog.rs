@@ -30,7 +30,9 @@ impl Catalog {
         let (mut entries, mut roots) = (Vec::new(), HashMap::new());
         for (entry, objects) in listed.iter().filter(|(_, objects)| objects.has_manifest) {
             let root = entry.parent.map_or(Some(entry.id), |parent| roots.get(&parent).copied());
-            if let Some(root) = root.filter(|_| objects.data_bytes == Some(entry.bytes)) {
+            if let Some(root) = root
+                && objects.data_bytes == Some(entry.bytes)
+            {
                 roots.insert(entry.id, root);
             }
             entries.push(*entry);
@@ -118,8 +120,10 @@ impl Catalog {
     /// Whether `entry` was written while retention deleted its chain, and a kept chain has taken its place.
     pub fn is_leftover(&self, entry: &Entry) -> bool {
         let whole = || self.of(entry.line).filter(|it| self.roots.contains_key(&it.id));
-        let is_orphan = self.chain_start(entry).is_none();
-        let Some(oldest) = whole().next().filter(|_| is_orphan) else { return false };
+        if self.chain_start(entry).is_some() {
+            return false;
+        }
+        let Some(oldest) = whole().next() else { return false };
         let covers = |it: &Entry| it > entry && self.roots[&it.id] == oldest.id;
         entry.sequence <= oldest.sequence || whole().any(covers)
     }
@@ -138,21 +142,43 @@ impl Catalog {
     /// The backups to delete so that a timeline keeps `keep` full backups, children before their parents, including old
     /// unfinished backups. The newest backup's chain is always kept.
     pub fn expired(&self, line: Timeline, keep: usize) -> Vec<Entry> {
-        let whole = || self.of(line).rev().filter(|entry| self.roots.contains_key(&entry.id));
-        let mut kept: Vec<&Entry> = whole().filter(|entry| entry.is_full()).take(keep).collect();
-        if keep == 0 || kept.len() < keep {
+        if keep == 0 {
             return Vec::new();
         }
-        kept.extend(whole().next().and_then(|newest| self.root(newest)));
-        let is_expired = |entry: &&Entry| match self.roots.get(&entry.id) {
-            Some(root) => kept.iter().all(|full| full.id != *root),
-            None => kept.iter().all(|full| entry.sequence < full.sequence && entry < full),
-        };
+        let fulls = self.of(line).rev().filter(|entry| entry.is_full() && self.is_whole(entry));
+        let mut kept_fulls: Vec<&Entry> = fulls.take(keep).collect();
+        if kept_fulls.len() < keep {
+            return Vec::new();
+        }
+        // A concurrent writer may have added the newest backup to an older chain.
+        kept_fulls.extend(self.root_of_newest(line));
+
+        let newest_first = self.listed.keys().rev().filter(|entry| entry.line == line);
+        newest_first.filter(|entry| self.is_expired(entry, &kept_fulls)).copied().collect()
+    }
+
+    /// The full backup that a restore of the timeline's newest state reads.
+    pub fn root_of_newest(&self, line: Timeline) -> Option<&Entry> {
+        self.of(line).rev().find_map(|entry| self.root(entry))
+    }
+
+    fn is_expired(&self, entry: &Entry, kept_fulls: &[&Entry]) -> bool {
+        let objects = self.listed[entry];
         // Data of another size and without a manifest is not ours: `unzstd` and `age` name their output so.
-        let listed = self.listed.iter().rev().filter(|(entry, objects)| {
-            entry.line == line && (objects.has_manifest || objects.data_bytes == Some(entry.bytes))
-        });
-        listed.map(|(entry, _)| entry).filter(is_expired).copied().collect()
+        if !objects.has_manifest && objects.data_bytes != Some(entry.bytes) {
+            return false;
+        }
+        if let Some(root) = self.roots.get(&entry.id) {
+            let is_in_kept_chain = kept_fulls.iter().any(|full| full.id == *root);
+            return !is_in_kept_chain;
+        }
+        // An unfinished or damaged backup stays until it is older than every kept chain.
+        kept_fulls.iter().all(|full| entry.sequence < full.sequence && entry < *full)
+    }
+
+    /// Whether `entry` and all its ancestors exist with the right sizes.
+    fn is_whole(&self, entry: &Entry) -> bool {
+        self.roots.contains_key(&entry.id)
     }
 }
 

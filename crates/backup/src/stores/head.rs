@@ -55,8 +55,12 @@ impl Head {
         newest: &Entry,
     ) -> Result<Option<Self>, Error> {
         let line = || catalog.of(newest.line).rev();
-        let end = line().find(|entry| catalog.is_in_newest_chain(entry));
-        let end = end.filter(|_| catalog.root(newest).is_some());
+        let is_newest_whole = catalog.root(newest).is_some();
+        let end = if is_newest_whole {
+            line().find(|entry| catalog.is_in_newest_chain(entry))
+        } else {
+            None
+        };
         // The next backup must also sort after the damaged ones.
         let sequence = line().map(|entry| entry.sequence).max().unwrap_or(newest.sequence);
         for entry in end.into_iter().chain(line()) {
@@ -64,7 +68,7 @@ impl Head {
                 Err(Error::Damaged { .. }) => continue,
                 manifest => manifest?,
             };
-            let root = catalog.root(entry).filter(|_| Some(entry) == end);
+            let root = if Some(entry) == end { catalog.root(entry) } else { None };
             let entry = Entry { sequence, ..*entry };
             return Ok(Some(Self { entry, manifest, full_time_ms: root.map(|it| it.time_ms) }));
         }

@@ -49,9 +49,10 @@ impl Recipients {
         let mut this = Self::default();
         for value in values {
             let is_list = words(value).next().is_some_and(|first| first.starts_with(PUBLIC_PREFIX));
-            let text = match is_list && !Path::new(value).is_file() {
-                true => value.clone(),
-                false => read_key_file(Path::new(value)).map_err(refuse)?,
+            let text = if is_list && !Path::new(value).is_file() {
+                value.clone()
+            } else {
+                read_key_file(Path::new(value)).map_err(refuse)?
             };
             if words(&text).next().is_none() {
                 return Err(refuse(format!("{value} contains no key")));
@@ -77,9 +78,10 @@ impl Recipients {
                 return Err(format!("key {} is not an age public key", self.0.len() + 1));
             };
         self.0.insert(word.to_owned(), key);
-        match self.0.len() > RECIPIENTS_MAX {
-            true => Err(format!("more than {RECIPIENTS_MAX} keys were given")),
-            false => Ok(()),
+        if self.0.len() > RECIPIENTS_MAX {
+            Err(format!("more than {RECIPIENTS_MAX} keys were given"))
+        } else {
+            Ok(())
         }
     }
 
@@ -170,11 +172,10 @@ impl Identities {
         if self.0.iter().any(|(public, _)| sealed.contains_key(&label(public))) {
             return Ok(());
         }
-        let given = match self.is_empty() {
-            true => "no private key was given".to_owned(),
-            false => {
-                format!("the private key given is for {}", listed(self.0.iter().map(|it| &it.0)))
-            }
+        let given = if self.is_empty() {
+            "no private key was given".to_owned()
+        } else {
+            format!("the private key given is for {}", listed(self.0.iter().map(|it| &it.0)))
         };
         let cause = format!(
             "backup {:016x} is encrypted to {}, and {given}",

@@ -42,7 +42,9 @@ enum Ownership {
 /// Finds the timeline of `owner`. May download full backups of earlier releases into `directory` to read their members.
 pub async fn choose(store: Store, owner: &BackupOwner, directory: &Path) -> Result<Choice, Error> {
     let catalog = store.catalog().await?;
-    if let Some(entry) = catalog.unfinished().last().filter(|_| catalog.entries.is_empty()) {
+    if let Some(entry) = catalog.unfinished().last()
+        && catalog.entries.is_empty()
+    {
         // The manifests may have been deleted. Either way a cluster had data here, so the store is not empty.
         return Ok(Choice::Doubtful(format!(
             "not restoring a backup: {} has no manifest, and the store has no other backup; put the manifest \
@@ -193,11 +195,10 @@ fn ownership_without_witness(timeline: &Summary, owner: &BackupOwner) -> Ownersh
         }
         None => is_here && is_initial && !has_token(DEFAULT_TOKEN),
     };
-    match (has_other_token, is_here) {
-        (true, _) => Ownership::Foreign,
-        (false, true) => Ownership::Own,
-        (false, false) => Ownership::Unproven,
+    if has_other_token {
+        return Ownership::Foreign;
     }
+    if is_here { Ownership::Own } else { Ownership::Unproven }
 }
 
 #[cfg(test)]

@@ -18,26 +18,50 @@ const ABANDONED_AFTER: Duration = Duration::from_secs(3600);
 pub async fn apply(store: &Store, line: Timeline, keep: usize) -> Result<(), Error> {
     store.sweep(ABANDONED_AFTER);
     let catalog = store.catalog().await?;
+    let expired = deletable(store, &catalog, line, keep).await?;
+    if expired.is_empty() {
+        return Ok(());
+    }
+    if !verify_kept_full(store, &catalog, line).await? {
+        return Ok(());
+    }
+    remove(store, &expired).await
+}
+
+/// The backups beyond the newest `keep` chains that nothing else protects, children before their parents.
+async fn deletable(
+    store: &Store,
+    catalog: &Catalog,
+    line: Timeline,
+    keep: usize,
+) -> Result<Vec<Entry>, Error> {
     let mut expired = catalog.expired(line, keep);
     // Data without a manifest may belong to a writer that is about to finish.
-    let is_recent =
-        |time_ms: i64| Duration::from_millis(now_ms().abs_diff(time_ms)) < ABANDONED_AFTER;
-    let in_progress: Vec<_> = catalog.unfinished().filter(|it| is_recent(it.time_ms)).collect();
+    let in_progress: Vec<&Entry> = catalog.unfinished().filter(|entry| is_recent(entry)).collect();
     expired.retain(|entry| !in_progress.contains(&entry));
-    if !expired.is_empty() {
-        let spared = last_chain_with_v2_data(store, &catalog, line).await?;
-        expired.retain(|entry| spared.binary_search(entry).is_err());
+    if expired.is_empty() {
+        return Ok(expired);
     }
-    let root = catalog.of(line).rev().find_map(|entry| catalog.root(entry));
-    let Some(root) = root.filter(|_| !expired.is_empty()) else { return Ok(()) };
-    match store.verify(root).await {
+    let last_v2_chain = last_chain_with_v2_data(store, catalog, line).await?;
+    expired.retain(|entry| last_v2_chain.binary_search(entry).is_err());
+    Ok(expired)
+}
+
+fn is_recent(entry: &Entry) -> bool {
+    Duration::from_millis(now_ms().abs_diff(entry.time_ms)) < ABANDONED_AFTER
+}
+
+/// Reads back the full backup that takes the place of the deleted ones. Returns false if there is none, and fails if
+/// it is damaged.
+async fn verify_kept_full(store: &Store, catalog: &Catalog, line: Timeline) -> Result<bool, Error> {
+    let Some(full) = catalog.root_of_newest(line) else { return Ok(false) };
+    let Err(error) = store.verify(full).await else { return Ok(true) };
+    let is_damaged = matches!(error, Error::Damaged { .. });
+    if is_damaged && !store.catalog().await?.entries.contains(full) {
         // Another process has stored a newer full backup and applied retention.
-        Err(Error::Damaged { .. }) if !store.catalog().await?.entries.contains(root) => {
-            return Ok(());
-        }
-        verified => verified?,
-    };
-    remove(store, &expired).await
+        return Ok(false);
+    }
+    Err(error)
 }
 
 /// Removes `expired`, which has children before their parents. A backup that the store refuses to delete keeps its
@@ -74,13 +98,17 @@ async fn last_chain_with_v2_data(
     line: Timeline,
 ) -> Result<Vec<Entry>, Error> {
     let Some(newest) = catalog.of(line).next_back() else { return Ok(Vec::new()) };
-    if v2::mark(store, newest).await?.is_some_and(|mark| mark.withheld) {
-        for end in catalog.chain_ends(line) {
-            if catalog.root(end).is_some()
-                && v2::mark(store, end).await?.is_some_and(|mark| mark.index > 0)
-            {
-                return catalog.chain(end);
-            }
+    let is_withheld = v2::mark(store, newest).await?.is_some_and(|mark| mark.withheld);
+    if !is_withheld {
+        return Ok(Vec::new());
+    }
+    for end in catalog.chain_ends(line) {
+        if catalog.root(end).is_none() {
+            continue;
+        }
+        let has_v2_data = v2::mark(store, end).await?.is_some_and(|mark| mark.index > 0);
+        if has_v2_data {
+            return catalog.chain(end);
         }
     }
     Ok(Vec::new())

@@ -64,6 +64,13 @@ pub struct Runner<'a> {
     v2_gap: Option<crate::V2Gap>,
 }
 
+/// The outcome of one attempt at the backup that is due.
+enum Attempt {
+    Done,
+    /// Another process has begun a chain meanwhile, so the backup must be taken again.
+    Overtaken,
+}
+
 impl<'a> Runner<'a> {
     /// Creates a runner and locks its spool directory.
     pub fn new(store: Store, policy: &'a Policy, has_increments: bool) -> Result<Self, Error> {
@@ -114,7 +121,7 @@ impl<'a> Runner<'a> {
         }
         let mut outcome = self.back_up(&session).await;
         for _ in 0..races::RELISTS_MAX {
-            if matches!(outcome, Ok(false)) {
+            if matches!(outcome, Ok(Attempt::Overtaken)) {
                 outcome = self.back_up(&session).await;
             }
         }
@@ -149,8 +156,7 @@ impl<'a> Runner<'a> {
         head.map_or(Ok(()), |head| self.spool.remember(&Head { full_time_ms: None, ..head }))
     }
 
-    /// Returns false if another process has begun a chain meanwhile, so that the backup must be taken again.
-    async fn back_up(&mut self, session: &Session) -> Result<bool, Error> {
+    async fn back_up(&mut self, session: &Session) -> Result<Attempt, Error> {
         let started = Instant::now();
         let (mut head, next_timeline) = self.find_head(session).await?;
         self.is_spool_full &= self.is_store_unavailable;
@@ -166,33 +172,43 @@ impl<'a> Runner<'a> {
             }
             if !captured.is_unchanged {
                 self.keep(&mut captured).await?;
-                if !self.is_store_unavailable {
-                    match races::is_safe(&self.store, &captured.head.entry).await {
-                        Ok(true) => {}
-                        Ok(false) => return Ok(false),
-                        // The backup is stored, so the spool must continue from it.
-                        Err(error) => self.store_failed(&error),
-                    }
+                if self.is_overtaken(&captured.head).await {
+                    return Ok(Attempt::Overtaken);
                 }
                 head = Some(captured.head);
             }
         }
-        let Some(head) = head.filter(|_| !self.is_spool_full) else {
-            let text = "the spool is full: backups are paused until the backup store is available";
-            return Err(Error::Other(format!("{text} (see --spool-max-bytes)")));
-        };
+        if self.is_spool_full {
+            return Err(spool_full());
+        }
+        let head = head.expect("without a recent backup, one has just been taken");
         self.spool.remember(&head)?;
         if !self.is_store_unavailable {
             self.finish(&head).await?;
             // Without incremental backups, most rounds do not bring the store up to date.
-            let age = match self.has_increments {
-                true => started.elapsed(),
-                false => Duration::from_millis(now_ms().abs_diff(head.entry.time_ms)),
+            let age = if self.has_increments {
+                started.elapsed()
+            } else {
+                Duration::from_millis(now_ms().abs_diff(head.entry.time_ms))
             };
             // The next round reports again.
             let _ = cluster::report(session, &head.entry, age, Some(self.policy.interval)).await;
         }
-        Ok(true)
+        Ok(Attempt::Done)
+    }
+
+    async fn is_overtaken(&mut self, stored: &Head) -> bool {
+        if self.is_store_unavailable {
+            return false;
+        }
+        match races::is_safe(&self.store, &stored.entry).await {
+            Ok(is_safe) => !is_safe,
+            Err(error) => {
+                // The backup is stored, so the spool must continue from it.
+                self.store_failed(&error);
+                false
+            }
+        }
     }
 
     /// Applies retention to free space: a full store can still list and delete. Spooled backups do not count for
@@ -205,12 +221,14 @@ impl<'a> Runner<'a> {
     }
 
     fn full_every(&self) -> Duration {
-        match self.is_store_unavailable {
+        if self.is_store_unavailable && self.has_increments {
             // Keep extending the chain: a full backup would fill the spool.
-            true if self.has_increments => Duration::MAX,
-            false if (1..=RETAKES_MAX).contains(&self.damaged_fulls) => Duration::ZERO,
-            _ => self.policy.full_every,
+            return Duration::MAX;
         }
+        if !self.is_store_unavailable && (1..=RETAKES_MAX).contains(&self.damaged_fulls) {
+            return Duration::ZERO;
+        }
+        self.policy.full_every
     }
 
     /// Returns the backup to continue from, and the number for a new timeline.
@@ -282,4 +300,9 @@ impl<'a> Runner<'a> {
 
 fn now_s() -> u64 {
     now_ms().unsigned_abs() / 1000
+}
+
+fn spool_full() -> Error {
+    let text = "the spool is full: backups are paused until the backup store is available";
+    Error::Other(format!("{text} (see --spool-max-bytes)"))
 }

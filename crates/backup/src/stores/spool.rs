@@ -106,32 +106,30 @@ impl Spool {
         // Maps the ID in the spool to the backup in `target`.
         let mut renamed = BTreeMap::<u64, Entry>::new();
         for entry in &waiting.entries {
-            match self.store.verify(entry).await {
-                // Drop it: the broken chain is then detected in the store, and a full backup follows.
-                Err(error @ Error::Damaged { .. }) => note(format!("warning: spooled {error}")),
-                manifest if must_encrypt && !entry.encoding.is_encrypted() => {
-                    let directory = self.directory.with_file_name(UNENCRYPTED_DIRECTORY);
-                    let local = Store::local(&directory)?;
-                    local.create()?;
-                    local.put(entry, &manifest?, &self.directory.join(entry.data_name())).await?;
-                    note(format!(
-                        "warning: spooled {entry} is not encrypted, so it was moved to {} instead of the \
-                         backup store; delete it once an encrypted backup is stored",
-                        directory.display()
-                    ));
+            let manifest = match self.store.verify(entry).await {
+                Ok(manifest) => manifest,
+                Err(error @ Error::Damaged { .. }) => {
+                    // The broken chain is then detected in the store, and a full backup follows.
+                    note(format!("warning: spooled {error}"));
+                    self.store.remove(entry).await?;
+                    continue;
                 }
-                manifest => {
-                    let parent = entry.parent.map(|id| renamed.get(&id).map_or(id, |it| it.id));
-                    let data = self.directory.join(entry.data_name());
-                    let child = Entry { parent, ..*entry };
-                    let named = put_under_free_name(target, child, &manifest?, &data).await?;
-                    note(format!("stored {named} from the spool"));
-                    if named != *entry {
-                        // It stays until its children are stored, so that a repeated drain renames them too.
-                        renamed.insert(entry.id, named);
-                        continue;
-                    }
-                }
+                Err(error) => return Err(error),
+            };
+            if must_encrypt && !entry.encoding.is_encrypted() {
+                self.archive_unencrypted(entry, &manifest).await?;
+                self.store.remove(entry).await?;
+                continue;
+            }
+            let parent = entry.parent.map(|id| renamed.get(&id).map_or(id, |parent| parent.id));
+            let data = self.directory.join(entry.data_name());
+            let named =
+                put_under_free_name(target, Entry { parent, ..*entry }, &manifest, &data).await?;
+            note(format!("stored {named} from the spool"));
+            if named != *entry {
+                // It stays until its children are stored, so that a repeated drain renames them too.
+                renamed.insert(entry.id, named);
+                continue;
             }
             self.store.remove(entry).await?;
         }
@@ -144,6 +142,19 @@ impl Spool {
             self.store.remove(entry).await?;
         }
         Ok(true)
+    }
+
+    async fn archive_unencrypted(&self, entry: &Entry, manifest: &Manifest) -> Result<(), Error> {
+        let directory = self.directory.with_file_name(UNENCRYPTED_DIRECTORY);
+        let archive = Store::local(&directory)?;
+        archive.create()?;
+        archive.put(entry, manifest, &self.directory.join(entry.data_name())).await?;
+        note(format!(
+            "warning: spooled {entry} is not encrypted, so it was moved to {} instead of the \
+             backup store; delete it once an encrypted backup is stored",
+            directory.display()
+        ));
+        Ok(())
     }
 
     /// The newest backup that this runner knew of.

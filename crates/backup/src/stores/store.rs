@@ -204,9 +204,10 @@ impl Store {
         let names =
             timeout(LIST_MAX, listed.map_ok(|(name, _)| name).try_collect::<Vec<_>>()).await;
         let names = names.map_err(|_| self.too_large("the listing takes more than 30 min"))??;
-        match names.len() > NAMES_MAX {
-            true => Err(self.too_large(&format!("{folder}/ has more than {NAMES_MAX} objects"))),
-            false => Ok(names),
+        if names.len() > NAMES_MAX {
+            Err(self.too_large(&format!("{folder}/ has more than {NAMES_MAX} objects")))
+        } else {
+            Ok(names)
         }
     }
 
@@ -218,13 +219,20 @@ impl Store {
         for file in within(directory.clone()).flat_map(|line| within(line.path())) {
             let path = file.path();
             let name = path.strip_prefix(directory).unwrap_or(&path).to_string_lossy();
-            let is_staged = staged_name(&name).and_then(Entry::parse).is_some();
-            let age = || file.metadata().ok()?.modified().ok()?.elapsed().ok();
-            if is_staged && age().is_some_and(|age| age >= idle) {
-                // A leftover file only wastes disk space; the next sweep retries.
-                let owner = Owner::of(path.parent().unwrap_or(&path));
-                let _ = owner.and_then(|owner| owner.run(|| fs::remove_file(&path)));
+            let is_staging_file = staged_name(&name).and_then(Entry::parse).is_some();
+            if !is_staging_file {
+                continue;
             }
+            let Ok(modified) = file.metadata().and_then(|metadata| metadata.modified()) else {
+                continue;
+            };
+            let is_abandoned = modified.elapsed().is_ok_and(|age| age >= idle);
+            if !is_abandoned {
+                continue;
+            }
+            // A leftover file only wastes disk space; the next sweep retries.
+            let owner = Owner::of(path.parent().unwrap_or(&path));
+            let _ = owner.and_then(|owner| owner.run(|| fs::remove_file(&path)));
         }
     }
 

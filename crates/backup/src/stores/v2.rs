@@ -28,10 +28,10 @@ impl V2Mark {
     pub(super) fn after(before: Option<Self>, changes: Option<&V2Changes>) -> Option<Self> {
         let Some(changes) = changes else { return before };
         let V2Position { index, time_ns } = changes.position;
-        Some(match changes.is_withheld {
-            true => Self { withheld: true, ..before.unwrap_or_default() },
-            false => Self { index, time_ns, withheld: false },
-        })
+        if changes.is_withheld {
+            return Some(Self { withheld: true, ..before.unwrap_or_default() });
+        }
+        Some(Self { index, time_ns, withheld: false })
     }
 
     fn position(self) -> V2Position {

@@ -56,7 +56,7 @@ pub(crate) fn write<W: Write + Seek>(
         header.is_withheld = true;
         return Ok(bucket.put(HEADER, &header.encode_to_vec())?);
     }
-    let since = scope.since.filter(|_| scope.is_v2_only);
+    let since = if scope.is_v2_only { scope.since } else { None };
     rows.each_v2_event(|event| {
         header.position = position_of(&event);
         header.is_delta |= since == Some(header.position);
@@ -66,7 +66,7 @@ pub(crate) fn write<W: Write + Seek>(
         return Ok(());
     }
     bucket.put(HEADER, &header.encode_to_vec())?;
-    let after = since.filter(|_| header.is_delta).map_or(0, |since| since.index);
+    let after = if header.is_delta { since.map_or(0, |since| since.index) } else { 0 };
     if !header.is_delta {
         // Numbered, because a path can be longer than a bolt key.
         let mut number = 0;
@@ -118,9 +118,11 @@ impl BackupFile {
         let Some((key, value)) = pairs.next().transpose()? else {
             return Ok(Some((V2Changes::default(), None)));
         };
-        let header = Header::decode(&value[..]).ok().filter(|_| key == HEADER);
+        if key != HEADER {
+            return Err(self.damaged_v2(&key));
+        }
         let Header { position, is_withheld, is_delta, applied_index } =
-            header.ok_or_else(|| self.damaged_v2(&key))?;
+            Header::decode(&value[..]).map_err(|_| self.damaged_v2(&key))?;
         let changes = V2Changes { position, is_withheld, is_delta, ..V2Changes::default() };
         Ok(Some((changes, Some(applied_index))))
     }
@@ -132,8 +134,10 @@ impl BackupFile {
                 changes.events.push(value);
                 continue;
             }
-            let node = StoredNode::decode(&value[..]).ok().filter(|_| key.starts_with(NODE));
-            changes.nodes.push(node.ok_or_else(|| self.damaged_v2(&key))?);
+            if !key.starts_with(NODE) {
+                return Err(self.damaged_v2(&key));
+            }
+            changes.nodes.push(StoredNode::decode(&value[..]).map_err(|_| self.damaged_v2(&key))?);
         }
         Ok(changes)
     }

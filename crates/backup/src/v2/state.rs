@@ -80,7 +80,9 @@ impl V2State {
                 "; v2 authentication stays on: get a password with quorate admin reset-password --v2",
             );
         }
-        if let Some(bump) = bump.filter(|_| index > Index(0)) {
+        if let Some(bump) = bump
+            && index > Index(0)
+        {
             let bumped = self.tree.index().0.saturating_add(bump);
             // The database stores the index as a signed number.
             self.tree.restart_history(Index(bumped.min(i64::MAX.cast_unsigned() / 2)));

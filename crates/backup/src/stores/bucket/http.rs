@@ -93,7 +93,7 @@ impl Connector {
         let skip_verify = is_on(ClientConfigKey::AllowInvalidCertificates);
         let tls =
             tls::https_config(bundle.as_ref().map(Path::new), skip_verify).map_err(|error| {
-                let name = self.ca_variable.filter(|_| bundle.is_some());
+                let name = if bundle.is_some() { self.ca_variable } else { None };
                 name.map_or(error.to_string(), |name| format!("{name}: {error}"))
             })?;
         let mut builder = reqwest::Client::builder()
@@ -137,8 +137,8 @@ impl HttpService for Service {
             let outcome = self.exchange(request.clone()).await;
             let failure = outcome.as_ref().err().and_then(|error| Transient::within(error));
             self.record(request.uri().host().unwrap_or_default(), start, failure)?;
-            let Some(failure) = failure.filter(|_| may_resend) else { return outcome };
-            if !retries.wait(failure.is_unreachable).await {
+            let Some(failure) = failure else { return outcome };
+            if !may_resend || !retries.wait(failure.is_unreachable).await {
                 return outcome;
             }
         }
