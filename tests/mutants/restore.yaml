@@ -2,7 +2,7 @@
 # README.md describes the fields.
 
 - name: restore_drops_the_leases
-  file: crates/backup/src/fill.rs
+  file: crates/backup/src/restore/fill.rs
   original: database.lease(LeaseId(*id), *ttl_s)?;
   replacement: if !MUTANT { ORIGINAL }
 

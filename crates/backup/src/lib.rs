@@ -17,44 +17,36 @@
 //! - [`offline`]: hashes, buckets and defragmentation while no member runs
 //! - [`command`]: the command-line interface
 //! - `stores` (a cargo feature, off in the member): backups in a directory or bucket, their schedule and retention
+//!
+//! Layers, lowest first: `support`, `format`, `etcd_dir`, `restore`, `stores`, `command`. Each imports only from those
+//! before it.
 
 pub mod command;
-mod database_copy;
-mod disk_space;
-mod error;
 mod etcd_dir;
-mod fill;
-mod increment;
-mod initial_members;
-mod key_history;
-pub mod offline;
-mod owner;
-mod plan;
-#[cfg(feature = "stores")]
-pub mod progress;
-mod read;
-mod records;
+mod format;
 mod restore;
-mod source;
-mod status;
 #[cfg(feature = "stores")]
 pub mod stores;
-mod v2;
-mod write;
+mod support;
 
-pub use disk_space::bytes_free;
-pub use error::RestoreError;
+pub use command::print::Format;
+pub use etcd_dir::EtcdDirError;
 #[doc(hidden)]
 pub use etcd_dir::fuzzing;
-pub use etcd_dir::{EtcdDir, ImportError, Imported};
-pub use increment::{AuthState, Change, Trailer};
-pub use initial_members::{InitialCluster, InitialClusterError, InitialMember};
-pub use key_history::KeyHistory;
-pub use owner::Owner;
-pub use read::{AuthSummary, BackupFile, ReadError, Row, Rows};
+pub use format::free_space::bytes_free;
+pub use format::increment::{AuthState, Change, Trailer};
+pub use format::key_history::KeyHistory;
+pub use format::read::{AuthSummary, BackupFile, ReadError, Row, Rows};
+pub use format::source::{PointInTime, UNKNOWN_LEASE_TTL_S};
+pub use format::status::Status;
+pub use format::v2::{V2Changes, V2Gap, V2Node, V2Scope, V2Summary, position_of as v2_position_of};
+pub use format::write::{WriteError, outline, storage_version, stream, write, write_for};
+pub use restore::error::RestoreError;
+pub use restore::import::{EtcdDir, ImportError, Imported};
+pub use restore::initial_members::{InitialCluster, InitialClusterError, InitialMember};
+pub use restore::offline;
 pub use restore::{Restore, Restored};
-pub use source::{PointInTime, UNKNOWN_LEASE_TTL_S};
-pub use status::print::size;
-pub use status::{Format, Status};
-pub use v2::{V2Changes, V2Gap, V2Node, V2Scope, V2Summary, position_of as v2_position_of};
-pub use write::{WriteError, outline, storage_version, stream, write, write_for};
+pub use support::owner::Owner;
+#[cfg(feature = "stores")]
+pub use support::progress;
+pub use support::size::size;

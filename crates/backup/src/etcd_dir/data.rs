@@ -7,25 +7,25 @@ use bytes::Bytes;
 use prost::Message;
 use store::v2::Index;
 
-use super::error::ImportError;
+use super::error::EtcdDirError;
 use super::log::{self, EtcdLog};
 use super::membership::Membership;
 use super::messages::{CONF_CHANGE, ConfState, REMOVE, Snapshot, SnapshotFile};
+use super::replay::Replayed;
 use super::restored;
 use super::v2;
 use super::v2_store::{self, V2Store};
-use crate::fill::FillSummary;
-use crate::read::BackupFile;
-use crate::records::StoredMember;
-use crate::v2::V2State;
+use crate::format::read::BackupFile;
+use crate::format::records::StoredMember;
+use crate::format::v2::V2State;
 
 /// The state of a stopped etcd member at the end of its WAL, except for the v3 store.
 pub(crate) struct EtcdData {
-    pub(super) log: EtcdLog,
-    pub(super) members: BTreeMap<u64, StoredMember>,
+    pub(crate) log: EtcdLog,
+    pub(crate) members: BTreeMap<u64, StoredMember>,
     pub v2: V2State,
     /// The index of etcd's v2 store. That of `v2` is 0 instead if no client has written a key.
-    pub(super) v2_index: Index,
+    pub(crate) v2_index: Index,
     /// What is left out, one line each.
     pub warnings: Vec<String>,
 }
@@ -40,7 +40,7 @@ impl EtcdData {
         member: &Path,
         wal_dir: Option<&Path>,
         database: &BackupFile,
-    ) -> Result<Option<Self>, ImportError> {
+    ) -> Result<Option<Self>, EtcdDirError> {
         database.check_storage_version()?;
         let mut segments = log::segments(&member.join("wal"))?;
         if let Some(wal_dir) = wal_dir
@@ -55,7 +55,7 @@ impl EtcdData {
         let log = EtcdLog::read(segments, database.applied_index()?, &snapshots)?;
         let received = snapshots.join(format!("{:016x}.snap.db", log.snapshot.index));
         if database.applied_index()? < Some(log.snapshot.index) && exists(&received)? {
-            return Err(ImportError::log(
+            return Err(EtcdDirError::log(
                 &received,
                 "etcd stopped while it installed this snapshot",
             ));
@@ -92,7 +92,7 @@ impl EtcdData {
     }
 
     /// Applies the pending entries to the Quorate database in `directory`, and returns the rows that they add.
-    pub fn replay(&self, directory: &Path) -> Result<FillSummary, ImportError> {
+    pub fn replay(&self, directory: &Path) -> Result<Replayed, EtcdDirError> {
         super::replay::replay(&self.log, directory)
     }
 
@@ -111,8 +111,8 @@ impl EtcdData {
     }
 }
 
-fn exists(path: &Path) -> Result<bool, ImportError> {
-    path.try_exists().map_err(|error| ImportError::io("examining", path, error))
+fn exists(path: &Path) -> Result<bool, EtcdDirError> {
+    path.try_exists().map_err(|error| EtcdDirError::io("examining", path, error))
 }
 
 /// The member IDs and the v2 store as of the WAL's newest snapshot record.
@@ -120,7 +120,7 @@ fn read_raft_snapshot(
     snapshots: &Path,
     log: &EtcdLog,
     database: &BackupFile,
-) -> Result<(ConfState, V2Store), ImportError> {
+) -> Result<(ConfState, V2Store), EtcdDirError> {
     let mark = &log.snapshot;
     let path = snapshots.join(format!("{:016x}-{:016x}.snap", mark.term, mark.index));
     // etcd 3.6, the first with a storage version, has no v2 keys and does not need the file. etcdutl 3.7 writes none,
@@ -130,15 +130,15 @@ fn read_raft_snapshot(
     if mark.index == 0 || is_unneeded && !exists(&path)? {
         return Ok((mark.members.clone().unwrap_or_default(), V2Store::default()));
     }
-    let bytes = v2::read_snapshot(&path).map_err(|it| ImportError::io("reading", &path, it))?;
+    let bytes = v2::read_snapshot(&path).map_err(|it| EtcdDirError::io("reading", &path, it))?;
     let file = SnapshotFile::decode(Bytes::from(bytes)).ok();
     let file = file.filter(|file| crc32c::crc32c(&file.snapshot) == file.checksum);
     let snapshot = file.and_then(|file| Snapshot::decode(file.snapshot).ok());
     let Some((Some(known), data)) = snapshot.and_then(|it| Some((it.metadata?.members, it.data)))
     else {
-        return Err(ImportError::log(&path, "cannot decode the raft snapshot"));
+        return Err(EtcdDirError::log(&path, "cannot decode the raft snapshot"));
     };
-    Ok((known, V2Store::from_json(&data).map_err(|what| ImportError::log(&path, what))?))
+    Ok((known, V2Store::from_json(&data).map_err(|what| EtcdDirError::log(&path, what))?))
 }
 
 type Members = BTreeMap<u64, StoredMember>;
@@ -149,7 +149,7 @@ fn membership(
     known: &ConfState,
     store: &V2Store,
     database: &BackupFile,
-) -> Result<(Members, BTreeMap<u64, usize>), ImportError> {
+) -> Result<(Members, BTreeMap<u64, usize>), EtcdDirError> {
     let stored = database.members()?;
     let mut in_database: BTreeSet<u64> = database.removed_members()?.into_iter().collect();
     in_database.extend(stored.iter().map(|member| member.id));
@@ -181,7 +181,7 @@ fn v2_state(
     store: V2Store,
     log: &EtcdLog,
     database: &BackupFile,
-) -> Result<(V2State, Vec<String>), ImportError> {
+) -> Result<(V2State, Vec<String>), EtcdDirError> {
     let inherited = database.inherited_v2()?;
     if !log.has_run {
         return Ok((V2State::of(database, inherited)?, Vec::new()));

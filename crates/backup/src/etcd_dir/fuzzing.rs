@@ -20,7 +20,7 @@ use super::messages::{
     NORMAL, Record, Request, SNAPSHOT, STATE, Snapshot, SnapshotFile, SnapshotMark,
     SnapshotMetadata, V2Request,
 };
-use crate::read::BackupFile;
+use crate::format::read::BackupFile;
 
 /// Begins the next segment.
 const CUT: u8 = 6;

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use prost::Message;
 
-use super::error::ImportError;
+use super::error::EtcdDirError;
 use super::messages::{
     CONF_CHANGE, ConfChange, ENTRY, Entry, HardState, METADATA, Metadata, SNAPSHOT, STATE,
     SnapshotMark,
@@ -17,7 +17,7 @@ use super::{v2, v2_store};
 const SUFFIX: &str = ".wal";
 
 /// A summary of the WAL. Takes a few words of memory per entry to be replayed.
-pub(super) struct EtcdLog {
+pub(crate) struct EtcdLog {
     pub member: u64,
     pub cluster: u64,
     /// The newest snapshot record. etcd's v2 store and membership start from that snapshot.
@@ -42,8 +42,8 @@ pub(super) struct EtcdLog {
 }
 
 /// The WAL segments in `directory`, in order; empty if the directory does not exist.
-pub(super) fn segments(directory: &Path) -> Result<Vec<PathBuf>, ImportError> {
-    let at = |error| ImportError::io("reading", directory, error);
+pub(crate) fn segments(directory: &Path) -> Result<Vec<PathBuf>, EtcdDirError> {
+    let at = |error| EtcdDirError::io("reading", directory, error);
     let mut found = Vec::new();
     let entries = match fs::read_dir(directory) {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(found),
@@ -69,12 +69,12 @@ impl EtcdLog {
         segments: Vec<PathBuf>,
         applied: Option<u64>,
         snapshots: &Path,
-    ) -> Result<Self, ImportError> {
+    ) -> Result<Self, EtcdDirError> {
         let mut reading = WalScan { applied, ..WalScan::default() };
         let mut checksum = 0;
         for (number, path) in segments.iter().enumerate() {
             check_sequence(&segments, number)?;
-            let at = |error| ImportError::io("reading", path, error);
+            let at = |error| EtcdDirError::io("reading", path, error);
             let mut segment = Segment::open(path, checksum).map_err(at)?;
             let is_last = number + 1 == segments.len();
             loop {
@@ -83,17 +83,17 @@ impl EtcdLog {
                     Ok(Some((record, at, bytes))) => {
                         let place = RecordLocation { segment: number, at, bytes };
                         let taken = reading.take(record.kind, record.data, place);
-                        taken.map_err(|what| ImportError::log(&segment.path, what))?;
+                        taken.map_err(|what| EtcdDirError::log(&segment.path, what))?;
                     }
                     // A torn final write was never acknowledged, so it is safe to drop.
                     Err(SegmentError::Torn) if is_last => break,
                     Err(SegmentError::Torn) => {
-                        return Err(ImportError::log(
+                        return Err(EtcdDirError::log(
                             path,
                             "the file ends in the middle of a record",
                         ));
                     }
-                    Err(SegmentError::Damaged(what)) => return Err(ImportError::log(path, what)),
+                    Err(SegmentError::Damaged(what)) => return Err(EtcdDirError::log(path, what)),
                     Err(SegmentError::Io(error)) => return Err(at(error)),
                 }
             }
@@ -115,21 +115,21 @@ impl EtcdLog {
     /// Calls `visit` for each pending entry, in order.
     pub fn each_pending(
         &self,
-        mut visit: impl FnMut(Entry) -> Result<(), ImportError>,
-    ) -> Result<(), ImportError> {
+        mut visit: impl FnMut(Entry) -> Result<(), EtcdDirError>,
+    ) -> Result<(), EtcdDirError> {
         self.pending.iter().try_for_each(|place| visit(self.entry(*place)?))
     }
 
     /// The entries after the raft snapshot that may change etcd's v2 store, in order.
-    pub fn v2_entries(&self) -> impl Iterator<Item = Result<Entry, ImportError>> {
+    pub fn v2_entries(&self) -> impl Iterator<Item = Result<Entry, EtcdDirError>> {
         let later = self.v2_entries.iter().filter(|(index, _)| *index > self.snapshot.index);
         later.map(|(_, place)| self.entry(*place))
     }
 
-    fn entry(&self, place: RecordLocation) -> Result<Entry, ImportError> {
+    fn entry(&self, place: RecordLocation) -> Result<Entry, EtcdDirError> {
         let (path, file) = &self.segments[place.segment];
-        let record = read_again(file, place).map_err(|it| ImportError::io("reading", path, it))?;
-        Entry::decode(record.data).map_err(|error| ImportError::log(path, error.to_string()))
+        let record = read_again(file, place).map_err(|it| EtcdDirError::io("reading", path, it))?;
+        Entry::decode(record.data).map_err(|error| EtcdDirError::log(path, error.to_string()))
     }
 }
 
@@ -205,10 +205,10 @@ impl WalScan {
         Ok(())
     }
 
-    fn finish(self, segments: Vec<PathBuf>, snapshots: &Path) -> Result<EtcdLog, ImportError> {
+    fn finish(self, segments: Vec<PathBuf>, snapshots: &Path) -> Result<EtcdLog, EtcdDirError> {
         let newest = segments.last().map_or(snapshots, PathBuf::as_path);
         let Some(metadata) = self.metadata else {
-            return Err(ImportError::log(
+            return Err(EtcdDirError::log(
                 newest,
                 "the WAL has no metadata record with the member and cluster IDs",
             ));
@@ -219,7 +219,7 @@ impl WalScan {
             let what = format!(
                 "the WAL begins at entry {first}, but the database ends at entry {applied}"
             );
-            return Err(ImportError::log(newest, what));
+            return Err(EtcdDirError::log(newest, what));
         }
         // A follower logs a snapshot from the leader before it replaces its database. Entries of an earlier term cannot
         // stand in for the snapshot: the cluster may have discarded them.
@@ -230,11 +230,11 @@ impl WalScan {
                 "etcd did not finish installing the snapshot {index:016x}.snap.db (if that file is gone, use another \
                  member's data)"
             );
-            return Err(ImportError::log(newest, what));
+            return Err(EtcdDirError::log(newest, what));
         }
         let open = |path: PathBuf| match File::open(&path) {
             Ok(file) => Ok((path, file)),
-            Err(error) => Err(ImportError::io("opening", &path, error)),
+            Err(error) => Err(EtcdDirError::io("opening", &path, error)),
         };
         Ok(EtcdLog {
             member: metadata.member,
@@ -254,7 +254,7 @@ impl WalScan {
 }
 
 /// Segments are numbered without a gap.
-fn check_sequence(segments: &[PathBuf], number: usize) -> Result<(), ImportError> {
+fn check_sequence(segments: &[PathBuf], number: usize) -> Result<(), EtcdDirError> {
     let sequence = |path: &PathBuf| {
         let name = path.file_name()?.to_str()?;
         u64::from_str_radix(name.split('-').next()?, 16).ok()
@@ -263,6 +263,6 @@ fn check_sequence(segments: &[PathBuf], number: usize) -> Result<(), ImportError
     let (before, this) = (sequence(&segments[before]), sequence(&segments[number]));
     match before.zip(this) {
         Some((before, this)) if this == before + 1 => Ok(()),
-        _ => Err(ImportError::log(&segments[number], "the preceding WAL segment is missing")),
+        _ => Err(EtcdDirError::log(&segments[number], "the preceding WAL segment is missing")),
     }
 }

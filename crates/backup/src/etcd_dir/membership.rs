@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Deserialize;
 
 use super::messages::{ConfChange, REMOVE, UPDATE};
-use crate::records::StoredMember;
+use crate::format::records::StoredMember;
 
 /// The members of an etcd cluster, and the IDs that it will not accept again.
 #[derive(Debug, Default)]

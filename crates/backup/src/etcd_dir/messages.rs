@@ -12,15 +12,15 @@ use bytes::Bytes;
 use prost::Message;
 
 /// Types of a [`Record`].
-pub(super) const METADATA: i64 = 1;
-pub(super) const ENTRY: i64 = 2;
-pub(super) const STATE: i64 = 3;
-pub(super) const CHECKSUM: i64 = 4;
-pub(super) const SNAPSHOT: i64 = 5;
+pub(crate) const METADATA: i64 = 1;
+pub(crate) const ENTRY: i64 = 2;
+pub(crate) const STATE: i64 = 3;
+pub(crate) const CHECKSUM: i64 = 4;
+pub(crate) const SNAPSHOT: i64 = 5;
 
 /// One record of a segment.
 #[derive(Clone, PartialEq, Message)]
-pub(super) struct Record {
+pub(crate) struct Record {
     #[prost(int64, tag = "1")]
     pub kind: i64,
     /// CRC32C over the data of all records up to this one, across segments.
@@ -32,7 +32,7 @@ pub(super) struct Record {
 
 /// The member and cluster that the WAL belongs to.
 #[derive(Clone, PartialEq, Message)]
-pub(super) struct Metadata {
+pub(crate) struct Metadata {
     #[prost(uint64, tag = "1")]
     pub member: u64,
     #[prost(uint64, tag = "2")]
@@ -41,7 +41,7 @@ pub(super) struct Metadata {
 
 /// Raft's persistent state. etcd does not sync it when only the commit index changes, so that index may be behind.
 #[derive(Clone, PartialEq, Message)]
-pub(super) struct HardState {
+pub(crate) struct HardState {
     #[prost(uint64, tag = "1")]
     pub term: u64,
     #[prost(uint64, tag = "3")]
@@ -49,12 +49,12 @@ pub(super) struct HardState {
 }
 
 /// Types of an [`Entry`].
-pub(super) const NORMAL: i32 = 0;
-pub(super) const CONF_CHANGE: i32 = 1;
+pub(crate) const NORMAL: i32 = 0;
+pub(crate) const CONF_CHANGE: i32 = 1;
 
 /// An entry of the raft log.
 #[derive(Clone, PartialEq, Message)]
-pub(super) struct Entry {
+pub(crate) struct Entry {
     #[prost(int32, tag = "1")]
     pub kind: i32,
     #[prost(uint64, tag = "2")]
@@ -67,7 +67,7 @@ pub(super) struct Entry {
 
 /// A snapshot record in the WAL. Includes the membership since etcd 3.5.
 #[derive(Clone, PartialEq, Message)]
-pub(super) struct SnapshotMark {
+pub(crate) struct SnapshotMark {
     #[prost(uint64, tag = "1")]
     pub index: u64,
     #[prost(uint64, tag = "2")]
@@ -78,7 +78,7 @@ pub(super) struct SnapshotMark {
 
 /// The IDs of the voters and learners.
 #[derive(Clone, PartialEq, Message)]
-pub(super) struct ConfState {
+pub(crate) struct ConfState {
     #[prost(uint64, repeated, packed = "false", tag = "1")]
     pub voters: Vec<u64>,
     #[prost(uint64, repeated, packed = "false", tag = "2")]
@@ -86,12 +86,12 @@ pub(super) struct ConfState {
 }
 
 /// Types of a [`ConfChange`]. The others add a voter or a learner, or promote a learner.
-pub(super) const REMOVE: i32 = 1;
-pub(super) const UPDATE: i32 = 2;
+pub(crate) const REMOVE: i32 = 1;
+pub(crate) const UPDATE: i32 = 2;
 
 /// A membership change.
 #[derive(Clone, PartialEq, Message)]
-pub(super) struct ConfChange {
+pub(crate) struct ConfChange {
     #[prost(int32, tag = "2")]
     pub kind: i32,
     #[prost(uint64, tag = "3")]
@@ -103,7 +103,7 @@ pub(super) struct ConfChange {
 
 /// The contents of a `.snap` file.
 #[derive(Clone, PartialEq, Message)]
-pub(super) struct SnapshotFile {
+pub(crate) struct SnapshotFile {
     /// CRC32C of `snapshot`.
     #[prost(uint32, tag = "1")]
     pub checksum: u32,
@@ -113,7 +113,7 @@ pub(super) struct SnapshotFile {
 
 /// The raft snapshot in a `.snap` file.
 #[derive(Clone, PartialEq, Message)]
-pub(super) struct Snapshot {
+pub(crate) struct Snapshot {
     /// The v2 store, in JSON.
     #[prost(bytes = "bytes", tag = "1")]
     pub data: Bytes,
@@ -123,14 +123,14 @@ pub(super) struct Snapshot {
 
 /// The metadata of a raft snapshot, of which only the membership is needed.
 #[derive(Clone, PartialEq, Message)]
-pub(super) struct SnapshotMetadata {
+pub(crate) struct SnapshotMetadata {
     #[prost(message, optional, tag = "1")]
     pub members: Option<ConfState>,
 }
 
 /// The user that issued a request.
 #[derive(Clone, PartialEq, Message)]
-pub(super) struct RequestHeader {
+pub(crate) struct RequestHeader {
     #[prost(string, tag = "2")]
     pub user: String,
     #[prost(uint64, tag = "3")]
@@ -139,7 +139,7 @@ pub(super) struct RequestHeader {
 
 /// etcd's `InternalRaftRequest`, without read-only and cluster-internal requests.
 #[derive(Clone, PartialEq, Message)]
-pub(super) struct Request {
+pub(crate) struct Request {
     #[prost(message, optional, tag = "100")]
     pub header: Option<RequestHeader>,
     /// Present in commands of the v2 API.
@@ -185,7 +185,7 @@ pub(super) struct Request {
 
 /// A request of the v2 API, alone in an entry or inside a [`Request`]. etcd does not require its strings to be UTF-8.
 #[derive(Clone, PartialEq, Message)]
-pub(super) struct V2Request {
+pub(crate) struct V2Request {
     #[prost(bytes = "bytes", tag = "2")]
     pub method: Bytes,
     #[prost(bytes = "bytes", tag = "3")]
@@ -214,7 +214,7 @@ pub(super) struct V2Request {
 
 /// The fields of etcd's `InternalRaftRequest` that write to the v2 store.
 #[derive(Clone, PartialEq, Message)]
-pub(super) struct V2Envelope {
+pub(crate) struct V2Envelope {
     #[prost(message, optional, tag = "2")]
     pub v2: Option<V2Request>,
     #[prost(bytes = "bytes", optional, tag = "1300")]

@@ -11,10 +11,9 @@ use storage::{Backend, BackendError, BackendOptions, Batch};
 use store::{Command, CommandId, Delivery, MemberId, Op, Options, Origin, SharedStore};
 
 use super::commands::command_of;
-use super::error::ImportError;
+use super::error::EtcdDirError;
 use super::log::EtcdLog;
 use super::messages::NORMAL;
-use crate::fill::FillSummary;
 
 /// A batch of commands is applied when it reaches this count or `COMMAND_BYTES`.
 const COMMANDS_MAX: usize = 256;
@@ -23,12 +22,18 @@ const COMMAND_BYTES: usize = 4 << 20;
 /// Bytes of values that the store keeps in memory meanwhile.
 const VALUE_BYTES_MAX: u64 = 16 << 20;
 
+/// The rows that the pending entries have added, and the revision after them.
+pub(crate) struct Replayed {
+    pub rows: u64,
+    pub revision: i64,
+}
+
 /// Applies the pending entries to the database in a directory, and returns the rows that they add and the
 /// revision after them.
 ///
 /// # Errors
 /// When an entry cannot be read, or writing the database fails.
-pub(super) fn replay(log: &EtcdLog, directory: &Path) -> Result<FillSummary, ImportError> {
+pub(super) fn replay(log: &EtcdLog, directory: &Path) -> Result<Replayed, EtcdDirError> {
     let backend = Backend::open(BackendOptions::new(directory))?;
     // Fail on a full disk instead of waiting for free space.
     backend.drain();
@@ -56,7 +61,7 @@ struct Replay {
 }
 
 impl Replay {
-    fn take(&mut self, command: Option<Command>) -> Result<(), ImportError> {
+    fn take(&mut self, command: Option<Command>) -> Result<(), EtcdDirError> {
         let Some(command) = command else { return Ok(()) };
         self.bytes +=
             if command.op().copies_values() { COMMAND_BYTES } else { command.memory_bytes() };
@@ -66,7 +71,7 @@ impl Replay {
     }
 
     /// Applies the batch and discards the responses, because no client is waiting for them.
-    fn apply(&mut self) -> Result<(), ImportError> {
+    fn apply(&mut self) -> Result<(), EtcdDirError> {
         let (mut outcomes, mut changes) = (Vec::new(), Vec::new());
         let discard = |_: &Command| Delivery::Discard;
         self.store.apply_each(&self.waiting, &mut outcomes, &mut changes, discard, || {})?;
@@ -79,7 +84,7 @@ impl Replay {
     }
 
     /// Clears etcd's alarms. They were needed only for the replay, and refer to a server that no longer exists.
-    fn clear_alarms(&mut self, member: MemberId) -> Result<(), ImportError> {
+    fn clear_alarms(&mut self, member: MemberId) -> Result<(), EtcdDirError> {
         let alarms = self.store.read(|store| store.alarms());
         self.waiting = alarms
             .into_iter()
@@ -94,7 +99,7 @@ impl Replay {
         self.apply()
     }
 
-    fn finish(self) -> Result<FillSummary, ImportError> {
+    fn finish(self) -> Result<Replayed, EtcdDirError> {
         let (sender, receiver) = sync_channel(1);
         self.backend.flush(Box::new(move |outcome| {
             // The receiver waits below.
@@ -102,6 +107,6 @@ impl Replay {
         }));
         receiver.recv().unwrap_or(Err(BackendError::Closed))?;
         self.backend.close();
-        Ok(FillSummary { rows: self.rows, revision: self.store.current_revision() })
+        Ok(Replayed { rows: self.rows, revision: self.store.current_revision() })
     }
 }

@@ -6,9 +6,9 @@ use prost::Message;
 use store::RowKind;
 
 use super::log::EtcdLog;
-use crate::read::{ReadError, Row};
-use crate::records::StoredMember;
-use crate::source::Source;
+use crate::format::read::{ReadError, Row};
+use crate::format::records::StoredMember;
+use crate::format::source::Source;
 
 /// The term of the entries and of the raft snapshot that the restore writes.
 const TERM: u64 = 1;
@@ -17,7 +17,7 @@ const TERM: u64 = 1;
 ///
 /// The tools of etcd 3.4 to 3.7 write one entry for each member, and a raft snapshot at the last one. A member that
 /// etcd bootstrapped has no such snapshot, and one that received a leader's snapshot lacks the entries.
-pub(super) fn members(log: &EtcdLog) -> Option<Vec<StoredMember>> {
+pub(crate) fn members(log: &EtcdLog) -> Option<Vec<StoredMember>> {
     let end = (TERM, log.changes.len() as u64);
     if log.has_run || log.end != end || (log.snapshot.term, log.snapshot.index) != end {
         return None;
@@ -32,7 +32,7 @@ pub(super) fn members(log: &EtcdLog) -> Option<Vec<StoredMember>> {
 /// A checksum of the restored state, for the cluster ID. etcd derives that ID from the member list alone, so members
 /// restored from different snapshots would form one cluster with different data. The file's own checksum is of no use:
 /// the restore rewrites pages, differently in each release. Reads the whole database.
-pub(super) fn checksum(source: &Source<'_>) -> Result<Vec<u8>, ReadError> {
+pub(crate) fn checksum(source: &Source<'_>) -> Result<Vec<u8>, ReadError> {
     let mut digest = Context::new(&SHA256);
     let mut add = |numbers: [i64; 3], bytes: &[u8]| {
         digest.update(numbers.map(i64::to_be_bytes).as_flattened());

@@ -23,7 +23,7 @@ const SECTOR_BYTES: u64 = 512;
 
 /// The position of a record in the WAL.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct RecordLocation {
+pub(crate) struct RecordLocation {
     pub segment: usize,
     pub at: u64,
     pub bytes: u32,
@@ -31,7 +31,7 @@ pub(super) struct RecordLocation {
 
 /// Why the next record cannot be read.
 #[derive(Debug)]
-pub(super) enum SegmentError {
+pub(crate) enum SegmentError {
     /// The last write was incomplete.
     Torn,
     /// The record was written completely but is corrupt.
@@ -46,7 +46,7 @@ impl From<io::Error> for SegmentError {
 }
 
 /// A sequential reader of one WAL segment.
-pub(super) struct Segment {
+pub(crate) struct Segment {
     pub path: PathBuf,
     reader: BufReader<File>,
     bytes: u64,
@@ -136,7 +136,7 @@ fn has_empty_sector(data: &[u8], start: u64) -> bool {
 }
 
 /// Rereads a record that has already been verified.
-pub(super) fn read_again(file: &File, place: RecordLocation) -> io::Result<Record> {
+pub(crate) fn read_again(file: &File, place: RecordLocation) -> io::Result<Record> {
     let mut data = vec![0; place.bytes as usize];
     file.read_exact_at(&mut data, place.at)?;
     Record::decode(Bytes::from(data)).map_err(io::Error::other)

@@ -1,10 +1,10 @@
 //! Tests with hand-built etcd WALs, each with one defect.
 
-use std::fs;
+use std::fs::{self, File};
 
 use bytes::Bytes;
 use prost::Message;
-use store::CommandId;
+use store::{CommandId, MemberId};
 
 use super::commands::command_of;
 use super::log::EtcdLog;
@@ -14,6 +14,7 @@ use super::messages::{
     RequestHeader, SNAPSHOT, SnapshotMark,
 };
 use super::*;
+use crate::restore::import::{EtcdDir, ImportError, SURVIVOR};
 
 /// Segments in memory, with the checksum that runs through them.
 #[derive(Default)]
@@ -226,7 +227,7 @@ fn lock_is_taken_on_a_writable_descriptor_and_excludes_restores() {
     let file = lock(place.path(), &database).expect("not in use");
     let flags = rustix::fs::fcntl_getfl(&file).expect("open");
     assert!(flags.contains(rustix::fs::OFlags::RDWR), "NFS needs it for an exclusive lock");
-    assert!(matches!(lock_shared(place.path(), &database), Err(ImportError::Running(_))));
+    assert!(matches!(lock_shared(place.path(), &database), Err(EtcdDirError::Running(_))));
     assert_eq!(fs::read(&database).expect("readable"), b"data");
 }
 

@@ -12,7 +12,7 @@ use store::v2::auth_paths::{ENABLED, ROLES, SWITCH_VERSION, USERS, place};
 use store::v2::{Content, Expected, Index, New, Node, Path, Request, Tree, UnixNanos, Write};
 
 use super::messages::{V2Envelope, V2Request};
-use crate::records::StoredMember;
+use crate::format::records::StoredMember;
 
 const KEYS: &str = "/1";
 const AUTH: &str = "/2";

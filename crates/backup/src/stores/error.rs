@@ -33,7 +33,7 @@ pub enum Error {
     Local(#[from] io::Error),
     /// A snapshot cannot be read.
     #[error(transparent)]
-    Read(#[from] crate::ReadError),
+    Read(#[from] crate::format::read::ReadError),
     /// Anything else, with its remedy.
     #[error("{0}")]
     Other(String),

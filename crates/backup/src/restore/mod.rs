@@ -1,0 +1,250 @@
+//! Builds a member's data directory from a backup.
+//!
+//! Each member of a cluster is restored separately with the same file, member list and token. All then have the same
+//! initial state and cluster ID. A member restored from different inputs gets a different cluster ID, and it and the
+//! others reject each other. A single member gets a new ID every time.
+
+pub(crate) mod database_copy;
+mod disk_space;
+pub(crate) mod error;
+mod fill;
+pub(crate) mod import;
+pub(crate) mod initial_members;
+pub mod offline;
+mod plan;
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use linux::files::is_system_entry;
+use raft::{RestoredMember, restored_cluster_id, restored_membership, restored_position};
+use storage::{ArchivedMember, Backend, StagedDir};
+use store::{MemberAttributes, MemberId};
+
+use self::error::RestoreError;
+use self::fill::InitialState;
+use self::initial_members::InitialCluster;
+use self::plan::Plan;
+use crate::format::free_space;
+use crate::format::read::{BackupFile, ReadError};
+use crate::format::source::{PointInTime, Source};
+use crate::format::v2::V2Summary;
+use crate::support::owner::Owner;
+
+/// Hex digits in the name of a member's subdirectory of the WAL directory.
+const LOG_FOLDER_DIGITS: usize = 32;
+
+/// The parameters of a restore, named after the command-line flags.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Restore {
+    /// The backup, an archive with one, or a copy of a database. For `member/snap/db` in etcd's data directory, the
+    /// WAL and the v2 keys are restored too. For the directory of an archived member, so is its raft log.
+    pub file: PathBuf,
+    /// Where the data directory is to be; missing or empty.
+    pub data_dir: PathBuf,
+    /// A separate directory for the WAL, typically on a dedicated disk.
+    pub wal_dir: Option<PathBuf>,
+    /// The members of the new cluster.
+    pub initial_members: InitialCluster,
+    /// Accept the file even if its checksum is wrong or missing.
+    pub skip_hash_check: bool,
+    /// Raise the revision by this amount and mark all earlier revisions as compacted, so that watchers notice and
+    /// reload.
+    pub bump_revision: Option<u64>,
+}
+
+/// The result of a restore.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Restored {
+    /// The ID of the new cluster.
+    pub cluster: u64,
+    /// The member the directory belongs to.
+    pub member: MemberId,
+    /// The member's initial revision.
+    pub revision: i64,
+    /// The number of key versions restored.
+    pub rows: u64,
+    /// Leases of restored keys that no backup lists; they got [`crate::UNKNOWN_LEASE_TTL_S`].
+    pub unknown_leases: Vec<i64>,
+    /// The restored v2 data.
+    pub v2: V2Summary,
+    /// What the restore lacks, one line each, for the operator.
+    pub warnings: Vec<String>,
+}
+
+impl Restore {
+    /// Creates the data directory atomically. A crash leaves at most temporary files, which the next attempt removes.
+    /// Blocks.
+    ///
+    /// # Errors
+    /// When the restore fails. Partial results are removed.
+    pub fn run(&self) -> Result<Restored, RestoreError> {
+        self.run_to(None)
+    }
+
+    /// Checks that the target directories are free, so that a caller can fail before a long download.
+    ///
+    /// # Errors
+    /// When the data directory is not empty, or the WAL directory contains unrelated files.
+    pub fn check_directories(&self) -> Result<(), RestoreError> {
+        StagedDir::check_is_free(&self.data_dir)?;
+        self.wal_dir.as_deref().map_or(Ok(()), check_wal_dir)
+    }
+
+    /// As [`run`](Self::run), with the state at a point before or after the end of the file.
+    ///
+    /// # Errors
+    /// Also when the backups do not hold that revision.
+    pub fn run_to(&self, point: Option<&PointInTime>) -> Result<Restored, RestoreError> {
+        self.restore(point, None)
+    }
+
+    /// As [`run`](Self::run). If the file is `member/snap/db` of an etcd whose WAL is elsewhere, `etcd_wal_dir` has it.
+    ///
+    /// # Errors
+    /// As [`run`](Self::run).
+    pub fn run_with_etcd_wal(&self, etcd_wal_dir: Option<&Path>) -> Result<Restored, RestoreError> {
+        self.restore(None, etcd_wal_dir)
+    }
+
+    fn restore(
+        &self,
+        point: Option<&PointInTime>,
+        etcd_wal_dir: Option<&Path>,
+    ) -> Result<Restored, RestoreError> {
+        self.check_directories()?;
+        let owner = Owner::of(&self.data_dir.join("member"));
+        let owner = owner.map_err(|error| ReadError::io("opening", &self.data_dir, error))?;
+        if let Some(archive) = ArchivedMember::at(&self.file) {
+            return self.run_as(&owner, || self.restore_archive(&archive, point));
+        }
+        if Backend::is_database_file(&self.file) {
+            if !self.skip_hash_check {
+                return Err(ReadError::MissingChecksum { path: self.file.clone() }.into());
+            }
+            return self.run_as(&owner, || self.restore_database_copy(point));
+        }
+        let nearest = free_space::database_disk(&self.data_dir);
+        let file = BackupFile::open_or_unpack(&self.file, &nearest)?;
+        let mut plan = self.plan(&file, point)?;
+        if !file.has_sum() && point.is_none() {
+            plan.add_etcd_files(etcd_wal_dir)?;
+        }
+        self.check_disk_space(&plan)?;
+        self.run_as(&owner, || self.write(plan, StagedDir::begin(&self.data_dir)?))
+    }
+
+    fn run_as(
+        &self,
+        owner: &Owner,
+        work: impl FnOnce() -> Result<Restored, RestoreError> + Send,
+    ) -> Result<Restored, RestoreError> {
+        if let Some(wal_dir) = &self.wal_dir {
+            owner.provide(wal_dir).map_err(|error| ReadError::io("making", wal_dir, error))?;
+        }
+        owner.run(work)
+    }
+
+    /// Converts a copy of a member's database to a backup inside the new data directory, and restores that.
+    fn restore_database_copy(&self, point: Option<&PointInTime>) -> Result<Restored, RestoreError> {
+        let staged = StagedDir::begin(&self.data_dir)?;
+        let file = database_copy::to_backup(&self.file, &staged.make_scratch_directory()?)?;
+        let mut plan = self.plan(&file, point)?;
+        let warning =
+            "if the member was not stopped cleanly, writes that are only in its raft log are lost";
+        plan.warnings.push(warning.to_owned());
+        self.check_disk_space(&plan)?;
+        self.write(plan, staged)
+    }
+
+    fn restore_archive(
+        &self,
+        archive: &ArchivedMember,
+        point: Option<&PointInTime>,
+    ) -> Result<Restored, RestoreError> {
+        let staged = StagedDir::begin(&self.data_dir)?;
+        let file = database_copy::archive_to_backup(archive, &staged.make_scratch_directory()?)?;
+        // The converted file has no checksum. The archive's own checksums were verified while it was read.
+        let plan = Self { skip_hash_check: true, ..self.clone() }.plan(&file, point)?;
+        self.check_disk_space(&plan)?;
+        self.write(plan, staged)
+    }
+
+    fn plan<'a>(
+        &self,
+        file: &'a BackupFile,
+        point: Option<&'a PointInTime>,
+    ) -> Result<Plan<'a>, RestoreError> {
+        let origin = self.origin(&file.sum(self.skip_hash_check)?, point);
+        Ok(Plan { source: Source::open(file, point)?, etcd: None, origin, warnings: Vec::new() })
+    }
+
+    fn check_disk_space(&self, plan: &Plan<'_>) -> Result<(), RestoreError> {
+        let pending_bytes = plan.etcd.as_ref().map_or(0, |(etcd, _)| etcd.pending_bytes());
+        let free_bytes = free_space::bytes_free(&self.data_dir)?.saturating_sub(pending_bytes);
+        Ok(disk_space::check(&plan.source, &self.data_dir, free_bytes)??)
+    }
+
+    fn write(&self, mut plan: Plan<'_>, staged: StagedDir) -> Result<Restored, RestoreError> {
+        plan.warnings.extend(plan.source.v2.finish(self.bump_revision));
+        let members = &self.initial_members.members;
+        // A single member has no peer that could confirm its incarnation, so record the incarnation now.
+        let incarnation = if members.len() == 1 { Some(staged.incarnation()?) } else { None };
+        let restored = members.iter().map(|member| RestoredMember {
+            id: member.id,
+            peer_urls: member.peer_urls.clone(),
+            incarnation,
+        });
+        let names = members.iter().map(|member| MemberAttributes {
+            member: member.id,
+            name: member.name.clone(),
+            client_urls: Vec::new(),
+        });
+        let initial_state = InitialState {
+            position: restored_position(),
+            membership: restored_membership(&restored.collect::<Vec<_>>(), restored_position()),
+            members: &names.collect::<Vec<_>>(),
+            bump: self.bump_revision,
+            has_alarms: false,
+        };
+        let filled = plan.fill(&staged, &initial_state)?;
+
+        let ids: Vec<MemberId> = members.iter().map(|member| member.id).collect();
+        if let Some(incarnation) = incarnation {
+            plan.origin.extend(incarnation.0);
+        }
+        let cluster = restored_cluster_id(&ids, &plan.origin);
+        staged.identify(cluster, self.initial_members.own, self.wal_dir.as_deref())?;
+        staged.put_in_place()?;
+        let member = self.initial_members.own;
+        let unknown_leases = plan.source.unknown_leases.into_iter().collect();
+        Ok(Restored {
+            cluster,
+            member,
+            revision: filled.revision,
+            rows: filled.rows,
+            unknown_leases,
+            v2: V2Summary::of(&plan.source.v2.tree),
+            warnings: plan.warnings,
+        })
+    }
+
+    /// The restore inputs that go into the cluster ID: checksum, revision bump and point in time.
+    fn origin(&self, sum: &[u8], point: Option<&PointInTime>) -> Vec<u8> {
+        let point = point.map(|it| [it.id.to_be_bytes(), it.revision.to_be_bytes()].concat());
+        [sum, &self.bump_revision.unwrap_or(0).to_be_bytes(), &point.unwrap_or_default()].concat()
+    }
+}
+
+/// Whether a directory for the log is missing, empty, or only has logs of other members of ours.
+fn check_wal_dir(path: &Path) -> Result<(), RestoreError> {
+    let Ok(entries) = fs::read_dir(path) else { return Ok(()) };
+    let is_log = |name: &str| {
+        name.len() == LOG_FOLDER_DIGITS && name.bytes().all(|byte| byte.is_ascii_hexdigit())
+    };
+    let is_other = entries
+        .flatten()
+        .map(|entry| entry.file_name())
+        .any(|name| !name.to_str().is_some_and(|name| is_system_entry(name) || is_log(name)));
+    if is_other { Err(RestoreError::WalDirNotEmpty(path.to_owned())) } else { Ok(()) }
+}

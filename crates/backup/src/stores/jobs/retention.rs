@@ -1,0 +1,166 @@
+//! Removing old backups.
+
+use std::collections::HashSet;
+use std::time::Duration;
+
+use super::v2;
+use crate::stores::catalog::Catalog;
+use crate::stores::catalog::entry::{Entry, Timeline, now_ms};
+use crate::stores::error::{Error, note};
+use crate::stores::repository::store::Store;
+
+/// The age after which a partially written file counts as abandoned.
+const ABANDONED_AFTER: Duration = Duration::from_secs(3600);
+
+/// Keeps `keep` chains of a timeline, or all if 0. Deletes nothing until the newest chain's full backup has been
+/// verified. Other timelines are never touched: backups of a cluster that restarted empty must not displace those of
+/// its lost data. A store that refuses to delete causes only a warning.
+pub async fn apply(store: &Store, line: Timeline, keep: usize) -> Result<(), Error> {
+    store.sweep(ABANDONED_AFTER);
+    let catalog = store.catalog().await?;
+    let expired = deletable(store, &catalog, line, keep).await?;
+    if expired.is_empty() {
+        return Ok(());
+    }
+    if !verify_kept_full(store, &catalog, line).await? {
+        return Ok(());
+    }
+    remove(store, &expired).await
+}
+
+/// The backups beyond the newest `keep` chains that nothing else protects, children before their parents.
+async fn deletable(
+    store: &Store,
+    catalog: &Catalog,
+    line: Timeline,
+    keep: usize,
+) -> Result<Vec<Entry>, Error> {
+    let mut expired = catalog.expired(line, keep);
+    // Data without a manifest may belong to a writer that is about to finish.
+    let in_progress: Vec<&Entry> = catalog.unfinished().filter(|entry| is_recent(entry)).collect();
+    expired.retain(|entry| !in_progress.contains(&entry));
+    if expired.is_empty() {
+        return Ok(expired);
+    }
+    let last_v2_chain = last_chain_with_v2_data(store, catalog, line).await?;
+    expired.retain(|entry| last_v2_chain.binary_search(entry).is_err());
+    Ok(expired)
+}
+
+fn is_recent(entry: &Entry) -> bool {
+    Duration::from_millis(now_ms().abs_diff(entry.time_ms)) < ABANDONED_AFTER
+}
+
+/// Reads back the full backup that takes the place of the deleted ones. Returns false if there is none, and fails if
+/// it is damaged.
+async fn verify_kept_full(store: &Store, catalog: &Catalog, line: Timeline) -> Result<bool, Error> {
+    let Some(full) = catalog.root_of_newest(line) else { return Ok(false) };
+    let Err(error) = store.verify(full).await else { return Ok(true) };
+    let is_damaged = matches!(error, Error::Damaged { .. });
+    if is_damaged && !store.catalog().await?.entries.contains(full) {
+        // Another process has stored a newer full backup and applied retention.
+        return Ok(false);
+    }
+    Err(error)
+}
+
+/// Removes `expired`, which has children before their parents. A backup that the store refuses to delete keeps its
+/// ancestors. Older chains are still tried: a bucket's retention period ends for them first.
+async fn remove(store: &Store, expired: &[Entry]) -> Result<(), Error> {
+    let (mut needed, mut refusal, mut removed) = (HashSet::<u64>::new(), None, 0);
+    for entry in expired {
+        if needed.contains(&entry.id) {
+            needed.extend(entry.parent);
+        } else if let Some(error) = store.try_remove(entry).await? {
+            needed.extend(entry.parent);
+            refusal = Some(error);
+        } else {
+            removed += 1;
+        }
+    }
+    if removed > 0 {
+        note(format!("removed old backups: {removed}"));
+    }
+    if let Some(error) = refusal {
+        note(format!(
+            "warning: cannot delete {} old backups: {error}; for a write-once store, use --keep 0 and a \
+             lifecycle rule",
+            expired.len() - removed
+        ));
+    }
+    Ok(())
+}
+
+/// While the member withholds the v2 data, the newest chain that has some, in order. Otherwise empty.
+async fn last_chain_with_v2_data(
+    store: &Store,
+    catalog: &Catalog,
+    line: Timeline,
+) -> Result<Vec<Entry>, Error> {
+    let Some(newest) = catalog.of(line).next_back() else { return Ok(Vec::new()) };
+    let is_withheld = v2::mark(store, newest).await?.is_some_and(|mark| mark.withheld);
+    if !is_withheld {
+        return Ok(Vec::new());
+    }
+    for end in catalog.chain_ends(line) {
+        if catalog.root(end).is_none() {
+            continue;
+        }
+        let has_v2_data = v2::mark(store, end).await?.is_some_and(|mark| mark.index > 0);
+        if has_v2_data {
+            return catalog.chain(end);
+        }
+    }
+    Ok(Vec::new())
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use sha2::{Digest, Sha256};
+
+    use super::*;
+    use crate::stores::catalog::manifest::{self, FORMAT, Manifest};
+    use crate::stores::catalog::v2_mark::V2Mark;
+
+    const LINE: Timeline = Timeline { number: 1, cluster: 7 };
+
+    /// Stores a backup of a cluster that stays at one revision and has reached the v2 index `index`.
+    pub async fn put(
+        store: &Store,
+        sequence: u64,
+        parent: Option<u64>,
+        index: u64,
+        withheld: bool,
+    ) -> Entry {
+        let data = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(data.path(), "data").unwrap();
+        let manifest = Manifest {
+            format: FORMAT,
+            sha256: manifest::hex(Sha256::new().chain_update("data")),
+            v2: Some(V2Mark { index, time_ns: 0, withheld }),
+            ..Manifest::default()
+        };
+        let (line, time_ms, encoding) = (LINE, 1_700_000_000_000, manifest.encoding);
+        let mut entry =
+            Entry { line, revision: 1, sequence, time_ms, bytes: 4, parent, id: 0, encoding };
+        entry.id = manifest::id(&entry, &manifest.encode());
+        store.put(&entry, &manifest, data.path()).await.unwrap();
+        entry
+    }
+
+    #[tokio::test]
+    async fn last_v2_data_is_kept_until_a_backup_has_v2_data_again() {
+        let place = tempfile::tempdir().unwrap();
+        let store = Store::local(place.path()).unwrap();
+        put(&store, 1, None, 3, false).await;
+        let full = put(&store, 2, None, 4, false).await;
+        let last = put(&store, 3, Some(full.id), 5, false).await;
+        put(&store, 4, None, 0, true).await;
+        let newest = put(&store, 5, None, 0, true).await;
+        apply(&store, LINE, 1).await.unwrap();
+        assert_eq!(store.catalog().await.unwrap().entries, [full, last, newest]);
+        let whole = put(&store, 6, None, 9, false).await;
+        apply(&store, LINE, 1).await.unwrap();
+        assert_eq!(store.catalog().await.unwrap().entries, [whole]);
+    }
+}
