@@ -10,6 +10,10 @@ use crate::step::root;
 /// The crates to check.
 const CRATES: &[LayeredCrate] = &[
     LayeredCrate::new("agent/src", AGENT),
+    LayeredCrate {
+        nested: &[("stores", BACKUP_STORES)],
+        ..LayeredCrate::new("crates/backup/src", BACKUP)
+    },
     LayeredCrate::new("crates/raft/src", RAFT),
     LayeredCrate::new("crates/store/src", STORE),
     LayeredCrate::new("ctl/src", CTL),
@@ -58,6 +62,22 @@ const STORE: &Layers = &[
     (&["watch", "v2"], PeerImports::Forbidden),
 ];
 
+const BACKUP: &Layers = &[
+    (&["support"], PeerImports::Forbidden),
+    (&["format"], PeerImports::Forbidden),
+    (&["etcd_dir"], PeerImports::Forbidden),
+    (&["restore"], PeerImports::Forbidden),
+    (&["stores"], PeerImports::Forbidden),
+    (&["command"], PeerImports::Forbidden),
+];
+
+const BACKUP_STORES: &Layers = &[
+    (&["error"], PeerImports::Forbidden),
+    (&["location", "catalog"], PeerImports::Forbidden),
+    (&["repository"], PeerImports::Forbidden),
+    (&["jobs"], PeerImports::Forbidden),
+];
+
 const CTL: &Layers = &[
     (&["model"], PeerImports::Forbidden),
     (&["output", "process"], PeerImports::Forbidden),
@@ -83,6 +103,8 @@ struct LayeredCrate {
     skipped: &'static [&'static str],
     /// Top-level modules whose children may import neither each other nor their parent, which could re-export them.
     isolated: &'static [&'static str],
+    /// Top-level modules whose children form layers of their own.
+    nested: &'static [(&'static str, &'static Layers)],
 }
 
 /// Whether the directories of one layer may import each other.
@@ -102,7 +124,7 @@ pub(crate) fn check() -> Result<()> {
 
 impl LayeredCrate {
     const fn new(source: &'static str, layers: &'static Layers) -> Self {
-        Self { source, layers, skipped: &[], isolated: &[] }
+        Self { source, layers, skipped: &[], isolated: &[], nested: &[] }
     }
 
     fn check(&self) -> Result<()> {
@@ -154,10 +176,18 @@ impl LayeredCrate {
         if !may_use(self.layers, layer, used_layer) {
             return Some(format!("{layer} uses {used_layer}"));
         }
-        let child =
-            module.get(1).filter(|_| layer == used_layer && self.isolated.contains(&layer))?;
+        if layer != used_layer {
+            return None;
+        }
+        let child = module.get(1)?;
+        let is_allowed = match self.nested.iter().find(|(name, _)| *name == layer) {
+            Some((_, layers)) => used.get(1).is_some_and(|other| may_use(layers, child, other)),
+            None => !self.isolated.contains(&layer) || used.get(1) == Some(child),
+        };
+        if is_allowed {
+            return None;
+        }
         match used.get(1) {
-            Some(other) if other == child => None,
             Some(other) => Some(format!("{layer}::{child} uses {layer}::{other}")),
             None => Some(format!("{layer}::{child} uses {layer}")),
         }
@@ -363,5 +393,20 @@ mod tests {
         }
         let inline = format!("{text}#[cfg(test)]\npub(crate) mod tests {{\n    {text}}}\n");
         assert_eq!(in_hooks("model/mod.rs", &inline), ["1: model uses reconcile"]);
+    }
+
+    #[test]
+    fn nested_layers_import_only_downwards_and_not_through_their_parent() {
+        let backup = CRATES.iter().find(|rules| rules.source == "crates/backup/src").unwrap();
+        let count =
+            |path| backup.violations("stores/catalog/entry.rs", &format!("use {path};\n")).len();
+        assert_eq!(
+            ["crate::stores::error::Error", "super::head", "crate::format::v2"].map(count),
+            [0; 3]
+        );
+        assert_eq!(
+            ["crate::stores::jobs", "super::super::location", "crate::stores::Store"].map(count),
+            [1; 3]
+        );
     }
 }
