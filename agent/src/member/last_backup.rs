@@ -58,6 +58,11 @@ impl LastBackup {
         });
     }
 
+    /// The newest record that this member knows.
+    pub fn current(&self) -> Option<BackupRecord> {
+        *self.0.borrow()
+    }
+
     /// Follows the record's changes.
     pub fn subscribe(&self) -> watch::Receiver<Option<BackupRecord>> {
         self.0.subscribe()

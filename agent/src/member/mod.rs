@@ -3,6 +3,7 @@
 pub(crate) mod admission;
 pub mod audit;
 pub mod auth;
+pub mod backup_space;
 pub(crate) mod busy_poll;
 pub mod certificates;
 pub(crate) mod compaction_hashes;
@@ -111,6 +112,8 @@ pub struct Member {
     pub web: Arc<http_rules::HttpRules>,
     /// The last backup that was reported to the cluster.
     pub last_backup: last_backup::LastBackup,
+    /// What a backup job has told this member about its disk space.
+    pub backup_space: backup_space::BackupSpace,
     /// `--initial-cluster-token`, if it is set.
     pub cluster_token: Option<String>,
     /// The platform's view, for [`Self::size`].
@@ -177,6 +180,7 @@ impl Member {
             certificates: parts.certificates,
             watch,
             last_backup: last_backup::LastBackup::default(),
+            backup_space: backup_space::BackupSpace::default(),
             awaits_authentication: AtomicBool::new(false),
             cluster_token: None,
             platform: channel::channel(raft::Platform::default()).1,

@@ -8,12 +8,13 @@ use std::time::Duration;
 use api::{ETCD_VERSION, Error};
 use bytes::Bytes;
 use client::member_version;
-use health::Impairment;
+use health::{BackupShortage, Impairment};
 use raft::Condition;
 use serde::{Deserialize, Serialize};
 use store::MemberId;
 
 use super::Member;
+use super::certificates::now;
 use super::database_size::DatabaseSize;
 use super::peer_request::PeerRequest;
 
@@ -57,6 +58,9 @@ pub struct Report {
     /// The member's conditions that need an operator.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub waits: Vec<String>,
+    /// The lack of disk space that a backup job has reported to the member.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub backup_shortage: Option<BackupShortage>,
 }
 
 /// The outcome of requesting a member's report.
@@ -103,6 +107,7 @@ impl Report {
             impairments,
             certificate_ends_s: ends.min(),
             waits: super::health::conditions(member).into_iter().take(WAITS_MAX).collect(),
+            backup_shortage: member.backup_space.shortage(member.last_backup.current(), now()),
         }
     }
 

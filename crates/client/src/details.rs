@@ -16,6 +16,23 @@ pub struct DetailsRequest {
     /// Reports a successful backup. Requires the root role.
     #[prost(message, optional, tag = "1101")]
     pub backup: Option<BackupReport>,
+    /// Reports whether a backup job has enough disk space. Requires the root role.
+    #[prost(message, optional, tag = "1103")]
+    pub backup_space: Option<BackupSpaceReport>,
+}
+
+/// The effect of free disk space on a backup job. With neither effect, it clears the previous report.
+#[derive(Clone, Copy, PartialEq, Eq, Message)]
+pub struct BackupSpaceReport {
+    /// The last backup did not fit.
+    #[prost(bool, tag = "1")]
+    pub is_stopped: bool,
+    /// Old backups are deleted earlier than `--keep` says.
+    #[prost(bool, tag = "2")]
+    pub is_retention_shortened: bool,
+    /// As [`BackupReport::interval_s`].
+    #[prost(uint32, tag = "3")]
+    pub interval_s: u32,
 }
 
 /// A `StatusRequest` for the member's health findings. The member commits an empty entry and has every member check its
@@ -109,7 +126,7 @@ pub const MIGRATION_ADVICE: &str = "this cluster is the target of an unfinished 
 
 impl DetailsRequest {
     /// Asks for the details and reports nothing.
-    pub const ASK: Self = Self { wants_details: true, backup: None };
+    pub const ASK: Self = Self { wants_details: true, backup: None, backup_space: None };
 }
 
 impl Request for DetailsRequest {
@@ -128,10 +145,7 @@ impl Request for FindingsRequest {
 impl BackupReport {
     /// The age in seconds from which the next backup is late.
     pub fn late_after_s(&self) -> i64 {
-        match i64::from(self.interval_s) {
-            0 => UNSCHEDULED_LATE_AFTER_S,
-            interval_s => interval_s + interval_s / 10 + GRACE_S,
-        }
+        late_after_s(self.interval_s)
     }
 
     /// Advice if scheduled backups have stopped. One backup without a schedule promises no further ones.
@@ -139,5 +153,19 @@ impl BackupReport {
         (self.interval_s > 0 && i64::from(self.age_s) > self.late_after_s()).then_some(
             "the scheduled backup is late: check that quoratectl backup run is running, and read its log",
         )
+    }
+}
+
+impl BackupSpaceReport {
+    /// The age in seconds from which the job counts as gone, and its report as void.
+    pub fn expires_after_s(&self) -> i64 {
+        late_after_s(self.interval_s)
+    }
+}
+
+fn late_after_s(interval_s: u32) -> i64 {
+    match i64::from(interval_s) {
+        0 => UNSCHEDULED_LATE_AFTER_S,
+        interval_s => interval_s + interval_s / 10 + GRACE_S,
     }
 }

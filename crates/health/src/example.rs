@@ -1,6 +1,9 @@
 //! Facts for each kind of finding, with which a front end tests that it shows them all.
 
-use crate::{ClusterSize, Facts, FindingKind, Impairment, Progress, Quorum, QuotaUsage, Validity};
+use crate::{
+    BackupShortage, ClusterSize, Facts, FindingKind, Impairment, Progress, Quorum, QuotaUsage,
+    Validity,
+};
 
 impl<M> Facts<M> {
     /// Facts that give exactly one finding, of this `kind`, about `member` if the kind has one.
@@ -34,6 +37,12 @@ impl<M> Facts<M> {
             FindingKind::RemoteCondition => facts.remote_conditions.push((member, remedy())),
             FindingKind::QuotaLow => {
                 facts.quotas.push((member, QuotaUsage { in_use_bytes: 90, quota_bytes: 100 }));
+            }
+            FindingKind::BackupsStopped => {
+                facts.backup_shortages.push((member, BackupShortage::Stopped));
+            }
+            FindingKind::BackupRetention => {
+                facts.backup_shortages.push((member, BackupShortage::RetentionShortened));
             }
             FindingKind::Certificate => {
                 facts.certificates.push((member, Validity { not_before_s: None, not_after_s: 0 }));

@@ -1,6 +1,6 @@
 //! What a front end has observed, and the thresholds that apply to single observations.
 
-use crate::Impairment;
+use crate::{BackupShortage, Impairment};
 
 /// How many raft entries a member may lag. etcd rejects writes when its applied index is this far behind its commit
 /// index.
@@ -40,6 +40,8 @@ pub struct Facts<M> {
     pub local_conditions: Vec<String>,
     /// The lines in which other members have asked for an operator.
     pub remote_conditions: Vec<(M, String)>,
+    /// The shortages of disk space that backup jobs have reported, each with the member that got the report.
+    pub backup_shortages: Vec<(M, BackupShortage)>,
     /// The impairments of voters. A voter may have several.
     pub impaired_voters: Vec<(M, Impairment)>,
     /// The impairments of learners.
@@ -127,6 +129,7 @@ impl<M> Default for Facts<M> {
             quotas: Vec::new(),
             local_conditions: Vec::new(),
             remote_conditions: Vec::new(),
+            backup_shortages: Vec::new(),
             impaired_voters: Vec::new(),
             impaired_learners: Vec::new(),
             progress: Vec::new(),

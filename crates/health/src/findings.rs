@@ -4,7 +4,9 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{ClusterSize, Expiry, Facts, FindingKind, Impairment, Quorum, QuotaUsage};
+use crate::{
+    BackupShortage, ClusterSize, Expiry, Facts, FindingKind, Impairment, Quorum, QuotaUsage,
+};
 
 /// A problem that an operator should know of. The variants are ordered worst first.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -44,6 +46,8 @@ pub enum Finding<M> {
     RemoteCondition(M, String),
     /// The member's database is near its quota, and writes still succeed.
     QuotaLow(M, QuotaUsage),
+    /// A backup job that uses the member lacks disk space.
+    BackupShortage(M, BackupShortage),
     /// A certificate of the member has expired or soon will.
     Certificate {
         /// The member that uses the certificate.
@@ -108,6 +112,9 @@ pub fn findings<M: Clone + PartialEq>(mut facts: Facts<M>) -> Vec<Finding<M>> {
     let conditions = facts.remote_conditions.into_iter();
     found.extend(conditions.map(|(member, line)| Finding::RemoteCondition(member, line)));
     found.extend(low.into_iter().map(|(member, usage)| Finding::QuotaLow(member, usage)));
+    for (member, shortage) in facts.backup_shortages {
+        found.push(Finding::BackupShortage(member, shortage));
+    }
     found.extend(facts.certificates.into_iter().filter_map(|(member, validity)| {
         let expiry = validity.warning(facts.now_s)?;
         Some(Finding::Certificate { member, not_after_s: validity.not_after_s, expiry })
@@ -161,6 +168,7 @@ impl<M> Finding<M> {
             Self::ImpairedLearner(..) => FindingKind::ImpairedLearner,
             Self::RemoteCondition(..) => FindingKind::RemoteCondition,
             Self::QuotaLow(..) => FindingKind::QuotaLow,
+            Self::BackupShortage(_, shortage) => shortage.kind(),
             Self::Certificate { .. } => FindingKind::Certificate,
             Self::Promotable(_) => FindingKind::Promotable,
         }
@@ -184,6 +192,7 @@ impl<M> Finding<M> {
             | Self::ImpairedLearner(member, _)
             | Self::RemoteCondition(member, _)
             | Self::QuotaLow(member, _)
+            | Self::BackupShortage(member, _)
             | Self::Certificate { member, .. }
             | Self::Promotable(member) => std::slice::from_ref(member),
         }

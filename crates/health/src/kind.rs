@@ -53,6 +53,8 @@ kinds! {
     ImpairedLearner = "impaired_learner", Healthy;
     RemoteCondition = "remote_condition", Healthy;
     QuotaLow = "quota_low", Healthy;
+    BackupsStopped = "backups_stopped", Healthy;
+    BackupRetention = "backup_retention", Healthy;
     Certificate = "certificate", Healthy;
     Promotable = "promotable", Healthy;
 }

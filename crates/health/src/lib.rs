@@ -7,6 +7,7 @@
 //! The crate does no I/O, reads no clock and depends only on serde, because every hook of the charm links it
 //! (docs/design/decisions/0022-one-list-of-health-findings.md).
 
+mod backup_shortage;
 mod example;
 mod facts;
 mod findings;
@@ -16,6 +17,7 @@ mod stop;
 #[cfg(test)]
 mod tests;
 
+pub use backup_shortage::BackupShortage;
 pub use facts::{ClusterSize, Expiry, Facts, Progress, Quorum, QuotaUsage, Validity};
 pub use findings::{Finding, Verdict, findings};
 pub use impairment::Impairment;

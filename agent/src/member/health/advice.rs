@@ -80,6 +80,7 @@ fn message(
         }
         Finding::LocalCondition(line) => line.clone(),
         Finding::RemoteCondition(_, line) => format!("member {name}: {line}"),
+        Finding::BackupShortage(_, shortage) => shortage.advice(name),
         Finding::WrongSize(size) => wrong_size(*size),
         Finding::QuotaLow(_, usage) => format!(
             "database is at {}% of its quota: delete keys and compact, or raise --quota-backend-bytes",
@@ -185,6 +186,8 @@ mod tests {
                 FindingKind::ImpairedLearner => ("learner b", "free disk space"),
                 FindingKind::RemoteCondition => ("member b", "stop the copy"),
                 FindingKind::QuotaLow => ("90%", "compact"),
+                FindingKind::BackupsStopped => ("member b have stopped", "add space"),
+                FindingKind::BackupRetention => ("member b have a shortened", "add space"),
                 FindingKind::Certificate => ("member b", "replace it"),
                 FindingKind::Promotable => ("learner b", "member promote 2"),
             };

@@ -188,6 +188,9 @@ impl SurveyedMember {
             let waits = report.waits.iter().map(|wait| (named.clone(), wait.clone()));
             facts.remote_conditions.extend(waits);
         }
+        if let Some(shortage) = report.backup_shortage {
+            facts.backup_shortages.push((named.clone(), shortage));
+        }
         if let Some(not_after_s) = report.certificate_ends_s {
             facts.certificates.push((named.clone(), Validity { not_before_s: None, not_after_s }));
         }

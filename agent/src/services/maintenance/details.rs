@@ -24,6 +24,10 @@ pub(super) async fn respond(
     if let Some(report) = &request.backup {
         record(member, access, report).await?;
     }
+    if let Some(report) = request.backup_space {
+        access.check_root(member).await?;
+        member.backup_space.record(report, member.last_backup.current(), now());
+    }
     Ok(DetailsResponse { details: request.wants_details.then(|| details(member, access)) })
 }
 

@@ -172,6 +172,10 @@ async fn only_root_reports_a_backup_or_learns_about_the_token() {
     assert_eq!(status(&idle, Some(report)).await.unwrap_err().1, DENIED);
     assert!(status(&root, Some(BackupReport { cluster: 1, ..report })).await.is_err());
     assert_eq!(status(&idle, None).await.unwrap().last_backup, None);
+    let about_space =
+        DetailsRequest { backup_space: Some(Default::default()), ..DetailsRequest::ASK };
+    let refused: Result<DetailsResponse, _> = idle.call(Method::Status, &about_space).await;
+    assert_eq!(refused.unwrap_err().1, DENIED);
     assert_eq!(status(&idle, None).await.unwrap().version, env!("CARGO_PKG_VERSION"));
 
     assert_eq!(status(&root, Some(report)).await.unwrap().token_sha256.len(), 32);

@@ -137,6 +137,7 @@ fn lines(finding: Finding<u64>, cluster: &ClusterStatus, now_s: i64) -> Vec<Stri
             let fact = impairment_text(impairment, member(id), cluster);
             vec![format!("{} {fact}: {}", name(id), impairment.remedy())]
         }
+        Finding::BackupShortage(id, shortage) => vec![shortage.advice(&name(id))],
         Finding::QuotaLow(id, usage) => vec![quota(&name(id), usage)],
         Finding::Certificate { member, not_after_s, .. } => {
             let left = not_after_s.saturating_sub(now_s).div_euclid(DAY_S);

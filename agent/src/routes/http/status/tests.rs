@@ -27,6 +27,7 @@ fn report() -> Report {
         impairments: Vec::new(),
         certificate_ends_s: Some(NOW_S + 90 * DAY_S),
         waits: Vec::new(),
+        backup_shortage: None,
     }
 }
 

@@ -58,7 +58,7 @@ pub async fn report(
         age_s: seconds(age),
         interval_s: interval.map_or(0, |interval| seconds(interval).max(1)),
     });
-    session.ask(&DetailsRequest { wants_details: false, backup }).await.map(drop)
+    session.ask(&DetailsRequest { backup, ..DetailsRequest::default() }).await.map(drop)
 }
 
 /// Whether a compaction has gone past `revision`.
