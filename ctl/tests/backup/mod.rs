@@ -4,6 +4,7 @@
 mod automatic;
 mod cloud;
 mod damage;
+mod disk_space;
 mod encoding;
 mod fixture;
 mod full_member;
@@ -83,6 +84,15 @@ pub fn add(suite: &mut Suite) {
         into_cluster::encrypted,
     );
     let no_mount = quorate_tests::cannot_mount();
+    suite.on_ours("disk_space_outlasts_steady_writes", no_mount.clone(), disk_space::steady_writes);
+    suite.on_ours("disk_space_is_freed_for_other_files", no_mount.clone(), disk_space::other_files);
+    suite.on_ours("disk_space_limits_the_spool", no_mount.clone(), disk_space::spool);
+    suite.on_ours("disk_space_limits_single_backups", no_mount.clone(), disk_space::single_backups);
+    suite.on_ours(
+        "disk_space_costs_no_timeline_its_last_chain",
+        no_mount.clone(),
+        disk_space::other_timelines,
+    );
     suite.on_ours("a_store_needs_space_for_one_more", no_mount, encoding::space_for_one_more);
     suite.on_ours("cloud_s3_with_object_lock", None, cloud::s3);
     suite.on_ours("cloud_gcs", None, cloud::gcs);

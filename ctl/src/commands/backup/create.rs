@@ -4,7 +4,10 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use api::etcdserverpb::MemberListRequest;
-use backup::stores::{Capture, Head, Session, Store, cluster, note, races, retention};
+use backup::stores::{
+    Capture, Captured, EncodingChoice, Error, Head, Session, SpaceGuard, Store, cluster, note,
+    races, retention,
+};
 use clap::Args;
 use client::{CallError, REFUSED};
 
@@ -40,25 +43,84 @@ impl Create {
         let directory = self.spool_dir.or_else(|| store.directory().map(PathBuf::from));
         let directory = directory.unwrap_or_else(std::env::temp_dir);
         Store::local(&directory)?.create()?;
-        let mut increments_left = if self.incremental { races::RELISTS_MAX } else { 0 };
-        let (entry, v2_gap) = loop {
-            let (head, catalog) = Head::find(&store, cluster).await?;
-            let capture = Capture {
-                session: &session,
-                directory: &directory,
-                full_every: if increments_left > 0 { Duration::MAX } else { Duration::ZERO },
-                next_timeline: catalog.next_timeline(),
-                encoder: encoding.encoder(catalog.encoding(), head.as_ref())?,
-            };
-            let mut captured = capture.next(head.as_ref()).await?;
-            captured.put(&store).await?;
-            if races::is_safe(&store, &captured.head.entry).await? {
-                captured.v2_gap.iter().for_each(|gap| note(gap.warning()));
-                break (captured.head.entry, captured.v2_gap);
-            }
-            increments_left -= 1;
+        let mut space = SpaceGuard::new(&store, self.keep, None);
+        space.observe(&session).await;
+        let mut job = Job { store, session, cluster, directory, encoding, space };
+        let stored = job.back_up(self.incremental).await;
+        let is_stopped = stored.as_ref().is_err_and(Error::is_lack_of_space);
+        let outcome = match stored {
+            Ok(captured) => job.finish(captured, self.keep, context).await,
+            Err(error) => Err(error.into()),
         };
-        if let Err(error) = cluster::report(&session, &entry, Duration::ZERO, None).await {
+        if let Err(error) = job.space.restore_reserve(&job.store).await {
+            note(format!("warning: cannot delete old backups to free disk space: {error}"));
+        }
+        // Without retention this is a single backup, whose disk says nothing about the regular ones.
+        if self.keep > 0 && (outcome.is_ok() || is_stopped) {
+            job.space.report(&job.session, is_stopped, None).await;
+        }
+        outcome
+    }
+}
+
+/// One backup from a cluster to a store.
+struct Job {
+    store: Store,
+    session: Session,
+    cluster: u64,
+    /// For temporary files.
+    directory: PathBuf,
+    encoding: EncodingChoice,
+    space: SpaceGuard,
+}
+
+impl Job {
+    /// Tries again if old chains had to be deleted first, or if another process has begun a chain meanwhile.
+    async fn back_up(&mut self, is_incremental: bool) -> Result<Captured, Error> {
+        for _ in 0..races::RELISTS_MAX {
+            match self.attempt(is_incremental).await {
+                Ok(captured) => {
+                    if races::is_safe(&self.store, &captured.head.entry).await? {
+                        return Ok(captured);
+                    }
+                }
+                Err(error) => match self.space.make_space_after(&self.store, &error).await {
+                    Ok(has_freed_space) if has_freed_space => {}
+                    // Nothing can be deleted until a full backup replaces the damaged one.
+                    Err(Error::Damaged { .. }) => break,
+                    _ => return Err(error),
+                },
+            }
+        }
+        self.attempt(false).await
+    }
+
+    async fn attempt(&mut self, is_incremental: bool) -> Result<Captured, Error> {
+        let (head, catalog) = Head::find(&self.store, self.cluster).await?;
+        let is_full = self.space.needs_new_chain(&self.store, &catalog) || !is_incremental;
+        let capture = Capture {
+            session: &self.session,
+            directory: &self.directory,
+            headroom: self.store.headroom(),
+            full_every: if is_full { Duration::ZERO } else { Duration::MAX },
+            next_timeline: catalog.next_timeline(),
+            encoder: self.encoding.encoder(catalog.encoding(), head.as_ref())?,
+        };
+        let mut captured = capture.next(head.as_ref()).await?;
+        self.space.put(&self.store, &mut captured).await?;
+        Ok(captured)
+    }
+
+    /// Reports and prints the stored backup, and applies retention.
+    async fn finish(
+        &self,
+        captured: Captured,
+        keep: usize,
+        context: &mut Context,
+    ) -> Result<(), Failure> {
+        let (entry, v2_gap) = (captured.head.entry, captured.v2_gap);
+        v2_gap.iter().for_each(|gap| note(gap.warning()));
+        if let Err(error) = cluster::report(&self.session, &entry, Duration::ZERO, None).await {
             note(format!(
                 "warning: the cluster's status will not show this backup: {}",
                 explained(&error)
@@ -73,7 +135,7 @@ impl Create {
             Format::Json => object.to_string(),
             _ => format!("stored {entry}"),
         })?;
-        Ok(retention::apply(&store, entry.line, self.keep).await?)
+        Ok(retention::apply(&self.store, entry.line, keep).await?)
     }
 }
 

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use backup::stores::{Access, EncodingChoice, Error, Identities, Recipients, Store};
+use backup::stores::{Access, EncodingChoice, Error, Headroom, Identities, Recipients, Store};
 use clap::{Args, ValueEnum};
 
 use crate::flags::duration;
@@ -23,6 +23,9 @@ pub struct To {
     /// Encrypt to this age public key, or to the keys in this file; may be repeated; none stops encrypting a store
     #[arg(long, value_name = "key", conflicts_with = "compression")]
     encrypt_to: Vec<String>,
+    /// Disk space that backups leave free, deleting old ones early unless --keep is 0; by default up to 1 GiB plus 1.5 times the database; 0 turns this off
+    #[arg(long, value_name = "bytes")]
+    min_free_bytes: Option<u64>,
     #[command(flatten)]
     access: AccessFlags,
 }
@@ -64,7 +67,8 @@ impl To {
 
     /// As [`Self::open`], with another default for `--retry-for`.
     pub fn open_retrying_for(&self, default: Duration) -> Result<Store, Error> {
-        Store::open(&self.to, self.access.with_default(default))
+        let headroom = self.min_free_bytes.map_or(Headroom::Automatic, Headroom::Bytes);
+        Ok(Store::open(&self.to, self.access.with_default(default))?.with_headroom(headroom))
     }
 
     /// Reads the public keys.

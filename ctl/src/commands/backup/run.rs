@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use backup::stores::{Error, Policy, Runner, note, replace};
 use clap::Args;
-use tokio::time::{MissedTickBehavior, interval};
+use tokio::time::{MissedTickBehavior, interval, timeout};
 
 use super::flags::To;
 use crate::cluster::target::Target;
@@ -22,6 +22,8 @@ const FULL_CHECKS_MIN: u32 = 10;
 /// Short, so that backups reach the spool within 30 s even if the store hangs. Every round tries the store again.
 /// The parts of a large upload are retried for longer.
 const RETRY_FOR: Duration = Duration::from_secs(3);
+/// How often free disk space is checked between backups.
+const SPACE_CHECK_EVERY: Duration = Duration::from_secs(5);
 
 /// The flags of `backup run`.
 #[derive(Args, Debug)]
@@ -105,7 +107,9 @@ impl Run {
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut said = None;
         loop {
-            ticks.tick().await;
+            while timeout(SPACE_CHECK_EVERY, ticks.tick()).await.is_err() {
+                runner.free_disk_space().await;
+            }
             let connect = async { Ok::<_, Failure>(target.open().await?.into()) };
             let round = runner.round(connect).await.map_err(|error| format!("backup: {error}"));
             let written = self.write_metrics(runner).await.map_err(|error| error.to_string());

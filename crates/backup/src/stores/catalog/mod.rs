@@ -171,6 +171,11 @@ impl Catalog {
         newest_first.filter(|entry| self.is_expired(entry, &kept_fulls)).copied().collect()
     }
 
+    /// The number of a timeline's full backups that have their data.
+    pub fn chain_count(&self, line: Timeline) -> usize {
+        self.of(line).filter(|entry| entry.is_full() && self.is_whole(entry)).count()
+    }
+
     /// The full backup that a restore of the timeline's newest state reads.
     pub fn root_of_newest(&self, line: Timeline) -> Option<&Entry> {
         self.of(line).rev().find_map(|entry| self.root(entry))

@@ -59,7 +59,7 @@ impl Summary {
 
     /// Whether both are one deployment. A restore may change the addresses or the token, and one script may fill two
     /// clusters with the same keys, so two of these three signs are required.
-    fn is_related_to(&self, other: &Self) -> bool {
+    pub(crate) fn is_related_to(&self, other: &Self) -> bool {
         let (own, their) = (&self.provenance, &other.provenance);
         let signs = [
             own.peer_urls().any(|url| their.peer_urls().any(|it| it == url)),

@@ -7,6 +7,7 @@ use std::time::Duration;
 use crate::format::increment::{AuthState, Change, Trailer};
 use crate::format::read::BackupFile;
 use crate::format::v2::{V2Changes, V2Gap};
+use crate::stores::location::disk::Headroom;
 use api::etcdserverpb::ResponseHeader;
 use api::v2_backup::{V2Query, V2Status};
 use tokio::task::spawn_blocking;
@@ -31,6 +32,8 @@ pub struct Capture<'a> {
     pub session: &'a Session,
     /// The directory for temporary files.
     pub directory: &'a Path,
+    /// The disk space that temporary files leave free.
+    pub headroom: Headroom,
     /// The chain age at which a full backup starts a new chain.
     pub full_every: Duration,
     /// The number to use if a new timeline begins.
@@ -167,7 +170,7 @@ impl Capture<'_> {
         let (last, before, revision) = (head.entry, &head.manifest, start.header.revision);
         let v2 = self.v2_changes(start, before.v2).await?;
         let leases = cluster::leases(self.session).await?;
-        let (mut data, mut tail) = (self.encoder.scratch(self.directory, 0)?, before.tail.clone());
+        let (mut data, mut tail) = (self.scratch(0)?, before.tail.clone());
         let mut samples = before.samples.clone();
         let reading = history::read(self.session, last.revision, revision, |change| {
             tail.add(change);
@@ -221,14 +224,17 @@ impl Capture<'_> {
         Ok(Captured { head, is_unchanged: false, v2_gap: V2Gap::of(state.v2.as_ref()), data })
     }
 
+    fn scratch(&self, expected_bytes: u64) -> Result<TempBackupFile, Error> {
+        self.encoder.scratch(self.headroom, self.directory, expected_bytes)
+    }
+
     /// Downloads a snapshot, verifies its checksum, and returns it with the result of `read`.
     async fn snapshot<T: Send + 'static>(
         &self,
         query: V2Query,
         read: fn(&BackupFile) -> Result<T, Error>,
     ) -> Result<(TempBackupFile, T), Error> {
-        let mut data =
-            cluster::snapshot(self.session, self.directory, query, &self.encoder).await?;
+        let mut data = cluster::snapshot(self.session, query, |bytes| self.scratch(bytes)).await?;
         let reading = spawn_blocking(move || {
             let file = data.open_snapshot()?;
             file.sum(false)?;
@@ -242,6 +248,11 @@ impl Captured {
     /// Writes the backup to `store`.
     pub async fn put(&mut self, store: &Store) -> Result<(), Error> {
         store.put(&self.head.entry, &self.head.manifest, &self.data.path()?).await
+    }
+
+    /// The directory of the temporary file that holds the backup.
+    pub(super) fn directory(&self) -> &Path {
+        &self.data.directory
     }
 
     /// Encodes the data, and fills in the backup's checksum, size and ID. Blocks.

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::io::Write;
-use std::path::Path;
 use std::time::Duration;
 
 use api::etcdserverpb::*;
@@ -19,7 +18,6 @@ use crate::stores::catalog::entry::Entry;
 use crate::stores::catalog::manifest::hex;
 use crate::stores::error::Error;
 use crate::stores::location::scratch::TempBackupFile;
-use crate::stores::repository::codec::Encoder;
 use crate::support::progress;
 
 /// Long, because a Quorate member writes the whole snapshot before it sends the first byte.
@@ -51,14 +49,22 @@ pub async fn report(
     age: Duration,
     interval: Option<Duration>,
 ) -> Result<(), CallError> {
-    let seconds = |time: Duration| u32::try_from(time.as_secs()).unwrap_or(u32::MAX);
     let backup = Some(BackupReport {
         cluster: entry.line.cluster,
         revision: entry.revision,
         age_s: seconds(age),
-        interval_s: interval.map_or(0, |interval| seconds(interval).max(1)),
+        interval_s: interval_s(interval),
     });
     session.ask(&DetailsRequest { backup, ..DetailsRequest::default() }).await.map(drop)
+}
+
+/// The interval as a report carries it: 0 means that there is no schedule.
+pub(super) fn interval_s(interval: Option<Duration>) -> u32 {
+    interval.map_or(0, |interval| seconds(interval).max(1))
+}
+
+fn seconds(time: Duration) -> u32 {
+    u32::try_from(time.as_secs()).unwrap_or(u32::MAX)
 }
 
 /// Whether a compaction has gone past `revision`.
@@ -109,19 +115,18 @@ pub async fn auth_version(session: &Session) -> Result<String, CallError> {
     }
 }
 
-/// Downloads a snapshot.
+/// Downloads a snapshot into the file that `create` makes for its size.
 pub async fn snapshot(
     session: &Session,
-    directory: &Path,
     query: V2Query,
-    encoder: &Encoder,
+    create: impl FnOnce(u64) -> Result<TempBackupFile, Error>,
 ) -> Result<TempBackupFile, Error> {
     let mut stream = session.stream(Method::Snapshot).await?;
     stream.send(encode(&V2Request::from(query)))?;
     stream.finish()?;
     let mut piece: Option<SnapshotResponse> = next(&mut stream, SNAPSHOT_SILENCE_MAX).await?;
     let bytes = piece.as_ref().map_or(0, |first| first.blob.len() as u64 + first.remaining_bytes);
-    let (mut file, bar) = (encoder.scratch(directory, bytes)?, progress::bytes(bytes));
+    let (mut file, bar) = (create(bytes)?, progress::bytes(bytes));
     while let Some(SnapshotResponse { blob, .. }) = piece {
         file.write_all(&blob)?;
         bar.inc(blob.len() as u64);

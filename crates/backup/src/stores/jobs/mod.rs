@@ -14,5 +14,7 @@ pub(crate) mod reservation;
 pub mod retention;
 pub(crate) mod runner;
 pub(crate) mod session;
+mod space_budget;
+pub(crate) mod space_guard;
 pub(crate) mod spool;
 pub(crate) mod v2;

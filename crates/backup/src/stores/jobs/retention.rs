@@ -10,7 +10,7 @@ use crate::stores::error::{Error, note};
 use crate::stores::repository::store::Store;
 
 /// The age after which a partially written file counts as abandoned.
-const ABANDONED_AFTER: Duration = Duration::from_secs(3600);
+pub(super) const ABANDONED_AFTER: Duration = Duration::from_secs(3600);
 
 /// Keeps `keep` chains of a timeline, or all if 0. Deletes nothing until the newest chain's full backup has been
 /// verified. Other timelines are never touched: backups of a cluster that restarted empty must not displace those of
@@ -26,6 +26,32 @@ pub async fn apply(store: &Store, line: Timeline, keep: usize) -> Result<(), Err
         return Ok(());
     }
     remove(store, &expired).await
+}
+
+/// Deletes as few of a timeline's oldest chains as free `wanted_bytes`, but never its newest chain. All safeguards of
+/// [`apply`] hold. Returns the size of the deleted backups.
+pub(super) async fn shorten(
+    store: &Store,
+    catalog: &Catalog,
+    line: Timeline,
+    wanted_bytes: u64,
+) -> Result<u64, Error> {
+    let (mut expired, mut expired_bytes) = (Vec::new(), 0_u64);
+    for keep in (1..catalog.chain_count(line)).rev() {
+        if expired_bytes >= wanted_bytes {
+            break;
+        }
+        expired = deletable(store, catalog, line, keep).await?;
+        expired_bytes = expired.iter().map(|entry| entry.bytes).sum();
+    }
+    if expired.is_empty() {
+        return Ok(0);
+    }
+    if !verify_kept_full(store, catalog, line).await? {
+        return Ok(0);
+    }
+    remove(store, &expired).await?;
+    Ok(expired_bytes)
 }
 
 /// The backups beyond the newest `keep` chains that nothing else protects, children before their parents.
@@ -162,5 +188,31 @@ pub(crate) mod tests {
         let whole = put(&store, 6, None, 9, false).await;
         apply(&store, LINE, 1).await.unwrap();
         assert_eq!(store.catalog().await.unwrap().entries, [whole]);
+    }
+
+    #[tokio::test]
+    async fn shortening_takes_the_oldest_chains_and_never_the_last_restorable_one() {
+        let place = tempfile::tempdir().unwrap();
+        let store = Store::local(place.path()).unwrap();
+        let free = async |bytes: u64| {
+            let catalog = store.catalog().await.unwrap();
+            shorten(&store, &catalog, LINE, bytes).await
+        };
+        put(&store, 1, None, 0, false).await;
+        let older = put(&store, 2, None, 0, false).await;
+        let full = put(&store, 3, None, 0, false).await;
+        let last = put(&store, 4, Some(full.id), 0, false).await;
+        assert_eq!(free(0).await.unwrap(), 0);
+        assert_eq!(free(1).await.unwrap(), 4);
+
+        let data = place.path().join(full.data_name());
+        std::fs::write(&data, "junk").unwrap();
+        assert!(matches!(free(u64::MAX).await, Err(Error::Damaged { .. })));
+        assert_eq!(store.catalog().await.unwrap().entries, [older, full, last]);
+
+        std::fs::write(&data, "data").unwrap();
+        assert_eq!(free(u64::MAX).await.unwrap(), 4);
+        assert_eq!(free(u64::MAX).await.unwrap(), 0);
+        assert_eq!(store.catalog().await.unwrap().entries, [full, last]);
     }
 }

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use super::capture::{Capture, Captured};
 use super::session::Session;
+use super::space_guard::SpaceGuard;
 use super::spool::Spool;
 use super::{cluster, races, retention};
 use crate::format::v2::V2Gap;
@@ -23,6 +24,11 @@ const RETAKES_MAX: u32 = 3;
 
 /// How often retention is tried while backups fail: an attempt may read a full backup.
 const ENFORCE_RETENTION_EVERY: Duration = Duration::from_secs(600);
+
+/// After a backup that did not fit, the next waits this many times as long as that one took, up to the maximum: each
+/// attempt may download a snapshot.
+const STOPPED_PAUSE_FACTOR: u32 = 10;
+const STOPPED_PAUSE_MAX: Duration = Duration::from_secs(600);
 
 /// The schedule and retention settings of `backup run`.
 pub struct Policy {
@@ -46,6 +52,11 @@ pub struct Policy {
 pub struct Runner<'a> {
     store: Store,
     spool: Spool,
+    space: SpaceGuard,
+    /// The time of the next attempt, while backups are stopped for lack of disk space.
+    stopped_until: Option<Instant>,
+    /// At the last listing, the newest chain had outgrown its share of the disk.
+    needs_new_chain: bool,
     policy: &'a Policy,
     has_increments: bool,
     /// The encoding of the newest backup when the store was last listed.
@@ -78,9 +89,13 @@ impl<'a> Runner<'a> {
     pub fn new(store: Store, policy: &'a Policy, has_increments: bool) -> Result<Self, Error> {
         let spool = Spool::open(&policy.spool_dir, policy.spool_max_bytes, &store)?;
         store.create()?;
+        let space = SpaceGuard::new(&store, policy.keep, spool.head().map(|head| head.entry.line));
         Ok(Self {
             store,
             spool,
+            space,
+            stopped_until: None,
+            needs_new_chain: false,
             policy,
             has_increments,
             store_encoding: None,
@@ -102,6 +117,7 @@ impl<'a> Runner<'a> {
         connect: impl Future<Output = Result<Session, E>>,
     ) -> Result<(), E> {
         self.is_store_unavailable = false;
+        self.free_disk_space().await;
         // Drain before contacting the cluster: the spooled backups matter most when the cluster is lost.
         match self.spool.drain(&self.store, &self.policy.encoding).await {
             Ok(has_moved) => self.is_retention_due |= has_moved,
@@ -109,6 +125,7 @@ impl<'a> Runner<'a> {
         }
         // Reconnect every round: certificates may have been renewed or authentication enabled.
         let session = connect.await?;
+        self.space.observe(&session).await;
         let is_idle =
             self.policy.only_leader && !cluster::is_leader(&session).await.map_err(Error::from)?;
         if is_idle != std::mem::replace(&mut self.is_idle, is_idle) {
@@ -118,25 +135,84 @@ impl<'a> Runner<'a> {
                 "the member is the leader: taking backups"
             });
         }
-        if is_idle {
-            return Ok(self.stand_by(&session).await?);
+        let outcome = if is_idle {
+            self.stand_by(&session).await
+        } else {
+            self.back_up_if_it_fits(&session).await
+        };
+        self.space.report(&session, self.stopped_until.is_some(), Some(self.policy.interval)).await;
+        Ok(outcome?)
+    }
+
+    /// Deletes old chains if the disk is about to fill. Cheap otherwise, and needs no cluster: call it between rounds.
+    pub async fn free_disk_space(&mut self) {
+        if self.space.is_urgent(&self.store) {
+            self.restore_reserve().await;
         }
-        let mut outcome = self.back_up(&session).await;
-        for _ in 0..races::RELISTS_MAX {
-            if matches!(outcome, Ok(Attempt::Overtaken)) {
-                outcome = self.back_up(&session).await;
-            }
+    }
+
+    async fn restore_reserve(&mut self) {
+        if let Err(error) = self.space.restore_reserve(&self.store).await {
+            self.deletion_failed(&error);
         }
+    }
+
+    fn deletion_failed(&mut self, error: &Error) {
+        note(format!("warning: cannot delete old backups to free disk space: {error}"));
+        if matches!(error, Error::Damaged { .. }) {
+            self.damaged_fulls = self.damaged_fulls.max(1);
+        }
+    }
+
+    async fn back_up_if_it_fits(&mut self, session: &Session) -> Result<(), Error> {
+        let started = Instant::now();
+        if self.stopped_until.is_some_and(|until| started < until) {
+            return Err(stopped());
+        }
+        let outcome = self.back_up_with_retries(session).await;
         // If the spool shares a full disk with the store, the spool fails before the store is tried.
-        let may_be_full =
-            self.is_store_unavailable || matches!(outcome, Err(Error::Local(_) | Error::Other(_)));
+        let may_be_full = self.is_store_unavailable
+            || matches!(outcome, Err(Error::Local(_) | Error::DiskSpace(_) | Error::Other(_)));
         if may_be_full && self.enforce_retention_at <= Instant::now() {
             self.enforce_retention_at = Instant::now() + ENFORCE_RETENTION_EVERY;
-            if let Err(error) = self.enforce_retention(&session).await {
+            if let Err(error) = self.enforce_retention(session).await {
                 note(format!("warning: removal of old backups is postponed: {error}"));
             }
         }
-        Ok(outcome.map(drop)?)
+        self.restore_reserve().await;
+
+        let Err(error) = outcome else {
+            self.stopped_until = None;
+            return Ok(());
+        };
+        if !error.is_lack_of_space() {
+            return Err(error);
+        }
+        if self.stopped_until.is_none() {
+            note(format!("warning: {error}"));
+        }
+        let pause = STOPPED_PAUSE_MAX.min(started.elapsed() * STOPPED_PAUSE_FACTOR);
+        self.stopped_until = Some(Instant::now() + pause);
+        Err(stopped())
+    }
+
+    async fn back_up_with_retries(&mut self, session: &Session) -> Result<(), Error> {
+        for _ in 0..races::RELISTS_MAX {
+            let error = match self.back_up(session).await {
+                Ok(Attempt::Done) => return Ok(()),
+                Ok(Attempt::Overtaken) => continue,
+                Err(error) => error,
+            };
+            let freed = self.space.make_space_after(&self.store, &error).await;
+            let has_freed_space = freed.unwrap_or_else(|error| {
+                self.deletion_failed(&error);
+                false
+            });
+            if !has_freed_space {
+                return Err(error);
+            }
+        }
+        self.back_up(session).await.map(drop)
     }
 
     /// Names and values of its metrics.
@@ -151,6 +227,9 @@ impl<'a> Runner<'a> {
 
     /// While idle, remembers the timeline but marks the chain as not continuable: another runner may delete it.
     async fn stand_by(&mut self, session: &Session) -> Result<(), Error> {
+        self.stopped_until = None;
+        self.restore_reserve().await;
+        self.space.forget_listing();
         let head = match self.spool.head() {
             None => self.find_head(session).await?.0,
             known => known.filter(|head| head.full_time_ms.is_some()),
@@ -167,7 +246,14 @@ impl<'a> Runner<'a> {
         if !self.is_spool_full && (self.has_increments || !is_recent) {
             let directory = &self.policy.spool_dir;
             let encoder = self.policy.encoding.encoder(self.store_encoding, head.as_ref())?;
-            let capture = Capture { session, directory, full_every, next_timeline, encoder };
+            let capture = Capture {
+                session,
+                directory,
+                headroom: self.store.headroom(),
+                full_every,
+                next_timeline,
+                encoder,
+            };
             let mut captured = capture.next(head.as_ref()).await?;
             if std::mem::replace(&mut self.v2_gap, captured.v2_gap) != self.v2_gap {
                 note(self.v2_gap.map_or("backups include the v2 data again", |gap| gap.warning()));
@@ -227,7 +313,8 @@ impl<'a> Runner<'a> {
             // Keep extending the chain: a full backup would fill the spool.
             return Duration::MAX;
         }
-        if !self.is_store_unavailable && (1..=RETAKES_MAX).contains(&self.damaged_fulls) {
+        let must_retake = (1..=RETAKES_MAX).contains(&self.damaged_fulls);
+        if !self.is_store_unavailable && (must_retake || self.needs_new_chain) {
             return Duration::ZERO;
         }
         self.policy.full_every
@@ -242,6 +329,7 @@ impl<'a> Runner<'a> {
                 Err(error) => return Err(error),
                 Ok((head, catalog)) => {
                     self.store_encoding = catalog.encoding();
+                    self.needs_new_chain = self.space.needs_new_chain(&self.store, &catalog);
                     return Ok((head, catalog.next_timeline()));
                 }
             }
@@ -256,12 +344,15 @@ impl<'a> Runner<'a> {
         let entry = captured.head.entry;
         self.is_retention_due |= entry.is_full();
         if !self.is_store_unavailable {
-            match captured.put(&self.store).await {
+            match self.space.put(&self.store, captured).await {
                 Ok(()) => note(format!("stored {entry}")),
+                // Spooled incremental backups would hold up the full backup that frees the space.
+                Err(error @ Error::DiskSpace(_)) => return Err(error),
                 Err(error) => self.store_failed(&error),
             }
         }
         if self.is_store_unavailable {
+            self.space.admit_to_spool(captured, self.spool.bytes().await?)?;
             self.is_spool_full = !self.spool.put(captured).await?;
             if !self.is_spool_full {
                 self.spool.remember(&captured.head)?;
@@ -307,4 +398,9 @@ fn now_s() -> u64 {
 fn spool_full() -> Error {
     let text = "the spool is full: backups are paused until the backup store is available";
     Error::Other(format!("{text} (see --spool-max-bytes)"))
+}
+
+/// Has no sizes, so that the log does not repeat it in every round.
+fn stopped() -> Error {
+    Error::Other("backups have stopped for lack of disk space".to_owned())
 }

@@ -2,4 +2,5 @@
 
 pub(crate) mod bucket;
 pub(crate) mod directory;
+pub(crate) mod disk;
 pub(crate) mod scratch;

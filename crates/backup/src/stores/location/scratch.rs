@@ -11,20 +11,24 @@ use aws_lc_rs::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, Unb
 use bolt::Cipher;
 use rustix::fs::{AtFlags, CWD, FallocateFlags, fallocate, linkat};
 
-use crate::format::free_space::bytes_free;
+use super::disk::Headroom;
 use crate::format::read::BackupFile;
 use crate::stores::error::Error;
-use crate::support::size::size;
 use linux::files::sync_directory;
 
 /// The unit of encryption: a database page.
 const CIPHER_BLOCK_BYTES: usize = 4096;
+
+/// Free space is checked whenever a file has grown by this much. A smaller file may go below the floor, so that
+/// incremental backups still reach a bucket from a disk that is almost full.
+const CHECK_EVERY_BYTES: u64 = 256 << 10;
 
 /// A temporary file that is written once, from start to end.
 pub struct TempBackupFile {
     file: BufWriter<File>,
     cipher: Option<Arc<ScratchCipher>>,
     pub(crate) directory: PathBuf,
+    pub(crate) headroom: Headroom,
     /// The number of bytes written so far.
     pub bytes: u64,
 }
@@ -36,9 +40,19 @@ struct ScratchCipher(LessSafeKey);
 impl TempBackupFile {
     /// Creates the file in `directory`, if that has `expected_bytes` of free space.
     pub fn new(directory: &Path, expected_bytes: u64) -> Result<Self, Error> {
-        check_disk_space(directory, expected_bytes)?;
+        Self::leaving(Headroom::NONE, directory, expected_bytes)
+    }
+
+    /// As [`Self::new`], for a file whose writes fail once free space reaches the floor of `headroom`.
+    pub(crate) fn leaving(
+        headroom: Headroom,
+        directory: &Path,
+        expected_bytes: u64,
+    ) -> Result<Self, Error> {
+        let at_start = if expected_bytes < CHECK_EVERY_BYTES { Headroom::NONE } else { headroom };
+        at_start.check(directory, expected_bytes)?;
         let file = BufWriter::new(tempfile::tempfile_in(directory)?);
-        Ok(Self { file, cipher: None, directory: directory.to_owned(), bytes: 0 })
+        Ok(Self { file, cipher: None, directory: directory.to_owned(), headroom, bytes: 0 })
     }
 
     /// Makes the empty file encrypt what is written to it. [`Self::path`] then leads to ciphertext.
@@ -102,6 +116,12 @@ impl TempBackupFile {
 
 impl Write for TempBackupFile {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let added_bytes = bytes.len() as u64;
+        if self.bytes % CHECK_EVERY_BYTES + added_bytes >= CHECK_EVERY_BYTES {
+            let checked = self.headroom.check(&self.directory, added_bytes);
+            checked
+                .map_err(|error| io::Error::new(io::ErrorKind::StorageFull, error.to_string()))?;
+        }
         match &self.cipher {
             None => self.file.write_all(bytes)?,
             Some(cipher) => {
@@ -110,7 +130,7 @@ impl Write for TempBackupFile {
                 self.file.write_all(&encrypted)?;
             }
         }
-        self.bytes += bytes.len() as u64;
+        self.bytes += added_bytes;
         Ok(bytes.len())
     }
 
@@ -170,19 +190,6 @@ pub(crate) fn link(data: &Path, target: &Path) -> io::Result<bool> {
 /// A path at which this process can open `file`, even if it has no name.
 pub(crate) fn path_of(file: &File) -> PathBuf {
     format!("/proc/self/fd/{}", file.as_raw_fd()).into()
-}
-
-/// Fails if the file system of `directory` has less than `bytes` of free space.
-pub fn check_disk_space(directory: &Path, bytes: u64) -> Result<(), Error> {
-    let free = bytes_free(directory)?;
-    if free >= bytes {
-        return Ok(());
-    }
-    let (needed, place, free) = (size(bytes), directory.display(), size(free));
-    Err(Error::Other(format!(
-        "not enough disk space: the backup needs {needed} in {place}, which has {free} free; free some space \
-         or choose another disk"
-    )))
 }
 
 /// Random bytes for keys and nonces.

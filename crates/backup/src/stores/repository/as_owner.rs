@@ -9,7 +9,6 @@ use std::path::Path;
 
 use super::store::Store;
 use crate::stores::error::Error;
-use crate::stores::location::scratch::check_disk_space;
 use crate::support::owner::Owner;
 
 impl Store {
@@ -43,7 +42,7 @@ impl Store {
             return Ok(file);
         }
         let directory = self.directory().expect("only a directory has an owner");
-        check_disk_space(directory, metadata.len())?;
+        self.headroom.check(directory, metadata.len())?;
         let copy = owner.run(|| tempfile::tempfile_in(directory));
         let mut copy = copy.map_err(|error| self.failed(&error))?;
         io::copy(&mut file, &mut copy).map_err(|error| self.failed(&error))?;

@@ -11,6 +11,7 @@ use crate::stores::catalog::encoding::Encoding;
 use crate::stores::catalog::head::Head;
 use crate::stores::catalog::manifest::{FORMAT_ENCODED, Manifest, hex};
 use crate::stores::error::{Error, Problem, note};
+use crate::stores::location::disk::Headroom;
 use crate::stores::location::scratch::TempBackupFile;
 use crate::support::progress;
 
@@ -95,8 +96,13 @@ impl Encoder {
     }
 
     /// Creates a temporary file for data that is not encoded yet.
-    pub(crate) fn scratch(&self, directory: &Path, bytes: u64) -> Result<TempBackupFile, Error> {
-        let file = TempBackupFile::new(directory, bytes)?;
+    pub(crate) fn scratch(
+        &self,
+        headroom: Headroom,
+        directory: &Path,
+        bytes: u64,
+    ) -> Result<TempBackupFile, Error> {
+        let file = TempBackupFile::leaving(headroom, directory, bytes)?;
         Ok(if self.encoding.is_encrypted() { file.encrypted()? } else { file })
     }
 
@@ -112,7 +118,7 @@ impl Encoder {
         }
         (manifest.format, manifest.encoding) = (FORMAT_ENCODED, self.encoding);
         manifest.plain_bytes = Some(data.bytes);
-        let mut encoded = TempBackupFile::new(&data.directory, 0)?;
+        let mut encoded = TempBackupFile::leaving(data.headroom, &data.directory, 0)?;
         match &self.recipients {
             None => drop(compress(data, &mut encoded)?),
             Some(recipients) => {
@@ -234,7 +240,7 @@ mod tests {
         let ((public, private), place) = (pair(), tempfile::tempdir().expect("a directory"));
         let encoder = to(&public).encoder(None, None).expect("an encoder");
         let plain = b"a secret value ".repeat(100_000);
-        let mut data = encoder.scratch(place.path(), 0).expect("a file");
+        let mut data = encoder.scratch(Headroom::NONE, place.path(), 0).expect("a file");
         plain.chunks(5000).try_for_each(|piece| data.write_all(piece)).expect("written");
         let on_disk = std::fs::read(data.path().expect("flushed")).expect("readable");
         assert!(!on_disk.windows(6).any(|it| it == b"secret"), "the temporary file is encrypted");

@@ -13,7 +13,7 @@ use crate::stores::catalog::entry::Entry;
 use crate::stores::catalog::manifest::{MANIFEST_BYTES_MAX, Manifest, hex};
 use crate::stores::error::Error;
 use crate::stores::location::bucket::Transient;
-use crate::stores::location::scratch::{TempBackupFile, check_disk_space};
+use crate::stores::location::scratch::TempBackupFile;
 
 /// How often one download is resumed. Each resumption follows progress.
 const RESUMES_MAX: usize = 1000;
@@ -56,7 +56,7 @@ impl Store {
             return self.read_stored(entry, sink, bar).await;
         }
         let manifest = self.manifest_to_decode(entry).await?;
-        check_disk_space(&sink.directory, manifest.plain_bytes.unwrap_or(0))?;
+        sink.headroom.check(&sink.directory, manifest.plain_bytes.unwrap_or(0))?;
         let appender = Box::new(sink.appender()?);
         self.decode(entry, manifest, appender, &mut sink.bytes, bar).await
     }

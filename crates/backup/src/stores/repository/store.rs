@@ -21,6 +21,7 @@ use crate::stores::catalog::{Catalog, Objects};
 use crate::stores::error::{Error, Problem};
 use crate::stores::location::bucket::{Access, Bucket, OpenError, Provider, Retries};
 use crate::stores::location::directory::{NameFilter, entries, staged_name};
+use crate::stores::location::disk::Headroom;
 use crate::support::owner::Owner;
 
 /// The objects of about two years of backups, one a minute, without retention.
@@ -40,6 +41,7 @@ pub struct Store {
     directory: Option<PathBuf>,
     pub(crate) bucket: Option<Bucket>,
     pub(crate) identities: Identities,
+    pub(crate) headroom: Headroom,
 }
 
 impl Store {
@@ -78,7 +80,14 @@ impl Store {
                     },
                 )?;
                 let (name, identities) = (name.to_owned(), Identities::default());
-                Ok(Self { name, objects, directory: None, bucket: Some(bucket), identities })
+                Ok(Self {
+                    name,
+                    objects,
+                    directory: None,
+                    bucket: Some(bucket),
+                    identities,
+                    headroom: Headroom::NONE,
+                })
             }
             None => Err(unknown()),
         }
@@ -88,6 +97,17 @@ impl Store {
     #[must_use]
     pub fn with_identities(self, identities: Identities) -> Self {
         Self { identities, ..self }
+    }
+
+    /// Makes backups to this store leave disk space free, also where their temporary files are.
+    #[must_use]
+    pub fn with_headroom(self, headroom: Headroom) -> Self {
+        Self { headroom, ..self }
+    }
+
+    /// The disk space that backups to this store leave free.
+    pub fn headroom(&self) -> Headroom {
+        self.headroom
     }
 
     /// Whether the store was given any private key.
@@ -114,6 +134,7 @@ impl Store {
             directory: Some(path),
             bucket: None,
             identities: Identities::default(),
+            headroom: Headroom::NONE,
         })
     }
 

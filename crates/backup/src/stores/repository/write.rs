@@ -21,7 +21,7 @@ use crate::stores::catalog::manifest::Manifest;
 use crate::stores::error::Error;
 use crate::stores::location::bucket::{Bucket, SendOnce, Transient};
 use crate::stores::location::directory::{is_file, write_file};
-use crate::stores::location::scratch::{check_disk_space, link, path_of};
+use crate::stores::location::scratch::{link, path_of};
 use crate::support::progress;
 use linux::files::sync_directory;
 
@@ -106,7 +106,7 @@ impl Store {
                 if link(path, &target).map_err(|error| self.failed(&error))? {
                     return Ok(Added::Written);
                 }
-                check_disk_space(root, bytes)?;
+                self.headroom.check(root, bytes)?;
                 Box::new(File::open(path)?)
             }
         };
