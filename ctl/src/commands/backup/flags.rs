@@ -71,6 +71,14 @@ impl To {
         Ok(Store::open(&self.to, self.access.with_default(default))?.with_headroom(headroom))
     }
 
+    /// Checks the public keys that are not given as files.
+    pub fn check_inline_keys(&self) -> Result<(), Error> {
+        for key in self.encrypt_to.iter().filter(|value| value.starts_with("age1")) {
+            Recipients::parse(std::slice::from_ref(key))?;
+        }
+        Ok(())
+    }
+
     /// Reads the public keys.
     pub fn encoding(&self) -> Result<EncodingChoice, Error> {
         let recipients = match &self.encrypt_to[..] {

@@ -12,6 +12,7 @@ mod run;
 use backup::stores::{Error, races};
 use clap::Subcommand;
 
+pub use self::run::check_run_flags;
 use crate::commands::context::Context;
 use crate::model::failure::{Failure, explained};
 

@@ -1,16 +1,17 @@
 //! `backup run`: the schedule.
 
+use std::ffi::OsString;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use backup::stores::{Error, Policy, Runner, note, replace};
-use clap::Args;
+use clap::{Args, Parser};
 use tokio::time::{MissedTickBehavior, interval, timeout};
 
 use super::flags::To;
 use crate::cluster::target::Target;
 use crate::commands::context::Context;
-use crate::flags::duration;
+use crate::flags::{Global, Line, duration, explained};
 use crate::model::failure::Failure;
 use crate::process::Interrupt;
 
@@ -60,18 +61,30 @@ struct PolicyFlags {
     only_leader: bool,
 }
 
+/// Everything that may follow `backup run`.
+#[derive(Parser)]
+struct RunLine {
+    #[command(flatten)]
+    global: Global,
+    #[command(flatten)]
+    run: Run,
+}
+
+/// Checks the flags that follow `backup run --to STORE --spool-dir DIR` on another host. Key files are not read.
+pub fn check_run_flags(flags: &[String]) -> Result<(), Failure> {
+    let required = ["--to=store", "--spool-dir=spool"].map(OsString::from);
+    let words = required.into_iter().chain(flags.iter().map(OsString::from)).collect();
+    let line = RunLine::read(words).map_err(|error| Failure::Arguments(explained(&error)))?;
+    line.run.check(&line.global.endpoints)?;
+    Ok(line.run.store.check_inline_keys()?)
+}
+
 impl Run {
     /// Takes backups until a signal arrives. Invalid flags fail immediately; an unavailable cluster or store is
     /// retried.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         let target = context.target().await?;
-        if self.policy.full_every < Duration::from_millis(1) {
-            return Err(Failure::Arguments("--full-every must be at least 1ms".to_owned()));
-        } else if self.policy.only_leader && target.endpoints.len() != 1 {
-            let text =
-                "--only-leader requires exactly one endpoint, the local member (see --endpoints)";
-            return Err(Failure::Arguments(text.to_owned()));
-        }
+        self.check(&target.endpoints)?;
         let has_increments = self.increments().is_some();
         let PolicyFlags { full_every, keep, spool_max_bytes, only_leader, .. } = self.policy;
         let spool_dir = self.policy.spool_dir.clone();
@@ -92,6 +105,18 @@ impl Run {
         tokio::select! {
             () = self.rounds(&mut runner, &target) => {}
             () = interrupt.received() => {}
+        }
+        Ok(())
+    }
+
+    fn check(&self, endpoints: &[String]) -> Result<(), Failure> {
+        if self.policy.full_every < Duration::from_millis(1) {
+            return Err(Failure::Arguments("--full-every must be at least 1ms".to_owned()));
+        }
+        if self.policy.only_leader && endpoints.len() != 1 {
+            let text =
+                "--only-leader requires exactly one endpoint, the local member (see --endpoints)";
+            return Err(Failure::Arguments(text.to_owned()));
         }
         Ok(())
     }
@@ -132,5 +157,23 @@ impl Run {
         });
         replace(path, lines.concat().as_bytes())
             .map_err(|error| Error::Other(format!("--metrics-file {}: {error}", path.display())))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn flags_for_another_host_are_checked_and_a_wrong_one_is_named() {
+        let check =
+            |line: &str| check_run_flags(&Vec::from_iter(line.split(' ').map(String::from)));
+        assert!(
+            check("--only-leader=true --keep 9 --dial-timeout=5s --encrypt-to /etc/keys").is_ok()
+        );
+        for wrong in ["--keep-days=14", "--keep=many", "--full-every=0s", "--encrypt-to=age1x"] {
+            let error = check(wrong).unwrap_err().to_string();
+            assert!(error.contains(wrong.split_once('=').unwrap().0), "{error}");
+        }
     }
 }
