@@ -3,7 +3,7 @@
 use std::process::{Command, Output};
 
 use http::{Method, StatusCode};
-use quorate_tests::{Cluster, ClusterConfig, Server, Suite, WebRequest, eventually, fetch};
+use quorate_tests::{Cluster, ClusterConfig, Port, Server, Suite, WebRequest, eventually, fetch};
 use serde_json::Value;
 
 use crate::etcdctl::fixture::QUORATECTL;
@@ -24,6 +24,12 @@ pub fn add(suite: &mut Suite) {
         unpublished,
     );
     suite.on_ours("diagnostics::status_reports_missing_voters", None, missing_voters);
+    suite.on_ours("diagnostics::status_through_a_tunnel", None, |server| tunnel(server, true));
+    suite.on_references(
+        "diagnostics::status_through_a_tunnel_to_etcd",
+        |_| None,
+        |server| tunnel(server, false),
+    );
     suite.case("diagnostics::password_of_a_url_is_never_printed", None, url_passwords);
     suite.on_ours("diagnostics::passwd_without_effect_fails", None, |server| passwd(server, true));
     suite.on_references(
@@ -260,6 +266,32 @@ async fn unpublished(server: Server) {
     cluster.members[0].start();
     let text = String::from_utf8(attempt(&cluster, 0, "status").stdout).unwrap();
     assert!(text.contains("1 of 2 voters reachable") && !text.contains("m1 has never"), "{text}");
+}
+
+/// Regression: with only one member in reach, status reported a lost quorum and advised a recovery.
+async fn tunnel(server: Server, is_ours: bool) {
+    let closed = Port::claim();
+    let mut cluster = Cluster::prepare(&server, ClusterConfig::of(3));
+    for member in &mut cluster.members {
+        member.flags_mut().extra.push(format!("--advertise-client-urls={}", closed.url()));
+        member.start();
+    }
+    cluster.all_ready().await;
+    let status_with = async |cluster: &Cluster, expected: &str| {
+        eventually(expected, async || {
+            let text = String::from_utf8(attempt(cluster, 0, "status --command-timeout=3s").stdout)
+                .unwrap();
+            text.contains(expected).then_some(text)
+        })
+        .await
+    };
+    let expected = if is_ours { "Nothing to do" } else { "cannot tell from here whether m2 runs" };
+    let text = status_with(&cluster, expected).await;
+    assert!(text.contains("1 of 3 members reachable, leader: m"), "{text}");
+    assert!(!text.contains("quorum") && !text.contains("member remove"), "{text}");
+
+    cluster.members[1..].iter_mut().for_each(|member| member.kill());
+    status_with(&cluster, "no quorum: 1 of 3 voters").await;
 }
 
 async fn missing_voters(server: Server) {

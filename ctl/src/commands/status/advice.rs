@@ -6,6 +6,7 @@ use client::printable::escape;
 use client::usage;
 use health::{ClusterSize, Facts, Finding, Impairment, Progress, Quorum, QuotaUsage, Validity};
 
+use super::liveness::Liveness;
 use super::poller::{ClusterStatus, KeyUsage, MemberStatus};
 use super::reported;
 use crate::output::size;
@@ -22,6 +23,7 @@ pub fn advise(cluster: &ClusterStatus, now_s: i64) -> Vec<String> {
     let mut advice: Vec<_> =
         findings.into_iter().flat_map(|finding| lines(finding, cluster, now_s)).collect();
     advice.extend(further);
+    advice.extend(cluster.members.iter().filter_map(|seen| out_of_reach(seen, cluster)));
     advice.extend(cluster.details().any(|it| it.is_migrating).then(|| MIGRATION_ADVICE.to_owned()));
     advice.extend(cluster.last_backup().and_then(|last| last.advice()).map(str::to_owned));
     advice.extend(different_sizes(cluster));
@@ -47,9 +49,12 @@ fn facts(cluster: &ClusterStatus, now_s: i64) -> Facts<u64> {
     for seen in &cluster.members {
         let (id, is_learner) = (seen.member.id, seen.member.is_learner);
         let Some(status) = seen.answer() else {
+            if Liveness::of(seen, cluster) != Liveness::Down {
+                continue;
+            }
             if is_learner {
                 facts.unreachable_learners.push(id);
-            } else if !is_running(seen, &facts.impaired_voters) {
+            } else if !is_impaired(seen, cluster) {
                 facts.unreachable_voters.push(id);
             }
             continue;
@@ -73,17 +78,26 @@ fn quorum(cluster: &ClusterStatus) -> Quorum {
     if reported::are_writes_stalled(cluster) {
         return Quorum::Stalled;
     }
-    let impaired = reported::impaired_voters(cluster);
-    let running = voters(cluster).filter(|seen| is_running(seen, &impaired)).count();
-    if running <= voters(cluster).count() / 2 {
+    if running_voters(cluster) <= voters(cluster).count() / 2 && !cluster.has_hidden_quorum {
         return Quorum::Lost;
     }
     if cluster.leader().is_some() { Quorum::Available } else { Quorum::Leaderless }
 }
 
+fn running_voters(cluster: &ClusterStatus) -> usize {
+    voters(cluster).filter(|seen| is_running(seen, cluster)).count()
+}
+
+fn is_running(seen: &MemberStatus, cluster: &ClusterStatus) -> bool {
+    match Liveness::of(seen, cluster) {
+        Liveness::Responding | Liveness::SeenByPeer => true,
+        Liveness::Unknown | Liveness::Down => is_impaired(seen, cluster),
+    }
+}
+
 /// An impaired member may time out or reject a new auth token, but its peers have heard from it.
-fn is_running(seen: &MemberStatus, impaired: &[(u64, Impairment)]) -> bool {
-    seen.answer().is_some() || impaired.iter().any(|(id, _)| *id == seen.member.id)
+fn is_impaired(seen: &MemberStatus, cluster: &ClusterStatus) -> bool {
+    reported::impaired_voters(cluster).iter().any(|(id, _)| *id == seen.member.id)
 }
 
 fn voters(cluster: &ClusterStatus) -> impl Iterator<Item = &MemberStatus> {
@@ -98,18 +112,7 @@ fn lines(finding: Finding<u64>, cluster: &ClusterStatus, now_s: i64) -> Vec<Stri
     let can_commit = quorum(cluster) == Quorum::Available;
     let when = if can_commit { "" } else { "once there is a leader, " };
     match finding {
-        Finding::NoQuorum(unreachable) => {
-            let voters = voters(cluster).count();
-            let remedy = if cluster.members.iter().any(|seen| seen.other_cluster.is_some()) {
-                " in this cluster; resolve the different cluster IDs first"
-            } else {
-                "; start the others, or if they are permanently lost, see quorate recover --help"
-            };
-            vec![format!(
-                "no quorum: {} of {voters} voters reachable{remedy}",
-                voters - unreachable.len()
-            )]
-        }
+        Finding::NoQuorum(_) => vec![no_quorum(cluster)],
         Finding::DifferentClusters(ids) => vec![different_clusters(&ids, cluster)],
         Finding::WrongSize(size) => vec![wrong_size(size, when)],
         Finding::NoLeader => {
@@ -148,6 +151,50 @@ fn lines(finding: Finding<u64>, cluster: &ClusterStatus, now_s: i64) -> Vec<Stri
         }
         Finding::LocalCondition(line) => vec![line],
     }
+}
+
+fn no_quorum(cluster: &ClusterStatus) -> String {
+    let (running, voters) = (running_voters(cluster), voters(cluster).count());
+    let fact = format!("no quorum: {running} of {voters} voters reachable");
+    if cluster.members.iter().any(|seen| seen.other_cluster.is_some()) {
+        return format!("{fact} in this cluster; resolve the different cluster IDs first");
+    }
+    let remedy = "start the others, or if they are permanently lost, see quorate recover --help";
+    if cluster.is_forwarded() {
+        return format!(
+            "{fact} through these endpoints, which may be cut off from a working quorum: check the other members \
+             on their hosts first; then {remedy}"
+        );
+    }
+    format!("{fact}; {remedy}")
+}
+
+/// The advice for a member that does not respond at its client URL, and is not known to be down.
+fn out_of_reach(seen: &MemberStatus, cluster: &ClusterStatus) -> Option<String> {
+    if is_impaired(seen, cluster) {
+        return None;
+    }
+    let (name, liveness) = (seen.name(), Liveness::of(seen, cluster));
+    let why = match &seen.status {
+        Some(Err(why)) => format!(" ({why})"),
+        _ => String::new(),
+    };
+    if liveness == Liveness::Unknown {
+        return Some(format!(
+            "cannot tell from here whether {name} runs: add an endpoint that leads to it, or check on its host{why}"
+        ));
+    }
+    // Through a tunnel, no client URL is expected to work.
+    if cluster.is_forwarded() {
+        return None;
+    }
+    if liveness == Liveness::SeenByPeer || seen.is_forwarded {
+        return Some(format!(
+            "{name} runs, but its client URL fails from here: check the network, its certificate and \
+             --advertise-client-urls{why}"
+        ));
+    }
+    None
 }
 
 fn impairment_text(
@@ -478,5 +525,42 @@ mod tests {
         assert_eq!(advice.len(), 2, "{advice:?}");
         assert!(advice[0].starts_with("no quorum: 1 of 3 voters reachable in this cluster"));
         assert!(advice[1].contains("different cluster IDs (a: m1; b: m2; c: m3)"), "{advice:?}");
+    }
+
+    /// Three members of `version`, of which the client reaches only the first, through a tunnel.
+    fn tunnelled(version: &str, findings: &[(&str, u64)]) -> ClusterStatus {
+        let silent = || Some(Err("timed out".to_owned()));
+        let mut cluster = reporting(findings, silent());
+        cluster.members[1] = seen(2, silent());
+        cluster.members[0].is_forwarded = true;
+        cluster.members[0].details =
+            Some(Details { version: version.to_owned(), ..Details::default() });
+        cluster
+    }
+
+    #[test]
+    fn member_behind_a_tunnel_is_believed_about_its_peers() {
+        assert_eq!(advise(&tunnelled("0.5.0", &[]), 0), Vec::<String>::new());
+        let advice = advise(&tunnelled("0.5.0", &[("unreachable_voter", 3)]), 0);
+        assert!(advice.len() == 1 && advice[0].starts_with("m3 is unreachable"), "{advice:?}");
+        let alone = tunnelled("0.5.0", &[("unreachable_voter", 2), ("unreachable_voter", 3)]);
+        assert!(advise(&alone, 0)[0].starts_with("no quorum: 1 of 3 voters reachable through"));
+    }
+
+    #[test]
+    fn earlier_release_proves_a_quorum_but_not_that_each_member_runs() {
+        let cluster = ClusterStatus { has_hidden_quorum: true, ..tunnelled("0.4.0", &[]) };
+        let advice = advise(&cluster, 0);
+        assert_eq!(advice.len(), 2, "{advice:?}");
+        assert!(advice.iter().all(|line| line.starts_with("cannot tell from here")), "{advice:?}");
+    }
+
+    #[test]
+    fn firewall_before_some_client_urls_is_no_quorum_loss() {
+        let mut cluster = tunnelled("0.5.0", &[]);
+        cluster.members[0].is_forwarded = false;
+        let advice = advise(&cluster, 0);
+        assert_eq!(advice.len(), 2, "{advice:?}");
+        assert!(advice.iter().all(|line| line.contains("runs, but its client URL")), "{advice:?}");
     }
 }

@@ -1,6 +1,7 @@
 //! `status`
 
 mod advice;
+mod liveness;
 mod poller;
 mod reported;
 mod screen;

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use api::etcdserverpb::alarm_request::AlarmAction;
 use api::etcdserverpb::{
     AlarmMember, AlarmType, AuthStatusRequest, Member, MemberListRequest, MemberListResponse,
-    ResponseHeader, StatusRequest, StatusResponse,
+    RangeRequest, ResponseHeader, StatusRequest, StatusResponse,
 };
 use client::CallError;
 use client::details::{BackupReport, Details, DetailsRequest, FindingsRequest, ReportedFinding};
@@ -30,7 +30,8 @@ const FINDINGS_TIMEOUT: Duration = Duration::from_secs(8);
 /// How long the usage by prefix is reused, so that `--watch` does not scan all keys every second.
 const USAGE_AGE_MAX: Duration = Duration::from_secs(30);
 
-/// The gRPC code.
+/// The gRPC codes.
+const INVALID_ARGUMENT: u32 = 3;
 const PERMISSION_DENIED: u32 = 7;
 
 const CERTIFICATES: &str = "quorate_certificate_expiry_seconds";
@@ -48,6 +49,8 @@ pub struct ClusterStatus {
     pub alarms: Vec<AlarmMember>,
     /// During a NOSPACE alarm, the space taken by the keys that the user may read.
     pub usage: Option<KeyUsage>,
+    /// Too few voters respond to the client, but a linearizable read has shown that there is a quorum.
+    pub has_hidden_quorum: bool,
 }
 
 /// The space that keys take. Both APIs share the quota.
@@ -68,6 +71,8 @@ pub struct MemberStatus {
     pub status: Option<Result<StatusResponse, String>>,
     /// The ID of the cluster that responds at the member's client URL, if it is another one. `status` is then an error.
     pub other_cluster: Option<u64>,
+    /// The member responds at one of the `--endpoints` and not at its client URL. `member` then has that endpoint.
+    pub is_forwarded: bool,
     /// The earliest expiry of the member's certificates, in seconds since the Unix epoch.
     pub certificate_end_s: Option<i64>,
     /// What Quorate adds to the status; `None` from etcd and from earlier releases.
@@ -119,7 +124,35 @@ impl<'a> StatusPoller<'a> {
         let alarms = alarms.map(|answer| answer.message.alarms).unwrap_or_default();
         let is_full = alarms.iter().any(|alarm| alarm.alarm() == AlarmType::Nospace);
         let usage = if is_full { self.usage(&members).await } else { None };
-        Ok(ClusterStatus { cluster, members, endpoints, alarms, usage })
+        let has_hidden_quorum = self.has_hidden_quorum(&members).await;
+        Ok(ClusterStatus { cluster, members, endpoints, alarms, usage, has_hidden_quorum })
+    }
+
+    async fn has_hidden_quorum(&self, members: &[MemberStatus]) -> bool {
+        let voters = members.iter().filter(|seen| !seen.member.is_learner);
+        let responding = voters.clone().filter(|seen| seen.answer().is_some()).count();
+        if responding > voters.count() / 2 {
+            return false;
+        }
+        join_all(members.iter().map(|seen| self.reaches_quorum(seen))).await.contains(&true)
+    }
+
+    /// Works with etcd too. That a member names a leader is not enough: it may have lost the leader a moment ago.
+    async fn reaches_quorum(&self, seen: &MemberStatus) -> bool {
+        let session = seen.member.client_ur_ls.first().and_then(|url| self.members.get(url));
+        let (Some(session), Some(status)) = (session, seen.answer()) else { return false };
+        if status.leader == 0 {
+            return false;
+        }
+        let read =
+            RangeRequest { key: vec![0].into(), count_only: true, ..RangeRequest::default() };
+        match session.ask_within(&read, RESPONSE_TIMEOUT).await {
+            Ok(_) => true,
+            // As in `endpoint health`: the user is checked after the quorum has confirmed the read.
+            Err(CallError::Status { code: PERMISSION_DENIED | INVALID_ARGUMENT, .. }) => true,
+            // A learner serves no such read, so its leader is the only evidence.
+            Err(_) => status.is_learner,
+        }
     }
 
     /// Runs after all members have sent their status, so that the commit of the survey does not count as lag.
@@ -195,6 +228,14 @@ impl<'a> StatusPoller<'a> {
                     *seen = self.see(member, cluster).await;
                 }
                 Some(seen) if seen.answer().is_some() && cluster_id == cluster => {}
+                // The endpoint is a tunnel, a forwarded port or a NAT address.
+                Some(seen) if cluster_id == cluster => {
+                    if let Some(other) = seen.other_cluster {
+                        endpoints.push((seen.member.client_ur_ls.join(","), other));
+                    }
+                    let member = Member { client_ur_ls: vec![url.clone()], ..seen.member.clone() };
+                    *seen = MemberStatus { is_forwarded: true, ..self.see(member, cluster).await };
+                }
                 _ => endpoints.push((url.clone(), cluster_id)),
             }
         }
@@ -266,6 +307,7 @@ impl<'a> StatusPoller<'a> {
             certificate_end_s,
             details,
             findings: None,
+            is_forwarded: false,
         }
     }
 }
@@ -300,6 +342,12 @@ impl ClusterStatus {
             followers.filter(|status| status.leader == *leader).count()
         })?;
         self.members.iter().find(|seen| seen.member.id == leader)
+    }
+
+    /// Whether members respond, but none at its own client URL.
+    pub fn is_forwarded(&self) -> bool {
+        let mut responding = self.members.iter().filter(|seen| seen.answer().is_some()).peekable();
+        responding.peek().is_some() && responding.all(|seen| seen.is_forwarded)
     }
 
     /// Every member and endpoint that responded, with its cluster ID.

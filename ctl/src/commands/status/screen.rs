@@ -2,6 +2,7 @@
 
 use client::member_version;
 
+use super::liveness::Liveness;
 use super::poller::{ClusterStatus, MemberStatus};
 use crate::commands::alarm;
 use crate::output::{Align, columns, size};
@@ -9,6 +10,9 @@ use crate::output::{Align, columns, size};
 /// New columns go last, because scripts read this table.
 const TITLES: [&str; 9] =
     ["MEMBER", "ROLE", "VERSION", "SIZE", "IN USE", "BEHIND", "CERTIFICATE", "ENDPOINT", "QUORATE"];
+
+const FORWARDED_NOTE: &str =
+    "Note: only the --endpoints respond, not the client URLs, as through a tunnel or NAT\n";
 
 const DAY_S: i64 = 24 * 3600;
 
@@ -26,7 +30,8 @@ pub fn show(facts: &ClusterStatus, advice: &[String], now_s: i64) -> String {
         lines => lines.iter().map(|line| format!("To do: {line}\n")).collect(),
     };
     let backup = last_backup(facts);
-    format!("{}\n\n{members}\nAlarms: {alarms}\n{backup}{note}{advice}", sentence(facts))
+    let route = if facts.is_forwarded() { FORWARDED_NOTE } else { "" };
+    format!("{}\n\n{members}\nAlarms: {alarms}\n{backup}{route}{note}{advice}", sentence(facts))
 }
 
 /// One line; empty if no member records backups, as with etcd.
@@ -62,6 +67,7 @@ fn row(seen: &MemberStatus, facts: &ClusterStatus, now_s: i64) -> [String; 9] {
     let Some(status) = seen.answer() else {
         let role = match (seen.other_cluster, &seen.status) {
             (Some(_), _) => "other cluster",
+            (None, Some(_)) if Liveness::of(seen, facts) == Liveness::SeenByPeer => "running",
             (None, Some(_)) => "unreachable",
             (None, None) => "not started",
         };

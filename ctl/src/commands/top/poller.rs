@@ -116,7 +116,7 @@ impl<'a> LoadPoller<'a> {
             Err(error) if is_unsupported(&error) => Err(Failure::Feature(UNSUPPORTED.to_owned())),
             Err(error @ client::CallError::Status { .. }) => Err(error.into()),
             Err(error) => Err(Failure::Other(format!(
-                "is unreachable at its client URL ({}); start it, or see --endpoints-only",
+                "is unreachable at its client URL ({}); through a tunnel or NAT, pass --endpoints-only; otherwise start it",
                 hide_passwords(&cause(&error))
             ))),
         };
