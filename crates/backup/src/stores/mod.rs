@@ -17,6 +17,7 @@ pub use catalog::encoding::Encoding;
 pub use catalog::entry::{Entry, Timeline};
 pub use catalog::head::Head;
 pub use catalog::selection::Selection;
+pub use catalog::time::parse_ms as parse_time_ms;
 pub use error::{Error, Problem, SpaceShortage, note};
 pub use jobs::capture::{Capture, Captured};
 pub use jobs::download::{Download, Downloaded};

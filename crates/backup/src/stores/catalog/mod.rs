@@ -10,7 +10,7 @@ pub(crate) mod manifest;
 pub(crate) mod provenance;
 pub(crate) mod samples;
 pub(crate) mod selection;
-mod time;
+pub(crate) mod time;
 pub(crate) mod timelines;
 pub(crate) mod v2_mark;
 
