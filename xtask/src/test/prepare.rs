@@ -78,7 +78,7 @@ impl Prepared {
 
     pub(crate) fn nextest(&self) -> Command {
         // `--tests` leaves out the examples.
-        let mut command = cargo(["nextest", "run", "--locked", "--tests", "--no-fail-fast"]);
+        let mut command = cargo(["nextest", "run", "--locked", "--tests"]);
         self.configure(command.args(["--config", RUNNER]));
         command
     }
