@@ -1,63 +1,103 @@
 //! The workstation's directory: `cluster.yaml`, the certificates in `tls`, and the state.
 
 use std::fs::File;
-use std::io::{self, IsTerminal, Write};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use super::file::{self, ClusterFile, Host};
+use super::checksum::file_checksum;
+use super::console::{ask, failure, warn};
+use super::file::{self, Backups, ClusterFile, Host};
+use super::record::Record;
+use super::remote::Pool;
+use super::remote::package::PackageFields;
 use super::settings::parse_variables;
-use super::ssh::file_checksum;
 use super::state::{self, State};
+use crate::commands::tls::ca_directory::{CaDirectory, Files, NewCa};
 use crate::commands::tls::files::{self, PRIVATE, PUBLIC};
-use crate::commands::tls::host_files::{self, HostFiles, Variables};
+use crate::commands::tls::host_files::{self, LOCAL_STORE, Variables};
 use crate::commands::tls::member::Member;
+use crate::commands::tls::own_ca;
 use crate::commands::tls::pki::{Pki, ROOT};
 use crate::model::failure::Failure;
 
 /// The file with the backup store's credentials, in the certificate directory.
 pub const CREDENTIALS_FILE: &str = "backup.env";
 
-/// The longest answer to a question.
-const ANSWER_BYTES_MAX: u64 = 1024;
+/// What to do when the directory lacks the hosts' CAs.
+pub const KEYS_REMEDY: &str = "use the newest copy of tls. If it is lost, quoratectl cluster rotate-ca --lost-keys \
+                               HOST gives the cluster new CAs and keeps all data";
 
-/// A cluster's files on the workstation. Holds the directory's lock.
+/// A cluster's files on the workstation, and the connections to its hosts. Holds the locks of both.
 pub struct Deployment {
     pub directory: PathBuf,
     pub file: ClusterFile,
-    /// `cluster.yaml` has not been written yet.
-    pub is_new: bool,
+    /// The text of `file`, with the operator's comments.
+    pub text: String,
+    pub origin: Origin,
     pub credentials: Variables,
     pub state: State,
-    /// The package's path and SHA-256.
-    pub package: Option<(PathBuf, String)>,
+    /// The newest record on the hosts.
+    pub record: Option<Record>,
+    /// `None` if the file names no package, or an unknown one that cannot be read.
+    pub package: Option<Package>,
     pub options: Options,
-    _lock: File,
+    pub pool: Pool,
+    _lock: Option<File>,
+}
+
+/// Where `cluster.yaml` comes from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Origin {
+    Directory,
+    Arguments,
+    Hosts,
+}
+
+/// The package that the file names.
+pub struct Package {
+    /// Need not exist while all hosts have the package.
+    pub path: PathBuf,
+    pub checksum: String,
+    /// Read once a host lacks the package.
+    pub fields: Option<PackageFields>,
 }
 
 /// What the command line allows.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 pub struct Options {
     /// How long one member may take to serve.
     pub wait: Duration,
+    /// The run writes nothing, and takes no lock.
+    pub is_read_only: bool,
     pub is_confirmed: bool,
     pub discards_host_edits: bool,
+    pub takes_over_store: bool,
 }
 
 impl Deployment {
-    /// Reads the directory. Without `cluster.yaml`, `new` is its content.
+    /// Reads the directory. Without `cluster.yaml`, the file is `given`, or else has the hosts of the state.
     ///
     /// # Errors
-    /// When a file is invalid, there is no `cluster.yaml` and no `new`, or another command runs there.
+    /// When a file is invalid, no host is known, or another command runs in the directory.
     pub fn open(
         directory: &Path,
-        new: Option<ClusterFile>,
+        given: Option<ClusterFile>,
         options: Options,
     ) -> Result<Self, Failure> {
-        let (lock, tls) = (state::lock(directory)?, directory.join("tls"));
-        let (file, is_new) = match (files::read_if_present(&directory.join(file::NAME))?, new) {
-            (Some(text), _) => (ClusterFile::parse(&text)?, false),
-            (None, Some(new)) => (new, true),
+        let (lock, pool) = if options.is_read_only {
+            (None, Pool::new(None))
+        } else {
+            (Some(state::lock(directory)?), Pool::new(Some(options.wait)))
+        };
+        let tls = directory.join("tls");
+        let state = State::read(&tls)?;
+        let text = files::read_if_present(&directory.join(file::NAME))?;
+        let (file, origin) = match (&text, given) {
+            (Some(text), _) => (ClusterFile::parse(text)?, Origin::Directory),
+            (None, Some(given)) => (given, Origin::Arguments),
+            (None, None) if !state.hosts.is_empty() => {
+                (ClusterFile::of(state.hosts.clone()), Origin::Arguments)
+            }
             (None, None) => {
                 return Err(Failure::Arguments(format!(
                     "{} has no {}; give the hosts to quoratectl cluster up, or the directory with --dir",
@@ -71,29 +111,40 @@ impl Deployment {
         let credentials = credentials.map_err(|line| {
             Failure::Input(format!("{}: line {line} is not NAME=VALUE", path.display()))
         })?;
-        let (directory, state) = (directory.to_owned(), State::read(&tls)?);
         Ok(Self {
-            directory,
+            directory: directory.to_owned(),
+            text: text.unwrap_or_else(|| file.text()),
             file,
-            is_new,
+            origin,
             credentials,
             state,
+            record: None,
             package: None,
             options,
+            pool,
             _lock: lock,
         })
     }
 
-    /// Reads the package that the file names.
-    ///
-    /// # Errors
-    /// When it cannot be read.
+    /// Finds the checksum of the file's package, in the record if the package is not on this machine.
     pub fn read_package(&mut self) -> Result<(), Failure> {
-        let Some(path) = self.file.package.as_ref().map(|path| self.directory.join(path)) else {
-            return Ok(());
+        let (Some(name), None) = (&self.file.package, &self.package) else { return Ok(()) };
+        let path = self.directory.join(name);
+        let mut recorded = None;
+        if let Some(record) = &self.record
+            && record.applied.parsed()?.package == self.file.package
+        {
+            recorded.clone_from(&record.applied.package);
+        }
+        let checksum = match (file_checksum(&path), recorded) {
+            (Ok(checksum), _) => checksum,
+            (Err(_), Some(recorded)) if !path.exists() => recorded,
+            (Err(error), _) => {
+                let cause = files::failed("read", &path, &error);
+                return Err(Failure::Input(format!("{cause}; correct package in {}", file::NAME)));
+            }
         };
-        let remedy = |error| Failure::Input(format!("{error}; correct package in {}", file::NAME));
-        self.package = Some((path.clone(), file_checksum(&path).map_err(remedy)?));
+        self.package = Some(Package { path, checksum, fields: None });
         Ok(())
     }
 
@@ -103,66 +154,76 @@ impl Deployment {
     }
 
     /// The CAs; `None` before the first run.
-    ///
-    /// # Errors
-    /// When they are damaged, or missing although a cluster exists.
     pub fn existing_pki(&self) -> Result<Option<Pki>, Failure> {
-        let has_none = self.state == State::default() && !self.tls().join("ca.pem").exists();
+        let has_none = self.state.hosts.is_empty() && !CaDirectory::exists(&self.tls());
         if has_none { Ok(None) } else { self.pki().map(Some) }
     }
 
-    /// The CAs, once [`Self::write_files`] has run.
-    ///
-    /// # Errors
-    /// When they cannot be read, or there is no peer CA.
+    /// The CAs, which must exist.
     pub fn pki(&self) -> Result<Pki, Failure> {
-        let pki = Pki::open(&self.tls())?;
+        let pki =
+            Pki::open(&self.tls()).map_err(|error| failure(format!("{error}; {KEYS_REMEDY}")))?;
         pki.peers()?;
         Ok(pki)
     }
 
-    /// Writes what is missing or outdated on the workstation, and records the hosts before they get certificates.
-    ///
-    /// # Errors
-    /// When a file cannot be written.
-    pub fn write_files(&mut self) -> Result<(), Failure> {
-        Pki::open_or_make(&self.tls(), false)?;
-        if self.is_new {
-            if !self.credentials.is_empty() {
-                let text = host_files::environment_file(&self.credentials);
-                files::replace(&self.tls().join(CREDENTIALS_FILE), &text, PRIVATE)?;
-            }
-            files::replace(&self.directory.join(file::NAME), &self.file.text(), PUBLIC)?;
-            self.is_new = false;
+    /// Reads the organisation's CA, if the file names one.
+    pub fn own_ca(&self) -> Result<Option<NewCa>, Failure> {
+        let Some(ca) = &self.file.ca else { return Ok(None) };
+        let (cert, key) = (self.directory.join(&ca.cert), self.directory.join(&ca.key));
+        if let (Ok(key), Ok(tls)) = (key.canonicalize(), self.tls().canonicalize())
+            && key.starts_with(tls)
+        {
+            return Err(Failure::Input(format!(
+                "the CA's key {} is in tls, where keys are replaced and deleted; move it elsewhere",
+                key.display()
+            )));
         }
-        self.write_root()?;
+        let mut names = self.file.certificate_names.clone();
+        names.extend(self.file.members().into_iter().map(|member| member.address));
+        own_ca::read(&cert, &key, &names).map(Some)
+    }
+
+    /// Writes what is missing or outdated on the workstation, and records the hosts before they get certificates.
+    pub fn write_files(&mut self) -> Result<(), Failure> {
+        if self.existing_pki()?.is_none() {
+            Pki::create(&self.tls(), self.own_ca()?)?;
+        }
+        self.write_file()?;
+        let (path, root) = (self.tls().join("root.env"), self.renew_root()?);
+        host_files::write_root_environment(&path, &self.file.members(), &root)?;
         self.state.hosts = self.known_hosts();
+        self.state.has_certificate_names |= !self.file.certificate_names.is_empty();
         self.save()
     }
 
-    /// Issues root's certificate if it is missing or due, and writes `root.env`.
-    ///
-    /// # Errors
-    /// When a file cannot be written.
-    pub fn write_root(&self) -> Result<(), Failure> {
-        let (pki, days) = (self.pki()?, self.file.certificate_days);
-        let root = match pki.clients().is_current(ROOT, &[], days) {
-            true => pki.clients().files(ROOT)?,
-            false => pki.issue_client(ROOT, days)?,
-        };
-        host_files::write_root_environment(
-            &self.tls().join("root.env"),
-            &self.file.members(),
-            &root,
-        )
+    /// Writes the credentials and `cluster.yaml`, if they are missing.
+    pub fn write_file(&self) -> Result<(), Failure> {
+        let (credentials, path) =
+            (self.tls().join(CREDENTIALS_FILE), self.directory.join(file::NAME));
+        let is_written = credentials.exists() && path.exists();
+        if !self.credentials.is_empty() && !is_written {
+            files::replace(
+                &credentials,
+                &host_files::environment_file(&self.credentials),
+                PRIVATE,
+            )?;
+        }
+        if path.exists() { Ok(()) } else { files::replace(&path, &self.text, PUBLIC) }
     }
 
-    /// Writes the state.
-    ///
-    /// # Errors
-    /// When the file cannot be written.
+    /// Issues root's certificate if it is missing or due.
+    pub fn renew_root(&self) -> Result<Files, Failure> {
+        let (pki, days) = (self.pki()?, self.file.certificate_days);
+        if pki.clients().is_current(ROOT, &[], days) {
+            return pki.clients().files(ROOT);
+        }
+        pki.issue_client(ROOT, days)
+    }
+
+    /// Writes the state on the workstation.
     pub fn save(&self) -> Result<(), Failure> {
-        self.state.write(&self.tls())
+        if self.options.is_read_only { Ok(()) } else { self.state.write(&self.tls()) }
     }
 
     /// Whether the file has a host at this address.
@@ -176,44 +237,29 @@ impl Deployment {
         self.file.hosts.iter().chain(earlier).cloned().collect()
     }
 
-    /// The files that a member rereads while it runs. Its certificates must have been issued.
-    ///
-    /// # Errors
-    /// When a file cannot be read.
-    pub fn reloadable_files(&self, pki: &Pki, member: &Member) -> Result<HostFiles, Failure> {
-        let mut all = Vec::from_iter(self.known_hosts().into_iter().map(|host| host.member));
-        all.sort_by(|one, other| one.address.cmp(&other.address));
-        let mut files = pki.host_files(member)?;
-        files.insert("seeds", host_files::seeds(member, &all));
-        files.insert("tls/revoked", pki.revocations()?);
-        Ok(files)
+    /// Whether one of [`Self::known_hosts`] is at this address.
+    pub fn knows(&self, member: &Member) -> bool {
+        self.known_hosts().iter().any(|host| host.member.has_address_of(member))
     }
 
-    /// Asks the operator, unless `--yes` was given.
-    ///
-    /// # Errors
-    /// Without a yes.
-    pub fn confirm(&self, risks: &[String]) -> Result<(), Failure> {
-        for risk in risks {
-            say(&format!("Warning: {risk}"));
-        }
-        if risks.is_empty() || self.options.is_confirmed {
-            return Ok(());
-        }
-        let refusal = |why: &str| Err(Failure::Other(format!("not confirmed: {why}")));
-        if !io::stdin().is_terminal() {
-            return refusal("stdin is not a terminal; confirm with --yes");
-        }
-        write!(io::stderr(), "Continue? Type yes: ")?;
-        let answer = bounded::read_line(io::stdin().lock(), ANSWER_BYTES_MAX)?;
-        match &answer.trim_ascii().to_ascii_lowercase()[..] {
-            b"yes" | b"y" => Ok(()),
-            _ => refusal("the answer was not yes"),
-        }
+    /// Whether the file names another cluster's store, which is not written.
+    pub fn has_read_only_store(&self) -> bool {
+        !self.options.takes_over_store
+            && self.state.read_only_store.as_ref() == Some(&self.file.backup.to)
     }
-}
 
-/// Prints progress at once. A closed output must not stop a change halfway.
-pub fn say(text: &str) {
-    let _ = crate::output::print(&format!("{text}\n"));
+    /// Where and how the hosts take backups.
+    pub fn backups(&self) -> Backups {
+        let mut backups = self.file.backup.clone();
+        if self.has_read_only_store() {
+            backups.to = LOCAL_STORE.to_owned();
+        }
+        backups
+    }
+
+    /// Prints the risks, if any, and fails without the operator's consent.
+    pub async fn confirm(&self, risks: &[String]) -> Result<(), Failure> {
+        warn(risks);
+        if risks.is_empty() || self.options.is_confirmed { Ok(()) } else { ask("yes").await }
+    }
 }

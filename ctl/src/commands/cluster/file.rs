@@ -18,6 +18,8 @@ const HEADER: &str = "\
 #
 # hosts: [NAME=][USER@]ADDRESS, or a mapping with name, address and ssh.
 # package: the Debian package to install. A new file there is an upgrade.
+# certificate-names: more DNS names and IP addresses under which clients reach the hosts.
+# ca: cert and key of your organisation's CA, which then signs the certificates of the client port.
 # backup: the store, and more flags of quoratectl backup run. Its credentials are in tls/backup.env.
 # settings: keys of quorate.yaml for all members, such as quota-backend-bytes.
 ";
@@ -69,12 +71,27 @@ pub struct ClusterFile {
     /// The validity of the hosts' and root's certificates.
     #[serde(default = "one_year", deserialize_with = "number")]
     pub certificate_days: u32,
+    /// More SANs for the client port of every host.
+    #[serde(default, deserialize_with = "or_default", skip_serializing_if = "Vec::is_empty")]
+    pub certificate_names: Vec<String>,
+    /// The CA of the client port, instead of a generated one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ca: Option<CaFiles>,
     /// Scheduled backups.
     #[serde(default, deserialize_with = "or_default")]
     pub backup: Backups,
     /// Members' settings, with keys in lower case. A null removes a default.
     #[serde(default, deserialize_with = "or_default")]
     pub settings: Mapping,
+}
+
+/// The section `ca`. The paths are relative to the file's directory.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct CaFiles {
+    /// The CA's certificate, followed by those of its issuers.
+    pub cert: PathBuf,
+    pub key: PathBuf,
 }
 
 /// The section `backup`.
@@ -115,6 +132,8 @@ impl ClusterFile {
             package: None,
             authentication: true,
             certificate_days: one_year(),
+            certificate_names: Vec::new(),
+            ca: None,
             backup,
             settings,
         }
@@ -149,6 +168,11 @@ impl ClusterFile {
                 yaml(key).trim()
             )));
         }
+        if let Some(name) = self.certificate_names.iter().find(|name| !member::is_san(name)) {
+            return Err(wrong(format!(
+                "{name:?} in certificate-names is not a DNS name or IP address; give it without a scheme or port"
+            )));
+        }
         self.backup.check()
     }
 
@@ -175,8 +199,15 @@ impl Backups {
         Some(self.to.strip_prefix("file://").unwrap_or(&self.to)).filter(|to| !to.contains("://"))
     }
 
+    /// The files on the hosts that `--encrypt-to` names.
+    pub fn key_files(&self) -> Vec<&str> {
+        let words = Vec::from_iter(self.flags.iter().flat_map(|flag| flag.splitn(2, '=')));
+        let values = words.windows(2).filter(|pair| pair[0] == "--encrypt-to").map(|pair| pair[1]);
+        values.filter(|value| *value != "none" && !value.starts_with("age1")).collect()
+    }
+
     /// systemd splits the flags into words, and expands `%` in the directory.
-    fn check(&self) -> Result<(), Failure> {
+    pub fn check(&self) -> Result<(), Failure> {
         let is_plain = |text: &str| {
             text.chars()
                 .all(|letter| letter.is_ascii_alphanumeric() || "-_./:+=@,".contains(letter))
@@ -241,9 +272,10 @@ impl Serialize for Host {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let (Member { name, address }, ssh) = (self.member.clone(), self.ssh.clone());
         let word = if name == address { ssh.clone() } else { format!("{name}={ssh}") };
-        match Self::parse(&word).is_ok_and(|parsed| parsed == *self) {
-            true => word.serialize(serializer),
-            false => HostFields { name: Some(name), address, ssh: Some(ssh) }.serialize(serializer),
+        if Self::parse(&word).is_ok_and(|parsed| parsed == *self) {
+            word.serialize(serializer)
+        } else {
+            HostFields { name: Some(name), address, ssh: Some(ssh) }.serialize(serializer)
         }
     }
 }
@@ -281,12 +313,12 @@ fn in_lower_case(settings: Mapping) -> Mapping {
 
 /// What to do about the mistakes that cannot be seen, and that the parser describes worst.
 fn remedy(text: &str) -> &'static str {
-    match () {
-        () if text.contains('\u{a0}') => "; replace the no-break spaces with normal spaces",
-        () if text.lines().any(|line| line.starts_with('\t')) => {
-            "; indent with spaces, not with tabs"
-        }
-        () => "",
+    if text.contains('\u{a0}') {
+        "; replace the no-break spaces with normal spaces"
+    } else if text.lines().any(|line| line.starts_with('\t')) {
+        "; indent with spaces, not with tabs"
+    } else {
+        ""
     }
 }
 
@@ -346,6 +378,8 @@ mod tests {
             ("hosts:\n\t- a", "not with tabs"),
             ("hosts: [a]\nbackup:\u{a0}{}\nsettings: {}", "no-break"),
             ("hosts: [a]\ncertificate-days: '7'", "from 60"),
+            ("hosts: [a]\ncertificate-names: ['b:2379']", "b:2379"),
+            ("hosts: [a]\nca: {cert: org.pem}", "key"),
             ("hosts: [a, A]", "repeats"),
             ("hosts: ['a; reboot']", "not a host"),
             ("hosts: [-v@a]", "ssh destination"),

@@ -4,12 +4,13 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 
-use super::deployment::{CREDENTIALS_FILE, Deployment, say};
-use super::file::{self, ClusterFile, Host, is_reserved};
+use super::console::say;
+use super::deployment::{CREDENTIALS_FILE, Deployment, Origin};
+use super::file::{self, Backups, ClusterFile, Host, is_reserved};
+use super::remote::host_of_alias;
 use super::settings::{self, Start};
-use super::ssh::host_of_alias;
-use super::survey::Survey;
-use crate::commands::tls::host_files::LOCAL_STORE;
+use super::survey::{Report, Survey};
+use crate::commands::tls::host_files::{LOCAL_STORE, Variables};
 use crate::commands::wrong;
 use crate::model::failure::Failure;
 
@@ -32,7 +33,7 @@ const STORE_VARIABLES: [(&str, &str); 3] = [
 ];
 
 /// The arguments from which `cluster.yaml` is written.
-#[derive(Args, Debug)]
+#[derive(Args, Debug, Default)]
 pub struct NewFile {
     /// The hosts of a new cluster.yaml, each as [NAME=][USER@]HOST
     #[arg(value_name = "host")]
@@ -46,11 +47,16 @@ pub struct NewFile {
 }
 
 impl NewFile {
+    /// The arguments of a command that takes only hosts.
+    pub fn of(hosts: Vec<String>) -> Self {
+        Self { hosts, ..Self::default() }
+    }
+
     /// The file that the arguments describe; `None` without hosts.
     ///
     /// # Errors
-    /// When an argument is invalid, or there are several packages to choose from.
-    pub async fn file(&self, directory: &Path) -> Result<Option<ClusterFile>, Failure> {
+    /// When an argument is invalid.
+    pub async fn file(&self) -> Result<Option<ClusterFile>, Failure> {
         if self.hosts.is_empty() {
             return Ok(None);
         }
@@ -61,11 +67,7 @@ impl NewFile {
             file.hosts.push(Host::new(&host.member.name, &address, &host.ssh)?);
         }
         file.backup.to = self.backup_to.clone().unwrap_or(file.backup.to);
-        file.package = match &self.package {
-            Some(path) => Some(std::path::absolute(path)?),
-            None if directory.join(file::NAME).exists() => None,
-            None => only_package(directory)?,
-        };
+        file.package = self.package.as_ref().map(std::path::absolute).transpose()?;
         file.check().map(|()| Some(file))
     }
 
@@ -83,34 +85,59 @@ impl NewFile {
             .package
             .as_ref()
             .and_then(|path| deployment.directory.join(path).canonicalize().ok());
-        let agrees = given.is_none_or(|given| given.hosts == file.hosts)
+        let has_hosts = match given {
+            None => true,
+            // One host is enough to fetch the file.
+            Some(given) if deployment.origin == Origin::Hosts => {
+                given.hosts.iter().all(|host| deployment.wants(&host.member))
+            }
+            Some(given) => given.hosts == file.hosts,
+        };
+        let agrees = has_hosts
             && self.backup_to.as_ref().is_none_or(|store| *store == file.backup.to)
             && self.package.as_ref().is_none_or(|path| path.canonicalize().ok() == package);
-        match agrees {
-            true => Ok(()),
-            false => Err(wrong(format!(
+        if agrees {
+            Ok(())
+        } else {
+            Err(wrong(format!(
                 "{} has other hosts, another backup store or another package; edit it and run the command without \
                  these arguments, or choose another --dir",
                 deployment.directory.join(file::NAME).display()
-            ))),
+            )))
         }
     }
 }
 
 /// Completes a file that has not been written yet.
-pub fn complete(deployment: &mut Deployment, survey: &Survey) {
-    adopt(deployment, survey);
-    if deployment.credentials.is_empty() {
-        take_credentials(deployment);
+pub fn complete(deployment: &mut Deployment, survey: &Survey) -> Result<(), Failure> {
+    if deployment.file.package.is_none() {
+        deployment.file.package = only_package(&deployment.directory)?;
     }
+    adopt(deployment, survey)?;
+    if deployment.credentials.is_empty() {
+        deployment.credentials = credentials_of_shell(&mut deployment.file.backup);
+        let names = Vec::from_iter(deployment.credentials.keys().map(String::as_str)).join(", ");
+        if !names.is_empty() {
+            say(&format!(
+                "The hosts get {names} from this shell; tls/{CREDENTIALS_FILE} keeps them."
+            ));
+        }
+    }
+    deployment.text = deployment.file.text();
+    deployment.file.check()
 }
 
 /// Takes over the edits of the first host that is set up already. The checks report hosts that differ from it.
-fn adopt(deployment: &mut Deployment, survey: &Survey) {
-    let Some(report) = survey.ours().next() else { return };
-    let (file, member) = (&mut deployment.file, &report.host.member);
+fn adopt(deployment: &mut Deployment, survey: &Survey) -> Result<(), Failure> {
+    let Some(report) = survey.ours().next() else { return Ok(()) };
+    let (file, member) = (&mut deployment.file, &report.host().member);
     let wanted = settings::member_settings(file, member, Start::Join);
-    file.settings = settings::edited_settings(report.facts.settings().unwrap_or_default(), &wanted);
+    let Some(present) = report.facts.files.parsed_settings() else {
+        return Err(report
+            .remote
+            .failure("/etc/quorate/quorate.yaml is not valid YAML; correct it"));
+    };
+    file.settings = settings::edited_settings(present, &wanted);
     file.settings.retain(|key, _| {
         key.as_str().is_some_and(|key| !is_reserved(key) && key != "restore-file")
     });
@@ -121,46 +148,56 @@ fn adopt(deployment: &mut Deployment, survey: &Survey) {
             file::NAME
         ));
     }
-    let present = settings::parse_variables(report.facts.field("backup.env")).unwrap_or_default();
+    let present = variables_of_host(report)?;
     let mut edits =
         settings::edited_variables(present, &settings::backup_variables(&file.backup, &[].into()));
-    if let Some(store) = edits.remove("STORE").filter(|_| file.backup.to == LOCAL_STORE) {
+    if let Some(store) = edits.remove("STORE")
+        && file.backup.to == LOCAL_STORE
+    {
         file.backup.to = store;
     }
     let flags = edits.remove("BACKUP_FLAGS").unwrap_or_default();
     file.backup.flags = flags.split_whitespace().map(str::to_owned).collect();
     deployment.credentials.extend(edits);
+    Ok(())
 }
 
-/// A session token expires, so temporary credentials are left behind.
-fn take_credentials(deployment: &mut Deployment) {
-    let backup = &mut deployment.file.backup;
+fn variables_of_host(report: &Report) -> Result<Variables, Failure> {
+    settings::parse_variables(&report.facts.files.backup_variables).map_err(|line| {
+        report.remote.failure(format!("line {line} of /etc/quorate/backup.env is not NAME=VALUE"))
+    })
+}
+
+/// The variables of a host's backup service that do not follow from `cluster.yaml`.
+pub fn credentials_of_host(report: &Report) -> Result<Variables, Failure> {
+    let derived = settings::backup_variables(&Backups::default(), &Variables::new());
+    let mut variables = variables_of_host(report)?;
+    variables.retain(|name, _| !derived.contains_key(name));
+    Ok(variables)
+}
+
+/// This shell's variables for the store. A session token expires, so temporary credentials are left behind. Without a
+/// key, adds the flag for instance credentials.
+pub fn credentials_of_shell(backup: &mut Backups) -> Variables {
     let Some((_, names)) = STORE_VARIABLES.iter().find(|(scheme, _)| backup.to.starts_with(scheme))
     else {
-        return;
+        return Variables::new();
     };
     let is_secret =
         |name: &str| ["_KEY", "_KEY_ID", "_TOKEN", "_SECRET"].iter().any(|end| name.ends_with(end));
     let is_temporary =
         backup.to.starts_with("s3://") && std::env::var_os("AWS_SESSION_TOKEN").is_some();
     let names = names.split_whitespace().filter(|name| !(is_temporary && is_secret(name)));
-    deployment
-        .credentials
-        .extend(names.filter_map(|name| Some((name.to_owned(), std::env::var(name).ok()?))));
-    let names = Vec::from_iter(deployment.credentials.keys().map(String::as_str));
-    if !names.is_empty() {
-        say(&format!(
-            "The hosts get {} from this shell; tls/{CREDENTIALS_FILE} keeps them.",
-            names.join(", ")
-        ));
-    }
+    let credentials: Variables =
+        names.filter_map(|name| Some((name.to_owned(), std::env::var(name).ok()?))).collect();
     let flag = "--instance-credentials".to_owned();
-    if !names.into_iter().any(is_secret) && !backup.flags.contains(&flag) {
+    if !credentials.keys().any(|name| is_secret(name)) && !backup.flags.contains(&flag) {
         say(
             "This shell has no lasting key for the bucket, so the hosts use their instance credentials.",
         );
         backup.flags.push(flag);
     }
+    credentials
 }
 
 fn only_package(directory: &Path) -> Result<Option<PathBuf>, Failure> {

@@ -47,8 +47,8 @@ pub struct HostSituation {
     pub changes: Vec<String>,
     /// Its certificates, CRLs or seeds are outdated.
     pub lacks_files: bool,
-    /// Its backup service does not run with the wanted settings.
-    pub lacks_backups: bool,
+    /// Why its backup service must be started again; empty if it need not be.
+    pub backup_changes: Vec<String>,
 }
 
 /// A host's place in the member list.
@@ -103,7 +103,8 @@ pub enum Step {
     /// Waits until the member votes and serves.
     Await(Host),
     AwaitQuorum,
-    StartBackups(Host),
+    /// With the reasons, for a host that has had backups.
+    StartBackups(Host, Vec<String>),
     Remove(Departing),
 }
 
@@ -127,6 +128,7 @@ pub fn plan(situation: &Situation) -> Result<Plan, String> {
             let first = &mut situation.hosts[0];
             planner.push([Step::Bootstrap(first.host.clone()), Step::Await(first.host.clone())]);
             (first.role, first.lacks_files) = (Role::Serving, false);
+            first.backup_changes = vec!["a new cluster".to_owned()];
             first.changes = vec!["settings that forbid another bootstrap".to_owned()];
             situation.phase = Phase::Bootstrapping;
         }
@@ -144,7 +146,7 @@ pub fn plan(situation: &Situation) -> Result<Plan, String> {
 /// A quorum may need every member, so none is waited for alone.
 fn start_all(situation: &Situation) -> Plan {
     let ours = situation.hosts.iter().filter(|host| host.is_ours);
-    let starts = ours.map(|it| Step::Start(it.host.clone(), it.changes.clone()));
+    let starts = ours.map(|wanted| Step::Start(wanted.host.clone(), wanted.changes.clone()));
     Plan { steps: starts.chain([Step::AwaitQuorum]).collect(), risks: Vec::new() }
 }
 
@@ -161,7 +163,9 @@ impl Planner {
     }
 
     fn secure(&mut self, situation: &Situation) {
-        self.push(situation.lacks_authentication.then_some(Step::EnableAuthentication));
+        if situation.lacks_authentication {
+            self.push([Step::EnableAuthentication]);
+        }
         if situation.lacks_authentication && situation.phase == Phase::Serving {
             self.plan.risks.push(
                 "authentication is enabled, which locks out clients without a user".to_owned(),
@@ -185,7 +189,7 @@ impl Planner {
     fn change_members(&mut self, situation: &Situation) -> Result<(), String> {
         let with_role = |role| situation.hosts.iter().filter(move |host| host.role == role);
         let (alive, dead): (Vec<_>, Vec<_>) =
-            situation.departing.iter().partition(|it| it.is_alive);
+            situation.departing.iter().partition(|departing| departing.is_alive);
         let (size, joining) = (situation.hosts.len(), with_role(Role::Unlisted).count());
         self.voters = size - joining + alive.len();
         if let ([only], 1) = (&alive[..], self.voters) {
@@ -199,8 +203,8 @@ impl Planner {
             self.remove(departing);
         }
         let has_revoked = situation.is_root_exposed || !dead.is_empty();
-        let outdated = with_role(Role::Serving).filter(|it| it.lacks_files || has_revoked);
-        self.push(outdated.map(|it| Step::CopyFiles(it.host.clone())));
+        let outdated = with_role(Role::Serving).filter(|wanted| wanted.lacks_files || has_revoked);
+        self.push(outdated.map(|wanted| Step::CopyFiles(wanted.host.clone())));
         with_role(Role::Absent).for_each(|host| self.start(host));
 
         let has_alive = alive.len() > 0;
@@ -226,8 +230,10 @@ impl Planner {
             self.update(host, situation.phase);
         }
         new.for_each(|host| self.join(host, None));
-        let all = situation.hosts.iter().filter(|_| has_alive);
-        self.push(all.map(|it| Step::CopyFiles(it.host.clone())));
+        if has_alive {
+            // The removals have revoked certificates.
+            self.push(situation.hosts.iter().map(|wanted| Step::CopyFiles(wanted.host.clone())));
+        }
         Ok(())
     }
 
@@ -250,32 +256,52 @@ impl Planner {
     /// In a full cluster the new member waits as a standby, and is admitted as soon as `making_way` has left.
     fn join(&mut self, HostSituation { host, .. }: &HostSituation, making_way: Option<&Departing>) {
         self.push([Step::Join(host.clone())]);
-        making_way.into_iter().for_each(|departing| self.remove(departing));
-        self.push([Step::Await(host.clone()), Step::StartBackups(host.clone())]);
+        if let Some(departing) = making_way {
+            self.remove(departing);
+        }
+        self.push([Step::Await(host.clone()), Step::StartBackups(host.clone(), Vec::new())]);
         self.voters += 1;
     }
 
-    fn start(&mut self, it: &HostSituation) {
-        self.push([Step::Start(it.host.clone(), it.changes.clone()), Step::Await(it.host.clone())]);
-        self.push(it.lacks_backups.then(|| Step::StartBackups(it.host.clone())));
+    fn start(&mut self, wanted: &HostSituation) {
+        self.push([
+            Step::Start(wanted.host.clone(), wanted.changes.clone()),
+            Step::Await(wanted.host.clone()),
+        ]);
+        self.start_backups(wanted);
     }
 
-    fn update(&mut self, it: &HostSituation, phase: Phase) {
-        if it.changes.is_empty() {
-            return self.push(it.lacks_backups.then(|| Step::StartBackups(it.host.clone())));
+    fn start_backups(&mut self, wanted: &HostSituation) {
+        if !wanted.backup_changes.is_empty() {
+            self.push([Step::StartBackups(wanted.host.clone(), wanted.backup_changes.clone())]);
+        }
+    }
+
+    fn update(&mut self, wanted: &HostSituation, phase: Phase) {
+        if wanted.changes.is_empty() {
+            return self.start_backups(wanted);
         }
         if self.voters < 3 && phase == Phase::Serving {
-            let (host, voters) = (&it.host, self.voters);
+            let (host, voters) = (&wanted.host, self.voters);
             let risk = format!(
                 "the cluster is unavailable while {host} restarts, because its voters are only {voters}"
             );
             self.plan.risks.push(risk);
         }
-        self.start(it);
+        self.start(wanted);
     }
 }
 
 impl Step {
+    /// The host on which this step starts a service with the file's package and settings.
+    pub fn started_host(&self) -> Option<&Host> {
+        match self {
+            Self::Start(host, changes) if !changes.is_empty() => Some(host),
+            Self::Bootstrap(host) | Self::Join(host) | Self::StartBackups(host, _) => Some(host),
+            _ => None,
+        }
+    }
+
     /// The step's line in a plan; `None` for a wait.
     pub fn describe(&self) -> Option<String> {
         Some(match self {
@@ -291,7 +317,12 @@ impl Step {
             Self::Start(host, changes) => format!("{host}: restart for {}", changes.join("; ")),
             Self::Join(host) => format!("{host}: install, and join the cluster"),
             Self::AwaitQuorum => "wait for a quorum, then plan the rest".to_owned(),
-            Self::StartBackups(host) => format!("{host}: schedule backups"),
+            Self::StartBackups(host, changes) if changes.is_empty() => {
+                format!("{host}: schedule backups")
+            }
+            Self::StartBackups(host, changes) => {
+                format!("{host}: schedule backups for {}", changes.join("; "))
+            }
             Self::Remove(Departing { label, .. }) => format!("{label}: remove"),
             Self::Await(_) => return None,
         })
@@ -333,7 +364,7 @@ mod tests {
                 is_ours,
                 changes,
                 lacks_files: false,
-                lacks_backups: false,
+                backup_changes: Vec::new(),
             });
         }
         let phase = Phase::Serving;
@@ -357,7 +388,7 @@ mod tests {
             Step::Remove(departing) => Some(format!("remove-{}", departing.label)),
             Step::EnableAuthentication => Some("auth".to_owned()),
             Step::AwaitQuorum => Some("quorum".to_owned()),
-            Step::RevokeRoot | Step::CopyFiles(_) | Step::StartBackups(_) => None,
+            Step::RevokeRoot | Step::CopyFiles(_) | Step::StartBackups(..) => None,
         };
         Vec::from_iter(plan(situation).unwrap().steps.into_iter().filter_map(word)).join(" ")
     }

@@ -5,8 +5,8 @@
 
 use serde_yaml::{Mapping, Value};
 
+use super::checksum::checksum;
 use super::file::{Backups, ClusterFile};
-use super::ssh::checksum;
 use crate::commands::tls::host_files::{self, Variables, yaml};
 use crate::commands::tls::member::Member;
 
@@ -94,6 +94,24 @@ pub fn edited_settings(present: Mapping, wanted: &Mapping) -> Mapping {
         wanted.get(key) != Some(value) && !START_KEYS.iter().any(|start| key == start)
     };
     present.into_iter().filter(is_edit).collect()
+}
+
+/// One line for each key whose value differs, with the old and the new value.
+pub fn differences(old: &Mapping, new: &Mapping) -> Vec<String> {
+    let keys = new.keys().chain(old.keys().filter(|key| !new.contains_key(key)));
+    let changed = keys.filter(|key| old.get(key) != new.get(key));
+    let line = |key: &Value| {
+        format!("{}: {} -> {}", shown(Some(key)), shown(old.get(key)), shown(new.get(key)))
+    };
+    changed.map(line).collect()
+}
+
+fn shown(value: Option<&Value>) -> String {
+    match value {
+        None => "unset".to_owned(),
+        Some(Value::String(text)) => text.clone(),
+        Some(value) => serde_json::to_string(value).unwrap_or_else(|_| yaml(value)),
+    }
 }
 
 /// The variables of a host that `wanted` would drop or change.

@@ -1,4 +1,5 @@
-//! `tls/cluster-state.json`: the little that the hosts cannot tell, because they may be empty or dead.
+//! `tls/cluster-state.json`: what a survey cannot tell. The hosts' records have copies; this one serves when they are
+//! empty or dead.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -17,16 +18,32 @@ pub const NAME: &str = "cluster-state.json";
 const ABANDONED_MAX: usize = 14;
 
 /// What earlier runs have done.
-#[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct State {
+    /// The generation of the hosts' record that this directory has last read or written; 0 before the first.
+    pub generation: u64,
+    /// The checksum of what was applied in that generation. Edits in this directory are based on it.
+    pub applied: Option<String>,
     /// Once it is set, no run bootstraps an empty cluster.
     pub cluster_id: Option<String>,
     /// The hosts that may hold certificates. A host is recorded before it gets any, and forgotten after their revocation.
     pub hosts: Vec<Host>,
     /// Hosts that a recovery or restore has left behind without reaching them. If they return, they may form a quorum of
-    /// the old cluster, and their revoked certificates keep them from learning of the new one.
+    /// the old cluster, and serve until they reach a member of the new one.
     pub abandoned: Vec<Host>,
+    /// An abandoned host would accept the clients' present certificates.
+    pub needs_ca_for_clients: bool,
+    /// `certificate-names` has been used, so it alone decides the further SANs.
+    pub has_certificate_names: bool,
+    /// The backup store that has been accepted as this cluster's.
+    pub own_store: Option<String>,
+    /// Another cluster's store, from which this one was restored. While the file names it, backups stay on the hosts.
+    pub read_only_store: Option<String>,
+    /// The hosts on which an unfinished takeover has stopped etcd.
+    pub stopped_etcd: Vec<Host>,
+    /// `cluster destroy` has saved the last backup, and has begun to erase the hosts.
+    pub is_destroying: bool,
     /// An unfinished restore.
     pub restore: Option<PendingRestore>,
     /// An unfinished rotation of the CAs.
@@ -68,6 +85,7 @@ impl State {
         self.abandoned.retain(|known| known != host);
         self.abandoned.insert(0, host.clone());
         self.abandoned.truncate(ABANDONED_MAX);
+        self.needs_ca_for_clients = true;
     }
 
     /// Writes the state, if it has changed.

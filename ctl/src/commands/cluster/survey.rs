@@ -1,27 +1,24 @@
-//! One look at all hosts, and the [`Situation`] that follows from it.
+//! One look at all hosts.
 
 use std::time::Duration;
 
 use futures::future::join_all;
-use serde_json::Value;
-use tokio::time::{Instant, sleep};
+use health::Impairment;
 
+use super::deadline::Deadline;
 use super::deployment::Deployment;
-use super::facts::{Facts, Status};
 use super::file::{self, Host};
-use super::plan::{Departing, HostSituation, Phase, Role, SIZE_MAX, Situation};
-use super::settings::{self, Start};
-use super::ssh::printable;
-use crate::commands::tls::pki::Pki;
+use super::plan::Departing;
+use super::remote::Remote;
+use super::remote::admin::{ListedMember, MemberState, Status};
+use super::remote::facts::Facts;
 use crate::model::failure::Failure;
 
 /// How long running members may take to elect a leader before the cluster counts as down.
 const ELECTION_MAX: Duration = Duration::from_secs(8);
 
-const RETENTION: &str = "auto-compaction-retention";
-
-/// The pause between two looks at a member.
-pub const POLL_PAUSE: Duration = Duration::from_millis(300);
+/// With less free space a disk counts as full, also before the member has tried to write.
+const FREE_BYTES_MIN: u64 = 4 << 20;
 
 /// The facts of the hosts.
 pub struct Survey {
@@ -32,53 +29,59 @@ pub struct Survey {
 }
 
 /// The facts of one host.
-#[derive(Clone)]
 pub struct Report {
-    pub host: Host,
+    pub remote: Remote,
     pub facts: Facts,
     /// Our peer CA has issued the host's certificate.
     pub is_ours: bool,
+    /// The file names the host.
+    pub is_wanted: bool,
 }
 
 impl Survey {
     /// Probes the hosts of the file, the earlier hosts, and the hosts of other listed members.
     ///
     /// # Errors
-    /// When the CAs cannot be read.
-    pub async fn take(deployment: &Deployment) -> Result<Self, Failure> {
-        let (pki, known) = (deployment.existing_pki()?, deployment.known_hosts());
-        let mut survey = Self { reports: Vec::new(), failures: Vec::new() };
-        survey.add(deployment, pki.as_ref(), known.clone()).await;
-        let is_member =
-            |it: &Report| it.facts.status.as_ref().is_some_and(|it| it.state == "member");
-        let deadline = Instant::now() + ELECTION_MAX;
-        while survey.view().is_none() && survey.ours().any(is_member) && Instant::now() < deadline {
-            sleep(POLL_PAUSE).await;
-            let hosts = survey.reports.drain(..).map(|report| report.host).collect();
-            survey.add(deployment, pki.as_ref(), hosts).await;
+    /// When the CAs cannot be read, or another run has locked a host.
+    pub async fn take(deployment: &mut Deployment) -> Result<Self, Failure> {
+        let known = deployment.known_hosts();
+        let mut survey = Self::of_hosts(deployment, &known).await?;
+        let mut deadline = Deadline::after(ELECTION_MAX);
+        while survey.awaits_election() && deadline.pause("an election").await {
+            survey = Self::of_hosts(deployment, &known).await?;
         }
-        let listed = survey.view().into_iter().flat_map(|view| &view.members);
-        let others = listed.filter(|it| !known.iter().any(|host| it.is_at(&host.member)));
-        let others = others.filter_map(|listed| listed.host()).collect();
-        survey.add(deployment, pki.as_ref(), others).await;
+        let strangers = Vec::from_iter(survey.strangers(&known).filter_map(ListedMember::host));
+        survey.reports.extend(Self::of_hosts(deployment, &strangers).await?.reports);
         Ok(survey)
     }
 
-    async fn add(&mut self, deployment: &Deployment, pki: Option<&Pki>, hosts: Vec<Host>) {
-        let probed = join_all(hosts.iter().map(Facts::probe)).await;
-        let peers = pki.and_then(|pki| pki.peers().ok());
-        for (host, facts) in hosts.into_iter().zip(probed) {
-            match facts {
-                Ok(facts) => {
-                    let is_ours =
-                        peers.is_some_and(|ca| ca.has_issued(facts.field("tls/peer.pem")));
-                    self.reports.push(Report { host, facts, is_ours });
+    /// Probes only these hosts.
+    pub async fn of_hosts(deployment: &mut Deployment, hosts: &[Host]) -> Result<Self, Failure> {
+        let pki = deployment.existing_pki()?;
+        deployment.pool.connect(hosts).await?;
+        let deployment = &*deployment;
+        let outcomes = join_all(hosts.iter().map(|host| probe(deployment, host))).await;
+        let mut survey = Self { reports: Vec::new(), failures: Vec::new() };
+        for (host, outcome) in hosts.iter().zip(outcomes) {
+            let is_wanted = deployment.wants(&host.member);
+            match outcome {
+                Ok((remote, facts)) => {
+                    let is_ours = match &pki {
+                        Some(pki) => pki.peers()?.has_issued(&facts.files.peer_cert),
+                        None => false,
+                    };
+                    survey.reports.push(Report { remote, facts, is_ours, is_wanted });
                 }
-                Err(failure) => {
-                    self.failures.extend(deployment.wants(&host.member).then_some(failure))
-                }
+                Err(failure) if is_wanted => survey.failures.push(failure),
+                Err(_) => {}
             }
         }
+        Ok(survey)
+    }
+
+    fn awaits_election(&self) -> bool {
+        let is_member = |report: &Report| report.facts.member.state() == Some(MemberState::Member);
+        self.view().is_none() && self.ours().any(is_member)
     }
 
     /// The hosts that have been set up for this cluster.
@@ -86,183 +89,114 @@ impl Survey {
         self.reports.iter().filter(|report| report.is_ours)
     }
 
-    /// The report of the host at this address.
-    pub fn of(&self, host: &Host) -> Option<&Report> {
-        self.reports.iter().find(|report| report.host.member.has_address_of(&host.member))
+    /// The hosts of the file that have responded.
+    pub fn wanted(&self) -> impl Iterator<Item = &Report> {
+        self.reports.iter().filter(|report| report.is_wanted)
     }
 
-    /// The status of a serving member, whose member list is therefore current.
+    /// Our hosts whose member serves, with its status.
+    pub fn serving(&self) -> impl Iterator<Item = (&Report, &Status)> {
+        self.ours().filter_map(|report| Some((report, report.facts.member.serving()?)))
+    }
+
+    /// The hosts that run, or will run, a member of this cluster.
+    pub fn remotes(&self) -> Vec<Remote> {
+        let members = self.reports.iter().filter(|report| report.is_ours || report.is_wanted);
+        members.map(|report| report.remote.clone()).collect()
+    }
+
+    /// The report of the host at this address.
+    pub fn of(&self, host: &Host) -> Option<&Report> {
+        self.reports.iter().find(|report| report.host().member.has_address_of(&host.member))
+    }
+
+    /// The status of a serving member, whose member list is therefore current. A recovered cluster precedes the one
+    /// that it has superseded.
     pub fn view(&self) -> Option<&Status> {
-        self.ours().find_map(|report| report.facts.serving())
+        let statuses = self.serving().map(|(_, status)| status);
+        statuses.min_by_key(|status| std::cmp::Reverse(status.recovered_from.len()))
     }
 
     /// Whether authentication is on; `None` if no serving member has said.
     pub fn has_authentication(&self) -> Option<bool> {
-        let mut serving = self.ours().filter(|report| report.facts.serving().is_some());
-        serving.find_map(|it| {
-            serde_json::from_str::<Value>(it.facts.field("auth")).ok()?["enabled"].as_bool()
-        })
-    }
-
-    /// The input of the plan. Every host of the file must have responded.
-    ///
-    /// # Errors
-    /// When a cluster has existed and no host has its data, or a file cannot be read.
-    pub fn situation(&self, deployment: &Deployment) -> Result<Situation, Failure> {
-        let (pki, phase) = (deployment.existing_pki()?, self.phase(deployment)?);
-        let wanted = self.reports.iter().filter(|report| deployment.wants(&report.host.member));
-        let hosts = wanted.map(|report| self.host_situation(deployment, pki.as_ref(), report));
-        let size = |report: &Report| report.facts.settings()?.get("cluster-size")?.as_u64();
-        let sizes = self.ours().filter(|report| report.facts.serving().is_some()).filter_map(size);
-        let has_valid_root = |report: &Report| {
-            let (cert, clients) =
-                (report.facts.field("tls/root.pem"), pki.as_ref().map(Pki::clients));
-            clients.is_some_and(|ca| ca.has_issued(cert) && !ca.ledger().is_revoked(cert))
-        };
-        let is_unknown = self.view().is_some() && self.has_authentication().is_none();
-        if deployment.file.authentication && is_unknown {
-            let text = "no member reports whether authentication is enabled; check sudo quorate admin auth on a \
-                        host, and run the command again";
-            return Err(Failure::Other(text.to_owned()));
-        }
-        let keeps_history = |report: &Report| {
-            report.facts.has("database")
-                && report.facts.settings().is_some_and(|it| !it.contains_key(RETENTION))
-        };
-        Ok(Situation {
-            phase,
-            hosts: hosts.collect::<Result<_, _>>()?,
-            departing: self.departing(deployment),
-            capacity: sizes.filter(|size| *size > 0).min().map_or(SIZE_MAX, |size| size as usize),
-            lacks_authentication: deployment.file.authentication
-                && (phase == Phase::Absent || self.has_authentication() == Some(false)),
-            begins_compaction: !deployment.file.settings.contains_key(RETENTION)
-                && self.ours().any(keeps_history),
-            is_root_exposed: self.ours().any(has_valid_root),
-        })
-    }
-
-    fn phase(&self, deployment: &Deployment) -> Result<Phase, Failure> {
-        if let Some(view) = self.view() {
-            let is_unsealed = |it: &Report| {
-                settings::is_unedited(it.facts.field("quorate.yaml")) && !it.facts.is_sealed()
-            };
-            let is_bootstrapping = view.members.len() == 1 && self.ours().any(is_unsealed);
-            return Ok(if is_bootstrapping { Phase::Bootstrapping } else { Phase::Serving });
-        }
-        if self.ours().any(|report| report.facts.has("database")) {
-            return Ok(Phase::Down);
-        }
-        let has_existed = deployment.state.cluster_id.is_some()
-            || self
-                .reports
-                .iter()
-                .any(|report| report.facts.is_sealed() || report.facts.has("backups"));
-        match has_existed {
-            false => Ok(Phase::Absent),
-            true => Err(Failure::Other(
-                "a cluster has existed here, and no host has its data; mount /var/lib/quorate, or restore a backup \
-                 with quoratectl cluster restore. To begin empty, use a new --dir, and clear /etc/quorate and \
-                 /var/backups/quorate on the hosts"
-                    .to_owned(),
-            )),
-        }
-    }
-
-    fn host_situation(
-        &self,
-        deployment: &Deployment,
-        pki: Option<&Pki>,
-        report: &Report,
-    ) -> Result<HostSituation, Failure> {
-        let (Report { host, facts, is_ours }, file) = (report, &deployment.file);
-        let role = match self.view().and_then(|view| view.listed(&host.member)) {
-            None => Role::Unlisted,
-            Some(_) if *is_ours && facts.serving().is_some() => Role::Serving,
-            Some(_) => Role::Absent,
-        };
-        let files = pki.filter(|pki| pki.is_host_current(&host.member, file.certificate_days));
-        let files = files.map(|pki| deployment.reloadable_files(pki, &host.member)).transpose()?;
-        let has_backups = facts.field("backup.env")
-            == settings::backup_file(&file.backup, &deployment.credentials)
-            && facts.is_enabled("backup-service")
-            && facts.property("backup-service", "ActiveState") == "active"
-            && !facts.has("tls/root.pem");
-        Ok(HostSituation {
-            host: host.clone(),
-            role,
-            is_ours: *is_ours,
-            changes: report.changes(deployment),
-            lacks_files: !files
-                .is_some_and(|all| all.iter().all(|(path, text)| facts.has_file(path, text))),
-            lacks_backups: !has_backups,
-        })
+        self.ours().find_map(|report| report.facts.has_authentication)
     }
 
     /// The earlier hosts and the listed members that the file does not name.
     pub fn departing(&self, deployment: &Deployment) -> Vec<Departing> {
-        let known = deployment.known_hosts();
-        let members = self.view().map_or(&[][..], |view| &view.members);
-        let earlier = known.iter().filter(|host| !deployment.wants(&host.member));
-        let earlier = earlier
-            .map(|host| (Some(host.clone()), members.iter().find(|it| it.is_at(&host.member))));
-        let others = members.iter().filter(|it| !known.iter().any(|host| it.is_at(&host.member)));
-        let all = earlier.chain(others.map(|listed| (listed.host(), Some(listed))));
-        all.map(|(host, listed)| {
-            let serves =
-                host.as_ref().and_then(|host| self.of(host)).map(|it| it.facts.serving().is_some());
-            let stranger = listed
-                .map(|it| printable(&format!("member {} of no host in {}", it.id, file::NAME)));
-            Departing {
-                label: host.as_ref().map(Host::to_string).or(stranger).unwrap_or_default(),
-                id: listed.map(|listed| listed.id.clone()),
-                is_alive: listed.is_some_and(|it| {
-                    !it.is_learner && serves.unwrap_or(it.is_alive == Some(true))
-                }),
-                is_reachable: serves.is_some(),
-                host,
-            }
-        })
-        .collect()
+        let (known, mut all) = (deployment.known_hosts(), Vec::new());
+        for host in known.iter().filter(|host| !deployment.wants(&host.member)) {
+            let listed = self.view().and_then(|view| view.listed(&host.member));
+            all.push(self.departure(host.to_string(), Some(host.clone()), listed));
+        }
+        for listed in self.strangers(&known) {
+            let label = match listed.host() {
+                Some(host) => host.to_string(),
+                None => format!("member {} of no host in {}", listed.id, file::NAME),
+            };
+            all.push(self.departure(label, listed.host(), Some(listed)));
+        }
+        all
+    }
+
+    fn departure(
+        &self,
+        label: String,
+        host: Option<Host>,
+        listed: Option<&ListedMember>,
+    ) -> Departing {
+        let report = host.as_ref().and_then(|host| self.of(host));
+        let is_alive = match (listed, report) {
+            (None, _) => false,
+            (Some(listed), _) if listed.is_learner => false,
+            (Some(_), Some(report)) => report.facts.member.serving().is_some(),
+            (Some(listed), None) => listed.is_alive == Some(true),
+        };
+        let id = listed.map(|listed| listed.id.clone());
+        Departing { label, host, id, is_alive, is_reachable: report.is_some() }
+    }
+
+    /// The listed members on none of the `known` hosts.
+    fn strangers<'a>(&'a self, known: &'a [Host]) -> impl Iterator<Item = &'a ListedMember> {
+        let members = self.view().into_iter().flat_map(|view| &view.members);
+        members.filter(move |listed| !known.iter().any(|host| listed.is_at(&host.member)))
     }
 }
 
+async fn probe(deployment: &Deployment, host: &Host) -> Result<(Remote, Facts), Failure> {
+    let remote = deployment.pool.remote(host)?;
+    let peers = deployment.file.hosts.iter().filter(|peer| *peer != host);
+    let peers = Vec::from_iter(peers.map(|peer| peer.member.address.as_str()));
+    let facts = remote.facts(&peers).await?;
+    Ok((remote, facts))
+}
+
 impl Report {
-    /// Whether the host has another package than the file's.
-    pub fn lacks_package(&self, deployment: &Deployment) -> bool {
-        let installed = self.facts.field("package").trim();
-        deployment
-            .package
-            .as_ref()
-            .is_some_and(|(_, sum)| sum != installed || !self.facts.has("program"))
+    pub fn host(&self) -> &Host {
+        &self.remote.host
     }
 
-    /// Why the member must be restarted.
-    fn changes(&self, deployment: &Deployment) -> Vec<String> {
-        let (file, member) = (&deployment.file, &self.host.member);
-        let mut changes =
-            Vec::from_iter(self.lacks_package(deployment).then(|| "the package".to_owned()));
-        if self.facts.field("quorate.yaml") != settings::member_file(file, member, Start::Join) {
-            let (present, wanted) = (
-                self.facts.settings().unwrap_or_default(),
-                settings::member_settings(file, member, Start::Join),
-            );
-            let keys = wanted.keys().chain(present.keys().filter(|key| !wanted.contains_key(key)));
-            let keys = keys
-                .filter(|key| present.get(key) != wanted.get(key))
-                .filter_map(|key| key.as_str());
-            let keys = printable(&Vec::from_iter(keys).join(", "));
-            changes.push(if keys.is_empty() {
-                "its settings file".to_owned()
-            } else {
-                format!("the settings {keys}")
-            });
-        }
-        let is_running =
-            self.facts.status.as_ref().is_some_and(|it| !["left", "refused"].contains(&&*it.state));
-        if changes.is_empty() && !(is_running && self.facts.is_enabled("service")) {
-            changes.push("a service that is stopped or disabled".to_owned());
-        }
-        changes
+    /// Whether the host has a member's data or process, of whichever cluster.
+    pub fn has_member(&self) -> bool {
+        self.facts.disks.has_database || self.facts.member.status.is_some()
+    }
+
+    /// The free space of the fuller one of the data's and the settings' disks.
+    pub fn free_bytes(&self) -> u64 {
+        self.facts.disks.data_free_bytes.min(self.facts.disks.etc_free_bytes)
+    }
+
+    pub fn has_full_disk(&self) -> bool {
+        let status = self.facts.member.status.as_ref();
+        let own = status.and_then(|status| status.listed(&self.host().member));
+        self.free_bytes() < FREE_BYTES_MIN
+            || own.is_some_and(|own| own.impairments.contains(&Impairment::DiskFull))
+    }
+
+    /// Whether the host has another package than the file's.
+    pub fn lacks_package(&self, deployment: &Deployment) -> bool {
+        let Some(package) = &deployment.package else { return false };
+        let installation = &self.facts.installation;
+        !installation.is_present || installation.checksum.as_ref() != Some(&package.checksum)
     }
 }

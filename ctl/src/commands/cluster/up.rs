@@ -1,199 +1,214 @@
 //! `cluster up` and `cluster restart`: survey, plan and execute, until the hosts match the file.
 
-use std::time::Duration;
-
 use futures::future::join_all;
 
-use super::checks::{check_cluster, check_hosts};
-use super::deployment::{Deployment, say};
-use super::facts::{Facts, ListedMember, Status};
+use super::checks::{self, Etcd};
+use super::console::{all_succeeded, failure, say, warn};
+use super::deployment::{Deployment, Origin};
 use super::file::NAME;
 use super::plan::{Phase, Plan, Step, plan};
-use super::ssh::printable;
-use super::steps::{Executor, report_archive};
+use super::steps::Executor;
 use super::survey::Survey;
-use super::{new_file, restore, state, waits};
+use super::{abandoned, certificates, generation, preflight, situation, store_owner, summary};
 use crate::model::failure::Failure;
-use crate::output::{Align, columns};
 
 /// One round starts a cluster that is down, one changes it, and one repairs what happened meanwhile.
 const ROUNDS_MAX: usize = 3;
 
-/// How long the final status waits for the first backup, and for the members to see each other.
-const FIRST_BACKUP_MAX: Duration = Duration::from_secs(20);
-
-/// What a run does besides applying the file.
+/// Which members restart.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Mode {
-    Apply,
-    /// Prints the plan and changes nothing.
-    DryRun,
-    /// Also restarts the members that have no change.
-    Restart,
+pub enum Restart {
+    Changed,
+    All,
 }
 
-/// Surveys and checks the hosts, and completes a new file from them.
-///
-/// # Errors
-/// When a host is unreachable or unfit.
-pub async fn checked_survey(deployment: &mut Deployment) -> Result<Survey, Failure> {
-    say("Checking the hosts");
-    let survey = Survey::take(deployment).await?;
-    if deployment.is_new {
-        new_file::complete(deployment, &survey);
-        deployment.file.check()?;
+/// Prints the plan.
+pub async fn dry_run(deployment: &mut Deployment, survey: &Survey) -> Result<(), Failure> {
+    if deployment.state.restore.is_some() || !deployment.state.stopped_etcd.is_empty() {
+        say(
+            "Plan:\n  finish the interrupted restore, or cancel it if the old cluster can still serve",
+        );
+        return Ok(());
     }
-    check_hosts(deployment, &survey).await.map(|()| survey)
-}
-
-/// The steps that would make the surveyed hosts match the file.
-///
-/// # Errors
-/// When the hosts run another cluster, or the change is not possible.
-pub fn plan_for(deployment: &Deployment, survey: &Survey, restarts: bool) -> Result<Plan, Failure> {
-    check_cluster(deployment, survey)?;
-    let mut situation = survey.situation(deployment)?;
-    if restarts && situation.phase != Phase::Absent {
-        situation.hosts.iter_mut().for_each(|host| host.changes.push("your request".to_owned()));
-    }
-    plan(&situation).map_err(Failure::Other)
+    checks::check_own_ca(deployment)?;
+    let plan = checked_plan(deployment, survey, Restart::Changed).await?;
+    show(&plan);
+    warn(&plan.risks);
+    Ok(())
 }
 
 /// Makes the hosts match the file.
 ///
 /// # Errors
 /// At the first step that fails. Running it again continues from there.
-pub async fn run(deployment: &mut Deployment, mode: Mode) -> Result<(), Failure> {
-    if mode != Mode::DryRun {
-        stop_abandoned(deployment).await?;
-        restore::resume(deployment).await?;
-    } else if deployment.state.restore.is_some() {
-        say(
-            "Plan:\n  finish the interrupted restore, or cancel it if the old cluster still serves",
-        );
-        return Ok(());
+pub async fn run(
+    deployment: &mut Deployment,
+    mut survey: Survey,
+    restart: Restart,
+) -> Result<(), Failure> {
+    let outcome = Box::pin(converge(deployment, &mut survey, restart)).await;
+    if outcome.is_err()
+        && let Err(error) = distribute_revocations(deployment, &survey).await
+    {
+        warn(&[format!("a host may still accept a revoked certificate: {error}")]);
     }
+    outcome
+}
+
+async fn converge(
+    deployment: &mut Deployment,
+    survey: &mut Survey,
+    mut restart: Restart,
+) -> Result<(), Failure> {
+    abandoned::stop_returned(deployment, survey).await?;
+    let is_managed = deployment.origin != Origin::Arguments && survey.ours().next().is_some();
+    if is_managed && restart == Restart::Changed && !checks::outages(survey).is_empty() {
+        return update_only_certificates(deployment, survey).await;
+    }
+    checks::check_own_ca(deployment)?;
     for round in 0..=ROUNDS_MAX {
-        let survey = checked_survey(deployment).await?;
-        let Plan { steps, risks } =
-            plan_for(deployment, &survey, mode == Mode::Restart && round == 0)?;
-        let lines = Vec::from_iter(steps.iter().filter_map(Step::describe));
-        match lines.is_empty() {
-            true if round == 0 => say(&format!("Nothing to change: the hosts match {NAME}.")),
-            true => {}
-            false => say(&format!("Plan:\n  {}", lines.join("\n  "))),
+        let plan = checked_plan(deployment, survey, restart).await?;
+        if round == 0 || !plan.steps.is_empty() {
+            show(&plan);
         }
-        if mode == Mode::DryRun {
-            risks.iter().for_each(|risk| say(&format!("Warning: {risk}")));
-            return Ok(());
-        }
-        if round == ROUNDS_MAX && !steps.is_empty() {
+        if round == ROUNDS_MAX && !plan.steps.is_empty() {
             break;
         }
-        deployment.confirm(&risks)?;
-        deployment.write_files()?;
-        let mut executor = Executor { deployment, survey: &survey };
-        executor.record_certificates()?;
-        survey.view().map_or(Ok(()), |view| executor.record_cluster(view))?;
-        if steps.is_empty() {
-            return report(deployment, round > 0).await;
+        deployment.confirm(&plan.risks).await?;
+        if let Err(error) = apply(deployment, survey, &plan.steps).await {
+            preflight::clean_up(survey).await;
+            return Err(error);
         }
-        execute(&mut executor, &steps, lines.len()).await?;
+        if plan.steps.is_empty() {
+            abandoned::fence(deployment, survey).await?;
+            return summary::print(deployment, survey, round > 0).await;
+        }
+        *survey = Survey::take(deployment).await?;
+        restart = Restart::Changed;
     }
-    Err(Failure::Other(format!(
+    Err(failure(format!(
         "the hosts still need this plan after {ROUNDS_MAX} attempts; see journalctl -u quorate -u quorate-backup there"
     )))
 }
 
-/// Stops the abandoned hosts that have returned. An address that has gone to another machine is only forgotten.
-async fn stop_abandoned(deployment: &mut Deployment) -> Result<(), Failure> {
-    let (hosts, known) = (deployment.state.abandoned.clone(), deployment.known_hosts());
-    for (host, facts) in hosts.iter().zip(join_all(hosts.iter().map(Facts::probe)).await) {
-        let Ok(facts) = facts else {
-            say(&format!(
-                "Note: {host} may still hold the old cluster; once it is erased, delete it in tls/{}",
-                state::NAME
-            ));
-            continue;
-        };
-        let is_known = known.iter().any(|known| known.member.has_address_of(&host.member));
-        if !is_known && deployment.pki()?.peers()?.ledger().is_revoked(facts.field("tls/peer.pem"))
-        {
-            say(&format!("{host} has returned with the old cluster: stop it"));
-            report_archive(host, &host.call(&["retire"]).run().await?);
+/// Checks the surveyed hosts, and returns the steps that would make them match the file.
+pub async fn checked_plan(
+    deployment: &mut Deployment,
+    survey: &Survey,
+    restart: Restart,
+) -> Result<Plan, Failure> {
+    checks::check_hosts(deployment, survey, Etcd::Obstacle).await?;
+    checks::check_cluster(deployment, survey)?;
+    let mut situation = situation::observe(deployment, survey)?;
+    if restart == Restart::All && situation.phase != Phase::Absent {
+        for host in &mut situation.hosts {
+            host.changes.push("your request".to_owned());
         }
-        deployment.state.abandoned.retain(|other| other != host);
-        deployment.save()?;
     }
-    Ok(())
+    let mut plan = plan(&situation).map_err(failure)?;
+    plan.risks.extend(preflight::downgrades(deployment, survey).await?);
+    Ok(plan)
 }
 
-async fn execute(executor: &mut Executor<'_>, steps: &[Step], count: usize) -> Result<(), Failure> {
-    let mut numbers = 1..;
+fn show(plan: &Plan) {
+    let lines = Vec::from_iter(plan.steps.iter().filter_map(Step::describe));
+    if lines.is_empty() {
+        say(&format!("Nothing to change: the hosts match {NAME}."));
+    } else {
+        say(&format!("Plan:\n  {}", lines.join("\n  ")));
+    }
+}
+
+async fn apply(
+    deployment: &mut Deployment,
+    survey: &Survey,
+    steps: &[Step],
+) -> Result<(), Failure> {
+    let started = Vec::from_iter(steps.iter().filter_map(Step::started_host));
+    let affected =
+        Vec::from_iter(survey.wanted().filter(|report| started.contains(&report.host())));
+    let found = preflight::run(deployment, survey, &affected).await?;
+    let store = deployment.backups().to;
+    if !found.is_empty() && matches!(steps.first(), Some(Step::Bootstrap(_))) {
+        return Err(failure(format!(
+            "{store} has backups already; begin from them with quoratectl cluster restore, or choose an empty store \
+             in {NAME}"
+        )));
+    }
+    if store_owner::is_foreign(deployment, survey, &found) {
+        return Err(failure(format!(
+            "{store} holds another cluster's backups; choose an empty store in {NAME}, or pass --take-over-store if \
+             that cluster is gone for good"
+        )));
+    }
+    if let Some(view) = survey.view() {
+        store_owner::accept(deployment);
+        deployment.state.cluster_id.clone_from(&view.cluster_id);
+    }
+    generation::publish_file(deployment, survey).await?;
+
+    let mut executor = Executor::new(deployment, survey);
+    let (mut number, count) = (0, steps.iter().filter_map(Step::describe).count());
     for step in steps {
-        if let Some((line, number)) =
-            step.describe().map(|line| (line, numbers.next().unwrap_or(count)))
-        {
+        if let Some(line) = step.describe() {
+            number += 1;
             say(&format!("[{number}/{count}] {line}"));
         }
-        executor.run(step).await?;
+        Box::pin(executor.run(step)).await?;
     }
     Ok(())
 }
 
-/// Prints the members, what needs attention, and how to connect.
-async fn report(deployment: &Deployment, has_changed: bool) -> Result<(), Failure> {
-    let (hosts, mut status) = (&deployment.file.hosts, Status::default());
-    let wait = if has_changed { FIRST_BACKUP_MAX } else { Duration::ZERO };
-    let settled = waits::until(wait, async || {
-        status = waits::for_quorum(hosts).await?.1;
-        let has_all = status.members.iter().all(|listed| listed.is_alive == Some(true));
-        Ok((has_all && status.last_backup.is_some())
-            .then_some(())
-            .ok_or("the first backup".to_owned()))
-    });
-    // The lines below say what is missing.
-    let _ = settled.await?;
-    let row = |listed: &ListedMember| {
-        let role = if listed.is_leader { "leader" } else { "follower" };
-        let address = listed.host().map(|host| host.member.address).unwrap_or_default();
-        vec![
-            listed.name.clone(),
-            address,
-            role.to_owned(),
-            listed.version.clone().unwrap_or_default(),
-        ]
-    };
-    let mut rows = Vec::from_iter(status.members.iter().map(row));
-    rows.sort();
-    let titles = ["NAME", "ADDRESS", "ROLE", "QUORATE"].map(|title| (title, Align::Left));
-    let (id, health) = (status.cluster_id.unwrap_or_default(), status.health.unwrap_or_default());
-    say(&printable(&format!("\nCluster {id} is {health}.\n{}", columns(&titles, &rows))));
-    let backups = &deployment.file.backup;
-    let notes = [
-        (
-            status.last_backup.is_none(),
-            "no backup has completed yet; see journalctl -u quorate-backup on the hosts",
-        ),
-        (
-            backups.directory().is_some(),
-            "backups in a directory of the hosts are lost with them; set a bucket in cluster.yaml",
-        ),
-        (
-            deployment.state.rotation.is_some(),
-            "the old CAs are still trusted; see quoratectl cluster rotate-ca --finish",
-        ),
-    ];
-    let notes = notes.into_iter().filter(|(applies, _)| *applies).map(|(_, note)| note);
-    status
-        .advice
-        .iter()
-        .map(String::as_str)
-        .chain(notes)
-        .for_each(|note| say(&format!("Note: {}", printable(note))));
-    let tls = deployment.tls();
-    let tls = tls.strip_prefix(".").unwrap_or(&tls).display();
-    say(&format!("Keep {tls} private, and keep a copy: it holds the CA keys. To connect as root:"));
-    say(&format!("  source {tls}/root.env && quoratectl status"));
-    Ok(())
+/// A renewal needs no restart, and cannot wait for a repair. Always fails, with the hosts to repair.
+async fn update_only_certificates(
+    deployment: &mut Deployment,
+    survey: &Survey,
+) -> Result<(), Failure> {
+    if let Some(record) = &deployment.record {
+        // Other names are an edit, which must be recorded before it is applied.
+        deployment.file.certificate_names = record.applied.parsed()?.certificate_names;
+    }
+    let mut lines = checks::outages(survey);
+    match update_certificates(deployment, survey).await {
+        Ok(()) => lines.push("The other hosts have the current certificates and CRLs.".to_owned()),
+        Err(error) => lines.push(error.to_string()),
+    }
+    lines.push(
+        "Nothing else was changed. Run quoratectl cluster up again after the repair".to_owned(),
+    );
+    Err(failure(lines.join("\n")))
+}
+
+async fn update_certificates(deployment: &Deployment, survey: &Survey) -> Result<(), Failure> {
+    checks::check_cluster(deployment, survey)?;
+    let mut are_current = true;
+    for report in survey.ours() {
+        checks::check_revocations(deployment, report)?;
+        checks::check_clock(report)?;
+        are_current &= certificates::is_current(deployment, report)?;
+    }
+    deployment.renew_root()?;
+    if are_current {
+        return Ok(());
+    }
+    say("Updating the certificates and CRLs, without a restart");
+    certificates::record_held(deployment, survey)?;
+    certificates::distribute(deployment, survey).await
+}
+
+/// Whatever has stopped a run must not keep a leaked key valid.
+async fn distribute_revocations(deployment: &Deployment, survey: &Survey) -> Result<(), Failure> {
+    let Some(pki) = deployment.existing_pki()? else { return Ok(()) };
+    let (revocations, mut updates) = (pki.revocations()?, Vec::new());
+    for report in survey.ours() {
+        if certificates::lacks_revocation(&report.facts.files.revocations, &revocations) {
+            checks::check_revocations(deployment, report)?;
+            if report.is_wanted && !pki.peers()?.accepts(&report.facts.files.peer_cert) {
+                // A member that stays needs its new certificate before its peers reject the old one.
+                certificates::update(deployment, report).await?;
+            }
+            updates.push(certificates::copy_crls(&pki, report));
+        }
+    }
+    all_succeeded(join_all(updates).await).map(drop)
 }

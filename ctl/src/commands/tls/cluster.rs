@@ -3,12 +3,14 @@
 //! A host's directory is the content of its `/etc/quorate`. Its `quorate.yaml` and `backup.env` belong to the operator
 //! once they exist: a later run changes only the lines that follow from the list of members.
 
+use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
 use serde_yaml::Value;
 
 use super::ca_directory::Files;
 use super::files::{self, PRIVATE, PUBLIC};
+use super::host_certificates::{HostRequest, Renewal};
 use super::host_files::{self, LOCAL_STORE, yaml};
 use super::member::{self, Member};
 use super::pki::{Pki, ROOT};
@@ -44,7 +46,7 @@ pub fn write(directory: &Path, words: &[String], days: u32) -> Result<Vec<String
     let mut lines = Vec::new();
     for member in &members {
         let host = HostDirectory { place: place(member), template: template.as_deref() };
-        pki.issue_host(member, days, true)?;
+        pki.issue_host(&HostRequest::new(member, days, Renewal::Always))?;
         for (name, content) in pki.host_files(member)? {
             let mode = if name.ends_with(".key") { PRIVATE } else { PUBLIC };
             files::replace(&host.place.join(name), &content, mode)?;
@@ -77,6 +79,13 @@ impl HostDirectory<'_> {
         // Members that have lost all data directories then wait instead of bootstrapping an empty cluster.
         wanted.insert("restore-from".into(), LOCAL_STORE.into());
         wanted.insert("restore-from-optional".into(), true.into());
+        let is_at = |is_family: fn(&IpAddr) -> bool| {
+            all.iter().all(|member| member.address.parse::<IpAddr>().is_ok_and(|ip| is_family(&ip)))
+        };
+        if is_at(IpAddr::is_ipv4) || is_at(IpAddr::is_ipv6) {
+            // Peers accept only the address in the certificate, which may be a secondary address of the host.
+            wanted.insert("experimental-set-member-localaddr".into(), true.into());
+        }
         let path = self.place.join(SETTINGS_FILE);
         let Some(source) = self.source(SETTINGS_FILE) else {
             let text = SETTINGS_HEADER.to_owned() + &yaml(&wanted);
@@ -266,5 +275,22 @@ mod tests {
             .unwrap();
         assert!(write(directory.path(), &words("a"), 10).is_err());
         assert!(!directory.path().join("root.pem").exists());
+    }
+
+    #[test]
+    fn root_environment_follows_its_directory() {
+        let directory = tempfile::tempdir().unwrap();
+        let top = directory.path().canonicalize().unwrap();
+        write(&top.join("old/tls"), &words("a"), 10).unwrap();
+        let new = top.join("it's new");
+        fs::rename(top.join("old"), &new).unwrap();
+        for (shell, place, file) in
+            [("bash", &top, "./it's new/tls/root.env"), ("sh", &new, "./tls/root.env")]
+        {
+            let mut command = std::process::Command::new(shell);
+            command.args(["-euc", r#". "$1"; printenv ETCDCTL_KEY"#, shell, file]);
+            let key = String::from_utf8(command.current_dir(place).output().unwrap().stdout);
+            assert_eq!(Path::new(key.unwrap().trim_end()), new.join("tls/root.key"), "{shell}");
+        }
     }
 }

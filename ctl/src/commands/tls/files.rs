@@ -62,6 +62,19 @@ pub fn remove(path: &Path) -> Result<(), Failure> {
     }
 }
 
+/// Deletes a directory with its content, if it exists.
+///
+/// # Errors
+/// When a file cannot be deleted.
+pub fn remove_directory(path: &Path) -> Result<(), Failure> {
+    match std::fs::remove_dir_all(path) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => {
+            Err(failed("delete", path, &error))
+        }
+        _ => Ok(()),
+    }
+}
+
 /// Creates a directory and its parents with mode 0700.
 pub fn create_directory(path: &Path) -> io::Result<()> {
     DirBuilder::new().recursive(true).mode(0o700).create(path)

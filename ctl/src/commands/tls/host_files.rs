@@ -16,6 +16,25 @@ use crate::model::failure::Failure;
 /// The backup store on each host's own disk.
 pub const LOCAL_STORE: &str = "/var/backups/quorate";
 
+/// Precedes [`RELOCATION`]. fish can read the exports, and only in fish are the two strings equal.
+const UNLESS_FISH: &str = r#"
+# If this directory has been moved or copied, use the files beside this one. The test skips that in fish.
+test '\\' = "\\" || eval "#;
+
+/// bash and zsh know which file they read. Other shells try the original place, then `./tls`.
+const RELOCATION: &str = r#"
+for quorate_env in "${BASH_SOURCE:-$0}" "${ETCDCTL_CACERT%/*}/root.env" tls/root.env; do
+    quorate_env=$(realpath -e -- "$quorate_env" 2>/dev/null) || continue
+    if [ "${quorate_env##*/}" = root.env ] && [ -f "${quorate_env%/*}/root.key" ]; then
+        ETCDCTL_CACERT=${quorate_env%/*}/ca.pem
+        ETCDCTL_CERT=${quorate_env%/*}/root.pem
+        ETCDCTL_KEY=${quorate_env%/*}/root.key
+        break
+    fi
+done
+unset quorate_env
+"#;
+
 /// Contents by path below `/etc/quorate`.
 pub type HostFiles = BTreeMap<&'static str, String>;
 
@@ -127,7 +146,8 @@ pub fn write_root_environment(
     ];
     let export =
         |(name, value): (&str, &String)| format!("export ETCDCTL_{name}={}\n", shell_word(value));
-    let text = settings.map(export).concat();
+    let text =
+        format!("{}{UNLESS_FISH}{}\n", settings.map(export).concat(), shell_word(RELOCATION));
     if files::read_if_present(path)?.is_some_and(|present| present == text) {
         Ok(())
     } else {

@@ -62,6 +62,15 @@ impl Ledger<'_> {
         self.unexpired(&self.revoked_directory())
     }
 
+    /// Deletes the record.
+    ///
+    /// # Errors
+    /// When a file cannot be deleted.
+    pub fn erase(&self) -> Result<(), Failure> {
+        files::remove_directory(&self.directory.join("issued"))?;
+        files::remove_directory(&self.revoked_directory())
+    }
+
     fn revoked_directory(&self) -> PathBuf {
         self.directory.join("revoked")
     }

@@ -104,6 +104,11 @@ pub fn check_list(members: &[Member]) -> Result<(), Failure> {
     Ok(())
 }
 
+/// Whether the text can be a SAN: an IP address, or a DNS name that may begin with a wildcard.
+pub fn is_san(text: &str) -> bool {
+    text.parse::<IpAddr>().is_ok() || is_dns_name(text.strip_prefix("*.").unwrap_or(text))
+}
+
 /// Whether the text is a DNS name. A numeric last label is a mistyped IP address.
 fn is_dns_name(text: &str) -> bool {
     let is_plain = |letter: char| letter.is_ascii_alphanumeric() || letter == '-';

@@ -1,11 +1,13 @@
 //! `tls`
 
-mod ca_directory;
+pub mod ca_directory;
 mod cluster;
 pub mod files;
+pub mod host_certificates;
 pub mod host_files;
 mod ledger;
 pub mod member;
+pub mod own_ca;
 pub mod pki;
 
 use std::path::PathBuf;

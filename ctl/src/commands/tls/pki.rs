@@ -4,13 +4,10 @@
 //! client certificates. Directories made by earlier releases have no `peer/`. They keep one CA until
 //! the operator asks for a second, because their running members would not trust it.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use super::ca_directory::{CaDirectory, Files};
-use super::files;
-use super::host_files::HostFiles;
-use super::member::Member;
-use super::with_loopback;
+use super::ca_directory::{CaDirectory, Files, NewCa};
+use super::files::{self, PUBLIC};
 use crate::commands::status::now_s;
 use crate::model::failure::Failure;
 
@@ -24,8 +21,12 @@ const PEER_DIRECTORY: &str = "peer";
 const CLIENT_CA_NAME: &str = "quoratectl";
 const PEER_CA_NAME: &str = "quoratectl peers";
 
+/// The lines of [`Pki::revocations`] from a lost directory.
+const INHERITED_FILE: &str = "revoked.inherited";
+
 /// The CAs in one `--dir`.
 pub struct Pki {
+    directory: PathBuf,
     clients: CaDirectory,
     /// `None` when the client CA also issues peer certificates.
     peers: Option<CaDirectory>,
@@ -39,8 +40,6 @@ pub struct MemberFiles {
     pub peer: Option<Files>,
 }
 
-type Wanted<'a> = (&'a CaDirectory, String, &'a str, Vec<String>);
-
 impl Pki {
     /// Opens existing CAs.
     ///
@@ -51,7 +50,7 @@ impl Pki {
         let peers = directory.join(PEER_DIRECTORY);
         let peers =
             CaDirectory::exists(&peers).then(|| CaDirectory::open(&peers, now_s())).transpose()?;
-        Ok(Self { clients, peers })
+        Ok(Self { directory: directory.to_owned(), clients, peers })
     }
 
     /// Opens the CAs, and creates both in a new directory. `adds_peer_ca` also creates the peer CA
@@ -65,6 +64,16 @@ impl Pki {
             CaDirectory::open_or_make(&directory.join(PEER_DIRECTORY), PEER_CA_NAME, now_s())?;
         }
         CaDirectory::open_or_make(directory, CLIENT_CA_NAME, now_s())?;
+        Self::open(directory)
+    }
+
+    /// Creates both CAs in a directory without a client CA. `own` is an organisation's client CA.
+    ///
+    /// # Errors
+    /// When a CA cannot be written.
+    pub fn create(directory: &Path, own: Option<NewCa>) -> Result<Self, Failure> {
+        CaDirectory::open_or_make(&directory.join(PEER_DIRECTORY), &unique(PEER_CA_NAME), now_s())?;
+        CaDirectory::create(directory, &own_or_generated(own)?, now_s())?;
         Self::open(directory)
     }
 
@@ -87,64 +96,6 @@ impl Pki {
         })
     }
 
-    /// Issues a host's three certificates: all of them, or only those that are missing or due.
-    ///
-    /// # Errors
-    /// As [`CaDirectory::issue`] and [`Self::peers`].
-    pub fn issue_host(&self, member: &Member, days: u32, all: bool) -> Result<(), Failure> {
-        for (ca, name, common_name, hosts) in self.certificates_of(member)? {
-            if all || !ca.is_current(&name, &hosts, days) {
-                ca.issue(&name, common_name, &hosts, days)?;
-            }
-            if !ca.crl_path().exists() {
-                ca.write_crl()?;
-            }
-        }
-        Ok(())
-    }
-
-    /// Whether [`Self::issue_host`] has nothing to do.
-    pub fn is_host_current(&self, member: &Member, days: u32) -> bool {
-        self.certificates_of(member).is_ok_and(|all| {
-            all.iter().all(|(ca, name, _, hosts)| {
-                ca.is_current(name, hosts, days) && ca.crl_path().exists()
-            })
-        })
-    }
-
-    /// The CA, file name, common name and SANs of each certificate of a host.
-    fn certificates_of<'a>(&'a self, member: &'a Member) -> Result<[Wanted<'a>; 3], Failure> {
-        let (name, hosts) = (&member.name, with_loopback(&[&member.address]));
-        Ok([
-            (&self.clients, name.clone(), name, hosts.clone()),
-            (self.peers()?, name.clone(), name, hosts),
-            (&self.clients, backup_name(name), BACKUP_COMMON_NAME, Vec::new()),
-        ])
-    }
-
-    /// The content of a host's `/etc/quorate/tls`.
-    ///
-    /// # Errors
-    /// When its certificates have not been issued.
-    pub fn host_files(&self, member: &Member) -> Result<HostFiles, Failure> {
-        let server = self.clients.files(&member.name)?;
-        let peer = self.peers()?.files(&member.name)?;
-        let backup = self.clients.files(&backup_name(&member.name))?;
-        let sources = [
-            ("tls/ca.pem", server.ca.into()),
-            ("tls/crl.pem", self.clients.crl_path()),
-            ("tls/server.pem", server.cert.into()),
-            ("tls/server.key", server.key.into()),
-            ("tls/peer-ca.pem", peer.ca.into()),
-            ("tls/peer-crl.pem", self.peers()?.crl_path()),
-            ("tls/peer.pem", peer.cert.into()),
-            ("tls/peer.key", peer.key.into()),
-            ("tls/backup.pem", backup.cert.into()),
-            ("tls/backup.key", backup.key.into()),
-        ];
-        sources.into_iter().map(|(name, path)| Ok((name, files::read(&path)?))).collect()
-    }
-
     /// Revokes all certificates of a member or client, and returns their number.
     ///
     /// # Errors
@@ -160,18 +111,45 @@ impl Pki {
     /// When the records cannot be read.
     pub fn revocations(&self) -> Result<String, Failure> {
         let all = [self.clients.ledger().revoked()?, self.peers()?.ledger().revoked()?].concat();
-        Ok(all.iter().map(|found| format!("{} {}\n", found.serial, found.not_after)).collect())
+        let lines = all.iter().map(|found| format!("{} {}\n", found.serial, found.not_after));
+        Ok(lines.chain(files::read_if_present(&self.directory.join(INHERITED_FILE))?).collect())
     }
 
-    /// Adds a new CA to both bundles.
+    /// Keeps the [`Self::revocations`] of a lost directory.
+    ///
+    /// # Errors
+    /// When the file cannot be written.
+    pub fn inherit_revocations(&self, lines: &str) -> Result<(), Failure> {
+        files::replace(&self.directory.join(INHERITED_FILE), lines, PUBLIC)
+    }
+
+    /// Adds a new CA to both bundles. `own` is an organisation's client CA.
     ///
     /// # Errors
     /// As [`CaDirectory::add_next_ca`].
-    pub fn add_next_cas(&self) -> Result<(), Failure> {
-        // Some clients try only the first CA with the issuer's name.
-        let time = chrono::DateTime::from_timestamp(now_s(), 0).unwrap_or_default();
-        self.clients.add_next_ca(&format!("{CLIENT_CA_NAME} {time}"))?;
-        self.peers()?.add_next_ca(&format!("{PEER_CA_NAME} {time}"))
+    pub fn add_next_cas(&self, own: Option<NewCa>) -> Result<(), Failure> {
+        self.clients.add_next_ca(&own_or_generated(own)?)?;
+        self.peers()?.add_next_ca(&NewCa::generate(&unique(PEER_CA_NAME), now_s())?)
+    }
+
+    /// Lets a new CA sign the clients' certificates.
+    ///
+    /// # Errors
+    /// As [`CaDirectory::add_ca_for_clients`].
+    pub fn add_ca_for_clients(self) -> Result<(), Failure> {
+        self.clients.add_ca_for_clients(&own_or_generated(None)?)
+    }
+
+    /// Deletes both CAs, and all that `tls` commands have written.
+    ///
+    /// # Errors
+    /// When a file cannot be deleted.
+    pub fn erase(self) -> Result<(), Failure> {
+        files::remove_directory(&self.directory.join("hosts"))?;
+        files::remove(&self.directory.join("root.env"))?;
+        files::remove(&self.directory.join(INHERITED_FILE))?;
+        self.clients.erase()?;
+        files::remove_directory(&self.directory.join(PEER_DIRECTORY))
     }
 
     /// Lets the CAs of [`Self::add_next_cas`] sign from now on.
@@ -223,8 +201,20 @@ impl Pki {
     }
 }
 
+fn own_or_generated(own: Option<NewCa>) -> Result<NewCa, Failure> {
+    match own {
+        Some(own) => Ok(own),
+        None => NewCa::generate(&unique(CLIENT_CA_NAME), now_s()),
+    }
+}
+
+/// A name for a CA that may share a bundle: some clients try only the first CA with the issuer's name.
+fn unique(name: &str) -> String {
+    format!("{name} {}", chrono::Utc::now().format("%F %T%.3f UTC"))
+}
+
 /// The file name of a host's backup certificate.
-fn backup_name(member: &str) -> String {
+pub(super) fn backup_name(member: &str) -> String {
     format!("{member}.backup")
 }
 

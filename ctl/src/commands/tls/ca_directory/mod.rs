@@ -3,6 +3,8 @@
 //! During a rotation `ca.pem` holds several CA certificates. The one that matches `ca.key` signs, so one rename
 //! switches the CA.
 
+mod rotation;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -11,15 +13,25 @@ use tls::make::{
     Authority, Inspected, Pair, Request, Usage, Validity, inspect, matches, verify_chain,
 };
 
-use super::files::{self, PRIVATE, PUBLIC};
+use super::files::{self, PUBLIC};
 use super::ledger::Ledger;
 use crate::model::failure::{Failure, without_errno};
+pub use rotation::NewCa;
 
 const CA_FILE_STEM: &str = "ca";
 const CRL_FILE_STEM: &str = "crl";
 
 /// The key of a CA that is trusted already and does not sign yet.
 const NEXT_KEY_FILE: &str = "ca.key.next";
+
+/// The key of a CA that signs the clients' certificates instead of `ca.key`, until the next rotation.
+const CLIENT_KEY_FILE: &str = "ca.key.clients";
+
+/// The CRLs of CAs whose keys and records were lost. `crl.pem` repeats them.
+const INHERITED_CRL_FILE: &str = "crl.inherited";
+
+/// Holds the chain of an organisation's CA, named after the CA's public key.
+const CHAIN_DIRECTORY: &str = "chains";
 
 const CA_VALIDITY_YEARS: u32 = 10;
 
@@ -29,6 +41,8 @@ const DAY_S: i64 = 24 * 3600;
 pub struct CaDirectory {
     directory: PathBuf,
     authority: Authority,
+    /// The CA of [`CLIENT_KEY_FILE`].
+    client_authority: Option<Authority>,
     /// The time, in seconds since 1970, from which certificates are issued and judged.
     now_s: i64,
 }
@@ -56,9 +70,15 @@ impl CaDirectory {
     /// When the CA's files are missing or invalid.
     pub fn open(directory: &Path, now_s: i64) -> Result<Self, Failure> {
         let (cert, key) = paths(directory, CA_FILE_STEM);
-        let (bundle, key) = (read(&cert)?, read(&key)?);
-        let authority = Authority::from_pem(certificate_of(&bundle, &key).unwrap_or(&bundle), &key);
-        Ok(Self { directory: directory.to_owned(), authority: authority.map_err(other)?, now_s })
+        let bundle = read(&cert)?;
+        let load = |key: String| {
+            let cert = certificate_of(&bundle, &key).unwrap_or(&bundle);
+            Authority::from_pem(cert, &key).map_err(other)
+        };
+        let authority = load(read(&key)?)?;
+        let client_key = files::read_if_present(&directory.join(CLIENT_KEY_FILE))?;
+        let client_authority = client_key.map(load).transpose()?;
+        Ok(Self { directory: directory.to_owned(), authority, client_authority, now_s })
     }
 
     /// Opens the CA, or creates it with this common name.
@@ -69,15 +89,19 @@ impl CaDirectory {
         if Self::exists(directory) {
             return Self::open(directory, now_s);
         }
+        Self::create(directory, &NewCa::generate(common_name, now_s)?, now_s)
+    }
+
+    /// Makes `ca` the CA of a directory that has none.
+    ///
+    /// # Errors
+    /// When the CA cannot be written.
+    pub fn create(directory: &Path, ca: &NewCa, now_s: i64) -> Result<Self, Failure> {
         let (cert, key) = paths(directory, CA_FILE_STEM);
         files::create_directory(directory).map_err(|error| at(directory, &error))?;
-        let authority = new_authority(common_name, now_s)?;
-        let pair = Pair {
-            cert_pem: authority.cert_pem().to_owned(),
-            key_pem: authority.key_pem().to_owned(),
-        };
-        pair.write(&cert, &key).map_err(other)?;
-        Ok(Self { directory: directory.to_owned(), authority, now_s })
+        ca.write_chain(directory)?;
+        ca.pair.write(&cert, &key).map_err(other)?;
+        Self::open(directory, now_s)
     }
 
     /// Issues a certificate as `name`.pem, replacing any of that name. With `hosts` it is a member's, else a client's.
@@ -91,14 +115,28 @@ impl CaDirectory {
         hosts: &[String],
         days: u32,
     ) -> Result<Files, Failure> {
-        let (cert, key) = self.record_present(name)?;
         let request = Request {
             common_name: common_name.to_owned(),
             sans: hosts.to_vec(),
             usage: if hosts.is_empty() { Usage::Client } else { Usage::Both },
             validity: Validity::days(self.now_s, days),
         };
-        let pair = self.authority.issue(&request).map_err(other)?;
+        let signer = self.signer(hosts);
+        let mut pair = signer.issue(&request).map_err(other)?;
+        if let Some(chain) =
+            files::read_if_present(&chain_path(&self.directory, signer.cert_pem())?)?
+        {
+            pair.cert_pem += &chain;
+        }
+        self.store(name, &pair)
+    }
+
+    /// Records a certificate, and makes it the one of `name`.
+    ///
+    /// # Errors
+    /// When `name` is not usable as a file name, or a file cannot be written.
+    pub fn store(&self, name: &str, pair: &Pair) -> Result<Files, Failure> {
+        let (cert, key) = self.record_present(name)?;
         self.ledger().record(name, &pair.cert_pem)?;
         pair.write(&cert, &key).map_err(other)?;
         self.files(name)
@@ -120,17 +158,36 @@ impl CaDirectory {
 
     /// Whether `name` has a certificate for `hosts` and of `days` that is trusted and not due for renewal.
     pub fn is_current(&self, name: &str, hosts: &[String], days: u32) -> bool {
-        let (cert, key) = paths(&self.directory, name);
-        let (Ok(cert), Ok(key)) = (read(&cert), read(&key)) else { return false };
-        let Ok(found) = inspect(&cert) else { return false };
+        let Some(found) = self.trusted(name) else { return false };
         let (validity, wanted) = (validity(&found), Validity::days(0, days));
-        let has_san = |host: &String| found.sans.iter().any(|san| is_same_host(san, host));
-        hosts.iter().all(has_san)
+        covers(&found.sans, hosts)
             && validity.not_after - validity.not_before == wanted.not_after - wanted.not_before
             && !is_due(validity, self.now_s)
-            && matches(&cert, &key)
-            && self.has_issued(&cert)
-            && !self.ledger().is_revoked(&cert)
+    }
+
+    /// The certificate of `name`, if it has its key, is signed by a CA in `ca.pem`, and is not revoked.
+    pub fn trusted(&self, name: &str) -> Option<Inspected> {
+        let (cert, key) = paths(&self.directory, name);
+        let (cert, key) = (read(&cert).ok()?, read(&key).ok()?);
+        if matches(&cert, &key) && self.accepts(&cert) { inspect(&cert).ok() } else { None }
+    }
+
+    /// Whether a CA in `ca.pem` signed this certificate, and it is not revoked.
+    pub fn accepts(&self, cert_pem: &str) -> bool {
+        self.has_issued(cert_pem) && !self.ledger().is_revoked(cert_pem)
+    }
+
+    /// The certificate of the CA that signs the members' certificates.
+    pub fn signing_cert(&self) -> &str {
+        self.authority.cert_pem()
+    }
+
+    /// The CA that signs a certificate with these SANs.
+    fn signer(&self, sans: &[String]) -> &Authority {
+        match &self.client_authority {
+            Some(authority) if sans.is_empty() => authority,
+            _ => &self.authority,
+        }
     }
 
     /// Whether a CA in `ca.pem` signed this certificate, which may have expired since.
@@ -176,7 +233,8 @@ impl CaDirectory {
         let revoked = self.ledger().revoked()?;
         let serials: Vec<&str> = revoked.iter().map(|found| found.serial.as_str()).collect();
         let validity = Validity::years(self.now_s, CA_VALIDITY_YEARS);
-        let list = self.authority.revocation_list(&serials, validity).map_err(other)?;
+        let mut list = self.authority.revocation_list(&serials, validity).map_err(other)?;
+        list.extend(files::read_if_present(&self.directory.join(INHERITED_CRL_FILE))?);
         files::replace(&self.crl_path(), &list, PUBLIC)
     }
 
@@ -188,53 +246,25 @@ impl CaDirectory {
         self.issue_again(days, |_, found| all || is_due(validity(found), self.now_s))
     }
 
-    /// Issues again the chosen certificates that another CA than the signing one has issued. Returns their names.
+    /// Deletes the CAs, their records, and the certificates and keys that they have issued. Other files stay.
     ///
     /// # Errors
-    /// When a certificate cannot be read or written.
-    pub fn reissue(
-        &self,
-        days: u32,
-        is_chosen: impl Fn(&Inspected) -> bool,
-    ) -> Result<Vec<String>, Failure> {
-        let own = self.authority.cert_pem();
-        self.issue_again(days, |cert, found| is_chosen(found) && !is_signed_by(cert, own))
-    }
-
-    /// Adds a new CA to `ca.pem`, unless one already waits to sign.
-    ///
-    /// # Errors
-    /// When a file cannot be read or written.
-    pub fn add_next_ca(&self, common_name: &str) -> Result<(), Failure> {
-        let (bundle, next_key) = (self.bundle()?, self.directory.join(NEXT_KEY_FILE));
-        let waiting = files::read_if_present(&next_key)?;
-        if waiting.is_some_and(|key| certificate_of(&bundle, &key).is_some()) {
-            return Ok(());
+    /// When a file cannot be deleted.
+    pub fn erase(&self) -> Result<(), Failure> {
+        for name in self.names()? {
+            let (cert, key) = paths(&self.directory, &name);
+            if self.has_issued(&read(&cert)?) {
+                files::remove(&key)?;
+                files::remove(&cert)?;
+            }
         }
-        let next = new_authority(common_name, self.now_s)?;
-        files::replace(&next_key, next.key_pem(), PRIVATE)?;
-        let both = format!("{}\n{}", bundle.trim_end(), next.cert_pem());
-        files::replace(&paths(&self.directory, CA_FILE_STEM).0, &both, PUBLIC)
-    }
-
-    /// Lets the CA of [`Self::add_next_ca`] sign from now on. The old CA's key is gone afterwards.
-    ///
-    /// # Errors
-    /// When the key cannot be renamed.
-    pub fn switch_to_next_ca(self) -> Result<(), Failure> {
-        let next_key = self.directory.join(NEXT_KEY_FILE);
-        linux::files::rename(&next_key, &paths(&self.directory, CA_FILE_STEM).1)
-            .map_err(|error| files::failed("rename", &next_key, &error))
-    }
-
-    /// Leaves only the signing CA in `ca.pem`.
-    ///
-    /// # Errors
-    /// When a file cannot be written.
-    pub fn drop_other_cas(&self) -> Result<(), Failure> {
-        let own = format!("{}\n", self.authority.cert_pem().trim());
-        files::replace(&paths(&self.directory, CA_FILE_STEM).0, &own, PUBLIC)?;
-        self.write_crl()
+        self.ledger().erase()?;
+        files::remove_directory(&self.directory.join(CHAIN_DIRECTORY))?;
+        for file in [NEXT_KEY_FILE, CLIENT_KEY_FILE, INHERITED_CRL_FILE] {
+            files::remove(&self.directory.join(file))?;
+        }
+        let (cert, key) = paths(&self.directory, CA_FILE_STEM);
+        [self.crl_path(), key, cert].iter().try_for_each(|path| files::remove(path))
     }
 
     /// One line per certificate, starting with the CA's.
@@ -285,7 +315,7 @@ impl CaDirectory {
     }
 
     /// The names of the issued certificates, sorted.
-    fn names(&self) -> Result<Vec<String>, Failure> {
+    pub fn names(&self) -> Result<Vec<String>, Failure> {
         let entries = fs::read_dir(&self.directory).map_err(|error| at(&self.directory, &error))?;
         let files = entries.filter_map(|entry| entry.ok()?.file_name().into_string().ok());
         let names = files.filter_map(|file| file.strip_suffix(".pem").map(str::to_owned));
@@ -297,13 +327,31 @@ impl CaDirectory {
     }
 }
 
-fn new_authority(common_name: &str, now_s: i64) -> Result<Authority, Failure> {
-    Authority::new(common_name, Validity::years(now_s, CA_VALIDITY_YEARS)).map_err(other)
+/// The certificates of a bundle.
+pub fn certificates(bundle: &str) -> impl Iterator<Item = &str> {
+    const END: &str = "-----END CERTIFICATE-----";
+    bundle.split_inclusive(END).filter(|part| part.ends_with(END)).map(str::trim)
 }
 
-/// The certificate in `bundle` that belongs to the key.
+/// Whether a bundle has this certificate, in any spelling.
+pub fn contains(bundle: &str, cert_pem: &str) -> bool {
+    let Ok(wanted) = inspect(cert_pem) else { return false };
+    certificates(bundle).any(|cert| inspect(cert).is_ok_and(|found| found == wanted))
+}
+
+/// Whether each host is among the SANs.
+pub fn covers(sans: &[String], hosts: &[String]) -> bool {
+    hosts.iter().all(|host| sans.iter().any(|san| is_same_host(san, host)))
+}
+
+/// The newest certificate in `bundle` that belongs to the key. A renewed CA may have kept its key.
 fn certificate_of<'a>(bundle: &'a str, key_pem: &str) -> Option<&'a str> {
-    bundle.split_inclusive("-----END CERTIFICATE-----").find(|cert| matches(cert, key_pem))
+    certificates(bundle).filter(|cert| matches(cert, key_pem)).last()
+}
+
+fn chain_path(directory: &Path, ca_pem: &str) -> Result<PathBuf, Failure> {
+    let key = inspect(ca_pem).map_err(other)?.public_key_sha256;
+    Ok(directory.join(CHAIN_DIRECTORY).join(format!("{key}.pem")))
 }
 
 fn is_signed_by(cert_pem: &str, bundle: &str) -> bool {
@@ -406,9 +454,9 @@ mod tests {
         let app = || read(&directory.path().join("app.pem")).unwrap();
         open().issue("app", "user", &[], 100).unwrap();
         let old = app();
-        open().add_next_ca("next").unwrap();
+        open().add_next_ca(&NewCa::generate("next", NOW_S).unwrap()).unwrap();
         let both = open().bundle().unwrap();
-        open().add_next_ca("again").unwrap();
+        open().add_next_ca(&NewCa::generate("again", NOW_S).unwrap()).unwrap();
         assert_eq!(open().bundle().unwrap(), both);
         assert!(open().reissue(100, |_| true).unwrap().is_empty(), "the old CA still signs");
 
@@ -418,5 +466,30 @@ mod tests {
         assert!(open().has_issued(&old) && open().has_issued(&app()));
         open().drop_other_cas().unwrap();
         assert!(!open().has_issued(&old) && open().has_issued(&app()));
+    }
+
+    #[test]
+    fn ca_for_clients_is_unknown_to_old_members_and_locks_no_client_out() {
+        let directory = tempfile::tempdir().unwrap();
+        let open = || CaDirectory::open_or_make(directory.path(), "test", NOW_S).unwrap();
+        let cert = |name: &str| read(&paths(directory.path(), name).0).unwrap();
+        open().issue("app", "app", &[], 100).unwrap();
+        let (old_bundle, old_app) = (open().bundle().unwrap(), cert("app"));
+        open().add_ca_for_clients(&NewCa::generate("clients", NOW_S).unwrap()).unwrap();
+        open().issue("m1", "m1", &["a".to_owned()], 100).unwrap();
+        assert_eq!(open().reissue(100, |_| true).unwrap(), ["app"]);
+        assert!(!is_signed_by(&cert("app"), &old_bundle) && is_signed_by(&cert("m1"), &old_bundle));
+        open().drop_other_cas().unwrap();
+        assert!(open().accepts(&old_app) && open().accepts(&cert("app")));
+
+        open().add_next_ca(&NewCa::generate("next", NOW_S).unwrap()).unwrap();
+        open().switch_to_next_ca().unwrap();
+        assert_eq!(open().reissue(100, |_| true).unwrap(), ["app", "m1"]);
+        open().drop_other_cas().unwrap();
+        assert_eq!(certificates(&open().bundle().unwrap()).count(), 1);
+
+        fs::write(directory.path().join("age.key"), "the operator's").unwrap();
+        open().erase().unwrap();
+        assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 1);
     }
 }
