@@ -39,7 +39,7 @@ gateway:
   quick: [ours::as_etcd::keys]
   paths: [tests/tests/gateway, agent/src/routes/json]
 installed:
-  needs: [package, systemd, minio, age, newest-release]
+  needs: [package, systemd, minio, age, shellcheck, newest-release]
   paths: [tests/tests/installed, ctl/src/commands/cluster, ctl/src/commands/tls, xtask/src/release, deploy/debian, deploy/quorate.service, deploy/quorate-backup.service, deploy/quorate.yaml, README.md, docs/guide, tests/guide.txt]
 manifests:
   needs: [helm, kubectl, schemas]

@@ -33,7 +33,7 @@ enum Source {
     PyPi(&'static str),
 }
 
-const TOOLS: [Tool; 17] = [
+const TOOLS: [Tool; 18] = [
     Tool {
         executable: "etcdctl",
         variable: Some("QUORATE_TEST_ETCDCTL"),
@@ -89,6 +89,13 @@ const TOOLS: [Tool; 17] = [
         source: Source::DebianUnpacked("host-tools"),
         package: "sudo",
         need: Need::Systemd,
+    },
+    Tool {
+        executable: "shellcheck",
+        variable: None,
+        source: Source::Debian,
+        package: "shellcheck",
+        need: Need::Shellcheck,
     },
     Tool {
         executable: "age",

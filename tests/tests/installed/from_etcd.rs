@@ -1,8 +1,9 @@
-//! The guide's three ways to migrate, from a real etcd on the workstation.
+//! The guide's ways to migrate, from a real etcd.
 
 use quorate_tests::{Recipes, Server, Suite, etcdctl};
 
-use crate::installed::guides::{GREETING, assert_has};
+use crate::installed::guides::{GREETING, HOSTS, assert_has, voters};
+use crate::installed::hosts::TOOLS;
 use crate::installed::lab::{Lab, missing_hosts};
 
 const NEW_HOSTS: [&str; 3] = ["10.0.0.11", "10.0.0.12", "10.0.0.13"];
@@ -13,6 +14,40 @@ pub fn add(suite: &mut Suite) {
         is_missing.then(|| "no etcd and etcdctl on this machine".to_owned())
     };
     suite.case("guide_for_migration_runs_as_printed", missing_hosts().or_else(no_etcd), migration);
+    suite.case(
+        "guide_for_the_hosts_of_etcd_runs_as_printed",
+        missing_hosts().or_else(no_etcd),
+        same_hosts,
+    );
+}
+
+async fn same_hosts() {
+    let (command, lab) =
+        (Recipes::of("hosts of etcd").take("same hosts"), Lab::start(&HOSTS).await);
+    let etcd = Server::references()[0].path.clone();
+    lab.run(&format!("{TOOLS}; start-etcd {} {}", etcd.display(), HOSTS.join(" ")));
+    let put = "eventually etcdctl --endpoints 10.0.0.2:2379 put";
+    lab.run(&format!("{put} app/greeting hello; on 1 systemctl show -p MainPID etcd >pid"));
+    lab.run(&format!("refuses 'confirm with --yes' {}", command.replace(" --yes", "")));
+    lab.run(&format!("unplug 3; changes_nothing refuses 10.0.0.3 {command}plug_in 3"));
+    lab.run("on 1 systemctl show -p MainPID etcd | diff pid -");
+
+    // The first host's etcd misses the last write.
+    lab.run("isolate_etcd 1");
+    lab.run(&format!("{put} last x"));
+    let revision = "get last -w fields | grep ModRevision";
+    let before = lab.run(&format!("etcdctl --endpoints 10.0.0.2:2379 {revision}"));
+    lab.run(&command);
+    assert_eq!(lab.run("as_root get app/greeting"), GREETING);
+    assert_eq!(lab.run(&format!("as_root {revision}")), before);
+    assert_eq!(voters(&lab).unwrap().len(), 3);
+    for host in HOSTS {
+        lab.run_on(
+            host,
+            "sudo ls /var/lib/etcd/default/member/wal; ! sudo systemctl is-enabled etcd",
+        );
+    }
+    assert_has(&lab.run("quoratectl cluster up"), &["Nothing to change"]);
 }
 
 async fn migration() {

@@ -28,12 +28,15 @@ pub fn add(suite: &mut Suite) {
 
 async fn readme() {
     let lab = Lab::start(&[]).await;
+    let set_up = PrintedCommands::of("docs/guide/hosts.md").under("Set up a cluster");
     let mut output = String::new();
     for line in PrintedCommands::of("README.md").lines() {
         match line.as_str() {
             // The first runs this test, and has run the second. The charm's suite runs the `juju` commands.
             "cargo xtask test" | "cargo xtask charm" => {}
             line if line.starts_with("juju ") => {}
+            // `three_hosts` runs the guide's commands.
+            line if set_up.contains(line) => {}
             // It keeps its terminal; the reader continues in another when the member is ready.
             "cargo run --release" => {
                 lab.run(&format!("{line} 2>member.log &"));
@@ -73,8 +76,10 @@ async fn three_hosts() {
     assert_eq!(lab.run(&guide.take("Change a setting")).matches("Nothing to change").count(), 2);
     lab.run(&guide.take("Renew the certificates"));
     assert_has(&lab.run(&guide.take("recovery.md")), &["nothing to recover"]);
+    assert_has(&lab.run(&guide.take("Check the hosts")), &["DISK FREE", "leader"]);
     assert_eq!(fingerprint(lab), before);
     lab.run(&guide.take("Rotate the CAs"));
+    lab.run(&format!("rm -r cluster.yaml tls\n{}", guide.take("Replace a lost")));
     lab.run(&guide.take("Restart the members"));
     every_host_has_a_backup(lab).await;
     wiped_member_rejoins(lab).await;
@@ -90,6 +95,8 @@ async fn three_hosts() {
     lab.run_as_root(&format!("cp tls/app.* .\n{}", guide.take("Revoke a certificate")));
     let as_app = "source tls/root.env; quoratectl get app/greeting --cert app.pem --key app.key";
     assert_has(&lab.try_run(as_app).unwrap_err(), &["certificate"]);
+    lab.run(&guide.take("Destroy the cluster"));
+    lab.run("quoratectl snapshot status last-backup-*.db");
 }
 
 async fn deletion_is_traced_and_undone(lab: &Lab, guide: &mut Recipes) {

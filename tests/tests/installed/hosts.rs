@@ -6,15 +6,13 @@ use std::time::Duration;
 use quorate_tests::{PrintedCommands, Recipes, Suite, etcdctl, eventually, eventually_within};
 
 use crate::installed::guides::voters;
-use crate::installed::lab::{Lab, missing_hosts};
+use crate::installed::lab::{EARLIER_BINARY, Lab, missing_hosts};
 
-const HOSTS: [&str; 6] = ["10.0.0.1", "10.0.0.2", "10.0.0.3", "10.0.0.4", "10.0.0.5", "10.0.0.6"];
+pub const HOSTS: [&str; 6] =
+    ["10.0.0.1", "10.0.0.2", "10.0.0.3", "10.0.0.4", "10.0.0.5", "10.0.0.6"];
 
-const TOOLS: &str = "cargo install --locked --path ctl; cargo xtask release";
+pub const TOOLS: &str = "cargo install --locked --path ctl; cargo xtask release";
 const FIRST_RUN: &str = "quoratectl cluster up 10.0.0.1 10.0.0.2 10.0.0.3";
-
-/// Names the `quorate` of the newest release. Its `quoratectl` is in the same directory.
-const EARLIER_BINARY: &str = "QUORATE_TEST_EARLIER_BINARY";
 
 /// The `backup.env` of a cluster that 0.3 set up. Later releases keep it, and go on giving root's key to the hosts.
 const BACKUP_SETTINGS_OF_0_3: &str = "STORE=/var/backups/quorate BACKUP_FLAGS= \
@@ -24,14 +22,17 @@ const BACKUP_SETTINGS_OF_0_3: &str = "STORE=/var/backups/quorate BACKUP_FLAGS= \
 const KILLS: usize = 20;
 const BACKUP_TIMEOUT: Duration = Duration::from_secs(60);
 
+/// Why there can be no hosts with an application that writes to them, if so.
+pub fn missing_writer() -> Option<String> {
+    missing_hosts().or_else(|| etcdctl().is_none().then(|| "no etcdctl on this machine".to_owned()))
+}
+
+pub fn missing_release() -> Option<String> {
+    std::env::var_os(EARLIER_BINARY).is_none().then(|| format!("{EARLIER_BINARY} is not set"))
+}
+
 pub fn add(suite: &mut Suite) {
-    let missing = || {
-        missing_hosts()
-            .or_else(|| etcdctl().is_none().then(|| "no etcdctl on this machine".to_owned()))
-    };
-    let no_release = || {
-        std::env::var_os(EARLIER_BINARY).is_none().then(|| format!("{EARLIER_BINARY} is not set"))
-    };
+    let missing = missing_writer;
     let no_bucket = || {
         (!minio().exists() || !Path::new("/usr/bin/age-keygen").exists())
             .then(|| "no MinIO and age".to_owned())
@@ -50,7 +51,7 @@ pub fn add(suite: &mut Suite) {
     suite.case("hosts_converge_although_the_command_is_killed", missing(), kills);
     suite.case(
         "hosts_of_the_newest_release_are_adopted_and_get_new_cas",
-        missing().or_else(no_release),
+        missing().or_else(missing_release),
         adoption,
     );
     suite.case("hosts_are_protected_from_ordinary_mistakes", missing(), mistakes);
@@ -59,7 +60,7 @@ pub fn add(suite: &mut Suite) {
 async fn membership() {
     let lab = Lab::start(&HOSTS).await;
     lab.run(&format!("{TOOLS}; {FIRST_RUN}"));
-    lab.start_writer().await;
+    lab.run("add_application; start_writer");
     lab.apply(&[1, 2, 3, 4, 5]);
     lab.run("mkdir removed; scp 'root@10.0.0.1:/etc/quorate/tls/*' removed");
     let read_as_removed = "source tls/root.env; quoratectl get app/1 --cert removed/backup.pem --key removed/backup.key";
@@ -73,9 +74,9 @@ async fn membership() {
     lab.run("ssh root@10.0.0.1 'ls /var/lib/quorate/archive/*/data/member && ! systemctl is-enabled quorate'");
     // A live host is replaced by one that was a member before.
     lab.apply(&[1, 4, 5]);
-    lab.assert_no_write_failed().await;
+    lab.run("no_write_failed");
 
-    lab.run("touch writing; flock writer.lock writer &>writer.log &");
+    lab.run("start_writer");
     lab.run("ip link set host4 down");
     lab.refuses("quoratectl cluster up", "remove it from the list of hosts");
     lab.apply(&[1, 5, 6]);
@@ -87,16 +88,16 @@ async fn membership() {
 
     // The seeds that it had when it joined are all gone or have rejoined as other members.
     lab.run("ssh root@10.0.0.5 'systemctl stop quorate && rm -r /var/lib/quorate && systemctl start quorate'");
-    lab.await_writes().await;
+    lab.run("await_writes");
     lab.run("rm writing; flock writer.lock true");
-    lab.assert_no_write_is_lost();
+    lab.run("no_write_is_lost");
 }
 
 async fn disasters() {
     let lab = Lab::start(&HOSTS[..4]).await;
     lab.run(&format!("{TOOLS}; {FIRST_RUN}"));
-    lab.start_writer().await;
-    lab.assert_no_write_failed().await;
+    lab.run("add_application; start_writer");
+    lab.run("no_write_failed");
     lab.run("ip link set host3 down");
     lab.lose_data(2);
     lab.run("ssh root@10.0.0.1 systemctl stop quorate");
@@ -104,7 +105,7 @@ async fn disasters() {
     assert!(lab.run("quoratectl cluster recover --yes").contains("Replace the lost hosts"));
     lab.apply(&[1, 2, 4]);
     lab.run("ip link set host3 up; ip neighbour flush all; quoratectl cluster up; ssh root@10.0.0.3 '! systemctl is-active quorate'");
-    lab.assert_no_write_is_lost();
+    lab.run("no_write_is_lost");
 
     // Only this host's store has the last key.
     lab.run("source tls/root.env; quoratectl put app/last x; echo app/last >>acknowledged");
@@ -120,7 +121,7 @@ async fn disasters() {
     lab.refuses("quoratectl cluster restore", "confirm with --yes");
     lab.run("quoratectl cluster restore --yes");
     assert_eq!(voters(&lab).unwrap().len(), 3);
-    lab.assert_no_write_is_lost();
+    lab.run("no_write_is_lost");
 
     lab.run("source tls/root.env; ETCDCTL_ENDPOINTS=10.0.0.1:2379 quoratectl snapshot save s.db; quoratectl del --prefix app/");
     let members = voters(&lab);
@@ -131,7 +132,7 @@ async fn disasters() {
     assert_eq!(voters(&lab), members);
     assert!(lab.kill_at("quoratectl cluster restore --snapshot s.db --yes", "Restoring on", 0));
     lab.run("quoratectl cluster up");
-    lab.assert_no_write_is_lost();
+    lab.run("no_write_is_lost");
 }
 
 async fn bucket() {
@@ -157,9 +158,16 @@ async fn bucket() {
     lab.run(r#"sed -i "s/flags: .*/flags: [--encrypt-to=$(age-keygen -y key.txt)]/" cluster.yaml"#);
     lab.refuses(&format!("quoratectl cluster restore {arguments}"), "--identity-file");
     lab.run(&format!(
-        "quoratectl cluster restore {arguments} --identity-file key.txt --revision 2"
+        "prints 'is only read' cluster restore {arguments} --identity-file key.txt --revision 2"
     ));
     assert_eq!(lab.run("source tls/root.env; quoratectl get --prefix app/"), "app/1\nx\n");
+
+    // That may have been a drill, so the bucket gets no second timeline until the operator says so.
+    let has_new_timeline = format!(r#"{is_ready} -w json | grep '"line":2'"#);
+    lab.run("back_up 2");
+    lab.try_run(&has_new_timeline).unwrap_err();
+    lab.run("quoratectl cluster up --take-over-store");
+    lab.until(&has_new_timeline).await;
 }
 
 /// Each run is killed in a step chosen by a fixed sequence, at a point within that step that the machine's load decides.
@@ -179,14 +187,15 @@ async fn kills() {
         kill_count
     };
     converge(FIRST_RUN);
-    lab.start_writer().await;
+    lab.run("add_application; start_writer");
     for hosts in [&[1, 2, 3, 4, 5][..], &[2, 4, 5], &[1, 3, 5], &[2, 4, 5], &[1, 2, 3]] {
         lab.set_hosts(hosts);
         let kill_count = converge("quoratectl cluster up --yes");
         assert_eq!(voters(&lab).unwrap().len(), hosts.len());
         if kill_count >= KILLS {
-            lab.assert_no_write_failed().await;
-            return lab.assert_no_write_is_lost();
+            lab.run("no_write_failed");
+            lab.run("no_write_is_lost");
+            return;
         }
     }
     panic!("the runs ended before {KILLS} of them were killed");
@@ -212,7 +221,7 @@ async fn adoption() {
          sed -i s/^BACKUP_FLAGS=.*/BACKUP_FLAGS=--keep=9/ /etc/quorate/backup.env'; done",
         earlier.parent().unwrap().display()
     ));
-    lab.start_writer().await;
+    lab.run("add_application; start_writer");
     let members = voters(&lab);
     lab.refuses(FIRST_RUN, "root's certificate is revoked");
     let output = lab.run(&Recipes::of("adoption").take("Adopt a cluster"));
@@ -225,9 +234,7 @@ async fn adoption() {
     );
 
     lab.run("cp tls/ca.pem tls/app.* old; quoratectl cluster rotate-ca");
-    lab.await_writes().await;
-    lab.hand_over_certificates();
-    lab.await_writes().await;
+    lab.run("await_writes; hand_over; await_writes");
     lab.run("quoratectl cluster rotate-ca --finish --yes");
     lab.refuses(
         "source tls/root.env; quoratectl get app/1 --cert old/app.pem --key old/app.key",
@@ -238,8 +245,8 @@ async fn adoption() {
         "certificate",
     );
     lab.run("quoratectl cluster restart");
-    lab.assert_no_write_failed().await;
-    lab.assert_no_write_is_lost();
+    lab.run("no_write_failed");
+    lab.run("no_write_is_lost");
 }
 
 async fn mistakes() {
@@ -261,13 +268,9 @@ async fn mistakes() {
     assert!(lab.run(&format!("{first_run} --dry-run")).contains("db3 (10.0.0.3): install"));
     lab.run(&format!("test ! -e cluster.yaml -a ! -e tls; {first_run}"));
     lab.refuses("quoratectl cluster up 10.0.0.1", "edit it");
-    lab.start_writer().await;
+    lab.run("add_application; start_writer");
 
-    let set = |setting: &str| {
-        format!(
-            "sed -i '/^settings/,$d' cluster.yaml; echo 'settings: {{{setting}}}' >>cluster.yaml"
-        )
-    };
+    let set = |setting: &str| format!("set_key settings '{{{setting}}}'");
     lab.refuses(
         &format!("{}; quoratectl cluster up", set("log-levl: warn")),
         "did you mean log-level",
@@ -277,7 +280,7 @@ async fn mistakes() {
         "election-timeout",
     );
     // `quorate check` passes this, but the service may not write there.
-    lab.run("ssh root@10.0.0.1 install -d -o quorate /srv/logs");
+    lab.run("for host in 1 2 3; do on $host install -d -o quorate /srv/logs; done");
     lab.refuses(
         &format!("{}; quoratectl cluster up", set("audit-log: /srv/logs/audit.log")),
         "m1 (10.0.0.1) did not come up",
@@ -290,7 +293,7 @@ async fn mistakes() {
     lab.run("mkdir stale; cp -a cluster.yaml tls target stale; quoratectl tls client lost; quoratectl tls revoke lost; quoratectl cluster up");
     lab.refuses("quoratectl cluster up --dir stale", "newest copy of tls");
     lab.refuses("mkdir other; quoratectl cluster up 10.0.0.1 --dir other", "other CAs");
-    lab.assert_no_write_failed().await;
+    lab.run("no_write_failed");
 }
 
 fn minio() -> PathBuf {
@@ -308,9 +311,8 @@ impl Lab {
     }
 
     fn set_hosts(&self, numbers: &[u8]) {
-        let hosts =
-            Vec::from_iter(numbers.iter().map(|number| format!("10.0.0.{number}"))).join(", ");
-        self.run(&format!("sed -i '/^- /d; s/^hosts:.*/hosts: [{hosts}]/' cluster.yaml"));
+        let hosts = Vec::from_iter(numbers.iter().map(u8::to_string));
+        self.run(&format!("set_hosts {}", hosts.join(" ")));
     }
 
     fn apply(&self, numbers: &[u8]) {
@@ -350,38 +352,5 @@ impl Lab {
             self.try_run(&has_it).ok()
         })
         .await;
-    }
-
-    async fn start_writer(&self) {
-        let access = PrintedCommands::of("docs/guide/hosts.md").under("Give an application access");
-        self.run(&format!("source tls/root.env\n{access}"));
-        self.hand_over_certificates();
-        self.run("touch acknowledged failed writing; flock writer.lock writer &>writer.log &");
-        self.await_writes().await;
-    }
-
-    fn hand_over_certificates(&self) {
-        self.run("copy=$(mktemp -d app.XXXX); cp tls/ca.pem tls/app.* $copy; ln -s $copy next; mv -T next app");
-    }
-
-    /// Waits for a write that began after this call.
-    async fn await_writes(&self) {
-        let count = || self.run("wc -l <acknowledged").trim().parse::<usize>().unwrap();
-        let before = count();
-        eventually("the writer writes", async || (count() > before + 1).then_some(())).await;
-    }
-
-    /// Also stops the writer.
-    async fn assert_no_write_failed(&self) {
-        self.await_writes().await;
-        assert_eq!(self.run("rm writing; flock writer.lock cat failed"), "");
-    }
-
-    fn assert_no_write_is_lost(&self) {
-        let keys = "source tls/root.env; quoratectl get --prefix app/ --keys-only | sort >keys";
-        assert_eq!(
-            self.run(&format!("test -s acknowledged; {keys}; sort acknowledged | comm -23 - keys")),
-            ""
-        );
     }
 }

@@ -14,7 +14,10 @@ use tempfile::TempDir;
 use crate::installed::system::{self, program};
 
 const SCRIPTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/installed/lab");
-const CHECKOUT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
+pub const CHECKOUT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
+
+/// Names the `quorate` of the newest release. Its `quoratectl` is in the same directory.
+pub const EARLIER_BINARY: &str = "QUORATE_TEST_EARLIER_BINARY";
 
 /// Ends a script that waits forever, so that the test fails with the script's output.
 const SCRIPT_TIMEOUT: &str = "300s";
@@ -55,7 +58,8 @@ fn no_sshd() -> Option<String> {
     (!is_there).then(|| "no sshd and sudo for the hosts; run cargo xtask test --all".to_owned())
 }
 
-fn missing_program(names: &[&str]) -> Option<String> {
+/// Names the first of these programs that is not installed.
+pub fn missing_program(names: &[&str]) -> Option<String> {
     let name = names.iter().find(|name| program(name).is_none())?;
     Some(format!("no {name} on this machine"))
 }
@@ -133,7 +137,7 @@ impl Lab {
         eventually(script, async || self.try_run(script).ok()).await
     }
 
-    /// Runs a script in bash, which stops at the first failing command. Both streams are in the result.
+    /// Runs a script in bash, with `lab/functions.sh`, up to the first failing command. Both streams are in the result.
     pub fn try_run(&self, script: &str) -> Result<String, String> {
         // Not a pipe, which the script's background processes would keep open.
         let log = tempfile::NamedTempFile::new_in(self.directory.path()).unwrap();
@@ -141,7 +145,7 @@ impl Lab {
         let mut command = command("nsenter", self.directory.path());
         command.args(["--target", &self.pid]).args(NAMESPACES);
         command.args(["timeout", SCRIPT_TIMEOUT, "bash", "-euo", "pipefail", "-c"]);
-        command.arg(format!("cd\n{script}")).stdin(Stdio::null());
+        command.arg(format!("cd; source functions.sh\n{script}")).stdin(Stdio::null());
         let status = command.stdout(stream.try_clone().unwrap()).stderr(stream).status().unwrap();
         let output = String::from_utf8_lossy(&fs::read(log.path()).unwrap()).into_owned();
         if status.success() { Ok(output) } else { Err(output) }
@@ -170,6 +174,8 @@ fn command(name: &str, lab: &Path) -> Command {
     command.env_clear().env("PATH", path).env("HOME", lab.join("home"));
     command.env("LAB", lab).env("LAB_CHECKOUT", CHECKOUT).env("LAB_HOST_TOOLS", host_tools());
     command.env("LAB_PROGRAMS", Server::ours().unwrap().path.parent().unwrap());
-    command.envs(std::env::var_os(system::PACKAGE).map(|package| (system::PACKAGE, package)));
+    for name in [system::PACKAGE, EARLIER_BINARY] {
+        command.envs(std::env::var_os(name).map(|path| (name, path)));
+    }
     command
 }

@@ -7,6 +7,7 @@ mod charm;
 mod from_etcd;
 mod guides;
 mod hosts;
+mod incidents;
 mod lab;
 mod life;
 mod system;
@@ -20,5 +21,6 @@ pub fn add(suite: &mut Suite) {
     from_etcd::add(suite);
     guides::add(suite);
     hosts::add(suite);
+    incidents::add(suite);
     life::add(suite);
 }

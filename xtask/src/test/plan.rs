@@ -32,6 +32,7 @@ pub(crate) enum Need {
     Programs,
     RequirerLibrary,
     Schemas,
+    Shellcheck,
     Strace,
     Systemd,
     /// Built here, like the following.
