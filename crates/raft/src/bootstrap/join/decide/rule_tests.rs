@@ -148,6 +148,23 @@ fn rule_2_a_disk_of_another_member_token_or_cluster_is_foreign() {
     assert_eq!(plainly(Valid, &[other, leaderless()]), JoinAction::Resume);
 }
 
+#[test]
+fn rule_2_a_changed_token_is_accepted_only_for_the_witnessed_cluster() {
+    let with = |memory, owner: &str| {
+        decided(Valid, &[], |it| {
+            (it.token, it.owner.token) = (Some("x".into()), Some("y".into()));
+            (it.memory, it.owner.name) = (memory, owner.into());
+        })
+    };
+    assert_eq!(with(ClusterRecord::Formed(marker()), "a"), JoinAction::Resume);
+    waits(&with(ClusterRecord::Unknown("timeout".into()), "a"), "set the former token");
+    let other = ClusterRecord::Formed(Marker { cluster: HexId(9), ..marker() });
+    for action in [with(other, "a"), with(ABSENT, "a"), with(ClusterRecord::Formed(marker()), "b")]
+    {
+        assert!(matches!(action, JoinAction::Foreign(_)), "{action:?}");
+    }
+}
+
 /// The other cluster may be the one that this member was just recovered from.
 #[test]
 fn rule_2_peers_that_cannot_vote_give_another_cluster_no_quorum() {

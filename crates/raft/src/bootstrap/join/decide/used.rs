@@ -117,8 +117,8 @@ pub(super) fn of_superseded(now: &JoinInputs<'_>, successor_cluster: u64) -> Joi
         if boot.platform.excludes(&boot.agent.name) {
             return JoinAction::StayOut;
         }
-        if let Some(refusal) = refuse_other_owner(boot) {
-            return refusal;
+        if let Some(action) = other_owner(boot, cluster) {
+            return action;
         }
     }
     let published =
@@ -181,8 +181,8 @@ fn supersede(now: &JoinInputs<'_>, cluster: u64) -> JoinAction {
 
 /// Returns an action if the directory belongs to another member or cluster, or its cluster has been superseded.
 fn misplaced(now: &JoinInputs<'_>, cluster: u64) -> Option<JoinAction> {
-    if let Some(refusal) = now.boot.and_then(refuse_other_owner) {
-        return Some(refusal);
+    if let Some(action) = now.boot.and_then(|boot| other_owner(boot, cluster)) {
+        return Some(action);
     }
     if now.is_over(cluster) {
         if let Some(action) = repeated_restore::decide(now, cluster) {
@@ -226,12 +226,13 @@ fn expects_this_member(now: &JoinInputs<'_>, boot: &BootInputs, peer: &SeedRespo
     lists_this_address || is_initial_peer
 }
 
-/// Refuses a directory that belongs to another member. A new name alone is accepted, because a recreated container
-/// gets one on the same volume.
-fn refuse_other_owner(boot: &BootInputs) -> Option<JoinAction> {
-    if tokens_differ(boot.token.as_ref(), boot.owner.token.as_ref()) {
-        let evidence = "belongs to a cluster with another --initial-cluster-token";
-        return Some(JoinAction::Foreign(evidence.to_owned()));
+/// Returns an action if the directory belongs to another member. A new name alone is accepted, because a recreated
+/// container gets one on the same volume.
+fn other_owner(boot: &BootInputs, cluster: u64) -> Option<JoinAction> {
+    if tokens_differ(boot.token.as_ref(), boot.owner.token.as_ref())
+        && let Some(action) = other_token(&boot.memory, cluster)
+    {
+        return Some(action);
     }
     let is_expected = |name: &String| {
         is_initial_member(boot, name)
@@ -243,6 +244,24 @@ fn refuse_other_owner(boot: &BootInputs) -> Option<JoinAction> {
         return Some(JoinAction::Foreign(evidence));
     }
     None
+}
+
+/// etcd ignores the token once it has data, so deployments change it unawares. The witness tells such a change from
+/// another cluster's disk.
+fn other_token(record: &ClusterRecord, cluster: u64) -> Option<JoinAction> {
+    if let ClusterRecord::Formed(marker) = record
+        && (marker.cluster.0 == cluster || marker.supersedes(cluster))
+    {
+        return None;
+    }
+    if let ClusterRecord::Unknown(reason) = record {
+        return Some(JoinAction::Wait(format!(
+            "the data was written with another --initial-cluster-token, and the witness cannot confirm that it \
+             belongs to this cluster: {reason}; repair the witness, or set the former token"
+        )));
+    }
+    let evidence = "belongs to a cluster with another --initial-cluster-token";
+    Some(JoinAction::Foreign(evidence.to_owned()))
 }
 
 fn is_initial_member(boot: &BootInputs, name: &str) -> bool {
