@@ -31,11 +31,12 @@ image:
 
 ## Members
 
-replicaCount: 3
+# By default the running size, or 3 for a new release. helm template and Argo CD see no running size.
+replicaCount: ""
 # Quorate only. Select pods without the label app.kubernetes.io/component, as Bitnami's chart 8 does. helm upgrade keeps
 # the running selector by itself; helm template and Argo CD need this value to take over such a StatefulSet.
 shortSelector: false
-# By default NAME.NAMESPACE. It cannot change while the claims exist.
+# By default NAME.NAMESPACE. helm upgrade keeps the running token.
 initialClusterToken: ""
 # With "existing", members without data never bootstrap: they wait for a restore.
 initialClusterState: ""

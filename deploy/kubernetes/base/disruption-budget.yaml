@@ -8,3 +8,5 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/name: quorate
+    matchExpressions:
+      - {key: statefulset.kubernetes.io/pod-name, operator: Exists}

@@ -13,6 +13,8 @@ spec:
         - podSelector:
             matchLabels:
               app.kubernetes.io/name: quorate
+            matchExpressions:
+              - {key: statefulset.kubernetes.io/pod-name, operator: Exists}
       ports:
         - port: 2380
     # Pods of this namespace, and of namespaces with the label.

@@ -7,7 +7,8 @@ spec:
   serviceName: quorate-peers
   # OrderedReady would deadlock: the first pod waits for a quorum, and the second waits for the first.
   podManagementPolicy: Parallel
-  minReadySeconds: 5
+  # DNS caches must have the first replaced pod's new address before the last pod stops.
+  minReadySeconds: 20
   selector:
     matchLabels:
       app.kubernetes.io/name: quorate

@@ -9,7 +9,9 @@ use crate::manifests::rendered::{Rendered, items};
 use crate::manifests::{rules, schemas};
 
 /// The cases that need only Helm.
-pub const CASES: [(&str, fn()); 20] = [
+pub const CASES: [(&str, fn()); 22] = [
+    ("keeps_the_running_size_and_token", keeps_the_running_size_and_token),
+    ("counts_no_job_as_a_member", counts_no_job_as_a_member),
     ("mounts_the_configuration", mounts_the_configuration),
     (
         "fills_in_the_defaults_that_reused_values_lack",
@@ -225,7 +227,8 @@ fn refuses_a_rolling_update_without_a_spare_voter() {
         let status =
             json!({"readyReplicas": ready, "currentRevision": "a", "updateRevision": revision});
         let running = json!({"spec": {"replicas": replicas}, "status": status});
-        helm::check("quorate.checkSpareVoter", &values, &running).starts_with("updateStrategy: ")
+        let called = helm::call("quorate.checkSpareVoter", &values, &running);
+        called["output"].as_str().expect("text").starts_with("updateStrategy: ")
     };
     for (ready, replicas, expected) in
         [(2, 3, true), (3, 5, true), (3, 3, false), (4, 5, false), (1, 3, false), (1, 1, false)]
@@ -236,6 +239,44 @@ fn refuses_a_rolling_update_without_a_spare_voter() {
     assert!(!is_refused((2, 3), "a", "OnDelete", 3));
     assert!(!is_refused((2, 3), "b", "RollingUpdate", 3), "it may correct a failed rollout");
     assert!(!is_refused((3, 5), "a", "RollingUpdate", 3), "it may undo a failed scale-out");
+}
+
+fn keeps_the_running_size_and_token() {
+    let running = |variable: &str| {
+        let env = json!([{"name": "ETCD_INITIAL_CLUSTER_TOKEN", "value": "running"}, {"name": variable, "value": "a"}]);
+        json!({"spec": {"replicas": 1, "template": {"spec": {"containers": [{"env": env}, {}]}}}})
+    };
+    for (size, running, expected) in [
+        (json!(""), running("ETCD_WITNESS"), json!([1, "running"])),
+        (json!(0), running("ETCD_WITNESS"), json!([0, "running"])),
+        (json!(""), running("ETCD_ON_K8S"), json!([1, "given"])),
+        (json!(""), json!({}), json!([3, "given"])),
+    ] {
+        let given = json!({"replicaCount": size, "initialClusterToken": "given"});
+        let values = &helm::call("quorate.keepRunning", &given, &running)["values"];
+        assert_eq!(json!([values["replicaCount"], values["initialClusterToken"]]), expected);
+    }
+    let label = |flags: &[&str]| {
+        render(flags).workload()["metadata"]["labels"]["quorate/default-size"].clone()
+    };
+    assert_eq!(label(&[NO_AUTH]), "true");
+    assert_eq!(label(&[NO_AUTH, "--set=replicaCount=3"]), Value::Null);
+}
+
+/// The pods of Bitnami's jobs have the release's name and instance labels, and outlive a takeover.
+fn counts_no_job_as_a_member() {
+    let it = render(&[NO_AUTH, "--set=metrics.podMonitor.enabled=true,podAntiAffinityPreset=hard"]);
+    let apart = &it.pod()["affinity"]["podAntiAffinity"];
+    for selector in [
+        &it.one("PodDisruptionBudget")["spec"]["selector"],
+        &it.one("PodMonitor")["spec"]["selector"],
+        &apart["requiredDuringSchedulingIgnoredDuringExecution"][0]["labelSelector"],
+    ] {
+        assert_eq!(*selector, rules::member_selector(&it));
+    }
+    for port in it.all("Service").flat_map(|service| items(&service["spec"]["ports"])) {
+        assert!(port["targetPort"].is_string(), "a number would route to a job's pod: {port}");
+    }
 }
 
 fn refuses_unsafe_values_by_name() {

@@ -61,24 +61,30 @@ domain: {{ .Values.etcd.clusterDomain }}"#,
     template(parent.path(), &[]).unwrap_or_else(|error| panic!("{name}: {error}"))
 }
 
-/// The output of a named template of `_checks.tpl` for the argument `(list $ RUNNING)`. `helm template` looks up nothing,
-/// so `running` stands in for the object in Kubernetes.
-pub fn check(name: &str, values: &Value, running: &Value) -> String {
+/// Calls a named template with `(list $ RUNNING)`, and returns its `output` and the `values` afterwards. `helm template`
+/// looks up nothing, so `running` stands in for the object in Kubernetes.
+pub fn call(name: &str, values: &Value, running: &Value) -> Value {
     let chart = tempfile::tempdir().expect("a directory");
     let write =
         |path: &str, text: &str| fs::write(chart.path().join(path), text).expect("it is writable");
     fs::create_dir(chart.path().join("templates")).expect("a directory");
-    let checks = fs::read_to_string(format!("{CHART}/templates/_checks.tpl")).expect("it exists");
-    write("templates/_checks.tpl", &checks);
+    for path in ["templates/_checks.tpl", "templates/_defaults.tpl"] {
+        write(path, &fs::read_to_string(format!("{CHART}/{path}")).expect("it exists"));
+    }
     write(
         "Chart.yaml",
         &json!({"apiVersion": "v2", "name": "check", "version": "1.0.0"}).to_string(),
     );
     write("values.yaml", &values.to_string());
     let call = format!("include {name:?} (list . (fromJson `{running}`))");
-    write("templates/check.yaml", &format!("kind: Check\noutput: {{{{ {call} | trim | quote }}}}"));
+    write(
+        "templates/check.yaml",
+        &format!(
+            "kind: Check\noutput: {{{{ {call} | trim | quote }}}}\nvalues: {{{{ toJson .Values }}}}"
+        ),
+    );
     let it = template(chart.path(), &[]).unwrap_or_else(|error| panic!("{name}: {error}"));
-    it.one("Check")["output"].as_str().expect("text").to_owned()
+    it.one("Check").clone()
 }
 
 /// The standard output on success, else all output.

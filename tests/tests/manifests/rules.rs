@@ -122,7 +122,7 @@ fn a_stopping_pod_only_waits_for_the_service(it: &Rendered) {
 }
 
 fn a_drain_takes_one_member(it: &Rendered) {
-    let budget = json!({"maxUnavailable": 1, "selector": {"matchLabels": selector(it)}});
+    let budget = json!({"maxUnavailable": 1, "selector": member_selector(it)});
     assert_eq!(it.one("PodDisruptionBudget")["spec"], budget);
     assert!(it.workload()["spec"]["replicas"].as_u64() >= Some(3));
 }
@@ -145,10 +145,7 @@ fn the_role_allows_only_what_a_member_calls(it: &Rendered) {
 }
 
 fn only_members_reach_the_peer_port(it: &Rendered) {
-    assert_eq!(
-        admitted(it, &json!("peer")),
-        [&json!([{"podSelector": {"matchLabels": selector(it)}}])]
-    );
+    assert_eq!(admitted(it, &json!("peer")), [&json!([{"podSelector": member_selector(it)}])]);
 }
 
 fn a_witness_guards_and_only_clusters_without_disks_recover_alone(it: &Rendered) {
@@ -179,6 +176,12 @@ fn selector(it: &Rendered) -> Value {
     let mut labels = it.labels().as_object().expect("labels").clone();
     labels.remove("app.kubernetes.io/component");
     labels.into()
+}
+
+/// Excludes the pods of jobs that share the members' labels. One such pod makes a disruption budget refuse every eviction.
+pub fn member_selector(it: &Rendered) -> Value {
+    let is_member = json!({"key": "statefulset.kubernetes.io/pod-name", "operator": "Exists"});
+    json!({"matchLabels": selector(it), "matchExpressions": [is_member]})
 }
 
 /// The `from` of every rule that opens the port of this name.

@@ -20,7 +20,7 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []
   debug: false
-replicaCount: 3
+replicaCount: ""
 shortSelector: false
 initialClusterToken: ""
 initialClusterState: ""

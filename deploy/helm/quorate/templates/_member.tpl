@@ -154,7 +154,7 @@
 {{- end -}}
 
 {{- define "quorate.affinity" -}}
-{{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (include "quorate.selector" . | fromYaml)) -}}
+{{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (include "quorate.memberSelector" . | fromYaml) -}}
 {{- range $kind, $preset := dict "podAffinity" .Values.podAffinityPreset "podAntiAffinity" .Values.podAntiAffinityPreset }}
 {{- if eq (toString $preset) "hard" }}
 {{ $kind }}:

@@ -70,10 +70,20 @@ replicaCount changes.
 {{- end -}}
 {{- end -}}
 
-{{/* Selects the members. It omits the component, which the pods of Bitnami's chart 8 lack, so that an upgrade that stops keeps routing to them. */}}
+{{/*
+Omits the component, which the pods of Bitnami's chart 8 lack, so that an upgrade that stops keeps routing to them. The pods of
+Bitnami's jobs match too. Services pass them over, because they lack the named ports.
+*/}}
 {{- define "quorate.selector" -}}
 app.kubernetes.io/name: {{ include "quorate.name" . | quote }}
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end -}}
+
+{{/* A label selector for the members alone. Kubernetes gives this label to each pod of a StatefulSet. */}}
+{{- define "quorate.memberSelector" -}}
+matchLabels: {{- include "quorate.selector" . | nindent 2 }}
+matchExpressions:
+  - {key: statefulset.kubernetes.io/pod-name, operator: Exists}
 {{- end -}}
 
 {{/* Takes (list $ VALUE), and expands the templates in a string, list or map. */}}

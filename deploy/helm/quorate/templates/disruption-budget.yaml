@@ -11,6 +11,5 @@ spec:
   {{- else }}
   maxUnavailable: {{ .Values.pdb.maxUnavailable | default 1 }}
   {{- end }}
-  selector:
-    matchLabels: {{- include "quorate.selector" . | nindent 6 }}
+  selector: {{- include "quorate.memberSelector" . | nindent 4 }}
 {{- end }}

@@ -15,8 +15,7 @@ kind: PodMonitor
 spec:
   namespaceSelector:
     matchNames: [{{ include "quorate.namespace" . | quote }}]
-  selector:
-    matchLabels: {{- include "quorate.selector" . | nindent 6 }}
+  selector: {{- include "quorate.memberSelector" . | nindent 4 }}
   podMetricsEndpoints:
     - port: {{ eq $monitor.scheme "https" | ternary "client" "metrics" }}
       path: /metrics

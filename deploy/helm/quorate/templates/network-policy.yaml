@@ -1,6 +1,7 @@
 {{- include "quorate.defaults" . -}}
 {{- $policy := .Values.networkPolicy }}
 {{- if $policy.enabled }}
+{{- /* Includes the takeover's bridge pod, which must admit the same clients. */}}
 {{- $members := dict "podSelector" (dict "matchLabels" (include "quorate.selector" . | fromYaml)) }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -9,7 +10,8 @@ spec:
   {{- toYaml $members | nindent 2 }}
   policyTypes: [Ingress{{ if not $policy.allowExternalEgress }}, Egress{{ end }}]
   ingress:
-    - from: {{- list $members | toYaml | nindent 8 }}
+    - from:
+        - podSelector: {{- include "quorate.memberSelector" . | nindent 12 }}
       ports:
         - port: {{ .Values.containerPorts.peer }}
     - ports:

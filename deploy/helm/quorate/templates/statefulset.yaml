@@ -10,14 +10,18 @@
 {{- $snapshotClaim := and .Values.startFromSnapshot.enabled .Values.startFromSnapshot.existingClaim -}}
 {{- /* The kubelet cannot mount one claim as two volumes of a pod. */ -}}
 {{- $sharesClaim := and $snapshotClaim (include "quorate.hasBackupClaim" .) (eq (toString $snapshotClaim) (include "quorate.backupClaim" .)) -}}
+{{- /* quoratectl takeover refuses a size that changes only because the default has. */ -}}
+{{- $labels := .Values.isDefaultSize | ternary (dict "quorate/default-size" true) dict -}}
+{{- if include "quorate.seesCluster" . }}{{ $labels = dict "quorate/replica-count" (int .Values.replicaCount) }}{{ end -}}
 apiVersion: apps/v1
 kind: StatefulSet
-{{ include "quorate.metadata" (dict "root" . "labels" (and (include "quorate.seesCluster" .) (dict "quorate/replica-count" (int .Values.replicaCount)))) }}
+{{ include "quorate.metadata" (dict "root" . "labels" $labels) }}
 spec:
   replicas: {{ include "quorate.replicas" . }}
   serviceName: {{ $name }}-headless
   podManagementPolicy: Parallel
-  minReadySeconds: 5
+  # DNS caches must have the first replaced pod's new address before the last pod stops.
+  minReadySeconds: 20
   updateStrategy: {{- toYaml .Values.updateStrategy | nindent 4 }}
   {{- if .Values.persistentVolumeClaimRetentionPolicy.enabled }}
   persistentVolumeClaimRetentionPolicy: {{- pick .Values.persistentVolumeClaimRetentionPolicy "whenDeleted" "whenScaled" | toYaml | nindent 4 }}
