@@ -4,6 +4,7 @@
 //! `etcdctl`, on the PATH or in `QUORATE_TEST_REFERENCE` and `QUORATE_TEST_ETCDCTL`. Without them the tests are
 //! reported as skipped.
 
+mod bridge;
 mod connections;
 mod diagnostics;
 mod fixture;
@@ -42,8 +43,15 @@ pub fn add(suite: &mut Suite) {
             errors_match_etcdctl_exit_codes_and_messages
         ]
     );
-    for add in [connections::add, diagnostics::add, input::add, streams::add, surface::add, v2::add]
-    {
+    for add in [
+        bridge::add,
+        connections::add,
+        diagnostics::add,
+        input::add,
+        streams::add,
+        surface::add,
+        v2::add,
+    ] {
         add(suite);
     }
 }

@@ -14,3 +14,6 @@ until wget -qO /dev/null $url/readyz 2>/dev/null; do
     sleep 0.1
 done
 quorate admin --timeout-s 3600 snapshot takeover.db
+# etcd may run as its image's user, which no template shows. start_etcd.sh looks for data/member/identity.
+chmod 644 takeover.db
+chmod go+x data data/member || true

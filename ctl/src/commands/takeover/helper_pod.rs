@@ -15,6 +15,7 @@ const ARCHIVE: &str =
 /// image before clients pause.
 pub async fn test_template(workload: &Workload) -> Result<String, Failure> {
     let set = workload.stateful_set().await?;
+    admits_resources(workload, &set).await?;
     let script = match template::server(template::pod_spec(&set)) {
         Server::Etcd => "etcd --version",
         Server::Quorate => "quorate check",
@@ -41,12 +42,37 @@ pub async fn delete_all(workload: &Workload) -> Result<(), Failure> {
     workload.kubectl.run(&["delete", "pod", &selector]).await.map(drop)
 }
 
-async fn run(workload: &Workload, ordinal: u64, spec: Value) -> Result<String, Failure> {
-    let (kubectl, name) = (&workload.kubectl, format!("{}-helper{ordinal}", workload.name));
+/// Replaces any other helper pod, and returns the new one's name.
+pub async fn create(workload: &Workload, ordinal: u64, spec: Value) -> Result<String, Failure> {
+    let name = format!("{}-helper{ordinal}", workload.name);
     let metadata = json!({"name": name, "labels": {"quorate/takeover": workload.name}});
     let pod = json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec});
     delete_all(workload).await?;
-    finish(kubectl.spawn(&["create", "-f=-", "--validate=false"])?, &pod.to_string()).await?;
+    workload.kubectl.create(&pod).await.map(|_| name)
+}
+
+/// A LimitRange or a ResourceQuota may demand limits that only the former chart sets by default.
+async fn admits_resources(workload: &Workload, set: &Value) -> Result<(), Failure> {
+    let mut spec = spec(set, "", None);
+    spec["containers"][0]["resources"] =
+        template::container(template::pod_spec(set))["resources"].clone();
+    let metadata = json!({"generateName": format!("{}-", workload.name)});
+    let pod = json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec});
+    let child =
+        workload.kubectl.spawn(&["create", "-f=-", "--validate=false", "--dry-run=server"])?;
+    match finish(child, &pod.to_string()).await {
+        // The quota still counts the pods that the new ones replace.
+        Err(error) if !error.to_string().contains("exceeded quota") => {
+            Err(Failure::Other(format!(
+                "Kubernetes would reject the new pods: {error}; correct the values, such as resources"
+            )))
+        }
+        _ => Ok(()),
+    }
+}
+
+async fn run(workload: &Workload, ordinal: u64, spec: Value) -> Result<String, Failure> {
+    let (kubectl, name) = (&workload.kubectl, create(workload, ordinal, spec).await?);
     // Not the pod's phase: an injected sidecar may never exit.
     let exit_code = async || {
         let pod = kubectl.get("pod", &name).await?;
@@ -61,7 +87,8 @@ async fn run(workload: &Workload, ordinal: u64, spec: Value) -> Result<String, F
     Ok(log)
 }
 
-fn spec(set: &Value, script: &str, claim: Option<&str>) -> Value {
+/// The members' pod spec, reduced to one container that runs `script`. The volume `data` is `claim`, or empty.
+pub fn spec(set: &Value, script: &str, claim: Option<&str>) -> Value {
     let mut spec = template::pod_spec(set).clone();
     let mut container = template::container(&spec).clone();
     for key in ["args", "ports", "lifecycle", "startupProbe", "livenessProbe", "readinessProbe"] {
@@ -81,9 +108,11 @@ fn spec(set: &Value, script: &str, claim: Option<&str>) -> Value {
     spec["terminationGracePeriodSeconds"] = 1.into();
     for template in items(&set["spec"]["volumeClaimTemplates"]) {
         let name = text(&template["metadata"]["name"]);
-        let volume = match claim.filter(|_| name == "data") {
-            Some(claim) => json!({"name": name, "persistentVolumeClaim": {"claimName": claim}}),
-            None => json!({"name": name, "emptyDir": {}}),
+        let volume = match claim {
+            Some(claim) if name == "data" => {
+                json!({"name": name, "persistentVolumeClaim": {"claimName": claim}})
+            }
+            _ => json!({"name": name, "emptyDir": {}}),
         };
         push(&mut spec["volumes"], volume);
     }

@@ -1,8 +1,9 @@
 # Runs one of these functions in a member's container, with Bitnami's image or Quorate's.
 set -e
 cd /bitnami/etcd
+host=127.0.0.1
 
-# etcdctl as root, over loopback, which the member's certificate may not name.
+# etcdctl as root, at an address that the member's certificate may not name.
 ctl() {
     unset ETCDCTL_ENDPOINTS ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY ETCDCTL_INSECURE_SKIP_TLS_VERIFY
     url=${ETCD_LISTEN_CLIENT_URLS%%,*}
@@ -12,7 +13,7 @@ ctl() {
     esac
     [ -z "$ETCD_ROOT_PASSWORD_FILE" ] || ETCD_ROOT_PASSWORD=$(cat "$ETCD_ROOT_PASSWORD_FILE")
     [ -z "$ETCD_ROOT_PASSWORD" ] || export ETCDCTL_USER=root ETCDCTL_PASSWORD="$ETCD_ROOT_PASSWORD"
-    ETCDCTL_API=3 etcdctl --endpoints="${url%%:*}://127.0.0.1:${url##*:}" --dial-timeout=10s "$@"
+    ETCDCTL_API=3 etcdctl --endpoints="${url%%:*}://$host:${url##*:}" --dial-timeout=10s "$@"
 }
 
 # The process ID keeps an interrupted run, which continues in the pod, away from this run's file.
@@ -22,6 +23,19 @@ snapshot() {
     exec <takeover-$$.db
     rm takeover-$$.db
     cat
+}
+
+# Takes the output of `snapshot` on stdin.
+receive_copy() {
+    cat >copy.db.part
+    mv copy.db.part copy.db
+}
+
+# bridge MEMBER_HOST LISTEN_ADDRESS: the command of the bridge pod.
+bridge() {
+    host=$1
+    [ -e users.db ] || ctl auth status | grep -q 'Status: false' || ctl snapshot save users.db
+    ctl takeover --bridge="$2" "$ETCD_NAME"
 }
 
 # Prints the size of the database and the free space, in KiB.

@@ -32,6 +32,12 @@ impl Kubectl {
         parse(&self.run(&words).await?)
     }
 
+    /// Returns the object as Kubernetes has completed it.
+    pub async fn create(&self, object: &Value) -> Result<Value, Failure> {
+        let child = self.spawn(&["create", "-f=-", "--validate=false", "-o=json"])?;
+        parse(&finish(child, &object.to_string()).await?)
+    }
+
     /// Changes an object, if it exists. Then gives up the ownership of the changed fields, with which the next
     /// server-side apply, as of Helm 4, would conflict.
     pub async fn change(

@@ -4,13 +4,19 @@ use std::path::Path;
 
 use bytes::BytesMut;
 use serde_json::Value;
-use tokio::io::AsyncReadExt;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::time::timeout;
 
 use super::kubectl::{finish, parse};
-use super::template::{CONTAINER, items, text};
-use super::workload::{Workload, require};
+use super::record::Server;
+use super::template::{self, CONTAINER, FALLBACK, items, named, text};
+use super::workload::{Workload, describe, has_failed, require};
 use crate::commands::snapshot::PartialFile;
 use crate::model::failure::Failure;
+
+pub const IN_POD: &str = include_str!("in_pod.sh");
+/// Attempts at a request whose failure is taken as a fact about the member. One failure may be kubectl's timeout.
+pub const ATTEMPTS_MAX: usize = 3;
 
 const CHUNK_BYTES: usize = 1 << 16;
 
@@ -26,12 +32,73 @@ impl Workload {
     /// Calls a function of `in_pod.sh`.
     pub async fn in_pod(&self, ordinal: u64, words: &[&str]) -> Result<String, Failure> {
         let pod = self.pod_name(ordinal);
-        let outcome = self.kubectl.run(&exec(&pod, words)).await;
+        let outcome = self.kubectl.run(&exec(&pod, CONTAINER, words)).await;
         outcome.map_err(|error| {
             let is_password = error.to_string().contains("authentication failed");
             let hint = if is_password { "; put root's password into the pod's Secret" } else { "" };
             Failure::Other(format!("in {pod}: {error}{hint}"))
         })
+    }
+
+    async fn check_health(&self, pod: &Value) -> Result<(), Failure> {
+        let (statuses, container) = if template::is_fallback(&pod["spec"]) {
+            ("initContainerStatuses", FALLBACK)
+        } else {
+            ("containerStatuses", CONTAINER)
+        };
+        let status = named(&pod["status"][statuses], container);
+        require(status["state"]["running"].is_object(), describe(pod))?;
+        let words = exec(text(&pod["metadata"]["name"]), container, &["ctl", "endpoint", "health"]);
+        self.kubectl.run(&words).await.map(drop)
+    }
+
+    /// False only if the pod's member fails several health checks in a row.
+    pub async fn may_serve(&self, pod: &Value) -> bool {
+        for _ in 0..ATTEMPTS_MAX {
+            if self.check_health(pod).await.is_ok() {
+                return true;
+            }
+        }
+        false
+    }
+
+    /// Waits for the member in the pod `name`. Gives up on etcd at its first failure, because Quorate can serve instead.
+    pub async fn until_serving(&self, name: &str, server: Server) -> Result<(), Failure> {
+        let is_lost = |pod: &Value| server == Server::Etcd && has_failed(pod);
+        let has_settled = async || {
+            let pod = self.kubectl.get("pod", name).await?;
+            if is_lost(&pod) { Ok(pod) } else { self.check_health(&pod).await.map(|()| pod) }
+        };
+        let pod = self.until(&format!("{server} to serve"), has_settled).await?;
+        require(!is_lost(&pod), describe(&pod))
+    }
+
+    /// Sends a snapshot of pod 0 to a container of another pod. It passes through kubectl, which no NetworkPolicy stops.
+    pub async fn copy_snapshot(&self, pod: &str, container: &str) -> Result<(), Failure> {
+        let mut receive = exec(pod, container, &["receive_copy"]);
+        receive.insert(1, "--stdin");
+        let mut receiver = self.kubectl.spawn(&receive)?;
+        let mut sender = self.kubectl.spawn(&exec(&self.pod_name(0), CONTAINER, &["snapshot"]))?;
+        let bar = backup::progress::bytes(self.status().await?["dbSize"].as_u64().unwrap_or(0));
+        let copy = async {
+            let from = sender.stdout.as_mut().expect("it is piped");
+            let to = receiver.stdin.as_mut().expect("it is piped");
+            let mut chunk = BytesMut::with_capacity(CHUNK_BYTES);
+            while from.read_buf(&mut chunk).await? > 0 {
+                to.write_all(&chunk).await?;
+                bar.inc(chunk.len() as u64);
+                chunk.clear();
+            }
+            std::io::Result::Ok(())
+        };
+        let late =
+            |_| Failure::Other(format!("the copy to {pod} did not finish in time; raise --wait"));
+        let copied = timeout(self.wait, copy).await.map_err(late)?;
+        bar.finish_and_clear();
+        // The receiver's error explains a broken pipe.
+        finish(receiver, "").await?;
+        copied?;
+        finish(sender, "").await.map(drop)
     }
 
     /// The members besides pod 0. Fails if one of them is not a pod of the StatefulSet.
@@ -62,7 +129,7 @@ impl Workload {
     pub async fn save_snapshot(&self, path: &Path) -> Result<(), Failure> {
         let mut file = PartialFile::create(path).map_err(Failure::Other)?.writer();
         let bar = backup::progress::bytes(self.status().await?["dbSize"].as_u64().unwrap_or(0));
-        let mut child = self.kubectl.spawn(&exec(&self.pod_name(0), &["snapshot"]))?;
+        let mut child = self.kubectl.spawn(&exec(&self.pod_name(0), CONTAINER, &["snapshot"]))?;
         let mut stream = child.stdout.take().expect("it is piped");
         loop {
             let mut chunk = BytesMut::with_capacity(CHUNK_BYTES);
@@ -80,9 +147,8 @@ impl Workload {
     }
 }
 
-fn exec<'a>(pod: &'a str, words: &[&'a str]) -> Vec<&'a str> {
-    [&["exec", pod, "-c", CONTAINER, "--", "sh", "-c", include_str!("in_pod.sh"), "sh"], words]
-        .concat()
+fn exec<'a>(pod: &'a str, container: &'a str, words: &[&'a str]) -> Vec<&'a str> {
+    [&["exec", pod, "-c", container, "--", "sh", "-c", IN_POD, "sh"], words].concat()
 }
 
 /// A member that has not started has no name, so its URL identifies the pod.

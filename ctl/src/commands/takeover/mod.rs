@@ -6,22 +6,32 @@
 //!
 //! | Modules | Job |
 //! |---|---|
-//! | `record`, `template` | which step is next; changes to the pod template. Both are pure |
-//! | `kubectl`, `workload`, `members`, `helper_pod` | access to Kubernetes, to the members and to their claims |
-//! | `checks`, `steps`, `shrink` | refuse, execute |
+//! | `record`, `template`, `values`, `pause` | the next step, changes to the pod template, the values file, the estimate. All are pure |
+//! | `kubectl`, `workload`, `members`, `helper_pod`, `routing` | access to Kubernetes, the members, their claims and their Services |
+//! | `checks`, `trial` | refuse |
+//! | `steps`, `shrink`, `switch` | execute |
+//! | `bridge` | runs in a pod, and keeps leases alive during the switch |
 
+mod bridge;
 mod checks;
 mod helper_pod;
 mod kubectl;
 mod members;
+mod pause;
 mod record;
+mod routing;
 #[cfg(test)]
 mod script_tests;
 mod shrink;
 mod steps;
+mod switch;
 mod template;
+mod trial;
+mod values;
 mod workload;
 
+use std::io::{self, IsTerminal, Write};
+use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -30,10 +40,12 @@ use clap::Args;
 use crate::commands::context::Context;
 use crate::flags::duration;
 use crate::model::failure::Failure;
-use crate::output::{Format, complain};
+use crate::output::{Format, complain, warn};
 use kubectl::Kubectl;
 use record::{Record, Server};
-use workload::Workload;
+use workload::{Workload, require};
+
+const ANSWER_BYTES_MAX: u64 = 64;
 
 /// The flags of `takeover`.
 #[derive(Args, Debug)]
@@ -50,12 +62,18 @@ pub struct Takeover {
     /// Return to etcd, with the current data
     #[arg(long)]
     undo: bool,
-    /// Directory for the snapshot that is saved first
+    /// Directory for the snapshot that is saved first, and for the values file
     #[arg(long, default_value = ".", value_name = "directory")]
     snapshot_dir: PathBuf,
     /// How long the snapshot, the sync, or one member's start or removal may take
     #[arg(long, default_value = "10m", value_name = "duration", value_parser = duration)]
     wait: Duration,
+    /// Continue without asking if the pause may outlast a lease, or the bridge pod cannot start
+    #[arg(long)]
+    yes: bool,
+    /// Be the bridge pod: listen at this address, in front of --endpoints
+    #[arg(long, hide = true, value_name = "address")]
+    bridge: Option<SocketAddr>,
     /// Command that applies the other chart, such as helm upgrade; without one, waits for your sync
     #[arg(last = true, value_name = "command")]
     apply: Vec<String>,
@@ -65,6 +83,9 @@ impl Takeover {
     /// Runs the steps that remain.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         context.printer.takes(&[Format::Simple])?;
+        if let Some(address) = self.bridge {
+            return bridge::run(address, context.target().await?).await;
+        }
         checks::apply_command(&self.apply)?;
         let kubectl = Kubectl::new(self.context.as_deref(), self.namespace.as_deref());
         let workload = Workload::open(kubectl, &self.name, self.wait).await?;
@@ -75,6 +96,11 @@ impl Takeover {
             complain(&record.title())?;
             let outcome = steps::run(&self, &workload, &record).await;
             workload.is_own()?;
+            if outcome.is_err() && record.has_changed_nothing() {
+                // The chart refuses upgrades while there is a record.
+                workload.change(Record::erase).await?;
+                return outcome;
+            }
             outcome.map_err(|error| {
                 let flag = if self.undo { "without" } else { "with" };
                 Failure::Other(format!(
@@ -85,6 +111,22 @@ impl Takeover {
         }
         workload.change(Record::erase).await?;
         Ok(context.printer.line(&format!("{} runs {target}", self.name))?)
+    }
+
+    /// Fails unless the operator accepts `risk`.
+    fn confirm(&self, risk: &str) -> Result<(), Failure> {
+        warn(risk);
+        if self.yes {
+            return Ok(());
+        }
+        require(
+            io::stdin().is_terminal(),
+            "not confirmed: stdin is not a terminal; confirm with --yes",
+        )?;
+        write!(io::stderr(), "Continue? Type yes: ")?;
+        let answer = bounded::read_line(io::stdin().lock(), ANSWER_BYTES_MAX)?;
+        let is_yes = matches!(&answer.trim_ascii().to_ascii_lowercase()[..], b"yes" | b"y");
+        require(is_yes, "not confirmed: the answer was not yes")
     }
 }
 

@@ -42,6 +42,9 @@ pub struct Record {
     pub step: Step,
     /// `Shrink` has never begun, so applying the former chart is enough to turn back.
     can_cancel: bool,
+    /// `Hold` has never begun. Release 0.4 did not record this.
+    #[serde(default)]
+    is_untouched: bool,
     /// Pod 0 is the only member. It may be unable to start, so no step before `Switch` needs its response.
     pub is_alone: bool,
     /// Quorate's image, which exports the data after etcd's chart has replaced the template.
@@ -55,7 +58,16 @@ pub struct Record {
 impl Record {
     pub fn new(target: Server, replicas: u64) -> Self {
         let (step, image, run) = (Step::Snapshot, Image::default(), rand::random());
-        Self { target, step, can_cancel: true, is_alone: false, image, replicas, run }
+        Self {
+            target,
+            step,
+            can_cancel: true,
+            is_untouched: true,
+            is_alone: false,
+            image,
+            replicas,
+            run,
+        }
     }
 
     /// The annotation, or null.
@@ -95,7 +107,7 @@ impl Record {
     /// The record once the current step is complete; `None` after the last.
     pub fn advanced(self) -> Option<Self> {
         Some(match self.step {
-            Step::Snapshot => Self { step: Step::Hold, ..self },
+            Step::Snapshot => Self { step: Step::Hold, is_untouched: false, ..self },
             Step::Hold => Self { step: Step::Apply, ..self },
             Step::Apply => Self { step: Step::Shrink, can_cancel: false, ..self },
             Step::Shrink => Self { step: Step::Archive, is_alone: true, ..self },
@@ -106,6 +118,11 @@ impl Record {
         })
     }
 
+    /// Whether erasing the record is enough to abandon the takeover.
+    pub fn has_changed_nothing(&self) -> bool {
+        self.is_untouched && self.step == Step::Snapshot
+    }
+
     /// The progress line of the current step.
     pub fn title(&self) -> String {
         let text = match self.step {
@@ -114,7 +131,7 @@ impl Record {
             Step::Apply => "applying and testing the chart",
             Step::Shrink => "shrinking the cluster to one member",
             Step::Archive => "archiving the other members' data on their claims",
-            Step::Switch => "converting the remaining member; clients pause now",
+            Step::Switch => "converting the remaining member",
             Step::Grow => "adding the other members",
             Step::Release => "releasing the rollout",
             Step::Cancel => return format!("cancelling; the members still run {}", self.target),
@@ -155,6 +172,14 @@ mod tests {
         let steps = from(Record::new(Server::Quorate, 3)).map(|it| it.towards(Server::Etcd).step);
         let expected = [Cancel, Cancel, Cancel, Snapshot, Hold, Hold, Snapshot, Snapshot];
         assert_eq!(Vec::from_iter(steps), expected);
+    }
+
+    #[test]
+    fn only_a_takeover_that_never_held_the_rollout_has_changed_nothing() {
+        assert!(Record::new(Server::Quorate, 3).has_changed_nothing());
+        for record in from(Record::new(Server::Quorate, 3)).skip(1) {
+            assert!(!record.towards(Server::Etcd).towards(Server::Quorate).has_changed_nothing());
+        }
     }
 
     #[test]

@@ -40,3 +40,18 @@ fn only_a_marked_survivor_forces_a_new_cluster() {
     in_pod("unmark_survivor");
     assert!(!start_is_forced());
 }
+
+#[test]
+fn fallback_uses_a_restored_directory_only_if_the_data_was_archived() {
+    let script = include_str!("fall_back.sh").replace("exec quorate", "echo */*");
+    for (directories, served) in [
+        (&["data/quorate", "data.restored/partial"][..], "data/quorate\n"),
+        (&["data.restored/complete"][..], "data/complete\n"),
+    ] {
+        let volume = tempfile::tempdir().unwrap();
+        for directory in directories {
+            fs::create_dir_all(volume.path().join(directory)).unwrap();
+        }
+        assert_eq!(run(volume.path(), &script, &[]), served);
+    }
+}

@@ -9,9 +9,10 @@ use serde_json::json;
 use tokio::time::timeout;
 
 use super::kubectl::finish;
+use super::members::ATTEMPTS_MAX;
 use super::record::{Record, Server};
-use super::template;
 use super::workload::{Workload, require};
+use super::{routing, template};
 use crate::model::failure::Failure;
 use crate::output::{complain, warn};
 
@@ -19,10 +20,10 @@ use crate::output::{complain, warn};
 const RESTART_TIMEOUT: Duration = Duration::from_secs(60);
 
 pub async fn shrink(workload: &Workload, record: &Record) -> Result<(), Failure> {
-    workload.pin_service().await?;
     if record.is_alone {
         return Ok(());
     }
+    routing::pin_service(workload).await?;
     if let Err(error) = workload.move_leader().await {
         warn(&format!("cannot transfer leadership, so clients will see an election: {error}"));
     }
@@ -35,16 +36,25 @@ pub async fn shrink(workload: &Workload, record: &Record) -> Result<(), Failure>
             remove_pod(workload, ordinal).await?;
         }
     }
-    match workload.peers().await.map(|peers| peers.len()) {
-        Ok(0) => Ok(()),
-        // If the scripts were faster, etcd has lost its quorum and may not respond. Each of two voters has every
-        // acknowledged write, and the import counts the voters itself.
-        Ok(1) | Err(_) if runs_etcd => {
-            warn("pod 1 may have added itself again; continuing without it");
-            workload.in_pod(0, &["mark_survivor"]).await.map(drop)
+    // If the scripts were faster, etcd has lost its quorum and may not respond. Each of two voters has every
+    // acknowledged write, and the import counts the voters itself.
+    let finding = match count_peers(workload).await {
+        Ok(0) => return Ok(()),
+        Ok(1) if runs_etcd => "a removed member has added itself again".to_owned(),
+        Err(error) if runs_etcd => format!("cannot list the members: {error}"),
+        _ => return is_alone(workload).await,
+    };
+    warn(&format!("{finding}; continuing with pod 0, which has every acknowledged write"));
+    workload.in_pod(0, &["mark_survivor"]).await.map(drop)
+}
+
+async fn count_peers(workload: &Workload) -> Result<usize, Failure> {
+    for _ in 1..ATTEMPTS_MAX {
+        if let Ok(peers) = workload.peers().await {
+            return Ok(peers.len());
         }
-        _ => is_alone(workload).await,
     }
+    Ok(workload.peers().await?.len())
 }
 
 /// The kubelet restarts a container at once only the first time, and waits 10 s the next time. So each member is

@@ -1,5 +1,8 @@
 //! The steps of a takeover. Each can be repeated from any point within it.
 
+use std::path::{Path, PathBuf};
+
+use backup::{BackupFile, ReadError};
 use serde_json::{Value, json};
 use tokio::process::Command;
 use tokio::time::timeout;
@@ -7,18 +10,30 @@ use tokio::time::timeout;
 use super::kubectl::parse;
 use super::record::{Record, Server, Step};
 use super::shrink::{is_alone, shrink};
+use super::switch::switch;
 use super::template::{self, items, pod_spec, remove, text};
-use super::workload::{REVISION_LABEL, Workload, describe, require};
-use super::{Takeover, checks, helper_pod};
+use super::workload::{REVISION_LABEL, Workload, require};
+use super::{Takeover, checks, helper_pod, pause, routing, trial, values};
 use crate::model::failure::Failure;
-use crate::output::complain;
+use crate::output::{complain, warn};
+
+/// Set by the chart if it knows neither `replicaCount` nor the running size.
+const DEFAULT_SIZE_LABEL: &str = "quorate/default-size";
 
 pub async fn run(flags: &Takeover, workload: &Workload, record: &Record) -> Result<(), Failure> {
     if !matches!(record.step, Step::Snapshot | Step::Hold | Step::Apply | Step::Cancel) {
         has_chart(workload, record.target).await?;
     }
     match record.step {
-        Step::Snapshot => snapshot(flags, workload).await,
+        Step::Snapshot => {
+            let path = snapshot(flags, workload).await?;
+            let set = workload.stateful_set().await?;
+            if record.target == Server::Quorate && template::server(pod_spec(&set)) == Server::Etcd
+            {
+                write_values(flags, &set)?;
+            }
+            confirm_pause(flags, record.target, &set, &path)
+        }
         Step::Hold => hold(workload, record).await,
         Step::Apply => {
             apply(flags, workload, record.target).await?;
@@ -26,7 +41,7 @@ pub async fn run(flags: &Takeover, workload: &Workload, record: &Record) -> Resu
         }
         Step::Shrink => shrink(workload, record).await,
         Step::Archive => archive(workload).await,
-        Step::Switch => switch(workload, record).await,
+        Step::Switch => switch(flags, workload, record).await,
         Step::Grow => grow(workload, record.target).await,
         Step::Release => {
             keep_pods(workload).await?;
@@ -36,13 +51,51 @@ pub async fn run(flags: &Takeover, workload: &Workload, record: &Record) -> Resu
     }
 }
 
-async fn snapshot(flags: &Takeover, workload: &Workload) -> Result<(), Failure> {
+async fn snapshot(flags: &Takeover, workload: &Workload) -> Result<PathBuf, Failure> {
     let now = chrono::DateTime::<chrono::Utc>::from(std::time::SystemTime::now());
     let name = format!("{}-{}.db", workload.name, now.format("%Y%m%dT%H%M%SZ"));
     let path = flags.snapshot_dir.join(name);
     let late = |_| Failure::Other("the snapshot did not finish in time; raise --wait".to_owned());
     timeout(workload.wait, workload.save_snapshot(&path)).await.map_err(late)??;
-    Ok(complain(&format!("      saved {}", path.display()))?)
+    complain(&format!("      saved {}", path.display()))?;
+    Ok(path)
+}
+
+fn write_values(flags: &Takeover, set: &Value) -> Result<(), Failure> {
+    let path = flags.snapshot_dir.join(format!("{}-takeover.yaml", flags.name));
+    std::fs::write(&path, values::render(set)).map_err(|error| {
+        Failure::Other(format!(
+            "cannot write {}: {error}; choose another --snapshot-dir",
+            path.display()
+        ))
+    })?;
+    if pause::keeps_defaults(&flags.apply) {
+        warn(
+            "--reuse-values keeps Bitnami's default limits and probes; use --reset-then-reuse-values, now or in the next upgrade",
+        );
+    }
+    Ok(complain(&format!("      wrote the values to keep to {}", path.display()))?)
+}
+
+fn confirm_pause(
+    flags: &Takeover,
+    target: Server,
+    set: &Value,
+    snapshot: &Path,
+) -> Result<(), Failure> {
+    let unreadable = |error: ReadError| Failure::Other(error.to_string());
+    let snapshot = BackupFile::open(snapshot).map_err(unreadable)?;
+    let pause_s =
+        pause::estimate_s(target, snapshot.database_bytes(), pod_spec(set), &flags.apply)?;
+    complain(&format!("      reads and writes will pause for about {pause_s} s"))?;
+    let leases = snapshot.leases().map_err(unreadable)?;
+    match leases.iter().map(|(_, ttl_s)| ttl_s.unsigned_abs()).min() {
+        Some(ttl_s) if ttl_s < pause_s => flags.confirm(&format!(
+            "the pause is longer than the shortest lease, {ttl_s} s. Renewals over gRPC still succeed, but a \
+             client that uses HTTP, or must write within that time, may give up its lease"
+        )),
+        _ => Ok(()),
+    }
 }
 
 async fn hold(workload: &Workload, record: &Record) -> Result<(), Failure> {
@@ -126,6 +179,14 @@ async fn test_chart(workload: &Workload, record: &Record) -> Result<(), Failure>
         workload.change(|set| set["spec"]["replicas"] = held.into()).await?;
         return Err(Failure::Other(format!("replicaCount would stop members; set it to {held}")));
     }
+    let (size, is_default) =
+        (record.replicas, set["metadata"]["labels"][DEFAULT_SIZE_LABEL].is_string());
+    require(
+        !is_default || template::replicas(&set) == size,
+        format!(
+            "replicaCount would change from {size} to the chart's default; set it in your values"
+        ),
+    )?;
     if !first.is_null() {
         checks::same_access(&first["spec"], pod_spec(&set))?;
     }
@@ -138,6 +199,9 @@ async fn test_chart(workload: &Workload, record: &Record) -> Result<(), Failure>
     let serves = !record.is_alone && template::server(&first["spec"]) == Server::Quorate;
     if serves && output.contains("etcd Version: 3.6.") {
         workload.until("the storage version 3.6", async || downgrade(workload).await).await?;
+    }
+    if serves && record.target == Server::Etcd {
+        trial::run(workload, &record.image).await?;
     }
     Ok(())
 }
@@ -168,20 +232,8 @@ async fn archive(workload: &Workload) -> Result<(), Failure> {
     workload.kubectl.change("configmap", &witness, |it| remove(it, "data")).await
 }
 
-async fn switch(workload: &Workload, record: &Record) -> Result<(), Failure> {
-    workload.change(|set| template::convert(set, &record.image)).await?;
-    workload.update_pod(0).await?;
-    let serves = async || {
-        let pod = workload.pod(0).await?;
-        let status = template::named(&pod["status"]["containerStatuses"], template::CONTAINER);
-        require(status["state"]["running"].is_object(), describe(&pod))?;
-        workload.in_pod(0, &["ctl", "endpoint", "health"]).await.map(drop)
-    };
-    workload.until(&format!("{} to serve", record.target), serves).await?;
-    workload.in_pod(0, &["unmark_survivor"]).await.map(drop)
-}
-
 async fn grow(workload: &Workload, target: Server) -> Result<(), Failure> {
+    routing::remove_bridge(workload).await?;
     for ordinal in 1..workload.replicas().await? {
         match target {
             Server::Quorate => workload.update_pod(ordinal).await?,
@@ -251,5 +303,5 @@ async fn release(workload: &Workload, target: Server) -> Result<(), Failure> {
         let witness = format!("{}-witness", workload.name);
         workload.kubectl.run(&["delete", "configmap", &witness, "--ignore-not-found"]).await?;
     }
-    workload.unpin_service().await
+    routing::unpin_service(workload).await
 }

@@ -16,20 +16,56 @@ const GATE: &str = "quorate/takeover";
 /// A volume that only Quorate's chart defines. While it is mounted, Kubernetes rejects Bitnami's template, with this
 /// name in the error: Bitnami's scripts delete data that etcd cannot read.
 const GUARD: &str = "to-return-to-etcd-run-quoratectl-takeover-undo";
-const EXPORT: &str = "quorate-export";
+/// The init containers of the way back.
+pub const EXPORT: &str = "quorate-export";
+pub const FALLBACK: &str = "quorate-fallback";
 const START_ETCD: &str = include_str!("start_etcd.sh");
 
-/// An image, and the Secrets that pull it.
+/// Quorate's image, the Secrets that pull it, and the user that owns its data.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Image {
     name: String,
     pull_secrets: Vec<Value>,
+    /// `None` if the template leaves the user to the image or to OpenShift.
+    user: Option<u64>,
 }
 
 impl Image {
     pub fn of(spec: &Value) -> Self {
         let name = text(&container(spec)["image"]).to_owned();
-        Self { name, pull_secrets: items(&spec["imagePullSecrets"]).to_vec() }
+        let user_of = |owner: &Value| owner["securityContext"]["runAsUser"].as_u64();
+        let user = user_of(container(spec)).or(user_of(spec));
+        Self { name, pull_secrets: items(&spec["imagePullSecrets"]).to_vec(), user }
+    }
+
+    /// A container that runs `script` from this image, with the member's settings. Adds the pull Secrets to `spec`.
+    pub fn container(&self, spec: &mut Value, name: &str, script: &str) -> Value {
+        for secret in &self.pull_secrets {
+            push(&mut spec["imagePullSecrets"], secret.clone());
+        }
+        let mut added = json!({
+            "name": name,
+            "image": self.name,
+            "imagePullPolicy": "IfNotPresent",
+            "command": ["sh", "-c", script],
+            "terminationMessagePolicy": "FallbackToLogsOnError",
+        });
+        for key in ["env", "envFrom", "volumeMounts", "resources", "securityContext"] {
+            added[key] = container(spec)[key].clone();
+        }
+        if let Some(user) = self.user {
+            added["securityContext"]["runAsUser"] = user.into();
+        }
+        added
+    }
+
+    /// As [`Self::container`], but with only the data volume, and without the member's listeners and passwords.
+    pub fn offline_container(&self, spec: &mut Value, name: &str, script: &str) -> Value {
+        let mut added = self.container(spec, name, script);
+        remove(&mut added, "envFrom");
+        added["env"] = json!([{"name": "ETCD_NAME", "valueFrom": {"fieldRef": {"fieldPath": "metadata.name"}}}]);
+        added["volumeMounts"] = json!([{"name": "data", "mountPath": VOLUME}]);
+        added
     }
 }
 
@@ -69,25 +105,35 @@ pub fn hold(set: &mut Value, partition: u64) {
 pub fn convert(set: &mut Value, image: &Image) {
     finalize(set);
     let spec = &mut set["spec"]["template"]["spec"];
-    if server(spec) == Server::Quorate {
-        return;
+    if server(spec) == Server::Etcd {
+        add_export(spec, image);
     }
-    let export = json!({
-        "name": EXPORT,
-        "image": image.name,
-        "imagePullPolicy": "IfNotPresent",
-        "command": ["sh", "-c", include_str!("export.sh")],
-        "env": [{"name": "ETCD_NAME", "valueFrom": {"fieldRef": {"fieldPath": "metadata.name"}}}],
-        "securityContext": container(spec)["securityContext"],
-        "resources": container(spec)["resources"],
-        "volumeMounts": [{"name": "data", "mountPath": VOLUME}],
-        "terminationMessagePolicy": "FallbackToLogsOnError",
-    });
+}
+
+/// Makes a pod of etcd's chart start on Quorate's data.
+pub fn add_export(spec: &mut Value, image: &Image) {
+    let export = image.offline_container(spec, EXPORT, include_str!("export.sh"));
     push(&mut spec["initContainers"], export);
-    for secret in &image.pull_secrets {
-        push(&mut spec["imagePullSecrets"], secret.clone());
-    }
-    change_container(spec, |it| it["command"] = json!(["sh", "-c", START_ETCD]));
+    change_container(spec, |container| {
+        container["command"] = json!(["sh", "-c", START_ETCD]);
+        container["terminationMessagePolicy"] = "FallbackToLogsOnError".into();
+    });
+}
+
+/// Makes a deleted pod of etcd's chart run Quorate. Quorate's own template would need the Role and the service account,
+/// which etcd's chart has removed. An init container leaves etcd's container as that chart rendered it, and keeps it
+/// from starting.
+pub fn fall_back(set: &mut Value, image: &Image) {
+    finalize(set);
+    let spec = &mut set["spec"]["template"]["spec"];
+    let fallback = image.container(spec, FALLBACK, include_str!("fall_back.sh"));
+    push(&mut spec["initContainers"], fallback);
+    // If Quorate is terminated, etcd's container follows, and Bitnami's scripts must not see Quorate's data.
+    add_export(spec, image);
+}
+
+pub fn is_fallback(spec: &Value) -> bool {
+    !named(&spec["initContainers"], FALLBACK).is_null()
 }
 
 /// Sets the template that stays after the takeover, and restarts no pod.
@@ -105,10 +151,12 @@ fn plain(set: &mut Value) -> &mut Value {
     let spec = &mut set["spec"]["template"]["spec"];
     remove_named(spec, "schedulingGates", GATE);
     remove_named(spec, "initContainers", EXPORT);
+    remove_named(spec, "initContainers", FALLBACK);
     change_container(spec, |container| {
         remove_named(container, "volumeMounts", GUARD);
         if container["command"][2] == START_ETCD {
             remove(container, "command");
+            remove(container, "terminationMessagePolicy");
         }
     });
     spec
@@ -174,8 +222,19 @@ mod tests {
         convert(&mut set, &Image::default());
         assert!(set == once && !is_gated(pod_spec(&set)));
         assert_eq!(pod_spec(&set)["initContainers"][1]["name"], EXPORT);
+        fall_back(&mut set, &Image::default());
+        assert_eq!(pod_spec(&set)["initContainers"][1]["name"], FALLBACK);
         finalize(&mut set);
         assert_eq!(*pod_spec(&set), spec);
+    }
+
+    /// APISIX's values leave etcd's user to its image, and Quorate's image has none.
+    #[test]
+    fn export_runs_as_the_owner_of_quorates_data() {
+        let image = Image::of(&json!({"securityContext": {"runAsUser": 1001}}));
+        let mut spec = json!({"containers": [{"name": "etcd"}]});
+        add_export(&mut spec, &image);
+        assert_eq!(spec["initContainers"][0]["securityContext"], json!({"runAsUser": 1001}));
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! The StatefulSet, its pods and its client Service.
+//! The StatefulSet and its pods.
 
 use std::cell::{Cell, RefCell};
 use std::time::Duration;
@@ -8,13 +8,12 @@ use tokio::time::{Instant, sleep};
 
 use super::kubectl::Kubectl;
 use super::record::Record;
-use super::template::{self, items, remove, text};
+use super::template::{self, items, text};
 use crate::model::failure::Failure;
 use crate::output::complain;
 
 /// The label by which the StatefulSet's controller tells whether a pod has the current template.
 pub const REVISION_LABEL: &str = "controller-revision-hash";
-const POD_NAME_LABEL: &str = "statefulset.kubernetes.io/pod-name";
 
 const POLL_EVERY: Duration = Duration::from_secs(1);
 const REPORT_EVERY: Duration = Duration::from_secs(15);
@@ -128,29 +127,11 @@ impl Workload {
         for ordinal in 0..self.replicas().await? {
             self.until(&format!("{} to be ready", self.pod_name(ordinal)), async || {
                 let pod = self.pod(ordinal).await?;
-                let is_ready = |it: &Value| it["type"] == "Ready" && it["status"] == "True";
-                require(items(&pod["status"]["conditions"]).iter().any(is_ready), describe(&pod))
+                require(is_ready(&pod), describe(&pod))
             })
             .await?;
         }
         Ok(())
-    }
-
-    /// Routes clients to pod 0 alone, ready or not: Bitnami's values delay the first readiness probe by a minute.
-    pub async fn pin_service(&self) -> Result<(), Failure> {
-        let pin = |service: &mut Value| {
-            service["spec"]["selector"][POD_NAME_LABEL] = self.pod_name(0).into();
-            service["spec"]["publishNotReadyAddresses"] = true.into();
-        };
-        self.kubectl.change("service", &self.name, pin).await
-    }
-
-    pub async fn unpin_service(&self) -> Result<(), Failure> {
-        let unpin = |service: &mut Value| {
-            remove(&mut service["spec"]["selector"], POD_NAME_LABEL);
-            remove(&mut service["spec"], "publishNotReadyAddresses");
-        };
-        self.kubectl.change("service", &self.name, unpin).await
     }
 
     /// Repeats `attempt` until it succeeds or `--wait` has passed, and reports its error meanwhile. Each attempt first
@@ -183,6 +164,24 @@ pub fn require(holds: bool, otherwise: impl Into<String>) -> Result<(), Failure>
     if holds { Ok(()) } else { Err(Failure::Other(otherwise.into())) }
 }
 
+pub fn is_ready(pod: &Value) -> bool {
+    let conditions = items(&pod["status"]["conditions"]);
+    conditions.iter().any(|it| it["type"] == "Ready" && it["status"] == "True")
+}
+
+/// Whether one of the takeover's containers has exited with an error, and does not run now. Sidecars do not count.
+pub fn has_failed(pod: &Value) -> bool {
+    let has_failed = |container: &Value| {
+        let is_waiting = container["state"]["waiting"].is_object();
+        let state = if is_waiting { &container["lastState"] } else { &container["state"] };
+        state["terminated"]["exitCode"].as_i64().is_some_and(|code| code != 0)
+    };
+    let status = &pod["status"];
+    status["phase"] == "Failed"
+        || has_failed(template::named(&status["initContainerStatuses"], template::EXPORT))
+        || has_failed(template::named(&status["containerStatuses"], template::CONTAINER))
+}
+
 /// The most specific reason that Kubernetes gives for a pod's state.
 pub fn describe(pod: &Value) -> String {
     if pod.is_null() {
@@ -191,7 +190,9 @@ pub fn describe(pod: &Value) -> String {
     let status = &pod["status"];
     let containers = ["initContainerStatuses", "containerStatuses"].map(|it| items(&status[it]));
     let states = containers.into_iter().flatten();
-    let states = states.flat_map(|it| [&it["lastState"]["terminated"], &it["state"]["waiting"]]);
+    let states = states.flat_map(|it| {
+        [&it["state"]["terminated"], &it["lastState"]["terminated"], &it["state"]["waiting"]]
+    });
     let mut states = states.chain(items(&status["conditions"]));
     let reason = states.find_map(|it| text(&it["message"]).lines().last());
     let (phase, name) = (text(&status["phase"]), text(&pod["metadata"]["name"]));

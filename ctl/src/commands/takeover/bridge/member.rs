@@ -1,0 +1,170 @@
+//! What the bridge knows about the only member: whether it runs, and which leases it has.
+
+use std::cell::{Cell, RefCell};
+use std::collections::{BTreeMap, BTreeSet};
+use std::convert::Infallible;
+use std::time::Duration;
+
+use api::etcdserverpb::{
+    LeaseKeepAliveRequest, LeaseKeepAliveResponse, LeaseLeasesRequest, LeaseTimeToLiveRequest,
+    ResponseHeader,
+};
+use client::{CallError, Method, encode};
+use futures::{StreamExt, TryStreamExt, stream};
+use tokio::net::TcpStream;
+use tokio::sync::watch;
+use tokio::time::{sleep, timeout};
+
+use crate::cluster::session::Session;
+use crate::cluster::target::Target;
+use crate::model::failure::Failure;
+use crate::output::complain;
+
+/// The bridge misses a lease that is granted or revoked less than this before the member stops.
+const POLL_EVERY: Duration = Duration::from_millis(250);
+/// Allows for one lost SYN.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
+/// Calls in flight.
+const CALLS_MAX: usize = 64;
+
+/// A slow member still expires leases, so only a failed connection counts as `Down`. A member that imports data accepts
+/// connections, so only a response counts as `Serving`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum State {
+    Serving,
+    Down,
+}
+
+/// The member behind the bridge.
+pub struct Member {
+    target: Target,
+    /// `HOST:PORT`.
+    address: String,
+    state: watch::Sender<State>,
+    /// From the member's last response.
+    header: Cell<Option<ResponseHeader>>,
+    /// The granted TTL of each lease.
+    ttls_s: RefCell<BTreeMap<i64, i64>>,
+    /// Leases whose renewal the bridge has confirmed, and has not yet repeated on the member.
+    confirmed: RefCell<BTreeSet<i64>>,
+}
+
+impl Member {
+    /// Fails unless the member serves.
+    pub async fn open(target: Target) -> Result<Self, Failure> {
+        let session = target.open().await?;
+        let url = target.endpoints[0].as_str();
+        let address = url.split_once("://").map_or(url, |(_, address)| address).to_owned();
+        let member = Self {
+            target,
+            address,
+            state: watch::Sender::new(State::Serving),
+            header: Cell::default(),
+            ttls_s: RefCell::default(),
+            confirmed: RefCell::default(),
+        };
+        member.poll(&session).await.map_err(|error| Failure::while_connecting(&error))?;
+        Ok(member)
+    }
+
+    pub fn state(&self) -> State {
+        *self.state.borrow()
+    }
+
+    pub async fn until(&self, wanted: State) {
+        let mut states = self.state.subscribe();
+        states.wait_for(|state| *state == wanted).await.expect("self has the sender");
+    }
+
+    /// A failure marks the member as down.
+    pub async fn connect(&self) -> Option<TcpStream> {
+        let Ok(Ok(stream)) = timeout(CONNECT_TIMEOUT, TcpStream::connect(&self.address)).await
+        else {
+            self.enter(State::Down);
+            return None;
+        };
+        let _ = stream.set_nodelay(true);
+        Some(stream)
+    }
+
+    pub fn header(&self) -> Option<ResponseHeader> {
+        self.header.get()
+    }
+
+    /// Returns `None` for an unknown lease, which may have been granted after the last poll.
+    pub fn confirm_renewal(&self, id: i64) -> Option<LeaseKeepAliveResponse> {
+        let ttl = *self.ttls_s.borrow().get(&id)?;
+        self.confirmed.borrow_mut().insert(id);
+        Some(LeaseKeepAliveResponse { header: self.header(), id, ttl })
+    }
+
+    /// Keeps the state and the leases up to date.
+    pub async fn follow(&self) -> Infallible {
+        tokio::select! {
+            never = self.keep_probing() => never,
+            never = self.keep_polling() => never,
+        }
+    }
+
+    async fn keep_probing(&self) -> Infallible {
+        loop {
+            self.until(State::Serving).await;
+            self.connect().await;
+            sleep(POLL_EVERY).await;
+        }
+    }
+
+    async fn keep_polling(&self) -> Infallible {
+        loop {
+            // The session's own timeouts are too long for the address of a deleted pod.
+            if self.connect().await.is_some()
+                && let Ok(session) = self.target.open().await
+            {
+                while self.poll(&session).await.is_ok() {
+                    sleep(POLL_EVERY).await;
+                }
+            }
+            sleep(POLL_EVERY).await;
+        }
+    }
+
+    async fn poll(&self, session: &Session) -> Result<(), CallError> {
+        let list = session.ask(&LeaseLeasesRequest {}).await?.message;
+        self.header.set(list.header);
+        self.enter(State::Serving);
+        let confirmed = self.confirmed.borrow().clone();
+        let confirmed = stream::iter(confirmed).map(Ok);
+        confirmed.try_for_each_concurrent(CALLS_MAX, |id| self.renew(session, id)).await?;
+
+        let mut unknown = BTreeSet::from_iter(list.leases.iter().map(|lease| lease.id));
+        self.ttls_s.borrow_mut().retain(|id, _| unknown.remove(id));
+        let unknown = stream::iter(unknown).map(Ok);
+        unknown.try_for_each_concurrent(CALLS_MAX, |id| self.read_ttl(session, id)).await
+    }
+
+    async fn renew(&self, session: &Session, id: i64) -> Result<(), CallError> {
+        let request = encode(&LeaseKeepAliveRequest { id });
+        session.start(Method::LeaseKeepAlive, request, session.call_max).await?;
+        self.confirmed.borrow_mut().remove(&id);
+        Ok(())
+    }
+
+    async fn read_ttl(&self, session: &Session, id: i64) -> Result<(), CallError> {
+        let lease = session.ask(&LeaseTimeToLiveRequest { id, keys: false }).await?.message;
+        if lease.granted_ttl > 0 {
+            self.ttls_s.borrow_mut().insert(id, lease.granted_ttl);
+        }
+        Ok(())
+    }
+
+    fn enter(&self, state: State) {
+        if self.state() == state {
+            return;
+        }
+        self.state.send_replace(state);
+        let _ = complain(match state {
+            State::Serving => "the member serves; forwarding connections",
+            State::Down => "the member is down; confirming lease renewals and holding other calls",
+        });
+    }
+}
