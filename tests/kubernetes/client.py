@@ -35,12 +35,16 @@ class Client:
         self.token = self.login("root", self.password)
         return self.post(path, self.token, body, timeout)
 
-    def fill(self, password):
-        """A compacted history, a leased key, and a user with a role."""
+    def fill(self, password, megabytes):
+        """A compacted history, a leased key, values of 10 kB, and a user with a role."""
         self.call("lease/grant", ID=7, TTL=3600)
         for value in "abc":
             self.call("kv/put", key=b64("leased"), value=b64(value), lease=7)
         self.call("kv/compaction", revision=3)
+        value = b64("v" * 10_000)
+        for batch in range(megabytes):
+            self.call("kv/txn", success=[{"request_put": {"key": b64(f"large/{batch}/{n}"), "value": value}} for n in range(100)])
+        self.first_revision = 5 + megabytes
         for name, secret in ("app", "app-secret"), ("root", password or "unused"):
             self.call("auth/role/add", name=name)
             self.call("auth/user/add", name=name, password=secret)
@@ -55,7 +59,8 @@ class Client:
     def state(self):
         lease = self.call("lease/timetolive", ID=7, keys=True)
         history = [self.call("kv/range", key=b64("leased"), revision=revision)["kvs"] for revision in (3, 0)]
-        return history, lease["grantedTTL"], lease["keys"], self.call("auth/user/get", name="app")["roles"], self.call("auth/role/get", role="app")["perm"]
+        large = self.call("kv/range", key=b64("large/"), range_end=b64("large0"), count_only=True).get("count")
+        return history, large, lease["grantedTTL"], lease["keys"], self.call("auth/user/get", name="app")["roles"], self.call("auth/role/get", role="app")["perm"]
 
     def during(self, work):
         """Runs `work` under puts, each over a new connection. Returns the pauses, in seconds."""
@@ -88,7 +93,7 @@ class Client:
         found = {kv["key"]: int(kv["mod_revision"]) for kv in self.call("kv/range", key=b64("w/"), range_end=b64("w0"))["kvs"]}
         assert self.revisions.items() <= found.items(), "an acknowledged write is lost, or has another revision"
         assert list(self.revisions.values()) == sorted(self.revisions.values()), "the revision went back"
-        assert sorted(found.values()) == list(range(5, 5 + len(found))), "a revision was skipped or used twice"
+        assert sorted(found.values()) == list(range(self.first_revision, self.first_revision + len(found))), "a revision was skipped or used twice"
         assert self.state() == self.filled, "the history, the lease or the user has changed"
         assert [bool(it.get("isLearner")) for it in self.call("cluster/member/list")["members"]] == [False] * members
         if self.password:

@@ -39,7 +39,7 @@ class Namespace:
 
     def sh(self, *scripts, refusal=None):
         script = "\n".join(scripts)
-        done = subprocess.run(f"set -eo pipefail\n{script}", capture_output=True, timeout=2 * WAIT_S, **self.options)
+        done = subprocess.run(f"set -eo pipefail\n{script}", capture_output=True, timeout=4 * WAIT_S, **self.options)
         assert bool(done.returncode) == bool(refusal) and (refusal or "") in done.stderr, f"{script}\n{done.stdout}{done.stderr}"
         return done.stdout
 

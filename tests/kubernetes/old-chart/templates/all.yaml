@@ -11,6 +11,24 @@
 apiVersion: v1
 kind: ServiceAccount
 metadata: {name: {{ $name }}, labels: {{ toJson $labels }}}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {name: {{ $name }}, labels: {{ toJson $labels }}}
+spec:
+  podSelector: {matchLabels: {{ toJson $labels }}}
+  policyTypes: [Ingress, Egress]
+  ingress: [ports: [port: 2379, port: 2380]]
+  egress: [{}]
+{{- end }}
+{{- if .Values.pdb.create }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {name: {{ $name }}, labels: {{ toJson $labels }}}
+spec:
+  minAvailable: {{ .Values.pdb.minAvailable }}
+  selector: {matchLabels: {{ toJson $labels }}}
 {{- end }}
 {{- range list "" "-headless" }}
 ---
@@ -25,11 +43,13 @@ spec:
   selector: {{ toJson $labels }}
   ports: [{name: client, port: 2379, targetPort: client}, {name: peer, port: 2380, targetPort: peer}]
 {{- end }}
+{{- if $auth.token.enabled }}
 ---
 apiVersion: v1
 kind: Secret
 metadata: {name: {{ $name }}-jwt-token, labels: {{ toJson $labels }}}
 data: {jwt-token.pem: {{ b64enc .Values.tokenKey }}}
+{{- end }}
 {{- if $auth.rbac.create }}
 ---
 apiVersion: v1
@@ -48,12 +68,33 @@ spec:
   updateStrategy: {type: RollingUpdate}
   selector: {matchLabels: {{ toJson $labels }}}
   template:
-    metadata: {labels: {{ toJson $labels }}}
+    metadata: {labels: {{ merge dict $labels .Values.podLabels | toJson }}}
     spec:
       serviceAccountName: {{ $is8 | ternary "default" $name }}
-      securityContext: {fsGroup: 1001}
+      automountServiceAccountToken: {{ $is8 }}
+      {{- if .Values.podSecurityContext.enabled }}
+      securityContext: {{ omit .Values.podSecurityContext "enabled" | toJson }}
+      {{- end }}
+      {{- $apart := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" $labels) | toJson }}
+      affinity:
+        podAntiAffinity:
+          {{- if eq .Values.podAntiAffinityPreset "hard" }}
+          requiredDuringSchedulingIgnoredDuringExecution: [{{ $apart }}]
+          {{- else }}
+          preferredDuringSchedulingIgnoredDuringExecution: [{weight: 1, podAffinityTerm: {{ $apart }}}]
+          {{- end }}
+      {{- if .Values.volumePermissions.enabled }}
+      initContainers:
+        - name: volume-permissions
+          image: {{ .Values.image.repository }}:{{ .Values.image.tag }}
+          command: [busybox, chown, -R, "1001:1001", /bitnami/etcd]
+          securityContext: {runAsUser: 0}
+          volumeMounts: [{name: data, mountPath: /bitnami/etcd}]
+      {{- end }}
       volumes:
+        {{- if $auth.token.enabled }}
         - {name: etcd-jwt-token, secret: {secretName: {{ $name }}-jwt-token, defaultMode: 256}}
+        {{- end }}
         {{- if and $auth.rbac.create (not $is8) }}
         - {name: etcd-secrets, projected: {sources: [secret: {name: {{ $name }}}]}}
         {{- end }}
@@ -63,17 +104,29 @@ spec:
       containers:
         - name: etcd
           image: {{ .Values.image.repository }}:{{ .Values.image.tag }}
-          securityContext: {runAsUser: 1001, readOnlyRootFilesystem: {{ not $is8 }}}
+          {{- $context := omit .Values.containerSecurityContext "enabled" }}
+          {{- if .Values.containerSecurityContext.enabled }}
+          securityContext: {{ $is8 | ternary (pick $context "runAsUser" "runAsNonRoot") $context | toJson }}
+          {{- end }}
+          {{- if and (not $is8) (eq .Values.resourcesPreset "micro") }}
+          resources:
+            requests: {cpu: 250m, memory: 256Mi, ephemeral-storage: 50Mi}
+            limits: {cpu: 375m, memory: 384Mi, ephemeral-storage: 2Gi}
+          {{- end }}
           ports: [{name: client, containerPort: 2379}, {name: peer, containerPort: 2380}]
-          readinessProbe:
+          {{- range list "livenessProbe" "readinessProbe" }}
+          {{ . }}:
             exec: {command: [/member.sh, health]}
-            {{- omit .Values.readinessProbe "enabled" | toYaml | nindent 12 }}
-          {{- if and $is8 (gt $count 1) }}
+            {{- omit (get $.Values .) "enabled" | toYaml | nindent 12 }}
+          {{- end }}
+          {{- if and $is8 (gt $count 1) .Values.removeMemberOnContainerTermination }}
           lifecycle: {preStop: {exec: {command: [/member.sh, leave]}}}
           {{- end }}
           volumeMounts:
             - {name: data, mountPath: /bitnami/etcd}
+            {{- if $auth.token.enabled }}
             - {name: etcd-jwt-token, mountPath: /opt/bitnami/etcd/certs/token/}
+            {{- end }}
             {{- if and $auth.rbac.create (not $is8) }}
             - {name: etcd-secrets, mountPath: /opt/bitnami/etcd/secrets}
             {{- end }}
@@ -84,13 +137,18 @@ spec:
             - {name: MY_POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: ETCD_NAME, value: $(MY_POD_NAME)}
             - {name: ETCD_DATA_DIR, value: /bitnami/etcd/data}
+            {{- if $auth.token.enabled }}
             - {name: ETCD_AUTH_TOKEN, value: "jwt,priv-key=/opt/bitnami/etcd/certs/token/jwt-token.pem,sign-method=RS256,ttl=10m"}
+            {{- end }}
             - {name: ETCD_LISTEN_CLIENT_URLS, value: "{{ $scheme }}://0.0.0.0:2379"}
             - {name: ETCD_LISTEN_PEER_URLS, value: "{{ $scheme }}://0.0.0.0:2380"}
             - {name: ETCD_ADVERTISE_CLIENT_URLS, value: "{{ $scheme }}://$(MY_POD_NAME).{{ $domain }}:2379"}
             - {name: ETCD_INITIAL_ADVERTISE_PEER_URLS, value: "{{ $scheme }}://$(MY_POD_NAME).{{ $domain }}:2380"}
             {{- if gt $count 1 }}
             - {name: ETCD_INITIAL_CLUSTER_TOKEN, value: {{ .Values.initialClusterToken }}}
+            {{- if $is8 }}
+            - {name: ETCD_INITIAL_CLUSTER_STATE, value: {{ .Values.initialClusterState | default (.Release.IsInstall | ternary "new" "existing") }}}
+            {{- end }}
             - name: ETCD_INITIAL_CLUSTER
               value: "{{ range until $count }}{{ if . }},{{ end }}{{ $name }}-{{ . }}={{ $scheme }}://{{ $name }}-{{ . }}.{{ $domain }}:2380{{ end }}"
             {{- end }}
@@ -105,6 +163,9 @@ spec:
             - {name: {{ $prefix }}_TRUSTED_CA_FILE, value: /opt/bitnami/etcd/certs/{{ $side }}/ca.crt}
             - {name: {{ $prefix }}_CLIENT_CERT_AUTH, value: "true"}
             {{- end }}
+            {{- range .Values.extraEnvVars }}
+            - {{ toJson . }}
+            {{- end }}
   volumeClaimTemplates:
     - metadata: {name: data}
-      spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 8Gi}}}
+      spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: {{ .Values.persistence.size }}}}}
