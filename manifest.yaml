@@ -1,4 +1,5 @@
 # The charm that `cargo xtask charm` packs lists only the architecture it was built for.
+# 26.04 has a charm file of its own: `cargo xtask charm --base 26.04`.
 bases:
   - name: ubuntu
     channel: "22.04"

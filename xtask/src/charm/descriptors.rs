@@ -24,6 +24,10 @@ const PLAIN_HOOKS: [&str; 10] = [
 /// Relation hook events. A peer relation has all but the last.
 const RELATION_EVENTS: [&str; 5] = ["created", "joined", "changed", "departed", "broken"];
 
+/// The bases that get a charm file of their own. Juju 2.9 and early releases of 3 reject a charm that lists any base they
+/// do not know, also for machines with another base.
+pub(crate) const SEPARATE_BASES: [&str; 1] = ["26.04"];
+
 /// Storage hook events.
 const STORAGE_EVENTS: [&str; 2] = ["attached", "detaching"];
 
@@ -99,9 +103,17 @@ pub(crate) fn check_programs(root: &Path, hooks: &[String], actions: &[String]) 
 }
 
 /// The manifest restricted to one architecture, so that Juju rejects the charm on machines where its programs cannot
-/// run.
-pub(crate) fn manifest_for(root: &Path, architecture: &str) -> Result<String> {
+/// run. It lists only `separate`, or else all bases but [`SEPARATE_BASES`].
+pub(crate) fn manifest_for(
+    root: &Path,
+    architecture: &str,
+    separate: Option<&str>,
+) -> Result<String> {
     let mut manifest: Manifest = read(root, "manifest.yaml")?;
+    manifest.bases.retain(|base| match separate {
+        Some(channel) => base.channel == channel,
+        None => !SEPARATE_BASES.contains(&base.channel.as_str()),
+    });
     for base in &mut manifest.bases {
         base.architectures.retain(|name| name == architecture);
     }

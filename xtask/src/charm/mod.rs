@@ -36,6 +36,9 @@ pub(crate) struct Options {
     /// Build profile: `dist`, or `dev` for tests (large; shares its build with the tests).
     #[arg(long, value_enum, default_value_t = Profile::Dist)]
     profile: Profile,
+    /// Build the charm for this Ubuntu release, instead of the one for 22.04 and 24.04.
+    #[arg(long, value_parser = descriptors::SEPARATE_BASES)]
+    base: Option<String>,
     /// Run `charmcraft analyse` on the archive; errors and warnings fail the command.
     ///
     /// Uses charmcraft from PATH, or installs it from PyPI below target/. If neither works, the analysis is skipped
@@ -45,24 +48,33 @@ pub(crate) struct Options {
 }
 
 pub(crate) fn run(options: &Options) -> Result<ExitCode> {
-    if let Some(directory) = &options.unpacked {
-        write_tree(options.profile, directory)?;
+    let directory = options.unpacked.clone().unwrap_or_else(|| target_dir().join("charm/tree"));
+    write_tree(options.profile, &directory)?;
+    let mut platform = architecture()?.to_string();
+    if let Some(base) = &options.base {
+        let manifest = descriptors::manifest_for(&root(), &platform, Some(base))?;
+        fs::write(directory.join("manifest.yaml"), manifest)?;
+        platform = format!("ubuntu-{base}_{platform}");
+    }
+    if options.unpacked.is_some() {
         eprintln!("{}", directory.display());
         return Ok(ExitCode::SUCCESS);
     }
-    let directory = target_dir().join("charm/tree");
-    write_tree(options.profile, &directory)?;
-    let charm = pack(options.profile, &directory)?;
+    let charm = pack_for(&platform, options.profile, &directory)?;
     println!("{}", charm.display());
     if options.analyse { analyse::run(&charm) } else { Ok(ExitCode::SUCCESS) }
 }
 
 /// Packs a charm directory into an archive under the target directory. Only `dist` builds have to be small.
 pub(crate) fn pack(profile: Profile, directory: &Path) -> Result<PathBuf> {
+    pack_for(architecture()?, profile, directory)
+}
+
+fn pack_for(platform: &str, profile: Profile, directory: &Path) -> Result<PathBuf> {
     let (name, effort) = match profile {
-        Profile::Dist => (format!("quorate_{}.charm", architecture()?), CompressionLevel::Best),
+        Profile::Dist => (format!("quorate_{platform}.charm"), CompressionLevel::Best),
         Profile::Dev | Profile::Played => {
-            (format!("quorate-dev_{}.charm", architecture()?), CompressionLevel::Quick)
+            (format!("quorate-dev_{platform}.charm"), CompressionLevel::Quick)
         }
     };
     let charm = target_dir().join("charm").join(name);

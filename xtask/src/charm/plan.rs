@@ -58,7 +58,7 @@ impl File {
 
 /// All files, sorted by path.
 pub(crate) fn plan(built: &Executables) -> Result<Vec<File>> {
-    let manifest = descriptors::manifest_for(&root(), architecture()?)?;
+    let manifest = descriptors::manifest_for(&root(), architecture()?, None)?;
     let mut files = deployable(&root(), built);
     files.extend([
         text("manifest.yaml", manifest),

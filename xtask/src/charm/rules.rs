@@ -265,17 +265,21 @@ fn peer_relations_have_no_broken_hook() {
 
 #[test]
 fn a_packed_manifest_names_one_architecture() {
-    for architecture in ["amd64", "arm64"] {
-        let manifest = descriptors::manifest_for(&root(), architecture).unwrap();
+    for (architecture, separate, channels) in [
+        ("amd64", None, "22.04 24.04"),
+        ("arm64", None, "22.04 24.04"),
+        ("amd64", Some("26.04"), "26.04"),
+    ] {
+        let manifest = descriptors::manifest_for(&root(), architecture, separate).unwrap();
         let manifest: Mapping = serde_yaml::from_str(&manifest).unwrap();
         let bases = manifest["bases"].as_sequence().unwrap();
-        assert_eq!(bases.len(), 3);
+        let found: Vec<_> = bases.iter().map(|base| base["channel"].as_str().unwrap()).collect();
+        assert_eq!(found.join(" "), channels);
         for base in bases {
             assert_eq!(base["architectures"], Value::Sequence(vec![architecture.into()]));
-            assert!(base["channel"].is_string());
         }
     }
-    assert!(descriptors::manifest_for(&root(), "s390x").is_err());
+    assert!(descriptors::manifest_for(&root(), "s390x", None).is_err());
 }
 
 /// Rows of the first table below a heading of docs/reference/charm.md, cells without their back-quotes.
