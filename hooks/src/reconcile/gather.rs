@@ -29,9 +29,11 @@ pub(super) fn gather(unit: &Unit, stored: &mut StoredState) -> Result<Facts, Err
     let config = tools.config_get()?;
     let (source, now_s) = (Source::read(&config), unit.host.now().as_secs());
     let resource = features::release::read(unit, &source, now_s, stored);
+    // Before the databags: a unit that became the leader after reading them would overwrite its predecessor's last writes,
+    // such as the bootstrap unit.
+    let is_juju_leader = tools.is_leader()?;
     let (peer, goal) = peer_and_goal(unit)?;
     let storage = features::data::read(unit)?;
-    let is_juju_leader = tools.is_leader()?;
     // Only the Juju leader can list the units in another way. If this unit does not lead, another one does.
     let has_other_units = goal.is_none()
         && (!is_juju_leader

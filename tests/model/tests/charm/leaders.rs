@@ -46,8 +46,17 @@ pub fn between_hooks() {
 /// Moves leadership round-robin after every hook.
 pub fn after_every_hook() {
     let etcd = deployed();
+    let hooks_of =
+        |unit: &str| etcd.model.journal().iter().filter(|entry| entry.unit == unit).count();
+    let mut deposed_at = std::collections::BTreeMap::new();
     for _ in 0..HOOKS_MAX {
-        etcd.model.move_leader(&leader_and_next(&etcd).1).unwrap();
+        let (leader, next) = leader_and_next(&etcd);
+        // Juju's lease lasts 30 s, so a unit cannot lose and regain it within one of these short hooks.
+        let is_running = !etcd.model.status().units[&next].running.is_empty();
+        if !is_running || deposed_at.get(&next) != Some(&hooks_of(&next)) {
+            deposed_at.insert(leader.clone(), hooks_of(&leader));
+            etcd.model.move_leader(&next).unwrap();
+        }
         etcd.model.step();
     }
     becomes_one_cluster(&etcd, "moved after every hook");
