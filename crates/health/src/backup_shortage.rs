@@ -31,7 +31,7 @@ impl BackupShortage {
         };
         format!(
             "backups through member {member} {effect} for lack of disk space: free or add space for the backup \
-             store and the spool, or back up to another disk or a bucket"
+             store and the spool, delete the folders of old timelines, or back up to another disk or a bucket"
         )
     }
 }

@@ -140,6 +140,13 @@ pub async fn other_timelines(server: Server) {
     member.start();
     member.ready().await;
     full(&fixture);
+    let before = fixture.list();
+    fixture.refuses(
+        "backup create --to STORE --incremental --keep 3 --min-free-bytes 8300000",
+        "must keep 8.3 MB",
+    );
+    assert_eq!(fixture.list(), before, "a second restore may need the earlier timeline");
+
     fs::write(fixture.path("small/other"), vec![1; 6 << 20]).unwrap();
     // Whether or not this backup fits, it frees all the space that it may.
     fixture.command(0, "backup create --to STORE --keep 3").output().unwrap();

@@ -132,7 +132,7 @@ impl SpaceBudget {
         if incremental_bytes <= usage.newest_full_bytes || self.is_negligible() {
             return false;
         }
-        if self.disk.free_bytes < self.next_full_bytes() {
+        if !self.has_space_for_full() {
             return false;
         }
         usage.newest_chain_bytes >= self.allowed_bytes() / 2
@@ -146,6 +146,11 @@ impl SpaceBudget {
         }
         let chain_bytes = usage.timeline_bytes / usage.chains.max(1) as u64;
         chain_bytes.saturating_mul(keep as u64) > self.allowed_bytes()
+    }
+
+    /// Whether a snapshot can be downloaded now.
+    pub fn has_space_for_full(&self) -> bool {
+        self.disk.free_bytes >= self.next_full_bytes()
     }
 
     /// The most that the current timeline may take.

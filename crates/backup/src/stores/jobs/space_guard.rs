@@ -11,7 +11,7 @@ use super::session::Session;
 use super::space_budget::{Addition, SpaceBudget, StoreUsage};
 use super::{cluster, retention};
 use crate::stores::catalog::Catalog;
-use crate::stores::catalog::entry::{Entry, Timeline};
+use crate::stores::catalog::entry::{Entry, Timeline, now_ms};
 use crate::stores::catalog::timelines::Summary;
 use crate::stores::error::{Error, SpaceShortage, note};
 use crate::stores::location::disk::{Disk, Headroom, is_same_disk};
@@ -20,6 +20,10 @@ use crate::support::size::size;
 
 /// How long an early deletion is reported, unless the disk gains space.
 const SHORTENING_SHOWN_FOR: Duration = Duration::from_secs(24 * 3600);
+
+/// For this long after a restore, the operator may need the earlier timeline for a second attempt. Longer would leave
+/// the new writes without backups.
+const SECOND_RESTORE_WITHIN_MS: u64 = 3600 * 1000;
 
 /// Watches the disk space of one job and its store. A bucket has no limit.
 pub struct SpaceGuard {
@@ -188,6 +192,10 @@ impl SpaceGuard {
         if wanted_bytes == 0 || !self.may_delete() {
             return Ok(0);
         }
+        // A restore archives the old data, which is itself a cause of the shortage.
+        if self.is_just_restored(catalog, current) && !self.is_urgent(store) {
+            return Ok(0);
+        }
         let mut freed_bytes = 0;
         for line in own_timelines(store, catalog, current).await? {
             let missing_bytes = wanted_bytes.saturating_sub(freed_bytes);
@@ -204,6 +212,20 @@ impl SpaceGuard {
             self.shortened = self.measured.map(|budget| (Instant::now(), budget));
         }
         Ok(freed_bytes)
+    }
+
+    /// Whether the cluster has recently left an earlier timeline, by a restore, a recovery or a loss of its data.
+    fn is_just_restored(&self, catalog: &Catalog, current: Timeline) -> bool {
+        let awaits_first_backup = self.cluster.is_some_and(|cluster| cluster != current.cluster);
+        if awaits_first_backup {
+            // The first backup must not wait for ever.
+            return self.measured.is_some_and(|budget| budget.has_space_for_full());
+        }
+        let has_earlier_timeline = catalog.entries.iter().any(|entry| entry.line < current);
+        let Some(first) = catalog.of(current).find(|entry| entry.sequence == 1) else {
+            return false;
+        };
+        has_earlier_timeline && now_ms().abs_diff(first.time_ms) < SECOND_RESTORE_WITHIN_MS
     }
 
     /// Whether `added_bytes` fit whatever the store holds, which saves a listing.
