@@ -37,6 +37,10 @@ pub async fn default_install(kubelet: Kubelet) {
     }
     let faults = async {
         let ids = set.healthy().await;
+        // A sync cannot see the running token. Neither the pod with data nor the one without may mind.
+        for pod in &set.pods[..2] {
+            pod.set_env("ETCD_INITIAL_CLUSTER_TOKEN", pod.name());
+        }
         set.delete(&set.pods[..1]).await;
         assert_eq!(set.healthy().await, ids);
         set.delete(&set.pods[1..2]).await;

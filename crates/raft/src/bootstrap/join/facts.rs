@@ -314,9 +314,13 @@ fn former_peers(directory: &DataDir, state: DirectoryState) -> Vec<String> {
 }
 
 /// Drops responses from peers with a different token. The difference may be a typo, so it also prevents a
-/// bootstrap.
+/// bootstrap. A rolling update may change the token, so a pod of a StatefulSet keeps the peers of its witness's cluster.
 fn drop_foreign_peers(answers: &mut Vec<SeedResponse>, boot: &mut BootInputs) {
+    let witnessed = boot.memory.marker().map(|marker| marker.cluster.0);
     answers.retain(|answer| {
+        if boot.platform.desired_names.is_some() && witnessed == Some(answer.found.cluster) {
+            return true;
+        }
         let token = answer.presence.as_ref().and_then(|presence| presence.token.as_ref());
         let is_stranger = tokens_differ(token, boot.token.as_ref());
         if is_stranger {

@@ -285,9 +285,8 @@ impl BootMonitor {
             return None;
         };
         answers.retain(|peer| {
-            peer.presence
-                .iter()
-                .all(|presence| !tokens_differ(presence.token.as_ref(), token.as_ref()))
+            let peer_token = peer.presence.as_ref().and_then(|presence| presence.token.as_ref());
+            peer.found.cluster == cluster || !tokens_differ(peer_token, token.as_ref())
         });
         loss::add_listed_urls(&mut answers, cluster, &shared.members());
         let last = own.last?;
