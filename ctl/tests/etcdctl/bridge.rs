@@ -9,6 +9,8 @@ use quorate_tests::{
 use super::fixture::{QUORATECTL, missing};
 
 const WITHIN: Duration = Duration::from_secs(60);
+/// How long a call that must get no response is watched.
+const SILENCE: Duration = Duration::from_millis(300);
 const LEASE: i64 = 7;
 const TTL_S: i64 = 600;
 
@@ -53,6 +55,10 @@ async fn renews_leases_and_holds_writes(server: Server) {
 
     cluster.members[0].kill();
     bridge.wait_for_log(WITHIN, "the member is down").await;
+    let mut early = Client::new(&port.url()).keep_alive().await.unwrap();
+    early.send(pb::LeaseIdRequest { id: LEASE }).await;
+    assert!(early.next_within(SILENCE).await.is_none(), "the member may only be unreachable");
+    std::fs::write(directory.join("switching"), "").unwrap();
     let mut writer = go_client("during.log", "put during 1");
     go_client("lease.log", "lease keep-alive 7").wait_for_log(WITHIN, "TTL(600)").await;
     let client = Client::new(&port.url());
@@ -62,7 +68,7 @@ async fn renews_leases_and_holds_writes(server: Server) {
     }
     assert_eq!(renewals.expect().await.id, LEASE, "an unknown lease is not confirmed");
     let during = client.logged_in("root", "secret").await.unwrap();
-    let impatient = client.with_timeout(Duration::from_millis(300));
+    let impatient = client.with_timeout(SILENCE);
     assert!(impatient.logged_in("root", "wrong").await.is_err());
     writer.assert_running();
 

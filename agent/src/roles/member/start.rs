@@ -45,6 +45,9 @@ use transport::threads::ConnectionThreads;
 /// How long closed connections get to release their reference to the member.
 const RELEASE_WAIT_MAX: Duration = Duration::from_millis(500);
 
+/// Set by `quoratectl takeover --undo` for the member that exports the data. No client can reach it to renew a lease.
+const KEEP_LEASES: &str = "QUORATE_EXPORT_KEEPS_LEASES";
+
 /// etcd's exact log text, which other tools wait for.
 const READY: &str = "ready to serve client requests";
 
@@ -191,7 +194,9 @@ fn spawn_background_tasks(tasks: &mut JoinSet<()>, member: &Arc<Member>, config:
     };
     tasks.spawn_boxed(compaction::run_physical(member.clone(), steps));
     tasks.spawn_boxed(compaction::run_auto(member.clone(), config.auto_compaction));
-    tasks.spawn_boxed(lease_expiry::run(member.clone()));
+    if std::env::var_os(KEEP_LEASES).is_none() {
+        tasks.spawn_boxed(lease_expiry::run(member.clone()));
+    }
     tasks.spawn_boxed(lease_expiry::run_takeover(member.clone(), checkpoint_settings(config)));
     tasks.spawn_boxed(leader_log::run(member.clone()));
     tasks.spawn_boxed(latency_samples::run(member.clone()));

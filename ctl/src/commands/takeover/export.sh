@@ -5,7 +5,7 @@ cd /bitnami/etcd
 [ -e data/member/identity ] || exit 0
 rm -f takeover.db
 url=http://127.0.0.1:23790 polls_left=18000
-quorate --data-dir=data --quota-backend-bytes=-1 --log-level=warn \
+QUORATE_EXPORT_KEEPS_LEASES=1 quorate --data-dir=data --quota-backend-bytes=-1 --log-level=warn \
     --listen-client-urls=$url --advertise-client-urls=$url --listen-peer-urls=http://127.0.0.1:23800 &
 until wget -qO /dev/null $url/readyz 2>/dev/null; do
     kill -0 $! 2>/dev/null

@@ -25,8 +25,10 @@ snapshot() {
     cat
 }
 
-# Takes the output of `snapshot` on stdin.
+# receive_copy NEEDED_KIB: takes the output of `snapshot` on stdin. The only member's claim may be on the same disk.
 receive_copy() {
+    set -- "$1" $(df -Pk . | tail -n 1)
+    [ "$5" -ge "$1" ] || { echo "the node of pod 0 has $5 KiB free, and the trial needs $1 KiB; free some disk space" >&2; exit 1; }
     cat >copy.db.part
     mv copy.db.part copy.db
 }
@@ -36,6 +38,15 @@ bridge() {
     host=$1
     [ -e users.db ] || ctl auth status | grep -q 'Status: false' || ctl snapshot save users.db
     ctl takeover --bridge="$2" "$ETCD_NAME"
+}
+
+# In the bridge pod, which confirms lease renewals only between these two.
+begin_switch() {
+    : >switching
+}
+
+end_switch() {
+    rm -f switching
 }
 
 # Prints the size of the database and the free space, in KiB.

@@ -18,6 +18,9 @@ pub const IN_POD: &str = include_str!("in_pod.sh");
 /// Attempts at a request whose failure is taken as a fact about the member. One failure may be kubectl's timeout.
 pub const ATTEMPTS_MAX: usize = 3;
 
+/// A trial holds the data as Quorate's, as a snapshot and as etcd's. One more copy is left for the member.
+const TRIAL_COPIES: u64 = 4;
+const TRIAL_WAL_KIB: u64 = 256 << 10;
 const CHUNK_BYTES: usize = 1 << 16;
 
 /// A member other than pod 0.
@@ -31,8 +34,11 @@ pub struct Peer {
 impl Workload {
     /// Calls a function of `in_pod.sh`.
     pub async fn in_pod(&self, ordinal: u64, words: &[&str]) -> Result<String, Failure> {
-        let pod = self.pod_name(ordinal);
-        let outcome = self.kubectl.run(&exec(&pod, CONTAINER, words)).await;
+        self.in_named_pod(&self.pod_name(ordinal), words).await
+    }
+
+    pub async fn in_named_pod(&self, pod: &str, words: &[&str]) -> Result<String, Failure> {
+        let outcome = self.kubectl.run(&exec(pod, CONTAINER, words)).await;
         outcome.map_err(|error| {
             let is_password = error.to_string().contains("authentication failed");
             let hint = if is_password { "; put root's password into the pod's Secret" } else { "" };
@@ -75,11 +81,13 @@ impl Workload {
 
     /// Sends a snapshot of pod 0 to a container of another pod. It passes through kubectl, which no NetworkPolicy stops.
     pub async fn copy_snapshot(&self, pod: &str, container: &str) -> Result<(), Failure> {
-        let mut receive = exec(pod, container, &["receive_copy"]);
+        let database_bytes = self.status().await?["dbSize"].as_u64().unwrap_or(0);
+        let needed_kib = (TRIAL_COPIES * (database_bytes >> 10) + TRIAL_WAL_KIB).to_string();
+        let mut receive = exec(pod, container, &["receive_copy", &needed_kib]);
         receive.insert(1, "--stdin");
         let mut receiver = self.kubectl.spawn(&receive)?;
         let mut sender = self.kubectl.spawn(&exec(&self.pod_name(0), CONTAINER, &["snapshot"]))?;
-        let bar = backup::progress::bytes(self.status().await?["dbSize"].as_u64().unwrap_or(0));
+        let bar = backup::progress::bytes(database_bytes);
         let copy = async {
             let from = sender.stdout.as_mut().expect("it is piped");
             let to = receiver.stdin.as_mut().expect("it is piped");

@@ -55,7 +55,10 @@ async fn protect_clients(
         }
     }
     routing::use_bridge(workload).await?;
-    if will_pause { routing::wait_for_dns(workload).await } else { Ok(()) }
+    if will_pause {
+        routing::wait_for_dns(workload).await?;
+    }
+    routing::begin_switch(workload).await
 }
 
 async fn replace_pod(workload: &Workload, server: Server) -> Result<(), Failure> {

@@ -10,6 +10,7 @@ use super::workload::{Workload, describe, require};
 use crate::model::failure::Failure;
 use crate::output::complain;
 
+const LOG_LINES: &str = "--tail=20";
 /// The init container that receives the copy.
 const COPY: &str = "copy";
 /// `receive_copy` of `in_pod.sh` creates the file.
@@ -31,13 +32,23 @@ pub async fn run(workload: &Workload, image: &Image) -> Result<(), Failure> {
         require(status["state"]["running"].is_object(), describe(&pod))
     };
     workload.until(&format!("the pod {name}"), is_waiting).await?;
-    workload.copy_snapshot(&name, COPY).await?;
-    workload.until_serving(&name, Server::Etcd).await.map_err(|error| {
-        Failure::Other(format!(
-            "etcd does not start on a copy of the data: {error}\nQuorate still serves"
-        ))
-    })?;
-    helper_pod::delete_all(workload).await
+    let start = async {
+        workload.copy_snapshot(&name, COPY).await?;
+        workload.until_serving(&name, Server::Etcd).await
+    };
+    let Err(error) = start.await else { return helper_pod::delete_all(workload).await };
+    // The copy must not stay on the only member's node, so the log is shown here.
+    if let Ok(log) = workload
+        .kubectl
+        .run(&["logs", &name, "--all-containers", "--ignore-errors", LOG_LINES])
+        .await
+    {
+        complain(log.trim_end())?;
+    }
+    helper_pod::delete_all(workload).await?;
+    Err(Failure::Other(format!(
+        "cannot start etcd on a copy of the data: {error}\nQuorate still serves"
+    )))
 }
 
 fn spec(set: &Value, image: &Image, first_pod: &str) -> Value {

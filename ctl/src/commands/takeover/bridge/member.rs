@@ -3,7 +3,8 @@
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
-use std::time::Duration;
+use std::path::Path;
+use std::time::{Duration, Instant};
 
 use api::etcdserverpb::{
     LeaseKeepAliveRequest, LeaseKeepAliveResponse, LeaseLeasesRequest, LeaseTimeToLiveRequest,
@@ -22,6 +23,11 @@ use crate::output::complain;
 
 /// The bridge misses a lease that is granted or revoked less than this before the member stops.
 const POLL_EVERY: Duration = Duration::from_millis(250);
+/// If the list of leases is older than this when the member goes down, too many of them may have ended.
+const LIST_AGE_MAX: Duration = Duration::from_secs(10);
+/// Exists in the working directory while the takeover replaces the member. At other times, an unreachable member may be
+/// running and expiring leases.
+const SWITCHING_FILE: &str = "switching";
 /// Allows for one lost SYN.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Calls in flight.
@@ -45,6 +51,7 @@ pub struct Member {
     header: Cell<Option<ResponseHeader>>,
     /// The granted TTL of each lease.
     ttls_s: RefCell<BTreeMap<i64, i64>>,
+    listed_at: Cell<Instant>,
     /// Leases whose renewal the bridge has confirmed, and has not yet repeated on the member.
     confirmed: RefCell<BTreeSet<i64>>,
 }
@@ -61,6 +68,7 @@ impl Member {
             state: watch::Sender::new(State::Serving),
             header: Cell::default(),
             ttls_s: RefCell::default(),
+            listed_at: Cell::new(Instant::now()),
             confirmed: RefCell::default(),
         };
         member.poll(&session).await.map_err(|error| Failure::while_connecting(&error))?;
@@ -91,8 +99,11 @@ impl Member {
         self.header.get()
     }
 
-    /// Returns `None` for an unknown lease, which may have been granted after the last poll.
+    /// Returns `None` outside the switch, and for an unknown lease, which may have been granted after the last poll.
     pub fn confirm_renewal(&self, id: i64) -> Option<LeaseKeepAliveResponse> {
+        if !Path::new(SWITCHING_FILE).exists() {
+            return None;
+        }
         let ttl = *self.ttls_s.borrow().get(&id)?;
         self.confirmed.borrow_mut().insert(id);
         Some(LeaseKeepAliveResponse { header: self.header(), id, ttl })
@@ -131,13 +142,15 @@ impl Member {
     async fn poll(&self, session: &Session) -> Result<(), CallError> {
         let list = session.ask(&LeaseLeasesRequest {}).await?.message;
         self.header.set(list.header);
+        let mut unknown = BTreeSet::from_iter(list.leases.iter().map(|lease| lease.id));
+        self.ttls_s.borrow_mut().retain(|id, _| unknown.remove(id));
+        self.listed_at.set(Instant::now());
         self.enter(State::Serving);
+
         let confirmed = self.confirmed.borrow().clone();
         let confirmed = stream::iter(confirmed).map(Ok);
         confirmed.try_for_each_concurrent(CALLS_MAX, |id| self.renew(session, id)).await?;
 
-        let mut unknown = BTreeSet::from_iter(list.leases.iter().map(|lease| lease.id));
-        self.ttls_s.borrow_mut().retain(|id, _| unknown.remove(id));
         let unknown = stream::iter(unknown).map(Ok);
         unknown.try_for_each_concurrent(CALLS_MAX, |id| self.read_ttl(session, id)).await
     }
@@ -151,7 +164,7 @@ impl Member {
 
     async fn read_ttl(&self, session: &Session, id: i64) -> Result<(), CallError> {
         let lease = session.ask(&LeaseTimeToLiveRequest { id, keys: false }).await?.message;
-        if lease.granted_ttl > 0 {
+        if lease.granted_ttl > 0 && lease.ttl >= 0 {
             self.ttls_s.borrow_mut().insert(id, lease.granted_ttl);
         }
         Ok(())
@@ -161,10 +174,13 @@ impl Member {
         if self.state() == state {
             return;
         }
+        if self.listed_at.get().elapsed() > LIST_AGE_MAX {
+            self.ttls_s.borrow_mut().clear();
+        }
         self.state.send_replace(state);
         let _ = complain(match state {
             State::Serving => "the member serves; forwarding connections",
-            State::Down => "the member is down; confirming lease renewals and holding other calls",
+            State::Down => "the member is down; holding calls",
         });
     }
 }
