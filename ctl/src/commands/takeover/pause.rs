@@ -12,6 +12,8 @@ const RESTART_S: u64 = 6;
 const EXPORT_START_S: u64 = 4;
 /// Converting a gigabyte takes about 30 s under Bitnami's default CPU limit.
 const CPU_MS_PER_GB: u64 = 11_250;
+/// The way back reads the data for the export, for etcd's restore and for etcd's start.
+const UNDO_PASSES: u64 = 3;
 const BITNAMI_MILLICORES: u64 = 375;
 /// A conversion gains little from more than one core.
 const MILLICORES_MAX: u64 = 1000;
@@ -30,7 +32,8 @@ pub fn estimate_s(
         }
         (Server::Quorate, limit) => (RESTART_S, limit.unwrap_or(MILLICORES_MAX)),
     };
-    let cpu_ms = database_bytes / 1_000_000 * CPU_MS_PER_GB / 1000;
+    let passes = if target == Server::Etcd { UNDO_PASSES } else { 1 };
+    let cpu_ms = database_bytes / 1_000_000 * passes * CPU_MS_PER_GB / 1000;
     Ok(start_s + cpu_ms.div_ceil(millicores.clamp(1, MILLICORES_MAX)))
 }
 
@@ -68,7 +71,7 @@ mod tests {
             (Server::Quorate, Some("150m"), "", 81),
             (Server::Quorate, Some("4"), "", 18),
             (Server::Quorate, None, "", 18),
-            (Server::Etcd, None, "", 40),
+            (Server::Etcd, None, "", 100),
         ] {
             let spec =
                 json!({"containers": [{"name": "etcd", "resources": {"limits": {"cpu": limit}}}]});
