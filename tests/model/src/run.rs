@@ -14,7 +14,7 @@ use crate::journal::{End, Entry};
 use crate::server::lock;
 use crate::simulation::{Pause, SimulatedHook, Simulation};
 use crate::state::{State, app_of, dashed};
-use crate::uniter::{Call, Kind, complete, restart_agent};
+use crate::uniter::{Call, Kind, begin, complete, restart_agent};
 
 /// The Juju agent's own PATH.
 pub(crate) const SYSTEM_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
@@ -129,6 +129,7 @@ impl Runner {
         state.counters.context += 1;
         let id = format!("{unit}-{}-{}", call.hook, state.counters.context);
         let seen = seen_version(&state, call);
+        begin(&mut state, unit);
         let root = state.machine_of(unit).map(|machine| machine.root.clone()).unwrap_or_default();
         let charm = Self::charm_dir(&root, unit);
         if (!charm.exists() || call.kind == Kind::Upgrade)

@@ -116,6 +116,8 @@ pub(crate) struct Unit {
     pub update_status_at: Duration,
     /// The configuration hash at the last config-changed.
     pub config_seen: Option<String>,
+    /// The configuration hash when the last hook started. A change during config-changed runs that hook again.
+    pub config_at_start: Option<String>,
     /// config-changed is run once more for the same change.
     pub config_again: bool,
     pub charm_revision: u32,

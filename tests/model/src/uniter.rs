@@ -275,9 +275,16 @@ fn leaving(state: &State, id: u32, scope: &Scope) -> Vec<(&'static str, Kind)> {
     scope.members.keys().map(|unit| ("departed", Kind::Departed(id, unit.clone()))).collect()
 }
 
+/// Records that a hook starts.
+pub(crate) fn begin(state: &mut State, name: &str) {
+    let hash = state.config_hash(name);
+    if let Some(unit) = state.units.get_mut(name) {
+        unit.config_at_start = Some(hash);
+    }
+}
+
 /// Records that a hook has run. `seen` is the version of the hook's databag when the hook started.
 pub(crate) fn complete(state: &mut State, name: &str, call: &Call, seen: u64) {
-    let hash = state.config_hash(name);
     let settings = state.apps.get(app_of(name)).map_or(0, |app| app.leader_settings_version);
     let latest = match &call.kind {
         Kind::SecretChanged(id) => state.secrets.get(id).map_or(0, |secret| secret.latest()),
@@ -303,7 +310,7 @@ pub(crate) fn complete(state: &mut State, name: &str, call: &Call, seen: u64) {
         Kind::Start => (unit.is_started, unit.must_start) = (true, false),
         Kind::ConfigChanged => {
             let is_over = !std::mem::take(&mut unit.config_again);
-            unit.config_seen = is_over.then_some(hash);
+            unit.config_seen = if is_over { unit.config_at_start.take() } else { None };
         }
         Kind::Upgrade => (unit.config_seen, unit.must_start) = (None, true),
         Kind::Stop => unit.is_stopped = true,

@@ -189,6 +189,7 @@ impl Model {
             must_update_status: false,
             update_status_at: lock(&self.state).clock.next_update_status(),
             config_seen: None,
+            config_at_start: None,
             config_again: false,
             charm_revision: 0,
             is_leader_seen: None,
