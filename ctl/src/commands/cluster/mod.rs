@@ -132,7 +132,7 @@ pub enum Cluster {
 /// The flag of the subcommands that may start to write to a backup store.
 #[derive(Args, Debug)]
 pub struct StoreFlag {
-    /// Write to the backup store although it holds the backups of another cluster, which is gone for good
+    /// Write to the backup store although it holds the backups of another cluster, which no longer exists
     #[arg(long)]
     take_over_store: bool,
 }

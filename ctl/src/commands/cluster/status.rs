@@ -123,7 +123,7 @@ impl Overview {
             self.check_view(view);
         } else if survey.ours().next().is_some() {
             let problem = "no member that ssh reaches has a quorum; start the members with quoratectl cluster up. \
-                           If the quorum is lost for good, run quoratectl cluster recover";
+                           If the quorum is lost permanently, run quoratectl cluster recover";
             self.add(problem.to_owned());
         }
     }

@@ -43,7 +43,7 @@ pub fn accept(deployment: &mut Deployment) {
 pub fn read_only_notice(deployment: &Deployment) -> String {
     format!(
         "{} holds another cluster's backups and is only read, so this cluster's backups stay on its hosts. If that \
-         cluster is gone for good, run quoratectl cluster up --take-over-store",
+         cluster no longer exists, run quoratectl cluster up --take-over-store",
         deployment.file.backup.to
     )
 }

@@ -138,7 +138,7 @@ async fn apply(
     if store_owner::is_foreign(deployment, survey, &found) {
         return Err(failure(format!(
             "{store} holds another cluster's backups; choose an empty store in {NAME}, or pass --take-over-store if \
-             that cluster is gone for good"
+             that cluster no longer exists"
         )));
     }
     if let Some(view) = survey.view() {

@@ -88,7 +88,7 @@ pub async fn for_quorum(remotes: &[Remote]) -> Result<(Remote, Status), Failure>
         if !deadline.pause(&missing).await {
             return Err(failure(format!(
                 "{missing}\nIf members are still loading their data, run this command again. If the quorum is lost \
-                 for good, run quoratectl cluster recover"
+                 permanently, run quoratectl cluster recover"
             )));
         }
     }

@@ -161,7 +161,7 @@ impl Visit<'_> {
         self.cluster.servers.iter().any(|it| it.role != Role::Retired && it.advises(advice))
     }
 
-    /// Removes the members whose servers were switched off for good, because they keep others from leaving.
+    /// Removes the members whose servers were switched off permanently, because they keep others from leaving.
     fn remove_retired(&self) {
         let Some(leader) = health::serving_leader(self.cluster) else { return };
         let present = self.cluster.servers.iter().filter(|server| server.role != Role::Retired);

@@ -109,7 +109,7 @@ impl Remote {
         Ok(())
     }
 
-    /// Switches the member off for good, and deletes its keys. A failed or full data disk does not prevent that.
+    /// Disables the member permanently, and deletes its keys. A failed or full data disk does not prevent that.
     pub async fn retire(&self) -> Result<(), Failure> {
         self.switch_off().await?;
         self.run_all(&[
