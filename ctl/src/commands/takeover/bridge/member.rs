@@ -1,7 +1,7 @@
 //! What the bridge knows about the only member: whether it runs, and which leases it has.
 
 use std::cell::{Cell, RefCell};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -16,6 +16,7 @@ use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
+use super::leases::Leases;
 use crate::cluster::session::Session;
 use crate::cluster::target::Target;
 use crate::model::failure::Failure;
@@ -23,8 +24,6 @@ use crate::output::complain;
 
 /// The bridge misses a lease that is granted or revoked less than this before the member stops.
 const POLL_EVERY: Duration = Duration::from_millis(250);
-/// If the list of leases is older than this when the member goes down, too many of them may have ended.
-const LIST_AGE_MAX: Duration = Duration::from_secs(10);
 /// Exists in the working directory while the takeover replaces the member. At other times, an unreachable member may be
 /// running and expiring leases.
 const SWITCHING_FILE: &str = "switching";
@@ -49,9 +48,7 @@ pub struct Member {
     state: watch::Sender<State>,
     /// From the member's last response.
     header: Cell<Option<ResponseHeader>>,
-    /// The granted TTL of each lease.
-    ttls_s: RefCell<BTreeMap<i64, i64>>,
-    listed_at: Cell<Instant>,
+    leases: RefCell<Leases>,
     /// Leases whose renewal the bridge has confirmed, and has not yet repeated on the member.
     confirmed: RefCell<BTreeSet<i64>>,
 }
@@ -67,8 +64,7 @@ impl Member {
             address,
             state: watch::Sender::new(State::Serving),
             header: Cell::default(),
-            ttls_s: RefCell::default(),
-            listed_at: Cell::new(Instant::now()),
+            leases: RefCell::new(Leases::new(Instant::now())),
             confirmed: RefCell::default(),
         };
         member.poll(&session).await.map_err(|error| Failure::while_connecting(&error))?;
@@ -104,7 +100,7 @@ impl Member {
         if !Path::new(SWITCHING_FILE).exists() {
             return None;
         }
-        let ttl = *self.ttls_s.borrow().get(&id)?;
+        let ttl = self.leases.borrow().granted_ttl_s(id)?;
         self.confirmed.borrow_mut().insert(id);
         Some(LeaseKeepAliveResponse { header: self.header(), id, ttl })
     }
@@ -142,17 +138,16 @@ impl Member {
     async fn poll(&self, session: &Session) -> Result<(), CallError> {
         let list = session.ask(&LeaseLeasesRequest {}).await?.message;
         self.header.set(list.header);
-        let mut unknown = BTreeSet::from_iter(list.leases.iter().map(|lease| lease.id));
-        self.ttls_s.borrow_mut().retain(|id, _| unknown.remove(id));
-        self.listed_at.set(Instant::now());
+        let listed = BTreeSet::from_iter(list.leases.iter().map(|lease| lease.id));
+        let unread = self.leases.borrow_mut().update_list(listed, Instant::now());
         self.enter(State::Serving);
 
         let confirmed = self.confirmed.borrow().clone();
         let confirmed = stream::iter(confirmed).map(Ok);
         confirmed.try_for_each_concurrent(CALLS_MAX, |id| self.renew(session, id)).await?;
 
-        let unknown = stream::iter(unknown).map(Ok);
-        unknown.try_for_each_concurrent(CALLS_MAX, |id| self.read_ttl(session, id)).await
+        let unread = stream::iter(unread).map(Ok);
+        unread.try_for_each_concurrent(CALLS_MAX, |id| self.read_ttl(session, id)).await
     }
 
     async fn renew(&self, session: &Session, id: i64) -> Result<(), CallError> {
@@ -163,9 +158,11 @@ impl Member {
     }
 
     async fn read_ttl(&self, session: &Session, id: i64) -> Result<(), CallError> {
+        let asked_at = Instant::now();
         let lease = session.ask(&LeaseTimeToLiveRequest { id, keys: false }).await?.message;
-        if lease.granted_ttl > 0 && lease.ttl >= 0 {
-            self.ttls_s.borrow_mut().insert(id, lease.granted_ttl);
+        // A late response of a draining member must not bring back a lease that was forgotten at its stop.
+        if self.state() == State::Serving {
+            self.leases.borrow_mut().update_ttl(&lease, asked_at);
         }
         Ok(())
     }
@@ -174,8 +171,9 @@ impl Member {
         if self.state() == state {
             return;
         }
-        if self.listed_at.get().elapsed() > LIST_AGE_MAX {
-            self.ttls_s.borrow_mut().clear();
+        match state {
+            State::Serving => self.leases.borrow_mut().member_started(Instant::now()),
+            State::Down => self.leases.borrow_mut().member_stopped(Instant::now()),
         }
         self.state.send_replace(state);
         let _ = complain(match state {

@@ -4,11 +4,13 @@
 //! down, the bridge accepts gRPC itself: it confirms lease renewals and holds all other calls. No lease expires while
 //! the only member is down, and the bridge repeats the confirmed renewals on the next member.
 //!
-//! - [`member`]: whether the member runs, and its leases
+//! - [`member`]: whether the member runs
+//! - [`leases`]: the leases whose renewals are confirmed
 //! - [`paused`]: a connection while the member is down
 //! - [`credentials`]: the member's certificate and its users' password hashes
 
 mod credentials;
+mod leases;
 mod member;
 mod paused;
 
