@@ -10,11 +10,11 @@ from lab import CHECKOUT, HERE, WAIT_S, Namespace, Recipes, blocks, eventually, 
 OLD, NEW = shlex.quote(str(HERE / "old-chart")), "deploy/helm/quorate"
 MATRIX = [f"{chart}-{members}-{access}" for chart in (8, 12) for members in (1, 3) for access in ("plain", "tls")]
 PARENTS = {"milvus": "8-3-plain-milvus", "apisix": "12-3-plain-apisix", "mayastor": "12-3-plain-mayastor"}
-FAULTS = ["12-3-tls-kill", "12-1-tls-mistakes-grow-twice", "8-3-plain-turn7", "8-3-plain-slow", "12-1-plain-sync-unaided", "12-3-plain-sync-unaided",
+FAULTS = ["12-3-tls-kill", "12-1-tls-mistakes-grow-twice", "8-3-plain-turn5-turn7", "8-3-plain-slow", "12-1-plain-sync-unaided", "12-3-plain-sync-unaided",
           "12-1-plain-large", "12-1-plain-obstacles"]
 GUIDE = ["12-3-plain-guide", "8-1-plain-sync-guide"]
 PAUSE_MAX_S, STEPS, PASSWORD, LARGE_MB = int(os.environ.get("PAUSE_MAX_S", 15)), 8, "a: s3cret", 500
-KEPT = "-f x-etcd-takeover.yaml"
+KEPT, SWITCH_STEP = "-f x-etcd-takeover.yaml", 6
 
 
 class Case(Namespace):
@@ -111,7 +111,7 @@ class Case(Namespace):
         for line in process.stderr:
             print(time.strftime("%T"), self.name, line, end="", file=sys.stderr)
             assert PASSWORD not in line
-            if line.startswith(f"[{kill_at}/"):
+            if ("clients pause now" if kill_at == SWITCH_STEP else f"[{kill_at}/") in line:
                 time.sleep(random.uniform(0, 1 if kill_at in (1, 2, STEPS) else 3))
                 process.kill()
         assert process.wait() in (0, kill_at and -signal.SIGKILL), "the takeover failed"
@@ -143,6 +143,9 @@ class Case(Namespace):
     def next_day(self):
         """The guide's upgrade, and an eviction."""
         assert self.sh("kubectl get pod x-etcd-0 -o jsonpath={.spec.containers[0].resources.limits.cpu}") == ""
+        # Saves the wait that the guide asks for: like a day-old client, a new one is connected to every member.
+        if self.members > 1:
+            self.holders.start()
         # The annotation stands for a new release: it replaces every pod. A sync cannot even keep the token.
         prefix = "etcd." if self.parent else ""
         changes = f" --set {prefix}podAnnotations.release=next,{prefix}initialClusterToken=changed"
@@ -178,6 +181,7 @@ class Case(Namespace):
         self.sh(undo + f"helm upgrade x {OLD} -f values.json --set extraEnvVars[0].name=ETCD_SNAPSHOT_COUNT,extraEnvVars[0].value=many", refusal="Quorate still serves")
         self.sh("kubectl exec x-etcd-0 -- mkdir /bitnami/etcd/takeover.db", undo + self.rollback, refusal="Quorate serves again")
         self.client.call("kv/range", key="AA==")
+        self.upgrade += " --set initialClusterToken=another"
         self.takeover(undo=False)
 
     def wrong_upgrades(self):

@@ -6,5 +6,7 @@ cd /bitnami/etcd
 [ -e data ] || { echo "this pod has no data; run quoratectl takeover again" >&2; exit 1; }
 # A full disk may be what stopped etcd.
 rm -rf takeover.db data.restored
+# Like an import, this data must accept the token of the next takeover. etcd's template does not keep the present one.
+rm -f data/member/owner
 export ETCD_ENABLE_V2="${ETCD_ENABLE_V2:-false}"
 exec quorate

@@ -4,8 +4,9 @@
 //! the DNS name of pod 0 beforehand, and reaches each pod 0 through a Service of its own.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
+use chrono::DateTime;
 use serde_json::{Value, json};
 
 use super::helper_pod;
@@ -20,6 +21,8 @@ const BRIDGE_LABEL: &str = "quorate/bridge";
 
 /// Kubernetes' DNS records have a TTL of 30 s, and a change takes a moment to reach the DNS server.
 const DNS_CACHE_TIME: Duration = Duration::from_secs(35);
+/// By this age of a pod, DNS caches have its address, and gRPC's backoff has let its clients connect again.
+const RECONNECT_TIME: Duration = Duration::from_secs(60);
 /// The bridge's first start may precede the routes of its Service.
 const RESTARTS_MAX: u64 = 1;
 
@@ -86,6 +89,25 @@ pub async fn wait_for_dns(workload: &Workload) -> Result<(), Failure> {
     tokio::time::sleep(DNS_CACHE_TIME).await;
     // A replaced run stops here.
     workload.stateful_set().await.map(drop)
+}
+
+/// A client of the pods' DNS names must be connected to pod 0 before the other members leave. An upgrade replaces that
+/// pod last.
+pub async fn wait_until_clients_know_first_pod(workload: &Workload) -> Result<(), Failure> {
+    let first = workload.pod(0).await?;
+    if first.is_null() || workload.replicas().await? == 1 {
+        return Ok(());
+    }
+    let name = workload.pod_name(0);
+    let created = DateTime::parse_from_rfc3339(text(&first["metadata"]["creationTimestamp"]))
+        .map_err(|error| Failure::Other(format!("cannot read the age of {name}: {error}")))?;
+    // This machine's clock may be behind.
+    let age = SystemTime::from(created).elapsed().unwrap_or(Duration::ZERO);
+    if let Some(remaining) = RECONNECT_TIME.checked_sub(age) {
+        complain(&format!("      waiting {remaining:.0?} for clients to find the new pod {name}"))?;
+        tokio::time::sleep(remaining).await;
+    }
+    Ok(())
 }
 
 fn bridge_name(workload: &Workload) -> String {

@@ -32,7 +32,8 @@ pub async fn run(flags: &Takeover, workload: &Workload, record: &Record) -> Resu
             {
                 write_values(flags, &set)?;
             }
-            confirm_pause(flags, record.target, &set, &path)
+            confirm_pause(flags, record.target, &set, &path)?;
+            routing::wait_until_clients_know_first_pod(workload).await
         }
         Step::Hold => hold(workload, record).await,
         Step::Apply => {
@@ -91,8 +92,8 @@ fn confirm_pause(
     let leases = snapshot.leases().map_err(unreadable)?;
     match leases.iter().map(|(_, ttl_s)| ttl_s.unsigned_abs()).min() {
         Some(ttl_s) if ttl_s < pause_s => flags.confirm(&format!(
-            "the pause is longer than the shortest lease, {ttl_s} s. Renewals over gRPC still succeed, but a \
-             client that uses HTTP, or must write within that time, may give up its lease"
+            "the pause is longer than the shortest lease, {ttl_s} s. Leases of 10 s or more are still renewed \
+             over gRPC, but a client that uses HTTP, or must write within that time, may give up its lease"
         )),
         _ => Ok(()),
     }

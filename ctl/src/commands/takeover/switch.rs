@@ -34,8 +34,11 @@ async fn protect_clients(
     record: &Record,
 ) -> Result<(), Failure> {
     let first = workload.pod(0).await?;
-    let is_converted =
-        template::server(&first["spec"]) == record.target && !template::is_fallback(&first["spec"]);
+    // A takeover that has turned back replaces pod 0 too, although that pod already runs the wanted server.
+    let has_conversion_begun = !template::is_gated(pod_spec(&workload.stateful_set().await?));
+    let is_converted = has_conversion_begun
+        && template::server(&first["spec"]) == record.target
+        && !template::is_fallback(&first["spec"]);
     let will_pause = !is_converted && workload.may_serve(&first).await;
     if !routing::has_ready_bridge(workload).await? {
         if !will_pause {
