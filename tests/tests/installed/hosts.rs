@@ -152,7 +152,11 @@ async fn bucket() {
     let encrypt = r#"sed -i "s/flags: .*/flags: [--encrypt-to=$(age-keygen -y key.txt)]/" cluster.yaml; quoratectl cluster up"#;
     lab.await_backup(encrypt, &format!("{store};"), "s3://backups/prod").await;
 
+    // With a copy of the directory, a drill that cannot reach the live host looks like a disaster.
     lab.run("ip link set host1 down; mkdir new; mv cluster.yaml tls new");
+    lab.run(
+        "cd new; set_hosts 2; refuses 'is only read' cluster restore --identity-file ../key.txt",
+    );
     let arguments = "10.0.0.2 --backup-to s3://backups/prod --yes";
     lab.refuses(&format!("{store}; quoratectl cluster up {arguments}"), "has backups already");
     lab.run(r#"sed -i "s/flags: .*/flags: [--encrypt-to=$(age-keygen -y key.txt)]/" cluster.yaml"#);

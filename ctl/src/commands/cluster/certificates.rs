@@ -8,6 +8,7 @@ use tls::make::{Pair, inspect, matches};
 use super::console::{all_succeeded, say};
 use super::deadline::Deadline;
 use super::deployment::Deployment;
+use super::file::Host;
 use super::remote::Remote;
 use super::remote::services::Activity;
 use super::state::Rotation;
@@ -107,6 +108,28 @@ pub fn record_held(deployment: &Deployment, survey: &Survey) -> Result<(), Failu
         }
     }
     Ok(())
+}
+
+/// Adds the hosts' certificates to the state, which the other copies of the directory get.
+pub fn note_held(deployment: &mut Deployment, survey: &Survey) {
+    for report in survey.ours().filter(|report| report.is_wanted) {
+        let certs = Purpose::ALL.map(|purpose| held(report, purpose).to_owned());
+        deployment.state.host_certificates.insert(report.host().member.address.clone(), certs);
+    }
+}
+
+/// Revokes a host's certificates, also those that another copy of the directory has issued.
+pub fn revoke(deployment: &mut Deployment, host: &Host) -> Result<(), Failure> {
+    let pki = deployment.pki()?;
+    if let Some(certs) = deployment.state.host_certificates.remove(&host.member.address) {
+        for (purpose, cert) in Purpose::ALL.into_iter().zip(certs) {
+            let slot = pki.slot(&host.member, purpose)?;
+            if slot.ca.has_issued(&cert) {
+                slot.ca.ledger().record(&slot.name, &cert)?;
+            }
+        }
+    }
+    pki.revoke(&host.member.name).map(drop)
 }
 
 /// Takes over the certificates that another copy of the directory has renewed, and those of a lost directory.

@@ -200,8 +200,8 @@ pub fn check_revocations(deployment: &Deployment, report: &Report) -> Result<(),
         && lacks_revocation(&deployment.pki()?.revocations()?, &report.facts.files.revocations)
     {
         return Err(report.remote.failure(
-            "it knows of a revocation that this directory tls lacks; use the newest copy of tls, or delete \
-             /etc/quorate/tls/revoked there to undo the revocation",
+            "it knows of a revocation that this directory tls lacks; use the newest copy of tls and repeat your own \
+             revocations there, or delete /etc/quorate/tls/revoked on the host to undo its revocation",
         ));
     }
     Ok(())

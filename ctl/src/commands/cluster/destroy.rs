@@ -40,7 +40,9 @@ pub async fn run(
     }
     let has_data = |report: &Report| report.has_member() || report.facts.disks.has_local_backups;
     let mut source = None;
-    if wants_backup && !deployment.state.is_destroying && survey.ours().any(has_data) {
+    // A cluster that serves after an interrupted run may have writes that the first backup lacks.
+    let has_last_backup = deployment.state.is_destroying && survey.view().is_none();
+    if wants_backup && !has_last_backup && survey.ours().any(has_data) {
         checks::check_cluster(deployment, survey)?;
         source = Some(backup_source(survey)?);
     }

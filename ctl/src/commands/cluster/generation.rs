@@ -136,6 +136,7 @@ async fn publish(
     survey: &Survey,
     applied: Applied,
 ) -> Result<(), Failure> {
+    certificates::note_held(deployment, survey);
     deployment.save()?;
     let mut record = Record { state: deployment.state.clone(), applied };
     record.state.applied = Some(record.applied.checksum());

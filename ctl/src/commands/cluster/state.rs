@@ -1,6 +1,7 @@
 //! `tls/cluster-state.json`: what a survey cannot tell. The hosts' records have copies; this one serves when they are
 //! empty or dead.
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
@@ -29,6 +30,9 @@ pub struct State {
     pub cluster_id: Option<String>,
     /// The hosts that may hold certificates. A host is recorded before it gets any, and forgotten after their revocation.
     pub hosts: Vec<Host>,
+    /// Each host's server, peer and backup certificate, by address. Any copy of the directory can then revoke those of
+    /// a dead host.
+    pub host_certificates: BTreeMap<String, [String; 3]>,
     /// Hosts that a recovery or restore has left behind without reaching them. If they return, they may form a quorum of
     /// the old cluster, and serve until they reach a member of the new one.
     pub abandoned: Vec<Host>,

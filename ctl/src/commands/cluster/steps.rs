@@ -98,7 +98,7 @@ impl<'a> Executor<'a> {
     }
 
     fn forget(&mut self, host: &Host) -> Result<(), Failure> {
-        self.deployment.pki()?.revoke(&host.member.name)?;
+        certificates::revoke(self.deployment, host)?;
         self.deployment.state.hosts.retain(|known| !known.member.has_address_of(&host.member));
         self.deployment.save()
     }

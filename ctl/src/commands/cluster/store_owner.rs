@@ -6,7 +6,7 @@
 use super::deployment::Deployment;
 use super::remote::backups::Backup;
 use super::settings::parse_variables;
-use super::survey::Survey;
+use super::survey::{Report, Survey};
 use crate::commands::tls::host_files::LOCAL_STORE;
 
 /// Whether the store belongs to another cluster, given the backups that the preflight has found in it.
@@ -29,6 +29,18 @@ pub fn is_foreign(deployment: &Deployment, survey: &Survey, found: &[Backup]) ->
     let is_own = state.cluster_id.as_ref() == Some(&writer)
         || survey.view().is_some_and(|view| view.continues(&writer));
     !is_own
+}
+
+/// Whether a restore may be a drill in a copy of the directory: all its hosts are new, and an earlier host that ssh
+/// cannot reach may still write to the store.
+pub fn may_have_another_writer(deployment: &Deployment, survey: &Survey) -> bool {
+    if deployment.backups().to == LOCAL_STORE || deployment.options.takes_over_store {
+        return false;
+    }
+    if survey.wanted().any(Report::has_member) {
+        return false;
+    }
+    survey.departing(deployment).iter().any(|departing| !departing.is_reachable)
 }
 
 /// Remembers the store as this cluster's, unless it is only read. The cluster's ID does not survive a restore.

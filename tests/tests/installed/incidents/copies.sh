@@ -106,3 +106,23 @@ step_lost_directory_gets_new_cas() {
     as_root member list | diff members -
     prints 'Nothing to change' cluster up
 }
+
+step_dead_host_loses_the_certificates_that_another_copy_has_issued() {
+    copy_directory renewing
+    on 3 cat /etc/quorate/tls/backup.pem >known.pem
+    (cd renewing && quoratectl tls renew --all && cluster up)
+    on 3 cat /etc/quorate/tls/backup.pem >dead.pem
+    refuses differ cmp known.pem dead.pem
+    on 3 cat /etc/quorate/tls/backup.key >dead.key
+    unplug 3
+    eventually as_app tls 1 put app/dead x
+    set_hosts 1 2
+    cluster up --yes
+    rejects_key 1 dead
+}
+
+step_repeated_destroy_backs_up_a_cluster_that_still_serves() {
+    sed -i 's/"is_destroying": false/"is_destroying": true/' tls/cluster-state.json
+    grep '"is_destroying": true' tls/cluster-state.json
+    prints 'Saving a last backup' cluster destroy --yes
+}

@@ -6,6 +6,10 @@ step_set_up() {
     add_application
 }
 
+step_destroy_refuses_while_an_unlisted_member_serves() {
+    with_key hosts '[10.0.0.1, 10.0.0.2]' changes_nothing refuses '10.0.0.3 serves with the keys' cluster destroy --yes
+}
+
 # Host 2 has the last backup before the time, and host 1 has the newest of all.
 step_restore_compares_the_backups_of_all_hosts() {
     local host time revision
@@ -32,6 +36,16 @@ step_lost_hosts_are_replaced() {
     fill_disk 1
     changes_nothing refuses 'disk is full' cluster recover --yes
     free_disk 1
+    # ssh cannot reach host 2, but its client port accepts connections.
+    plug_in 2
+    on 2 systemd-run --unit=other /usr/sbin/sshd -D -p 2379
+    eventually on 2 ': </dev/tcp/10.0.0.2/2379'
+    cp .ssh/config ssh-config
+    printf '%s\n' 'Host 10.0.0.2' 'ProxyCommand false' >>.ssh/config
+    refuses '10.0.0.2 still accepts connections' cluster recover --yes
+    mv ssh-config .ssh/config
+    on 2 systemctl stop other
+    unplug 2
     prints 'could still be a quorum' cluster recover --yes
     set_hosts 1 4
     prints 'the old cluster rejects' cluster up --yes

@@ -148,7 +148,8 @@ fn check_not_a_drill(survey: &Survey) -> Result<(), Failure> {
 async fn prepare(deployment: &mut Deployment, survey: &Survey) -> Result<Vec<String>, Failure> {
     let found = preflight::run(deployment, survey, &Vec::from_iter(survey.wanted())).await?;
     let mut risks = preflight::downgrades(deployment, survey).await?;
-    if store_owner::is_foreign(deployment, survey, &found) {
+    let may_be_live = !found.is_empty() && store_owner::may_have_another_writer(deployment, survey);
+    if may_be_live || store_owner::is_foreign(deployment, survey, &found) {
         deployment.state.read_only_store = Some(deployment.file.backup.to.clone());
         risks.push(store_owner::read_only_notice(deployment));
     }
