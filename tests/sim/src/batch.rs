@@ -16,7 +16,8 @@ use crate::report::Report;
 use crate::rules;
 
 /// A run that takes longer in real time is deadlocked. One that spins ends itself sooner.
-const RUN_TIME_MAX: Duration = Duration::from_secs(300);
+/// An unoptimised run takes up to two minutes of CPU time, and shares its core with other tests.
+const RUN_TIME_MAX: Duration = Duration::from_secs(if cfg!(debug_assertions) { 900 } else { 300 });
 
 const PROGRESS_EVERY: Duration = Duration::from_secs(30);
 

@@ -6,7 +6,7 @@ use std::process::{Command, ExitCode};
 
 use quorate_tests::Suite;
 
-/// An unoptimised build takes 10 to 35 seconds for each.
+/// An unoptimised build takes 10 to 120 seconds for each.
 const SEEDS: Range<u64> = 1..13;
 
 fn main() -> ExitCode {
