@@ -31,16 +31,25 @@ pub fn under_writes(version: Version, earlier: &Path) {
     let relation = juju.published("db", "db")["etcd/0"].clone();
     let writes = SteadyWrites::following(move || relation.clone());
     let guide = PrintedCommands::of("docs/guide/upgrade.md").under("With Juju");
-    // Release 0.2 has no action pre-refresh-check.
-    juju.run(&guide[guide.find("touch ").unwrap()..]);
+    let (check, refresh) = guide.split_at(guide.find("touch ").unwrap());
+    if let Err(error) = juju.try_run(check) {
+        assert!(error.contains("not defined"), "only charms before 0.3 lack the action: {error}");
+    }
+    juju.run(refresh);
     juju.settle("all members run the new release", || refreshed_members(&juju) == 3);
     juju.cloud.hasten_update_status();
     juju.becomes_healthy();
     let written = writes.end();
 
     let after = behaviour(&juju);
+    // Release 0.1 reports no quota, and gives proxies the peer URLs, which reject them under TLS.
+    let is_from_0_1 = before["etcd/0 quota_bytes"] == "null";
     for key in before.keys().chain(after.keys()) {
-        assert_eq!(before.get(key), after.get(key), "{key} has changed");
+        if is_from_0_1 && key.ends_with(" proxy cluster") {
+            assert_eq!(before[key].replace(":2380", ":2379"), after[key], "{key}");
+        } else if !(is_from_0_1 && key.ends_with(" quota_bytes")) {
+            assert_eq!(before.get(key), after.get(key), "{key} has changed");
+        }
     }
     assert_eq!(client.get("before"), "the refresh");
     rejects_strangers();
