@@ -32,7 +32,7 @@ pub(crate) fn run(mut build_server: Command) -> Result<ExitCode> {
         fs::remove_dir_all(&raw).with_context(|| format!("cannot remove {}", raw.display()))?;
     }
 
-    let mut train = cargo(["run", "--profile", "dist", "--locked", "--package", "quorate-benches"]);
+    let mut train = cargo(["run", "--release", "--locked", "--package", "quorate-benches"]);
     train.args(["--bin", "compare", "--", "--ours"]).arg(server).args(TRAINING.split(' '));
     must(train.env("LLVM_PROFILE_FILE", raw.join("%p.profraw")))?;
     must(Command::new(merger).args(["merge", "-o"]).arg(profile()).arg(raw))?;
