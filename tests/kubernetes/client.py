@@ -1,7 +1,7 @@
 """A client of the JSON gateway that keeps writing, and then checks what was acknowledged."""
 import base64, http.client, json, threading, time
 
-PUT_EVERY_S, PUT_TIMEOUT_S, CALL_TIMEOUT_S = 0.1, 1, 20
+PUT_EVERY_S, PUT_TIMEOUT_S, CALL_TIMEOUT_S = 0.25, 1, 20
 # The time between two acknowledged puts is a pause if a put failed in it, or it exceeds this.
 GAP_MAX_S = 1
 
