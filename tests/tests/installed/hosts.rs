@@ -136,7 +136,7 @@ async fn disasters() {
 }
 
 async fn bucket() {
-    let lab = Lab::start(&HOSTS[..2]).await;
+    let lab = Lab::start(&HOSTS[..3]).await;
     let store = "export AWS_ACCESS_KEY_ID=quorate AWS_SECRET_ACCESS_KEY='a \"$(secret)\" \\ key' \
                  AWS_ENDPOINT_URL=http://10.0.0.100:9000";
     lab.run(&format!(
@@ -153,10 +153,9 @@ async fn bucket() {
     lab.await_backup(encrypt, &format!("{store};"), "s3://backups/prod").await;
 
     // With a copy of the directory, a drill that cannot reach the live host looks like a disaster.
-    lab.run("ip link set host1 down; mkdir new; mv cluster.yaml tls new");
-    lab.run(
-        "cd new; set_hosts 2; refuses 'is only read' cluster restore --identity-file ../key.txt",
-    );
+    lab.run("ip link set host1 down; set_hosts 3");
+    lab.run("prints 'is only read' cluster restore --identity-file key.txt --yes; back_up 3");
+    lab.run("mkdir new; mv cluster.yaml tls new");
     let arguments = "10.0.0.2 --backup-to s3://backups/prod --yes";
     lab.refuses(&format!("{store}; quoratectl cluster up {arguments}"), "has backups already");
     lab.run(r#"sed -i "s/flags: .*/flags: [--encrypt-to=$(age-keygen -y key.txt)]/" cluster.yaml"#);
@@ -166,7 +165,7 @@ async fn bucket() {
     ));
     assert_eq!(lab.run("source tls/root.env; quoratectl get --prefix app/"), "app/1\nx\n");
 
-    // That may have been a drill, so the bucket gets no second timeline until the operator says so.
+    // Both may have been drills, so the bucket gets no second timeline until the operator says so.
     let has_new_timeline = format!(r#"{is_ready} -w json | grep '"line":2'"#);
     lab.run("back_up 2");
     lab.try_run(&has_new_timeline).unwrap_err();

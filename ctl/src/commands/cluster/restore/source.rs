@@ -52,7 +52,7 @@ impl Source {
             let revision = report.remote.upload_snapshot(path).await?;
             return Ok((report, format!("revision {revision} from {}", path.display())));
         }
-        let store = self.store(deployment)?;
+        let store = self.store(deployment, survey)?;
         let offers = self.offers(survey, &store).await?;
         let (report, exported) = self.export_best(&offers, &store).await?;
         warn(&exported.warnings);
@@ -63,9 +63,10 @@ impl Source {
         ))
     }
 
-    fn store(&self, deployment: &Deployment) -> Result<Store, Failure> {
-        // Once a cluster exists beside a store that it only reads, its own backups are the newer ones.
-        let has_own = deployment.state.cluster_id.is_some();
+    fn store(&self, deployment: &Deployment, survey: &Survey) -> Result<Store, Failure> {
+        // Once a cluster exists beside a store that it only reads, its own backups are the newer ones. New hosts have none.
+        let is_used = |report: &Report| report.has_member() || report.facts.disks.has_local_backups;
+        let has_own = deployment.state.cluster_id.is_some() && survey.wanted().any(is_used);
         let mut backups =
             if has_own { deployment.backups() } else { deployment.file.backup.clone() };
         let mut variables = deployment.credentials.clone();
