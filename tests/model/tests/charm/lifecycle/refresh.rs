@@ -28,7 +28,8 @@ pub fn under_writes(version: Version, earlier: &Path) {
     rejects_strangers();
     client.put("before", "the refresh");
 
-    let relation = juju.published("db", "db")["etcd/0"].clone();
+    let earlier_databags = juju.published("db", "db");
+    let relation = earlier_databags["etcd/0"].clone();
     let writes = SteadyWrites::following(move || relation.clone());
     let guide = PrintedCommands::of("docs/guide/upgrade.md").under("With Juju");
     let (check, refresh) = guide.split_at(guide.find("touch ").unwrap());
@@ -41,17 +42,10 @@ pub fn under_writes(version: Version, earlier: &Path) {
     juju.becomes_healthy();
     let written = writes.end();
 
-    let after = behaviour(&juju);
-    // Release 0.1 reports no quota, and gives proxies the peer URLs, which reject them under TLS.
-    let is_from_0_1 = before["etcd/0 quota_bytes"] == "null";
-    for key in before.keys().chain(after.keys()) {
-        if is_from_0_1 && key.ends_with(" proxy cluster") {
-            assert_eq!(before[key].replace(":2380", ":2379"), after[key], "{key}");
-        } else if !(is_from_0_1 && key.ends_with(" quota_bytes")) {
-            assert_eq!(before.get(key), after.get(key), "{key} has changed");
-        }
+    assert_unchanged(&before, &behaviour(&juju));
+    for databag in earlier_databags.values() {
+        assert_eq!(Etcdctl::of_databag(databag).get("before"), "the refresh");
     }
-    assert_eq!(client.get("before"), "the refresh");
     rejects_strangers();
     let keys = client.run(&["get", "--prefix", "--keys-only", "load/"]).unwrap();
     assert_eq!(keys.split_whitespace().count(), written.acknowledged);
@@ -118,6 +112,26 @@ fn behaviour(juju: &Workstation) -> BTreeMap<String, String> {
         }
     }
     found
+}
+
+/// Allows for the corrections after release 0.1. That release reports no quota, gives proxies the peer URLs, which
+/// reject them under TLS, and publishes another client certificate on each unit.
+fn assert_unchanged(before: &BTreeMap<String, String>, after: &BTreeMap<String, String>) {
+    let is_from_0_1 = before["etcd/0 quota_bytes"] == "null";
+    for key in before.keys().chain(after.keys()) {
+        let (_unit, name) = key.split_once(' ').unwrap();
+        let is_credential = name.ends_with(" client_cert") || name.ends_with(" client_key");
+        if is_from_0_1 && name == "quota_bytes" {
+            continue;
+        }
+        if is_from_0_1 && name == "proxy cluster" {
+            assert_eq!(before[key].replace(":2380", ":2379"), after[key], "{key}");
+        } else if is_from_0_1 && is_credential {
+            assert_eq!(after[key], after[&format!("etcd/0 {name}")], "{key}");
+        } else {
+            assert_eq!(before.get(key), after.get(key), "{key} has changed");
+        }
+    }
 }
 
 /// A member's variables, without its name, its address and its machine's root directory.
