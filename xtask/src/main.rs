@@ -113,7 +113,7 @@ enum Command {
     ///
     /// Builds the store, the hooks and the actions as they are shipped; takes a while. The archive has the
     /// same bytes whenever it is made from the same files. Refused: programs that would not start
-    /// on Ubuntu 22.04, and archives above 20 MB.
+    /// on Ubuntu 22.04, and archives above 25 MB.
     #[command(after_help = "Examples:\n  cargo xtask charm --analyse\n  \
                             cargo xtask charm --profile dev --unpacked /tmp/charm\n  \
                             juju deploy ./target/charm/quorate_amd64.charm etcd")]

@@ -13,7 +13,7 @@ use zip::{CompressionMethod, DateTime, System, ZipWriter};
 use super::plan::{MODE_DATA, MODE_PROGRAM};
 
 /// The size limit of the archive in bytes, so that it can be uploaded over a slow link.
-pub(crate) const CHARM_BYTES_MAX: u64 = 20_000_000;
+pub(crate) const CHARM_BYTES_MAX: u64 = 25_000_000;
 
 /// The deflate compression level.
 #[derive(Clone, Copy)]
