@@ -17,6 +17,7 @@ use clap::{Parser, ValueEnum};
 use raft::BackupOwner;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
+use store::Store as MemberStore;
 
 use crate::trace;
 
@@ -42,6 +43,8 @@ struct Store {
 pub struct Backup {
     pub file: PathBuf,
     pub revision: i64,
+    /// See [`describe`].
+    pub contents: Vec<String>,
     timeline: u64,
     cluster: u64,
     v2_index: u64,
@@ -88,6 +91,7 @@ pub fn save(member: &Member) -> Result<()> {
     bytes.extend_from_slice(&Sha256::digest(&bytes));
     let (cluster, revision) = (member.node.cluster_id(), member.store.current_revision());
     let v2_index = member.store.read(|store| store.v2().index().0);
+    let contents = member.store.read(describe);
     trace::count("operator backup");
     trace::note(format!("operator: saves a backup at revision {revision}"));
     STORE.with_borrow_mut(|Store { backups, .. }| {
@@ -95,9 +99,33 @@ pub fn save(member: &Member) -> Result<()> {
         fs::write(&file, bytes)?;
         let timeline =
             backups.last().map_or(1, |it| it.timeline + u64::from(it.cluster != cluster));
-        backups.push(Backup { file, revision, timeline, cluster, v2_index, is_damaged: false });
+        backups.push(Backup {
+            file,
+            revision,
+            contents,
+            timeline,
+            cluster,
+            v2_index,
+            is_damaged: false,
+        });
         Ok(())
     })
+}
+
+/// The parts of the state that a restore must keep, one text for each.
+pub fn describe(store: &MemberStore) -> Vec<String> {
+    let leases = store.leases().into_iter();
+    let leases = leases.map(|(id, ttl_s)| (id.0, ttl_s, store.lease_keys(id).count()));
+    let auth = store.auth();
+    let users = auth.users().map(|user| (&user.name, &user.roles));
+    let roles = auth.roles().map(|role| (&role.name, &role.permissions));
+    vec![
+        format!("{} keys", store.keys_total()),
+        format!("the leases (ID, TTL, keys) {:?}", Vec::from_iter(leases)),
+        format!("authentication enabled: {}", auth.is_enabled()),
+        format!("the users {:?}", Vec::from_iter(users)),
+        format!("the roles {:?}", Vec::from_iter(roles)),
+    ]
 }
 
 /// The backup that a restore takes.

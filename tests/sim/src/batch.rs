@@ -153,7 +153,7 @@ impl Summary {
             .chain(STARTUP_ACTIONS.split_whitespace().map(|name| (name, "startup")))
             .chain(MEMBERSHIP_STEPS.split_whitespace().map(|name| (name, "step")))
             .chain(CLIENT_OPERATIONS.map(|name| (name, "client")))
-            .chain(rules::NAMES.map(|name| (name, "rule")));
+            .chain(rules::NAMES.iter().map(|name| (*name, "rule")));
         let is_reached = |name: &str, group: &str| {
             self.counts
                 .keys()

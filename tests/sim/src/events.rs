@@ -1,8 +1,9 @@
 //! What the rules check, in the order in which it has happened.
 
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
 
-use raft::Milestone;
+use raft::{Milestone, RecoveryPlan};
 
 use crate::machine::network::MachineId;
 
@@ -10,12 +11,23 @@ thread_local! {
     /// The simulation empties this queue at every observation.
     static EVENTS: RefCell<Vec<Event>> = const { RefCell::new(Vec::new()) };
     static RUNNING: Cell<MachineId> = const { Cell::new(0) };
+    /// The action of each machine's latest startup decision.
+    static LAST_ACTIONS: RefCell<BTreeMap<MachineId, String>> = RefCell::default();
+}
+
+/// A startup decision, by the names of raft's `DirectoryState` and `JoinAction` variants.
+pub struct Decision {
+    pub directory: String,
+    pub action: String,
 }
 
 pub enum Event {
     /// A fault has begun or ended.
     FaultChanged,
     Milestone(MachineId, Milestone),
+    Decision(MachineId, Decision),
+    /// A member has shown this plan to the operator.
+    RecoveryPlan(RecoveryPlan),
     /// A process has exited because its disk is another member's. Holds the line of the timeline.
     WrongDiskExit(String),
     /// The operator's removal of a member has ended. Holds the error if that was a timeout.
@@ -40,6 +52,21 @@ pub fn set_machine(id: MachineId) {
 
 pub fn add(event: Event) {
     EVENTS.with_borrow_mut(|events| events.push(event));
+}
+
+/// Records a decision of the machine that runs.
+pub fn add_decision(decision: Decision) {
+    LAST_ACTIONS.with_borrow_mut(|actions| actions.insert(RUNNING.get(), decision.action.clone()));
+    add(Event::Decision(RUNNING.get(), decision));
+}
+
+/// A machine whose latest decision since [`clear_last_actions`] is `action`.
+pub fn machine_deciding(action: &str) -> Option<MachineId> {
+    LAST_ACTIONS.with_borrow(|actions| actions.keys().copied().find(|id| actions[id] == action))
+}
+
+pub fn clear_last_actions() {
+    LAST_ACTIONS.with_borrow_mut(BTreeMap::clear);
 }
 
 /// The events since the last call.

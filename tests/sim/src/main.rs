@@ -6,7 +6,7 @@
 //! | `entropy`, `huge_pages`, `machine`, `trace`, `events` | seeded randomness; time, network, disks, threads and processes; the timeline |
 //! | `setup`, `backup_store`, `pod`, `server`, `cluster` | members, and what starts them |
 //! | `state`, `health`, `excuse`, `damage`, `operator`, `faults`, `availability`, `intact_disks`, `late_leases`, `progress`, `restrictions`, `clients`, `service`, `rules` | what is done to a cluster, and what must hold |
-//! | `simulation`, `random_run`, `scenarios` | one run |
+//! | `simulation`, `log_workload`, `random_run`, `scenarios` | one run |
 //! | `report`, `spin`, `batch` | one process for each run |
 
 mod availability;
@@ -23,6 +23,7 @@ mod health;
 mod huge_pages;
 mod intact_disks;
 mod late_leases;
+mod log_workload;
 mod machine;
 mod operator;
 mod pod;

@@ -11,7 +11,7 @@ use crate::machine::network::MachineId;
 use crate::machine::{limits, steps};
 use crate::setup::{Setup, pick};
 use crate::simulation::{Ending, Simulation};
-use crate::trace;
+use crate::{log_workload, trace};
 
 /// How long faults keep beginning.
 const FAULTS_FOR: Duration = Duration::from_secs(120);
@@ -31,6 +31,9 @@ const STEP_WAIT_MAX: Duration = Duration::from_secs(1);
 /// Some clusters are built on slow disks, and have them from the start.
 const SLOW_DISKS_PROBABILITY: f64 = 0.08;
 
+/// The most writes with which clients make the members purge their logs during a partition.
+const BURST_WRITES_MAX: u32 = 40;
+
 const LATE_RETURN_MAX_S: f64 = 50.0;
 
 /// The share of the limits that a run changes, and of the steps that it delays. One small limit can keep the members
@@ -42,6 +45,7 @@ pub fn run(is_harsh: bool) -> Result<Ending, String> {
     let setup = Setup::random();
     let schedule = Schedule::random(&setup, is_harsh);
     limits::vary(pick(&VARIED_SHARES));
+    log_workload::run()?;
     let simulation = Simulation::start_random(setup, is_harsh);
     trace::note(format!("faults: {schedule}"));
     steps::set_delays(random_delays(pick(&VARIED_SHARES)));
@@ -76,6 +80,9 @@ pub fn run(is_harsh: bool) -> Result<Ending, String> {
             && simulation.admits(&fault)
         {
             let stopped = fault.stopped_machines();
+            if schedule.tests_consensus {
+                add_load(simulation, &fault);
+            }
             simulation.inject(fault, duration);
             // Machines that fail together do not always return together.
             if stopped.len() > 1 && rand::random_bool(0.3) {
@@ -86,6 +93,19 @@ pub fn run(is_harsh: bool) -> Result<Ending, String> {
     }
     steps::set_delays(BTreeMap::new());
     simulation.finish()
+}
+
+/// Sends requests that meet `fault`, which is about to begin.
+fn add_load(simulation: &Simulation, fault: &Fault) {
+    let Simulation { cluster, clients, .. } = simulation;
+    clients.write_and_read(&cluster.members());
+    // A member that can only send then learns the outcome of its own write from a snapshot.
+    let purged_after = cluster.setup.snapshot_count + cluster.setup.snapshot_catchup_entries;
+    if let Fault::OneWayPartition(unheard, _) = fault
+        && purged_after <= BURST_WRITES_MAX
+    {
+        clients.write_burst(pick(unheard), purged_after);
+    }
 }
 
 fn await_health(simulation: &mut Simulation, what: &str) -> Result<(), String> {

@@ -3,12 +3,16 @@
 //! A wrong decision loses a write only if it meets further bad luck, so these checks find it in far fewer runs than the
 //! clients' history does.
 
+mod decisions;
+mod succession;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use raft::{Milestone, RemovalReason};
 use store::MemberId;
 
+pub use self::succession::Predecessor;
 use crate::cluster::{Cluster, QUORUM_LOSS_AFTER};
 use crate::damage::Damage;
 use crate::events::{self, Event};
@@ -22,7 +26,7 @@ use crate::{
 };
 
 /// The names under which the summary counts how often each rule was applied.
-pub const NAMES: [&str; 24] = [
+pub const NAMES: &[&str] = &[
     availability::RULE,
     clients::KEY_RULE,
     clients::WATCH_RULE,
@@ -47,7 +51,17 @@ pub const NAMES: [&str; 24] = [
     WRONG_DISK,
     REMOVAL,
     OWN_REMOVAL,
+    STARTUP,
+    RECOVERY_PLAN,
+    SUCCESSION,
+    RESTORE_DECISION,
+    RESTORED_STATE,
 ];
+pub const RESTORE_DECISION: &str = "restore-decision";
+pub const RESTORED_STATE: &str = "restored-state";
+const STARTUP: &str = "startup-decision";
+const RECOVERY_PLAN: &str = "recovery-plan";
+const SUCCESSION: &str = "succession";
 const RECOVERY: &str = "recovery";
 const SURVIVOR: &str = "survivor";
 const EMPTY_CLUSTER: &str = "empty-cluster";
@@ -81,6 +95,10 @@ pub struct Rules {
     survivors: BTreeMap<MachineId, MemberId>,
     /// The exits because of another member's disk since a fault last began or ended.
     refusals: BTreeSet<String>,
+    /// The IDs of all clusters that have run.
+    clusters: BTreeSet<u64>,
+    /// The cluster that each member has last recovered. The survivor keeps its member ID.
+    predecessors: BTreeMap<MemberId, Predecessor>,
 }
 
 /// The member that a server has run last.
@@ -110,6 +128,24 @@ impl Rules {
         self.survivors.retain(|id, member| holders.contains(&(*id, *member)));
         events::take().into_iter().try_for_each(|event| self.check_event(event, facts))?;
         self.recreating.retain(|id| facts.cluster.servers[*id].revision().is_none());
+        self.check_new_clusters(facts)
+    }
+
+    /// Checks each recovered cluster when it is first seen.
+    fn check_new_clusters(&mut self, facts: &Facts<'_>) -> Result<(), String> {
+        // After a fork or a restore, the same member ID may begin an unrelated cluster.
+        if facts.damage.may_have_forked() || facts.damage.is_restored() {
+            self.predecessors.clear();
+        }
+        for (id, state) in &self.last_states {
+            if self.clusters.insert(state.cluster)
+                && let Some(predecessor) = self.predecessors.remove(&state.member)
+            {
+                trace::count(format!("rule {SUCCESSION}"));
+                let server = &facts.cluster.servers[*id];
+                server.with_member(|member| predecessor.check(member)).unwrap_or(Ok(()))?;
+            }
+        }
         Ok(())
     }
 
@@ -178,8 +214,17 @@ impl Rules {
                     "a member knows of its own removal and does not confirm the request";
                 (OWN_REMOVAL, require(is_confirmed, || violation.to_owned()))
             }
+            Event::Decision(source, decision) => {
+                (STARTUP, decisions::check_startup(&facts.cluster.servers[source].label, &decision))
+            }
+            Event::RecoveryPlan(plan) => (RECOVERY_PLAN, decisions::check_plan(&plan)),
             _ if facts.damage.may_fork() => return Ok(()),
             Event::Milestone(source, Milestone::Recovered { parent, last_revision }) => {
+                if let Some(state) = self.last_states.get(&source) {
+                    let predecessor =
+                        Predecessor { cluster: Some(parent), revision: last_revision };
+                    self.predecessors.insert(state.member, predecessor);
+                }
                 self.survivors =
                     self.holders(facts).into_iter().filter(|(id, _)| *id != source).collect();
                 let was_empty = std::mem::take(&mut self.recreating).contains(&source);

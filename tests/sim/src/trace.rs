@@ -10,6 +10,7 @@ use tracing::field::{Field, Visit};
 use tracing::level_filters::LevelFilter;
 use tracing::{Event, Level, Metadata, Subscriber, span};
 
+use crate::events::{self, Decision};
 use crate::machine::clock;
 
 /// The debug messages with which members report their decisions.
@@ -133,7 +134,12 @@ impl Trace {
         let (source, text) = (self.source.clone(), fields.to_string());
         let reached = match fields.message.as_str() {
             STARTUP_DECISION => {
-                format!("startup {}: {}", fields.variant("directory"), fields.variant("action"))
+                let (directory, action) = (fields.variant("directory"), fields.variant("action"));
+                events::add_decision(Decision {
+                    directory: directory.to_owned(),
+                    action: action.to_owned(),
+                });
+                format!("startup {directory}: {action}")
             }
             MEMBERSHIP_STEP => format!("step {}: {}", fields.value("kind"), fields.value("phase")),
             _ if level <= Level::INFO => return self.add(source, text, level <= Level::WARN),

@@ -15,9 +15,10 @@ use tokio::time::{Instant, sleep, timeout};
 use super::Shared;
 use super::grpc::{Call, REQUEST_TIMEOUT};
 use super::keys::Session;
-use crate::machine::clock::seconds_between;
+use crate::machine::clock::{self, seconds_between};
 use crate::machine::network::MachineId;
 use crate::setup::pick;
+use crate::state::lease_promises;
 use crate::trace;
 
 const TTLS_S: [i64; 5] = [3, 3, 5, 12, 30];
@@ -58,7 +59,7 @@ pub async fn run(shared: Rc<Shared>, client: usize) {
 
 /// Grants leases that are never renewed and last through several faults, as those of Kubernetes events do.
 pub async fn abandon(shared: Rc<Shared>, client: usize) {
-    while !shared.is_read_only.get() {
+    loop {
         let session = Session { shared: &shared, client, connection: shared.connect().await };
         let id = rand::random_range(1..i64::MAX);
         let lease = Lease { id, ttl_s: ABANDONED_TTL_S, key: format!("lease/{id}") };
@@ -96,6 +97,7 @@ async fn renew_until_error(shared: &Shared, server: MachineId, id: i64) -> Resul
 /// Grants the lease and attaches its key.
 pub async fn grant(session: &Session<'_>, lease: &Lease) -> Result<()> {
     session.shared.record.borrow_mut().late_leases.used(LeaseId(lease.id));
+    lease_promises::forget(LeaseId(lease.id));
     let (sent, request) = (Instant::now(), LeaseGrantRequest { ttl: lease.ttl_s, id: lease.id });
     let granted: LeaseGrantResponse =
         session.connection.unary("Lease/LeaseGrant", &request).await?;
@@ -141,7 +143,7 @@ async fn keep_alive(session: &mut Session<'_>, lease: &Lease) {
 
 async fn renew(session: &Session<'_>, call: &mut Option<Call>, id: i64) -> Result<i64> {
     session.shared.record.borrow_mut().late_leases.renewal_sent(LeaseId(id));
-    let request = LeaseKeepAliveRequest { id };
+    let (sent_at, request) = (clock::now(), LeaseKeepAliveRequest { id });
     let call = match call {
         Some(call) => call.send(&request).map(|()| call)?,
         None => call.insert(session.connection.stream("Lease/LeaseKeepAlive", &request).await?),
@@ -149,6 +151,7 @@ async fn renew(session: &Session<'_>, call: &mut Option<Call>, id: i64) -> Resul
     let response: LeaseKeepAliveResponse = timeout(REQUEST_TIMEOUT, call.next()).await??;
     session.shared.record.borrow_mut().late_leases.renewal_answered(LeaseId(id));
     trace::count("client lease renewal");
+    lease_promises::note(sent_at, &response);
     Ok(response.ttl)
 }
 

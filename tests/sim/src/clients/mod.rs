@@ -3,6 +3,8 @@
 //! They run on a machine of their own, which reaches every server, also across a partition.
 
 mod balancer;
+mod compaction;
+mod fault_load;
 mod final_state;
 mod grpc;
 mod keys;

@@ -19,6 +19,9 @@ const SEVERE_DELAY_MAX_S: f64 = 8.0;
 
 const LEADER_PROBABILITY: f64 = 0.4;
 
+/// How often the leader of at least three members is well, and lacks a quorum because its followers' disks hang.
+const HUNG_FOLLOWERS_PROBABILITY: f64 = 0.08;
+
 pub struct LastingFault {
     pub fault: Fault,
     /// The members that cannot serve, or cannot keep what they acknowledge.
@@ -30,8 +33,17 @@ pub struct LastingFault {
 /// Chooses a fault for members in random order.
 type Choice = fn(&[MachineId]) -> LastingFault;
 
-const LOCAL_FAULTS: [Choice; 8] =
-    [hung_disk, hung_disk, hung_disk, full_disk, full_disk, slow_disk, very_slow_disk, little_cpu];
+const LOCAL_FAULTS: [Choice; 9] = [
+    hung_disk,
+    hung_disk,
+    hung_disk,
+    hung_databases,
+    full_disk,
+    full_disk,
+    slow_disk,
+    very_slow_disk,
+    little_cpu,
+];
 const NETWORK_FAULTS: [Choice; 6] =
     [cut_off, one_way_link, slow_link, very_slow_link, dead_connections, firewall];
 
@@ -39,6 +51,10 @@ impl LastingFault {
     pub fn random(cluster: &Cluster) -> Self {
         let mut members = cluster.members();
         members.shuffle(&mut rand::rng());
+        if members.len() >= 3 && rand::random_bool(HUNG_FOLLOWERS_PROBABILITY) {
+            members.sort_by_key(|id| Some(*id) == cluster.leader());
+            return hung_quorum(&members);
+        }
         if rand::random_bool(LEADER_PROBABILITY) {
             members.sort_by_key(|id| Some(*id) != cluster.leader());
         }
@@ -74,6 +90,23 @@ impl LastingFault {
         voters - affected >= quorum(voters)
     }
 
+    /// Whether so many raft logs hang that the rest are no quorum, even after the removal of one sick voter.
+    pub fn forbids_any_removal(&self, voters: usize) -> bool {
+        self.hangs_logs() && voters - self.sick.len() < quorum(voters - 1)
+    }
+
+    /// Whether every member is impaired or unable to commit, and can learn that of the others.
+    pub fn disables_all(&self, voters: usize) -> bool {
+        if self.hangs_logs() {
+            return !self.spares_quorum(voters);
+        }
+        matches!(self.fault, Fault::HungDisk(..)) && self.sick.len() == voters
+    }
+
+    fn hangs_logs(&self) -> bool {
+        matches!(self.fault, Fault::HungDisk(_, Disks::Log | Disks::Both))
+    }
+
     /// Whether a quorum is well, and would not be after the removal of one well voter.
     pub fn forbids_removal(&self, voters: usize) -> bool {
         let well = voters - self.sick.len();
@@ -84,6 +117,17 @@ impl LastingFault {
 fn hung_disk(members: &[MachineId]) -> LastingFault {
     let sick = one_or_two(members);
     LastingFault::disabling(Fault::HungDisk(sick.clone(), any_disks()), sick)
+}
+
+/// The raft logs hang on the fewest members without which there is no quorum.
+fn hung_quorum(members: &[MachineId]) -> LastingFault {
+    let sick = members[..=members.len() - quorum(members.len())].to_vec();
+    LastingFault::disabling(Fault::HungDisk(sick.clone(), pick(&[Disks::Log, Disks::Both])), sick)
+}
+
+/// All databases hang, as on shared storage. Writes still commit, and no member can send its clients elsewhere.
+fn hung_databases(members: &[MachineId]) -> LastingFault {
+    LastingFault::disabling(Fault::HungDisk(members.to_vec(), Disks::Database), members.to_vec())
 }
 
 fn full_disk(members: &[MachineId]) -> LastingFault {

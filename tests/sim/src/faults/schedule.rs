@@ -39,6 +39,11 @@ const ISOLATIONS: [&str; 4] = ["Partition", "OneWayPartition", "Pause", "Suspend
 const INTERRUPTIONS: [&str; 7] =
     ["Kill", "PowerCut", "MoveLeader", "ResetConnections", "Delay", "DeadConnections", "HungDisk"];
 
+/// Some of those runs transfer leadership every few seconds over slow links, so that messages outlive their term.
+const CHURN_PROBABILITY: f64 = 0.2;
+const CHURN_KINDS: [&str; 4] = ["MoveLeader", "MoveLeader", "MoveLeader", "SlowLink"];
+const CHURN_PAUSE_MAX_S: f64 = 2.0;
+
 const DISKS: [Disks; 4] = [Disks::Log, Disks::Database, Disks::Both, Disks::Both];
 
 /// The faults that may need an excuse.
@@ -54,7 +59,7 @@ pub const STEPS: &[(&str, u64)] = &[
     ("vote saved", 0),
     ("leader caught up", 100),
     ("proposal sent", 0),
-    ("entries committed", 50),
+    ("entries committed", 100),
     ("full batch applied", 20),
     ("write completed", 100),
     ("database committed", 100),
@@ -207,7 +212,7 @@ pub struct Schedule {
     /// The steps at which faults are aimed.
     aims: Vec<&'static str>,
     /// See [`CONSENSUS_PROBABILITY`].
-    tests_consensus: bool,
+    pub tests_consensus: bool,
 }
 
 impl Schedule {
@@ -239,6 +244,9 @@ impl Schedule {
     }
 
     fn for_consensus() -> Self {
+        if rand::random_bool(CHURN_PROBABILITY) {
+            return Self::for_churn();
+        }
         let mut names: Vec<&str> =
             ISOLATIONS.sample(&mut rand::rng(), pick(&[1, 2, 4])).copied().collect();
         names.extend(INTERRUPTIONS.sample(&mut rand::rng(), pick(&[0, 1, 2])).copied());
@@ -248,6 +256,18 @@ impl Schedule {
             pause_max_s: pick(&[8.0, 16.0]),
             duration_max_s: 0.0,
             aims: random_steps(pick(&[0, 2, 4, 8])),
+            tests_consensus: true,
+        }
+    }
+
+    fn for_churn() -> Self {
+        let kind_named = |wanted: &str| KINDS.iter().find(|(name, ..)| *name == wanted);
+        Self {
+            kinds: CHURN_KINDS.into_iter().filter_map(kind_named).collect(),
+            may_destroy_quorum: false,
+            pause_max_s: CHURN_PAUSE_MAX_S,
+            duration_max_s: 0.0,
+            aims: Vec::new(),
             tests_consensus: true,
         }
     }

@@ -318,12 +318,7 @@ impl OpenFile {
     }
 
     fn lose_unsynced(&self) -> io::Result<()> {
-        let share_lost = [1.0, 0.5][rand::random_range(0..2)];
-        for (offset, durable) in self.unsynced.lock().iter() {
-            if rand::random_bool(share_lost) {
-                self.file.write_at(durable, *offset)?;
-            }
-        }
+        self.lose_sectors()?;
         let database = self.synced_database.lock();
         if !self.is_still_at_its_path() {
             return Ok(());
@@ -332,6 +327,26 @@ impl OpenFile {
         database.iter().try_for_each(|(path, bytes)| {
             fs::remove_file(path).and_then(|()| fs::write(path, bytes))
         })
+    }
+
+    /// Half of the power cuts keep the start of the write, so that recovery often finds a part of a batch.
+    fn lose_sectors(&self) -> io::Result<()> {
+        let share_lost = [1.0, 1.0, 0.5][rand::random_range(0..3)];
+        let mut sectors_to_keep: u32 = [0, 0, 0, 1, 1, 2][rand::random_range(0..6)];
+        for (offset, durable) in self.unsynced.lock().iter() {
+            let mut written = vec![0; durable.len()];
+            self.file.read_at(&mut written, *offset)?;
+            // A direct write repeats the start of its first block.
+            if written == *durable {
+                continue;
+            }
+            if sectors_to_keep > 0 {
+                sectors_to_keep -= 1;
+            } else if rand::random_bool(share_lost) {
+                self.file.write_at(durable, *offset)?;
+            }
+        }
+        Ok(())
     }
 
     /// SQLite writes its files itself, so the state at an fsync is copied.

@@ -39,6 +39,15 @@ struct Steps {
     /// The step that the next fault waits for, and the time from which every occurrence is a hit.
     aim: Option<(&'static str, Duration)>,
     hit: Option<MachineId>,
+    /// The state checker empties this list in every tick.
+    new_waits: Vec<Wait>,
+}
+
+/// A delay that has begun.
+pub struct Wait {
+    pub machine: MachineId,
+    pub step: &'static str,
+    pub delay: Duration,
 }
 
 /// Replaces the delays of all steps. Without this call, no step is delayed.
@@ -64,6 +73,11 @@ pub fn end_aim() -> Option<MachineId> {
     })
 }
 
+/// The delays that have begun since the last call.
+pub fn take_new_waits() -> Vec<Wait> {
+    STEPS.with_borrow_mut(|steps| std::mem::take(&mut steps.new_waits))
+}
+
 /// How often each step has occurred, by its name in the summary.
 pub fn counts() -> Vec<(String, u64)> {
     let named = |(name, count): (&&str, &u32)| (format!("{REACHED} {name}"), u64::from(*count));
@@ -74,11 +88,14 @@ pub fn counts() -> Vec<(String, u64)> {
 pub(super) fn reach(machine: MachineId, name: &'static str) -> Option<Duration> {
     STEPS.with_borrow_mut(|steps| {
         *steps.occurrences.entry(name).or_default() += 1;
-        if steps.is_hit(name) {
+        let delay = if steps.is_hit(name) {
             (steps.aim, steps.hit) = (None, Some(machine));
-            return Some(AIMED_DELAY);
-        }
-        steps.delay(machine, name)
+            AIMED_DELAY
+        } else {
+            steps.delay(machine, name)?
+        };
+        steps.new_waits.push(Wait { machine, step: name, delay });
+        Some(delay)
     })
 }
 

@@ -14,6 +14,7 @@ use store::MemberId;
 
 use super::{report, succeed};
 use crate::cluster::Cluster;
+use crate::events::{self, Event};
 use crate::machine::network::MachineId;
 use crate::server::{Role, Server};
 
@@ -44,6 +45,7 @@ pub fn recover_running(cluster: &Cluster, is_retry: bool) {
             }
             // The plan is confirmed only if the members that it could not reach are really lost.
             let plan = member.node.recovery_plan().await;
+            events::add(Event::RecoveryPlan(plan.clone()));
             let is_missed = |(member, it): &(raft::MemberInfo, _)| {
                 matches!(it, MemberCondition::Unreachable(_)) && running.contains(&member.id)
             };
@@ -73,6 +75,14 @@ pub fn recover_running(cluster: &Cluster, is_retry: bool) {
             }
         });
     }
+}
+
+/// `quorate admin recover` without a confirmation, which only shows the plan.
+pub fn show_plan(server: &Server) {
+    server.command(|lifecycle| async move {
+        let Some(member) = lifecycle.member() else { return };
+        events::add(Event::RecoveryPlan(member.node.recovery_plan().await));
+    });
 }
 
 /// Stops all members, and runs `quorate recover` on the newest log that is readable. The command's query of the other

@@ -9,6 +9,7 @@ use std::time::Duration;
 use rand::seq::SliceRandom;
 
 use super::Simulation;
+use super::restore_attempt::RestoreAttempt;
 use crate::cluster::InitialData;
 use crate::damage::LossKind;
 use crate::faults::{Fault, HARMLESS_SYNC_MAX};
@@ -37,6 +38,22 @@ const LAST_RESPONSES_FOR: Duration = Duration::from_secs(1);
 /// The share of the restores whose backup is older than the last write.
 const OLD_BACKUP_PROBABILITY: f64 = 0.4;
 
+/// The share of the restores in which the machines return one by one, and the time between two of them.
+const ONE_BY_ONE_PROBABILITY: f64 = 0.75;
+const RETURNS_APART: Duration = Duration::from_secs(3);
+
+/// The share of the restores that are followed up to their first member. A power cut may interrupt the others earlier.
+const FOLLOWED_PROBABILITY: f64 = 0.85;
+
+/// How often all disks are lost again before the restored cluster has served, if the witness allows a second attempt.
+const SECOND_LOSS_PROBABILITY: f64 = 0.7;
+
+/// The share of the quorum losses in which the network fails before the disks.
+const CUT_OFF_PROBABILITY: f64 = 0.8;
+
+/// How long a member is given to notice that its disk was rolled back.
+const NOTICING_MAX: Duration = Duration::from_secs(15);
+
 /// How long clients write back to back before a disaster, at most. They go on for a second afterwards.
 const LOAD_FOR_S_MAX: f64 = 1.5;
 const LOAD_AFTER: Duration = Duration::from_secs(1);
@@ -53,6 +70,8 @@ pub enum Disaster {
     ForceNewCluster,
     /// The data grows while a member with little disk space is down.
     Growth,
+    /// A disk is rolled back, and its member is cut off before it can rejoin.
+    InterruptedRejoin,
     /// All disks are lost.
     Restore(RestoreMethod),
 }
@@ -80,15 +99,16 @@ impl Disaster {
             && setup.recovers_automatically
             && (has_witness || setup.platform == Platform::FixedSize);
         let weighted = [
-            (Self::QuorumLoss, 4, is_self_healing),
+            (Self::QuorumLoss, 7, is_self_healing),
             (Self::ForceNewCluster, 2, is_self_healing),
             (Self::Growth, 1, setup.size > 2),
-            (Self::Restore(FileOnOne), 1, is_self_healing),
-            (Self::Restore(FileOnAll), 1, is_self_healing),
+            (Self::InterruptedRejoin, 2, is_self_healing && setup.size > 2),
+            (Self::Restore(FileOnOne), 2, is_self_healing),
+            (Self::Restore(FileOnAll), 2, is_self_healing),
             (Self::Restore(Offline), 1, true),
             (Self::Restore(InitialSnapshot), 2, has_witness && !has_backup_store),
             (Self::Restore(InitialBackup), 2, has_witness),
-            (Self::Restore(Automatic), 12, restores_itself),
+            (Self::Restore(Automatic), 36, restores_itself),
         ];
         let possible = weighted.into_iter().filter(|(.., is_possible)| *is_possible);
         pick(&possible.flat_map(|(disaster, weight, _)| vec![disaster; weight]).collect::<Vec<_>>())
@@ -102,8 +122,12 @@ impl Disaster {
             Self::QuorumLoss => lose_quorum(simulation),
             Self::ForceNewCluster => force_new_cluster(simulation)?,
             Self::Growth => outgrow_a_disk(simulation),
+            Self::InterruptedRejoin => interrupt_rejoin(simulation),
             Self::Restore(method) => {
                 begin_restore(simulation, method)?;
+                if rand::random_bool(FOLLOWED_PROBABILITY) {
+                    follow_restore(simulation, method)?;
+                }
                 watch_restore(simulation);
             }
         }
@@ -120,6 +144,9 @@ fn lose_quorum(simulation: &mut Simulation) {
     }
     let cluster_id = cluster_id(simulation);
     run_under_load(simulation);
+    if rand::random_bool(CUT_OFF_PROBABILITY) {
+        cut_off(simulation, &survivors, &lost);
+    }
     if rand::random_bool(SMALL_DISKS_PROBABILITY) {
         trace::note("the survivors' disks are small");
         for server in survivors.iter().map(|id| &simulation.cluster.servers[*id]) {
@@ -133,6 +160,33 @@ fn lose_quorum(simulation: &mut Simulation) {
     simulation.run_for(seconds_between(0.0, 10.0));
     if !simulation.cluster.setup.recovers_automatically && rand::random() {
         recovery::recover_stopped(&mut simulation.cluster);
+    } else {
+        recovery::show_plan(&simulation.cluster.servers[pick(&survivors)]);
+    }
+}
+
+/// The survivors lose contact one by one. So their logs differ, and end with entries whose commit they never learn of.
+fn cut_off(simulation: &mut Simulation, survivors: &[MachineId], lost: &[MachineId]) {
+    for survivor in survivors {
+        simulation.inject(Fault::Partition(vec![*survivor], lost.to_vec()), Duration::MAX);
+        simulation.run_for(seconds_between(0.05, 0.3));
+    }
+    simulation.inject(Fault::PowerCut(lost.to_vec()), Duration::MAX);
+}
+
+fn interrupt_rejoin(simulation: &mut Simulation) {
+    let mut others = simulation.cluster.members();
+    if others.len() < 3 {
+        return;
+    }
+    let id = others.swap_remove(rand::random_range(0..others.len()));
+    let (starts, age) = (simulation.cluster.servers[id].starts, seconds_between(1.0, 4.0));
+    simulation.inject(Fault::RollBackDisk(id), age);
+    simulation.clients.write_back_to_back(pick(&others), age);
+    // The member starts on the old disk, and restarts itself once it has noticed the rollback.
+    if simulation.run_until(age + NOTICING_MAX, |it| it.cluster.servers[id].starts >= starts + 2) {
+        simulation.inject(Fault::Partition(vec![id], others), Duration::MAX);
+        simulation.run_for(seconds_between(4.0, 12.0));
     }
 }
 
@@ -226,9 +280,28 @@ fn begin_restore(simulation: &mut Simulation, method: RestoreMethod) -> Result<(
             simulation.inject(Fault::DamageBackup, Duration::ZERO);
         }
     }
-    for id in &members {
-        simulation.inject(Fault::PowerCut(vec![*id]), seconds_between(0.0, pick(&[0.0, 12.0])));
+    let is_one_by_one = rand::random_bool(ONE_BY_ONE_PROBABILITY);
+    for (turn, id) in (0..).zip(members) {
+        if is_one_by_one {
+            simulation.inject(Fault::Kill(vec![id]), RETURNS_APART.saturating_mul(turn));
+        } else {
+            simulation.inject(Fault::PowerCut(vec![id]), seconds_between(0.0, pick(&[0.0, 12.0])));
+        }
     }
+    order_restore(simulation, method, loss)?;
+    if simulation.cluster.initial_data.is_some() {
+        simulation.inject(Fault::WitnessWiped, Duration::ZERO);
+    }
+    Ok(())
+}
+
+/// Empties all disks, and tells the members to restore the newest backup.
+fn order_restore(
+    simulation: &mut Simulation,
+    method: RestoreMethod,
+    loss: LossKind,
+) -> Result<(), String> {
+    let members = simulation.cluster.members();
     let cluster = &mut simulation.cluster;
     restore::discard_cluster(cluster, &mut simulation.damage, loss);
     cluster.list_initial_members();
@@ -243,8 +316,19 @@ fn begin_restore(simulation: &mut Simulation, method: RestoreMethod) -> Result<(
         RestoreMethod::InitialBackup => cluster.initial_data = Some(InitialData::Backup),
         RestoreMethod::Automatic => {}
     }
-    if cluster.initial_data.is_some() {
-        simulation.inject(Fault::WitnessWiped, Duration::ZERO);
+    Ok(())
+}
+
+fn follow_restore(simulation: &mut Simulation, method: RestoreMethod) -> Result<(), String> {
+    use RestoreMethod::*;
+    let has_begun = RestoreAttempt::new(&simulation.cluster, method).follow(simulation)?;
+    let is_repeatable = simulation.cluster.setup.has_witness
+        && simulation.cluster.members().len() > 1
+        && matches!(method, FileOnOne | FileOnAll | InitialSnapshot);
+    if has_begun && is_repeatable && rand::random_bool(SECOND_LOSS_PROBABILITY) {
+        trace::note("all disks are lost again");
+        order_restore(simulation, method, LossKind::Removed)?;
+        RestoreAttempt::new(&simulation.cluster, method).follow(simulation)?;
     }
     Ok(())
 }

@@ -20,6 +20,12 @@ use crate::trace;
 /// How long the balancing client runs before the fault, so that it has a connection to every member.
 const WARM_UP: Duration = Duration::from_secs(1);
 
+/// How long no client writes behind a firewall: longer than the firewall remembers a connection.
+const IDLE_FOR: Duration = Duration::from_secs(7);
+
+/// A removal that was accepted without a quorum commits within this time after the end of the fault.
+const LATE_COMMIT_MAX: Duration = Duration::from_secs(2);
+
 /// No round of probes begins later than this after the start of the fault.
 const PROBING_UNTIL: Duration = Duration::from_secs(24);
 
@@ -35,7 +41,8 @@ impl Simulation {
         trace::count(format!("lasting {}", lasting.fault.kind()));
         let outcome = self.check_service(lasting);
         self.clients.record().first_violation()?;
-        if self.has_ended_early(lasting) {
+        let has_ended_early = self.has_ended_early(lasting);
+        if has_ended_early {
             trace::count("lasting fault that a blocked task has ended");
         } else if let Err(violation) = outcome {
             return Err(format!(
@@ -45,6 +52,11 @@ impl Simulation {
             ));
         }
         self.end_faults();
+        let members = self.cluster.members();
+        if !has_ended_early && members.len() > 2 && lasting.forbids_any_removal(members.len()) {
+            self.run_for(LATE_COMMIT_MAX);
+            self.check_voters(&members)?;
+        }
         Ok(())
     }
 
@@ -54,16 +66,19 @@ impl Simulation {
         let endpoints = self
             .complete(self.clients.endpoints(members.clone()))
             .map_err(|error| format!("a healthy member rejects a client: {error:#}"))?;
-        let writes = self.clients.start_balanced_writes(endpoints.clone());
+        let mut writes = self.clients.start_balanced_writes(endpoints.clone());
         self.run_for(WARM_UP);
         let (began_at, sheds_before) = (clock::now(), self.times_shed(&members)?);
         self.inject(lasting.fault.clone(), Duration::MAX);
-        self.run_for(DETECTION_MAX);
-        let (has_quorum, term) = (lasting.spares_quorum(members.len()), self.leader_term());
-        let mut removal = None;
-        if lasting.forbids_removal(members.len()) {
-            removal = self.request_removal(lasting);
+        self.clients.write_and_read(&members);
+        if matches!(lasting.fault, Fault::ForgetfulFirewall(_)) {
+            drop(writes);
+            self.run_without_writes(IDLE_FOR);
+            writes = self.clients.start_balanced_writes(endpoints.clone());
         }
+        self.run_for(began_at + DETECTION_MAX - clock::now());
+        let (has_quorum, term) = (lasting.spares_quorum(members.len()), self.leader_term());
+        let removal = self.request_removal(lasting);
         while clock::now() < began_at + PROBING_UNTIL {
             service::check_round(lasting, &self.probe_all(&endpoints))?;
             // The command would keep trying, and rightly succeed when the fault ends.
@@ -74,6 +89,9 @@ impl Simulation {
             service::check_leader_changes(lasting, term, self.leader_term())?;
         }
         self.check_voters(&members)?;
+        if lasting.disables_all(members.len()) {
+            self.check_none_sheds(&members)?;
+        }
         let sheds = self.times_shed(&members)?;
         for (at, server) in members.into_iter().enumerate() {
             let times = sheds[at].checked_sub(sheds_before[at]).ok_or("a member has restarted")?;
@@ -82,22 +100,38 @@ impl Simulation {
         Ok(())
     }
 
-    /// Asks the leader to remove a well follower, as `quorate admin remove` or as `etcdctl member remove` does.
+    /// Lets the connections that carry proposals become idle.
+    fn run_without_writes(&mut self, duration: Duration) {
+        let was_read_only = self.clients.is_read_only();
+        self.clients.set_read_only(true);
+        self.run_for(duration);
+        self.clients.set_read_only(was_read_only);
+    }
+
+    /// A follower that `leader` must refuse to remove.
+    fn unremovable_follower(&self, lasting: &LastingFault, leader: MachineId) -> Option<MachineId> {
+        let members = self.cluster.members();
+        if lasting.forbids_removal(members.len()) {
+            return members.into_iter().find(|id| *id != leader && lasting.is_well(*id));
+        }
+        if lasting.is_well(leader) && lasting.forbids_any_removal(members.len()) {
+            return lasting.sick.first().copied();
+        }
+        None
+    }
+
+    /// Asks the leader for an unsafe removal, if there is one, as `etcdctl member remove` and `quorate admin remove` do.
     fn request_removal(&self, lasting: &LastingFault) -> Option<JoinHandle<()>> {
         let leader = self.cluster.leader()?;
-        let mut members = self.cluster.members().into_iter();
-        let follower = members.find(|id| *id != leader && lasting.is_well(*id))?;
+        let follower = self.unremovable_follower(lasting, leader)?;
         let id = self.cluster.servers[follower].with_member(|it| it.node.member_id())?;
         trace::count(format!("rule {}", service::REMOVAL_RULE));
         trace::note(format!("operator: remove server {follower}"));
         // `check_voters` judges the outcome.
         self.cluster.servers[leader].query(move |lifecycle| async move {
             let Some(member) = lifecycle.member() else { return };
-            if rand::random() {
-                let _ = member.node.remove_member(id, RemovalReason::Operator).await;
-            } else {
-                let _ = member.node.member_remove(id).await;
-            }
+            let _ = member.node.member_remove(id).await;
+            let _ = member.node.remove_member(id, RemovalReason::Operator).await;
         })
     }
 
@@ -127,6 +161,18 @@ impl Simulation {
         for server in members.iter().map(|id| &self.cluster.servers[*id]) {
             if server.with_member(|it| it.node.voters()) != Some(members.len()) {
                 return Err(format!("{} no longer has {} voters", server.label, members.len()));
+            }
+        }
+        Ok(())
+    }
+
+    fn check_none_sheds(&self, members: &[MachineId]) -> Result<(), String> {
+        for server in members.iter().map(|id| &self.cluster.servers[*id]) {
+            if server.with_member(|it| it.node.is_shedding()) == Some(true) {
+                return Err(format!(
+                    "{} sheds its clients, and no member can serve them",
+                    server.label
+                ));
             }
         }
         Ok(())

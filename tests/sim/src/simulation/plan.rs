@@ -6,7 +6,7 @@ use crate::setup::Setup;
 /// About a fifth of these runs do excuse something.
 const MAY_EXCUSE_PROBABILITY: f64 = 0.06;
 
-const DISASTER_PROBABILITY: f64 = 0.35;
+const DISASTER_PROBABILITY: f64 = 0.65;
 const LOG_DISKS_PROBABILITY: f64 = 0.2;
 const NO_DIRECT_IO_PROBABILITY: f64 = 0.4;
 const SMALL_DISKS_PROBABILITY: f64 = 0.05;

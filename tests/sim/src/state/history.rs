@@ -3,10 +3,12 @@
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
+use raft::Node;
 use store::HashKv;
 
 use super::fingerprint::Fingerprint;
 use super::freshness::Progress;
+use super::leadership::leads_steadily;
 use super::synced_log::SyncedLog;
 use crate::setup::quorum;
 
@@ -72,12 +74,15 @@ impl ClusterHistory {
         *highest = index.max(*highest);
     }
 
-    /// Checks that a quorum has synced the entry `index`, which a member with `voters` has applied.
-    pub fn check_quorum(&self, index: u64, voters: usize) -> Result<(), String> {
-        // The entry may have been committed before the newest voter was promoted, or after one was removed.
-        let needed = quorum(voters.saturating_sub(1));
+    /// Checks that a quorum has synced the entry that `node` has just applied.
+    pub fn check_quorum(&self, applied: Progress, node: &Node) -> Result<(), String> {
+        let (index, voters) = (applied.index, node.voters());
         let holders = self.synced_max.values().filter(|synced| **synced >= index).count();
-        if holders < needed {
+        if holders >= quorum(voters) {
+            return Ok(());
+        }
+        // While the membership changes, the entry may have been committed with one voter less.
+        if holders < quorum(voters.saturating_sub(1)) || leads_steadily(node, applied.term) {
             return Err(format!(
                 "entry {index} is applied, and only {holders} of {voters} voters have synced it"
             ));

@@ -7,8 +7,14 @@ mod database;
 mod fingerprint;
 pub mod freshness;
 mod history;
+mod leadership;
+pub mod lease_promises;
+mod leases;
 mod promises;
+mod proposals;
 mod synced_log;
+pub mod v2_freshness;
+mod watch_hub;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -19,11 +25,13 @@ use store::{HashKv, SharedStore};
 use self::fingerprint::Fingerprint;
 use self::freshness::Progress;
 use self::history::ClusterHistory;
+use self::leases::{LeaseChecker, LessorHistory};
 use self::promises::{Conversations, Promise};
 use self::synced_log::SyncedLog;
+use self::watch_hub::HubActivity;
 use crate::cluster::Cluster;
-use crate::machine::clock;
 use crate::machine::network::MachineId;
+use crate::machine::{clock, steps};
 use crate::server::Server;
 use crate::trace;
 
@@ -48,6 +56,7 @@ pub struct StateChecker {
     /// By server and cluster ID: the latest member of that cluster there, also after it has stopped.
     replicas: BTreeMap<(MachineId, u64), Replica>,
     conversations: Conversations,
+    leases: LeaseChecker,
     next_load_at: Duration,
     /// A database that cannot be read is then no violation.
     pub has_damaged_disk: bool,
@@ -63,6 +72,8 @@ struct Replica {
     process: u64,
     member: u64,
     log: SyncedLog,
+    lessor: LessorHistory,
+    hub: HubActivity,
     applied: Option<Progress>,
     /// The index up to which the member takes its database to be durable.
     durable: Option<u64>,
@@ -114,7 +125,14 @@ impl StateChecker {
         for server in &cluster.servers {
             server.with_member(|member| self.follow(server, member));
         }
+        for wait in steps::take_new_waits() {
+            let on_machine = self.replicas.range_mut((wait.machine, 0)..=(wait.machine, u64::MAX));
+            on_machine.for_each(|(_, replica)| replica.hub.note_wait(&wait));
+        }
+        v2_freshness::take_outcome()?;
+        self.conversations.take_verdict()?;
         self.refresh_logs(cluster)?;
+        self.leases.checkpoint_interval_s = cluster.setup.lease_checkpoint_interval_s;
         for server in &cluster.servers {
             self.check_disk(server, &promises[server.hardware.id])
                 .map_err(|violation| format!("on {}, {violation}", server.label))?;
@@ -177,6 +195,9 @@ impl StateChecker {
         let replica =
             self.replicas.get_mut(&(server.hardware.id, cluster_id)).expect("it is followed");
         *self.counts.entry(PROMISE_RULE).or_default() += promises.len() as u64;
+        for promise in promises {
+            server.with_member(|member| promise.check_memory(&member.node)).unwrap_or(Ok(()))?;
+        }
         if let Some(promise) = promises.iter().find(|promise| !replica.keeps(**promise)) {
             let summary = replica.log.summary;
             return Err(format!(
@@ -219,6 +240,13 @@ impl StateChecker {
         let term = replica.log.term_at(index).unwrap_or_default();
         let now = Progress { term, index, revision: member.store.current_revision() };
         freshness::note(cluster_id, replica.member, now);
+        v2_freshness::note(server.hardware.id, member);
+        let on_server = |violation: String| format!("on {}, {violation}", server.label);
+        // The hub task ends when it cannot read a row.
+        if !self.has_damaged_disk {
+            replica.hub.check(member).map_err(on_server)?;
+        }
+        self.leases.check(member, now, &mut replica.lessor).map_err(on_server)?;
         let before = replica.applied.replace(now).unwrap_or_default();
         // Index 0 is also the status of a member that has applied nothing.
         if index == 0 || (index, term) == (before.index, before.term) {
@@ -227,7 +255,7 @@ impl StateChecker {
         let history = self.histories.entry(cluster_id).or_default();
         let is_new_write = history.newest().is_some_and(|newest| newest.revision < now.revision);
         if is_new_write && needs_quorum {
-            history.check_quorum(index, node.voters())?;
+            history.check_quorum(now, node)?;
         }
         *self.counts.entry(SAME_STATE_RULE).or_default() += 1;
         history.compare_state(&server.label, now, Fingerprint::of_member(node))?;
@@ -266,6 +294,8 @@ impl Replica {
             member: member.id(),
             log: SyncedLog::new(member.node.log().directory().to_owned()),
             applied: None,
+            lessor: LessorHistory::default(),
+            hub: HubActivity::default(),
             durable: None,
             verified: None,
             next_verification_at: Duration::ZERO,
@@ -276,6 +306,10 @@ impl Replica {
         match promise {
             Promise::Vote(vote) => self.log.has_vote(vote),
             Promise::Term(term) => self.log.has_term(term),
+            Promise::ReadIndex { index, term_min, .. } => {
+                self.log.term_at(index).is_none_or(|term| term >= term_min)
+            }
+            Promise::Transfer(_) => true,
             Promise::Entry(entry) => self.log.has_held(entry) || Some(entry.index) <= self.durable,
         }
     }

@@ -58,6 +58,8 @@ pub struct Summary {
 
 pub struct SyncedLog {
     directory: PathBuf,
+    /// The cursor's segment, once it has been found.
+    segment: Option<SyncedFile>,
     /// The disk's count of fsyncs at the last refresh.
     syncs: Option<u64>,
     /// The place of the next record; `None` before the first segment has been found.
@@ -89,8 +91,17 @@ struct Record {
 
 impl SyncedLog {
     pub fn new(directory: PathBuf) -> Self {
-        let (summary, terms, past_votes, past_entries) = Default::default();
-        Self { directory, syncs: None, cursor: None, summary, terms, past_votes, past_entries }
+        let (segment, summary, terms, past_votes, past_entries) = Default::default();
+        Self {
+            directory,
+            segment,
+            syncs: None,
+            cursor: None,
+            summary,
+            terms,
+            past_votes,
+            past_entries,
+        }
     }
 
     /// Reads the records that have become durable since the last call.
@@ -101,6 +112,12 @@ impl SyncedLog {
         if self.syncs.replace(disk.syncs()) == Some(disk.syncs()) {
             return Ok(());
         }
+        if let Some(cursor) = self.cursor
+            && let Some(file) = self.segment.take()
+            && self.read_segment(file, cursor)?.is_none()
+        {
+            return Ok(());
+        }
         let segments = self.segments();
         let Some(oldest) = segments.keys().next().copied() else { return Ok(()) };
         let start = Cursor { sequence: oldest, offset: 0, previous: None };
@@ -108,16 +125,29 @@ impl SyncedLog {
         while let Some(file) =
             segments.get(&cursor.sequence).and_then(|path| disk.open_synced(path))
         {
-            let sequence = cursor.sequence;
-            while cursor.sequence == sequence {
-                let Some(record) = read_record(&file, cursor) else { return Ok(()) };
-                let is_first = cursor.previous.is_none();
-                cursor = cursor.after(&record);
-                self.cursor = Some(cursor);
-                self.apply(&record, is_first)?;
-            }
+            let Some(next) = self.read_segment(file, cursor)? else { break };
+            cursor = next;
         }
         Ok(())
+    }
+
+    /// Applies the records from `cursor` on. Returns the start of the next segment if this segment is sealed.
+    fn read_segment(
+        &mut self,
+        file: SyncedFile,
+        mut cursor: Cursor,
+    ) -> Result<Option<Cursor>, String> {
+        while let Some(record) = read_record(&file, cursor) {
+            let is_first = cursor.previous.is_none();
+            cursor = cursor.after(&record);
+            self.cursor = Some(cursor);
+            self.apply(&record, is_first)?;
+            if record.kind == SEAL {
+                return Ok(Some(cursor));
+            }
+        }
+        self.segment = Some(file);
+        Ok(None)
     }
 
     /// Whether the vote is durable, or one of a later term that supersedes it.

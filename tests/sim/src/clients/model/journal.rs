@@ -71,6 +71,8 @@ pub struct WatchStream {
     pub server: MachineId,
     /// By watch ID.
     pub requests: BTreeMap<i64, WatchCreateRequest>,
+    /// For each progress request, the watch ID of the create request before it.
+    pub progress_requests: Vec<i64>,
     pub responses: Vec<Notification>,
 }
 
@@ -145,7 +147,12 @@ impl Journal {
 
     /// Returns the number of the stream.
     pub(super) fn open_stream(&mut self, server: MachineId) -> usize {
-        self.streams.push(WatchStream { server, requests: BTreeMap::new(), responses: Vec::new() });
+        self.streams.push(WatchStream {
+            server,
+            requests: BTreeMap::new(),
+            progress_requests: Vec::new(),
+            responses: Vec::new(),
+        });
         self.streams.len() - 1
     }
 

@@ -11,6 +11,7 @@ pub mod kv_client;
 mod requests;
 mod responses;
 mod state;
+mod stream_order;
 pub mod watch_client;
 mod watches;
 

@@ -1,6 +1,8 @@
 //! A client that keeps creating and cancelling watchers, most of which start in the past and must catch up.
 
+use std::ops::RangeInclusive;
 use std::rc::Rc;
+use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use api::etcdserverpb::watch_create_request::FilterType;
@@ -12,8 +14,10 @@ use bytes::Bytes;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::requests::{KEYS, some_range, some_revision};
+use super::watches::NO_WATCHER;
+use crate::clients::compaction::compact;
 use crate::clients::grpc::{Call, Connection, DEFAULT_WINDOW_BYTES};
-use crate::clients::{MACHINE, RECONNECT_PAUSE, Shared};
+use crate::clients::{MACHINE, RECONNECT_PAUSE, Shared, mix};
 use crate::machine::clock::seconds_between;
 use crate::setup::pick;
 
@@ -32,6 +36,25 @@ const STALL_MAX_S: f64 = 4.0;
 
 /// The `key` and `range_end` of a watcher of all keys.
 const ALL_KEYS: &[u8] = &[0];
+
+/// How often the client requests progress although an earlier request has had no response. The member merges such
+/// requests, which loosens the check of the later responses.
+const REPEATED_PROGRESS_PROBABILITY: f64 = 0.1;
+
+/// The IDs of the watchers that are created during a compaction, and the time between two of them.
+const RACING_IDS: RangeInclusive<i64> = WATCHERS_MAX + 1..=WATCHERS_MAX + 6;
+const RACING_PAUSE: Duration = Duration::from_millis(20);
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Ending {
+    Plain,
+    Compaction,
+}
+
+const ENDINGS: [(&str, u32, Ending); 2] = [
+    ("watch stream without a compaction", 4, Ending::Plain),
+    ("watch stream with a compaction", 1, Ending::Compaction),
+];
 
 pub async fn run(shared: Rc<Shared>) {
     while !shared.is_read_only.get() {
@@ -62,10 +85,48 @@ async fn use_stream(shared: &Shared, is_slow: bool) -> Result<()> {
         call.send(&create(shared, stream, id))?;
         // The request arrives while the new watcher is still behind.
         if rand::random() {
-            call.send(&message(RequestUnion::ProgressRequest(WatchProgressRequest {})))?;
+            request_progress(shared, stream, id, &mut call)?;
         }
     }
+    if mix::choose(&ENDINGS) == Ending::Compaction {
+        race_with_compaction(shared, stream, &connection, &mut call).await?;
+    }
     read(shared, stream, &mut call).await
+}
+
+/// Must follow the create request of `watch_id`.
+fn request_progress(shared: &Shared, stream: usize, watch_id: i64, call: &mut Call) -> Result<()> {
+    let mut record = shared.record.borrow_mut();
+    let transcript = &mut record.journal.streams[stream];
+    let responses =
+        transcript.responses.iter().filter(|received| received.response.watch_id == NO_WATCHER);
+    let is_waiting = responses.count() < transcript.progress_requests.len();
+    if is_waiting && !rand::random_bool(REPEATED_PROGRESS_PROBABILITY) {
+        return Ok(());
+    }
+    transcript.progress_requests.push(watch_id);
+    call.send(&message(RequestUnion::ProgressRequest(WatchProgressRequest {})))
+}
+
+/// Compacts, and meanwhile creates watchers that start at or just below the compaction revision.
+async fn race_with_compaction(
+    shared: &Shared,
+    stream: usize,
+    connection: &Connection,
+    call: &mut Call,
+) -> Result<()> {
+    let revision = (shared.record.borrow().journal.recent_revision - pick(&[1, 3, 5])).max(1);
+    let create_watchers = async {
+        for id in RACING_IDS {
+            let start_revision = (revision - pick(&[0, 1, 1, 1, 2, 4])).max(1);
+            call.send(&create_at(shared, stream, id, start_revision))?;
+            sleep(RACING_PAUSE).await;
+        }
+        anyhow::Ok(())
+    };
+    let (_may_be_rejected, created) =
+        futures::future::join(compact(shared, connection, revision), create_watchers).await;
+    created
 }
 
 /// Records responses for a random time.
@@ -94,8 +155,13 @@ fn record(shared: &Shared, stream: usize, response: WatchResponse) -> Result<()>
     Ok(())
 }
 
-/// Chooses and records a watcher. Half of them watch all keys, because such a watcher notices any skipped revision.
 fn create(shared: &Shared, stream: usize, watch_id: i64) -> WatchRequest {
+    let revision = some_revision(&shared.record.borrow().journal);
+    create_at(shared, stream, watch_id, if rand::random_bool(0.15) { 0 } else { revision })
+}
+
+/// Chooses and records a watcher. Half of them watch all keys, because such a watcher notices any skipped revision.
+fn create_at(shared: &Shared, stream: usize, watch_id: i64, start_revision: i64) -> WatchRequest {
     let mut record = shared.record.borrow_mut();
     let all_keys = (Bytes::from_static(ALL_KEYS), Bytes::from_static(ALL_KEYS));
     let (key, range_end) = pick(&[all_keys, some_range(KEYS)]);
@@ -103,7 +169,7 @@ fn create(shared: &Shared, stream: usize, watch_id: i64) -> WatchRequest {
     let request = WatchCreateRequest {
         key,
         range_end,
-        start_revision: if rand::random_bool(0.15) { 0 } else { some_revision(&record.journal) },
+        start_revision,
         progress_notify: rand::random(),
         filters: if rand::random_bool(0.15) { vec![filter] } else { Vec::new() },
         prev_kv: rand::random(),

@@ -10,10 +10,11 @@ use api::mvccpb::event::EventType;
 use super::history::History;
 use super::journal::{Journal, Notification, WatchStream};
 use super::state::{by_revision, is_in_range, is_modelled, pair_of, without_previous};
+use super::stream_order::StreamOrder;
 use crate::trace;
 
 /// The watch ID of a progress notification for a whole stream, and of a rejected create request.
-const NO_WATCHER: i64 = -1;
+pub const NO_WATCHER: i64 = -1;
 
 #[derive(Debug)]
 struct Watcher<'a> {
@@ -24,10 +25,11 @@ struct Watcher<'a> {
 
 pub fn check(journal: &Journal, history: &History<'_>) -> Result<(), String> {
     for stream in &journal.streams {
-        let mut running = BTreeMap::new();
+        let (mut running, mut order) = (BTreeMap::new(), StreamOrder::default());
         for received in stream.responses.iter().filter(|it| it.header.cluster_id == history.cluster)
         {
-            check_response(history, stream, &mut running, received).map_err(|cause| {
+            let outcome = check_response(history, stream, &mut running, received);
+            outcome.and_then(|()| order.check(stream, received)).map_err(|cause| {
                 format!(
                     "on a watch stream of server {} at {:.2?}, {cause}. The watchers were {running:?}, and the \
                      response was {:?}",

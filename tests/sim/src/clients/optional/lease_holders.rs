@@ -22,9 +22,10 @@ use crate::clients::grpc::Connection;
 use crate::clients::keys::Session;
 use crate::clients::leases::{Lease, grant};
 use crate::clients::{Clients, Shared};
-use crate::machine::clock::{TICK, seconds_between};
+use crate::machine::clock::{self, TICK, seconds_between};
 use crate::machine::network::MachineId;
 use crate::setup::pick;
+use crate::state::lease_promises;
 use crate::trace;
 
 const HOLDERS_MAX: usize = 5;
@@ -132,6 +133,10 @@ impl Holder {
             };
             if let Some(response) = response {
                 let renewal = unanswered.pop_front().expect("each renewal has one response");
+                lease_promises::note(
+                    clock::now().saturating_sub(renewal.sent.elapsed()),
+                    &response,
+                );
                 self.check_renewal(connection.server, held, &renewal, response.ttl)?;
                 self.note_term(connection, held, response.header.context("no header")?.raft_term);
                 left = left.saturating_sub(1);

@@ -2,14 +2,18 @@
 
 pub mod auth;
 mod lease_holders;
+mod lease_races;
 mod locks;
+mod slow_range;
 mod v2;
 
 use super::Clients;
 use crate::trace;
 
 const LEASE_HOLDERS_PROBABILITY: f64 = 0.6;
+const LEASE_RACES_PROBABILITY: f64 = 0.25;
 const LOCKS_PROBABILITY: f64 = 0.2;
+const SLOW_RANGE_PROBABILITY: f64 = 0.15;
 const V2_PROBABILITY: f64 = 0.3;
 const AUTH_PROBABILITY: f64 = 0.3;
 
@@ -19,8 +23,14 @@ impl Clients {
         if is_chosen("lease holders", LEASE_HOLDERS_PROBABILITY) {
             lease_holders::start(self, size);
         }
+        if is_chosen("lease races", LEASE_RACES_PROBABILITY) {
+            lease_races::start(self);
+        }
         if is_chosen("locks", LOCKS_PROBABILITY) {
             locks::start(self);
+        }
+        if is_chosen("slow range streams", SLOW_RANGE_PROBABILITY) {
+            slow_range::start(self);
         }
         // The v2 clients do not log in.
         if is_chosen("authentication", AUTH_PROBABILITY) {

@@ -1,7 +1,8 @@
 //! Clients that set, swap, delete, read and watch a few v2 keys.
 //!
 //! Every response has an index. The [`History`] checks the states at those indexes against each other. A write or a
-//! quorum read must also not be behind any response that arrived before it was sent.
+//! quorum read must also not be behind any response that arrived before it was sent, or behind what any member had
+//! applied by then.
 
 mod history;
 mod request;
@@ -18,6 +19,7 @@ use crate::clients::{Clients, Shared};
 use crate::machine::clock::seconds_between;
 use crate::machine::network::MachineId;
 use crate::setup::pick;
+use crate::state::v2_freshness::{V2Baseline, V2Header};
 use crate::trace;
 
 const KEY_CLIENTS: usize = 2;
@@ -43,6 +45,7 @@ struct Exchange {
     source: String,
     /// The highest index that any client had seen when the request was sent.
     floor: u64,
+    baseline: V2Baseline,
     response: Response,
 }
 
@@ -82,7 +85,10 @@ impl Client {
     /// Returns the key's modified index.
     async fn read(&self, server: MachineId, key: &str, is_quorum: bool) -> Result<Option<u64>> {
         let exchange = self.send(server, "GET", format!("{key}?quorum={is_quorum}")).await?;
-        let Exchange { source, floor, response } = &exchange;
+        if is_quorum {
+            exchange.check_freshness();
+        }
+        let Exchange { source, floor, response, .. } = &exchange;
         let (node, index) = (response.node.as_ref(), response.etcd_index);
         self.check(|history| {
             check_index(index, if is_quorum { *floor } else { 0 }, source)?;
@@ -105,6 +111,7 @@ impl Client {
             parameters.chain(expected.map(|it| format!("prevIndex={it}"))).collect();
         let method = if value.is_some() { "PUT" } else { "DELETE" };
         let exchange = self.send(server, method, format!("{key}?{}", query.join("&"))).await?;
+        exchange.check_freshness();
         self.check(|history| match &exchange.response.node {
             Some(node) => {
                 let previous = exchange.response.prev_node.as_ref().map(|it| it.modified_index);
@@ -139,6 +146,7 @@ impl Client {
     async fn send(&self, server: MachineId, method: &str, target: String) -> Result<Exchange> {
         let floor = self.history.borrow().index_max;
         let epoch = self.history.borrow().epoch;
+        let baseline = V2Baseline::now(server);
         let response = request::send(&self.shared, server, method, &target).await?;
         ensure!(epoch == self.shared.epoch(), "writes may have been lost meanwhile");
         let is_rejected = matches!(response.error_code, Some(KEY_NOT_FOUND | COMPARE_FAILED));
@@ -146,7 +154,8 @@ impl Client {
         let modified = response.node.as_ref().map_or(0, |node| node.modified_index);
         let mut history = self.history.borrow_mut();
         history.index_max = history.index_max.max(response.etcd_index).max(modified);
-        Ok(Exchange { source: format!("{method} {target} on server {server}"), floor, response })
+        let source = format!("{method} {target} on server {server}");
+        Ok(Exchange { source, floor, baseline, response })
     }
 
     fn check(&self, check: impl FnOnce(&mut History) -> Result<(), String>) {
@@ -162,6 +171,11 @@ impl Client {
 }
 
 impl Exchange {
+    fn check_freshness(&self) {
+        let Response { cluster_id, etcd_index, raft_term, .. } = self.response;
+        self.baseline.check(&self.source, V2Header { cluster_id, etcd_index, raft_term });
+    }
+
     /// Records the change of `node`, and the key's states before and after it.
     fn record_event(&self, history: &mut History, node: &Node) -> Result<(), String> {
         let (key, index, source) = (&node.key, node.modified_index, &self.source);

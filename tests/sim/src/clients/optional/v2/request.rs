@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use serde::Deserialize;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::timeout;
@@ -21,6 +21,12 @@ pub struct Response {
     /// The header `X-Etcd-Index`.
     #[serde(skip)]
     pub etcd_index: u64,
+    /// The header `X-Etcd-Cluster-Id`.
+    #[serde(skip)]
+    pub cluster_id: u64,
+    /// The header `X-Raft-Term`, which an error response lacks.
+    #[serde(skip)]
+    pub raft_term: Option<u64>,
     pub error_code: Option<u16>,
     pub node: Option<Node>,
     pub prev_node: Option<Node>,
@@ -48,6 +54,7 @@ pub async fn send(
     );
     let exchange = async {
         let mut stream = shared.network.clone().connect(MACHINE, address).await?;
+        ensure!(shared.address_of(server) == address, "the address has moved");
         stream.write_all(request.as_bytes()).await?;
         let mut text = String::new();
         stream.read_to_string(&mut text).await?;
@@ -55,7 +62,14 @@ pub async fn send(
     };
     let text = timeout(RESPONSE_TIMEOUT, exchange).await??;
     let (head, body) = text.split_once("\r\n\r\n").context("the response is truncated")?;
-    let index = head.lines().find_map(|line| line.strip_prefix("x-etcd-index: "));
+    let cluster = header(head, "x-etcd-cluster-id").context("the response has no cluster ID")?;
+    let cluster_id = u64::from_str_radix(cluster, 16)?;
+    let raft_term = header(head, "x-raft-term").map(str::parse::<u64>).transpose()?;
+    let index = header(head, "x-etcd-index");
     let etcd_index: u64 = index.context("the response has no index")?.parse()?;
-    Ok(Response { etcd_index, ..serde_json::from_str::<Response>(body)? })
+    Ok(Response { etcd_index, cluster_id, raft_term, ..serde_json::from_str::<Response>(body)? })
+}
+
+fn header<'a>(head: &'a str, name: &str) -> Option<&'a str> {
+    head.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(": "))
 }
