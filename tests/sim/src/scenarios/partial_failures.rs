@@ -19,6 +19,7 @@ pub const ALL: &[Scenario] = &[
     ("disk_of_a_follower_is_full", || disable(Fault::FullDisk, Disks::Both, follower)),
     ("fsyncs_of_a_follower_take_seconds", fsyncs_of_a_follower_take_seconds),
     ("fsyncs_of_a_follower_outlast_its_clients", fsyncs_of_a_follower_outlast_its_clients),
+    ("quorum_needs_a_follower_that_keeps_stalling", quorum_needs_a_follower_that_keeps_stalling),
     ("firewall_forgets_idle_connections", firewall_forgets_idle_connections),
 ];
 
@@ -49,6 +50,15 @@ fn fsyncs_of_a_follower_take_seconds() -> Script {
 fn fsyncs_of_a_follower_outlast_its_clients() -> Script {
     let slow = |members, disks| Fault::SlowDisk(members, disks, Duration::from_millis(6500));
     disable(slow, Disks::Log, follower)
+}
+
+/// Every write waits for the slow disk, so the follower has no better member to send its clients to.
+fn quorum_needs_a_follower_that_keeps_stalling() -> Script {
+    let mut script = Script::running(Setup::of_size(2));
+    let (before, slow) = (script.member_ids(), follower(&script));
+    let fault = Fault::SlowDisk(slow.clone(), Disks::Both, Duration::from_millis(3400));
+    assert_eq!(script.check_service(&LastingFault::borderline(fault, &slow)), Ok(()));
+    script.expect_same_members(20, &before)
 }
 
 /// No follower forwards a write for longer than the firewall remembers a connection.

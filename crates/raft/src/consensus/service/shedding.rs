@@ -33,7 +33,13 @@ pub(super) enum Others {
 impl Others {
     /// `peers` are the other voters.
     pub(super) fn of(own: Condition, peers: &[PeerState]) -> Self {
+        let voters = peers.len() + 1;
+        let other_logs = peers.iter().filter(|peer| peer.stores_entries()).count();
+        let is_stalled = own.is_log_stalled || own.is_database_stalled;
+        let may_hold_up_the_quorum = is_stalled && other_logs <= voters / 2;
         let serves = |peer: &PeerState| match peer {
+            // The peer may not know of the stall yet. Only a leader's prompt commits show that it is unaffected.
+            PeerState::Reports(condition) if may_hold_up_the_quorum => condition.commits_promptly,
             PeerState::Reports(condition) => condition.serves,
             // A member of an earlier release is taken to serve while there is a leader.
             PeerState::Responds => own.has_write_quorum && !own.is_leaderless,
@@ -42,7 +48,6 @@ impl Others {
         if peers.iter().any(serves) {
             return Self::Serve;
         }
-        let voters = peers.len() + 1;
         let silent = peers.iter().filter(|peer| **peer == PeerState::Silent).count();
         if silent > voters / 2 {
             return Self::MayServe;
@@ -185,6 +190,24 @@ mod tests {
     fn hold_is_short_again_after_a_quiet_period() {
         let sick = format!("x....x{}x...", ".".repeat(130));
         assert!(states(&sick, "s").ends_with("..AA.."));
+    }
+
+    #[test]
+    fn others_do_not_serve_while_their_commits_wait_for_this_members_disk() {
+        use PeerState::{Down, Reports, Silent};
+        let stalled = Condition { is_log_stalled: true, ..Condition::default() };
+        let serving = Condition { serves: true, ..Condition::default() };
+        let prompt = Condition { commits_promptly: true, ..serving };
+        for (peers, expected) in [
+            (&[Reports(serving)][..], Others::CannotServe),
+            (&[Reports(serving), Down], Others::CannotServe),
+            (&[Reports(serving), Silent], Others::CannotServe),
+            (&[Reports(serving), Reports(stalled)], Others::CannotServe),
+            (&[Reports(prompt), Silent], Others::Serve),
+            (&[Reports(serving), Reports(serving)], Others::Serve),
+        ] {
+            assert_eq!(Others::of(stalled, peers), expected, "{peers:?}");
+        }
     }
 
     #[test]
