@@ -17,12 +17,13 @@ use rusqlite::{Connection, Row};
 use store::{Change, LeaseId, MemberAttributes, MemberId, RecordView, Revision, RowKind};
 
 use self::uncommitted::{Uncommitted, merge};
-use crate::backend::digest::{self, Digests};
-use crate::backend::history::row_kind;
-use crate::backend::holds::{FrozenVersions, Pass, RowHold, Version};
-use crate::backend::readers::Generation;
-use crate::backend::tables::Table;
-use crate::backend::{Backend, BackendError, Batch, CorruptionReport, auth, files, schema};
+use crate::backend::read::generation::Generation;
+use crate::backend::schema::digest::{self, Digests};
+use crate::backend::schema::table::Table;
+use crate::backend::schema::{self, auth, row_kind};
+use crate::backend::state::holds::{FrozenVersions, Pass, Version};
+use crate::backend::state::shared::CorruptionReport;
+use crate::backend::{Backend, BackendError, Batch, RowHold, files};
 use crate::position::LogPosition;
 
 /// A consistent view of the state. While it exists, either compacted rows stay in the database or SQLite's

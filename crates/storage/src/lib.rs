@@ -11,6 +11,9 @@
 //! - [`Export`]: the state at one moment, row by row, to be written in another form.
 //! - [`DataDir`]: lock, identity and the pinned incarnations of peers.
 //! - [`StagedDir`], [`DatabaseBuilder`]: a data directory and a database built from imported or restored data.
+//!
+//! The layers, lowest first: `position`; `log`; `backend`; then `snapshot`, `export` and `data_dir`. `backend` and
+//! `data_dir` list their own layers. `cargo xtask lint` checks that no module uses a higher layer.
 
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests run on the real host"))]
 

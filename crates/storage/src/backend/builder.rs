@@ -6,14 +6,15 @@ use std::path::{Path, PathBuf};
 use api::etcdserverpb::AlarmMember;
 use bytes::Bytes;
 use prost::Message;
-use store::{LeaseId, MemberAttributes, Revision, Role, RowKind, User};
+use store::{LeaseId, MemberAttributes, Role, User};
 
 use super::error::BackendError;
-use super::pwrite::commit_merged;
-use super::tables::Tables;
+use super::files;
+use super::schema::rows::{self, BulkRow};
+use super::schema::tables::{Tables, commit_merged};
+use super::schema::{self, auth, v2};
 use super::transaction::{insert_alarm, insert_lease, insert_member, member_message};
 use super::write_behind::WriteBehind;
-use super::{auth, files, rows, schema, v2};
 use crate::position::LogPosition;
 
 /// Number of the only database in its directory.
@@ -21,17 +22,6 @@ const NUMBER: u64 = 1;
 
 /// A transaction ends after this many bytes of records, so that its pages fit SQLite's cache and are written together.
 const COMMIT_BYTES: usize = 1 << 20;
-
-/// A version of a key.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct BulkRow<R = Vec<u8>> {
-    /// The revision of this version.
-    pub revision: Revision,
-    /// Whether the row is a write or a deletion.
-    pub kind: RowKind,
-    /// The encoded `mvccpb.KeyValue`.
-    pub record: R,
-}
 
 /// A database under construction. It becomes active when [`Self::finish`] returns, and is removed if dropped
 /// earlier.
@@ -198,7 +188,7 @@ impl DatabaseBuilder {
 
 #[cfg(test)]
 mod tests {
-    use store::{History, Options, Record, RecordView};
+    use store::{History, Options, Record, RecordView, Revision, RowKind};
 
     use super::*;
     use crate::{Backend, BackendOptions};

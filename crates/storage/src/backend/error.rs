@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use host::files::is_full;
 use rusqlite::ffi::{SQLITE_IOERR_SHMSIZE, SQLITE_IOERR_TRUNCATE, SQLITE_IOERR_WRITE};
+use store::MalformedRecord;
 use thiserror::Error;
 
 use crate::REPLACE_IF_QUORUM;
@@ -135,6 +136,14 @@ fn is_write_without_space(error: &rusqlite::Error, errno: &io::Error) -> bool {
     let code = error.sqlite_error().map(|error| error.extended_code);
     matches!(code, Some(SQLITE_IOERR_WRITE | SQLITE_IOERR_TRUNCATE | SQLITE_IOERR_SHMSIZE))
         && is_full(errno)
+}
+
+pub(super) fn no_record(_: MalformedRecord) -> rusqlite::Error {
+    damaged(3, "the row does not contain a valid record")
+}
+
+pub(super) fn damaged(column: usize, reason: &str) -> rusqlite::Error {
+    rusqlite::Error::FromSqlConversionFailure(column, rusqlite::types::Type::Blob, reason.into())
 }
 
 #[cfg(test)]

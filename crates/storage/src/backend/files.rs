@@ -32,7 +32,7 @@ pub(super) fn state_path(directory: &Path, number: u64) -> PathBuf {
 }
 
 /// The path of a database that is not active yet.
-pub(super) fn incoming_path(directory: &Path, number: u64) -> PathBuf {
+pub(crate) fn incoming_path(directory: &Path, number: u64) -> PathBuf {
     directory.join(format!("{INCOMING_PREFIX}{number:08}{SUFFIX}"))
 }
 
@@ -80,7 +80,7 @@ pub(super) fn open_directory(directory: &Path) -> Result<(u64, PathBuf), Backend
 /// Makes SQLite recover the write-ahead file of the database at `path`, if it has one, from the disk instead of the
 /// page cache.
 pub(super) fn reread_wal(path: &Path) -> Result<(), BackendError> {
-    let wal = super::readers::wal_path(path);
+    let wal = wal_path(path);
     match host::files::current().open(&wal).and_then(|file| file.sync_and_drop_cache()) {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(()),
         outcome => outcome.map_err(|error| BackendError::io("syncing", &wal, error)),
@@ -184,4 +184,17 @@ pub(super) fn make_current(
     linux::files::rename(incoming, &path)
         .map_err(|error| BackendError::io("renaming", incoming, error))?;
     Ok(path)
+}
+
+/// The write-ahead file beside a database file.
+pub(super) fn wal_path(path: &Path) -> PathBuf {
+    let mut name = path.as_os_str().to_owned();
+    name.push("-wal");
+    name.into()
+}
+
+/// Makes creations, renames and removals in the directory durable.
+pub(super) fn sync_directory(directory: &Path) -> Result<(), BackendError> {
+    linux::files::sync_directory(directory)
+        .map_err(|error| BackendError::io("syncing", directory, error))
 }

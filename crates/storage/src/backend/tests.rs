@@ -3,9 +3,11 @@
 mod free_pages;
 
 use std::ops::ControlFlow;
-use std::sync::mpsc;
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant};
 
+use bytes::Bytes;
 use store::{
     Change, History, HistoryError, LeaseId, MemberAttributes, MemberId, Previous, Record,
     RecordView, Revision, Row, RowKind,
@@ -13,6 +15,8 @@ use store::{
 use tempfile::TempDir;
 
 use super::*;
+use crate::backend::state::shared::Shared;
+use crate::position::LogPosition;
 
 const DEADLINE: Duration = Duration::from_secs(20);
 
@@ -230,7 +234,7 @@ fn durable_position_advances_and_wal_stays_bounded_under_load() {
     }
     until("durability", || backend.durable().is_some_and(|durable| durable.index > 60));
     flush(&backend);
-    let wal = readers::wal_path(&backend.generation().path);
+    let wal = files::wal_path(&backend.generation().path);
     let bytes = std::fs::metadata(wal).unwrap().len();
     assert!(bytes < 40 << 20, "{bytes} bytes for 50 MB of rows");
 }

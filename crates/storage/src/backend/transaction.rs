@@ -6,11 +6,13 @@ use api::etcdserverpb::Member;
 use host::Instant;
 use prost::Message;
 use rusqlite::types::ValueRef::Integer;
-use store::{Change, Revision, RowKind};
+use store::{Change, Revision};
 
-use super::pending::Batch;
-use super::tables::{Table, Tables};
-use super::{BulkRow, auth, rows, schema, v2};
+use super::schema::rows::{self, BulkRow};
+use super::schema::table::Table;
+use super::schema::tables::Tables;
+use super::schema::{self, auth, lease_checkpoints, v2};
+use super::state::pending::Batch;
 use crate::position::LogPosition;
 
 /// An open transaction. It commits all of its batches or none, so that the writer can retry any prefix of them.
@@ -18,6 +20,8 @@ pub(super) struct Transaction<'a> {
     connection: &'a Tables,
     /// The position after the last complete batch in this transaction.
     position: Option<LogPosition>,
+    /// Changes were applied that `position` does not cover yet.
+    is_inside_batch: bool,
     /// Newest main revision written.
     current: Option<i64>,
     /// Rows that are buffered because a multi-row insert costs half as much.
@@ -29,10 +33,18 @@ impl<'a> Transaction<'a> {
     pub fn begin(connection: &'a Tables, position: Option<LogPosition>) -> rusqlite::Result<Self> {
         connection.begin()?;
         let v2 = v2::Changes::default();
-        Ok(Self { connection, position, current: None, versions: Vec::new(), v2 })
+        Ok(Self {
+            connection,
+            position,
+            is_inside_batch: false,
+            current: None,
+            versions: Vec::new(),
+            v2,
+        })
     }
 
     pub fn apply(&mut self, change: &'a Change) -> rusqlite::Result<()> {
+        self.is_inside_batch = true;
         match change {
             Change::Row(row) => {
                 self.current = self.current.max(Some(row.revision.main));
@@ -46,9 +58,7 @@ impl<'a> Transaction<'a> {
             }
             Change::Lease { id, ttl_s } => insert_lease(self.connection, id.0, *ttl_s),
             Change::LeaseRemoved(id) => self.connection.remove(Table::LEASE, &[Integer(id.0)]),
-            Change::LeaseCheckpoint(change) => {
-                super::lease_checkpoints::write(self.connection, *change)
-            }
+            Change::LeaseCheckpoint(change) => lease_checkpoints::write(self.connection, *change),
             Change::AlarmRaised(alarm) => {
                 insert_alarm(self.connection, alarm.member_id, alarm.alarm)
             }
@@ -95,6 +105,7 @@ impl<'a> Transaction<'a> {
 
     pub fn finish(&mut self, batch: &Batch) -> rusqlite::Result<()> {
         self.position = Some(batch.position);
+        self.is_inside_batch = false;
         if let Some(membership) = &batch.membership {
             schema::set_meta(self.connection, schema::META_MEMBERSHIP, &membership[..])?;
         }
@@ -102,6 +113,8 @@ impl<'a> Transaction<'a> {
     }
 
     pub fn commit(mut self) -> rusqlite::Result<Option<LogPosition>> {
+        assert!(!self.is_inside_batch, "rows are committed with the position of their batch");
+        assert!(!self.connection.is_autocommit(), "rows and digests share one transaction");
         self.write_versions()?;
         self.v2.write(self.connection)?;
         if let Some(position) = self.position {
@@ -112,13 +125,6 @@ impl<'a> Transaction<'a> {
         }
         self.connection.commit()?;
         Ok(self.position)
-    }
-}
-
-pub(super) fn kind_number(kind: RowKind) -> i64 {
-    match kind {
-        RowKind::Put => schema::KIND_PUT,
-        RowKind::Delete => schema::KIND_DELETE,
     }
 }
 

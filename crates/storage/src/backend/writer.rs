@@ -16,16 +16,16 @@ use rusqlite::Connection;
 use store::{Change, Revision};
 
 use super::error::BackendError;
-use super::files::{make_current, remove_state};
-use super::migration::Migration;
-use super::pending::{Batch, Work, weight_of};
-use super::readers::{Generation, wal_path};
-use super::revisions::Revisions;
-use super::tables::Tables;
+use super::files::{self, wal_path};
+use super::read::generation::Generation;
+use super::read::revisions::Revisions;
+use super::schema;
+use super::schema::migration::Migration;
+use super::schema::tables::Tables;
+use super::state::pending::{Batch, FlushDone, Received, Work, WriterRequest, weight_of};
+use super::state::shared::Shared;
 use super::transaction::Transaction;
-use super::{FlushDone, Shared, schema};
 use crate::position::LogPosition;
-use crate::snapshot::Received;
 use free_space::FreeSpace;
 use shrink::Shrinking;
 
@@ -38,25 +38,6 @@ const FULL_RETRY: Duration = Duration::from_millis(500);
 const NICE: i32 = 5;
 
 const PAGE_BYTES: u64 = 4096;
-
-/// A request to the writer other than a commit.
-pub(super) enum WriterRequest {
-    /// Commit and sync.
-    Flush(FlushDone),
-    /// Return all free pages to the file system.
-    Shrink(FlushDone),
-    /// Make a received database the active one.
-    Install(Box<Received>, Box<dyn FnOnce(Result<(), BackendError>) + Send>),
-}
-
-impl WriterRequest {
-    pub fn refuse(self, error: BackendError) {
-        match self {
-            Self::Flush(done) | Self::Shrink(done) => done(Err(error)),
-            Self::Install(_, done) => done(Err(error)),
-        }
-    }
-}
 
 pub(super) struct Writer {
     shared: Arc<Shared>,
@@ -413,7 +394,7 @@ impl Writer {
         let old_bytes = self.shared.allocated_bytes.load(Ordering::Relaxed);
         let directory = &self.shared.directory;
         let number = self.shared.view.read().generation.number + 1;
-        let path = make_current(directory, &received.path, number)?;
+        let path = files::make_current(directory, &received.path, number)?;
         let connection = schema::open_writer(&path)?;
         let wal = open_wal(&connection, &path)?;
         let generation = Arc::new(Generation::open(number, &path)?);
@@ -434,7 +415,8 @@ impl Writer {
         self.shared.state.lock().membership = received.membership.clone();
         self.sync()?;
         self.shared.progress.step_over(old_bytes);
-        remove_state(&self.shared.directory, old.number)
+        assert!(old.path != self.path, "the active database is never removed");
+        files::remove_state(&self.shared.directory, old.number)
     }
 }
 
@@ -449,7 +431,7 @@ fn open_wal(connection: &Connection, path: &Path) -> Result<Arc<dyn File>, Backe
     let file = host::files::current()
         .open(&wal)
         .map_err(|error| BackendError::io("opening", &wal, error))?;
-    super::readers::sync_directory(path.parent().expect("the database is in a directory"))?;
+    files::sync_directory(path.parent().expect("the database is in a directory"))?;
     Ok(file)
 }
 

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use store::MemberId;
 use thiserror::Error;
 
-use super::identity::Incarnation;
+use super::incarnation::Incarnation;
 use crate::REPLACE_IF_QUORUM;
 use crate::backend::BackendError;
 use crate::log::LogError;
@@ -137,4 +137,16 @@ pub enum PinMismatch {
     /// The pin could not be made durable, so it does not count.
     #[error(transparent)]
     NotSaved(#[from] DataDirError),
+}
+
+impl From<LogError> for DataDirError {
+    fn from(error: LogError) -> Self {
+        Self::Log(error)
+    }
+}
+
+impl From<BackendError> for DataDirError {
+    fn from(error: BackendError) -> Self {
+        Self::Database(error)
+    }
 }

@@ -5,22 +5,17 @@
 //! first start there would serve an empty store in place of those data.
 
 use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
 
 use linux::files::is_system_entry;
 
-use super::claim::IncarnationPurpose;
-use super::record::SCRATCH;
-use super::related_clusters::SUCCESSOR;
-use super::staged::{UNFINISHED, database_of_etcd, is_etcd_archive};
-use super::{
-    DATABASE, DataDirError, IDENTITY, LOCK, LOG, MEMBER, PINS, archive, layout, log_location,
-    marker, mounts, replacement, switch,
+use super::error::DataDirError;
+use super::names::{
+    BACKUP_SCRATCH, DATABASE, IDENTITY, LOCK, LOG, MEMBER, PINS, RECOVERING, UNFINISHED,
+    is_archive, is_etcd_archive, is_harmless, is_replaced,
 };
-
-/// The certificates of auto-TLS, which an interrupted first start may leave.
-const FIXTURES: &str = "fixtures";
+use super::state::{BootRecord, IncarnationPurpose, Relation};
+use super::{disk, layout, log_location, marker, mounts, sealed};
 
 /// Files that exist only in a member's own directory.
 const MEMBER_FILES: [&str; 3] = [IDENTITY, PINS, marker::FILE];
@@ -38,22 +33,23 @@ const SEARCH_ENTRIES_MAX: usize = 10_000;
 /// Refuses a directory that is neither new nor ours.
 pub(super) fn check(path: &Path) -> Result<(), DataDirError> {
     let member = path.join(MEMBER);
-    let has_identity = is_there(&member.join(IDENTITY))?;
+    let has_identity = disk::is_there(&member.join(IDENTITY))?;
     mounts::check(path)?;
     if has_identity {
         return Ok(());
     }
     let foreign =
         |what: &str| Err(DataDirError::Foreign { path: path.to_owned(), what: what.to_owned() });
-    let database = database_of_etcd(path);
-    if is_there(&database)? && !marker::is_marker(&database) {
+    let database = marker::database_of_etcd(path);
+    if disk::is_there(&database)? && !marker::is_marker(&database) {
         return foreign(
             "holds the data of an etcd member; start quorate on it to import the data, or choose an empty \
              directory",
         );
     }
     let has_files = |part: &str| {
-        switch::movable(&member.join(part)).map(|names| names.iter().any(|name| name != SCRATCH))
+        layout::movable(&member.join(part))
+            .map(|names| names.iter().any(|name| name != BACKUP_SCRATCH))
     };
     if has_files(LOG)? || has_files(DATABASE)? {
         return foreign(
@@ -62,35 +58,36 @@ pub(super) fn check(path: &Path) -> Result<(), DataDirError> {
              directory away and replace this member",
         );
     }
-    if !is_there(&member)? && is_there(&path.join(replacement::UNFINISHED))? {
+    if !disk::is_there(&member)? && disk::is_there(&path.join(RECOVERING))? {
         return foreign("was being recovered; run quorate recover again to finish the recovery");
     }
     // An archive accounts for the data of an imported etcd, and for logs in a `--wal-dir` in this directory.
-    let has_archive = !archive::listed(path)?.is_empty();
+    let has_archive = !layout::archives(path)?.is_empty();
     let is_ours = |name: &str| {
-        name == replacement::UNFINISHED
-            || archive::is_one(name)
-            || replacement::is_kept(name)
+        name == RECOVERING
+            || is_archive(name)
+            || is_replaced(name)
             || (has_archive && is_etcd_archive(name))
     };
     let known = |name: &String| {
         is_harmless(name)
             || is_ours(name)
-            || [LOCK, PINS, LOG, DATABASE, SUCCESSOR, UNFINISHED].contains(&name.as_str())
+            || [LOCK, PINS, LOG, DATABASE, UNFINISHED].contains(&name.as_str())
+            || Relation::Successor.file() == name
             || [IncarnationPurpose::Claim, IncarnationPurpose::Bootstrap]
                 .iter()
                 .any(|drawn| drawn.file() == name)
-            || super::BootRecord::EARLY.iter().any(|record| record.file() == name)
-            || name.ends_with(super::sealed::UNFINISHED_SUFFIX)
+            || BootRecord::EARLY.iter().any(|record| record.file() == name)
+            || name.ends_with(sealed::UNFINISHED_SUFFIX)
     };
-    if let Some(name) = names(&member)?.into_iter().find(|name| !known(name)) {
+    if let Some(name) = disk::names(&member)?.into_iter().find(|name| !known(name)) {
         return foreign(&format!(
             "is not empty ({name:?} is in member/) and has no identity file; restore member/identity, or \
              choose an empty directory"
         ));
     }
     let unfinished = layout::locate(path, UNFINISHED);
-    if is_there(&unfinished)? {
+    if disk::is_there(&unfinished)? {
         return foreign(&format!(
             "holds a restore that was interrupted; run the restore again, or delete {}",
             unfinished.display()
@@ -98,7 +95,7 @@ pub(super) fn check(path: &Path) -> Result<(), DataDirError> {
     }
     let mut search =
         DataSearch { root: path, entries_left: SEARCH_ENTRIES_MAX, ignores_logs: has_archive };
-    for name in names(path)? {
+    for name in disk::names(path)? {
         if name != MEMBER
             && !is_ours(&name)
             && !is_harmless(&name)
@@ -139,21 +136,27 @@ impl DataSearch<'_> {
         let metadata = match fs::metadata(path) {
             Ok(metadata) => metadata,
             // A dangling link with such a name may lead to a disk that is not mounted.
-            Err(error) if is_absence(&error) => {
+            Err(error) if disk::is_absence(&error) => {
                 let is_data =
                     is_data_directory(path) || path.ends_with(LOG) || path.ends_with(DATABASE);
-                return Ok(is_data.then(|| path.to_owned()));
+                if is_data {
+                    return Ok(Some(path.to_owned()));
+                }
+                return Ok(None);
             }
             Err(error) => return Err(DataDirError::io("reading", path, &error)),
         };
+        if metadata.is_file() && is_data_file(path, level) {
+            return Ok(Some(path.to_owned()));
+        }
         if !metadata.is_dir() {
-            return Ok((metadata.is_file() && is_data_file(path, level)).then(|| path.to_owned()));
+            return Ok(None);
         }
         if is_data_directory(path) {
             return Ok(Some(path.to_owned()));
         }
         if level < SEARCH_LEVELS_MAX {
-            for name in names(path)? {
+            for name in disk::names(path)? {
                 if let Some(found) = self.find(&path.join(name), level + 1)? {
                     return Ok(Some(found));
                 }
@@ -183,33 +186,4 @@ fn is_data_file(path: &Path, level: usize) -> bool {
         || (name.starts_with("state-") && name.ends_with(".db"))
         // The member list of a v2 proxy: etcd would start there as a proxy again.
         || path.ends_with("proxy/cluster")
-}
-
-/// Whether something of that name may be in a directory that counts as empty.
-pub(super) fn is_harmless(name: &str) -> bool {
-    name == FIXTURES || is_system_entry(name)
-}
-
-pub(super) fn is_there(path: &Path) -> Result<bool, DataDirError> {
-    match fs::symlink_metadata(path) {
-        Ok(_) => Ok(true),
-        Err(error) if is_absence(&error) => Ok(false),
-        Err(error) => Err(DataDirError::io("reading", path, &error)),
-    }
-}
-
-pub(super) fn names(path: &Path) -> Result<Vec<String>, DataDirError> {
-    let at = |error: io::Error| DataDirError::io("reading", path, &error);
-    match fs::read_dir(path) {
-        Ok(entries) => entries
-            .map(|entry| Ok(entry.map_err(at)?.file_name().to_string_lossy().into_owned()))
-            .collect(),
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
-        Err(error) => Err(at(error)),
-    }
-}
-
-/// Whether the error proves that the file does not exist. Other errors say nothing about that.
-fn is_absence(error: &io::Error) -> bool {
-    matches!(error.kind(), io::ErrorKind::NotFound)
 }

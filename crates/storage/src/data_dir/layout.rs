@@ -15,37 +15,21 @@ use std::io;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, lchown, symlink};
 use std::path::{Path, PathBuf};
 
-use super::{
-    DATABASE, DataDirError, LOCK, LOG, MEMBER, PRIVATE, archive, foreign, log_location, mounts,
-    replacement, sealed, staged, switch,
-};
+use super::disk::{self, PRIVATE};
+use super::error::DataDirError;
+use super::names::{DATABASE, LOG, MEMBER, PARTS, UNFINISHED, archive_time_s, is_inactive, stays};
+use super::state::MemberFiles;
+use super::{log_location, sealed};
 
-/// The subdirectories of a member directory.
-pub(super) const PARTS: [&str; 2] = [DATABASE, LOG];
-
-/// Whether `name` is that of an inactive member directory.
-pub(super) fn is_inactive(name: &str) -> bool {
-    archive::is_one(name)
-        || replacement::is_kept(name)
-        || staged::is_etcd_archive(name)
-        || [staged::UNFINISHED, replacement::UNFINISHED].contains(&name)
-}
-
-/// Whether an entry of a fixed directory stays there when the member changes.
-pub(super) fn stays(name: &str) -> bool {
-    name == LOCK
-        || name.starts_with(switch::JOURNAL)
-        || foreign::is_harmless(name)
-        || is_inactive(name)
-}
+/// Maximum directory entries examined when listing archives. There are normally only a few.
+const ARCHIVES_MAX: usize = 10_000;
 
 /// Whether `directory` must not be renamed. A copy of a fixed directory is fixed too while it has archives in it.
 pub(super) fn is_fixed(directory: &Path) -> bool {
     !log_location::is_dedicated(directory)
         && (directory.is_symlink()
-            || mounts::is_mount(directory)
-            || foreign::names(directory)
-                .is_ok_and(|names| names.iter().any(|name| is_inactive(name))))
+            || disk::is_mount(directory)
+            || disk::names(directory).is_ok_and(|names| names.iter().any(|name| is_inactive(name))))
 }
 
 /// Whether `member` can be renamed with all its data.
@@ -69,7 +53,7 @@ pub(super) fn locate(path: &Path, name: &str) -> PathBuf {
 /// The directory with the identity of `name`. A staged member is inside a data directory of its own.
 pub(super) fn member_directory(path: &Path, name: &str) -> PathBuf {
     let directory = locate(path, name);
-    if name == staged::UNFINISHED { directory.join(MEMBER) } else { directory }
+    if name == UNFINISHED { directory.join(MEMBER) } else { directory }
 }
 
 /// The database directory, or its nearest ancestor that exists.
@@ -118,7 +102,7 @@ pub(super) fn link(path: &Path, target: &Path, at: &Path) -> Result<(), DataDirE
             _ => symlink(&to, at),
         }
     };
-    if !foreign::is_there(at)? {
+    if !disk::is_there(at)? {
         create().map_err(|error| DataDirError::io("linking", at, &error))?;
     }
     sealed::sync_directory(parent)
@@ -141,7 +125,7 @@ pub(super) fn is_live(path: &Path, directory: &Path) -> bool {
 pub(super) fn remove_parts(path: &Path, name: &str) -> Result<(), DataDirError> {
     let directory = member_directory(path, name);
     let log = directory.join(LOG);
-    if let Ok(Some(identity)) = archive::identity_in(&directory)
+    if let Ok(Some(identity)) = MemberFiles::at(&directory).identity()
         && !is_live(path, &log)
     {
         log_location::delete(&log, &identity)?;
@@ -176,4 +160,36 @@ pub(super) fn remove_tree(path: &Path) -> Result<(), DataDirError> {
 
 fn is_absence(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory)
+}
+
+/// The sorted entries of a directory that belong to its member.
+pub(super) fn movable(directory: &Path) -> Result<Vec<String>, DataDirError> {
+    let mut names = disk::names(directory)?;
+    names.retain(|name| !stays(name));
+    names.sort();
+    Ok(names)
+}
+
+/// The archives of the data directory `path`, oldest first.
+pub(super) fn archives(path: &Path) -> Result<Vec<PathBuf>, DataDirError> {
+    let mut found = Vec::new();
+    for home in homes(path) {
+        let failed = |error: io::Error| DataDirError::io("listing", &home, &error);
+        let entries = match fs::read_dir(&home) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
+            entries => entries.map_err(failed)?,
+        };
+        for entry in entries.take(ARCHIVES_MAX) {
+            let entry = entry.map_err(failed)?;
+            if let Some(time_s) = entry.file_name().to_str().and_then(archive_time_s) {
+                found.push((time_s, entry.path()));
+            }
+        }
+    }
+    found.sort();
+    Ok(found.into_iter().map(|(_, path)| path).collect())
+}
+
+pub(super) fn name_of(archive: &Path) -> String {
+    archive.file_name().unwrap_or_default().to_string_lossy().into_owned()
 }

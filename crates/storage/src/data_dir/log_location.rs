@@ -9,7 +9,12 @@ use std::io;
 use std::os::unix::fs::{DirBuilderExt, symlink};
 use std::path::{Path, PathBuf};
 
-use super::{DataDirError, Identity, Incarnation, LOG, MEMBER, PRIVATE, foreign, mounts, sealed};
+use super::disk::{self, PRIVATE};
+use super::error::DataDirError;
+use super::identity::Identity;
+use super::incarnation::Incarnation;
+use super::names::{LOG, MEMBER};
+use super::sealed;
 
 /// Whether `log` is a symlink made by [`settle`], which belongs to one member. An operator's symlink belongs to the
 /// data directory.
@@ -75,15 +80,15 @@ pub(super) fn is_unused(log: &Path, identity: &Identity) -> bool {
     !identity.has_log
         && log.is_dir()
         && !log.is_symlink()
-        && !mounts::is_mount(log)
-        && foreign::names(log).is_ok_and(|names| names.is_empty())
+        && !disk::is_mount(log)
+        && disk::names(log).is_ok_and(|names| names.is_empty())
 }
 
 /// Whether `link` is a symlink, ours or the operator's, to a folder that is missing or has no log segment: its disk
 /// was replaced, or is not mounted. A folder that cannot be read is not lost.
 pub(super) fn is_lost(link: &Path) -> bool {
     let has_no_segment = |names: Vec<String>| !names.iter().any(|name| name.ends_with(".wal"));
-    link.is_symlink() && foreign::names(link).is_ok_and(has_no_segment)
+    link.is_symlink() && disk::names(link).is_ok_and(has_no_segment)
 }
 
 /// The operator's directory for logs, if this log is outside the data directory.

@@ -7,11 +7,13 @@
 use std::fs;
 use std::io;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use linux::files::{self, Access};
 
-use super::{DATABASE, DataDir, DataDirError, IDENTITY, MEMBER, PRIVATE};
+use super::disk::PRIVATE;
+use super::error::DataDirError;
+use super::names::{DATABASE, MEMBER};
 
 /// The name of etcd's database in `member/snap`, and of the marker.
 pub(super) const FILE: &str = "db";
@@ -37,27 +39,6 @@ enum Content {
     Sparse,
     /// Probably a database of etcd.
     Foreign,
-}
-
-impl DataDir {
-    /// Whether the data directory at `path` has a database of etcd, and no member of ours. Changes nothing.
-    pub fn holds_etcd_data(path: &Path) -> bool {
-        let member = path.join(MEMBER);
-        let file = member.join(DATABASE).join(FILE);
-        !member.join(IDENTITY).exists() && file.exists() && !is_marker(&file)
-    }
-
-    /// Creates or repairs the marker of a member whose database has been opened. A failure is only logged: the member
-    /// works without the marker, and its next start tries again.
-    pub fn mark_as_having_data(&self) {
-        if let Err(error) = write(&self.database_directory()) {
-            tracing::warn!(
-                %error,
-                "cannot create member/snap/db, so a launcher that looks for this file may replace the member; \
-                 fix the error and restart the member"
-            );
-        }
-    }
 }
 
 /// Whether `file` is a marker. A file that cannot be read is none.
@@ -133,15 +114,18 @@ fn write_sparse(file: &Path) -> io::Result<()> {
     files::rename(&temporary, file)
 }
 
+/// The database of an etcd member in a data directory, if there is one.
+pub(super) fn database_of_etcd(path: &Path) -> PathBuf {
+    path.join(MEMBER).join(DATABASE).join(FILE)
+}
+
 #[cfg(test)]
 mod tests {
-    use std::path::PathBuf;
-
     use store::MemberId;
     use tempfile::TempDir;
 
     use super::*;
-    use crate::data_dir::foreign;
+    use crate::data_dir::{DataDir, disk};
     use crate::{Backend, BackendOptions, Log, LogOptions, StagedDir};
 
     /// A member as an earlier release leaves it, and the path of its marker.
@@ -198,7 +182,7 @@ mod tests {
             fs::write(&file, before).unwrap();
             data.mark_as_having_data();
             assert_eq!(content(&file).unwrap(), Content::Text);
-            let names = foreign::names(&data.database_directory()).unwrap();
+            let names = disk::names(&data.database_directory()).unwrap();
             let kept = names.iter().find(|name| name.starts_with("db.etcd-"));
             let kept = kept.map(|name| fs::read(file.with_file_name(name)).unwrap());
             assert_eq!(kept.as_deref(), is_kept.then_some(before));

@@ -5,11 +5,11 @@
 
 use std::fs;
 use std::io;
-use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-use super::layout::PARTS;
-use super::{DataDir, DataDirError, IDENTITY, MEMBER, foreign, log_location, sealed};
+use super::error::DataDirError;
+use super::names::{IDENTITY, MEMBER, PARTS, is_harmless};
+use super::{disk, log_location, sealed};
 
 /// The file with the list, beside `member`.
 pub(super) const LIST: &str = "quorate-mounts";
@@ -19,33 +19,15 @@ const TITLE: &str = "quorate mounts 1\n";
 /// The directories that an operator may put on another disk.
 const PLACES: [&str; 3] = ["member", "member/snap", "member/wal"];
 
-impl DataDir {
-    /// Whether the data directory at `path` cannot be opened until a disk is mounted, or a link's target is created.
-    pub fn lacks_disk(path: &Path) -> bool {
-        PLACES.iter().any(|place| is_dangling(&path.join(place)))
-            || matches!(check(path), Err(DataDirError::Foreign { .. }))
-    }
-}
-
-/// Whether `path` is, or links to, a mount point or a btrfs subvolume.
-pub(super) fn is_mount(path: &Path) -> bool {
-    path.is_dir() && !is_same(path, &path.join(".."))
-}
-
-/// Whether a file can be renamed from one directory to the other.
-pub(super) fn is_same(one: &Path, other: &Path) -> bool {
-    let device = |path: &Path| fs::metadata(path).map(|found| found.dev());
-    if matches!((device(one), device(other)), (Ok(one), Ok(other)) if one != other) {
-        return false;
-    }
-    // A bind mount has the same device. Renaming `.` always fails, but Linux compares the mounts first.
-    let probe = fs::rename(one.join("."), other.join("."));
-    !probe.is_err_and(|error| error.kind() == io::ErrorKind::CrossesDevices)
+/// Whether the data directory at `path` cannot be opened until a disk is mounted, or a link's target is created.
+pub(super) fn lacks_disk(path: &Path) -> bool {
+    PLACES.iter().any(|place| is_dangling(&path.join(place)))
+        || matches!(check(path), Err(DataDirError::Foreign { .. }))
 }
 
 /// Lists the current mounts for [`check`].
 pub(super) fn record(path: &Path) {
-    let mounts = PLACES.iter().filter(|place| is_mount(&path.join(place)));
+    let mounts = PLACES.iter().filter(|place| disk::is_mount(&path.join(place)));
     let text = mounts.fold(TITLE.to_owned(), |text, place| format!("{text}{place}\n"));
     let list = path.join(LIST);
     // Only `member` has to be writable, so a failure must not stop the member.
@@ -61,7 +43,7 @@ pub(super) fn check(path: &Path) -> Result<(), DataDirError> {
     let list = path.join(LIST);
     let listed = match sealed::read(&list) {
         // This is no new member, and the start checks its log and database and writes the list again.
-        Err(_) if foreign::is_there(&path.join(MEMBER).join(IDENTITY))? => String::new(),
+        Err(_) if disk::is_there(&path.join(MEMBER).join(IDENTITY))? => String::new(),
         Err(DataDirError::Damaged { .. }) => {
             let what = format!(
                 "has no identity file and a damaged list of its mounts; check that all its disks are mounted, \
@@ -78,11 +60,10 @@ pub(super) fn check(path: &Path) -> Result<(), DataDirError> {
             let reason = "dangling symbolic link; mount its disk, or create its target";
             return Err(DataDirError::io("opening", &directory, &io::Error::other(reason)));
         }
-        let is_no_data =
-            |name: &String| foreign::is_harmless(name) || PARTS.contains(&name.as_str());
+        let is_no_data = |name: &String| is_harmless(name) || PARTS.contains(&name.as_str());
         if listed.lines().any(|line| line == place)
-            && !is_mount(&directory)
-            && foreign::names(&directory)?.iter().all(is_no_data)
+            && !disk::is_mount(&directory)
+            && disk::names(&directory)?.iter().all(is_no_data)
         {
             let what = format!(
                 "had a disk mounted at {place}, which is now empty and not mounted; mount the disk, or delete {} \

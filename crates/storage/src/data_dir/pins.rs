@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use store::MemberId;
 
 use super::error::{DataDirError, PinMismatch};
-use super::identity::Incarnation;
+use super::incarnation::Incarnation;
 use super::sealed;
 
 const TITLE: &str = "quorate pins 1";

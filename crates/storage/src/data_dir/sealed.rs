@@ -5,7 +5,7 @@ use std::path::Path;
 
 use linux::files::{self, Access};
 
-use super::DataDirError;
+use super::error::DataDirError;
 
 /// A file that is being written.
 pub(super) const UNFINISHED_SUFFIX: &str = files::TEMPORARY_SUFFIX;
@@ -43,7 +43,10 @@ fn unseal(bytes: &[u8]) -> Option<String> {
     let sealed = std::str::from_utf8(bytes).ok()?.strip_suffix('\n')?;
     let (text, checksum) = sealed.rsplit_once(CHECKSUM)?;
     let expected = u32::from_str_radix(checksum, 16).ok()?;
-    (crc32c::crc32c(text.as_bytes()) == expected && text.ends_with('\n')).then(|| text.to_owned())
+    if crc32c::crc32c(text.as_bytes()) != expected || !text.ends_with('\n') {
+        return None;
+    }
+    Some(text.to_owned())
 }
 
 /// Makes names in the directory durable.

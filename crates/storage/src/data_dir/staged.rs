@@ -16,22 +16,22 @@ use std::path::{Path, PathBuf};
 
 use store::MemberId;
 
-use super::{
-    DATABASE, DataDir, DataDirError, IDENTITY, Identity, Incarnation, LOCK, LOG, MEMBER, PRIVATE,
-    Switch, foreign, layout, lock, log_location, marker, mounts, sealed, switch,
+use super::disk::{self, PRIVATE};
+use super::error::DataDirError;
+use super::handle::DataDir;
+use super::identity::Identity;
+use super::incarnation::Incarnation;
+use super::names::{
+    DATABASE, ETCD_ARCHIVE_PREFIX, IDENTITY, JOURNAL, LOCK, LOG, MEMBER, UNFINISHED,
+    is_etcd_archive, is_harmless,
 };
+use super::switch::{MemberLock, Switch};
+use super::{layout, log_location, marker, mounts, sealed};
 
-pub(super) const UNFINISHED: &str = "unfinished";
 const SCRATCH: &str = "scratch";
-const ETCD_ARCHIVE_PREFIX: &str = "member.etcd-";
 
 /// Levels of empty directories that a free data directory may have: mount points, and a `--wal-dir` inside it.
 const EMPTY_LEVELS_MAX: usize = 3;
-
-/// Whether `name` is that of an imported etcd member's archive.
-pub(super) fn is_etcd_archive(name: &str) -> bool {
-    name.strip_prefix(ETCD_ARCHIVE_PREFIX).is_some_and(|time_s| time_s.parse::<u64>().is_ok())
-}
 
 /// A data directory under construction. If it is dropped before [`Self::put_in_place`], it is removed.
 pub struct StagedDir {
@@ -49,12 +49,12 @@ impl StagedDir {
     /// When it holds anything, is in use, or cannot be read.
     pub fn check_is_free(path: &Path) -> Result<(), DataDirError> {
         let foreign = |what: String| Err(DataDirError::Foreign { path: path.to_owned(), what });
-        if foreign::is_there(&path.join(MEMBER).join(IDENTITY))? {
+        if disk::is_there(&path.join(MEMBER).join(IDENTITY))? {
             return foreign("belongs to a member already; choose an empty directory".to_owned());
         }
         check_may_stage(path)?;
         let is_left = |name: &String| !is_no_data(path, name, EMPTY_LEVELS_MAX);
-        if let Some(name) = foreign::names(path)?.into_iter().find(is_left) {
+        if let Some(name) = disk::names(path)?.into_iter().find(is_left) {
             return foreign(format!("is not empty ({name:?} is in it); choose an empty directory"));
         }
         Ok(())
@@ -65,7 +65,7 @@ impl StagedDir {
     /// # Errors
     /// If another process is building one there, or on an I/O error.
     pub fn begin(path: &Path) -> Result<Self, DataDirError> {
-        let is_new = !foreign::is_there(path)?;
+        let is_new = !disk::is_there(path)?;
         check_may_stage(path)?;
         fs::DirBuilder::new()
             .recursive(true)
@@ -143,8 +143,8 @@ impl StagedDir {
     }
 
     fn install(&mut self, archive: Option<String>) -> Result<(), DataDirError> {
-        let outcome =
-            Switch { archive, install: Some(UNFINISHED.to_owned()) }.run(&self.path, false);
+        let outcome = Switch { archive, install: Some(UNFINISHED.to_owned()) }
+            .run(&self.path, MemberLock::NotHeld);
         // Keep the staged data if the next start is going to complete the operation.
         if outcome.is_ok() || !matches!(Self::waits(&self.path), Ok(false)) {
             self.directory = None;
@@ -169,8 +169,9 @@ impl StagedDir {
     pub fn resume(path: &Path) -> Result<bool, DataDirError> {
         let waits = Self::waits(path)?;
         if waits && Switch::resume(path)?.is_none() {
-            let _kept = lock(path, &path.join(UNFINISHED).join(MEMBER).join(LOCK))?;
-            Switch { archive: None, install: Some(UNFINISHED.to_owned()) }.run(path, false)?;
+            let _kept = disk::lock(path, &path.join(UNFINISHED).join(MEMBER).join(LOCK))?;
+            Switch { archive: None, install: Some(UNFINISHED.to_owned()) }
+                .run(path, MemberLock::NotHeld)?;
         }
         Ok(waits)
     }
@@ -183,9 +184,9 @@ impl StagedDir {
         if let Some(switch) = Switch::interrupted(path)? {
             return Ok(switch.installs(UNFINISHED));
         }
-        Ok(!foreign::is_there(&path.join(MEMBER))?
-            && foreign::is_there(&path.join(UNFINISHED).join(MEMBER).join(IDENTITY))?
-            && foreign::names(path)?.iter().any(|name| is_etcd_archive(name)))
+        Ok(!disk::is_there(&path.join(MEMBER))?
+            && disk::is_there(&path.join(UNFINISHED).join(MEMBER).join(IDENTITY))?
+            && disk::names(path)?.iter().any(|name| is_etcd_archive(name)))
     }
 
     fn directory(&self) -> &DataDir {
@@ -220,17 +221,17 @@ fn is_no_data(directory: &Path, name: &str, levels: usize) -> bool {
     let path = directory.join(name);
     let is_empty =
         |names: Vec<String>| names.iter().all(|entry| is_no_data(&path, entry, levels - 1));
-    foreign::is_harmless(name)
+    is_harmless(name)
         || [UNFINISHED, LOCK, mounts::LIST].contains(&name)
-        || name.strip_suffix(sealed::UNFINISHED_SUFFIX) == Some(switch::JOURNAL)
-        || (levels > 0 && path.is_dir() && foreign::names(&path).is_ok_and(is_empty))
+        || name.strip_suffix(sealed::UNFINISHED_SUFFIX) == Some(JOURNAL)
+        || (levels > 0 && path.is_dir() && disk::names(&path).is_ok_and(is_empty))
 }
 
 /// Removes what an interrupted attempt has left, unless one is under way.
 fn remove_unfinished(path: &Path) -> Result<(), DataDirError> {
     let unfinished = layout::locate(path, UNFINISHED);
     let at = unfinished.join(MEMBER).join(LOCK);
-    let held = if foreign::is_there(&at)? { Some(lock(&unfinished, &at)?) } else { None };
+    let held = if disk::is_there(&at)? { Some(disk::lock(&unfinished, &at)?) } else { None };
     remove_locked(path, held)
 }
 
@@ -241,11 +242,6 @@ fn remove_locked(path: &Path, held: impl Sized) -> Result<(), DataDirError> {
     }
     drop(held);
     layout::remove(path, UNFINISHED)
-}
-
-/// The database of an etcd member in a data directory, if there is one.
-pub(super) fn database_of_etcd(path: &Path) -> PathBuf {
-    path.join(MEMBER).join(DATABASE).join(marker::FILE)
 }
 
 #[cfg(test)]
@@ -260,7 +256,7 @@ mod tests {
     }
 
     fn names(path: &Path) -> Vec<String> {
-        let mut names = foreign::names(path).expect("readable");
+        let mut names = disk::names(path).expect("readable");
         names.sort();
         names
     }
@@ -314,7 +310,7 @@ mod tests {
     fn etcd_data_is_archived_and_an_interrupted_switch_is_resumed() {
         let place = tempfile::tempdir().expect("a directory");
         let path = place.path();
-        let database = database_of_etcd(path);
+        let database = marker::database_of_etcd(path);
         fs::create_dir_all(database.parent().expect("a folder")).expect("made");
         fs::write(&database, "etcd's").expect("written");
         assert!(StagedDir::check_is_free(path).is_err());

@@ -10,14 +10,9 @@ use std::fs;
 use std::io;
 use std::path::Path;
 
-use super::layout::{self, PARTS};
-use super::{
-    DATABASE, DataDirError, IDENTITY, LOCK, MEMBER, archive, foreign, lock, log_location, mounts,
-    sealed,
-};
-
-/// The file in `member` that holds the remaining steps.
-pub(super) const JOURNAL: &str = "switch";
+use super::error::DataDirError;
+use super::names::{DATABASE, IDENTITY, JOURNAL, LOCK, MEMBER, PARTS, is_archive, is_inactive};
+use super::{disk, layout, log_location, mounts, sealed};
 
 const TITLE: &str = "quorate switch 1\n";
 const ARCHIVE: &str = "archive ";
@@ -33,15 +28,24 @@ pub(super) struct Switch {
     pub install: Option<String>,
 }
 
+/// Whether the caller of [`Switch::run`] holds `member/lock`.
+#[derive(Clone, Copy)]
+pub(super) enum MemberLock {
+    Held,
+    NotHeld,
+}
+
 impl Switch {
-    /// Switches durably. `is_locked` says whether the caller holds `member/lock`.
-    pub fn run(&self, path: &Path, is_locked: bool) -> Result<(), DataDirError> {
+    /// Switches durably. No other code renames `member` or moves a member into or out of it.
+    pub fn run(&self, path: &Path, lock: MemberLock) -> Result<(), DataDirError> {
         let member = path.join(MEMBER);
-        if layout::is_plain(path) && (self.archive.is_some() || foreign::names(&member)?.is_empty())
-        {
+        if layout::is_plain(path) && (self.archive.is_some() || disk::names(&member)?.is_empty()) {
             return self.rename_whole(path);
         }
-        let _lock = if is_locked { None } else { Some(lock(path, &member.join(LOCK))?) };
+        let _lock = match lock {
+            MemberLock::Held => None,
+            MemberLock::NotHeld => Some(disk::lock(path, &member.join(LOCK))?),
+        };
         if finish(path)?.is_some() {
             return Err(DataDirError::InUse { path: path.to_owned() });
         }
@@ -64,7 +68,7 @@ impl Switch {
         if read(path)?.is_none() {
             return Ok(None);
         }
-        let _lock = lock(path, &path.join(MEMBER).join(LOCK))?;
+        let _lock = disk::lock(path, &path.join(MEMBER).join(LOCK))?;
         finish(path)
     }
 
@@ -92,7 +96,7 @@ impl Switch {
         let member = path.join(MEMBER);
         let refuse = |what: String| Err(DataDirError::Foreign { path: path.to_owned(), what });
         if let Some(name) = &self.archive
-            && foreign::is_there(&layout::locate(path, name))?
+            && disk::is_there(&layout::locate(path, name))?
         {
             return refuse(format!("already has an archive {name}; move that archive away"));
         }
@@ -104,7 +108,7 @@ impl Switch {
         let parts = PARTS.iter().map(|part| (incoming.join(part), member.join(part)));
         let fixed = parts.filter(|(from, to)| from.exists() && layout::is_fixed(to));
         for (from, to) in fixed.chain([(incoming.clone(), member.clone())]) {
-            if log_location::is_dedicated(&from) || !mounts::is_same(&from, &to) {
+            if log_location::is_dedicated(&from) || !disk::is_same(&from, &to) {
                 return refuse(format!(
                     "has a mount or link at {}, but the data in {} belongs on another disk; remove the mount or \
                      link, or unset --wal-dir",
@@ -128,8 +132,8 @@ impl Switch {
     fn is_committed(&self, path: &Path) -> Result<bool, DataDirError> {
         let Some(name) = &self.archive else { return Ok(true) };
         let is_member = |directory: &Path| -> Result<bool, DataDirError> {
-            Ok(foreign::is_there(&directory.join(IDENTITY))?
-                || foreign::is_there(&directory.join(DATABASE).join(ETCD_DATABASE))?)
+            Ok(disk::is_there(&directory.join(IDENTITY))?
+                || disk::is_there(&directory.join(DATABASE).join(ETCD_DATABASE))?)
         };
         Ok(is_member(&layout::locate(path, name))? || !is_member(&path.join(MEMBER))?)
     }
@@ -164,8 +168,7 @@ fn read(path: &Path) -> Result<Option<Switch>, DataDirError> {
     let step =
         |prefix: &str| text.lines().find_map(|line| line.strip_prefix(prefix).map(String::from));
     let switch = Switch { archive: step(ARCHIVE), install: step(INSTALL) };
-    let is_known =
-        switch.archive.iter().chain(&switch.install).all(|name| layout::is_inactive(name));
+    let is_known = switch.archive.iter().chain(&switch.install).all(|name| is_inactive(name));
     if is_known && text.starts_with(TITLE) {
         Ok(Some(switch))
     } else {
@@ -224,7 +227,7 @@ fn move_out(path: &Path, name: &str) -> Result<(), DataDirError> {
         move_entry(&member, &archive, DATABASE)?
     }
     move_all_but_identity(&member, &member, &archive)?;
-    if member.is_symlink() && !archive::is_one(name) {
+    if member.is_symlink() && !is_archive(name) {
         // An operator rolls back by renaming this link to `member`. The data directory may be read-only.
         let _ = layout::link(path, &archive, &path.join(name));
     }
@@ -233,7 +236,7 @@ fn move_out(path: &Path, name: &str) -> Result<(), DataDirError> {
 
 /// Moves a member between `member` and an inactive directory, in either direction.
 fn move_all_but_identity(member: &Path, from: &Path, to: &Path) -> Result<(), DataDirError> {
-    for name in movable(from)?.iter().filter(|name| *name != IDENTITY) {
+    for name in layout::movable(from)?.iter().filter(|name| *name != IDENTITY) {
         if PARTS.contains(&name.as_str()) && layout::is_fixed(&member.join(name)) {
             move_contents(&from.join(name), &to.join(name))?
         } else {
@@ -245,16 +248,16 @@ fn move_all_but_identity(member: &Path, from: &Path, to: &Path) -> Result<(), Da
 
 /// Durably moves the entries of one directory to another on the same disk. A database follows its write-ahead file.
 pub(super) fn move_contents(from: &Path, to: &Path) -> Result<(), DataDirError> {
-    movable(from)?.iter().rev().try_for_each(|name| move_entry(from, to, name))
+    layout::movable(from)?.iter().rev().try_for_each(|name| move_entry(from, to, name))
 }
 
 /// Durably moves the entry `name`, if it exists. Replaces nothing but an empty directory.
 fn move_entry(from: &Path, to: &Path, name: &str) -> Result<(), DataDirError> {
     let (source, target) = (from.join(name), to.join(name));
-    if !foreign::is_there(&source)? {
+    if !disk::is_there(&source)? {
         return Ok(());
     }
-    if foreign::is_there(&target)? && fs::remove_dir(&target).is_err() {
+    if disk::is_there(&target)? && fs::remove_dir(&target).is_err() {
         let reason = format!("{} exists too; move one of the two away", target.display());
         return Err(DataDirError::io("moving", &source, &io::Error::other(reason)));
     }
@@ -262,17 +265,9 @@ fn move_entry(from: &Path, to: &Path, name: &str) -> Result<(), DataDirError> {
     rename(&source, &target)
 }
 
-/// The sorted entries of a directory that belong to its member.
-pub(super) fn movable(directory: &Path) -> Result<Vec<String>, DataDirError> {
-    let mut names = foreign::names(directory)?;
-    names.retain(|name| !layout::stays(name));
-    names.sort();
-    Ok(names)
-}
-
 fn is_vacant(member: &Path) -> Result<bool, DataDirError> {
-    for name in movable(member)? {
-        if !PARTS.contains(&name.as_str()) || !movable(&member.join(&name))?.is_empty() {
+    for name in layout::movable(member)? {
+        if !PARTS.contains(&name.as_str()) || !layout::movable(&member.join(&name))?.is_empty() {
             return Ok(false);
         }
     }

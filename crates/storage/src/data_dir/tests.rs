@@ -1,8 +1,13 @@
 //! Tests of the data directory.
 
+use std::fs;
+use std::path::Path;
+
+use store::MemberId;
 use tempfile::TempDir;
 
 use super::*;
+use crate::log::{LogError, LogOptions};
 
 const MEMBER_ONE: MemberId = MemberId(0xabc);
 
@@ -445,9 +450,9 @@ fn a_lock_that_was_archived_with_its_member_locks_nothing() {
     let opened = || fs::File::options().write(true).open(&path).unwrap();
     let (one, other) = (opened(), opened());
     data.archive(100).unwrap();
-    let refused = take_lock(one, temporary.path(), &path);
+    let refused = disk::take_lock(one, temporary.path(), &path);
     assert!(matches!(refused, Err(DataDirError::InUse { .. })), "{refused:?}");
     let _new = DataDir::open(temporary.path()).unwrap();
-    let refused = take_lock(other, temporary.path(), &path);
+    let refused = disk::take_lock(other, temporary.path(), &path);
     assert!(matches!(refused, Err(DataDirError::InUse { .. })), "{refused:?}");
 }

@@ -5,8 +5,9 @@ use store::v2::{Event, Path};
 
 use super::uncommitted::merge;
 use super::{Export, damaged};
-use crate::backend::tables::Table;
-use crate::backend::{BackendError, v2};
+use crate::backend::BackendError;
+use crate::backend::schema::table::Table;
+use crate::backend::schema::v2;
 
 impl Export {
     /// Every v2 node: its path and its encoding.

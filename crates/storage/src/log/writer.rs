@@ -160,6 +160,8 @@ impl Writer {
         if let Err(error) = outcome {
             self.poison = Some((error.kind(), error.to_string()));
         }
+        let is_synced = self.buffer.is_empty();
+        assert!(is_synced || self.poison.is_some(), "a call succeeds only after its sync");
         let mut purged = None;
         for job in taken.jobs {
             if let Job::Purge { upto, .. } = &job {
@@ -337,6 +339,7 @@ impl Writer {
     /// Gives the spare its name as the next segment. The header is synced with what follows it:
     /// until then recovery takes the segment for empty.
     fn activate(&mut self, spare: Spare) -> io::Result<()> {
+        assert!(self.buffer.is_empty(), "a segment is synced before the next one begins");
         let sequence = self.active.sequence + 1;
         let first_index = self.summary.last.map_or(0, |last| last.index + 1);
         let path = self.directory.join(segment_name(sequence, first_index));
@@ -378,6 +381,7 @@ impl Writer {
     /// Can be repeated after a failure. A failed fsync may have dropped the dirty pages, so only repeating the fsync
     /// would prove nothing; but every byte that is not durable is still in the buffer, and is written again.
     fn write_and_sync(&mut self) -> io::Result<()> {
+        assert!(self.poison.is_none(), "nothing is written after a failed write or sync");
         let begin = Instant::now();
         if !self.write_blocks()? {
             self.active.file.write_at(&self.buffer, self.active.written)?;
@@ -407,6 +411,7 @@ impl Writer {
 
     /// Makes the synced entries readable from disk, and lets them be evicted from memory.
     fn publish(&mut self, last_job: Option<u64>) {
+        assert!(self.buffer.is_empty(), "only synced entries may be evicted from memory");
         let mut view = self.shared.view.write();
         let segment = Segment {
             file: self.active.file.clone(),

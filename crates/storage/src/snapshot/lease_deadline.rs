@@ -4,9 +4,9 @@
 use rusqlite::Connection;
 
 use super::format::{RECORD_LEASE, put_record};
-use crate::backend::digest::Digests;
-use crate::backend::lease_checkpoints;
-use crate::backend::tables::Table;
+use crate::backend::schema::digest::Digests;
+use crate::backend::schema::lease_checkpoints;
+use crate::backend::schema::table::Table;
 
 /// Adds records for the leases from ID `from` until the chunk reaches `end`. Returns the ID to continue with,
 /// `None` at the end of the table, and the number of records.

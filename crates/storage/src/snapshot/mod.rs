@@ -9,5 +9,52 @@ mod v2_node;
 mod writer;
 
 pub use reader::SnapshotReader;
-pub(crate) use writer::Received;
 pub use writer::SnapshotWriter;
+
+use crate::backend::{Backend, BackendError, RowHold, files};
+
+impl Backend {
+    /// Freezes the state as of the last commit, for reading. Writes and further snapshots go on
+    /// meanwhile, but the write-ahead file grows until the reader is dropped. Blocks for moments.
+    ///
+    /// # Errors
+    /// If another connection to the database cannot be opened.
+    pub fn snapshot(&self) -> Result<SnapshotReader, BackendError> {
+        self.snapshot_holding(None)
+    }
+
+    /// As [`Self::snapshot`]. With `hold`, the write-ahead file does not grow while the versions are read.
+    ///
+    /// # Errors
+    /// As [`Self::snapshot`].
+    pub fn snapshot_holding(&self, hold: Option<RowHold>) -> Result<SnapshotReader, BackendError> {
+        let generation = self.generation();
+        let reader = SnapshotReader::open(&generation, hold, self.corruption_report(&generation));
+        if self.generation().number == generation.number {
+            return reader;
+        }
+        // A snapshot installation has removed the files, possibly while they were being opened.
+        drop(reader);
+        let generation = self.generation();
+        SnapshotReader::open(&generation, None, self.corruption_report(&generation))
+    }
+
+    /// Starts receiving a snapshot into a new database next to the active one, and into a new store with `options`.
+    ///
+    /// # Errors
+    /// When the file cannot be made.
+    pub fn receive(&self, options: store::Options) -> Result<SnapshotWriter, BackendError> {
+        let number = self.next_number();
+        SnapshotWriter::create(files::incoming_path(self.directory(), number), options)
+    }
+
+    /// Makes a finished snapshot the active database and returns its store. All later reads see its content, and
+    /// batches enqueued earlier are discarded. A crash leaves either the old database or the new one. Blocks.
+    ///
+    /// # Errors
+    /// When the snapshot was not finished; any other error is fatal.
+    pub fn install(&self, snapshot: SnapshotWriter) -> Result<store::Store, BackendError> {
+        let (received, versions) = snapshot.into_received()?;
+        self.install_received(received, versions)
+    }
+}

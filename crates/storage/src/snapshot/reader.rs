@@ -14,11 +14,13 @@ use super::format::{
     RECORD_V2_EVENT, encode_compacted, finish_chunk, put_record, start_chunk,
 };
 use super::{lease_deadline, v2_node};
-use crate::backend::digest::{self, Digests};
-use crate::backend::holds::{FrozenVersions, RowHold};
-use crate::backend::readers::Generation;
-use crate::backend::tables::Table;
-use crate::backend::{BackendError, CorruptionReport, auth, lease_checkpoints, schema, v2};
+use crate::backend::read::generation::Generation;
+use crate::backend::schema::digest::{self, Digests};
+use crate::backend::schema::table::Table;
+use crate::backend::schema::{self, auth, lease_checkpoints, v2};
+use crate::backend::state::holds::FrozenVersions;
+use crate::backend::state::shared::CorruptionReport;
+use crate::backend::{BackendError, RowHold};
 use crate::position::LogPosition;
 
 /// A frozen view of the state as a stream of chunks. While it exists, either compacted rows stay in the database or

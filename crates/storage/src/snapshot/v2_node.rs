@@ -8,8 +8,8 @@ use store::v2::Node;
 
 use super::format::{RECORD_V2_NODE, damaged, put_record};
 use crate::backend::BackendError;
-use crate::backend::digest::Digests;
-use crate::backend::tables::Table;
+use crate::backend::schema::digest::Digests;
+use crate::backend::schema::table::Table;
 
 /// Adds records for the nodes after the path `after`, until the chunk reaches about `end`. Returns the path to
 /// continue after (`None` at the end) and the number of records.

@@ -13,13 +13,13 @@ use super::format::{
     RECORD_V2_EVENT, RECORD_V2_NODE, damaged, decode_compacted, open_chunk, take_record,
 };
 use super::v2_node;
-use crate::backend::history::row_kind;
-use crate::backend::indexed::IndexedVersions;
-use crate::backend::pwrite::commit_merged;
-use crate::backend::tables::Tables;
+use crate::backend::read::indexed::IndexedVersions;
+use crate::backend::schema::tables::{Tables, commit_merged};
+use crate::backend::schema::{self, auth, lease_checkpoints, row_kind, rows, v2};
+use crate::backend::state::pending::Received;
 use crate::backend::transaction::{insert_alarm, insert_lease, insert_member};
 use crate::backend::write_behind::WriteBehind;
-use crate::backend::{BackendError, BulkRow, auth, lease_checkpoints, rows, schema, v2};
+use crate::backend::{BackendError, BulkRow};
 use crate::position::LogPosition;
 
 /// A database that is being received. Dropped before it is installed, it leaves nothing behind.
@@ -35,13 +35,6 @@ pub struct SnapshotWriter {
     records: u64,
     checksum: u32,
     trailer_seen: bool,
-}
-
-/// A complete database, closed and synced, that is ready to be activated.
-pub(crate) struct Received {
-    pub path: PathBuf,
-    pub position: Option<LogPosition>,
-    pub membership: Option<Bytes>,
 }
 
 impl SnapshotWriter {

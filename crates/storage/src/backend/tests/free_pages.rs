@@ -112,7 +112,7 @@ fn open_snapshot_does_not_block_shrink_and_stays_intact() {
     assert_eq!(shrink(&backend), Some(LogPosition::new(1, 1_000_000)));
     backend.enqueue(batch(1_000_001, vec![row(30_000, 10)]));
     assert_eq!(flush(&backend), Some(LogPosition::new(1, 1_000_001)));
-    let wal = readers::wal_path(&backend.generation().path);
+    let wal = files::wal_path(&backend.generation().path);
     assert!(std::fs::metadata(wal).unwrap().len() > 0, "the snapshot blocked all shrinking");
 
     let copy = open(&elsewhere);
@@ -152,7 +152,7 @@ fn shrink_does_not_grow_a_long_wal_and_finishes_after_readers_close() {
     // Automatic vacuuming reduces the free pages to a quarter, however long the write-ahead file is.
     let quarter = || pages(&backend, "page_count") / 4;
     until("the writer becomes idle", || pages(&backend, "freelist_count") <= quarter());
-    let wal = readers::wal_path(&backend.generation().path);
+    let wal = files::wal_path(&backend.generation().path);
     let bytes = || std::fs::metadata(&wal).unwrap().len();
     let long = bytes();
     assert!(long > 32 << 20, "{long} bytes for 40 MB of rows");

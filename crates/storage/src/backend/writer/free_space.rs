@@ -11,16 +11,10 @@ use host::Instant;
 use host::files::free_bytes;
 
 use super::{FULL_RETRY, Writer};
-use crate::backend::pending::{Batch, weight_of};
-use crate::backend::{BackendError, Health, Shared};
+use crate::backend::error::BackendError;
+use crate::backend::state::pending::{Batch, weight_of};
+use crate::backend::state::shared::{Health, RESERVE_BYTES_MIN};
 
-/// Minimum reserved free space, in bytes. After a shortage, this much again must be free before writes resume, so
-/// that the next ones are not rejected again.
-const RESERVE_BYTES_MIN: u64 = 4 << 20;
-/// A deletion writes a row per key, so this fraction of the database's size is also reserved. The total is capped
-/// at `RESERVE_BYTES_MAX`.
-const DATABASE_DIVISOR: u64 = 8;
-const RESERVE_BYTES_MAX: u64 = 64 << 20;
 /// A transaction uses at most this fraction of the free space.
 const LOG_DIVISOR: u64 = 8;
 /// How often `on_short` is called while disk space is low.
@@ -57,14 +51,6 @@ impl FreeSpace {
             fits && !self.is_short()
         };
         batches.iter().take_while(fits).count().max(1)
-    }
-}
-
-impl Shared {
-    /// The reserved free space. Below it, writes that grow the database are rejected.
-    pub(in crate::backend) fn reserve_bytes(&self) -> u64 {
-        let part = self.allocated_bytes.load(Ordering::Relaxed) / DATABASE_DIVISOR;
-        (RESERVE_BYTES_MIN + part).min(RESERVE_BYTES_MAX)
     }
 }
 

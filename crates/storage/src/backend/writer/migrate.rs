@@ -1,8 +1,8 @@
 //! Runs the migration between commits, starting with the first, and logs its progress.
 
 use super::Writer;
-use crate::backend::BackendError;
-use crate::backend::migration::Migration;
+use crate::backend::error::BackendError;
+use crate::backend::schema::migration::Migration;
 
 /// Progress is logged in steps of this many percent.
 const PERCENT_PER_LINE: i64 = 10;

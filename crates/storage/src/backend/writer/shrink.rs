@@ -8,7 +8,9 @@ use std::time::Duration;
 
 use super::vacuum::VACUUM_PAGES;
 use super::{PAGE_BYTES, Writer};
-use crate::backend::{BackendError, FlushDone, schema};
+use crate::backend::error::BackendError;
+use crate::backend::schema;
+use crate::backend::state::pending::FlushDone;
 use crate::position::LogPosition;
 
 /// How long running reads may delay truncating the write-ahead file. A snapshot reader takes longer, in which case

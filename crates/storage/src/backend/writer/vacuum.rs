@@ -10,7 +10,7 @@ use host::Instant;
 use rusqlite::Connection;
 
 use super::Writer;
-use crate::backend::BackendError;
+use crate::backend::error::BackendError;
 
 /// Pages given back to the file system in one step.
 pub(super) const VACUUM_PAGES: i64 = 128;

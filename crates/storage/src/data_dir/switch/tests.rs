@@ -217,11 +217,7 @@ fn pruning_and_emptying_archives_free_every_disk() {
         let data = machine.run_member(4);
         data.prune_archives().unwrap();
         let archives_on = |link: &str| {
-            foreign::names(&machine.disk(link))
-                .unwrap()
-                .iter()
-                .filter(|it| archive::is_one(it))
-                .count()
+            disk::names(&machine.disk(link)).unwrap().iter().filter(|it| is_archive(it)).count()
         };
         assert!(links.iter().all(|link| archives_on(link) == ARCHIVES_KEPT), "{links:?}");
         assert!(DataDir::empty_archives(&machine.data, 7, u64::MAX).unwrap() > 0);

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use store::{Change, Revision};
 
-use crate::backend::pending::COMMIT_ROWS;
+use crate::backend::state::pending::COMMIT_ROWS;
 use crate::backend::tests::{batch, directory, flush, open, row, scan, until};
 use crate::backend::{Backend, BackendError, BackendOptions, Batching, Health, files, schema};
 use crate::position::LogPosition;

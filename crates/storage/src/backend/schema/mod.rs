@@ -1,0 +1,26 @@
+//! The stored format (docs/design/formats/database.md): tables, checksums and digests, and the code that keeps them consistent.
+
+pub(crate) mod auth;
+pub(crate) mod checksum;
+mod connection;
+pub(crate) mod digest;
+pub(crate) mod lease_checkpoints;
+mod meta;
+pub(crate) mod migration;
+mod names;
+pub(crate) mod rows;
+pub(crate) mod summaries;
+pub(crate) mod table;
+pub(crate) mod tables;
+pub(crate) mod v2;
+
+#[cfg(test)]
+pub(crate) use connection::WAL_BYTES_KEPT;
+pub(crate) use connection::{BUSY_TIMEOUT, create, open_reader, open_writer};
+pub(crate) use meta::{meta, position, remove_meta, set_meta};
+#[cfg(test)]
+pub(crate) use names::KIND_PUT;
+pub(crate) use names::{
+    META_AUTH_ENABLED, META_CLUSTER_VERSION, META_COMPACTED, META_CURRENT, META_DOWNGRADE,
+    META_MEMBERSHIP, META_POSITION, row_kind,
+};

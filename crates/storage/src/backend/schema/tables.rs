@@ -1,0 +1,135 @@
+//! The connection that writes: every change also updates the digests.
+
+use std::cell::RefCell;
+use std::ops::{Deref, DerefMut};
+
+use rusqlite::types::{ToSqlOutput, ValueRef};
+use rusqlite::{Connection, params_from_iter};
+
+use super::checksum;
+use super::digest::{self, Baseline, Digest, Digests};
+use super::names::META_LEASE_CLOCK;
+use super::table::Table;
+use crate::backend::error::damaged;
+use crate::backend::sqlite::pwrite;
+
+/// The connection that writes. Rows change only between [`Self::begin`] and [`Self::commit`], and only through
+/// this type or [`super::rows`]: any other write would later be reported as damage.
+pub(crate) struct Tables {
+    connection: Connection,
+    baseline: Baseline,
+    /// Of the open transaction. `begin` reads them from the database, so a rollback needs no undoing here.
+    digests: RefCell<Digests>,
+}
+
+impl Tables {
+    pub fn new(connection: Connection, baseline: Baseline) -> Self {
+        Self { connection, baseline, digests: RefCell::default() }
+    }
+
+    /// Starts a transaction.
+    pub fn begin(&self) -> rusqlite::Result<()> {
+        self.execute_batch("BEGIN IMMEDIATE")?;
+        self.digests.replace(self.baseline.expected(self)?);
+        if !self.digests.borrow().are_stored {
+            // An earlier release wrote last, and may have applied renewals without clearing their checkpoints.
+            self.remove(Table::META, &[META_LEASE_CLOCK.into()])?;
+        }
+        Ok(())
+    }
+
+    /// Stores the digests and commits.
+    pub fn commit(&self) -> rusqlite::Result<()> {
+        self.digests.borrow().store(self)?;
+        self.execute_batch("COMMIT")
+    }
+
+    /// Inserts a row, or replaces the row with the same key.
+    pub fn put(
+        &self,
+        table: Table,
+        key: ValueRef<'_>,
+        value: ValueRef<'_>,
+    ) -> rusqlite::Result<()> {
+        self.subtract(table, table.select, &[key, value][..table.key_columns])?;
+        let sum = digest::replace(self, table, key, value)?;
+        if Digests::covers(table, key) {
+            self.update_digest(table.name, |digest| digest.add_pair(sum));
+        }
+        Ok(())
+    }
+
+    /// Deletes the row with this primary key, if there is one.
+    pub fn remove(&self, table: Table, key: &[ValueRef<'_>]) -> rusqlite::Result<()> {
+        self.remove_where(table, table.select, table.delete, key)
+    }
+
+    /// Deletes the rows that `select` finds; `delete` must have the same condition.
+    pub fn remove_where(
+        &self,
+        table: Table,
+        select: &str,
+        delete: &str,
+        values: &[ValueRef<'_>],
+    ) -> rusqlite::Result<()> {
+        let selected = self.subtract(table, select, values)?;
+        if self.prepare_cached(delete)?.execute(parameters(values))? != selected {
+            return Err(damaged(0, &format!("table {} is inconsistent", table.name)));
+        }
+        Ok(())
+    }
+
+    /// Subtracts the rows that `select` finds from the digest and returns their number.
+    fn subtract(
+        &self,
+        table: Table,
+        select: &str,
+        values: &[ValueRef<'_>],
+    ) -> rusqlite::Result<usize> {
+        let mut statement = self.prepare_cached(select)?;
+        let (mut rows, mut count) = (statement.query(parameters(values))?, 0);
+        while let Some(row) = rows.next()? {
+            let sum = checksum::pair(table, row, 0)?;
+            if Digests::covers(table, row.get_ref(0)?) {
+                self.update_digest(table.name, |digest| digest.remove_pair(sum));
+            }
+            count += 1;
+        }
+        Ok(count)
+    }
+
+    pub(super) fn update_digest(&self, table: &str, update: impl FnOnce(&mut Digest)) {
+        update(self.digests.borrow_mut().of_mut(table));
+    }
+
+    /// Closes the connection and reports what dropping it would ignore.
+    pub fn close(self) -> rusqlite::Result<()> {
+        self.connection.close().map_err(|(_, error)| error)
+    }
+}
+
+impl Deref for Tables {
+    type Target = Connection;
+
+    fn deref(&self) -> &Connection {
+        &self.connection
+    }
+}
+
+impl DerefMut for Tables {
+    fn deref_mut(&mut self) -> &mut Connection {
+        &mut self.connection
+    }
+}
+
+/// Commits a transaction of a database from [`super::create`], which no other connection reads, with few large writes.
+///
+/// # Errors
+/// If a write fails. SQLite has not rolled back then, so the file must be discarded.
+pub(crate) fn commit_merged(tables: &Tables) -> rusqlite::Result<()> {
+    pwrite::merging(|| tables.commit())
+}
+
+fn parameters(values: &[ValueRef<'_>]) -> impl rusqlite::Params {
+    params_from_iter(values.iter().copied().map(ToSqlOutput::Borrowed))
+}

@@ -1,0 +1,132 @@
+//! Storage of v2 keys. The first v2 write creates the tables and raises the format version, so that earlier
+//! releases reject the database: they would otherwise run, and send snapshots, without the keys.
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use rusqlite::Connection;
+use rusqlite::types::ValueRef;
+use store::Loader;
+use store::v2::{Applied, Event, Index, Malformed, Node, Path};
+
+use super::digest::Digests;
+use super::names::FORMAT_WITH_V2;
+use super::table::Table;
+use super::tables::Tables;
+use crate::backend::error::damaged;
+
+const TABLES: &str = "
+    CREATE TABLE v2_node(path TEXT PRIMARY KEY NOT NULL, node BLOB NOT NULL, sum INTEGER) WITHOUT ROWID;
+    CREATE TABLE v2_event(idx INTEGER PRIMARY KEY, event BLOB NOT NULL, sum INTEGER);
+";
+
+/// Whether the v2 tables exist.
+pub(crate) fn is_there(connection: &Connection) -> rusqlite::Result<bool> {
+    let version: i64 =
+        connection.prepare_cached("PRAGMA user_version")?.query_row([], |row| row.get(0))?;
+    Ok(version >= FORMAT_WITH_V2)
+}
+
+/// Makes the tables when they are missing; part of the transaction that is open.
+fn upgrade(connection: &Connection) -> rusqlite::Result<()> {
+    if !is_there(connection)? {
+        connection.execute_batch(TABLES)?;
+        connection.pragma_update(None, "user_version", FORMAT_WITH_V2)?;
+    }
+    Ok(())
+}
+
+/// A transaction's changes to the v2 tree. They are written at its end: each node once and in table order, and only
+/// the events that the history still keeps.
+#[derive(Default)]
+pub(crate) struct Changes {
+    /// In the order of the writes; `None` removes the node.
+    nodes: Vec<(Path, Option<Node>)>,
+    /// The new events, at most as many as the v2 history holds.
+    events: VecDeque<Arc<Event>>,
+    /// Events before this one are no longer kept.
+    from: Index,
+}
+
+impl Changes {
+    pub fn add(&mut self, applied: &Applied) {
+        self.nodes.extend(applied.removed.iter().map(|path| (path.clone(), None)));
+        self.nodes.extend(applied.written.iter().cloned().map(|(path, node)| (path, Some(node))));
+        self.from = applied.events_from;
+        while self.events.front().is_some_and(|event| event.index() < self.from) {
+            self.events.pop_front();
+        }
+        self.events.push_back(applied.event.clone());
+    }
+
+    pub fn write(&mut self, connection: &Tables) -> rusqlite::Result<()> {
+        if self.events.is_empty() {
+            return Ok(());
+        }
+        upgrade(connection)?;
+        self.write_nodes(connection)?;
+        // Delete old events first, so that the new ones reuse their pages.
+        connection.remove_where(
+            Table::V2_EVENT,
+            "SELECT * FROM v2_event WHERE idx < ?1",
+            "DELETE FROM v2_event WHERE idx < ?1",
+            &[ValueRef::Integer(self.from.0.cast_signed())],
+        )?;
+        let mut events = self.events.drain(..);
+        events.try_for_each(|event| put_event(connection, event.index().0, &event.to_bytes()))
+    }
+
+    fn write_nodes(&mut self, connection: &Tables) -> rusqlite::Result<()> {
+        let mut nodes = std::mem::take(&mut self.nodes);
+        // Stable: the last write to a path stays the last.
+        nodes.sort_by(|(one, _), (other, _)| one.as_str().cmp(other.as_str()));
+        for (path, node) in nodes.chunk_by(|one, other| one.0 == other.0).filter_map(<[_]>::last) {
+            match node {
+                Some(node) => put_node(connection, path.as_str(), &node.to_bytes())?,
+                None => connection.remove(Table::V2_NODE, &[path.as_str().into()])?,
+            }
+        }
+        Ok(())
+    }
+}
+
+fn put_node(connection: &Tables, path: &str, node: &[u8]) -> rusqlite::Result<()> {
+    connection.put(Table::V2_NODE, path.into(), node.into())
+}
+
+fn put_event(connection: &Tables, index: u64, event: &[u8]) -> rusqlite::Result<()> {
+    connection.put(Table::V2_EVENT, ValueRef::Integer(index.cast_signed()), event.into())
+}
+
+/// Stores a node received in a snapshot.
+pub(crate) fn receive_node(connection: &Tables, path: &str, node: &[u8]) -> rusqlite::Result<()> {
+    upgrade(connection)?;
+    put_node(connection, path, node)
+}
+
+/// Stores an event received in a snapshot.
+pub(crate) fn receive_event(connection: &Tables, index: u64, event: &[u8]) -> rusqlite::Result<()> {
+    upgrade(connection)?;
+    put_event(connection, index, event)
+}
+
+/// Loads the v2 tree into the store. A damaged row is an error: skipping it would make the members diverge.
+pub(crate) fn load(
+    connection: &Connection,
+    loader: &mut Loader,
+    found: &mut Digests,
+) -> rusqlite::Result<()> {
+    if !is_there(connection)? {
+        return Ok(());
+    }
+    let malformed = |error: Malformed| damaged(1, &error.to_string());
+    Table::V2_NODE.each(connection, found, |row| {
+        loader.v2_node(row.get_ref(0)?.as_str()?, row.get_ref(1)?.as_blob()?).map_err(malformed)
+    })?;
+    Table::V2_EVENT.each(connection, found, |row| {
+        loader.v2_event(row.get_ref(1)?.as_blob()?).map_err(malformed)
+    })
+}
