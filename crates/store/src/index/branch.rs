@@ -216,7 +216,9 @@ impl Branch {
             self.changed = turn.main;
         }
         if let Some(node) = outcome.right.take() {
-            self.children.insert(position + 1, Child { from: node.first_key(), node });
+            let from = node.first_key();
+            assert!(self.children[position].from < from, "the index's separators are out of order");
+            self.children.insert(position + 1, Child { from, node });
             if !self.heads.insert(position, &self.children[position + 1].from) {
                 self.heads = heads_of(&self.children);
             }
@@ -233,8 +235,10 @@ impl Branch {
             return None;
         }
         let at = if new + 1 == children { new } else { children / 2 };
+        let live = self.live;
         let right = Self::of(self.children.split_off(at), self.tally.from());
         *self = Self::of(std::mem::take(&mut self.children), self.tally.from());
+        assert_eq!(self.live + right.live, live, "a branch has miscounted its keys");
         Some(right)
     }
 
@@ -312,6 +316,7 @@ impl Branch {
                 *self = below;
             }
         }
+        assert!(self.children[0].from.is_empty(), "the index does not begin at the empty key");
     }
 }
 

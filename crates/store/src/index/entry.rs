@@ -297,7 +297,17 @@ impl Entry {
                 .take(rows_max),
         );
         let taken = removed.len() - before;
-        taken > 0 && self.forget_oldest(taken)
+        if taken == 0 {
+            return false;
+        }
+        let is_empty = self.forget_oldest(taken);
+        if is_empty {
+            assert!(!self.is_live(), "compaction at {main} removes a live key");
+            assert!(self.main < main, "compaction at {main} removes a deletion that watches need");
+        } else {
+            assert_eq!(self.at_revision(main), found, "compaction changes a read at {main}");
+        }
+        is_empty
     }
 
     fn forget_oldest(&mut self, rows: usize) -> bool {

@@ -125,10 +125,14 @@ impl Leaf {
     }
 
     fn split_off(&mut self, position: usize) -> Self {
+        let (live, hot, spare_rows) = (self.live, self.hot, self.spare_rows);
         let mut right = Self { entries: self.entries.split_off(position), ..Self::default() };
         self.entries.shrink_to_fit();
         self.recount();
         right.recount();
+        assert_eq!(self.live + right.live, live, "a leaf has miscounted its keys");
+        assert_eq!(self.hot + right.hot, hot, "a leaf has miscounted its cached records");
+        assert_eq!(self.spare_rows + right.spare_rows, spare_rows, "a leaf has miscounted rows");
         right
     }
 
@@ -196,6 +200,7 @@ impl Leaf {
         removed: &mut Vec<Revision>,
     ) -> Option<usize> {
         let keys = self.entries.len();
+        let (live, hot) = (self.live, self.hot);
         while position < self.entries.len() && removed.len() < rows_max {
             let budget = rows_max - removed.len();
             if self.entries[position].trim(main, budget, removed) {
@@ -208,6 +213,8 @@ impl Leaf {
             self.entries.shrink_to(self.entries.len() + GROWTH_KEYS);
         }
         self.recount();
+        assert_eq!(self.live, live, "compaction has changed a leaf's count of keys");
+        assert_eq!(self.hot, hot, "compaction has changed a leaf's count of cached records");
         (position < self.entries.len()).then_some(position)
     }
 

@@ -36,6 +36,8 @@ impl Store {
             None if allowed <= self.trim.done => return false,
             None => (allowed, TrimCursor::start()),
         };
+        assert!(main <= self.compacted, "removal at {main} passes the compact revision");
+        assert!(main > self.trim.done, "removal at {main} repeats a completed pass");
         let mut removed = Vec::new();
         let finished = self.index.trim(&mut cursor, main, rows_max.max(1), &mut removed);
         if !removed.is_empty() {

@@ -45,6 +45,7 @@ impl UsageLedger {
             if at > main {
                 break;
             }
+            assert!(bytes <= self.in_use, "compaction at {main} frees more bytes than are in use");
             self.in_use -= bytes;
             self.doomed.pop_front();
         }

@@ -45,6 +45,30 @@ impl From<HistoryError> for Failure {
     }
 }
 
+/// The counters that a rejected command must leave unchanged. Each is read in constant time.
+#[derive(Debug, PartialEq, Eq)]
+struct StateCounters {
+    changes: usize,
+    revision: i64,
+    compact_revision: i64,
+    auth_revision: u64,
+    v2_index: u64,
+    bytes_in_use: u64,
+}
+
+impl StateCounters {
+    fn of(store: &Store, changes: &[Change]) -> Self {
+        Self {
+            changes: changes.len(),
+            revision: store.current,
+            compact_revision: store.compacted,
+            auth_revision: store.auth.revision(),
+            v2_index: store.v2.index().0,
+            bytes_in_use: store.bytes_in_use(),
+        }
+    }
+}
+
 /// Longest time to live, seconds (etcd's limit).
 pub const LEASE_TTL_S_MAX: i64 = 9_000_000_000;
 
@@ -57,11 +81,17 @@ impl Store {
         changes: &mut Vec<Change>,
         collector: &mut Collector,
     ) -> Result<Outcome, HistoryError> {
-        match self.apply_permitted(command, history, changes, collector) {
-            Ok(reply) => Ok(Ok(reply)),
-            Err(Failure::Rejected(error)) => Ok(Err(error)),
-            Err(Failure::History(error)) => Err(error),
+        let before = StateCounters::of(self, changes);
+        let outcome = match self.apply_permitted(command, history, changes, collector) {
+            Ok(reply) => Ok(reply),
+            Err(Failure::Rejected(error)) => Err(error),
+            Err(Failure::History(error)) => return Err(error),
+        };
+        if matches!(outcome, Err(_) | Ok(Reply::V2(Err(_)))) {
+            let after = StateCounters::of(self, changes);
+            assert_eq!(before, after, "a rejected command has changed the store");
         }
+        Ok(outcome)
     }
 
     fn apply_permitted(

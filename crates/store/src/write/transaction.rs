@@ -22,6 +22,9 @@ pub(crate) struct Transaction<'a> {
     main: i64,
     /// Changes so far.
     sub: i64,
+    /// The lengths of `changes` and of the store's fresh rows when the transaction began.
+    changes_before: usize,
+    fresh_before: usize,
 }
 
 impl<'a> Transaction<'a> {
@@ -31,11 +34,17 @@ impl<'a> Transaction<'a> {
         changes: &'a mut Vec<Change>,
     ) -> Self {
         let main = store.current + 1;
-        Self { store, history, changes, main, sub: 0 }
+        let changes_before = changes.len();
+        let fresh_before = store.fresh_rows().1.len();
+        Self { store, history, changes, main, sub: 0, changes_before, fresh_before }
     }
 
     /// Ends the transaction and returns the store's revision, which advances only if something changed.
     pub fn end(self) -> i64 {
+        let emitted_rows = self.changes.len() - self.changes_before;
+        let fresh_rows = self.store.fresh_rows().1.len() - self.fresh_before;
+        assert_eq!(emitted_rows as i64, self.sub, "a written row is not passed to the database");
+        assert_eq!(fresh_rows, emitted_rows, "a row has left memory before the database has it");
         let revision = self.revision();
         self.store.current = revision;
         revision
