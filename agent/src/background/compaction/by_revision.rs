@@ -6,7 +6,10 @@ pub const CHECK_EVERY_MS: u64 = 5 * 60_000;
 /// The revision to compact to, if it is beyond the last compaction.
 pub fn target(current: i64, compacted: i64, keep: u64) -> Option<i64> {
     let target = current.checked_sub(i64::try_from(keep).ok()?)?;
-    (target > compacted.max(0)).then_some(target)
+    if target <= compacted.max(0) {
+        return None;
+    }
+    Some(target)
 }
 
 #[cfg(test)]

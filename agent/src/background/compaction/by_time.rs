@@ -46,7 +46,10 @@ impl Periodic {
             self.samples.pop_front();
         }
         let is_early = self.compacted_ms.is_some_and(|done| now_ms < done + self.interval_ms());
-        (!is_early && target > compacted.max(0)).then_some(target)
+        if is_early || target <= compacted.max(0) {
+            return None;
+        }
+        Some(target)
     }
 
     /// Time and revision of the newest sample that the retention no longer covers.

@@ -87,14 +87,7 @@ pub async fn start(
     let clients = startup_page::serve(clients, &config, &lifecycle)?;
     let recorder = RequestRecorder::open(&config)?;
     back_off(&config, &lifecycle).await;
-    let is_imported = importing::import(&config, &lifecycle).await?;
-    if supervisor.is_none() {
-        peer_urls::reconcile(&mut config).await?;
-    }
-    initial_snapshot::restore(&config, &lifecycle).await?;
-    if supervisor.is_none() {
-        discovery::find_initial_members(&mut config, &lifecycle).await?;
-    }
+    let is_imported = prepare(&mut config, &lifecycle, supervisor.is_some()).await?;
 
     let authenticator = Authenticator::new(&config.auth).context("--auth-token")?;
     let authenticator = Arc::new(authenticator);
@@ -175,6 +168,27 @@ pub async fn start(
     tasks.spawn_boxed(reload_on_sighup(certificates));
     tasks.spawn_boxed(announce(member.clone(), lifecycle.clone(), config, opens, probes));
     Ok(Started::Serving(Running { member, lifecycle, fatal, acceptors, tasks, addresses }))
+}
+
+/// Completes the data directory and the configuration from which `raft::join` decides. Returns whether etcd's data
+/// was imported.
+///
+/// Each step depends on the earlier ones: an imported directory needs no snapshot, the restored member's ID depends on
+/// its peer URLs, and a directory with data skips discovery. A supervisor finds the initial members itself.
+async fn prepare(
+    config: &mut Config,
+    lifecycle: &Arc<Lifecycle>,
+    is_supervised: bool,
+) -> anyhow::Result<bool> {
+    let is_imported = importing::import(config, lifecycle).await?;
+    if !is_supervised {
+        peer_urls::reconcile(config).await?;
+    }
+    initial_snapshot::restore(config, lifecycle).await?;
+    if !is_supervised {
+        discovery::find_initial_members(config, lifecycle).await?;
+    }
+    Ok(is_imported)
 }
 
 async fn back_off(config: &Config, lifecycle: &Lifecycle) {

@@ -2,13 +2,16 @@
 //! responses. A self-managing member contacts its seeds. Any other member only verifies that no cluster exists
 //! before it bootstraps one ([`crate::bootstrap::new_cluster`]).
 //!
-//! - [`mod@rejoin`]: rejoining a cluster that was recovered.
+//! Every start mode runs the same loop. A round gathers facts, decides and executes.
+//!
+//! - [`mod@policy`]: the start mode and its limits.
 //! - [`directory`]: the state of the data directory, a pure function of its contents.
 //! - [`mod@decide`]: the next action, a pure function of that state and the peers' responses.
 //! - [`mod@probe`]: querying the seeds and sending the join request.
 //! - [`mod@facts`]: gathering the inputs of the decision.
-//! - [`mod@requesting`], [`mod@witnessed`], [`mod@recovering`], [`mod@restoring`], [`mod@superseded`]: carrying
-//!   decisions out; [`mod@quarantine`]: the end of a restore or recovery, on the running member.
+//! - [`mod@execute`]: carrying a decision out.
+//! - [`mod@requesting`], [`mod@witnessed`], [`mod@recovering`], [`mod@restoring`], [`mod@superseded`]: the longer
+//!   actions; [`mod@quarantine`]: the end of a restore or recovery, on the running member.
 //! - [`mod@space`]: whether the data fit on the disk; [`mod@long_wait`]: reporting a join that is stuck.
 //! - [`mod@monitor`], [`mod@loss`]: conditions that make a running member stop and join again.
 
@@ -16,14 +19,15 @@ mod boot;
 mod debounce;
 mod decide;
 mod directory;
+mod execute;
 mod facts;
 mod long_wait;
 mod loss;
 mod monitor;
+mod policy;
 mod probe;
 mod quarantine;
 mod recovering;
-mod rejoin;
 mod requesting;
 mod restoring;
 mod space;
@@ -31,13 +35,14 @@ mod superseded;
 mod witnessed;
 
 use std::fmt;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
 use host::task::blocking;
 use rand::RngExt;
-use storage::{DataDir, DataDirError, Incarnation, KnownCluster, MembershipStatus};
+use storage::{DataDir, DataDirError, Incarnation, MembershipStatus};
 use store::MemberId;
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -46,37 +51,26 @@ pub use self::boot::{
     Backup, BackupOwner, Backups, BootSettings, RestartCause, RestoreKind, RestoreSource,
 };
 use self::debounce::Debounce;
-use self::decide::{JoinAction, advice, decide};
+use self::decide::{advice, decide, decide_plain};
 use self::long_wait::{DEFERRED_FOR, LongWait, STUCK_AFTER};
 pub(crate) use self::monitor::BootMonitor;
+use self::policy::{StartMode, StartPolicy};
 use crate::bootstrap::config::Config;
-use crate::bootstrap::new_cluster::{BootstrapAgreement, InitialClusterBootstrap};
+use crate::bootstrap::new_cluster::InitialClusterBootstrap;
 use crate::bootstrap::recovery;
-use crate::bootstrap::start::{StartError, check_may_bootstrap};
-use crate::bootstrap::start_fault::StartFault;
-use crate::model::fail_point::fail_point;
-use crate::model::milestone::Milestone;
+use crate::bootstrap::start::{StartError, peers};
 use crate::model::seeds::SeedSource;
 use crate::model::waits::Advice;
 use crate::peer::{Dialer, DiscoveryServer};
 
-/// The first pause between two rounds; it doubles up to [`PAUSE_MAX`].
-const PAUSE_FIRST: Duration = Duration::from_secs(1);
+/// The longest pause between two rounds.
 const PAUSE_MAX: Duration = Duration::from_secs(10);
-
-/// The longest pause under `boot`, before scaling. Short, because other members may be waiting for this one.
-const BOOT_PAUSE_MAX: Duration = Duration::from_secs(2);
 
 /// The shortest pause a leader may ask for.
 const PAUSE_MIN: Duration = Duration::from_millis(100);
 
-/// How long to wait for the data directory's lock: the previous process may still be exiting.
-const LOCK_TIMEOUT: Duration = Duration::from_secs(10);
-const BOOT_LOCK_TIMEOUT: Duration = Duration::from_secs(60);
+/// The pause between two attempts to lock the data directory.
 const LOCK_PAUSE: Duration = Duration::from_millis(100);
-
-/// How long to poll the other initial members before checking the seeds again.
-const BOOTSTRAP_ROUND: Duration = Duration::from_secs(5);
 
 /// Settings for joining a cluster automatically.
 #[derive(Clone)]
@@ -91,6 +85,20 @@ pub struct JoinSettings {
     pub finding: Option<RestartCause>,
     /// Additional settings under `quorate boot`.
     pub boot: Option<BootSettings>,
+}
+
+impl JoinSettings {
+    /// The settings with which a member in plain mode joins a recovered cluster. The other initial members are its seeds.
+    fn from_initial_cluster(config: &Config) -> Self {
+        let seeds = peers(config);
+        Self {
+            name: config.name.clone(),
+            client_urls: Vec::new(),
+            seeds: Arc::new(move || seeds.clone()),
+            finding: None,
+            boot: None,
+        }
+    }
 }
 
 impl fmt::Debug for JoinSettings {
@@ -148,97 +156,34 @@ async fn join_or_bootstrap(
     progress: &watch::Sender<JoinProgress>,
 ) -> Result<(), StartError> {
     let discovery_server = DiscoveryServer::new();
+    let policy = StartPolicy::new(StartMode::of(config), config);
+    let settings =
+        config.join.clone().unwrap_or_else(|| JoinSettings::from_initial_cluster(config));
     let joining = async {
-        if config.boot().is_some() {
+        if policy.mode == StartMode::Boot {
             blocking(|| DataDir::finish_replacement(&config.data_dir))?;
         }
         recovery::check_parent(config).await?;
         if config.force_new_cluster {
             recovery::check_lost(config).await?;
         }
-        if let Some(settings) = &config.join {
-            return join_by(settings, config, progress, &discovery_server).await;
-        }
-        match begin(config, progress, &discovery_server).await? {
-            PlainStart::Ready => Ok(()),
-            PlainStart::JoinSuccessor => {
-                join_by(&rejoin::settings(config), config, progress, &discovery_server).await
-            }
-        }
+        let mut procedure = JoinProcedure {
+            config,
+            settings: &settings,
+            policy,
+            progress,
+            dialer: config.dialer(),
+            discovery_server: &discovery_server,
+            debounce: Debounce::default(),
+            successor: None,
+            started: Instant::now(),
+            advice: Advice::Investigate,
+        };
+        procedure.join().await
     };
     tokio::select! {
         joined = joining => joined,
         never = discovery_server.serve(&config.peer_listeners) => match never {},
-    }
-}
-
-async fn join_by(
-    settings: &JoinSettings,
-    config: &Config,
-    progress: &watch::Sender<JoinProgress>,
-    discovery_server: &DiscoveryServer,
-) -> Result<(), StartError> {
-    let dialer = config.dialer();
-    JoinProcedure {
-        config,
-        settings,
-        progress,
-        dialer,
-        discovery_server,
-        debounce: Debounce::default(),
-        successor: None,
-        started: Instant::now(),
-        advice: Advice::Investigate,
-    }
-    .join()
-    .await
-}
-
-/// The next step of a member without join settings.
-enum PlainStart {
-    /// Start the node.
-    Ready,
-    /// Join the recovered cluster that has superseded the member's own.
-    JoinSuccessor,
-}
-
-/// Agrees with the other initial members on bootstrapping, if the directory is empty and configured for that.
-async fn begin(
-    config: &Config,
-    progress: &watch::Sender<JoinProgress>,
-    discovery_server: &DiscoveryServer,
-) -> Result<PlainStart, StartError> {
-    let directory = blocking(|| DataDir::open(&config.data_dir))?;
-    if blocking(|| directory.successor_cluster())?.is_some() {
-        return Ok(PlainStart::JoinSuccessor);
-    }
-    if directory.identity().is_some() {
-        return Ok(PlainStart::Ready);
-    }
-    if config.join_existing {
-        if rejoin::is_missed(config, &directory).await? {
-            return Ok(PlainStart::JoinSuccessor);
-        }
-        return Ok(PlainStart::Ready);
-    }
-    blocking(|| check_may_bootstrap(config, &directory))?;
-    let mut new_cluster = InitialClusterBootstrap::new(config);
-    let wait = |reason| drop(progress.send_replace(JoinProgress::Waiting { reason }));
-    let mut long_wait = LongWait::new(&config.controller_config);
-    loop {
-        match new_cluster.agree(&directory, discovery_server, BOOTSTRAP_ROUND, wait).await? {
-            BootstrapAgreement::Reached => return Ok(PlainStart::Ready),
-            BootstrapAgreement::Missing(reason) => long_wait.note(&reason, STUCK_AFTER),
-            BootstrapAgreement::Recovered { cluster, at } => {
-                let successor_cluster = KnownCluster { cluster, peer_urls: vec![at.to_string()] };
-                blocking(|| directory.record_successor(&successor_cluster))?;
-                return Ok(PlainStart::JoinSuccessor);
-            }
-            BootstrapAgreement::Bootstrapped(at) => {
-                let member = rejoin::own_id(config, &at).await;
-                return Err(StartError::Bootstrapped { member, at: at.to_string() });
-            }
-        }
     }
 }
 
@@ -277,6 +222,7 @@ impl RoundOutcome {
 struct JoinProcedure<'a> {
     config: &'a Config,
     settings: &'a JoinSettings,
+    policy: StartPolicy,
     progress: &'a watch::Sender<JoinProgress>,
     dialer: Dialer,
     /// Responds to the other initial members while this member is joining.
@@ -292,14 +238,8 @@ struct JoinProcedure<'a> {
 impl JoinProcedure<'_> {
     async fn join(&mut self) -> Result<(), StartError> {
         let mut new_cluster = InitialClusterBootstrap::new(self.config);
-        let (first, longest) = match self.settings.boot {
-            Some(_) => (
-                PAUSE_MIN,
-                self.config.controller_config.timers.scaled(BOOT_PAUSE_MAX).max(3 * PAUSE_MIN),
-            ),
-            None => (PAUSE_FIRST, PAUSE_MAX),
-        };
-        let (mut pause, mut long_wait) = (first, LongWait::new(&self.config.controller_config));
+        let mut pause = self.policy.pause_first;
+        let mut long_wait = LongWait::new(&self.config.controller_config);
         loop {
             if self.settings.boot.iter().any(|boot| boot.is_outdated.swap(false, Ordering::AcqRel))
             {
@@ -317,11 +257,11 @@ impl JoinProcedure<'_> {
             let (reason, hint) = match outcome {
                 RoundOutcome::Done => return Ok(()),
                 RoundOutcome::AtOnce => {
-                    pause = first;
+                    pause = self.policy.pause_first;
                     continue;
                 }
                 RoundOutcome::Idle => {
-                    tokio::time::sleep(about(longest)).await;
+                    tokio::time::sleep(about(self.policy.pause_max)).await;
                     continue;
                 }
                 RoundOutcome::Deferred { reason, pause }
@@ -330,7 +270,11 @@ impl JoinProcedure<'_> {
             };
             self.wait(reason);
             tokio::time::sleep(about(hint.unwrap_or(pause).clamp(PAUSE_MIN, PAUSE_MAX))).await;
-            pause = if hint.is_some() { first } else { (2 * pause).min(longest) };
+            pause = if hint.is_some() {
+                self.policy.pause_first
+            } else {
+                (2 * pause).min(self.policy.pause_max)
+            };
         }
     }
 
@@ -339,6 +283,10 @@ impl JoinProcedure<'_> {
         new_cluster: &mut InitialClusterBootstrap<'_>,
     ) -> Result<RoundOutcome, StartError> {
         let directory = self.open().await?;
+        if self.policy.mode == StartMode::Plain {
+            let inputs = self.gather_plain(&directory).await?;
+            return self.execute_plain(decide_plain(inputs), &directory).await;
+        }
         if blocking(|| recovery::is_placeholder(&directory))? {
             return self.archive(directory);
         }
@@ -359,111 +307,12 @@ impl JoinProcedure<'_> {
         let action = decide(&inputs);
         self.advice = advice(&inputs);
         tracing::debug!(directory = ?inputs.state, ?action, "startup decision");
-        if action == JoinAction::Recreate {
-            Milestone::Recreating.announce();
-        }
-        if !matches!(action, JoinAction::AwaitRecoveredCluster { .. } | JoinAction::Foreign(_)) {
-            superseded::note_recovered_cluster(&directory, false)?;
-        }
-        match action {
-            JoinAction::Resume => Ok(RoundOutcome::Done),
-            JoinAction::Listen => {
-                let reason =
-                    "waiting to see whether an existing cluster contacts this address".to_owned();
-                Ok(RoundOutcome::After { reason, hint: Some(PAUSE_MIN) })
-            }
-            JoinAction::Bootstrap => {
-                inputs.empty_peers().for_each(|name| new_cluster.note_empty(name));
-                self.bootstrap(&directory, new_cluster).await
-            }
-            JoinAction::Propose(ready) => Ok(self.propose(&facts, ready).await),
-            JoinAction::Begin(member) => self.begin_as(&directory, &facts, member),
-            JoinAction::Recover => self.recover(directory).await,
-            JoinAction::Recreate => self.recreate_cluster(directory, &facts).await,
-            JoinAction::Restore => self.begin_cluster(directory, &facts, action).await,
-            JoinAction::RefuseRestore(reason) => Err(StartError::Restore(reason)),
-            JoinAction::StayOut => {
-                self.tell(JoinProgress::Left);
-                Ok(if facts.boot.is_some() { RoundOutcome::Idle } else { RoundOutcome::Done })
-            }
-            JoinAction::Retire => {
-                blocking(|| directory.retire(MembershipStatus::Removed))?;
-                Ok(RoundOutcome::AtOnce)
-            }
-            JoinAction::Supersede(successor_cluster) => {
-                blocking(|| directory.record_successor(&successor_cluster))?;
-                blocking(|| directory.retire(MembershipStatus::Removed))?;
-                Ok(RoundOutcome::AtOnce)
-            }
-            JoinAction::ChangeCluster(cluster) => {
-                blocking(|| directory.change_cluster(cluster))?;
-                let cluster = format!("{cluster:x}");
-                tracing::warn!(cluster, "this data was restored before; taking a new cluster ID");
-                Ok(RoundOutcome::AtOnce)
-            }
-            JoinAction::AwaitRecoveredCluster { recovers } => {
-                self.await_recovered_cluster(directory, &facts, recovers).await
-            }
-            JoinAction::Archive => self.archive(directory),
-            JoinAction::JoinRequest { cluster } => {
-                self.join_request(directory, cluster, &facts.answers).await
-            }
-            JoinAction::Wait(reason) => Ok(RoundOutcome::after(reason)),
-            JoinAction::Refuse { found, own } => Err(StartError::OtherCluster { found, own }),
-            JoinAction::UsedToken(reason) => self.refuse_token(reason),
-            JoinAction::Foreign(what) => {
-                let what = format!("{what}; mount the right volume, or correct the settings");
-                Err(DataDirError::Foreign { path: self.config.data_dir.clone(), what }.into())
-            }
-            JoinAction::Unrecoverable => Err(self.unrecoverable_error()),
-        }
-    }
-
-    fn unrecoverable_error(&self) -> StartError {
-        let damage = match &self.settings.finding {
-            Some(RestartCause::Corrupt(damage)) => damage,
-            _ => "the data is corrupt",
-        };
-        let reason =
-            format!("{damage}; there is no other member to rebuild it from: restore a backup");
-        StartError::Refused { fault: StartFault::Corrupt, reason }
-    }
-
-    async fn bootstrap(
-        &self,
-        directory: &DataDir,
-        new_cluster: &mut InitialClusterBootstrap<'_>,
-    ) -> Result<RoundOutcome, StartError> {
-        blocking(|| check_may_bootstrap(self.config, directory))?;
-        let wait = |reason| drop(self.progress.send_replace(JoinProgress::Waiting { reason }));
-        let reason = match new_cluster
-            .agree(directory, self.discovery_server, BOOTSTRAP_ROUND, wait)
-            .await?
-        {
-            BootstrapAgreement::Reached => {
-                if self.settings.boot.as_ref().is_some_and(|boot| boot.witness.is_none()) {
-                    tracing::warn!(
-                        "bootstrapping a new, empty cluster; without --witness, a first start cannot be told \
-                         from the loss of all disks"
-                    );
-                }
-                return Ok(RoundOutcome::Done);
-            }
-            BootstrapAgreement::Missing(reason) => reason,
-            // The next round sends a join request to the recovered cluster.
-            BootstrapAgreement::Recovered { at, .. } => format!("{at} has recovered the cluster"),
-            BootstrapAgreement::Bootstrapped(at) => {
-                format!("{at} reports that this member was already bootstrapped with other data")
-            }
-        };
-        Ok(RoundOutcome::After { reason, hint: Some(PAUSE_MIN) })
+        self.execute(action, directory, &facts, new_cluster).await
     }
 
     /// Opens the data directory, waiting for an exiting process to release the lock.
     async fn open(&self) -> Result<DataDir, StartError> {
-        let of_boot = self.config.controller_config.timers.scaled(BOOT_LOCK_TIMEOUT);
-        let deadline =
-            Instant::now() + if self.settings.boot.is_some() { of_boot } else { LOCK_TIMEOUT };
+        let deadline = Instant::now() + self.policy.lock_timeout;
         loop {
             match blocking(|| DataDir::open(&self.config.data_dir)) {
                 Err(DataDirError::InUse { .. }) if Instant::now() < deadline => {
@@ -472,27 +321,6 @@ impl JoinProcedure<'_> {
                 opened => return Ok(opened?),
             }
         }
-    }
-
-    /// Archives the data of the former member in this directory.
-    fn archive(&self, directory: DataDir) -> Result<RoundOutcome, StartError> {
-        let archive = blocking(|| directory.archive(host::unix_time_s()))?;
-        let archive = archive.display();
-        tracing::warn!(%archive, "archived the data of the former member");
-        Milestone::Archived.announce();
-        fail_point("claimant:archived");
-        Ok(RoundOutcome::AtOnce)
-    }
-
-    fn identify(
-        &self,
-        directory: &DataDir,
-        cluster: u64,
-        member: MemberId,
-    ) -> Result<(), StartError> {
-        blocking(|| directory.create_identity(cluster, member))?;
-        self.tell(JoinProgress::Granted { cluster, member });
-        Ok(())
     }
 
     fn wait(&self, reason: String) {

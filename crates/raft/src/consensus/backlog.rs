@@ -51,15 +51,18 @@ impl Shared {
         let waiters = &self.local.machine.waiters;
         let _counted = waiters.register(command.id(), command.memory_bytes(), deadline, None)?;
         let wait = ADMISSION_WAIT_MAX.min(self.request_timeout / 2);
-        self.shorten_backlog(ENTRIES_BEHIND_MAX, wait)
-            .await
-            .then_some(())
-            .ok_or(Error::TooManyRequests)
+        if !self.shorten_backlog(ENTRIES_BEHIND_MAX, wait).await {
+            return Err(Error::TooManyRequests);
+        }
+        Ok(())
     }
 
     /// Like [`Self::admit`], without waiting.
     pub(super) fn check_backlog(&self) -> Result<(), Error> {
-        self.index_lacking(ENTRIES_BEHIND_MAX).map_or(Ok(()), |_| Err(Error::TooManyRequests))
+        if self.index_lacking(ENTRIES_BEHIND_MAX).is_some() {
+            return Err(Error::TooManyRequests);
+        }
+        Ok(())
     }
 
     /// Returns whether all but `behind_max` of the entries committed so far were applied within `wait`.

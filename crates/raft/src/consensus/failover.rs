@@ -49,6 +49,7 @@ pub(crate) async fn replace_exited_leaders(shared: Arc<Shared>) {
         return;
     }
     let bound = bound_for(shared.election_timeout);
+    assert!(trusted_for(shared.election_timeout) <= bound, "a leader relies on released voters");
     let mut leadership = shared.leadership.subscribe();
     let mut answered_in = 0;
     loop {

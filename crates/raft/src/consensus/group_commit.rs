@@ -19,8 +19,7 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::consensus::Shared;
 use crate::consensus::revocations::PendingRevocations;
-use crate::model::proposal::ProposalResponder;
-use crate::model::types::TypeConfig;
+use crate::model::types::{ProposalResponder, TypeConfig};
 use crate::state_machine::waiters::BACK_TO_BACK;
 use pace::{GroupPacer, RoundTime};
 
@@ -118,6 +117,7 @@ impl GroupCommitTask {
         for (number, proposal) in (1..).zip(group.drain(..)) {
             let Proposal { mut command, term, is_leaders_decision, refuse } = proposal;
             if is_leaders_decision {
+                assert!(term.is_some(), "a leader's decision is not bound to its term");
                 command = revocations.narrow(command, |id| shared.local.hooks.is_lease_expired(id));
             }
             let revoking = revocations.track(&command);

@@ -1,8 +1,12 @@
-//! The task that reacts to a member's restrictions: it keeps the member from campaigning, and transfers leadership.
+//! A member's reactions to its own condition: it abstains from elections, transfers leadership, or stops.
+//!
+//! One task reacts to restrictions. The detectors of a leader's stalled or slow log and of an applied removal have
+//! their own timing, and call their reaction directly, so that it never waits behind a transfer of that task.
 //!
 //! The guard never touches the disk, because a restriction may be about that disk.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use api::Error;
@@ -13,6 +17,7 @@ use tokio::time::sleep;
 
 use crate::consensus::Shared;
 use crate::model::participation::{Action, Restriction, Verdict};
+use crate::model::stop_reason::StopReason;
 use crate::peer::CAN_LEAD;
 
 /// How long the cluster must be without a leader before a member campaigns as a last resort.
@@ -38,10 +43,17 @@ pub(crate) async fn guard(shared: Arc<Shared>) {
     loop {
         let current = *leadership.borrow_and_update();
         let campaign = participation.verdict(Action::Campaign);
-        is_last_resort &= campaign == Verdict::LastResort && current.leader.is_none();
+        if campaign != Verdict::LastResort || current.leader.is_some() {
+            is_last_resort = false;
+        }
         shared.allow_campaign(campaign == Verdict::Allowed || is_last_resort);
         let must_resign = current.is_self && !participation.may(Action::KeepLeadership);
-        has_failed = must_resign && !resign(&shared, campaign, has_failed).await;
+        if must_resign {
+            let has_resigned = resign(&shared, campaign, has_failed).await;
+            has_failed = !has_resigned;
+        } else {
+            has_failed = false;
+        }
         let is_stuck = has_failed && is_corrupt(&shared);
         shared.waits.set(CORRUPT_LEADER, is_stuck.then(|| CORRUPT_LEADER_MESSAGE.to_owned()));
         let awaits_others =
@@ -95,6 +107,50 @@ fn is_corrupt(shared: &Shared) -> bool {
         == Some(Restriction::Corrupt)
 }
 
+/// Reacts to a leader's log write that has not completed for `silence`.
+pub(super) async fn resign_for_stalled_log(shared: &Shared, silence: Duration) {
+    if !shared.leadership.borrow().is_self {
+        return;
+    }
+    shared.stalls.fetch_add(1, Ordering::Relaxed);
+    let silence_ms = silence.as_millis() as u64;
+    let Some(successor) = shared.best_successor(&[]) else {
+        tracing::error!(
+            silence_ms,
+            "raft log writes are stalled, and no other member can take over leadership; check the disk"
+        );
+        return;
+    };
+    tracing::error!(
+        silence_ms,
+        %successor,
+        "raft log writes are stalled: transferring leadership; check the disk"
+    );
+    transfer_to(shared, successor).await;
+}
+
+/// Reacts to a leader's long run of slow fsyncs. Leadership stays here if all other voters are `unfit`.
+pub(crate) async fn resign_for_slow_log(shared: &Shared, unfit: &[MemberId]) {
+    let Some(successor) = shared.best_successor(unfit) else { return };
+    tracing::warn!(%successor, "raft log fsyncs are slow: transferring leadership; check the disk");
+    transfer_to(shared, successor).await;
+}
+
+/// Transfers leadership and logs the result.
+async fn transfer_to(shared: &Shared, successor: MemberId) {
+    match shared.transfer(successor, 2 * shared.election_timeout).await {
+        Ok(()) => tracing::info!(%successor, "leadership transferred"),
+        Err(error) => tracing::warn!(%successor, %error, "leadership transfer failed"),
+    }
+}
+
+/// Stops a member that has applied and recorded its own removal.
+pub(crate) async fn stop_after_removal(shared: &Shared) {
+    // Allow time to respond to the client, and for the peers to learn that the removal is committed.
+    sleep(shared.election_timeout).await;
+    shared.stopped(StopReason::Removed);
+}
+
 impl Shared {
     /// Transfers leadership to the best successor that is not in `avoid`, and waits until that member leads.
     pub(super) async fn resign(&self, avoid: &[MemberId]) -> Result<(), Error> {
@@ -113,7 +169,8 @@ impl Shared {
         let asked = others.map(async |other| {
             let asking = self.call_peer(other.id.0, CAN_LEAD, Bytes::new(), RESPONSE_TIMEOUT);
             let response = tokio::time::timeout(RESPONSE_TIMEOUT, asking).await;
-            (!matches!(response, Ok(Ok(response)) if response[..] == [1])).then_some(other.id)
+            let can_lead = matches!(response, Ok(Ok(response)) if response[..] == [1]);
+            if can_lead { None } else { Some(other.id) }
         });
         join_all(asked).await.into_iter().flatten().collect()
     }

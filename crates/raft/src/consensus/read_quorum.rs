@@ -46,7 +46,9 @@ impl ReadQuorum {
     /// Counts `member` if its saved vote is for this leader, and returns whether it is.
     fn count(&mut self, member: u64, saved: Option<Vote>) -> bool {
         let follows = saved == Some(self.vote);
-        self.confirmed.extend(follows.then_some(member));
+        if follows {
+            self.confirmed.push(member);
+        }
         follows
     }
 

@@ -44,7 +44,8 @@ impl Drop for RevocationGuard {
     fn drop(&mut self) {
         let mut pending = self.0.0.lock();
         for id in &self.1 {
-            if let Some(count @ 2..) = pending.remove(id) {
+            let count = pending.remove(id).expect("a lease is pending while a proposal revokes it");
+            if count > 1 {
                 pending.insert(*id, count - 1);
             }
         }

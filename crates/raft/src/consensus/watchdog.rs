@@ -1,4 +1,4 @@
-//! Transfers leadership when the leader's raft log disk stalls.
+//! Detects that the leader's raft log disk has stalled, so that the guard transfers leadership.
 //!
 //! Heartbeats do not touch the disk, so a leader with a hung disk would stay the leader forever while nothing
 //! becomes durable on it and its clients wait (etcd issue 13527). The watchdog reads only counters, and the
@@ -6,13 +6,12 @@
 //! before it requests others.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use store::MemberId;
 use tokio::time::Instant;
 
 use crate::consensus::Shared;
+use crate::consensus::guard::resign_for_stalled_log;
 use crate::log::StallDetector;
 
 /// Number of checks within the stall timeout.
@@ -50,7 +49,7 @@ async fn watch_while_leading(shared: &Shared) {
         tokio::time::sleep(pause).await;
         let silence = ear.listen(shared.write_progress.write_counts(), Instant::now(), pause);
         if silence >= limit {
-            transfer_leadership(shared, silence).await;
+            resign_for_stalled_log(shared, silence).await;
             tokio::time::sleep(PAUSE_AFTER.max(10 * limit)).await;
             return;
         }
@@ -61,33 +60,4 @@ async fn watch_while_leading(shared: &Shared) {
 /// also cause a leadership transfer.
 fn stalled_after(election_timeout: Duration) -> Duration {
     2 * election_timeout
-}
-
-async fn transfer_leadership(shared: &Shared, silence: Duration) {
-    if !shared.leadership.borrow().is_self {
-        return;
-    }
-    shared.stalls.fetch_add(1, Ordering::Relaxed);
-    let silence_ms = silence.as_millis() as u64;
-    let Some(successor) = shared.best_successor(&[]) else {
-        tracing::error!(
-            silence_ms,
-            "raft log writes are stalled, and no other member can take over leadership; check the disk"
-        );
-        return;
-    };
-    tracing::error!(
-        silence_ms,
-        %successor,
-        "raft log writes are stalled: transferring leadership; check the disk"
-    );
-    transfer_to(shared, successor).await;
-}
-
-/// Transfers leadership and logs the result.
-pub(crate) async fn transfer_to(shared: &Shared, successor: MemberId) {
-    match shared.transfer(successor, 2 * shared.election_timeout).await {
-        Ok(()) => tracing::info!(%successor, "leadership transferred"),
-        Err(error) => tracing::warn!(%successor, %error, "leadership transfer failed"),
-    }
 }

@@ -47,6 +47,7 @@ impl RecentEntries {
         if skip >= self.entries.len() || from >= to {
             return None;
         }
+        assert_eq!(self.entries[skip].log_id.index, from, "the cached log entries have a gap");
         let wanted = usize::try_from(to - from).ok()?;
         let mut taken = 0;
         let mut found = Vec::with_capacity(wanted.min(self.entries.len() - skip));

@@ -96,12 +96,13 @@ impl Controller {
         self.record(None, Some(operation)).await
     }
 
-    /// Replaces the open operation with `next`, if its ID is `expected`.
+    /// Replaces the open operation with `next`, if its ID is `expected`. The caller holds `changing`.
     pub(crate) async fn record(
         &self,
         expected: Option<u64>,
         next: Option<OpenOperation>,
     ) -> Result<(), Error> {
+        assert!(self.changing.try_lock().is_err(), "an operation is recorded without the lock");
         let begins = next.as_ref().map(|next| next.kind.as_str());
         let record = Record { expected, next }.to_bytes();
         let id = self.shared.local.machine.waiters.next_id();
@@ -232,6 +233,7 @@ impl Controller {
 
     /// Performs one step, followed by a fail point named after the operation's kind and the step's phase.
     pub(super) async fn take(&self, operation: &OpenOperation, step: Step) -> Result<(), Error> {
+        assert!(self.changing.try_lock().is_err(), "a membership step runs without the lock");
         let phase = step.phase();
         tracing::debug!(kind = operation.kind.as_str(), phase, "membership step");
         self.perform(operation, step).await?;

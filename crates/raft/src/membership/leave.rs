@@ -13,7 +13,7 @@ use super::Controller;
 use super::drive::new_operation;
 use super::quorum::{RemovalRisk, check_removal, is_unclear};
 use super::removals::due_before_leave;
-use crate::model::codec::{DecodeError, Wire};
+use crate::model::codec::{DecodeError, Wire, wire_struct};
 use crate::model::operation::{OpenOperation, OperationKind, RemovalReason};
 use crate::model::timers::LEARNER_SILENCE_MAX;
 use crate::peer::Method;
@@ -104,20 +104,7 @@ impl Wire for RemovalReply {
     }
 }
 
-impl Wire for RemovalRequest {
-    fn put(&self, buffer: &mut BytesMut) {
-        self.member.put(buffer);
-        self.reason.put(buffer);
-        self.is_self_requested.put(buffer);
-    }
-    fn parse(bytes: &mut Bytes) -> Result<Self, DecodeError> {
-        Ok(Self {
-            member: u64::parse(bytes)?,
-            reason: RemovalReason::parse(bytes)?,
-            is_self_requested: bool::parse(bytes)?,
-        })
-    }
-}
+wire_struct!(RemovalRequest { member, reason, is_self_requested });
 
 impl Wire for RemovalVerdict {
     fn put(&self, buffer: &mut BytesMut) {

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use futures::future::join_all;
 use tokio::time::Instant;
 
 use super::Controller;
-use crate::model::codec::{DecodeError, Wire};
+use crate::model::codec::wire_struct;
 use crate::peer::REPORT;
 
 /// A member's own settings and state.
@@ -21,22 +21,7 @@ pub(crate) struct VoterReport {
     pub(super) desired_size: Option<u64>,
 }
 
-impl Wire for VoterReport {
-    fn put(&self, buffer: &mut BytesMut) {
-        self.rejoins.put(buffer);
-        self.is_paused.put(buffer);
-        self.was_slow.put(buffer);
-        self.desired_size.put(buffer);
-    }
-    fn parse(bytes: &mut Bytes) -> Result<Self, DecodeError> {
-        Ok(Self {
-            rejoins: bool::parse(bytes)?,
-            is_paused: bool::parse(bytes)?,
-            was_slow: bool::parse(bytes)?,
-            desired_size: Option::parse(bytes)?,
-        })
-    }
-}
+wire_struct!(VoterReport { rejoins, is_paused, was_slow, desired_size });
 
 impl Controller {
     pub(crate) fn report(&self) -> VoterReport {

@@ -1,4 +1,4 @@
-//! Transfers leadership from a leader with a slow disk to a member with a fast one.
+//! Detects that the leader's disk is slow, so that the guard transfers leadership to a member with a fast one.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,6 +8,7 @@ use store::MemberId;
 use tokio::time::Instant;
 
 use super::Controller;
+use crate::consensus::guard::resign_for_slow_log;
 use crate::model::observers::Observers;
 
 /// An fsync of the log that takes longer than this is slow.
@@ -63,9 +64,7 @@ impl Controller {
         };
         let unfit: Vec<_> =
             self.shared.membership().voter_ids().filter(is_unfit).map(MemberId).collect();
-        let Some(successor) = self.shared.best_successor(&unfit) else { return };
-        tracing::warn!(%successor, "raft log fsyncs are slow: transferring leadership; check the disk");
-        crate::consensus::watchdog::transfer_to(&self.shared, successor).await;
+        resign_for_slow_log(&self.shared, &unfit).await;
     }
 }
 

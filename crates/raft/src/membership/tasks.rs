@@ -8,6 +8,7 @@ use host::task::blocking;
 
 use super::Controller;
 use crate::consensus::Shared;
+use crate::consensus::guard::stop_after_removal;
 use crate::membership::members::PROMOTION_PAUSE;
 use crate::model::stop_reason::StopReason;
 use crate::peer::Kind;
@@ -65,9 +66,7 @@ pub(crate) async fn follow_removals(shared: Arc<Shared>) {
             if !local.learn_of_removal() {
                 continue;
             }
-            // Allow time to respond to the client, and for the peers to learn that the removal is committed.
-            tokio::time::sleep(shared.election_timeout).await;
-            return shared.stopped(StopReason::Removed);
+            return stop_after_removal(&shared).await;
         }
     }
 }

@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use openraft::type_config::alias::CommittedLeaderIdOf;
-use storage::LogPosition;
-use store::Command;
+use storage::{Incarnation, LogPosition};
+use store::{Command, MemberId};
 use thiserror::Error;
 
 use crate::model::types::{
@@ -50,6 +50,24 @@ pub(crate) trait Wire: Sized {
         buffer.freeze()
     }
 }
+
+/// Implements [`Wire`] for a struct whose encoding is all its fields, in the listed order. That order is the format
+/// on disk and on the wire, so it must never change. A field that earlier releases omit needs a handwritten `parse`.
+macro_rules! wire_struct {
+    ($name:ident { $($field:ident),+ $(,)? }) => {
+        impl $crate::model::codec::Wire for $name {
+            fn put(&self, buffer: &mut ::bytes::BytesMut) {
+                $($crate::model::codec::Wire::put(&self.$field, buffer);)+
+            }
+            fn parse(
+                bytes: &mut ::bytes::Bytes,
+            ) -> ::std::result::Result<Self, $crate::model::codec::DecodeError> {
+                Ok(Self { $($field: $crate::model::codec::Wire::parse(bytes)?),+ })
+            }
+        }
+    };
+}
+pub(crate) use wire_struct;
 
 impl Wire for u8 {
     fn put(&self, buffer: &mut BytesMut) {
@@ -146,6 +164,24 @@ impl<T: Wire> Wire for Vec<T> {
     }
 }
 
+impl Wire for MemberId {
+    fn put(&self, buffer: &mut BytesMut) {
+        self.0.put(buffer);
+    }
+    fn parse(bytes: &mut Bytes) -> Result<Self> {
+        u64::parse(bytes).map(Self)
+    }
+}
+
+impl Wire for Incarnation {
+    fn put(&self, buffer: &mut BytesMut) {
+        self.0.put(buffer);
+    }
+    fn parse(bytes: &mut Bytes) -> Result<Self> {
+        <[u8; 16]>::parse(bytes).map(Self)
+    }
+}
+
 impl Wire for LogId {
     fn put(&self, buffer: &mut BytesMut) {
         self.leader_id.term.put(buffer);
@@ -176,20 +212,7 @@ impl Wire for Vote {
     }
 }
 
-impl Wire for Peer {
-    fn put(&self, buffer: &mut BytesMut) {
-        self.peer_urls.put(buffer);
-        self.becomes_voter.put(buffer);
-        self.incarnation.put(buffer);
-    }
-    fn parse(bytes: &mut Bytes) -> Result<Self> {
-        Ok(Self {
-            peer_urls: Vec::parse(bytes)?,
-            becomes_voter: bool::parse(bytes)?,
-            incarnation: Option::parse(bytes)?,
-        })
-    }
-}
+wire_struct!(Peer { peer_urls, becomes_voter, incarnation });
 
 impl Wire for Membership {
     fn put(&self, buffer: &mut BytesMut) {

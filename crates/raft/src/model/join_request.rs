@@ -3,7 +3,7 @@
 use bytes::{Bytes, BytesMut};
 use storage::Incarnation;
 
-use crate::model::codec::{DecodeError, Wire};
+use crate::model::codec::{DecodeError, Wire, wire_struct};
 use crate::model::types::StoredMembership;
 
 /// The strings and lists in a join request are bounded, because anyone who can reach the peer port may send one.
@@ -92,20 +92,7 @@ pub(crate) fn known_members(membership: &StoredMembership) -> Vec<KnownMember> {
         .collect()
 }
 
-impl Wire for KnownMember {
-    fn put(&self, buffer: &mut BytesMut) {
-        self.id.put(buffer);
-        self.peer_urls.put(buffer);
-        self.incarnation.put(buffer);
-    }
-    fn parse(bytes: &mut Bytes) -> Result<Self, DecodeError> {
-        Ok(Self {
-            id: u64::parse(bytes)?,
-            peer_urls: Vec::parse(bytes)?,
-            incarnation: Option::parse(bytes)?,
-        })
-    }
-}
+wire_struct!(KnownMember { id, peer_urls, incarnation });
 
 impl Wire for JoinRequest {
     fn put(&self, buffer: &mut BytesMut) {

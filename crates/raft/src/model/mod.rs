@@ -15,7 +15,6 @@ pub(crate) mod observers;
 pub(crate) mod operation;
 pub(crate) mod owner;
 pub(crate) mod participation;
-pub(crate) mod proposal;
 pub(crate) mod runtime;
 pub(crate) mod seeds;
 pub(crate) mod stop_reason;

@@ -10,7 +10,7 @@ use std::str::FromStr;
 use bytes::{Bytes, BytesMut};
 use store::MemberId;
 
-use crate::model::codec::{DecodeError, Wire};
+use crate::model::codec::{DecodeError, Wire, wire_struct};
 
 /// What an operation does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -199,59 +199,22 @@ impl Wire for RemovalReason {
     }
 }
 
-impl Wire for Tombstone {
-    fn put(&self, buffer: &mut BytesMut) {
-        self.id.0.put(buffer);
-        self.name.put(buffer);
-        self.reason.put(buffer);
-    }
-    fn parse(bytes: &mut Bytes) -> Result<Self, DecodeError> {
-        Ok(Self {
-            id: MemberId(u64::parse(bytes)?),
-            name: String::parse(bytes)?,
-            reason: RemovalReason::parse(bytes)?,
-        })
-    }
-}
+wire_struct!(Tombstone { id, name, reason });
 
-impl Wire for OpenOperation {
-    fn put(&self, buffer: &mut BytesMut) {
-        self.id.put(buffer);
-        self.kind.put(buffer);
-        self.member.put(buffer);
-        self.name.put(buffer);
-        self.replaces.put(buffer);
-        self.incarnation.put(buffer);
-        self.peer_urls.put(buffer);
-        self.reason.put(buffer);
-        self.started_s.put(buffer);
-        self.deadline_s.put(buffer);
-    }
-    fn parse(bytes: &mut Bytes) -> Result<Self, DecodeError> {
-        Ok(Self {
-            id: u64::parse(bytes)?,
-            kind: OperationKind::parse(bytes)?,
-            member: u64::parse(bytes)?,
-            name: String::parse(bytes)?,
-            replaces: Option::parse(bytes)?,
-            incarnation: Option::parse(bytes)?,
-            peer_urls: Vec::parse(bytes)?,
-            reason: RemovalReason::parse(bytes)?,
-            started_s: u64::parse(bytes)?,
-            deadline_s: u64::parse(bytes)?,
-        })
-    }
-}
+wire_struct!(OpenOperation {
+    id,
+    kind,
+    member,
+    name,
+    replaces,
+    incarnation,
+    peer_urls,
+    reason,
+    started_s,
+    deadline_s
+});
 
-impl Wire for Record {
-    fn put(&self, buffer: &mut BytesMut) {
-        self.expected.put(buffer);
-        self.next.put(buffer);
-    }
-    fn parse(bytes: &mut Bytes) -> Result<Self, DecodeError> {
-        Ok(Self { expected: Option::parse(bytes)?, next: Option::parse(bytes)? })
-    }
-}
+wire_struct!(Record { expected, next });
 
 #[cfg(test)]
 pub(crate) mod tests {

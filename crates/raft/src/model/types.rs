@@ -2,12 +2,11 @@
 
 use openraft::impls::leader_id_std::LeaderId;
 use openraft::impls::{BoxedErrorSource, InlineBatch};
+use openraft::raft::responder::Responder;
 use openraft::type_config::alias;
 use openraft::vote::RaftLeaderId;
 use openraft::{EntryPayload, OptionalSend, RaftTypeConfig};
 use store::Command;
-
-use crate::model::proposal::ProposalResponder;
 
 /// One leader per term, as etcd's `raft_term` promises (`leader_id_std`).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -54,4 +53,25 @@ pub(crate) struct Peer {
     pub(crate) becomes_voter: bool,
     /// Identifies the member's data directory. Set by its join request, or else by the leader once known.
     pub(crate) incarnation: Option<[u8; 16]>,
+}
+
+/// Runs a closure with the result of a proposal.
+///
+/// The outcome of an applied command goes directly from the state machine to the local waiter. This responder
+/// exists for proposals that never reach the state machine.
+pub(crate) struct ProposalResponder<T>(Box<dyn FnOnce(T) + Send>);
+
+impl<T> ProposalResponder<T> {
+    pub(crate) fn new(finish: impl FnOnce(T) + Send + 'static) -> Self {
+        Self(Box::new(finish))
+    }
+}
+
+impl<T> Responder<TypeConfig, T> for ProposalResponder<T>
+where
+    T: OptionalSend + 'static,
+{
+    fn on_complete(self, result: T) {
+        (self.0)(result);
+    }
 }

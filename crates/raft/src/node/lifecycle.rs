@@ -42,7 +42,7 @@ use crate::membership::{
     run_leader_loop, watch_first_sync,
 };
 use crate::model::hooks::Hooks;
-use crate::model::participation::Restriction;
+use crate::model::participation::{Action, Restriction};
 use crate::model::types::Peer;
 use crate::peer::PeerListener;
 use crate::peer::releases::keep_releases;
@@ -97,6 +97,7 @@ impl Node {
         }));
         let (log_reader, term) = (log_store.reader(), log_store.term());
         let machine = Machine(machine, log_reader.clone());
+        assert!(!local.may(Action::Connect), "a member is held until it is known not to be a copy");
         let raft = Raft::new(
             opened.member.0,
             opened.raft_config.clone(),

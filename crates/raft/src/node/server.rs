@@ -30,12 +30,12 @@ use crate::peer::PeerListener;
 use crate::peer::Stream;
 use crate::peer::connection::written;
 use crate::peer::frame::{self, Frame, Kind, PREFACE};
-use crate::peer::halves::{ReadHalf, WriteHalf, split};
 use crate::peer::listener::{Caller, ConnectionChecks, first_frame};
 use crate::peer::message as wire;
 use crate::peer::message::{HandshakeRejection, Hello, Method};
 use crate::peer::opening::OpenedConnection;
 use crate::peer::recall::ProposalCounter;
+use crate::peer::socket::{ReadHalf, WriteHalf, split};
 use crate::peer::traffic::Traffic;
 use crate::peer::web;
 

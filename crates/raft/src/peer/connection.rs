@@ -16,10 +16,10 @@ use tokio::time::Instant;
 use transport::scheduling::in_turn;
 
 use super::frame::{self, Frame, Kind};
-use super::halves::{ReadHalf, WriteHalf, split};
 use super::opening::OpenedConnection;
 use super::path::{InUse, Path};
 use super::recall::SentProposals;
+use super::socket::{ReadHalf, WriteHalf, split};
 use super::traffic::Traffic;
 use crate::model::codec::Wire;
 

@@ -14,7 +14,7 @@ use super::dial::Dialer;
 use super::frame::{self, Frame, Kind, PREFACE};
 use super::message::HandshakeRejection;
 use super::presence::{Presence, TAG};
-use crate::model::codec::{DecodeError, Wire};
+use crate::model::codec::{DecodeError, Wire, wire_struct};
 use crate::model::url::PeerAddress;
 use crate::state_machine::Lineage;
 
@@ -106,35 +106,9 @@ pub enum DiscoverError {
     },
 }
 
-impl Wire for DiscoveredMember {
-    fn put(&self, buffer: &mut BytesMut) {
-        self.id.put(buffer);
-        self.peer_urls.put(buffer);
-        self.is_pinned.put(buffer);
-    }
-    fn parse(bytes: &mut Bytes) -> Result<Self, DecodeError> {
-        Ok(Self {
-            id: u64::parse(bytes)?,
-            peer_urls: Vec::parse(bytes)?,
-            is_pinned: bool::parse(bytes)?,
-        })
-    }
-}
+wire_struct!(DiscoveredMember { id, peer_urls, is_pinned });
 
-impl Wire for InitialMemberIdentity {
-    fn put(&self, buffer: &mut BytesMut) {
-        self.cluster.put(buffer);
-        self.member.put(buffer);
-        self.incarnation.0.put(buffer);
-    }
-    fn parse(bytes: &mut Bytes) -> Result<Self, DecodeError> {
-        Ok(Self {
-            cluster: u64::parse(bytes)?,
-            member: u64::parse(bytes)?,
-            incarnation: Incarnation(Wire::parse(bytes)?),
-        })
-    }
-}
+wire_struct!(InitialMemberIdentity { cluster, member, incarnation });
 
 impl Wire for Responder {
     fn put(&self, buffer: &mut BytesMut) {

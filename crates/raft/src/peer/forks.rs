@@ -12,7 +12,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-use bytes::{Bytes, BytesMut};
 use host::task::blocking;
 use openraft::raft::AppendEntriesRequest;
 use parking_lot::Mutex;
@@ -24,7 +23,7 @@ use tokio::sync::watch;
 use super::message::HandshakeRejection;
 use super::pool::LocalMember;
 use crate::log::{LogHistory, scan_history, to_position};
-use crate::model::codec::{DecodeError, Wire};
+use crate::model::codec::wire_struct;
 use crate::model::participation::{Participation, Restriction};
 use crate::model::types::{LogId, TypeConfig, Vote};
 
@@ -60,15 +59,7 @@ pub(crate) struct HistoryReport {
     pub(crate) history: LogHistory,
 }
 
-impl Wire for HistoryReport {
-    fn put(&self, buffer: &mut BytesMut) {
-        self.leads.put(buffer);
-        self.history.put(buffer);
-    }
-    fn parse(bytes: &mut Bytes) -> Result<Self, DecodeError> {
-        Ok(Self { leads: bool::parse(bytes)?, history: LogHistory::parse(bytes)? })
-    }
-}
+wire_struct!(HistoryReport { leads, history });
 
 impl ForkStatus {
     /// Updates the status from a peer's report, and returns the fork index if the peer must be refused. Earlier

@@ -8,7 +8,7 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use host::task::blocking;
 use parking_lot::Mutex;
 use storage::{BootRecord, Incarnation, LogPosition, MembershipStatus};
@@ -18,7 +18,7 @@ use super::forks::HistoryReport;
 use super::message::HandshakeRejection;
 use super::pool::LocalMember;
 use crate::log::to_position;
-use crate::model::codec::{DecodeError, Wire};
+use crate::model::codec::{Wire, wire_struct};
 use crate::model::participation::{Action, Restriction};
 
 /// Marks kept: far more than a cluster has members.
@@ -32,17 +32,7 @@ pub(crate) struct HighWaterMark {
     pub(crate) index: u64,
 }
 
-impl Wire for HighWaterMark {
-    fn put(&self, buffer: &mut BytesMut) {
-        self.member.put(buffer);
-        self.incarnation.0.put(buffer);
-        self.index.put(buffer);
-    }
-    fn parse(bytes: &mut Bytes) -> Result<Self, DecodeError> {
-        let (member, incarnation) = (u64::parse(bytes)?, Incarnation(Wire::parse(bytes)?));
-        Ok(Self { member, incarnation, index: u64::parse(bytes)? })
-    }
-}
+wire_struct!(HighWaterMark { member, incarnation, index });
 
 impl HighWaterMark {
     /// Whether a log that ends at `last` lacks the marked entry. `term` is that entry's term, if the peer knows

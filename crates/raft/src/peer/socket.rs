@@ -1,10 +1,12 @@
-//! Opens connections between members, over TCP or a Unix socket.
+//! Opens connections between members, over TCP or a Unix socket, and divides them into their two directions.
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Once;
 
+use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::net::{TcpSocket, UnixStream};
+use tokio_util::either::Either;
 use transport::socket::Socket;
 use transport::tcp::detect_dead_peer;
 
@@ -12,6 +14,12 @@ use crate::model::url::PeerAddress;
 
 /// A connection between members, with or without TLS.
 pub(crate) type Stream = tls::Stream<Socket>;
+
+/// The read half of a plain or TLS connection.
+pub(crate) type ReadHalf = Either<OwnedReadHalf, tokio::io::ReadHalf<Stream>>;
+
+/// The write half. Written data may be buffered until it is flushed.
+pub(crate) type WriteHalf = Either<OwnedWriteHalf, tokio::io::WriteHalf<Stream>>;
 
 /// Opens a connection; `local` as in [`connect_from`].
 pub(super) async fn connect(address: &PeerAddress, local: Option<IpAddr>) -> io::Result<Socket> {
@@ -69,6 +77,20 @@ async fn connect_one(local: Option<IpAddr>, remote: SocketAddr) -> io::Result<So
 pub(super) fn prepare(socket: &Socket) -> io::Result<Option<IpAddr>> {
     socket.set_nodelay()?;
     Ok(socket.peer_address()?.map(|address| address.ip()))
+}
+
+/// Divides a connection. A plain TCP socket needs no lock between its halves.
+pub(crate) fn split(stream: Stream) -> (ReadHalf, WriteHalf) {
+    match stream {
+        Stream::Plain(Socket::Tcp(socket)) => {
+            let (read, write) = socket.into_split();
+            (Either::Left(read), Either::Left(write))
+        }
+        other => {
+            let (read, write) = tokio::io::split(other);
+            (Either::Right(read), Either::Right(write))
+        }
+    }
 }
 
 #[cfg(test)]

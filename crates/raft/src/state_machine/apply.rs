@@ -75,7 +75,9 @@ impl MachineState {
         let mut pending = ApplyBatch::default();
         let mut term = self.applied().map(|id| id.leader_id.term);
         while let Some((entry, responder)) = entries.try_next().await? {
-            if term.replace(entry.log_id.leader_id.term) != term {
+            let entry_term = Some(entry.log_id.leader_id.term);
+            if entry_term != term {
+                term = entry_term;
                 self.apply_commands(&mut pending, None)?;
                 pending.begins_term = true;
             }
@@ -118,7 +120,10 @@ impl MachineState {
         pending: &mut ApplyBatch,
         special: Option<MembershipEntry>,
     ) -> io::Result<()> {
-        let Some(last) = pending.last.take() else { return Ok(()) };
+        let Some(last) = pending.last.take() else {
+            assert!(pending.commands.is_empty() && special.is_none(), "an entry has no log ID");
+            return Ok(());
+        };
         let is_special = special.is_some();
         let (commands, begin) = (pending.commands.len(), Instant::now());
         let mut recorded = None;
@@ -140,6 +145,7 @@ impl MachineState {
             self.store
                 .apply_each(&pending.commands, &mut outcomes, &mut changes, delivery, applied)
                 .map_err(io::Error::other)?;
+            assert_eq!(outcomes.len(), commands, "the outcomes do not match the commands");
             // Apply this after the commands, in log order: one of them may come from a member that is being
             // removed.
             let membership = match special {

@@ -5,7 +5,7 @@
 
 use bytes::{Bytes, BytesMut};
 
-use crate::model::codec::{DecodeError, Wire};
+use crate::model::codec::{DecodeError, Wire, wire_struct};
 use crate::model::types::{Peer, StoredMembership};
 
 /// Maximum number of parent cluster IDs. The oldest are dropped.
@@ -74,15 +74,7 @@ fn newest<T>(mut all: Vec<T>, count_max: usize) -> Vec<T> {
     all.split_off(all.len().saturating_sub(count_max))
 }
 
-impl Wire for MissingMember {
-    fn put(&self, buffer: &mut BytesMut) {
-        self.id.put(buffer);
-        self.peer_urls.put(buffer);
-    }
-    fn parse(bytes: &mut Bytes) -> Result<Self, DecodeError> {
-        Ok(Self { id: u64::parse(bytes)?, peer_urls: Vec::parse(bytes)? })
-    }
-}
+wire_struct!(MissingMember { id, peer_urls });
 
 /// Always encoded last, and omitted if empty: earlier releases stop reading before it.
 impl Wire for Lineage {

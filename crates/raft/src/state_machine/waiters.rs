@@ -115,7 +115,8 @@ impl Waiters {
             return Err(Error::TooManyRequests);
         }
         let waiter = Waiter { sender, deadline, only_in };
-        self.shard(id.sequence).lock().insert(id.sequence, waiter);
+        let replaced = self.shard(id.sequence).lock().insert(id.sequence, waiter);
+        assert!(replaced.is_none(), "two proposals in flight have the ID {}", id.sequence);
         // The term may have ended since the caller read it, and `applied_in` may have run before the insert.
         if only_in.is_some_and(|term| term < self.applied_term.load(Ordering::SeqCst)) {
             self.not_proposed(id.sequence);
@@ -237,8 +238,9 @@ pub(crate) struct Waiting<'a> {
 impl Drop for Waiting<'_> {
     fn drop(&mut self) {
         self.waiters.shard(self.sequence).lock().remove(&self.sequence);
-        self.waiters.in_flight.fetch_sub(1, Ordering::Relaxed);
-        self.waiters.bytes_in_flight.fetch_sub(self.bytes, Ordering::Relaxed);
+        let proposals = self.waiters.in_flight.fetch_sub(1, Ordering::Relaxed);
+        let bytes = self.waiters.bytes_in_flight.fetch_sub(self.bytes, Ordering::Relaxed);
+        assert!(proposals > 0 && bytes >= self.bytes, "a proposal in flight was not counted");
     }
 }
 

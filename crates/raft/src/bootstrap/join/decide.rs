@@ -8,8 +8,10 @@
 //! - [`mod@empty_directory`]: an empty one and no such cluster, rules 16 to 20.
 //! - [`mod@restore`]: an empty one, when this member or a peer was told to restore a snapshot or backup.
 //! - [`mod@repeated_restore`]: one that was restored offline, with the ID of a superseded cluster.
+//! - [`mod@plain`]: any directory of a member without join settings.
 
 mod empty_directory;
+mod plain;
 mod repeated_restore;
 mod restore;
 #[cfg(test)]
@@ -26,6 +28,7 @@ use storage::{KnownCluster, PriorMembership};
 use store::MemberId;
 use thiserror::Error;
 
+pub(super) use self::plain::{PlainAction, PlainInputs, decide_plain};
 pub(super) use self::restore::{RestoreInputs, restored_cluster_id};
 use super::directory::DirectoryState;
 use super::loss::{Absentee, absentee};
@@ -285,7 +288,7 @@ fn by_state(now: &JoinInputs<'_>) -> JoinAction {
         DirectoryState::Superseded { successor_cluster } => {
             used::of_superseded(now, successor_cluster)
         }
-        DirectoryState::New => restore::decide(now).unwrap_or_else(|| begin(now)),
+        DirectoryState::New => restore::decide(now).unwrap_or_else(|| of_new_directory(now)),
     }
 }
 
@@ -304,7 +307,7 @@ pub(super) fn advice(now: &JoinInputs<'_>) -> Advice {
 }
 
 /// Decides for a directory that belongs to no member.
-fn begin(now: &JoinInputs<'_>) -> JoinAction {
+fn of_new_directory(now: &JoinInputs<'_>) -> JoinAction {
     if let Some(member) = empty_directory::agreed_member_id(now) {
         return JoinAction::Begin(member);
     }

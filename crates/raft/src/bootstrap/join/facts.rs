@@ -4,22 +4,28 @@ use std::time::Duration;
 
 use host::task::blocking;
 use storage::{
-    Backend, BootRecord, DataDir, Identity, LogError, MembershipStatus, Note, PriorMembership,
-    StoredLog,
+    Backend, BootRecord, DataDir, Identity, KnownCluster, LogError, MembershipStatus, Note,
+    PriorMembership, StoredLog,
 };
 
-use super::decide::{BootInputs, ClusterRecord, DirectoryMarks, JoinInputs, RestoreInputs};
+use super::decide::{
+    BootInputs, ClusterRecord, DirectoryMarks, JoinInputs, PlainInputs, RestoreInputs,
+};
 use super::directory::{DirectoryState, state_of};
 use super::probe::{PROBE_TIMEOUT, SeedFailure, SeedResponse, probe_all};
 use super::{BootSettings, JoinProcedure, RestartCause, RestoreKind};
 use crate::bootstrap::config::Config;
 use crate::bootstrap::new_cluster::BootstrapPolicy;
-use crate::bootstrap::start::{StartError, initial_member_identity, initial_members_of, peers};
+use crate::bootstrap::start::{
+    StartError, find_own_urls, initial_member_identity, initial_members_of, peers,
+};
 use crate::model::marker::{self, HexId, Marker, ProcessIdentity};
 use crate::model::owner::{Owner, tokens_differ};
 use crate::model::url::PeerAddress;
 use crate::model::witness::WitnessReading;
-use crate::peer::{DiskState, InitialMemberIdentity, Presence, RestoreOffer, is_refusal};
+use crate::peer::{
+    Discovered, DiskState, InitialMemberIdentity, Presence, RestoreOffer, discover, is_refusal,
+};
 
 /// How long a valid directory waits for the witness, and then for its peers. The running member learns anything
 /// that this misses.
@@ -84,6 +90,23 @@ impl JoinFacts {
 }
 
 impl JoinProcedure<'_> {
+    /// Writes nothing, and queries the peers only for an empty directory that is to join an existing cluster.
+    pub(super) async fn gather_plain(
+        &self,
+        directory: &DataDir,
+    ) -> Result<PlainInputs, StartError> {
+        let mut inputs = PlainInputs {
+            has_successor: blocking(|| directory.successor_cluster())?.is_some(),
+            has_identity: directory.identity().is_some(),
+            joins_existing: self.config.join_existing,
+            missed_by: None,
+        };
+        if inputs.joins_existing && !inputs.has_identity && !inputs.has_successor {
+            inputs.missed_by = find_recovered_cluster(self.config).await;
+        }
+        Ok(inputs)
+    }
+
     /// With `is_beginning`, the peers are told from now on that this member is starting with data.
     pub(super) async fn gather(
         &self,
@@ -302,6 +325,24 @@ impl JoinProcedure<'_> {
         let is_durable = reading.volatile_uptime.is_none();
         (reading, ClusterRecord::Absent { is_durable })
     }
+}
+
+/// The existing cluster, if it was recovered and has lost a member with this member's peer URLs. `None` also if no
+/// peer responds; the start of the node then reports that error.
+async fn find_recovered_cluster(config: &Config) -> Option<KnownCluster> {
+    let answers = discover(&config.dialer(), &peers(config)).await.ok()?;
+    let missing = missing_urls(&answers);
+    let own = find_own_urls(config, &missing, Duration::ZERO).await;
+    let own = own.unwrap_or_else(|_| config.advertise_peer_urls.clone());
+    // No member has ID 0, so this matches by URL only.
+    let (at, found) = answers.into_iter().find(|(_, found)| found.lineage.misses(0, &own))?;
+    Some(KnownCluster { cluster: found.cluster, peer_urls: vec![at.to_string()] })
+}
+
+/// The peer URLs of each member that a recovered cluster misses.
+fn missing_urls(answers: &[(PeerAddress, Discovered)]) -> Vec<Vec<String>> {
+    let missing = answers.iter().flat_map(|(_, found)| &found.lineage.missing);
+    missing.map(|member| member.peer_urls.clone()).collect()
 }
 
 /// The peer URLs from this directory's last run. Empty for a valid directory, which has them in its log.

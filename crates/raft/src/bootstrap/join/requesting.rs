@@ -6,6 +6,7 @@ use host::task::blocking;
 use storage::{BootRecord, DataDir, Incarnation, KnownCluster};
 use store::MemberId;
 
+use super::policy::StartMode;
 use super::probe::{SeedResponse, request_join_at};
 use super::space::SpaceNeeded;
 use super::{JoinProcedure, JoinProgress, RoundOutcome};
@@ -214,7 +215,7 @@ impl JoinProcedure<'_> {
         let is_final =
             self.debounce.has_lasted("refused", REFUSED_FOR * self.config.election_timeout);
         if is_final
-            && self.settings.boot.is_some()
+            && self.policy.mode == StartMode::Boot
             && !blocking(|| DataDir::note_refusal(&self.config.data_dir))
         {
             return Err(StartError::Refused { fault: StartFault::Settings, reason });

@@ -13,7 +13,7 @@ use super::probe::SeedResponse;
 use super::recovering::log_recovery;
 use super::{BootSettings, JoinProcedure, PAUSE_MIN, RoundOutcome};
 use crate::bootstrap::new_cluster::BootstrapPolicy;
-use crate::bootstrap::recovery::{NewCluster, REVISIONS_SKIPPED, revision_from_clock};
+use crate::bootstrap::recovery::{NewCluster, REVISIONS_SKIPPED, revision_jump};
 use crate::bootstrap::start::{StartError, initial_member_identity};
 use crate::model::fail_point::fail_point;
 use crate::model::marker::{HexId, Marker};
@@ -142,9 +142,13 @@ impl JoinProcedure<'_> {
         };
         let seen = facts.answers.iter().filter(is_listed).map(|peer| peer.found.cluster);
         // A sole initial member has not shown that a cluster which has grown since is gone.
-        let unwitnessed =
-            (is_restore && settings.witness.is_none() && boot.initial_members.len() > 1)
-                .then(|| initial_member_identity(self.config).0);
+        let replaces_initial_cluster =
+            is_restore && settings.witness.is_none() && boot.initial_members.len() > 1;
+        let unwitnessed = if replaces_initial_cluster {
+            Some(initial_member_identity(self.config).0)
+        } else {
+            None
+        };
         for old in unwitnessed.into_iter().chain(seen).chain([marker.cluster.0]) {
             if old != 0 {
                 marker.supersede(old);
@@ -175,7 +179,7 @@ impl JoinProcedure<'_> {
     /// The first revision of a new cluster: far above `reached`, and above those of earlier restores and recoveries.
     /// `is_repeatable` says that the same data may have begun a cluster of which no witness knows.
     pub(super) async fn first_revision(&self, reached: i64, is_repeatable: bool) -> i64 {
-        let lowest = reached.saturating_add(REVISIONS_SKIPPED);
+        let lowest = revision_jump::after_recorded(reached);
         let Some(boot) = &self.settings.boot else { return lowest };
         let is_store_silent = match boot.reserve(reached, REVISIONS_SKIPPED).await {
             Ok(reserved) if boot.backups.is_some() => return reserved,
@@ -186,7 +190,7 @@ impl JoinProcedure<'_> {
             }
         };
         if is_repeatable || (is_store_silent && boot.witness.is_none()) {
-            lowest.max(revision_from_clock())
+            revision_jump::after_unrecorded(reached, host::unix_time_s())
         } else {
             lowest
         }

@@ -10,6 +10,7 @@
 //! - [`mod@others`]: checks whether the other members are really lost.
 //! - [`mod@survey`], [`mod@plan`]: the same question on a running member, which also compares the survivors' logs.
 //! - [`mod@rebuild`]: builds the new cluster's directory, from a survivor or a restored database, and swaps it in.
+//! - [`mod@revision_jump`]: the new cluster's first revision.
 //! - [`mod@origin`]: recognizes such a directory at its first start.
 //! - [`mod@first_start`]: keeps a directory that was built offline from starting a second cluster.
 //! - [`mod@first_term`]: keeps the term of a cluster ID from falling.
@@ -28,6 +29,7 @@ mod origin;
 mod others;
 mod plan;
 mod rebuild;
+pub(crate) mod revision_jump;
 mod survey;
 mod survivor;
 
@@ -43,8 +45,9 @@ pub(crate) use forced::{become_only_member, check_lost};
 pub use origin::ClusterOrigin;
 pub use others::{PeerStatus, QuorumAssessment, SurveyedMember};
 pub use plan::{MemberCondition, RecoveryPlan, RecoveryVerdict};
-pub(crate) use rebuild::{NewCluster, is_placeholder, revision_from_clock};
-pub use rebuild::{REVISIONS_SKIPPED, Recovered, finish_interrupted};
+pub(crate) use rebuild::{NewCluster, is_placeholder};
+pub use rebuild::{Recovered, finish_interrupted};
+pub use revision_jump::REVISIONS_SKIPPED;
 pub use survivor::{Survivor, SurvivorSummary};
 
 /// Why a data directory cannot be recovered. Each variant displays as one line for the operator.

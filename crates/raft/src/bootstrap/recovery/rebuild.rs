@@ -17,7 +17,7 @@ use storage::{
 use store::{Change, MemberId, SharedStore};
 
 use super::survivor::READ_BYTES_MAX;
-use super::{RecoverError, Survivor};
+use super::{RecoverError, Survivor, revision_jump};
 use crate::bootstrap::config::Config;
 use crate::log::snapshot_trigger::SnapshotTrigger;
 use crate::log::{decode, to_position};
@@ -28,17 +28,6 @@ use crate::model::milestone::Milestone;
 use crate::model::types::{Entry, LogId, Membership, Peer, Vote};
 use crate::state_machine::waiters::Waiters;
 use crate::state_machine::{MachineState, stored_membership};
-
-/// The default revision bump of a recovery: more revisions than the lost members can have been ahead.
-pub const REVISIONS_SKIPPED: i64 = 1_000_000_000;
-
-/// More revisions than any cluster writes in a second. Multiplied by the Unix time, it stays exact in JSON.
-const REVISIONS_PER_S_MAX: i64 = 1_000_000;
-
-/// The first revision of a cluster whose data may have begun another cluster, at a revision that nothing records.
-pub(crate) fn revision_from_clock() -> i64 {
-    i64::try_from(host::unix_time_s()).unwrap_or(0).saturating_mul(REVISIONS_PER_S_MAX)
-}
 
 /// The result of a recovery.
 #[derive(Clone, Debug)]
@@ -157,17 +146,21 @@ impl Survivor {
         let last_revision = machine.store.current_revision();
         let lowest = match self.reserved_revision {
             Some(reserved) => reserved,
-            // The successor has skipped revisions too, from about the same data.
             None if self.directory.successor_cluster()?.is_some() => {
-                revision_from_clock().max(last_revision.saturating_add(2 * REVISIONS_SKIPPED))
+                revision_jump::after_lost_successor(last_revision, host::unix_time_s())
             }
             None => 0,
         };
-        let raised = (revisions_skipped > 0)
-            .then(|| lowest.max(last_revision.saturating_add(revisions_skipped)));
+        let raised = if revisions_skipped > 0 {
+            Some(lowest.max(last_revision.saturating_add(revisions_skipped)))
+        } else {
+            None
+        };
         complete(&made, last, raised, self.quarantine)?;
         let revision = raised.unwrap_or(last_revision);
         let parent = self.identity.cluster_id;
+        assert_ne!(made.identity().cluster_id, parent, "a recovered cluster has a new ID");
+        assert!(revision >= last_revision, "a recovery never lowers the revision");
         let kept = self.directory.replace(made, now_s)?;
         Milestone::Recovered { parent, last_revision }.announce();
         Ok(Recovered { cluster, last_revision, revision, kept })

@@ -55,7 +55,8 @@ impl CatchUpTracker {
             let snapshot_index = |follower: Follower| follower.snapshot.map(|sent| sent.index);
             seen.is_given_up &= snapshot_index(seen.follower) == snapshot_index(follower);
             seen.is_given_up &= seen.follower.matched == follower.matched;
-            if std::mem::replace(&mut seen.follower, follower) != follower {
+            if seen.follower != follower {
+                seen.follower = follower;
                 seen.changed = now;
             }
         }

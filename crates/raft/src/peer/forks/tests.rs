@@ -2,6 +2,7 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
+use bytes::Bytes;
 use tempfile::TempDir;
 
 use openraft::raft::VoteRequest;

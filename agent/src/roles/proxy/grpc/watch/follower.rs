@@ -215,10 +215,13 @@ impl Follower {
             });
         }
         if response.created && std::mem::replace(&mut self.is_created, true) {
+            if !response.canceled {
+                return None;
+            }
             // A member refuses to resume, usually because a restart voided the token. Ending the stream
             // makes the client log in again and resume, as after a lost connection to that member.
             let text = format!("grpc-proxy: cannot resume the watch: {}", response.cancel_reason);
-            return response.canceled.then(|| self.fail(Failure::new(Code::Unavailable, text)));
+            return Some(self.fail(Failure::new(Code::Unavailable, text)));
         }
         if response.canceled || response.created {
             self.is_over = response.canceled;
@@ -227,10 +230,10 @@ impl Follower {
         let revision =
             |event: &api::mvccpb::Event| event.kv.as_ref().map_or(0, |kv| kv.mod_revision);
         let Some(last) = response.events.last().map(revision) else {
-            return self
-                .request
-                .progress_notify
-                .then(|| self.say(response, update.encoded.clone()));
+            if !self.request.progress_notify {
+                return None;
+            }
+            return Some(self.say(response, update.encoded.clone()));
         };
         let after = self.after;
         self.after = after.max(last);
@@ -239,7 +242,10 @@ impl Follower {
         }
         let mut rest = response.clone();
         rest.events.retain(|event| revision(event) > after);
-        (!rest.events.is_empty()).then(|| self.say(&rest, rest.encode_to_vec().into()))
+        if rest.events.is_empty() {
+            return None;
+        }
+        Some(self.say(&rest, rest.encode_to_vec().into()))
     }
 
     fn fail(&mut self, failure: Failure) -> WatcherOutput {
