@@ -50,7 +50,7 @@ pub use script::{Script, ScriptError, Step};
 pub use server::{Kind, Server, Version, etcdctl, provided};
 pub use session::{Transport, run as run_script};
 pub use strace::lacks_strace;
-pub use suite::{AddCases, Suite, extended, run_suites};
+pub use suite::{AddCases, Suite, case_name, extended, run_suites};
 pub use tmpfs::{Tmpfs, cannot_mount};
 pub use wait::{eventually, eventually_blocking, eventually_every, eventually_within};
 pub use web::{Page, WebRequest, fetch};

@@ -16,6 +16,20 @@ type Body = Box<dyn FnOnce() + Send>;
 /// Boxed at once, so that the code which adds a case is not compiled again for each of them.
 type ServerBody = Box<dyn FnOnce(Server) -> Pin<Box<dyn Future<Output = ()>>> + Send>;
 
+/// Adds functions as cases, each under the function's own name.
+///
+/// `cases!(suite.on_ours(skip), disks::first, second)` calls `suite.on_ours("first", skip, disks::first)` and
+/// `suite.on_ours("second", skip, second)`. It works with any method that takes the name first and the body last.
+#[macro_export]
+macro_rules! cases {
+    (@one $suite:ident.$method:ident($($argument:expr),* $(,)?), $case:path) => {
+        $suite.$method($crate::case_name(stringify!($case)), $($argument,)* $case)
+    };
+    ($suite:ident.$method:ident $arguments:tt, $($case:path),+ $(,)?) => {
+        $($crate::cases!(@one $suite.$method $arguments, $case);)+
+    };
+}
+
 /// The function that adds a suite's cases.
 pub type AddCases = fn(&mut Suite);
 
@@ -157,6 +171,12 @@ impl Case {
         };
         Trial::test(name, run).with_ignored_flag(is_skipped)
     }
+}
+
+/// The last segment of a function's path, for [`cases!`].
+pub fn case_name(path: &str) -> &str {
+    // `stringify!` may put white space between the segments.
+    path.rsplit_once("::").map_or(path, |(_, name)| name).trim()
 }
 
 /// The reason to skip long tests, or `None` if `QUORATE_EXTENDED=1` is set.

@@ -38,7 +38,7 @@ fn lose_disk(fixture: &mut Fixture) {
     member.start();
 }
 
-pub async fn own_backups(server: Server) {
+pub async fn boot_restores_its_own_backups_at_new_revisions(server: Server) {
     for has_witness in [false, true] {
         let mut prod = self_healing(&server, has_witness).await;
         let mut seen = prod.put("who prod");
@@ -65,7 +65,7 @@ pub async fn own_backups(server: Server) {
     }
 }
 
-pub async fn only_a_stranger(server: Server) {
+pub async fn boot_waits_if_all_backups_are_foreign(server: Server) {
     let mut prod = self_healing(&server, true).await;
     let mut staging = Fixture::start(&server).await;
     staging.store.clone_from(&prod.store);
@@ -82,7 +82,7 @@ pub async fn only_a_stranger(server: Server) {
     assert_eq!(prod.run("get who --print-value-only").trim(), "staging");
 }
 
-pub async fn encrypted(server: Server) {
+pub async fn boot_restores_with_a_private_key(server: Server) {
     let mut prod = self_healing(&server, false).await;
     prod.put("who prod");
     prod.run(&format!("backup create --to STORE --encrypt-to {}", new_key(&prod, "key")));

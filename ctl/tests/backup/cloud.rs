@@ -70,19 +70,19 @@ async fn round_trip(server: Server, dialect: Dialect) {
     fixture.assert_restorable().await;
 }
 
-pub async fn s3(server: Server) {
+pub async fn cloud_s3_with_object_lock(server: Server) {
     round_trip(server, Dialect::S3).await;
 }
 
-pub async fn gcs(server: Server) {
+pub async fn cloud_gcs(server: Server) {
     round_trip(server, Dialect::Gcs).await;
 }
 
-pub async fn azure(server: Server) {
+pub async fn cloud_azure(server: Server) {
     round_trip(server, Dialect::Azure).await;
 }
 
-pub async fn faults(server: Server) {
+pub async fn cloud_requests_are_retried_and_downloads_resumed(server: Server) {
     let (fixture, mock) = start(&server, Dialect::S3).await;
     mock.state().overloads = 5;
     fixture.run("backup create --to STORE --compression none");
@@ -93,7 +93,7 @@ pub async fn faults(server: Server) {
     fixture.refuses("backup verify --from STORE --retry-for 0s", "backup store s3://");
 }
 
-pub async fn write_once(server: Server) {
+pub async fn cloud_write_once_bucket_outlasts_an_outage(server: Server) {
     for dialect in DIALECTS {
         let (fixture, mock) = start(&server, dialect).await;
         mock.state().locked = Some(String::new());
@@ -112,7 +112,7 @@ pub async fn write_once(server: Server) {
     }
 }
 
-pub async fn locked_backup(server: Server) {
+pub async fn cloud_locked_backup_keeps_only_its_chain(server: Server) {
     let (fixture, mock) = start(&server, Dialect::S3).await;
     fixture.back_up("full");
     let parent = fixture.json("backup create --to STORE");
@@ -123,7 +123,7 @@ pub async fn locked_backup(server: Server) {
     assert_eq!(fixture.list(), [parent, locked, newest]);
 }
 
-pub async fn lost_responses(server: Server) {
+pub async fn cloud_lost_response_rewrites_nothing(server: Server) {
     for dialect in DIALECTS {
         let (fixture, mock) = start(&server, dialect).await;
         fixture.put_megabytes();
@@ -137,7 +137,7 @@ pub async fn lost_responses(server: Server) {
     }
 }
 
-pub async fn failing_parts(server: Server) {
+pub async fn cloud_failing_part_is_retried(server: Server) {
     for dialect in DIALECTS {
         let (fixture, mock) = start(&server, dialect).await;
         fixture.put_megabytes();
@@ -150,7 +150,7 @@ pub async fn failing_parts(server: Server) {
     }
 }
 
-pub async fn foreign_objects(server: Server) {
+pub async fn cloud_foreign_objects_break_nothing(server: Server) {
     for dialect in DIALECTS {
         let (fixture, mock) = start(&server, dialect).await;
         fixture.back_up("full");
@@ -173,7 +173,7 @@ pub async fn foreign_objects(server: Server) {
     }
 }
 
-pub async fn hung(server: Server) {
+pub async fn cloud_hang_is_noticed_within_30_s(server: Server) {
     let (fixture, mock) = start(&server, Dialect::S3).await;
     let runner = fixture.runner(0, "spool", "");
     runner.has("stored full", 1).await;
@@ -187,7 +187,7 @@ pub async fn hung(server: Server) {
     runner.has("stored incremental", fixture.put("a 1")).await;
 }
 
-pub async fn settings(server: Server) {
+pub async fn cloud_role_and_endpoint_variables_apply(server: Server) {
     let (mut fixture, mock) = start(&server, Dialect::S3).await;
     let full = fixture.back_up("full");
     fs::write(fixture.path("token"), POD_TOKEN).unwrap();

@@ -19,7 +19,7 @@ fn change(path: PathBuf, how: fn(&mut Vec<u8>)) {
     fs::write(path, bytes).unwrap();
 }
 
-pub async fn fallback(server: Server) {
+pub async fn damage_falls_back_and_reports_the_loss(server: Server) {
     let fixture = Fixture::start(&server).await;
     let backups = ["", "--incremental", "", "--incremental", "--incremental"].map(|flag| {
         fixture.put("a 1");
@@ -48,7 +48,7 @@ pub async fn fallback(server: Server) {
     fixture.assert_restorable().await;
 }
 
-pub async fn retention(server: Server) {
+pub async fn a_damaged_backup_is_retaken_before_old_ones_go(server: Server) {
     let fixture = Fixture::start(&server).await;
     fixture.back_up("full");
     let damaged = fixture.json("backup create --to STORE");
@@ -59,7 +59,7 @@ pub async fn retention(server: Server) {
     fixture.run("backup verify --from STORE");
 }
 
-pub async fn killed(server: Server) {
+pub async fn what_is_killed_is_finished_by_the_next_run(server: Server) {
     let fixture = Fixture::start(&server).await;
     fixture.back_up("full");
     fixture.put_megabytes();
@@ -80,7 +80,7 @@ pub async fn killed(server: Server) {
     }
 }
 
-pub async fn mistakes(server: Server) {
+pub async fn mistakes_get_one_line(server: Server) {
     let fixture = Fixture::start(&server).await;
     fixture.refuses("backup list --from STORE", "No such file");
     fixture.refuses("backup create --to ftp://localhost/x", "expected a path");
@@ -99,7 +99,7 @@ pub async fn mistakes(server: Server) {
     fixture.refuses(&format!("backup restore --from STORE --data-dir {running}"), &running);
 }
 
-pub async fn full_disk(server: Server) {
+pub async fn a_full_disk_is_told_before(server: Server) {
     let fixture = Fixture::start(&server).await;
     fixture.feed("put a", &"x".repeat(1 << 20));
     fixture.back_up("full");
@@ -111,7 +111,7 @@ pub async fn full_disk(server: Server) {
 }
 
 /// With a file missing from the listing, a restore would take an older backup, and the spool would delete a complete one.
-pub async fn failed_stat(server: Server) {
+pub async fn a_failed_stat_hides_no_backup(server: Server) {
     let fixture = Fixture::start(&server).await;
     fixture.back_up("full");
     fixture.put("a 1");

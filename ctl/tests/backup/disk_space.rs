@@ -43,7 +43,7 @@ async fn status_says(fixture: &Fixture, text: &str) {
 }
 
 /// Regression: the incremental backups of one key filled the disk within a single chain.
-pub async fn steady_writes(server: Server) {
+pub async fn disk_space_outlasts_steady_writes(server: Server) {
     let (fixture, _disk) = with_small_disk(&server, 1).await;
     let runner = fixture.runner(0, "small/spool", "");
     for round in 0..36 {
@@ -57,7 +57,7 @@ pub async fn steady_writes(server: Server) {
     fixture.assert_restorable().await;
 }
 
-pub async fn other_files(server: Server) {
+pub async fn disk_space_is_freed_for_other_files(server: Server) {
     let (fixture, disk) = with_small_disk(&server, 1).await;
     overwrite(&fixture, 0);
     fixture.back_up("full");
@@ -78,7 +78,7 @@ pub async fn other_files(server: Server) {
     fixture.assert_restorable().await;
 }
 
-pub async fn spool(server: Server) {
+pub async fn disk_space_limits_the_spool(server: Server) {
     let (mut fixture, _disk) = with_small_disk(&server, 1).await;
     fixture.store = fixture.path("remote").display().to_string();
     let runner = fixture.runner(0, "small/spool", "");
@@ -97,7 +97,7 @@ pub async fn spool(server: Server) {
 }
 
 /// As the chart's CronJobs run, each time through any member.
-pub async fn single_backups(server: Server) {
+pub async fn disk_space_limits_single_backups(server: Server) {
     let (fixture, _disk) = with_small_disk(&server, 2).await;
     overwrite(&fixture, 0);
     fixture.back_up("full");
@@ -124,7 +124,7 @@ pub async fn single_backups(server: Server) {
     fixture.assert_restorable().await;
 }
 
-pub async fn other_timelines(server: Server) {
+pub async fn disk_space_costs_no_timeline_its_last_chain(server: Server) {
     let (mut fixture, _disk) = with_small_disk(&server, 1).await;
     let mut stranger = Fixture::start(&server).await;
     stranger.store.clone_from(&fixture.store);

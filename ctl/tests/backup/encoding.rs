@@ -61,7 +61,7 @@ async fn exported(fixture: &Fixture, flags: &str) -> (Value, Value) {
     Fixture::of(cluster).state()
 }
 
-pub async fn export(server: Server) {
+pub async fn any_backup_is_exported_as_a_snapshot(server: Server) {
     let fixture = Fixture::start(&server).await;
     let states = ["full", "incremental"].map(|kind| {
         fixture.put(&format!("{kind} 1"));
@@ -78,7 +78,7 @@ pub async fn export(server: Server) {
     }
 }
 
-pub async fn uncompressed_store(server: Server) {
+pub async fn an_uncompressed_store_stays_so_until_told(server: Server) {
     let fixture = Fixture::start(&server).await;
     fixture.run("backup create --to STORE --compression none");
     fixture.put("a 1");
@@ -92,7 +92,7 @@ pub async fn uncompressed_store(server: Server) {
     fixture.assert_restorable().await;
 }
 
-pub async fn encryption(server: Server) {
+pub async fn only_a_private_key_reads_backups(server: Server) {
     let mut fixture = Fixture::start(&server).await;
     let [one, two, _] = ["one", "two", "other"].map(|name| new_key(&fixture, name));
     fixture.refuses("backup create --to STORE --encrypt-to one", "a private key was given");
@@ -157,7 +157,7 @@ pub async fn encryption(server: Server) {
 }
 
 /// A store needs space for `--keep` backups and one snapshot. These compress to three quarters.
-pub async fn space_for_one_more(server: Server) {
+pub async fn a_store_needs_space_for_one_more(server: Server) {
     let fixture = Fixture::start(&server).await;
     for key in 0..3 {
         let noise = (0..24_576).flat_map(|block| Sha256::digest(format!("{key} {block}")));

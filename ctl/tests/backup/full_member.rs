@@ -5,7 +5,7 @@ use quorate_tests::{Cluster, ClusterConfig, Server, Tmpfs};
 use super::fixture::{Fixture, until};
 
 /// Regression: the member refused the snapshot for lack of disk space, and the backup's reads because it is sick.
-pub async fn sheds_its_clients(server: Server) {
+pub async fn a_member_with_a_full_disk_gives_a_snapshot_and_a_backup(server: Server) {
     let mut cluster = Cluster::prepare(&server, ClusterConfig::of(3));
     let disk = Tmpfs::mount(&cluster.members[1].data_dir(), "size=45m").unwrap();
     cluster.members.iter_mut().for_each(|member| member.start());

@@ -21,7 +21,7 @@ pub async fn wipe(fixture: &mut Fixture) {
     member.ready().await;
 }
 
-pub async fn points_in_time(server: Server) {
+pub async fn a_revision_or_time_is_restored_with_its_leases(server: Server) {
     let fixture = Fixture::start(&server).await;
     fixture.put("a 1");
     let inside_full = fixture.state();
@@ -63,7 +63,7 @@ pub async fn points_in_time(server: Server) {
     assert_ne!(first, cluster("--revision 5 --data-dir z"));
 }
 
-pub async fn users(server: Server) {
+pub async fn users_and_passwords_are_in_incremental_backups(server: Server) {
     let mut fixture = Fixture::start(&server).await;
     fixture.back_up("full");
     let lines = "user add root:secret, user grant-role root root, user add ann:word, role add r, \
@@ -79,7 +79,7 @@ pub async fn users(server: Server) {
     restored.refuses("put a 2 --user ann:word", "permission denied");
 }
 
-pub async fn compaction(server: Server) {
+pub async fn only_a_compaction_past_the_backup_makes_it_full(server: Server) {
     let fixture = Fixture::start(&server).await;
     fixture.back_up("full");
     fixture.put_megabytes();
@@ -105,7 +105,7 @@ pub async fn compaction(server: Server) {
     fixture.assert_restorable().await;
 }
 
-pub async fn lines(server: Server) {
+pub async fn a_wiped_cluster_with_the_old_id_begins_a_new_line(server: Server) {
     let mut fixture = Fixture::start(&server).await;
     fixture.put("a old");
     fixture.put("b same");
@@ -126,7 +126,7 @@ pub async fn lines(server: Server) {
     assert_eq!(fixture.list(), [first, second, third]);
 }
 
-pub async fn wiped_and_compacted(server: Server) {
+pub async fn a_compaction_does_not_hide_a_wipe(server: Server) {
     let mut fixture = Fixture::start(&server).await;
     // Compared with the first history: a different value, different create revisions, no common keys, and compaction
     // exactly at the backup's revision.
@@ -148,7 +148,7 @@ pub async fn wiped_and_compacted(server: Server) {
     assert_eq!(fixture.list().len(), histories.len());
 }
 
-pub async fn expired_time(server: Server) {
+pub async fn an_expired_time_takes_no_earlier_line(server: Server) {
     let fixture = Fixture::start(&server).await;
     let first = fixture.back_up("full");
     let (restored, _) = fixture.restore("").await;
@@ -160,7 +160,7 @@ pub async fn expired_time(server: Server) {
     assert_eq!(fixture.json(&format!("{line} --line 1"))["id"], first["id"]);
 }
 
-pub async fn revoked_leases(server: Server) {
+pub async fn a_revoked_lease_is_restored_with_its_ttl(server: Server) {
     let fixture = Fixture::start(&server).await;
     for kind in ["full", "incremental"] {
         let known = grant(&fixture, 5000);
@@ -177,7 +177,7 @@ pub async fn revoked_leases(server: Server) {
     }
 }
 
-pub async fn doubtful_timeline(server: Server) {
+pub async fn a_doubtful_timeline_stops_the_restore(server: Server) {
     let mut fixture = Fixture::start(&server).await;
     fixture.put("a 1");
     let first = fixture.back_up("full");

@@ -61,7 +61,7 @@ async fn answer_prompt(
     (child.wait().unwrap().success(), screen())
 }
 
-pub async fn deletion(server: Server) {
+pub async fn into_cluster_undoes_a_deletion_after_showing_it(server: Server) {
     let fixture = Fixture::start(&server).await;
     for words in ["app/a 0", "app/b 1", "app/c 1", "app/gone 1", "app0 1"] {
         fixture.put(words);
@@ -100,7 +100,7 @@ pub async fn deletion(server: Server) {
     assert_eq!((all["written"].as_u64(), &*fixture.run("get app0")), (Some(1), "app0\n1\n"));
 }
 
-pub async fn concurrent_writes(server: Server) {
+pub async fn into_cluster_keeps_writes_made_after_the_plan(server: Server) {
     let fixture = Fixture::start(&server).await;
     let lease = grant(&fixture, 5000);
     ["a", "b", "c", "d", "e"].iter().for_each(|key| drop(fixture.run(&format!("put app/{key} 1"))));
@@ -127,7 +127,7 @@ pub async fn concurrent_writes(server: Server) {
     assert_eq!(contents(&fixture), "app/a 1 app/b 3 app/c 1 app/d 3");
 }
 
-pub async fn leases(server: Server) {
+pub async fn into_cluster_revives_no_expired_lease_unasked(server: Server) {
     let fixture = Fixture::start(&server).await;
     let (alive, revoked) = (grant(&fixture, 5000), grant(&fixture, 6000));
     fixture.put(&format!("app/alive 1 --lease {alive}"));
@@ -155,7 +155,7 @@ pub async fn leases(server: Server) {
     assert_eq!(fixture.json(&detach)["plan"]["same"], 2);
 }
 
-pub async fn limits(server: Server) {
+pub async fn into_cluster_adapts_to_the_request_limits(server: Server) {
     let config = ClusterConfig::of(1).flag("--max-txn-ops=10").flag("--max-request-bytes=20000");
     let fixture = Fixture::of(Cluster::start(&server, config).await);
     let client = fixture.cluster.client();
@@ -179,7 +179,7 @@ pub async fn limits(server: Server) {
     assert_eq!(contents(&fixture), expected);
 }
 
-pub async fn permissions(server: Server) {
+pub async fn into_cluster_continues_after_a_denied_write(server: Server) {
     let config = ClusterConfig::of(1).flag("--max-txn-ops=1");
     let mut fixture = Fixture::of(Cluster::start(&server, config).await);
     let lines = "put app/a 1, put app/b 1, backup create --to STORE, del app/ --prefix, \
@@ -201,7 +201,7 @@ pub async fn permissions(server: Server) {
     assert_eq!(contents(&fixture), "app/a 1 app/b 1");
 }
 
-pub async fn other_cluster(server: Server) {
+pub async fn into_cluster_refuses_wrong_clusters_and_flags(server: Server) {
     let (origin, mut other) = (Fixture::start(&server).await, Fixture::start(&server).await);
     origin.put("app/a 1");
     origin.back_up("full");
@@ -224,7 +224,7 @@ pub async fn other_cluster(server: Server) {
     assert!(!origin.path("default.etcd").exists());
 }
 
-pub async fn encrypted(server: Server) {
+pub async fn into_cluster_reads_encrypted_backups(server: Server) {
     let fixture = Fixture::start(&server).await;
     let public_key = new_key(&fixture, "key");
     for words in ["app/a 1", "app/b 1"] {

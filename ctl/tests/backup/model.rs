@@ -39,7 +39,7 @@ struct Run {
     compacted: i64,
 }
 
-pub async fn random_history(server: Server) {
+pub async fn random_histories_restore_as_the_model_says(server: Server) {
     let seeds = if quorate_tests::extended().is_none() { 0..40 } else { 0..1 };
     for seed in seeds {
         eprintln!("seed {seed}");

@@ -14,7 +14,7 @@ fn quietly(fixture: &Fixture, line: &str) {
     assert!(output.status.success() && !said.contains("warning"), "{line}: {said}");
 }
 
-pub async fn all_at_once(server: Server) {
+pub async fn commands_at_once_raise_no_false_alarm(server: Server) {
     let rounds = if quorate_tests::extended().is_none() { 200 } else { 6 };
     let fixture = Fixture::start(&server).await;
     fixture.put("k 0");

@@ -47,7 +47,7 @@ fn prepare(fixture: &mut Fixture, port: &Port) {
     ];
 }
 
-pub async fn outage(server: Server) {
+pub async fn a_bucket_that_is_away_loses_nothing(server: Server) {
     let (mut fixture, port) = (Fixture::start(&server).await, Port::claim());
     prepare(&mut fixture, &port);
     let bucket = serve(&fixture, &port).await;

@@ -12,7 +12,7 @@ async fn stored_by_any(runners: &[Runner], revision: i64) {
     until(&text, || runners.iter().any(|runner| runner.log().lines().any(fits))).await;
 }
 
-pub async fn two_runners(server: Server) {
+pub async fn two_runners_do_no_harm(server: Server) {
     let fixture = Fixture::start(&server).await;
     let first = fixture.back_up("full");
     let runners = ["a", "b"].map(|spool| fixture.runner(0, spool, "--full-every 700ms --keep 2"));
@@ -29,7 +29,7 @@ pub async fn two_runners(server: Server) {
     fixture.assert_restorable().await;
 }
 
-pub async fn only_full(server: Server) {
+pub async fn equal_periods_give_only_full_backups(server: Server) {
     let fixture = Fixture::start(&server).await;
     let runner = fixture.runner(0, "spool", "--full-every 200ms");
     for words in ["a 1", "a 2", "a 3"] {
@@ -38,7 +38,7 @@ pub async fn only_full(server: Server) {
     assert!(!runner.log().contains("incremental"));
 }
 
-pub async fn only_leader(server: Server) {
+pub async fn backups_follow_the_leader(server: Server) {
     let fixture = Fixture::of(Cluster::start_steady(&server, ClusterConfig::of(2)).await);
     fixture.back_up("full");
     let leader = fixture.cluster.leader().await;
@@ -57,7 +57,7 @@ pub async fn only_leader(server: Server) {
     fixture.assert_restorable().await;
 }
 
-pub async fn full_spool(server: Server) {
+pub async fn a_full_spool_loses_nothing(server: Server) {
     let fixture = Fixture::start(&server).await;
     let runner = fixture.runner(
         0,
@@ -81,7 +81,7 @@ pub async fn full_spool(server: Server) {
     fixture.assert_restorable().await;
 }
 
-pub async fn refusing_store(server: Server) {
+pub async fn retention_runs_when_the_store_takes_nothing(server: Server) {
     let mut fixture = Fixture::start(&server).await;
     fixture.back_up("full");
     let newest = fixture.json("backup create --to STORE");

@@ -13,7 +13,7 @@ async fn shows(fixture: &Fixture, member: usize, path: &str, text: &str) {
     eventually(&format!("{text:?} in {path} of member {member}"), has_text).await;
 }
 
-pub async fn last_backup(server: Server) {
+pub async fn status_shows_the_last_backup_and_a_migration(server: Server) {
     let mut fixture = Fixture::of(Cluster::start(&server, ClusterConfig::of(2)).await);
     fixture.put("a 1");
     let before = fixture.state();

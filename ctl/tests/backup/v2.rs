@@ -12,7 +12,7 @@ async fn state(fixture: &Fixture) -> [Vec<String>; 2] {
     [keys(member, "/", ALL_FIELDS).await, keys(member, "/_hidden", ALL_FIELDS).await]
 }
 
-pub async fn keys_and_users(server: Server) {
+pub async fn v2_keys_and_users_are_restored_and_stay_protected(server: Server) {
     let fixture = Fixture::start(&server).await;
     let member = &fixture.cluster.members[0];
     write(member, "PUT keys/_hidden/a?value=1; PUT keys/app/ttl?value=2&ttl=900; PUT keys/old/x")
@@ -50,7 +50,7 @@ pub async fn keys_and_users(server: Server) {
 }
 
 /// Both histories have the same cluster ID and no v3 revision.
-pub async fn wiped(server: Server) {
+pub async fn a_wiped_v2_cluster_begins_a_new_line(server: Server) {
     let mut fixture = Fixture::start(&server).await;
     write(&fixture.cluster.members[0], "PUT keys/a?value=old").await;
     fixture.back_up("full");

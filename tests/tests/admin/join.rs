@@ -3,7 +3,7 @@
 use std::fs;
 use std::time::{Duration, Instant};
 
-use quorate_tests::{Cluster, Member, Server, Suite, eventually};
+use quorate_tests::{Cluster, Member, Server, Suite, cases, eventually};
 
 use crate::admin::ask::{cluster_of, give_socket, status, status_when};
 use crate::admin::manager::MockServiceManager;
@@ -12,11 +12,10 @@ use crate::admin::manager::MockServiceManager;
 const STOP_MAX: Duration = Duration::from_secs(5);
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("waiting_member_reports_why_and_stops_promptly", None, waiting_member);
-    suite.on_ours(
-        "joining_member_is_ready_once_it_serves",
-        None,
-        joining_member_is_ready_once_it_serves,
+    cases!(
+        suite.on_ours(None),
+        waiting_member_reports_why_and_stops_promptly,
+        joining_member_is_ready_once_it_serves
     );
 }
 
@@ -34,7 +33,7 @@ fn seeds_file(member: &Member) -> std::path::PathBuf {
     member.data_dir().parent().unwrap().join("seeds")
 }
 
-async fn waiting_member(server: Server) {
+async fn waiting_member_reports_why_and_stops_promptly(server: Server) {
     let mut cluster = cluster_of(&server, 1).await;
     let index = seeded(&mut cluster, "m2");
     let joining_member = &mut cluster.members[index];

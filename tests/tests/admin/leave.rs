@@ -7,24 +7,19 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures::future::join_all;
-use quorate_tests::{Client, Member, Server, Suite, pb};
+use quorate_tests::{Client, Member, Server, Suite, cases, pb};
 use serde_json::{Value, json};
 use tonic::Status;
 
 use crate::admin::ask::{admin, cluster_of, status, status_when};
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("the_last_member_does_not_leave", None, the_last_member_does_not_leave);
-    suite.on_ours(
-        "a_leader_of_three_leaves_and_its_process_stays_idle",
-        None,
+    cases!(
+        suite.on_ours(None),
+        the_last_member_does_not_leave,
         a_leader_of_three_leaves_and_its_process_stays_idle,
-    );
-    suite.on_ours("a_dead_member_of_three_is_removed", None, a_dead_member_of_three_is_removed);
-    suite.on_ours(
-        "four_of_five_leave_and_no_write_fails",
-        None,
-        four_of_five_leave_and_no_write_fails,
+        a_dead_member_of_three_is_removed,
+        four_of_five_leave_and_no_write_fails
     );
 }
 

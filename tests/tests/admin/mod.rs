@@ -9,7 +9,7 @@ mod recover;
 mod socket;
 mod status;
 
-use quorate_tests::Suite;
+use quorate_tests::{Suite, cases};
 
 pub fn add(suite: &mut Suite) {
     status::add(suite);
@@ -17,10 +17,9 @@ pub fn add(suite: &mut Suite) {
     operator_lock::add(suite);
     leave::add(suite);
     join::add(suite);
-    suite.on_ours("running_survivors_are_compared_and_recovered", None, recover::running_survivors);
-    suite.on_ours(
-        "a_snapshot_is_saved_without_quorum_or_login",
-        None,
-        recover::snapshot_without_quorum,
+    cases!(
+        suite.on_ours(None),
+        recover::running_survivors_are_compared_and_recovered,
+        recover::a_snapshot_is_saved_without_quorum_or_login
     );
 }

@@ -1,20 +1,15 @@
 //! The operator lock, which only one member holds at a time.
 
-use quorate_tests::{Server, Suite, eventually};
+use quorate_tests::{Server, Suite, cases, eventually};
 use serde_json::json;
 
 use crate::admin::ask::{admin, cluster_of};
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours(
-        "three_members_hold_the_operator_lock_one_at_a_time",
-        None,
+    cases!(
+        suite.on_ours(None),
         three_members_hold_the_operator_lock_one_at_a_time,
-    );
-    suite.on_ours(
-        "operator_lock_of_three_expires_when_its_holder_dies",
-        None,
-        operator_lock_of_three_expires_when_its_holder_dies,
+        operator_lock_of_three_expires_when_its_holder_dies
     );
 }
 

@@ -10,7 +10,7 @@ use crate::admin::ask::{admin, cluster_of};
 const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Two of four members survive, which is no quorum.
-pub async fn running_survivors(server: Server) {
+pub async fn running_survivors_are_compared_and_recovered(server: Server) {
     let mut cluster = cluster_of(&server, 4).await;
     let put = pb::PutRequest { key: "k".into(), value: "kept".into(), ..Default::default() };
     cluster.members[0].client().put(put.clone()).await.unwrap();
@@ -60,7 +60,7 @@ pub async fn running_survivors(server: Server) {
 }
 
 /// With authentication, nobody can log in to a member without a quorum.
-pub async fn snapshot_without_quorum(server: Server) {
+pub async fn a_snapshot_is_saved_without_quorum_or_login(server: Server) {
     let mut cluster = cluster_of(&server, 2).await;
     let url = cluster.members[0].client_url();
     let tool = |line: &str| {

@@ -5,7 +5,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::time::Duration;
 
-use quorate_tests::{Cluster, ClusterConfig, Server, Suite};
+use quorate_tests::{Cluster, ClusterConfig, Server, Suite, cases};
 
 use crate::admin::ask::{admin, admin_at, answer, cluster_of, command, give_socket, socket_of};
 
@@ -13,25 +13,16 @@ use crate::admin::ask::{admin, admin_at, answer, cluster_of, command, give_socke
 const OTHER_UID: u32 = 65_534;
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("socket_file_is_removed_on_exit", None, socket_file_is_removed_on_exit);
-    suite.on_ours(
-        "stale_socket_file_does_not_block_a_restart",
-        None,
+    cases!(
+        suite.on_ours(None),
+        socket_file_is_removed_on_exit,
         stale_socket_file_does_not_block_a_restart,
-    );
-    suite.on_ours(
-        "a_second_process_on_the_socket_is_refused",
-        None,
-        a_second_process_on_the_socket_is_refused,
+        a_second_process_on_the_socket_is_refused
     );
     let is_root = rustix::process::geteuid().is_root();
     let skip = (!is_root).then(|| "only root can become another user".to_owned());
-    suite.on_ours("another_user_is_refused", skip, another_user_is_refused);
-    suite.on_ours(
-        "absent_or_unresponsive_member_is_an_error",
-        None,
-        absent_or_unresponsive_member_is_an_error,
-    );
+    cases!(suite.on_ours(skip), another_user_is_refused);
+    cases!(suite.on_ours(None), absent_or_unresponsive_member_is_an_error);
 }
 
 async fn socket_file_is_removed_on_exit(server: Server) {

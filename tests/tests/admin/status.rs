@@ -1,22 +1,17 @@
 //! The status that a member reports for itself and its peers.
 
-use quorate_tests::{Server, Suite, eventually, pb};
+use quorate_tests::{Server, Suite, cases, eventually, pb};
 use serde_json::{Value, json};
 
 use crate::admin::ask::{admin, cluster_of, give_socket, status, status_when};
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("a_lone_member_is_ready_and_leads", None, a_lone_member_is_ready_and_leads);
-    suite.on_ours("operators_compact_and_defragment", None, operators_compact_and_defragment);
-    suite.on_ours(
-        "three_members_report_live_and_unreachable_peers",
-        None,
+    cases!(
+        suite.on_ours(None),
+        a_lone_member_is_ready_and_leads,
+        operators_compact_and_defragment,
         three_members_report_live_and_unreachable_peers,
-    );
-    suite.on_ours(
-        "status_shows_members_that_cannot_vote_yet",
-        None,
-        status_shows_members_that_cannot_vote_yet,
+        status_shows_members_that_cannot_vote_yet
     );
 }
 

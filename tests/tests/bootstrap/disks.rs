@@ -3,7 +3,7 @@
 use std::fs;
 use std::time::Duration;
 
-use quorate_tests::{Cluster, ClusterConfig, Server, Suite, eventually, pb};
+use quorate_tests::{Cluster, ClusterConfig, Server, Suite, cases, eventually, pb};
 
 /// Deadline for a member to exit.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(30);
@@ -11,14 +11,13 @@ const EXIT_TIMEOUT: Duration = Duration::from_secs(30);
 const BOOTSTRAPPED: &str = "has already been bootstrapped";
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("two_wiped_of_three_exit_while_the_third_runs", None, two_beside_one);
-    suite.on_ours("two_wiped_of_three_wait_for_the_third_and_exit", None, two_without_one);
-    suite.on_ours(
-        "two_wiped_of_three_do_not_bootstrap_after_a_join_attempt",
-        None,
-        by_way_of_joining,
+    cases!(
+        suite.on_ours(None),
+        two_wiped_of_three_exit_while_the_third_runs,
+        two_wiped_of_three_wait_for_the_third_and_exit,
+        two_wiped_of_three_do_not_bootstrap_after_a_join_attempt,
+        members_wiped_in_turn_exit_and_can_be_added_again
     );
-    suite.on_ours("members_wiped_in_turn_exit_and_can_be_added_again", None, in_turn);
 }
 
 pub fn put(key: &'static str) -> pb::PutRequest {
@@ -60,7 +59,7 @@ async fn with_a_key(server: &Server) -> (Cluster, usize) {
     (cluster, leader)
 }
 
-async fn two_beside_one(server: Server) {
+async fn two_wiped_of_three_exit_while_the_third_runs(server: Server) {
     let (mut cluster, leader) = with_a_key(&server).await;
     let wiped = [(leader + 1) % 3, (leader + 2) % 3];
     for member in wiped {
@@ -76,7 +75,7 @@ async fn two_beside_one(server: Server) {
 }
 
 /// A joining member is identified by its peer URL. A data directory created for joining must not be used to bootstrap.
-async fn by_way_of_joining(server: Server) {
+async fn two_wiped_of_three_do_not_bootstrap_after_a_join_attempt(server: Server) {
     let (mut cluster, leader) = with_a_key(&server).await;
     let wiped = [(leader + 1) % 3, (leader + 2) % 3];
     for member in wiped {
@@ -96,7 +95,7 @@ async fn by_way_of_joining(server: Server) {
 }
 
 /// An unreachable member may still hold all the data, so two wiped members must wait for it.
-async fn two_without_one(server: Server) {
+async fn two_wiped_of_three_wait_for_the_third_and_exit(server: Server) {
     let (mut cluster, leader) = with_a_key(&server).await;
     let third = (leader + 1) % 3;
     cluster.members[third].terminate();
@@ -131,7 +130,7 @@ async fn two_without_one(server: Server) {
     .await;
 }
 
-async fn in_turn(server: Server) {
+async fn members_wiped_in_turn_exit_and_can_be_added_again(server: Server) {
     let (mut cluster, leader) = with_a_key(&server).await;
     let (first, second) = ((leader + 1) % 3, (leader + 2) % 3);
     wipe(&mut cluster, first);

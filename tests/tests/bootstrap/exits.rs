@@ -2,18 +2,21 @@
 
 use std::time::Duration;
 
-use quorate_tests::{Cluster, ClusterConfig, Server, Suite, pb};
+use quorate_tests::{Cluster, ClusterConfig, Server, Suite, cases, pb};
 
 /// Deadline for a member to exit.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("data_dir_of_another_member_is_rejected_naming_both", None, wrong_directory);
-    suite.on_ours("removed_member_exits_cleanly_and_logs_the_remedy", None, removed);
-    suite.on_ours("failed_start_logs_one_error_and_clean_stop_logs_none", None, once);
+    cases!(
+        suite.on_ours(None),
+        data_dir_of_another_member_is_rejected_naming_both,
+        removed_member_exits_cleanly_and_logs_the_remedy,
+        failed_start_logs_one_error_and_clean_stop_logs_none
+    );
 }
 
-async fn wrong_directory(server: Server) {
+async fn data_dir_of_another_member_is_rejected_naming_both(server: Server) {
     let mut cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
     for member in &mut cluster.members[..2] {
         member.terminate();
@@ -32,7 +35,7 @@ async fn wrong_directory(server: Server) {
     cluster.members[0].ready().await;
 }
 
-async fn removed(server: Server) {
+async fn removed_member_exits_cleanly_and_logs_the_remedy(server: Server) {
     let mut cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
     let gone = cluster.follower().await;
     let status = cluster.members[gone].client().status(pb::Empty {}).await.unwrap();
@@ -49,7 +52,7 @@ async fn removed(server: Server) {
     }
 }
 
-async fn once(server: Server) {
+async fn failed_start_logs_one_error_and_clean_stop_logs_none(server: Server) {
     let mut cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
     let taken = format!("--listen-peer-urls={}", cluster.members[0].peer_url());
     for member in &mut cluster.members[1..] {

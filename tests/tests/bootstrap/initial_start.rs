@@ -2,18 +2,21 @@
 
 use std::time::Duration;
 
-use quorate_tests::{Cluster, ClusterConfig, Server, Suite, eventually};
+use quorate_tests::{Cluster, ClusterConfig, Server, Suite, cases, eventually};
 
 use crate::bootstrap::disks::put;
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("bootstrap_waits_for_the_last_initial_member", None, in_any_order);
-    suite.on_ours("with_etcds_policy_a_quorum_bootstraps_and_the_third_follows", None, by_majority);
-    suite.on_ours("member_waiting_to_bootstrap_stops_cleanly", None, stopped);
-    suite.on_ours("member_with_a_different_initial_cluster_is_reported", None, another_list);
+    cases!(
+        suite.on_ours(None),
+        bootstrap_waits_for_the_last_initial_member,
+        with_etcds_policy_a_quorum_bootstraps_and_the_third_follows,
+        member_waiting_to_bootstrap_stops_cleanly,
+        member_with_a_different_initial_cluster_is_reported
+    );
 }
 
-async fn in_any_order(server: Server) {
+async fn bootstrap_waits_for_the_last_initial_member(server: Server) {
     for last in 0..3 {
         let mut cluster = Cluster::prepare(&server, ClusterConfig::of(3));
         let name = cluster.members[last].name().to_owned();
@@ -30,7 +33,7 @@ async fn in_any_order(server: Server) {
     }
 }
 
-async fn by_majority(server: Server) {
+async fn with_etcds_policy_a_quorum_bootstraps_and_the_third_follows(server: Server) {
     let shape = ClusterConfig::of(3).flag("--bootstrap-policy=majority");
     let mut cluster = Cluster::prepare(&server, shape);
     cluster.members[0].start();
@@ -43,7 +46,7 @@ async fn by_majority(server: Server) {
     cluster.members[2].ready().await;
 }
 
-async fn another_list(server: Server) {
+async fn member_with_a_different_initial_cluster_is_reported(server: Server) {
     let mut cluster = Cluster::prepare(&server, ClusterConfig::of(3));
     cluster.set_initial_cluster(2, &[0, 2]);
     for member in &mut cluster.members {
@@ -64,7 +67,7 @@ async fn another_list(server: Server) {
     }
 }
 
-async fn stopped(server: Server) {
+async fn member_waiting_to_bootstrap_stops_cleanly(server: Server) {
     let mut cluster = Cluster::prepare(&server, ClusterConfig::of(3));
     let member = &mut cluster.members[0];
     member.start();

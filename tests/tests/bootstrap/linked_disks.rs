@@ -5,7 +5,7 @@ use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use quorate_tests::{Cluster, ClusterConfig, Member, Server, Suite, eventually, pb};
+use quorate_tests::{Cluster, ClusterConfig, Member, Server, Suite, cases, eventually, pb};
 
 use crate::bootstrap::disks::put;
 
@@ -15,19 +15,22 @@ const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 const EXIT_IO: i32 = 74;
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("member_rejoins_when_its_linked_log_disk_is_empty", None, empty_log_disk);
-    suite.on_ours("dangling_links_cause_one_exit_and_a_wait_for_the_disk", None, dangling);
-    suite.on_ours("only_member_waits_for_its_linked_log_disk", None, only_member);
+    cases!(
+        suite.on_ours(None),
+        member_rejoins_when_its_linked_log_disk_is_empty,
+        dangling_links_cause_one_exit_and_a_wait_for_the_disk,
+        only_member_waits_for_its_linked_log_disk
+    );
 }
 
-async fn empty_log_disk(server: Server) {
+async fn member_rejoins_when_its_linked_log_disk_is_empty(server: Server) {
     let (mut cluster, disk) = with_lost_disk(&server, 3, &["wal"]).await;
     fs::create_dir_all(disk.join("wal/lost+found")).unwrap();
     cluster.members[0].start();
     serves_the_key(&mut cluster.members[0]).await;
 }
 
-async fn dangling(server: Server) {
+async fn dangling_links_cause_one_exit_and_a_wait_for_the_disk(server: Server) {
     let (mut cluster, disk) = with_lost_disk(&server, 3, &["wal", "snap"]).await;
     let member = &mut cluster.members[0];
     member.start();
@@ -41,7 +44,7 @@ async fn dangling(server: Server) {
     serves_the_key(member).await;
 }
 
-async fn only_member(server: Server) {
+async fn only_member_waits_for_its_linked_log_disk(server: Server) {
     let (mut cluster, disk) = with_lost_disk(&server, 1, &["wal"]).await;
     fs::create_dir_all(disk.join("wal")).unwrap();
     let member = &mut cluster.members[0];

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use quorate_tests::{
-    Cluster, ClusterConfig, Server, Suite, WebRequest, eventually, eventually_every, fetch, pb,
+    Cluster, ClusterConfig, Server, Suite, WebRequest, cases, eventually, eventually_every, fetch,
+    pb,
 };
 
 use crate::admin::manager::MockServiceManager;
@@ -14,11 +15,14 @@ const TXNS_MISSED: usize = 60;
 const KEYS_PER_TXN: usize = 100;
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("first_response_of_a_restarted_member_has_every_key", None, whole);
-    suite.on_ours("startup_extends_the_service_manager_timeout", None, extended);
-    suite.on_ours("startup_without_a_quorum_keeps_extending_the_timeout", None, alone);
-    suite.on_ours("a_member_that_never_caught_up_serves_nothing", None, never_caught_up);
-    suite.on_ours("an_added_voter_that_says_ready_serves_writes", None, added_voter);
+    cases!(
+        suite.on_ours(None),
+        first_response_of_a_restarted_member_has_every_key,
+        startup_extends_the_service_manager_timeout,
+        startup_without_a_quorum_keeps_extending_the_timeout,
+        a_member_that_never_caught_up_serves_nothing,
+        an_added_voter_that_says_ready_serves_writes
+    );
 }
 
 fn fill(txn: usize) -> pb::TxnRequest {
@@ -32,7 +36,7 @@ fn fill(txn: usize) -> pb::TxnRequest {
     pb::TxnRequest { success: (0..KEYS_PER_TXN).map(put).collect(), ..Default::default() }
 }
 
-async fn whole(server: Server) {
+async fn first_response_of_a_restarted_member_has_every_key(server: Server) {
     let mut cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
     let away = cluster.follower().await;
     let client = cluster.members[cluster.leader().await].client();
@@ -56,7 +60,7 @@ async fn whole(server: Server) {
     assert_eq!(count, i64::try_from(TXNS_MISSED * KEYS_PER_TXN).unwrap());
 }
 
-async fn extended(server: Server) {
+async fn startup_extends_the_service_manager_timeout(server: Server) {
     let mut cluster = Cluster::prepare(&server, ClusterConfig::of(1));
     let manager = MockServiceManager::listen(cluster.directory());
     cluster.members[0].set_env("NOTIFY_SOCKET", manager.address());
@@ -74,7 +78,7 @@ async fn extended(server: Server) {
 }
 
 /// The database looks as if the member had lost its leader before applying its own membership entry.
-async fn never_caught_up(server: Server) {
+async fn a_member_that_never_caught_up_serves_nothing(server: Server) {
     let mut cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
     cluster.client().put(put("a")).await.unwrap();
     for member in &mut cluster.members {
@@ -101,7 +105,7 @@ async fn never_caught_up(server: Server) {
 }
 
 /// A member without a quorum extends its start timeout, because a restart by the service manager would not help.
-async fn alone(server: Server) {
+async fn startup_without_a_quorum_keeps_extending_the_timeout(server: Server) {
     let mut cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
     for member in &mut cluster.members {
         member.kill();
@@ -126,7 +130,7 @@ async fn alone(server: Server) {
 }
 
 /// Each sign of readiness is followed by one write, without a retry.
-async fn added_voter(server: Server) {
+async fn an_added_voter_that_says_ready_serves_writes(server: Server) {
     for sign in ["log", "/health", "/readyz"] {
         let mut cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
         let (first, new) = (cluster.client(), cluster.joining_member("m2"));

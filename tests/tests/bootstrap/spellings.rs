@@ -1,11 +1,11 @@
 //! Members that advertise another spelling of their listed peer URL: `localhost` for `127.0.0.1`.
 
-use quorate_tests::{Cluster, ClusterConfig, Member, Server, Suite, eventually, pb};
+use quorate_tests::{Cluster, ClusterConfig, Member, Server, Suite, cases, eventually, pb};
 
 use crate::bootstrap::disks::put;
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("another_spelling_bootstraps_and_is_no_move_at_a_restart", None, restarted);
+    cases!(suite.on_ours(None), another_spelling_bootstraps_and_is_no_move_at_a_restart);
     suite.on_ours("added_member_joins_under_another_spelling", None, |server| added(server, false));
     suite.on_ours("added_member_joins_through_seeds_under_another_spelling", None, |server| {
         added(server, true)
@@ -24,7 +24,7 @@ async fn listed_urls(cluster: &Cluster) -> Vec<String> {
     urls
 }
 
-async fn restarted(server: Server) {
+async fn another_spelling_bootstraps_and_is_no_move_at_a_restart(server: Server) {
     let mut cluster = Cluster::prepare(&server, ClusterConfig::of(3));
     let mut listed: Vec<String> = cluster.members.iter().map(Member::peer_url).collect();
     listed.sort();

@@ -2,15 +2,18 @@
 
 use http::StatusCode;
 use quorate_tests::{
-    Cluster, ClusterConfig, Member, Port, Server, Suite, WebRequest, eventually, fetch,
+    Cluster, ClusterConfig, Member, Port, Server, Suite, WebRequest, cases, eventually, fetch,
 };
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("standby_serves_metrics_that_raise_no_alert", None, standby);
-    suite.on_ours("member_waiting_to_bootstrap_serves_metrics", None, before_bootstrap);
+    cases!(
+        suite.on_ours(None),
+        standby_serves_metrics_that_raise_no_alert,
+        member_waiting_to_bootstrap_serves_metrics
+    );
 }
 
-async fn standby(server: Server) {
+async fn standby_serves_metrics_that_raise_no_alert(server: Server) {
     let shape = ClusterConfig::of(1).flag("--self-healing").flag("--cluster-size=1");
     let mut cluster = Cluster::start(&server, shape).await;
     let seeds = format!("--join-seeds={}", cluster.members[0].peer_url());
@@ -22,7 +25,7 @@ async fn standby(server: Server) {
     assert!(!page.contains("etcd_server_has_leader"), "{page}");
 }
 
-async fn before_bootstrap(server: Server) {
+async fn member_waiting_to_bootstrap_serves_metrics(server: Server) {
     let mut cluster =
         Cluster::prepare(&server, ClusterConfig::of(3).flag("--agent-time-scale=0.01"));
     let page = scrape_after(&mut cluster.members[0], "operator needed").await;

@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use http::{Method, StatusCode};
 use quorate_tests::{
-    Cluster, ClusterConfig, Member, Page, Port, Server, Suite, WebRequest, eventually, fetch, pb,
+    Cluster, ClusterConfig, Member, Page, Port, Server, Suite, WebRequest, cases, eventually,
+    fetch, pb,
 };
 use serde_json::{Value, json};
 
@@ -13,9 +14,12 @@ const PASSWORD: &str = "initial-s3cret";
 const LIMIT: Duration = Duration::from_secs(30);
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("root_password_protects_the_first_request_and_is_set_once", None, set_once);
-    suite.on_ours("member_that_cannot_enable_authentication_serves_nobody", None, without_quorum);
-    suite.on_ours("initial_snapshot_fills_only_an_empty_directory", None, initial_snapshot);
+    cases!(
+        suite.on_ours(None),
+        root_password_protects_the_first_request_and_is_set_once,
+        member_that_cannot_enable_authentication_serves_nobody,
+        initial_snapshot_fills_only_an_empty_directory
+    );
 }
 
 async fn post(member: &Member, path: &str, token: Option<&str>, body: Value) -> Page {
@@ -42,7 +46,7 @@ async fn rejects_anonymous_clients(member: &Member) {
     assert_eq!(v2.status, StatusCode::UNAUTHORIZED, "{v2:?}");
 }
 
-async fn set_once(server: Server) {
+async fn root_password_protects_the_first_request_and_is_set_once(server: Server) {
     let mut cluster = Cluster::prepare(&server, ClusterConfig::of(3).flag("--bcrypt-cost=4"));
     let file = cluster.directory().join("password");
     fs::write(&file, format!("{PASSWORD}\n")).unwrap();
@@ -68,7 +72,7 @@ async fn set_once(server: Server) {
 }
 
 /// A member with data serves it even without a leader, unless that would be without authentication.
-async fn without_quorum(server: Server) {
+async fn member_that_cannot_enable_authentication_serves_nobody(server: Server) {
     let mut cluster = Cluster::start(&server, ClusterConfig::of(2).flag("--bcrypt-cost=4")).await;
     cluster.members.iter_mut().for_each(Member::kill);
     let [first, second] = &mut cluster.members[..] else { unreachable!() };
@@ -88,7 +92,7 @@ async fn without_quorum(server: Server) {
     assert_eq!(probe("/readyz").await, StatusCode::OK);
 }
 
-async fn initial_snapshot(server: Server) {
+async fn initial_snapshot_fills_only_an_empty_directory(server: Server) {
     let put = |key: &'static str| pb::PutRequest { key: key.into(), ..Default::default() };
     let source = Cluster::start(&server, ClusterConfig::of(1)).await;
     source.client().put(put("saved")).await.unwrap();

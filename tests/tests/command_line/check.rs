@@ -2,18 +2,21 @@
 
 use std::net::TcpListener;
 
-use quorate_tests::{Server, Suite};
+use quorate_tests::{Server, Suite, cases};
 
 use crate::command_line::place::{MemberSetup, said};
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("check_reads_the_settings_and_starts_nothing", None, reads_and_starts_nothing);
-    suite.on_ours("check_and_start_report_the_same_errors", None, refuses_the_same);
-    suite.on_ours("check_finds_data_that_a_start_cannot_use", None, reads_the_data);
-    suite.on_ours("check_accepts_the_settings_of_a_member_that_runs", None, accepts_while_running);
+    cases!(
+        suite.on_ours(None),
+        check_reads_the_settings_and_starts_nothing,
+        check_and_start_report_the_same_errors,
+        check_finds_data_that_a_start_cannot_use,
+        check_accepts_the_settings_of_a_member_that_runs
+    );
 }
 
-async fn reads_and_starts_nothing(server: Server) {
+async fn check_reads_the_settings_and_starts_nothing(server: Server) {
     let place = MemberSetup::new();
     let mut good = place.command(&server, &[&["check".to_owned()][..], &place.flags()].concat());
     good.env("ETCD_NAME", "a");
@@ -28,7 +31,7 @@ async fn reads_and_starts_nothing(server: Server) {
     assert_eq!(std::fs::read_dir(place.directory.path()).unwrap().count(), 0);
 }
 
-async fn refuses_the_same(server: Server) {
+async fn check_and_start_report_the_same_errors(server: Server) {
     let place = MemberSetup::new();
     let holder = TcpListener::bind("127.0.0.1:0").unwrap();
     let taken = holder.local_addr().unwrap();
@@ -61,7 +64,7 @@ async fn refuses_the_same(server: Server) {
 }
 
 /// The check detects missing or damaged data files that would make the next start fail.
-async fn reads_the_data(server: Server) {
+async fn check_finds_data_that_a_start_cannot_use(server: Server) {
     for (folder, ending, reason) in [
         ("member/snap", ".db", "file is not a database"),
         ("member/wal", ".wal", "raft log is missing"),
@@ -86,7 +89,7 @@ async fn reads_the_data(server: Server) {
     }
 }
 
-async fn accepts_while_running(server: Server) {
+async fn check_accepts_the_settings_of_a_member_that_runs(server: Server) {
     let place = MemberSetup::new();
     let mut words = place.flags();
     words.push("--admin-socket=admin.sock".to_owned());

@@ -1,6 +1,6 @@
 //! A configuration file configures Quorate the same way as etcd.
 
-use quorate_tests::{Client, Process, Server, Suite, WebRequest, eventually, fetch, pb};
+use quorate_tests::{Client, Process, Server, Suite, WebRequest, cases, eventually, fetch, pb};
 
 use crate::command_line::place::MemberSetup;
 
@@ -18,12 +18,15 @@ bcrypt-cost: 99
 ";
 
 pub fn add(suite: &mut Suite) {
-    suite.on_each("config_file_has_the_same_effect_as_in_etcd", makes_the_same_member);
-    suite.on_ours("a_file_in_utf_16_from_windows_starts_a_member", None, of_windows);
-    suite.on_ours("leftover_settings_that_etcd_accepts_start_a_member", None, with_leftovers);
+    cases!(suite.on_each(), config_file_has_the_same_effect_as_in_etcd);
+    cases!(
+        suite.on_ours(None),
+        a_file_in_utf_16_from_windows_starts_a_member,
+        leftover_settings_that_etcd_accepts_start_a_member
+    );
 }
 
-async fn makes_the_same_member(server: Server) {
+async fn config_file_has_the_same_effect_as_in_etcd(server: Server) {
     let place = MemberSetup::new();
     // etcd 3.4 accepts only lower-case log levels.
     let level = if server.at_least(3, 5) { "log-level: INFO\n" } else { "" };
@@ -41,7 +44,7 @@ async fn makes_the_same_member(server: Server) {
     assert_eq!(refused.message(), "etcdserver: too many operations in txn request");
 }
 
-async fn of_windows(server: Server) {
+async fn a_file_in_utf_16_from_windows_starts_a_member(server: Server) {
     let place = MemberSetup::new();
     let text = format!("\u{feff}name: 853e1\r\n{}", place.settings().replace('\n', "\r\n"));
     let bytes: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
@@ -54,7 +57,7 @@ async fn of_windows(server: Server) {
     .await;
 }
 
-async fn with_leftovers(server: Server) {
+async fn leftover_settings_that_etcd_accepts_start_a_member(server: Server) {
     let place = MemberSetup::new();
     let text = format!(
         "name: kv@host\ninitial-cluster: default=http://localhost:2380\nwal-dir: {}\n\

@@ -1,6 +1,6 @@
 //! A member that is started with a low limit of open files.
 
-use quorate_tests::{Client, Process, Server, Suite, eventually, pb};
+use quorate_tests::{Client, Process, Server, Suite, cases, eventually, pb};
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 
@@ -9,10 +9,10 @@ use crate::command_line::place::MemberSetup;
 const HARD_LIMIT: usize = 256;
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("idle_clients_leave_descriptors_for_the_log", None, survives_idle_clients);
+    cases!(suite.on_ours(None), idle_clients_leave_descriptors_for_the_log);
 }
 
-async fn survives_idle_clients(server: Server) {
+async fn idle_clients_leave_descriptors_for_the_log(server: Server) {
     let place = MemberSetup::new();
     let limited = format!("ulimit -Sn 100 && ulimit -Hn {HARD_LIMIT} && exec \"$0\" \"$@\"");
     let mut command = Process::command("sh");

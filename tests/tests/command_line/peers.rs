@@ -1,16 +1,16 @@
 //! Members on one machine that use unix sockets as peer URLs.
 
-use quorate_tests::{Client, Server, Suite, eventually, pb};
+use quorate_tests::{Client, Server, Suite, cases, eventually, pb};
 
 use crate::command_line::place::MemberSetup;
 
 const MEMBERS: [&str; 3] = ["a", "b", "c"];
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("three_members_may_reach_each_other_by_unix_sockets", None, by_unix_sockets);
+    cases!(suite.on_ours(None), three_members_may_reach_each_other_by_unix_sockets);
 }
 
-async fn by_unix_sockets(server: Server) {
+async fn three_members_may_reach_each_other_by_unix_sockets(server: Server) {
     let places = MEMBERS.map(|_| MemberSetup::new());
     let url = |index: usize| format!("unix://{}", places[index].path("peer.sock").display());
     let all = [0, 1, 2].map(|index| format!("{}={}", MEMBERS[index], url(index))).join(",");

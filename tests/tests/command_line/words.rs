@@ -1,14 +1,14 @@
 //! Positional arguments are either accepted, or rejected with one line that says what to type.
 
-use quorate_tests::{Server, Suite};
+use quorate_tests::{Server, Suite, cases};
 
 use crate::command_line::place::{MemberSetup, said};
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("positional_arguments_work_or_fail_with_a_hint", None, obeyed_or_answered);
+    cases!(suite.on_ours(None), positional_arguments_work_or_fail_with_a_hint);
 }
 
-async fn obeyed_or_answered(server: Server) {
+async fn positional_arguments_work_or_fail_with_a_hint(server: Server) {
     let place = MemberSetup::new();
     let (code, version) = said(place.command(&server, &["version"])).await;
     assert!(code == Some(0) && version.starts_with("etcd Version: 3."), "{version}");

@@ -1,15 +1,15 @@
 //! `--discovery-endpoints`: a token in the v3 keys of another cluster.
 
-use quorate_tests::{Cluster, ClusterConfig, Server, Suite, pb};
+use quorate_tests::{Cluster, ClusterConfig, Server, Suite, cases, pb};
 
 use crate::discovery::service::{start, strangers};
 
 pub fn add(suite: &mut Suite) {
-    suite.on_each("members_bootstrap_through_v3_discovery", by_keys);
+    cases!(suite.on_each(), members_bootstrap_through_v3_discovery);
 }
 
 /// `holder` is the server that stores the discovery keys. The bootstrapping members are always Quorate.
-async fn by_keys(holder: Server) {
+async fn members_bootstrap_through_v3_discovery(holder: Server) {
     let service = Cluster::start(&holder, ClusterConfig::of(1)).await;
     let key = "/_etcd/registry/t/_config/size";
     let size = pb::PutRequest { key: key.into(), value: "3".into(), ..Default::default() };

@@ -4,28 +4,33 @@ use std::fs;
 use std::time::Duration;
 
 use http::{Method, StatusCode};
-use quorate_tests::{Cluster, ClusterConfig, Server, Suite, WebRequest, eventually, fetch, pb};
+use quorate_tests::{
+    Cluster, ClusterConfig, Server, Suite, WebRequest, cases, eventually, fetch, pb,
+};
 
 use crate::discovery::service::{ask, ours, start, strangers, token};
 
 const EXIT_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub fn add(suite: &mut Suite) {
-    suite.on_each("members_bootstrap_through_our_discovery_service", by_our_service);
+    cases!(suite.on_each(), members_bootstrap_through_our_discovery_service);
     let with_v2 = Server::references().into_iter().find(|server| !server.at_least(3, 6));
     let skip = with_v2.is_none().then(|| "no etcd with a v2 API installed".to_owned());
-    suite.on_ours("members_bootstrap_through_v2_keys_of_real_etcd", skip, by_real_etcd);
-    suite.on_ours("a_token_is_for_one_cluster", None, one_cluster);
-    suite.on_ours("registrations_survive_a_service_restart", None, keeps);
-    suite.on_ours("marker_swap_works_for_an_unknown_token", None, swaps);
-    suite.on_ours("unknown_token_is_reported_at_once", None, unknown);
-    suite.on_ours("creating_a_token_requires_write_permission", None, to_whom_may_write);
+    cases!(suite.on_ours(skip), members_bootstrap_through_v2_keys_of_real_etcd);
+    cases!(
+        suite.on_ours(None),
+        a_token_is_for_one_cluster,
+        registrations_survive_a_service_restart,
+        marker_swap_works_for_an_unknown_token,
+        unknown_token_is_reported_at_once,
+        creating_a_token_requires_write_permission
+    );
     suite.on_ours("a_v2_api_is_a_witness_once_it_has_the_token", None, |ours| {
         as_witness(with_v2.unwrap_or(ours))
     });
 }
 
-async fn swaps(_: Server) {
+async fn marker_swap_works_for_an_unknown_token(_: Server) {
     let service = ours().await;
     let config = format!("/{:032x}/_config", 1);
     for (query, status) in [
@@ -59,7 +64,7 @@ async fn as_witness(server: Server) {
     assert!(marker.contains(&format!("{id:x}")), "{marker}");
 }
 
-async fn to_whom_may_write(_: Server) {
+async fn creating_a_token_requires_write_permission(_: Server) {
     let service = ours().await;
     let address = service.members[0].client_address();
     // The password is that of root.
@@ -87,7 +92,7 @@ async fn members(cluster: &Cluster) -> usize {
     list.unwrap().members.len()
 }
 
-async fn by_our_service(server: Server) {
+async fn members_bootstrap_through_our_discovery_service(server: Server) {
     let service = ours().await;
     let url = token(&service, 3).await;
     let mut cluster = strangers(&server, 3, &[format!("--discovery={url}")]);
@@ -96,7 +101,7 @@ async fn by_our_service(server: Server) {
     assert_eq!(members(&cluster).await, 3);
 }
 
-async fn by_real_etcd(server: Server) {
+async fn members_bootstrap_through_v2_keys_of_real_etcd(server: Server) {
     let reference = Server::references().into_iter().find(|server| !server.at_least(3, 6)).unwrap();
     let service = Cluster::start(&reference, ClusterConfig::of(1).flag("--enable-v2=true")).await;
     let address = service.members[0].client_address();
@@ -111,7 +116,7 @@ async fn by_real_etcd(server: Server) {
 }
 
 /// Covers a member that registers too late and a member that has lost its disk.
-async fn one_cluster(server: Server) {
+async fn a_token_is_for_one_cluster(server: Server) {
     let service = ours().await;
     let url = token(&service, 1).await;
     let mut cluster = strangers(&server, 2, &[format!("--discovery={url}")]);
@@ -142,7 +147,7 @@ async fn one_cluster(server: Server) {
     cluster.members[0].ready().await;
 }
 
-async fn keeps(server: Server) {
+async fn registrations_survive_a_service_restart(server: Server) {
     let mut service = ours().await;
     let url = token(&service, 2).await;
     let path = url.rsplit_once('/').map(|(_, token)| format!("/{token}")).unwrap();
@@ -166,7 +171,7 @@ async fn keeps(server: Server) {
     assert_eq!(members(&cluster).await, 2);
 }
 
-async fn unknown(server: Server) {
+async fn unknown_token_is_reported_at_once(server: Server) {
     let service = ours().await;
     let address = service.members[0].client_address();
     let url = format!("http://{address}/0123456789abcdef0123456789abcdef");

@@ -20,7 +20,7 @@ networks:
   default: {name: "${ID}", external: true}
 "#;
 
-pub async fn rejoinable() {
+pub async fn three_members_rejoin_with_the_same_command() {
     let mut host = Host::new().await;
     let clients = [1, 2, 3].map(|n| {
         host.port(&format!("PEER{n}"));
@@ -48,7 +48,7 @@ fn run_line(n: usize) -> String {
     )
 }
 
-pub async fn compose() {
+pub async fn three_members_of_compose_replace_one() {
     let mut host = Host::new().await;
     let ports = [1, 2, 3].map(|n| host.port(&format!("QUORATE_PORT_{n}")));
     let clients = ports.map(|port| Client::new(&format!("http://127.0.0.1:{port}")));

@@ -15,7 +15,7 @@ export QUORATE_IMAGE=$IMAGE COMPOSE_PROJECT_NAME=$ID
 cargo() { [ "$*" = "xtask image" ] && echo "$ARCHIVE"; }
 "#;
 
-pub async fn runs_as_printed() {
+pub async fn guide_runs_as_printed() {
     let (mut guide, mut host) = (Recipes::of("docker"), Host::new().await);
     for variable in ["QUORATE_PORT_1", "QUORATE_PORT_2", "QUORATE_PORT_3", "CLIENT"] {
         host.port(variable);

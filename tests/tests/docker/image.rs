@@ -4,7 +4,7 @@ use std::fs;
 
 use crate::docker::host::{DEPLOY, Host};
 
-pub async fn users() {
+pub async fn a_member_runs_as_the_owner_of_its_data() {
     let host = Host::new().await;
     let run = async |options: &str| {
         host.sh(&format!("docker run -d --name $ID-a {options} $IMAGE etcd")).await;
@@ -29,7 +29,7 @@ pub async fn users() {
     assert_eq!(host.sh("find data ! -uid 0").await, "data");
 }
 
-pub async fn names() {
+pub async fn every_program_name_works_and_health_needs_a_quorum() {
     let host = Host::new().await;
     host.sh("docker run -d --name $ID-registry $IMAGE /usr/local/bin/discovery").await;
     assert_eq!(host.uid("registry").await, "65532");
@@ -57,7 +57,7 @@ pub async fn names() {
 }
 
 /// The build stage needs a registry, so a single file replaces its output.
-pub async fn dockerfile() {
+pub async fn dockerfile_and_image_archive_have_the_same_settings() {
     let host = Host::new().await;
     let text = fs::read_to_string(format!("{DEPLOY}/Dockerfile")).expect("the Dockerfile");
     let last = &text[text.rfind("FROM scratch").expect("a last stage")..];

@@ -34,7 +34,7 @@ const NEWER: (&str, [&str; 2]) = (
     ["/readyz", "/livez"],
 );
 
-pub async fn static_pod() {
+pub async fn kubeadms_static_pod_runs_unchanged() {
     let mut host = Host::new().await;
     let node = host.sh(NODE).await;
     host.set("NODE", &node);

@@ -8,22 +8,21 @@ mod image;
 mod kubeadm;
 mod single;
 
-use quorate_tests::Suite;
+use quorate_tests::{Suite, cases};
 
 pub fn add(suite: &mut Suite) {
     let skip = host::cannot_run();
     let no_compose = || host::compose().is_none().then(|| "no Docker Compose".to_owned());
-    suite.case("one_member_is_saved_destroyed_and_restored", skip.clone(), single::restored);
-    suite.case("kubeadms_static_pod_runs_unchanged", skip.clone(), kubeadm::static_pod);
-    suite.case("a_member_runs_as_the_owner_of_its_data", skip.clone(), image::users);
-    suite.case("every_program_name_works_and_health_needs_a_quorum", skip.clone(), image::names);
-    suite.case(
-        "dockerfile_and_image_archive_have_the_same_settings",
-        skip.clone(),
-        image::dockerfile,
+    cases!(
+        suite.case(skip.clone()),
+        single::one_member_is_saved_destroyed_and_restored,
+        kubeadm::kubeadms_static_pod_runs_unchanged,
+        image::a_member_runs_as_the_owner_of_its_data,
+        image::every_program_name_works_and_health_needs_a_quorum,
+        image::dockerfile_and_image_archive_have_the_same_settings,
+        clusters::three_members_rejoin_with_the_same_command
     );
-    suite.case("three_members_rejoin_with_the_same_command", skip.clone(), clusters::rejoinable);
     let skip = skip.or_else(no_compose);
-    suite.case("three_members_of_compose_replace_one", skip.clone(), clusters::compose);
-    suite.case("guide_runs_as_printed", skip, guide::runs_as_printed);
+    cases!(suite.case(skip.clone()), clusters::three_members_of_compose_replace_one);
+    cases!(suite.case(skip), guide::guide_runs_as_printed);
 }

@@ -21,7 +21,7 @@ const RESTORE: &str = r#"script -qec 'docker run -it --name $ID-restore --networ
     --initial-advertise-peer-urls http://$HostIP:$PEER --initial-cluster node1=http://$HostIP:$PEER \
     && mv /node1.etcd/* /etcd-data"' /dev/null"#;
 
-pub async fn restored() {
+pub async fn one_member_is_saved_destroyed_and_restored() {
     let mut host = Host::new().await;
     host.port("CLIENT");
     host.port("PEER");

@@ -17,7 +17,7 @@ fn loop_length() -> Duration {
     Duration::from_secs(asked.unwrap_or(LOOP_SECONDS))
 }
 
-pub async fn members_killed_in_a_loop(server: Server) {
+pub async fn members_killed_in_a_loop_lose_nothing(server: Server) {
     // Small snapshots, so that the loop crosses log truncation, too.
     let shape = ClusterConfig::of(3).flag("--snapshot-count=500");
     let mut cluster = Cluster::start(&server, shape).await;
@@ -40,7 +40,7 @@ pub async fn members_killed_in_a_loop(server: Server) {
     check_consistency(&cluster, &history).await;
 }
 
-pub async fn single_member(server: Server) {
+pub async fn a_single_member_killed_under_load_loses_nothing(server: Server) {
     let mut cluster =
         Cluster::start(&server, ClusterConfig::of(1).flag("--snapshot-count=200")).await;
     let load = Load::start(&cluster, 4);
@@ -54,7 +54,7 @@ pub async fn single_member(server: Server) {
     check_consistency(&cluster, &history).await;
 }
 
-pub async fn all_at_once(server: Server) {
+pub async fn all_members_killed_at_once_come_back(server: Server) {
     let mut cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
     let load = Load::start(&cluster, 2);
     for _ in 0..2 {

@@ -57,7 +57,7 @@ fn overwrite(path: &Path, at: usize, bytes: &[u8]) {
     file.write_all(bytes).unwrap();
 }
 
-pub async fn torn_end(server: Server) {
+pub async fn a_torn_end_of_the_log_is_dropped(server: Server) {
     let mut cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     fill(&cluster.client(), 200).await;
     cluster.members[0].kill();
@@ -75,7 +75,7 @@ pub async fn torn_end(server: Server) {
     assert_eq!(count(&cluster.client()).await, 210, "what came after the repair is kept");
 }
 
-pub async fn corrupt_middle(server: Server) {
+pub async fn a_corrupt_middle_of_the_log_is_refused_with_advice(server: Server) {
     let mut cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     fill(&cluster.client(), 200).await;
     cluster.members[0].kill();
@@ -111,7 +111,7 @@ fn alone(server: &Server, directory: &Path) -> Member {
     member
 }
 
-pub async fn read_only(server: Server) {
+pub async fn a_read_only_directory_is_named(server: Server) {
     let directory = tempfile::tempdir().unwrap();
     let mut member = alone(&server, directory.path());
     let _mount = Tmpfs::mount(&member.data_dir(), "ro,size=1m").unwrap();
@@ -122,7 +122,7 @@ pub async fn read_only(server: Server) {
     assert!(member.log().contains(&data_dir), "the directory is not named:\n{}", member.log());
 }
 
-pub async fn full(server: Server) {
+pub async fn a_full_disk_loses_nothing(server: Server) {
     let directory = tempfile::tempdir().unwrap();
     // Declared before the member, so that the disk is unmounted after the member is killed.
     let data_dir = directory.path().join("data");
@@ -165,7 +165,7 @@ pub async fn full(server: Server) {
 }
 
 /// A backup that is twice as large as the free space succeeds, and leaves that space to the writes.
-pub async fn backup_without_space(server: Server) {
+pub async fn backup_needs_no_disk_space(server: Server) {
     const LEFT_BYTES: u64 = 8 << 20;
     let directory = tempfile::tempdir().unwrap();
     let data_dir = directory.path().join("data");
@@ -214,7 +214,7 @@ async fn backup(client: &Client) -> Result<usize, tonic::Status> {
 }
 
 /// Only the leader's disk is full: the cluster must keep accepting writes.
-pub async fn full_leader(server: Server) {
+pub async fn leader_with_a_full_disk_transfers_leadership(server: Server) {
     let mut cluster = Cluster::prepare(&server, ClusterConfig::of(3));
     let mounts: Vec<Tmpfs> = cluster
         .members
@@ -276,7 +276,7 @@ pub async fn full_leader(server: Server) {
 }
 
 /// A snapshot that does not fit fills the follower's disk only once, and is installed when there is free space.
-pub async fn snapshot_without_space(server: Server) {
+pub async fn snapshot_that_does_not_fit_waits_for_disk_space(server: Server) {
     const KEYS: usize = 160;
     let config = ClusterConfig::of(3).flag("--snapshot-count=10");
     let mut cluster = Cluster::prepare(&server, config.flag("--snapshot-catchup-entries=5"));

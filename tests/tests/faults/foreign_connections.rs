@@ -25,7 +25,7 @@ fn addresses(cluster: &Cluster) -> [String; 2] {
     [cluster.members[0].client_address(), cluster.members[0].peer_address()]
 }
 
-pub async fn garbage(server: Server) {
+pub async fn garbage_on_both_ports_does_no_harm(server: Server) {
     let mut cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     for address in addresses(&cluster) {
         for round in 0..CONNECTIONS {
@@ -42,7 +42,7 @@ pub async fn garbage(server: Server) {
     still_serves(&cluster).await;
 }
 
-pub async fn half_a_frame(server: Server) {
+pub async fn partial_frame_blocks_no_other_client(server: Server) {
     let mut cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
     // A frame header that promises 16 KiB of a request and 10 bytes of it, then silence.
     let frame = [&[0, 0x40, 0, 0, 0, 0, 0, 0, 1][..], &[7; 10]].concat();
@@ -66,7 +66,7 @@ pub async fn half_a_frame(server: Server) {
     drop(open);
 }
 
-pub async fn other_cluster(server: Server) {
+pub async fn a_member_of_another_cluster_does_not_join(server: Server) {
     let cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
     still_serves(&cluster).await;
     let before = cluster.client().member_list(pb::MemberListRequest::default()).await.unwrap();

@@ -29,7 +29,7 @@ async fn has_vote(client: &Client, id: u64) {
 
 /// Regression: a joining member could not vote before it had caught up, and with one of the two other members dead it
 /// could not be promoted. Writes stopped although two of three members were alive.
-pub async fn two_of_three_write_on(server: Server) {
+pub async fn two_of_three_accept_writes_when_one_dies_before_the_third_starts(server: Server) {
     let mut cluster = Cluster::start(&server, ClusterConfig::of(2)).await;
     let leader = cluster.leader().await;
     let joining_member = cluster.joining_member("m3");
@@ -59,7 +59,7 @@ async fn gone(client: &Client, peer_url: &str) -> u64 {
 }
 
 /// Regression: adding a member required all members to be alive, so the dead member had to be removed first.
-pub async fn one_of_five_is_replaced(server: Server) {
+pub async fn one_of_five_is_dead_and_its_replacement_is_added(server: Server) {
     let mut cluster = Cluster::start(&server, ClusterConfig::of(5)).await;
     let leader = cluster.leader().await;
     let (dead, other) = ((leader + 1) % 5, (leader + 2) % 5);

@@ -12,7 +12,7 @@ fn put(key: &str) -> pb::PutRequest {
     pb::PutRequest { key: key.to_owned().into(), value: "1".into(), ..Default::default() }
 }
 
-pub async fn killed(server: Server) {
+pub async fn a_killed_leader_is_replaced(server: Server) {
     let mut cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
     let load = Load::start(&cluster, 2);
     load.more_acknowledged(50, RESUME_TIMEOUT).await;
@@ -26,7 +26,7 @@ pub async fn killed(server: Server) {
     check_consistency(&cluster, &history).await;
 }
 
-pub async fn paused(server: Server) {
+pub async fn a_paused_leader_is_replaced_and_steps_down(server: Server) {
     let mut cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
     let leader = cluster.leader().await;
     let load = Load::start(&cluster, 2);
@@ -42,7 +42,7 @@ pub async fn paused(server: Server) {
     check_consistency(&cluster, &history).await;
 }
 
-pub async fn terminated(server: Server) {
+pub async fn terminated_leader_transfers_leadership_at_once(server: Server) {
     let mut cluster = Cluster::prepare(&server, ClusterConfig::of(3));
     // An election among the others would take forty seconds: only a transfer can be quicker.
     cluster.prefer_first_as_leader(Duration::from_secs(40));
@@ -73,7 +73,7 @@ fn never_proposed(status: &tonic::Status) -> bool {
         == (tonic::Code::DeadlineExceeded, "context deadline exceeded")
 }
 
-pub async fn no_majority(server: Server) {
+pub async fn without_a_quorum_nothing_is_acknowledged(server: Server) {
     let mut cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
     let survivor = cluster.members[0].client();
     survivor.put(put("a")).await.unwrap();
@@ -113,7 +113,7 @@ pub async fn no_majority(server: Server) {
     survivor.put(put("c")).await.unwrap();
 }
 
-pub async fn five_lose_two(server: Server) {
+pub async fn five_members_survive_the_loss_of_two(server: Server) {
     let mut cluster = Cluster::start(&server, ClusterConfig::of(5)).await;
     let load = Load::start(&cluster, 2);
     load.more_acknowledged(50, RESUME_TIMEOUT).await;

@@ -34,7 +34,7 @@ async fn kill_and_restart_all(cluster: &mut Cluster) {
     cluster.all_ready().await;
 }
 
-pub async fn remaining_ttl_survives(server: Server) {
+pub async fn a_lease_keeps_its_deadline_across_elections_and_restarts(server: Server) {
     let shape = ClusterConfig::of(3).flag("--lease-checkpoint-interval=1s");
     let mut cluster = Cluster::start(&server, shape).await;
     let granted = Instant::now();

@@ -42,7 +42,7 @@ pub async fn join(
     (joining_member, added.member.unwrap().id)
 }
 
-pub async fn snapshot_catch_up(server: Server) {
+pub async fn lagging_follower_gets_a_snapshot(server: Server) {
     let mut shape = ClusterConfig::of(3).flag("--snapshot-count=100");
     if server.at_least(3, 6) {
         shape = shape.flag("--snapshot-catchup-entries=50");
@@ -69,7 +69,7 @@ pub async fn snapshot_catch_up(server: Server) {
     eventually("writes go on with it", async || client.put(put("last", "1")).await.ok()).await;
 }
 
-pub async fn replaced(server: Server) {
+pub async fn a_member_is_replaced_under_load(server: Server) {
     let mut cluster =
         Cluster::start(&server, ClusterConfig::of(3).flag("--snapshot-count=100")).await;
     let leader = cluster.leader().await;
@@ -93,7 +93,7 @@ pub async fn replaced(server: Server) {
     check_consistency(&cluster, &history).await;
 }
 
-pub async fn learner(server: Server) {
+pub async fn a_learner_joins_under_load_and_is_promoted(server: Server) {
     let mut cluster =
         Cluster::start(&server, ClusterConfig::of(3).flag("--snapshot-count=100")).await;
     let load = Load::start(&cluster, 1);
@@ -113,7 +113,7 @@ pub async fn learner(server: Server) {
     check_consistency(&cluster, &history).await;
 }
 
-pub async fn removed(server: Server) {
+pub async fn removed_member_exits_and_stays_out(server: Server) {
     let mut cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
     let leader = cluster.leader().await;
     let gone = cluster.follower().await;
@@ -148,7 +148,7 @@ pub async fn removed(server: Server) {
 
 /// With one of three members down, removing a live member must be rejected. Regression: the removal was proposed,
 /// blocked all commits until the dead member returned, and was then applied.
-pub async fn removal_without_majority(server: Server) {
+pub async fn removal_that_would_lose_quorum_is_rejected(server: Server) {
     let mut cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
     let leader = cluster.leader().await;
     let dead = cluster.follower().await;
@@ -170,7 +170,7 @@ pub async fn removal_without_majority(server: Server) {
 }
 
 /// A wiped member has forgotten its votes and its log, so it must not count towards a quorum.
-pub async fn wiped(server: Server) {
+pub async fn a_follower_with_a_wiped_disk_does_not_vote(server: Server) {
     let mut cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
     let leader = cluster.leader().await;
     cluster.members[leader].client().put(put("a", "1")).await.unwrap();

@@ -20,7 +20,7 @@ async fn fails(server: &Server, arguments: &[&str], environment: &[(&str, &str)]
     said
 }
 
-pub async fn flags(server: Server) {
+pub async fn wrong_flags_and_variables_are_named(server: Server) {
     let wrong = [
         ("--heartbeat-interval=abc", "heartbeat-interval"),
         ("--election-timeout=", "election-timeout"),
@@ -48,7 +48,7 @@ pub async fn flags(server: Server) {
 }
 
 /// Regression: with a mistyped name, a member waited forever in a cluster that did not list it.
-pub async fn wrong_initial_cluster(server: Server) {
+pub async fn member_missing_from_initial_cluster_is_rejected(server: Server) {
     let anywhere = [
         "--name=a",
         "--listen-client-urls=http://127.0.0.1:0",
@@ -67,7 +67,7 @@ pub async fn wrong_initial_cluster(server: Server) {
     }
 }
 
-pub async fn port_in_use(server: Server) {
+pub async fn a_port_in_use_is_named(server: Server) {
     let mut cluster = Cluster::prepare(&server, ClusterConfig::of(1));
     let addresses = [cluster.members[0].client_address(), cluster.members[0].peer_address()];
     for address in addresses {
@@ -85,7 +85,7 @@ pub async fn port_in_use(server: Server) {
     cluster.members[0].ready().await;
 }
 
-pub async fn second_process(server: Server) {
+pub async fn a_second_process_on_a_data_directory_is_refused(server: Server) {
     let mut cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let directory = cluster.members[0].data_dir().parent().unwrap().to_owned();
     let flags = MemberFlags {

@@ -5,7 +5,7 @@ use std::process::{Command, Output};
 
 use quorate_tests::{
     Cluster, ClusterConfig, LoopDisk, Member, Server, Suite, Tmpfs, WebRequest, cannot_hang,
-    cannot_mount, etcdctl, eventually, fetch, pb,
+    cannot_mount, cases, etcdctl, eventually, fetch, pb,
 };
 
 const SHEDS: &str = "sending clients to the other members";
@@ -16,11 +16,14 @@ const PUTS: usize = 12;
 pub fn add(suite: &mut Suite) {
     let lacks_etcdctl = || etcdctl().is_none().then(|| "no etcdctl".to_owned());
     let skip = cannot_hang().or_else(lacks_etcdctl);
-    suite.on_ours("clients_avoid_a_follower_whose_disk_hangs", skip.clone(), hung_follower);
-    suite.on_ours("no_member_is_healthy_while_two_disks_hang", skip.clone(), hung_quorum);
-    suite.on_ours("single_member_answers_probes_while_its_disk_hangs", skip, hung_single_member);
+    cases!(
+        suite.on_ours(skip.clone()),
+        clients_avoid_a_follower_whose_disk_hangs,
+        no_member_is_healthy_while_two_disks_hang
+    );
+    cases!(suite.on_ours(skip), single_member_answers_probes_while_its_disk_hangs);
     let skip = cannot_mount().or_else(lacks_etcdctl);
-    suite.on_ours("clients_avoid_a_full_disk_unless_all_are_full", skip, full_disks);
+    cases!(suite.on_ours(skip), clients_avoid_a_full_disk_unless_all_are_full);
 }
 
 /// Runs etcdctl with these members as its endpoints.
@@ -71,7 +74,7 @@ async fn start_on_loop_disks(server: &Server, members: usize) -> (Vec<LoopDisk>,
     (disks, cluster)
 }
 
-async fn hung_follower(server: Server) {
+async fn clients_avoid_a_follower_whose_disk_hangs(server: Server) {
     let (disks, cluster) = start_on_loop_disks(&server, 3).await;
     let follower = cluster.follower().await;
     let sick = &cluster.members[follower];
@@ -93,7 +96,7 @@ async fn hung_follower(server: Server) {
     assert_eq!(sick.log().matches(SHEDS).count(), 1);
 }
 
-async fn hung_quorum(server: Server) {
+async fn no_member_is_healthy_while_two_disks_hang(server: Server) {
     let (disks, cluster) = start_on_loop_disks(&server, 3).await;
     let leader = cluster.leader().await;
     let hangs = [1, 2].map(|offset| disks[(leader + offset) % 3].hang());
@@ -108,7 +111,7 @@ async fn hung_quorum(server: Server) {
     assert_all_serve(&cluster).await;
 }
 
-async fn hung_single_member(server: Server) {
+async fn single_member_answers_probes_while_its_disk_hangs(server: Server) {
     let (disks, cluster) = start_on_loop_disks(&server, 1).await;
     let member = &cluster.members[0];
     let hang = disks[0].hang();
@@ -125,7 +128,7 @@ async fn hung_single_member(server: Server) {
     assert_all_serve(&cluster).await;
 }
 
-async fn full_disks(server: Server) {
+async fn clients_avoid_a_full_disk_unless_all_are_full(server: Server) {
     let mut cluster = Cluster::prepare(&server, ClusterConfig::of(3));
     let mount = |member: &Member| Tmpfs::mount(&member.data_dir(), "size=96m").unwrap();
     let disks: Vec<_> = cluster.members.iter().map(mount).collect();

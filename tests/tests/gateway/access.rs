@@ -19,7 +19,7 @@ async fn get(address: &str, path: &str, headers: &[(&'static str, &str)]) -> Pag
     fetch(request).await.unwrap()
 }
 
-pub async fn a_foreign_host(server: Server) {
+pub async fn unlisted_host_header_gets_421(server: Server) {
     let (cluster, address) = with(&server, &["--host-whitelist=127.0.0.1,etcd.test"]).await;
     for path in ["/version", "/health", "/metrics"] {
         assert_eq!(get(&address, path, &[]).await.status, StatusCode::OK, "{path}");
@@ -48,7 +48,7 @@ async fn foreign(address: &str, host: &str, method: Method, path: &str) -> Strin
     answer
 }
 
-pub async fn origins(server: Server) {
+pub async fn cors_allows_only_configured_origins(server: Server) {
     let named = "--cors=http://a.test:80,https://b.test:8443";
     let (_cluster, address) = with(&server, &[named]).await;
     let allowed = async |origin| {
@@ -68,7 +68,7 @@ pub async fn origins(server: Server) {
 }
 
 /// The gateway accepts a token with and without `Bearer`, and as gRPC metadata.
-pub async fn a_token(server: Server) {
+pub async fn token_authenticates_gateway_requests(server: Server) {
     let (_cluster, address) = with(&server, &[]).await;
     for (path, body) in [
         ("auth/user/add", r#"{"name":"root","password":"secret"}"#),
@@ -105,13 +105,13 @@ pub async fn a_token(server: Server) {
     }
 }
 
-pub async fn turned_off(server: Server) {
+pub async fn the_gateway_can_be_turned_off(server: Server) {
     let (_cluster, address) = with(&server, &["--enable-grpc-gateway=false"]).await;
     assert_eq!(post(&address, "kv/range", "{}").await.status, StatusCode::NOT_FOUND);
     assert_eq!(get(&address, "/version", &[]).await.status, StatusCode::OK);
 }
 
-pub async fn variables(server: Server) {
+pub async fn debug_vars_are_served(server: Server) {
     let (_cluster, address) = with(&server, &[]).await;
     let page = get(&address, "/debug/vars", &[]).await;
     assert_eq!(page.headers["content-type"], "application/json; charset=utf-8");
@@ -128,7 +128,7 @@ pub async fn variables(server: Server) {
     assert_eq!(fetch(posted).await.unwrap().status, StatusCode::METHOD_NOT_ALLOWED);
 }
 
-pub async fn paths_of_old(server: Server) {
+pub async fn obsolete_paths_are_not_served(server: Server) {
     let (_cluster, address) = with(&server, &[]).await;
     for path in ["/config/local/log", "/debug/pprof/", "/debug/requests", "/v3alpha/kv/range"] {
         assert_eq!(get(&address, path, &[]).await.status, StatusCode::NOT_FOUND, "{path}");

@@ -92,7 +92,7 @@ impl TlsMember {
 }
 
 /// Without a token, root's certificate gives no access. Routes outside the gateway are not affected.
-pub async fn a_name_gives_no_access(server: Server) {
+pub async fn common_name_gives_no_access(server: Server) {
     let site = TlsMember::start(&server).await;
     let range = |token| site.request(Method::POST, "/v3/kv/range", token);
     for alpn in [Alpn::Http11, Alpn::H2] {
@@ -127,7 +127,7 @@ pub async fn a_name_gives_no_access(server: Server) {
 
 /// Regression: as in etcd, a certificate with a common name was rejected even with a token. `quoratectl tls client` and
 /// the charm issue no other kind, so Patroni could not use their clusters.
-pub async fn the_token_names_the_user(server: Server) {
+pub async fn token_works_with_any_common_name(server: Server) {
     const LOGIN: &str = r#"{"name":"idle","password":"secret"}"#;
     let site = TlsMember::start(&server).await;
     site.certificates.issue_client("idle");

@@ -15,7 +15,7 @@ async fn one(server: &Server) -> (Cluster, String) {
 }
 
 /// Clients of releases before 3.6 read `error`, later ones `message`.
-pub async fn an_error(server: Server) {
+pub async fn errors_have_the_fields_of_every_release(server: Server) {
     let (_cluster, address) = one(&server).await;
     let refused = json(&post(&address, "lease/revoke", r#"{"ID":"5"}"#).await);
     let text = Value::from("etcdserver: requested lease not found");
@@ -26,7 +26,7 @@ pub async fn an_error(server: Server) {
     }
 }
 
-pub async fn other_verbs(server: Server) {
+pub async fn calls_require_post(server: Server) {
     let (_cluster, address) = one(&server).await;
     let expected = if server.at_least(3, 6) {
         StatusCode::NOT_IMPLEMENTED
@@ -41,14 +41,14 @@ pub async fn other_verbs(server: Server) {
 }
 
 /// An unknown enum value is ignored, as in etcd 3.6 and later.
-pub async fn an_unknown_word(server: Server) {
+pub async fn unknown_enum_value_is_ignored(server: Server) {
     let (_cluster, address) = one(&server).await;
     post(&address, "kv/put", r#"{"key":"YQ=="}"#).await;
     let page = post(&address, "kv/range", r#"{"key":"YQ==","sort_order":"UP"}"#).await;
     assert_eq!((page.status, &json(&page)["count"]), (StatusCode::OK, &value!("1")));
 }
 
-pub async fn paths_of_beta(server: Server) {
+pub async fn v3beta_paths_serve_the_same_calls(server: Server) {
     let (_cluster, address) = one(&server).await;
     post(&address, "kv/put", r#"{"key":"YQ=="}"#).await;
     let mut request = WebRequest::get(&address, "/v3beta/kv/range").method(Method::POST);
@@ -57,7 +57,7 @@ pub async fn paths_of_beta(server: Server) {
     assert_eq!((page.status, &json(&page)["count"]), (StatusCode::OK, &value!("1")));
 }
 
-pub async fn an_empty_store(server: Server) {
+pub async fn an_empty_store_has_a_size(server: Server) {
     let (_cluster, address) = one(&server).await;
     let status = json(&post(&address, "maintenance/status", "{}").await);
     let bytes = |name: &str| status[name].as_str()?.parse::<u64>().ok();
@@ -66,7 +66,7 @@ pub async fn an_empty_store(server: Server) {
 }
 
 /// Many clients read a chunk, parse it and wait for the next.
-pub async fn chunks(server: Server) {
+pub async fn every_stream_response_is_a_chunk(server: Server) {
     let (_cluster, address) = one(&server).await;
     let requests =
         r#"{"create_request":{"key":"YQ==","watch_id":7}}{"cancel_request":{"watch_id":7}}"#;
@@ -79,7 +79,7 @@ pub async fn chunks(server: Server) {
     }
 }
 
-pub async fn a_long_chunk(server: Server) {
+pub async fn long_stream_response_is_one_chunk(server: Server) {
     let (cluster, address) = one(&server).await;
     let mut watch = Chunks::open(&address, "watch", r#"{"create_request":{"key":"YQ=="}}"#).await;
     assert!(watch.next().await.contains("created"));

@@ -43,7 +43,7 @@ async fn dribble(stream: &mut TcpStream, byte: u8) -> bool {
     }
 }
 
-pub async fn silent_and_slow(server: Server) {
+pub async fn silent_and_slow_clients_block_no_other_client(server: Server) {
     let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let address = cluster.members[0].client_address();
     let client = cluster.client();
@@ -83,7 +83,7 @@ pub async fn silent_and_slow(server: Server) {
     still_serves(&client).await;
 }
 
-pub async fn a_port_scan(server: Server) {
+pub async fn port_scan_does_not_disturb_the_member(server: Server) {
     let mut cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let address = cluster.members[0].client_address();
     let probes: [&[u8]; 12] = [

@@ -213,7 +213,7 @@ async fn enable_auth(address: &str) {
 
 /// A browser cannot set WebSocket headers, so the token is sent as a subprotocol. (etcd accepts this too, but before
 /// 3.6 not a simple token after `Bearer`.)
-pub async fn a_token(server: Server) {
+pub async fn token_authenticates_a_web_socket(server: Server) {
     let cluster = Cluster::start(&server, ClusterConfig::of(1).flag("--bcrypt-cost=4")).await;
     let address = cluster.members[0].client_address();
     enable_auth(&address).await;

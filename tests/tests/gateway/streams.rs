@@ -29,7 +29,7 @@ async fn watchers(address: &str) -> Option<f64> {
 }
 
 /// The request body is sent in chunks while the response is being read.
-pub async fn a_watch_goes_on(server: Server) {
+pub async fn watch_streams_while_the_request_body_is_open(server: Server) {
     let (cluster, address) = one(&server).await;
     let mut stream = TcpStream::connect(&address).await.unwrap();
     let head =
@@ -70,7 +70,7 @@ async fn until(stream: &mut TcpStream, heard: &mut String, expected: &str) {
     tokio::time::timeout(Duration::from_secs(20), reading).await.expect(expected);
 }
 
-pub async fn a_client_that_left(server: Server) {
+pub async fn watchers_are_cancelled_when_the_client_disconnects(server: Server) {
     let (_cluster, address) = one(&server).await;
     let mut streams = Vec::new();
     for _ in 0..20 {
@@ -88,7 +88,7 @@ pub async fn a_client_that_left(server: Server) {
 }
 
 /// A watcher that stops reading gets backpressure from its socket, and receives the missed events later.
-pub async fn a_slow_reader(server: Server) {
+pub async fn slow_reader_does_not_affect_other_clients(server: Server) {
     let (cluster, address) = one(&server).await;
     let mut slow = Stream::open(&address, "watch", r#"{"create_request":{"key":"YQ=="}}"#).await;
     assert_eq!(slow.line().await.unwrap()["result"]["created"], true);
@@ -120,7 +120,7 @@ async fn resident(address: &str) -> u64 {
 }
 
 /// 2000 rows make a response that is larger than any single chunk.
-pub async fn a_large_answer(server: Server) {
+pub async fn large_response_arrives_complete(server: Server) {
     let (cluster, address) = one(&server).await;
     let client = cluster.client();
     for batch in 0..20 {

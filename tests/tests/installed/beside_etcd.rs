@@ -4,7 +4,7 @@
 use std::fs::{self, Permissions};
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 
-use quorate_tests::Suite;
+use quorate_tests::{Suite, cases};
 
 use crate::installed::system::{System, missing};
 
@@ -13,11 +13,14 @@ const RESTARTED: &str = "--quiet was-enabled, enable, restart";
 const HELD_BACK: &str = "disable, update-state, stop";
 
 pub fn add(suite: &mut Suite) {
-    suite.case("beside_etcd_a_new_service_is_neither_enabled_nor_started", missing(), installs);
-    suite.case("upgrade_disables_only_a_service_whose_port_is_taken", missing(), upgrades);
+    cases!(
+        suite.case(missing()),
+        beside_etcd_a_new_service_is_neither_enabled_nor_started,
+        upgrade_disables_only_a_service_whose_port_is_taken
+    );
 }
 
-async fn installs() {
+async fn beside_etcd_a_new_service_is_neither_enabled_nor_started() {
     let listening = socket("0100007F:094B 00000000:0000 0A", 107);
     let everywhere = socket(&format!("{0}:094C {0}:0000 0A", "0".repeat(32)), 0);
     let client = socket("0100007F:D431 0100007F:094B 01", 0);
@@ -35,7 +38,7 @@ async fn installs() {
     }
 }
 
-async fn upgrades() {
+async fn upgrade_disables_only_a_service_whose_port_is_taken() {
     let system = with_systemd("none");
     assert_eq!(install(&system), STARTED);
     let listens = |uid| {

@@ -1,6 +1,6 @@
 //! The guide's commands for members that no tool manages.
 
-use quorate_tests::{Recipes, Suite, eventually, eventually_within};
+use quorate_tests::{Recipes, Suite, cases, eventually, eventually_within};
 use serde_json::Value;
 
 use crate::installed::guides::{GREETING, HOSTS, REJOIN_TIMEOUT, assert_has, voters};
@@ -10,11 +10,11 @@ const STOP: &str = "sudo systemctl stop quorate";
 const START: &str = "sudo systemctl start --no-block quorate";
 
 pub fn add(suite: &mut Suite) {
-    suite.case("guide_for_one_host_runs_as_printed", missing_hosts(), one_host);
-    suite.case("guide_for_securing_by_hand_runs_as_printed", missing_workstation(), secured);
+    cases!(suite.case(missing_hosts()), guide_for_one_host_runs_as_printed);
+    cases!(suite.case(missing_workstation()), guide_for_securing_by_hand_runs_as_printed);
 }
 
-async fn one_host() {
+async fn guide_for_one_host_runs_as_printed() {
     let (mut guide, lab) = (Recipes::of("one host"), Lab::start(&HOSTS[..2]).await);
     let on_host = |script: &str| lab.run_on(HOSTS[0], script);
     lab.run(&guide.take("Build or download"));
@@ -31,7 +31,7 @@ async fn one_host() {
     assert_has(&lab.run_on(HOSTS[1], "quoratectl status"), &["Nothing to do"]);
 }
 
-async fn secured() {
+async fn guide_for_securing_by_hand_runs_as_printed() {
     let (mut guide, lab) = (Recipes::of("secured by hand"), Lab::start(&[]).await);
     lab.run("cargo install --locked --path agent; cargo install --locked --path ctl");
     lab.run("ip address add 10.0.0.1 dev lo");

@@ -3,7 +3,7 @@
 use std::env;
 use std::time::Duration;
 
-use quorate_tests::{Suite, eventually_every};
+use quorate_tests::{Suite, cases, eventually_every};
 use serde_json::Value;
 
 use crate::installed::lab::{Lab, missing_hosts};
@@ -29,10 +29,10 @@ pub fn add(suite: &mut Suite) {
     let no_charm = || {
         env::var(CHARM).is_err().then(|| format!("no charm in {CHARM}; run cargo xtask test --all"))
     };
-    suite.case("hosts_run_a_unit_of_the_charm", missing_hosts().or_else(no_charm), one_unit);
+    cases!(suite.case(missing_hosts().or_else(no_charm)), hosts_run_a_unit_of_the_charm);
 }
 
-async fn one_unit() {
+async fn hosts_run_a_unit_of_the_charm() {
     let lab = Lab::start(&["10.0.0.1"]).await;
     deploy(&lab);
     becomes_active(&lab).await;

@@ -1,6 +1,6 @@
 //! The guide's ways to migrate, from a real etcd.
 
-use quorate_tests::{Recipes, Server, Suite, etcdctl};
+use quorate_tests::{Recipes, Server, Suite, cases, etcdctl};
 
 use crate::installed::guides::{GREETING, HOSTS, assert_has, voters};
 use crate::installed::hosts::TOOLS;
@@ -13,15 +13,14 @@ pub fn add(suite: &mut Suite) {
         let is_missing = Server::references().is_empty() || etcdctl().is_none();
         is_missing.then(|| "no etcd and etcdctl on this machine".to_owned())
     };
-    suite.case("guide_for_migration_runs_as_printed", missing_hosts().or_else(no_etcd), migration);
-    suite.case(
-        "guide_for_the_hosts_of_etcd_runs_as_printed",
-        missing_hosts().or_else(no_etcd),
-        same_hosts,
+    cases!(
+        suite.case(missing_hosts().or_else(no_etcd)),
+        guide_for_migration_runs_as_printed,
+        guide_for_the_hosts_of_etcd_runs_as_printed
     );
 }
 
-async fn same_hosts() {
+async fn guide_for_the_hosts_of_etcd_runs_as_printed() {
     let (command, lab) =
         (Recipes::of("hosts of etcd").take("same hosts"), Lab::start(&HOSTS).await);
     let etcd = Server::references()[0].path.clone();
@@ -50,7 +49,7 @@ async fn same_hosts() {
     assert_has(&lab.run("quoratectl cluster up"), &["Nothing to change"]);
 }
 
-async fn migration() {
+async fn guide_for_migration_runs_as_printed() {
     let (mut guide, lab) = (Recipes::of("migration"), Lab::start(&NEW_HOSTS).await);
     lab.run(&format!(
         "cargo install --locked --path agent; cargo install --locked --path ctl; cargo xtask release\n\

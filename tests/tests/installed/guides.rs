@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use quorate_tests::{PrintedCommands, Recipes, Suite, etcdctl, eventually, eventually_within};
+use quorate_tests::{
+    PrintedCommands, Recipes, Suite, cases, etcdctl, eventually, eventually_within,
+};
 use serde_json::Value;
 
 use crate::installed::by_hand;
@@ -20,13 +22,16 @@ pub const GREETING: &str = "app/greeting\nhello\n";
 
 pub fn add(suite: &mut Suite) {
     let no_etcdctl = || etcdctl().is_none().then(|| "no etcdctl on this machine".to_owned());
-    suite.case("guide_readme_runs_as_printed", missing_workstation().or_else(no_etcdctl), readme);
-    suite.case("guide_getting_started_runs_as_printed", missing_workstation(), getting_started);
-    suite.case("guide_for_three_hosts_runs_as_printed", missing_hosts(), three_hosts);
-    suite.case("guide_for_own_tools_runs_as_printed", missing_hosts(), own_tools);
+    cases!(suite.case(missing_workstation().or_else(no_etcdctl)), guide_readme_runs_as_printed);
+    cases!(suite.case(missing_workstation()), guide_getting_started_runs_as_printed);
+    cases!(
+        suite.case(missing_hosts()),
+        guide_for_three_hosts_runs_as_printed,
+        guide_for_own_tools_runs_as_printed
+    );
 }
 
-async fn readme() {
+async fn guide_readme_runs_as_printed() {
     let lab = Lab::start(&[]).await;
     let set_up = PrintedCommands::of("docs/guide/hosts.md").under("Set up a cluster");
     let mut output = String::new();
@@ -35,7 +40,7 @@ async fn readme() {
             // The first runs this test, and has run the second. The charm's suite runs the `juju` commands.
             "cargo xtask test" | "cargo xtask charm" => {}
             line if line.starts_with("juju ") => {}
-            // `three_hosts` runs the guide's commands.
+            // `guide_for_three_hosts_runs_as_printed` runs the guide's commands.
             line if set_up.contains(line) => {}
             // It keeps its terminal; the reader continues in another when the member is ready.
             "cargo run --release" => {
@@ -50,7 +55,7 @@ async fn readme() {
     lab.run("test -d default.etcd; curl --fail --silent http://127.0.0.1:2379/status/");
 }
 
-async fn getting_started() {
+async fn guide_getting_started_runs_as_printed() {
     let lab = Lab::start(&[]).await;
     let mut guide = Recipes::of("tour");
     let steps = ["Install", "Run three", "Write and read", "Lose a member", "Stop the cluster"];
@@ -60,7 +65,7 @@ async fn getting_started() {
     assert_eq!(lab.run("ls -d tour/*.etcd"), "tour/a.etcd\ntour/b.etcd\ntour/c.etcd\n");
 }
 
-async fn three_hosts() {
+async fn guide_for_three_hosts_runs_as_printed() {
     let (guide, lab) = (&mut Recipes::of("three hosts"), &Lab::start(&WITH_SPARE).await);
     assert_has(&lab.run(&guide.take("Set up a cluster")), &["is healthy", "Nothing to do"]);
     assert_eq!(voters(lab).unwrap().len(), 3);
@@ -153,7 +158,7 @@ fn fingerprint(lab: &Lab) -> String {
     lab.run(&format!("find cluster.yaml tls {list}\n{hosts}"))
 }
 
-async fn own_tools() {
+async fn guide_for_own_tools_runs_as_printed() {
     let (mut guide, lab) = (Recipes::of("own tools"), Lab::start(&HOSTS).await);
     lab.run("cargo install --locked --path ctl; cargo xtask release");
     lab.run(&guide.take("Set up hosts"));

@@ -3,7 +3,9 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use quorate_tests::{PrintedCommands, Recipes, Suite, etcdctl, eventually, eventually_within};
+use quorate_tests::{
+    PrintedCommands, Recipes, Suite, cases, etcdctl, eventually, eventually_within,
+};
 
 use crate::installed::guides::voters;
 use crate::installed::lab::{EARLIER_BINARY, Lab, missing_hosts};
@@ -37,27 +39,24 @@ pub fn add(suite: &mut Suite) {
         (!minio().exists() || !Path::new("/usr/bin/age-keygen").exists())
             .then(|| "no MinIO and age".to_owned())
     };
-    suite.case("hosts_grow_shrink_and_replace_without_a_failed_write", missing(), membership);
-    suite.case(
-        "hosts_recover_from_quorum_loss_and_from_the_loss_of_all_data",
-        missing(),
-        disasters,
+    cases!(
+        suite.case(missing()),
+        hosts_grow_shrink_and_replace_without_a_failed_write,
+        hosts_recover_from_quorum_loss_and_from_the_loss_of_all_data
     );
-    suite.case(
-        "hosts_are_restored_onto_new_hosts_from_a_bucket",
-        missing().or_else(no_bucket),
-        bucket,
+    cases!(
+        suite.case(missing().or_else(no_bucket)),
+        hosts_are_restored_onto_new_hosts_from_a_bucket
     );
-    suite.case("hosts_converge_although_the_command_is_killed", missing(), kills);
-    suite.case(
-        "hosts_of_the_newest_release_are_adopted_and_get_new_cas",
-        missing().or_else(missing_release),
-        adoption,
+    cases!(suite.case(missing()), hosts_converge_although_the_command_is_killed);
+    cases!(
+        suite.case(missing().or_else(missing_release)),
+        hosts_of_the_newest_release_are_adopted_and_get_new_cas
     );
-    suite.case("hosts_are_protected_from_ordinary_mistakes", missing(), mistakes);
+    cases!(suite.case(missing()), hosts_are_protected_from_ordinary_mistakes);
 }
 
-async fn membership() {
+async fn hosts_grow_shrink_and_replace_without_a_failed_write() {
     let lab = Lab::start(&HOSTS).await;
     lab.run(&format!("{TOOLS}; {FIRST_RUN}"));
     lab.run("add_application; start_writer");
@@ -93,7 +92,7 @@ async fn membership() {
     lab.run("no_write_is_lost");
 }
 
-async fn disasters() {
+async fn hosts_recover_from_quorum_loss_and_from_the_loss_of_all_data() {
     let lab = Lab::start(&HOSTS[..4]).await;
     lab.run(&format!("{TOOLS}; {FIRST_RUN}"));
     lab.run("add_application; start_writer");
@@ -135,7 +134,7 @@ async fn disasters() {
     lab.run("no_write_is_lost");
 }
 
-async fn bucket() {
+async fn hosts_are_restored_onto_new_hosts_from_a_bucket() {
     let lab = Lab::start(&HOSTS[..3]).await;
     let store = "export AWS_ACCESS_KEY_ID=quorate AWS_SECRET_ACCESS_KEY='a \"$(secret)\" \\ key' \
                  AWS_ENDPOINT_URL=http://10.0.0.100:9000";
@@ -174,7 +173,7 @@ async fn bucket() {
 }
 
 /// Each run is killed in a step chosen by a fixed sequence, at a point within that step that the machine's load decides.
-async fn kills() {
+async fn hosts_converge_although_the_command_is_killed() {
     let lab = Lab::start(&HOSTS[..5]).await;
     lab.run(TOOLS);
     let mut random =
@@ -204,7 +203,7 @@ async fn kills() {
     panic!("the runs ended before {KILLS} of them were killed");
 }
 
-async fn adoption() {
+async fn hosts_of_the_newest_release_are_adopted_and_get_new_cas() {
     let lab = Lab::start(&HOSTS[..3]).await;
     let earlier = PathBuf::from(std::env::var_os(EARLIER_BINARY).unwrap());
     let by_hand =
@@ -252,7 +251,7 @@ async fn adoption() {
     lab.run("no_write_is_lost");
 }
 
-async fn mistakes() {
+async fn hosts_are_protected_from_ordinary_mistakes() {
     let lab = Lab::start(&HOSTS[..3]).await;
     lab.run(&format!(
         "{TOOLS}; printf 'Host db3\\nHostName 10.0.0.3\\n' >>.ssh/config\n\

@@ -6,7 +6,7 @@ use std::os::unix::net::UnixDatagram;
 use std::process::ExitStatus;
 use std::time::Duration;
 
-use quorate_tests::{Client, Port, Process, Suite, pb};
+use quorate_tests::{Client, Port, Process, Suite, cases, pb};
 use rustix::process::Signal;
 
 use crate::installed::system::{System, missing};
@@ -15,11 +15,14 @@ const SETTINGS: &str = "etc/quorate/quorate.yaml";
 const DATA: &str = "var/lib/quorate";
 
 pub fn add(suite: &mut Suite) {
-    suite.case("a_package_keeps_data_from_its_installation_to_its_purge", missing(), keeps_data);
-    suite.case("a_purge_without_data_leaves_no_folder", missing(), leaves_nothing);
+    cases!(
+        suite.case(missing()),
+        a_package_keeps_data_from_its_installation_to_its_purge,
+        a_purge_without_data_leaves_no_folder
+    );
 }
 
-async fn keeps_data() {
+async fn a_package_keeps_data_from_its_installation_to_its_purge() {
     let system = System::new();
     system.install();
     let folder = fs::metadata(system.path(DATA)).unwrap();
@@ -72,7 +75,7 @@ fn has_the_tool(system: &System, member: &Port) {
     }
 }
 
-async fn leaves_nothing() {
+async fn a_purge_without_data_leaves_no_folder() {
     let system = System::new();
     system.install();
     let said = system.dpkg("--purge", "quorate");

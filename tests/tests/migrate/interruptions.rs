@@ -7,7 +7,7 @@ use crate::migrate::contents::{assert_same, churn, grant, put, reaches, revision
 use crate::migrate::tool::{Run, seeded, single, start};
 
 /// The target is three members that are already running and empty.
-pub async fn killed(ours: Server) {
+pub async fn the_tool_and_either_side_are_killed(ours: Server) {
     let mut source = Cluster::start(Server::references().first().unwrap_or(&ours), single()).await;
     let mut target = Cluster::start(&ours, ClusterConfig::of(3)).await;
     let client = source.client();
@@ -34,7 +34,7 @@ pub async fn killed(ours: Server) {
     assert_same(&source, &target, 1).await;
 }
 
-pub async fn leases(ours: Server) {
+pub async fn leases_outlive_a_dead_tool_and_expire_after_the_switch(ours: Server) {
     let source = Cluster::start(&ours, single()).await;
     let client = source.client();
     write(&client, [put("long", grant(&client, 900).await)]).await;

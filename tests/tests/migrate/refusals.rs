@@ -7,7 +7,7 @@ use quorate_tests::{Cluster, Server};
 use crate::migrate::contents::revision;
 use crate::migrate::tool::{Run, ctl, single};
 
-pub async fn targets(ours: Server) {
+pub async fn target_that_is_not_a_copy_of_the_source_is_rejected(ours: Server) {
     let start = || Cluster::start(&ours, single());
     let (source, target, other) = tokio::join!(start(), start(), start());
     ctl(&source, "put a 1; put b 2").await;
@@ -26,7 +26,7 @@ pub async fn targets(ours: Server) {
     assert_eq!((revision(&other).await, ctl(&other, "role list").await), (1, String::new()));
 }
 
-pub async fn files(ours: Server) {
+pub async fn unusable_snapshot_files_are_refused(ours: Server) {
     let source = Cluster::start(&ours, single()).await;
     let target = Cluster::prepare(&ours, single());
     let file = |name| target.directory().join(name);

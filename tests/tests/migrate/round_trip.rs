@@ -6,7 +6,7 @@ use quorate_tests::{Client, Cluster, Server, pb};
 use crate::migrate::contents::{assert_same, churn, delete, grant, put, revision, txn, write};
 use crate::migrate::tool::{Run, ctl, seeded, single, start};
 
-pub async fn there_and_back(server: Server) {
+pub async fn a_busy_cluster_moves_to_ours_and_back(server: Server) {
     let first = Cluster::start(&server, single()).await;
     let client = first.client();
     churn(&client).await;

@@ -5,7 +5,7 @@ use quorate_tests::{Certificates, Cluster, Port, Server};
 use crate::migrate::contents::users_and_roles;
 use crate::migrate::tool::{Run, ctl, single, start, urls};
 
-pub async fn users(server: Server) {
+pub async fn a_target_with_tls_gets_users_and_passwords(server: Server) {
     let source = Cluster::start(&Server::ours().unwrap(), single()).await;
     ctl(&source, "put a 1; role add r; role grant-permission r read a; user add --no-password bob")
         .await;

@@ -12,7 +12,7 @@ use crate::migrate::tool::{Run, seeded, single, start};
 const BACKLOG: usize = 20_000;
 const CLIENTS: usize = 100;
 
-pub async fn measure(etcd: Server) {
+pub async fn speed(etcd: Server) {
     let keys = std::env::var("QUORATE_MIGRATE_KEYS").map_or(100_000, |it| it.parse().unwrap());
     let source = Cluster::start(&etcd, single()).await;
     fill(&source, keys, 100).await;

@@ -4,7 +4,7 @@ use quorate_tests::{Cluster, Kind, Server, eventually};
 
 use crate::migrate::tool::{Run, ctl, single, start};
 
-pub async fn up_and_down(server: Server) {
+pub async fn the_storage_version_of_a_stopped_etcd_is_set(server: Server) {
     let mut cluster = Cluster::start(&server, single()).await;
     ctl(&cluster, "put a 1").await;
     let directory = cluster.members[0].data_dir();

@@ -5,7 +5,7 @@ use quorate_tests::{Cluster, Server};
 
 use crate::migrate::tool::{Run, seeded, single, start};
 
-pub async fn to_ours(server: Server) {
+pub async fn v2_keys_and_users_move_to_ours(server: Server) {
     let first = Cluster::start(&server, single().flag("--enable-v2")).await;
     write(
         &first.members[0],
@@ -17,7 +17,7 @@ pub async fn to_ours(server: Server) {
     migrate(&first, &Server::ours().unwrap(), changes).await;
 }
 
-pub async fn to_etcd(server: Server) {
+pub async fn v2_keys_and_users_move_to_etcd(server: Server) {
     let first = Cluster::start(&Server::ours().unwrap(), single()).await;
     write(&first.members[0], "PUT keys/_hidden/a?value=1; PUT keys/app/a%20b?ttl=900").await;
     let second = migrate(&first, &server, "PUT keys/kind?dir=true&ttl=900").await;

@@ -3,21 +3,20 @@
 use std::fs;
 use std::time::Duration;
 
-use quorate_tests::{Cluster, ClusterConfig, Server, Suite, pb};
+use quorate_tests::{Cluster, ClusterConfig, Server, Suite, cases, pb};
 
 use crate::observing::put;
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours(
-        "separate_wal_dir_is_used_and_cannot_be_swapped",
-        None,
-        a_log_directory_of_its_own,
+    cases!(
+        suite.on_ours(None),
+        separate_wal_dir_is_used_and_cannot_be_swapped,
+        sockets_may_be_in_a_new_data_directory
     );
-    suite.on_ours("sockets_may_be_in_a_new_data_directory", None, sockets_in_the_data_directory);
 }
 
 /// Sockets are opened before the data directory is inspected or even exists.
-async fn sockets_in_the_data_directory(server: Server) {
+async fn sockets_may_be_in_a_new_data_directory(server: Server) {
     let mut cluster = Cluster::prepare(&server, ClusterConfig::of(1));
     let member = &mut cluster.members[0];
     let (data, client) = (member.data_dir(), member.client_url());
@@ -34,7 +33,7 @@ async fn sockets_in_the_data_directory(server: Server) {
     }
 }
 
-async fn a_log_directory_of_its_own(server: Server) {
+async fn separate_wal_dir_is_used_and_cannot_be_swapped(server: Server) {
     let disk = tempfile::Builder::new().prefix("quorate-test-").tempdir().unwrap();
     let flag = format!("--wal-dir={}", disk.path().display());
     let mut cluster = Cluster::start(&server, ClusterConfig::of(1).flag(flag.clone())).await;

@@ -3,16 +3,19 @@
 use std::fs;
 use std::path::Path;
 
-use quorate_tests::{Cluster, ClusterConfig, Server, Suite, eventually};
+use quorate_tests::{Cluster, ClusterConfig, Server, Suite, cases, eventually};
 use serde_json::Value;
 
 use crate::observing::put;
 
 pub fn add(suite: &mut Suite) {
-    suite.on_each("every_log_line_is_json_with_zaps_keys", every_line_is_an_object);
-    suite.on_ours("slow_request_is_logged_with_a_time_breakdown", None, a_slow_request_says_so);
-    suite.on_ours("slow_apply_is_logged_with_etcds_message", None, a_slow_batch_is_told);
-    suite.on_ours("full_log_file_is_rotated", None, full_log_file_is_rotated);
+    cases!(suite.on_each(), every_log_line_is_json_with_zaps_keys);
+    cases!(
+        suite.on_ours(None),
+        slow_request_is_logged_with_a_time_breakdown,
+        slow_apply_is_logged_with_etcds_message,
+        full_log_file_is_rotated
+    );
 }
 
 /// The lines that are JSON objects; etcd's dependencies also write other lines.
@@ -30,7 +33,7 @@ fn is_timestamp(text: &str) -> bool {
         })
 }
 
-async fn every_line_is_an_object(server: Server) {
+async fn every_log_line_is_json_with_zaps_keys(server: Server) {
     let flag = if server.at_least(3, 5) { None } else { Some("--logger=zap") };
     let mut shape = ClusterConfig::of(1);
     if let Some(flag) = flag {
@@ -58,7 +61,7 @@ fn lines_saying(cluster: &Cluster, message: &str) -> Vec<Value> {
     lines.into_iter().filter(|line| line["msg"] == message).collect()
 }
 
-async fn a_slow_request_says_so(server: Server) {
+async fn slow_request_is_logged_with_a_time_breakdown(server: Server) {
     let shape = ClusterConfig::of(1).flag("--warning-unary-request-duration=1ns");
     let cluster = Cluster::start(&server, shape).await;
     put(&cluster, "a-key\n", "a-secret-value").await;
@@ -80,7 +83,7 @@ async fn a_slow_request_says_so(server: Server) {
     assert!(!cluster.members[0].log().contains("a-secret"), "no value is logged");
 }
 
-async fn a_slow_batch_is_told(server: Server) {
+async fn slow_apply_is_logged_with_etcds_message(server: Server) {
     let shape = ClusterConfig::of(1).flag("--warning-apply-duration=1ns");
     let cluster = Cluster::start(&server, shape).await;
     put(&cluster, "a", "1").await;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_tests::{Cluster, ClusterConfig, Server, Suite, WebRequest, eventually, fetch};
+use quorate_tests::{Cluster, ClusterConfig, Server, Suite, WebRequest, cases, eventually, fetch};
 
 use crate::observing::put;
 
@@ -12,10 +12,12 @@ const GO_PREFIXES: [&str; 2] = ["go_", "promhttp_"];
 const DOCUMENT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/metrics.md");
 
 pub fn add(suite: &mut Suite) {
-    let name = "metric_types_labels_and_buckets_match_etcd";
-    suite.on_references(name, |_| None, metric_types_labels_and_buckets_match_etcd);
-    suite.on_references("every_metric_is_documented", |_| None, every_metric_is_documented);
-    suite.on_ours("three_members_export_peer_metrics", None, three_members_export_peer_metrics);
+    cases!(
+        suite.on_references(|_| None),
+        metric_types_labels_and_buckets_match_etcd,
+        every_metric_is_documented
+    );
+    cases!(suite.on_ours(None), three_members_export_peer_metrics);
 }
 
 /// A metric of a page.

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use futures::FutureExt;
 use quorate_tests::{
-    Certificates, Cluster, ClusterConfig, Port, Server, Suite, WebRequest, eventually, fetch,
+    Certificates, Cluster, ClusterConfig, Port, Server, Suite, WebRequest, cases, eventually, fetch,
 };
 use tls::{Alpn, Client, ClientFiles, Policy};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
@@ -20,15 +20,14 @@ const BROWSERS: [&str; 3] = ["chromium", "chromium-browser", "google-chrome"];
 const BROWSER_S_MAX: &str = "60";
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours(
-        "status_page_names_unreachable_members",
-        None,
+    cases!(
+        suite.on_ours(None),
         status_page_names_unreachable_members,
+        status_page_answers_during_a_bootstrap,
+        status_page_answers_over_tls_during_a_bootstrap
     );
-    suite.on_ours("status_page_answers_during_a_bootstrap", None, answers_during_a_bootstrap);
-    suite.on_ours("status_page_answers_over_tls_during_a_bootstrap", None, answers_over_tls);
     let skipped = browser().is_none().then(|| "no chromium on the PATH".to_owned());
-    suite.on_ours("a_browser_shows_the_status_page", skipped, a_browser_shows_the_status_page);
+    cases!(suite.on_ours(skipped), a_browser_shows_the_status_page);
 }
 
 async fn page(cluster: &Cluster, member: usize) -> String {
@@ -59,7 +58,7 @@ async fn status_page_names_unreachable_members(server: Server) {
 }
 
 /// Other requests wait until the member serves, and then get their real response.
-async fn answers_during_a_bootstrap(server: Server) {
+async fn status_page_answers_during_a_bootstrap(server: Server) {
     let mut cluster = Cluster::prepare(&server, ClusterConfig::of(2));
     cluster.members[0].start();
     let address = cluster.members[0].client_address();
@@ -84,7 +83,7 @@ async fn answers_during_a_bootstrap(server: Server) {
 }
 
 /// A gRPC client gets no handshake until the member serves, and another request keeps its certificate's name.
-async fn answers_over_tls(server: Server) {
+async fn status_page_answers_over_tls_during_a_bootstrap(server: Server) {
     let (certificates, port) = (Certificates::new(), Port::claim());
     certificates.issue_client("operator");
     let mut cluster = Cluster::prepare(&server, ClusterConfig::of(2));

@@ -103,7 +103,7 @@ fn checked_often() -> ClusterConfig {
     ClusterConfig::of(3).flag("--corrupt-check-time=300ms")
 }
 
-pub async fn follower(server: Server) {
+pub async fn corrupt_follower_is_fenced_while_the_others_serve(server: Server) {
     let mut cluster = Cluster::start(&server, checked_often()).await;
     fill(&cluster.client(), 20).await;
     let follower = cluster.follower().await;
@@ -144,7 +144,7 @@ pub async fn follower(server: Server) {
     .await;
 }
 
-pub async fn v2_keys(server: Server) {
+pub async fn a_member_with_other_v2_keys_is_fenced(server: Server) {
     let mut cluster = Cluster::start(&server, checked_often()).await;
     quorate_tests::v2::write(&cluster.members[0], "PUT keys/a?value=right").await;
     let follower = cluster.follower().await;
@@ -162,7 +162,7 @@ pub async fn v2_keys(server: Server) {
 }
 
 /// The corrupt member has the last acknowledged write, and the only other live member does not.
-pub async fn needed(server: Server) {
+pub async fn corrupt_member_campaigns_when_no_other_can_win(server: Server) {
     let mut cluster = Cluster::start(&server, checked_often()).await;
     fill(&cluster.client(), 20).await;
     let follower = cluster.follower().await;
@@ -187,7 +187,7 @@ pub async fn needed(server: Server) {
 }
 
 /// The only other member left is so far behind that it needs a snapshot.
-pub async fn no_snapshot(server: Server) {
+pub async fn a_corrupt_leader_sends_no_snapshot(server: Server) {
     let shape = checked_often().flag("--snapshot-count=5").flag("--snapshot-catchup-entries=2");
     let mut cluster = Cluster::start(&server, shape).await;
     fill(&cluster.client(), 20).await;
@@ -215,7 +215,7 @@ pub async fn no_snapshot(server: Server) {
 }
 
 /// Two members disagree while the third, which could break the tie, is restarting.
-pub async fn third_restarts(server: Server) {
+pub async fn a_member_that_restarts_is_waited_for_when_two_differ(server: Server) {
     let mut cluster = Cluster::start(&server, checked_often()).await;
     fill(&cluster.client(), 20).await;
     let follower = cluster.follower().await;
@@ -232,7 +232,7 @@ pub async fn third_restarts(server: Server) {
     put(&cluster.members[away].client(), "k", "v").await;
 }
 
-pub async fn leader(server: Server) {
+pub async fn corrupt_leader_transfers_leadership(server: Server) {
     let mut cluster = Cluster::start(&server, checked_often()).await;
     fill(&cluster.client(), 20).await;
     let victim = cluster.follower().await;
@@ -255,7 +255,7 @@ pub async fn leader(server: Server) {
     put(&cluster.members[other].client(), "k", "v").await;
 }
 
-pub async fn after_a_compaction(server: Server) {
+pub async fn hashes_are_compared_after_a_compaction(server: Server) {
     let shape = ClusterConfig::of(3)
         .flag("--feature-gates=CompactHashCheck=true")
         .flag("--compact-hash-check-time=200ms");
@@ -273,7 +273,7 @@ pub async fn after_a_compaction(server: Server) {
     put(&other, "k", "v").await;
 }
 
-pub async fn nobody_knows(server: Server) {
+pub async fn without_a_majority_hash_the_whole_cluster_is_fenced(server: Server) {
     let shape = ClusterConfig::of(2).flag("--corrupt-check-time=300ms");
     let mut cluster = Cluster::start(&server, shape).await;
     fill(&cluster.client(), 20).await;
@@ -288,7 +288,7 @@ pub async fn nobody_knows(server: Server) {
     named(&cluster.client(), &[0]).await;
 }
 
-pub async fn initial_check(server: Server) {
+pub async fn a_corrupt_member_does_not_start_with_the_initial_check(server: Server) {
     let shape = ClusterConfig::of(3).flag("--feature-gates=InitialCorruptCheck=true");
     let mut cluster = Cluster::start(&server, shape).await;
     fill(&cluster.client(), 20).await;
@@ -307,7 +307,7 @@ pub async fn initial_check(server: Server) {
     put(&cluster.members[(follower + 1) % 3].client(), "k", "v").await;
 }
 
-pub async fn no_false_alarm(server: Server) {
+pub async fn identical_members_raise_no_alarm(server: Server) {
     let shape = ClusterConfig::of(3)
         .flag("--corrupt-check-time=50ms")
         .flag("--feature-gates=CompactHashCheck=true,InitialCorruptCheck=true")

@@ -7,7 +7,7 @@ use std::time::Duration;
 use bolt::Reader;
 use bytes::Bytes;
 use prost::Message;
-use quorate_tests::{Client, Cluster, ClusterConfig, Server, Suite, pb};
+use quorate_tests::{Client, Cluster, ClusterConfig, Server, Suite, cases, pb};
 
 /// Key to version, as a range shows it.
 type Versions = BTreeMap<Bytes, pb::KeyValue>;
@@ -18,7 +18,7 @@ const PUTS_AT_ONCE: usize = 100;
 const TOMBSTONE_BYTES: usize = 18;
 
 pub fn cases(suite: &mut Suite) {
-    suite.on_references("etcd_database_file_is_read_key_by_key", |_| None, read);
+    cases!(suite.on_references(|_| None), etcd_database_file_is_read_key_by_key);
 }
 
 async fn put(client: &Client, keys: Range<usize>, value_bytes: usize, lease: i64) {
@@ -79,7 +79,7 @@ fn stored(reader: &Reader) -> Versions {
     versions
 }
 
-async fn read(reference: Server) {
+async fn etcd_database_file_is_read_key_by_key(reference: Server) {
     let mut cluster = Cluster::start(&reference, ClusterConfig::of(1)).await;
     let client = cluster.client();
     let lease = fill(&client).await;

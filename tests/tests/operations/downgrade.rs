@@ -28,7 +28,7 @@ fn versions(server: &Server) -> (String, String) {
     (minor(server.version.minor), minor(server.version.minor - 1))
 }
 
-pub async fn answers(server: Server) {
+pub async fn downgrade_responses_match_etcd(server: Server) {
     let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let client = cluster.client();
     let (own, below) = versions(&server);
@@ -85,7 +85,7 @@ async fn agreed(cluster: &Cluster, version: &str) {
     }
 }
 
-pub async fn versions_follow(server: Server) {
+pub async fn a_downgrade_lowers_the_cluster_version_and_back(server: Server) {
     let shape = ClusterConfig::of(3).flag("--downgrade-check-time=100ms");
     let mut cluster = Cluster::start(&server, shape).await;
     let (own, below) = versions(&server);

@@ -17,7 +17,7 @@ async fn stop(member: &mut Member) {
 }
 
 /// Regression: after a plain restart, HyperShift's and k0s's rules replaced a healthy member.
-pub async fn marker(ours: Server) {
+pub async fn marker_for_launchers_follows_the_data(ours: Server) {
     let mut cluster = Cluster::start(&ours, ClusterConfig::of(1)).await;
     put(&cluster.client(), "a", "1", 0).await;
     let backup = write(&cluster, "backup.db", &save(&cluster.client()).await);
@@ -46,7 +46,7 @@ pub async fn marker(ours: Server) {
     assert!(!data_dir.join("member").exists());
 }
 
-pub async fn full_disk(ours: Server) {
+pub async fn marker_is_created_on_a_full_disk(ours: Server) {
     let mut cluster = Cluster::prepare(&ours, ClusterConfig::of(1));
     let member = &mut cluster.members[0];
     let disk = Tmpfs::mount(&member.data_dir(), "size=45m").unwrap();

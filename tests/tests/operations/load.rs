@@ -20,7 +20,7 @@ async fn write(client: &Client, number: usize) -> Duration {
     begin.elapsed()
 }
 
-pub async fn defragment(server: Server) {
+pub async fn defragmenting_under_load_blocks_nobody(server: Server) {
     let cluster = Cluster::start_steady(&server, ClusterConfig::of(3)).await;
     let mut writers = JoinSet::new();
     for client in cluster.clients() {
@@ -46,7 +46,7 @@ pub async fn defragment(server: Server) {
     assert!(rounds > 0);
 }
 
-pub async fn hashes(server: Server) {
+pub async fn hashes_agree_while_members_compact_and_write(server: Server) {
     let cluster = Cluster::start_steady(&server, ClusterConfig::of(3)).await;
     let client = cluster.client();
     for number in 0..300 {

@@ -18,68 +18,51 @@ mod sizes;
 mod small_disk;
 mod snapshot;
 
-use quorate_tests::{Server, Suite, cannot_mount, etcdctl};
+use quorate_tests::{Server, Suite, cannot_mount, cases, etcdctl};
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("corrupt_follower_is_fenced_while_the_others_serve", None, corruption::follower);
-    suite.on_ours("corrupt_leader_transfers_leadership", None, corruption::leader);
-    suite.on_ours("corrupt_member_campaigns_when_no_other_can_win", None, corruption::needed);
-    suite.on_ours("a_corrupt_leader_sends_no_snapshot", None, corruption::no_snapshot);
-    suite.on_ours(
-        "a_member_that_restarts_is_waited_for_when_two_differ",
-        None,
-        corruption::third_restarts,
+    cases!(
+        suite.on_ours(None),
+        corruption::corrupt_follower_is_fenced_while_the_others_serve,
+        corruption::corrupt_leader_transfers_leadership,
+        corruption::corrupt_member_campaigns_when_no_other_can_win,
+        corruption::a_corrupt_leader_sends_no_snapshot,
+        corruption::a_member_that_restarts_is_waited_for_when_two_differ,
+        corruption::hashes_are_compared_after_a_compaction,
+        corruption::without_a_majority_hash_the_whole_cluster_is_fenced,
+        corruption::a_corrupt_member_does_not_start_with_the_initial_check,
+        corruption::identical_members_raise_no_alarm,
+        corruption::a_member_with_other_v2_keys_is_fenced,
+        downgrade::downgrade_responses_match_etcd
     );
-    suite.on_ours("hashes_are_compared_after_a_compaction", None, corruption::after_a_compaction);
-    suite.on_ours(
-        "without_a_majority_hash_the_whole_cluster_is_fenced",
-        None,
-        corruption::nobody_knows,
+    cases!(
+        suite.on_references(|etcd| (!etcd.at_least(3, 5))
+            .then(|| "the Downgrade call came with etcd 3.5".to_owned())),
+        downgrade::downgrade_responses_match_etcd
     );
-    suite.on_ours(
-        "a_corrupt_member_does_not_start_with_the_initial_check",
-        None,
-        corruption::initial_check,
+    cases!(
+        suite.on_ours(None),
+        downgrade::a_downgrade_lowers_the_cluster_version_and_back,
+        load::defragmenting_under_load_blocks_nobody,
+        load::hashes_agree_while_members_compact_and_write,
+        quota::delete_and_compact_succeed_over_quota
     );
-    suite.on_ours("identical_members_raise_no_alarm", None, corruption::no_false_alarm);
-    suite.on_ours("a_member_with_other_v2_keys_is_fenced", None, corruption::v2_keys);
-    suite.on_ours("downgrade_responses_match_etcd", None, downgrade::answers);
-    suite.on_references(
-        "downgrade_responses_match_etcd",
-        |etcd| (!etcd.at_least(3, 5)).then(|| "the Downgrade call came with etcd 3.5".to_owned()),
-        downgrade::answers,
+    cases!(
+        suite.on_ours(cannot_mount()),
+        small_disk::a_small_disk_that_the_member_filled_takes_writes_again_after_a_compaction,
+        small_disk::member_restarts_on_a_full_disk_and_resumes_when_space_is_freed,
+        small_disk::member_refuses_a_missing_mount
     );
-    suite.on_ours(
-        "a_downgrade_lowers_the_cluster_version_and_back",
-        None,
-        downgrade::versions_follow,
+    cases!(
+        suite.on_ours(None),
+        sizes::members_with_the_same_history_report_the_same_size_which_defragmenting_keeps_small,
+        launchers::marker_for_launchers_follows_the_data
     );
-    suite.on_ours("defragmenting_under_load_blocks_nobody", None, load::defragment);
-    suite.on_ours("hashes_agree_while_members_compact_and_write", None, load::hashes);
-    suite.on_ours("delete_and_compact_succeed_over_quota", None, quota::reserve);
-    suite.on_ours(
-        "a_small_disk_that_the_member_filled_takes_writes_again_after_a_compaction",
-        cannot_mount(),
-        small_disk::filled_by_the_member,
-    );
-    suite.on_ours(
-        "member_restarts_on_a_full_disk_and_resumes_when_space_is_freed",
-        cannot_mount(),
-        small_disk::filled_by_others,
-    );
-    suite.on_ours("member_refuses_a_missing_mount", cannot_mount(), small_disk::missing_mount);
-    suite.on_ours(
-        "members_with_the_same_history_report_the_same_size_which_defragmenting_keeps_small",
-        None,
-        sizes::reported,
-    );
-    suite.on_ours("marker_for_launchers_follows_the_data", None, launchers::marker);
-    suite.on_ours("marker_is_created_on_a_full_disk", cannot_mount(), launchers::full_disk);
+    cases!(suite.on_ours(cannot_mount()), launchers::marker_is_created_on_a_full_disk);
     with_etcd(suite, "marker_is_no_empty_store_for", launchers::etcd_fails);
-    suite.on_ours(
-        "snapshot_on_a_full_disk_has_every_acknowledged_write",
-        cannot_mount(),
-        small_disk::snapshot,
+    cases!(
+        suite.on_ours(cannot_mount()),
+        small_disk::snapshot_on_a_full_disk_has_every_acknowledged_write
     );
     database::cases(suite);
     backups(suite);
@@ -88,9 +71,12 @@ pub fn add(suite: &mut Suite) {
 }
 
 fn backups(suite: &mut Suite) {
-    suite.on_ours("learner_serves_backups", None, snapshot::learner);
-    suite.on_ours("abandoned_backup_leaves_no_files", None, snapshot::clients_leave);
-    suite.on_each("a_backup_through_the_gateway_has_the_same_bytes", snapshot::gateway);
+    cases!(
+        suite.on_ours(None),
+        snapshot::learner_serves_backups,
+        snapshot::abandoned_backup_leaves_no_files
+    );
+    cases!(suite.on_each(), snapshot::a_backup_through_the_gateway_has_the_same_bytes);
     with_etcd(suite, "a_backup_under_load_restores_into", snapshot::under_load);
     with_etcd(suite, "a_backup_of_an_empty_store_restores_into", snapshot::empty);
     with_etcd(suite, "a_backup_after_compaction_restores_into", snapshot::compacted);
@@ -110,10 +96,13 @@ fn restores(suite: &mut Suite) {
     with_etcd(suite, "users_log_in_after_restoring_a_backup_of", restore::users);
     with_etcd(suite, "restores_all_that_was_in", restore::everything);
     with_etcd(suite, "snapshot_status_matches_the_tool_of", restore::status);
-    suite.on_ours("members_restored_one_by_one_form_a_cluster", None, restore::three);
-    suite.on_ours("a_restore_that_is_killed_leaves_nothing_to_start", None, restore::killed);
-    suite.on_ours("a_copied_database_is_restored", None, restore::copied_database);
-    suite.on_ours("a_restored_revision_can_be_raised", None, restore::bumped);
+    cases!(
+        suite.on_ours(None),
+        restore::members_restored_one_by_one_form_a_cluster,
+        restore::a_restore_that_is_killed_leaves_nothing_to_start,
+        restore::a_copied_database_is_restored,
+        restore::a_restored_revision_can_be_raised
+    );
     with_etcd(suite, "others_join_a_member_restored_from_one_of_three_of", restore::one_of_three);
     with_etcd(suite, "imports_the_data_dir_of_a_killed", import::killed);
     with_etcd(suite, "imports_the_data_dir_of_a_stopped", import::stopped);
@@ -124,11 +113,7 @@ fn restores(suite: &mut Suite) {
         let skipped = etcdctl().is_none().then(|| "no etcdctl installed".to_owned());
         suite.on_ours(&name, skipped, move |ours| import_wal::v2(ours, etcd));
     }
-    suite.on_ours(
-        "root_writes_as_the_directory_owner",
-        ownership::needs_root(),
-        ownership::commands,
-    );
+    cases!(suite.on_ours(ownership::needs_root()), ownership::root_writes_as_the_directory_owner);
     with_etcd(suite, "takes_over_at_the_second_start_from", import::interrupted);
     with_etcd(suite, "opens_what_the_tool_restored_for", import::restored);
     with_etcd(suite, "only_restored_data_waits_for_voters_after", import::below_the_cluster_size);
@@ -149,8 +134,8 @@ fn stopped_members(suite: &mut Suite) {
         offline::newer(ours, newer.unwrap())
     });
     with_etcd(suite, "the_tool_finds_v2_keys_of", offline::v2_keys);
-    suite.on_ours("the_tool_restores_and_recovers_as_etcdctl", None, offline::as_etcdctl);
-    suite.on_ours("the_tool_refuses_to_start_on_a_full_disk", cannot_mount(), offline::full_disk);
+    cases!(suite.on_ours(None), offline::the_tool_restores_and_recovers_as_etcdctl);
+    cases!(suite.on_ours(cannot_mount()), offline::the_tool_refuses_to_start_on_a_full_disk);
 }
 
 /// Adds a case that uses both Quorate and etcd, once for every etcd found.

@@ -206,7 +206,7 @@ pub async fn v2_keys(ours: Server, reference: Server) {
 }
 
 /// Uses etcd's default data directory. `recover` must find the server binary through the symlink too.
-pub async fn as_etcdctl(ours: Server) {
+pub async fn the_tool_restores_and_recovers_as_etcdctl(ours: Server) {
     let mut cluster = Cluster::start_steady(&ours, ClusterConfig::of(3)).await;
     let (tool, data) = (Tool::named("etcdctl", &ours, &cluster), data_dir(&cluster));
     put(&cluster.client(), "a", "1", 0).await;
@@ -231,7 +231,7 @@ pub async fn as_etcdctl(ours: Server) {
     assert_eq!(all(&cluster.client(), 0).await.kvs.len(), 2);
 }
 
-pub async fn full_disk(ours: Server) {
+pub async fn the_tool_refuses_to_start_on_a_full_disk(ours: Server) {
     let cluster = Cluster::start(&ours, ClusterConfig::of(1)).await;
     let tool = Tool::named("etcdutl", &ours, &cluster);
     put(&cluster.client(), "a", vec![7; BIG_BYTES], 0).await;

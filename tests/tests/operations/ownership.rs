@@ -27,7 +27,7 @@ fn assert_users(path: &Path) {
     assert!(paths.is_empty(), "not the user's: {paths:?}");
 }
 
-pub async fn commands(server: Server) {
+pub async fn root_writes_as_the_directory_owner(server: Server) {
     let mut cluster = Cluster::start_steady(&server, ClusterConfig::of(2)).await;
     put(&cluster.client(), "a", "1", 0).await;
     let (top, url) = (cluster.directory().to_owned(), cluster.members[0].client_url());

@@ -13,7 +13,7 @@ async fn put(client: &Client, number: usize) -> Result<i64, tonic::Status> {
 
 /// etcd needs a manual defragmentation and alarm disarm to recover. Quorate always accepts deletes and compactions, and
 /// they are enough.
-pub async fn reserve(server: Server) {
+pub async fn delete_and_compact_succeed_over_quota(server: Server) {
     let shape = ClusterConfig::of(3).flag("--quota-backend-bytes=100000");
     let cluster = Cluster::start(&server, shape).await;
     let client = cluster.client();

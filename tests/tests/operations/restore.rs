@@ -114,7 +114,7 @@ async fn backup(ours: &Server) -> (Cluster, String) {
     (cluster, file)
 }
 
-pub async fn three(ours: Server) {
+pub async fn members_restored_one_by_one_form_a_cluster(ours: Server) {
     let (old, file) = backup(&ours).await;
     let mut cluster = Cluster::prepare(&ours, ClusterConfig::of(3));
     for member in &mut cluster.members {
@@ -149,7 +149,7 @@ pub async fn three(ours: Server) {
     assert_eq!(members.members.len(), 3);
 }
 
-pub async fn bumped(ours: Server) {
+pub async fn a_restored_revision_can_be_raised(ours: Server) {
     let (old, file) = backup(&ours).await;
     let mut cluster = Cluster::prepare(&ours, ClusterConfig::of(1));
     let mut words = words(&cluster, 0, &file);
@@ -190,7 +190,7 @@ pub async fn one_of_three(ours: Server, reference: Server) {
 }
 
 /// As with etcd's `member/snap/db`, a copy of a stopped member's database file is a backup without a checksum.
-pub async fn copied_database(ours: Server) {
+pub async fn a_copied_database_is_restored(ours: Server) {
     let (mut old, _) = backup(&ours).await;
     let before = all(&old.client(), 0).await.kvs;
     old.members[0].terminate();
@@ -247,7 +247,7 @@ pub async fn writes_in(data_dir: &Path) {
     .await;
 }
 
-pub async fn killed(ours: Server) {
+pub async fn a_restore_that_is_killed_leaves_nothing_to_start(ours: Server) {
     assert_eq!(ours.kind, Kind::Ours);
     let (old, _) = backup(&ours).await;
     for number in 0..40 {

@@ -28,7 +28,9 @@ pub async fn file_bytes(cluster: &Cluster, member: usize) -> Option<i64> {
 }
 
 /// Regression: the size included SQLite's write-ahead file, whose length depends on recent load.
-pub async fn reported(server: Server) {
+pub async fn members_with_the_same_history_report_the_same_size_which_defragmenting_keeps_small(
+    server: Server,
+) {
     let cluster = Cluster::start_steady(&server, ClusterConfig::of(3)).await;
     let client = cluster.client();
     let mut revision = 0;

@@ -68,7 +68,9 @@ async fn fill(client: &Client) -> Filled {
 
 /// Regression: the disk stayed full forever. The raft log kept obsolete entries, SQLite's write-ahead file kept its
 /// length, and truncating either needed free space.
-pub async fn filled_by_the_member(server: Server) {
+pub async fn a_small_disk_that_the_member_filled_takes_writes_again_after_a_compaction(
+    server: Server,
+) {
     let mut cluster = Cluster::prepare(&server, ClusterConfig::of(1));
     let _disk = Tmpfs::mount(&cluster.members[0].data_dir(), "size=45m").unwrap();
     cluster.members[0].start();
@@ -101,7 +103,7 @@ pub async fn filled_by_the_member(server: Server) {
 }
 
 /// Regression: shutdown waited forever for free space, and startup could not create SQLite's shared-memory file.
-pub async fn filled_by_others(server: Server) {
+pub async fn member_restarts_on_a_full_disk_and_resumes_when_space_is_freed(server: Server) {
     let mut cluster = Cluster::prepare(&server, ClusterConfig::of(1));
     let disk = Tmpfs::mount(&cluster.members[0].data_dir(), "size=45m").unwrap();
     cluster.members[0].start();
@@ -136,7 +138,7 @@ pub async fn filled_by_others(server: Server) {
 }
 
 /// Regression: a snapshot needed a temporary file, and a commit of the writes that were only in the raft log.
-pub async fn snapshot(server: Server) {
+pub async fn snapshot_on_a_full_disk_has_every_acknowledged_write(server: Server) {
     let mut cluster = Cluster::prepare(&server, ClusterConfig::of(1));
     let disk = Tmpfs::mount(&cluster.members[0].data_dir(), "size=45m").unwrap();
     cluster.members[0].start();
@@ -160,7 +162,7 @@ pub async fn snapshot(server: Server) {
 }
 
 /// An empty mount point must not become a new member, or a new log or database of the old one.
-pub async fn missing_mount(server: Server) {
+pub async fn member_refuses_a_missing_mount(server: Server) {
     for place in ["member", "member/snap", "member/wal"] {
         let mut cluster = Cluster::prepare(&server, ClusterConfig::of(1));
         let disk = Tmpfs::mount(&cluster.members[0].data_dir().join(place), "size=45m").unwrap();

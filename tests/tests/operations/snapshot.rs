@@ -372,7 +372,7 @@ fn scratch_files(pid: u32) -> usize {
     targets.filter(|target| target.to_string_lossy().contains("/scratch-")).count()
 }
 
-pub async fn clients_leave(ours: Server) {
+pub async fn abandoned_backup_leaves_no_files(ours: Server) {
     let cluster = Cluster::start(&ours, ClusterConfig::of(1)).await;
     let member = &cluster.members[0];
     let pid = member.pid().unwrap();
@@ -421,7 +421,7 @@ fn decoded(body: &str) -> Vec<u8> {
     saved
 }
 
-pub async fn gateway(server: Server) {
+pub async fn a_backup_through_the_gateway_has_the_same_bytes(server: Server) {
     let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let client = cluster.client();
     put(&client, "a", vec![7; 100_000], 0).await;
@@ -440,7 +440,7 @@ pub async fn gateway(server: Server) {
     .await;
 }
 
-pub async fn learner(ours: Server) {
+pub async fn learner_serves_backups(ours: Server) {
     let mut cluster = Cluster::start(&ours, ClusterConfig::of(1)).await;
     let client = cluster.client();
     put(&client, "a", "1", 0).await;

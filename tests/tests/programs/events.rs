@@ -13,7 +13,7 @@ const ETCD_RESTARTS: usize = 3;
 const EXIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The other case starts the programs on etcd, so only this one shows their first requests to Quorate.
-pub async fn new_cluster(ours: Server) {
+pub async fn programs_start_on_a_new_cluster(ours: Server) {
     let cluster = Cluster::start_steady(&ours, ClusterConfig::of(MEMBER_COUNT)).await;
     let mut workload = Workload::start(&cluster).await;
     workload.operate(&cluster, "the start").await;
@@ -21,7 +21,7 @@ pub async fn new_cluster(ours: Server) {
     workload.operate(&cluster, "Patroni's switchover").await;
 }
 
-pub async fn migration_restarts_and_kills(ours: Server) {
+pub async fn programs_survive_migration_rolling_restart_and_killed_leaders(ours: Server) {
     let mut cluster = single_etcd().await;
     let mut workload = Workload::start(&cluster).await;
     workload.operate(&cluster, "the start on etcd").await;

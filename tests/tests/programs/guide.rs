@@ -25,7 +25,7 @@ pub fn settings(heading: &str, cluster: &Cluster) -> String {
     settings
 }
 
-pub fn names_the_tested_versions() {
+pub fn guide_names_the_tested_versions() {
     let page = fs::read_to_string(PAGE).unwrap();
     for tool in tools::ALL {
         assert!(page.contains(&format!(" {} ", tool.version)), "{PAGE} lacks {}", tool.version);

@@ -11,16 +11,15 @@ mod traefik;
 mod vault;
 mod workload;
 
-use quorate_tests::{Server, Suite};
+use quorate_tests::{Server, Suite, cases};
 
 pub fn add(suite: &mut Suite) {
     let skip = tools::missing().or_else(patroni::lacks_namespaces);
-    suite.on_ours("programs_start_on_a_new_cluster", skip.clone(), events::new_cluster);
+    cases!(suite.on_ours(skip.clone()), events::programs_start_on_a_new_cluster);
     let no_etcd = Server::references().is_empty().then(|| "no real etcd installed".to_owned());
-    suite.on_ours(
-        "programs_survive_migration_rolling_restart_and_killed_leaders",
-        skip.or(no_etcd),
-        events::migration_restarts_and_kills,
+    cases!(
+        suite.on_ours(skip.or(no_etcd)),
+        events::programs_survive_migration_rolling_restart_and_killed_leaders
     );
-    suite.blocking_case("guide_names_the_tested_versions", None, guide::names_the_tested_versions);
+    cases!(suite.blocking_case(None), guide::guide_names_the_tested_versions);
 }

@@ -1,12 +1,14 @@
 //! `grpc-proxy start` forwards all kinds of calls and avoids unreachable members.
 
-use quorate_tests::{Cluster, ClusterConfig, Server, Suite, WebRequest, eventually, fetch, pb};
+use quorate_tests::{
+    Cluster, ClusterConfig, Server, Suite, WebRequest, cases, eventually, fetch, pb,
+};
 
 use crate::proxies::proxy::{Proxy, endpoints};
 
 pub fn add(suite: &mut Suite) {
-    suite.on_each("grpc_proxy_forwards_calls", pass);
-    suite.on_ours("grpc_proxy_avoids_unreachable_members", None, goes_around);
+    cases!(suite.on_each(), grpc_proxy_forwards_calls);
+    cases!(suite.on_ours(None), grpc_proxy_avoids_unreachable_members);
 }
 
 fn put(key: &str, value: &str) -> pb::PutRequest {
@@ -21,7 +23,7 @@ fn range(key: &str, serializable: bool) -> pb::RangeRequest {
     pb::RangeRequest { key: key.to_owned().into(), serializable, ..Default::default() }
 }
 
-async fn pass(server: Server) {
+async fn grpc_proxy_forwards_calls(server: Server) {
     let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let proxy = Proxy::start(&server, &["grpc-proxy", "start", &endpoints(&cluster)]).await;
     let client = proxy.client();
@@ -46,7 +48,7 @@ async fn pass(server: Server) {
     assert_eq!(refused.message(), "etcdserver: key is not provided");
 }
 
-async fn goes_around(server: Server) {
+async fn grpc_proxy_avoids_unreachable_members(server: Server) {
     let mut cluster = Cluster::start_steady(&server, ClusterConfig::of(3)).await;
     let proxy = Proxy::start(&server, &["grpc-proxy", "start", &endpoints(&cluster)]).await;
     let client = proxy.client();

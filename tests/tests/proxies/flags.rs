@@ -1,17 +1,20 @@
 //! What the flags of `grpc-proxy start` do, and its health and metrics paths.
 
 use quorate_tests::{
-    Cluster, ClusterConfig, Port, Server, Suite, WebRequest, eventually, fetch, pb,
+    Cluster, ClusterConfig, Port, Server, Suite, WebRequest, cases, eventually, fetch, pb,
 };
 use tonic::Code;
 
 use crate::proxies::proxy::{Proxy, endpoints};
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("a_grpc_proxy_reports_its_health_and_metrics", None, health_and_metrics);
-    suite.on_ours("a_grpc_proxy_limits_message_sizes", None, message_sizes);
-    suite.on_ours("a_grpc_proxy_follows_the_member_list_and_finds_the_leader", None, auto_sync);
-    suite.on_ours("concurrent_large_serializable_reads_all_arrive", None, large_reads);
+    cases!(
+        suite.on_ours(None),
+        a_grpc_proxy_reports_its_health_and_metrics,
+        a_grpc_proxy_limits_message_sizes,
+        a_grpc_proxy_follows_the_member_list_and_finds_the_leader,
+        concurrent_large_serializable_reads_all_arrive
+    );
 }
 
 fn put(key: &str, bytes: usize) -> pb::PutRequest {
@@ -27,7 +30,7 @@ fn all_keys() -> pb::RangeRequest {
     pb::RangeRequest { key, range_end, serializable: true, ..Default::default() }
 }
 
-async fn health_and_metrics(server: Server) {
+async fn a_grpc_proxy_reports_its_health_and_metrics(server: Server) {
     let mut cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let extra = Port::claim();
     let flag = format!("--metrics-addr={}", extra.url());
@@ -60,7 +63,7 @@ async fn health_and_metrics(server: Server) {
     assert_eq!(get(&extra, "/proxy/metrics").await.status, 200);
 }
 
-async fn message_sizes(server: Server) {
+async fn a_grpc_proxy_limits_message_sizes(server: Server) {
     let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let limits = ["--max-send-bytes=1000", "--max-recv-bytes=1500"];
     let words =
@@ -79,7 +82,7 @@ async fn message_sizes(server: Server) {
     assert!(refused.message().contains("received message larger than max"), "{refused}");
 }
 
-async fn auto_sync(server: Server) {
+async fn a_grpc_proxy_follows_the_member_list_and_finds_the_leader(server: Server) {
     let cluster = Cluster::start_steady(&server, ClusterConfig::of(3)).await;
     let first = format!("--endpoints={}", cluster.members[1].client_address());
     let words = ["grpc-proxy", "start", &first, "--endpoints-auto-sync-interval=100ms"];
@@ -98,7 +101,7 @@ async fn auto_sync(server: Server) {
     }
 }
 
-async fn large_reads(server: Server) {
+async fn concurrent_large_serializable_reads_all_arrive(server: Server) {
     let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     for key in ["/n/a", "/n/b", "/n/c"] {
         cluster.client().put(put(key, 1 << 20)).await.unwrap();

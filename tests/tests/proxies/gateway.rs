@@ -1,14 +1,17 @@
 //! `gateway start` distributes connections round-robin and skips unreachable members.
 
-use quorate_tests::{Cluster, ClusterConfig, Server, Suite, eventually, pb};
+use quorate_tests::{Cluster, ClusterConfig, Server, Suite, cases, eventually, pb};
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpStream;
 
 use crate::proxies::proxy::{Proxy, endpoints};
 
 pub fn add(suite: &mut Suite) {
-    suite.on_each("gateway_avoids_an_unreachable_member", goes_around);
-    suite.on_each("a_gateway_without_members_closes_connections", without_members);
+    cases!(
+        suite.on_each(),
+        gateway_avoids_an_unreachable_member,
+        a_gateway_without_members_closes_connections
+    );
 }
 
 /// The ID of the member that serves a new connection.
@@ -31,7 +34,7 @@ async fn answering(proxy: &Proxy, members: usize) {
     .await;
 }
 
-async fn goes_around(server: Server) {
+async fn gateway_avoids_an_unreachable_member(server: Server) {
     let mut cluster = Cluster::start_steady(&server, ClusterConfig::of(3)).await;
     let words = ["gateway", "start", &endpoints(&cluster), "--retry-delay=200ms"];
     let proxy = Proxy::start(&server, &words).await;
@@ -53,7 +56,7 @@ async fn goes_around(server: Server) {
     proxy.has_logged("\"activated\"", 1).await;
 }
 
-async fn without_members(server: Server) {
+async fn a_gateway_without_members_closes_connections(server: Server) {
     let cluster = Cluster::prepare(&server, ClusterConfig::of(2));
     let proxy = Proxy::start(&server, &["gateway", "start", &endpoints(&cluster)]).await;
     for _ in 0..3 {

@@ -4,16 +4,19 @@ use std::time::Duration;
 
 use http::{Method, StatusCode};
 use quorate_tests::{
-    Cluster, ClusterConfig, Page, Server, Suite, WebRequest, eventually, fetch, pb,
+    Cluster, ClusterConfig, Page, Server, Suite, WebRequest, cases, eventually, fetch, pb,
 };
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("http_proxy_forwards_every_api", None, passes);
-    suite.on_ours("a_readonly_proxy_refuses_writes", None, reads);
-    suite.on_ours("more_long_polls_than_kept_connections_are_all_answered", None, long_polls);
+    cases!(
+        suite.on_ours(None),
+        http_proxy_forwards_every_api,
+        a_readonly_proxy_refuses_writes,
+        more_long_polls_than_kept_connections_are_all_answered
+    );
 }
 
 /// A cluster, and a proxy that is started with a member's flags.
@@ -39,7 +42,7 @@ async fn ask(cluster: &Cluster, member: usize, method: Method, path: &str) -> Pa
     fetch(WebRequest::get(&address, path).method(method)).await.unwrap()
 }
 
-async fn passes(server: Server) {
+async fn http_proxy_forwards_every_api(server: Server) {
     let (mut cluster, proxy) = proxied(&server, "on").await;
     let put = pb::PutRequest { key: "a".into(), value: "1".into(), ..Default::default() };
     cluster.members[proxy].client().put(put).await.unwrap();
@@ -81,7 +84,7 @@ async fn passes(server: Server) {
     }
 }
 
-async fn reads(server: Server) {
+async fn a_readonly_proxy_refuses_writes(server: Server) {
     let (cluster, proxy) = proxied(&server, "readonly").await;
     ask(&cluster, 0, Method::PUT, "/v2/keys/a?value=1").await;
     let refused = ask(&cluster, proxy, Method::PUT, "/v2/keys/a?value=2").await;
@@ -94,7 +97,7 @@ async fn reads(server: Server) {
     client.range(pb::RangeRequest { key: "a".into(), ..Default::default() }).await.unwrap();
 }
 
-async fn long_polls(server: Server) {
+async fn more_long_polls_than_kept_connections_are_all_answered(server: Server) {
     /// The proxy keeps 128 connections to each of the three members.
     const POLLS: usize = 3 * 135;
     const LIMIT: Duration = Duration::from_secs(30);

@@ -5,7 +5,7 @@ use std::process::Stdio;
 use http::{Method, StatusCode};
 use quorate_tests::{
     Certificates, Client, Cluster, ClusterConfig, Kind, Page, Port, Server, Suite, WebRequest,
-    eventually, fetch, pb,
+    cases, eventually, fetch, pb,
 };
 use tokio::process::Command;
 use tonic::Code;
@@ -13,9 +13,12 @@ use tonic::Code;
 use crate::proxies::proxy::Proxy;
 
 pub fn add(suite: &mut Suite) {
-    suite.on_each("a_proxy_certificate_authenticates_no_v3_client", v3);
-    suite.on_each("a_proxy_certificate_authenticates_no_v2_client", v2);
-    suite.on_ours("proxy_tls_flags_without_effect_are_errors", None, without_effect);
+    cases!(
+        suite.on_each(),
+        a_proxy_certificate_authenticates_no_v3_client,
+        a_proxy_certificate_authenticates_no_v2_client
+    );
+    cases!(suite.on_ours(None), proxy_tls_flags_without_effect_are_errors);
 }
 
 /// A member that requires client certificates on one port, behind both of our proxies.
@@ -105,7 +108,7 @@ pub async fn log_in(address: &str, user: &str) -> String {
     answer["token"].as_str().unwrap().to_owned()
 }
 
-async fn v3(server: Server) {
+async fn a_proxy_certificate_authenticates_no_v3_client(server: Server) {
     const KEY: &str = r#"{"key":"YQ=="}"#;
     let site = ProxiedMember::start(&server).await;
     let put = pb::PutRequest { key: "a".into(), value: "1".into(), ..Default::default() };
@@ -144,7 +147,7 @@ async fn v3(server: Server) {
     }
 }
 
-async fn v2(server: Server) {
+async fn a_proxy_certificate_authenticates_no_v2_client(server: Server) {
     const ROOT: &str = "Basic cm9vdDpwdw==";
     let site = ProxiedMember::start(&server).await;
     let member = site.cluster.members[0].client_address();
@@ -174,7 +177,7 @@ async fn v2(server: Server) {
     }
 }
 
-async fn without_effect(server: Server) {
+async fn proxy_tls_flags_without_effect_are_errors(server: Server) {
     let port = Port::claim();
     let grpc = format!("grpc-proxy start --listen-addr={}", port.address());
     let http = format!("--proxy=on --listen-client-urls={}", port.url());

@@ -3,14 +3,14 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use quorate_tests::{Client, Cluster, ClusterConfig, Server, Suite, eventually, pb};
+use quorate_tests::{Client, Cluster, ClusterConfig, Server, Suite, cases, eventually, pb};
 
 use crate::proxies::proxy::{Proxy, endpoints};
 
 pub fn add(suite: &mut Suite) {
-    suite.on_each("clients_of_a_namespace_see_nothing_else", see_nothing_else);
-    suite.on_ours("diagnostics_stay_within_the_namespace", None, diagnostics);
-    suite.on_each("proxies_list_one_another", tell_of_one_another);
+    cases!(suite.on_each(), clients_of_a_namespace_see_nothing_else);
+    cases!(suite.on_ours(None), diagnostics_stay_within_the_namespace);
+    cases!(suite.on_each(), proxies_list_one_another);
 }
 
 /// Stands for the first key and, as an end, for the last one.
@@ -42,7 +42,7 @@ struct UsageResponse {
     largest_keys: Vec<Named>,
 }
 
-async fn diagnostics(server: Server) {
+async fn diagnostics_stay_within_the_namespace(server: Server) {
     let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let words = ["grpc-proxy", "start", &endpoints(&cluster), "--namespace=/n/"];
     let proxy = Proxy::start(&server, &words).await;
@@ -60,7 +60,7 @@ async fn diagnostics(server: Server) {
     }
 }
 
-async fn see_nothing_else(server: Server) {
+async fn clients_of_a_namespace_see_nothing_else(server: Server) {
     let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let words = ["grpc-proxy", "start", &endpoints(&cluster), "--namespace=/n/"];
     let proxy = Proxy::start(&server, &words).await;
@@ -114,7 +114,7 @@ async fn listed(proxy: &Proxy) -> BTreeSet<String> {
     list.members.into_iter().flat_map(|member| member.client_urls).collect()
 }
 
-async fn tell_of_one_another(server: Server) {
+async fn proxies_list_one_another(server: Server) {
     let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let endpoints = endpoints(&cluster);
     let alone = ["grpc-proxy", "start", &endpoints, "--advertise-client-url=a:1"];

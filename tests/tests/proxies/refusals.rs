@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use http::uri::PathAndQuery;
-use quorate_tests::{Cluster, ClusterConfig, Server, Suite, eventually, pb};
+use quorate_tests::{Cluster, ClusterConfig, Server, Suite, cases, eventually, pb};
 use tokio_stream::StreamExt;
 use tonic::client::Grpc;
 use tonic::transport::Endpoint;
@@ -13,11 +13,14 @@ use tonic_prost::ProstCodec;
 use crate::proxies::proxy::{Proxy, endpoints};
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("grpc_proxy_retries_what_a_learner_refuses", None, learner);
-    suite.on_ours("proxied_keep_alive_ends_with_the_leader", None, leader_loss);
+    cases!(
+        suite.on_ours(None),
+        grpc_proxy_retries_what_a_learner_refuses,
+        proxied_keep_alive_ends_with_the_leader
+    );
 }
 
-async fn learner(server: Server) {
+async fn grpc_proxy_retries_what_a_learner_refuses(server: Server) {
     let mut cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let (voter, learner) = (cluster.client(), cluster.joining_member("m2"));
     let peer_urls = vec![cluster.members[learner].peer_url()];
@@ -46,7 +49,7 @@ async fn learner(server: Server) {
     }
 }
 
-async fn leader_loss(server: Server) {
+async fn proxied_keep_alive_ends_with_the_leader(server: Server) {
     let mut cluster = Cluster::start_steady(&server, ClusterConfig::of(3)).await;
     let survivor = format!("--endpoints={}", cluster.members[0].client_address());
     let proxy = Proxy::start(&server, &["grpc-proxy", "start", &survivor]).await;

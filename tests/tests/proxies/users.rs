@@ -1,7 +1,7 @@
 //! Shared reads and watches of `grpc-proxy` never cross users, and a refused watch does not fall silent.
 
 use http::Method;
-use quorate_tests::{Cluster, ClusterConfig, Server, Suite, pb};
+use quorate_tests::{Cluster, ClusterConfig, Server, Suite, cases, pb};
 use tonic::transport::Endpoint;
 use tonic::{Code, Request, Status, Streaming};
 use tonic_prost::ProstCodec;
@@ -10,8 +10,8 @@ use crate::proxies::identity::{enable_auth, log_in, request, succeeds};
 use crate::proxies::proxy::{Proxy, endpoints};
 
 pub fn add(suite: &mut Suite) {
-    suite.on_each("users_behind_a_grpc_proxy_share_nothing", share_nothing);
-    suite.on_ours("watch_ends_when_a_restart_invalidates_its_token", None, voided);
+    cases!(suite.on_each(), users_behind_a_grpc_proxy_share_nothing);
+    cases!(suite.on_ours(None), watch_ends_when_a_restart_invalidates_its_token);
 }
 
 /// A member with the users `root` and `bob`, who has no role; our proxy before it.
@@ -60,7 +60,7 @@ async fn watch(proxy: &Proxy, token: &Option<String>) -> Streaming<pb::WatchResp
     call(proxy, token, "/etcdserverpb.Watch/Watch", request).await.unwrap()
 }
 
-async fn share_nothing(server: Server) {
+async fn users_behind_a_grpc_proxy_share_nothing(server: Server) {
     let (_cluster, proxy, tokens) = start(&server).await;
     let mut roots = watch(&proxy, &tokens[0]).await;
     assert!(!next(&mut roots).await.unwrap().canceled);
@@ -85,7 +85,7 @@ async fn share_nothing(server: Server) {
     }
 }
 
-async fn voided(server: Server) {
+async fn watch_ends_when_a_restart_invalidates_its_token(server: Server) {
     let (mut cluster, proxy, tokens) = start(&server).await;
     let mut roots = watch(&proxy, &tokens[0]).await;
     assert!(!next(&mut roots).await.unwrap().canceled);

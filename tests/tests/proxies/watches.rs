@@ -1,7 +1,7 @@
 //! `grpc-proxy start` coalesces its clients' watches into one upstream watch.
 
 use quorate_tests::{
-    Client, Cluster, ClusterConfig, Duplex, Server, Suite, WebRequest, eventually, fetch, pb,
+    Client, Cluster, ClusterConfig, Duplex, Server, Suite, WebRequest, cases, eventually, fetch, pb,
 };
 use tonic::transport::Endpoint;
 
@@ -11,12 +11,15 @@ use crate::proxies::proxy::{Proxy, endpoints};
 const CLIENTS: usize = 50;
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("watchers_of_one_key_share_one_upstream_watch", None, are_one);
-    suite.on_ours("watchers_behind_a_proxy_miss_nothing_when_a_member_dies", None, miss_nothing);
-    suite.on_ours("proxied_watch_behaves_like_a_direct_watch", None, as_one_of_a_member);
-    suite.on_ours("slow_watchers_block_no_client_and_miss_no_event", None, slow);
-    suite.on_ours("pipelined_watches_are_created_in_order", None, in_order);
-    suite.on_ours("a_proxy_fragments_large_watch_responses", None, fragments);
+    cases!(
+        suite.on_ours(None),
+        watchers_of_one_key_share_one_upstream_watch,
+        watchers_behind_a_proxy_miss_nothing_when_a_member_dies,
+        proxied_watch_behaves_like_a_direct_watch,
+        slow_watchers_block_no_client_and_miss_no_event,
+        pipelined_watches_are_created_in_order,
+        a_proxy_fragments_large_watch_responses
+    );
 }
 
 type Watch = Duplex<pb::WatchRequest, pb::WatchResponse>;
@@ -59,7 +62,7 @@ async fn watchers(cluster: &Cluster) -> String {
     line.and_then(|line| line.split(' ').nth(1)).unwrap_or_default().to_owned()
 }
 
-async fn are_one(server: Server) {
+async fn watchers_of_one_key_share_one_upstream_watch(server: Server) {
     let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let proxy = Proxy::start(&server, &["grpc-proxy", "start", &endpoints(&cluster)]).await;
     let mut watches = Vec::new();
@@ -78,7 +81,7 @@ async fn are_one(server: Server) {
     .await;
 }
 
-async fn miss_nothing(server: Server) {
+async fn watchers_behind_a_proxy_miss_nothing_when_a_member_dies(server: Server) {
     let mut cluster = Cluster::start_steady(&server, ClusterConfig::of(3)).await;
     let proxy = Proxy::start(&server, &["grpc-proxy", "start", &endpoints(&cluster)]).await;
     let (mut shared, _) = open(&proxy.client(), create("a", 0)).await;
@@ -98,7 +101,7 @@ async fn miss_nothing(server: Server) {
     assert_eq!(values(&mut past, 60).await, expected);
 }
 
-async fn as_one_of_a_member(server: Server) {
+async fn proxied_watch_behaves_like_a_direct_watch(server: Server) {
     let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let proxy = Proxy::start(&server, &["grpc-proxy", "start", &endpoints(&cluster)]).await;
     let client = proxy.client();
@@ -148,7 +151,7 @@ async fn as_one_of_a_member(server: Server) {
 
 /// Regression: eight watchers that did not read used up the flow-control window of the proxy's upstream connection,
 /// which blocked all other calls on it.
-async fn slow(server: Server) {
+async fn slow_watchers_block_no_client_and_miss_no_event(server: Server) {
     /// More events than the proxy buffers for a shared watch's slowest client, plus the flow-control windows.
     const PUTS: usize = 500;
     const VALUE_BYTES: usize = 8 << 10;
@@ -185,7 +188,7 @@ async fn slow(server: Server) {
 }
 
 /// Clients match `created` responses to their requests by order.
-async fn in_order(server: Server) {
+async fn pipelined_watches_are_created_in_order(server: Server) {
     let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let proxy = Proxy::start(&server, &["grpc-proxy", "start", &endpoints(&cluster)]).await;
     let (mut watch, _) = open(&proxy.client(), create("a", 0)).await;
@@ -195,7 +198,7 @@ async fn in_order(server: Server) {
     assert_eq!([watch.expect().await.watch_id, watch.expect().await.watch_id], [1, 2]);
 }
 
-async fn fragments(server: Server) {
+async fn a_proxy_fragments_large_watch_responses(server: Server) {
     let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let proxy = Proxy::start(&server, &["grpc-proxy", "start", &endpoints(&cluster)]).await;
     let client = proxy.client();

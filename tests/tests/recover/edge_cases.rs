@@ -6,7 +6,7 @@ use quorate_tests::{Cluster, ClusterConfig, Server, eventually_within, pb};
 
 use crate::recover::program::{WAIT_TIMEOUT, lose, put, recover, values, writes};
 
-pub async fn not_lost(server: Server) {
+pub async fn healthy_cluster_is_not_recovered(server: Server) {
     let mut cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     cluster.client().put(put("k/a", "1")).await.unwrap();
     let (went_well, text) = recover(&server, &cluster.members[0], &["--yes"]);
@@ -25,7 +25,7 @@ pub async fn not_lost(server: Server) {
     assert!(!cluster.members[0].data_dir().exists());
 }
 
-pub async fn learner(server: Server) {
+pub async fn a_learner_may_be_the_survivor(server: Server) {
     let mut cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let client = cluster.client();
     client.put(put("k/a", "1")).await.unwrap();

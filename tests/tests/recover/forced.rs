@@ -22,7 +22,7 @@ async fn three(server: &Server) -> (Cluster, usize, pb::Header) {
     (cluster, survivor, header)
 }
 
-pub async fn alone(server: Server) {
+pub async fn force_new_cluster_restarts_the_survivor_alone(server: Server) {
     let (mut cluster, survivor, before) = three(&server).await;
     for member in (0..3).filter(|member| *member != survivor) {
         lose(&mut cluster, member, true);
@@ -63,7 +63,7 @@ pub async fn alone(server: Server) {
 }
 
 /// The other members elect three more leaders while the survivor is down.
-pub async fn term(server: Server) {
+pub async fn term_does_not_fall_with_force_new_cluster(server: Server) {
     let (mut cluster, survivor, _) = three(&server).await;
     let others = [(survivor + 1) % 3, (survivor + 2) % 3];
     lose(&mut cluster, survivor, false);
@@ -87,7 +87,7 @@ pub async fn term(server: Server) {
     assert!(now.raft_term > before.raft_term, "{before:?}, then {now:?}");
 }
 
-pub async fn others(server: Server) {
+pub async fn force_new_cluster_is_refused_while_other_members_run(server: Server) {
     let (mut cluster, survivor, _) = three(&server).await;
     let others = [(survivor + 1) % 3, (survivor + 2) % 3];
     lose(&mut cluster, survivor, false);

@@ -12,7 +12,7 @@ use crate::recover::program::{command, lose, put, recover, said, values};
 const VALUES: usize = 40;
 const VALUE_BYTES: usize = 500_000;
 
-pub async fn killed(server: Server) {
+pub async fn a_recovery_that_is_killed_is_repeated(server: Server) {
     let mut cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
     let client = cluster.client();
     for number in 0..VALUES {

@@ -22,7 +22,7 @@ async fn write(client: Client, acknowledged: Arc<AtomicUsize>) {
 }
 
 /// The leader is among the lost, and the survivor has been killed too.
-pub async fn destroyed(server: Server) {
+pub async fn two_of_three_are_destroyed_under_writes_and_come_back(server: Server) {
     let mut cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
     let survivor = cluster.follower().await;
     let lost = [(survivor + 1) % 3, (survivor + 2) % 3];

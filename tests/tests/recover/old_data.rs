@@ -8,7 +8,7 @@ use crate::recover::program::{WAIT_TIMEOUT, lose, put, recover, values, vote, wr
 
 const SUPERSEDED: &str = "after a restart this member joins the recovered cluster";
 
-pub async fn come_back(server: Server) {
+pub async fn members_with_old_data_join_and_form_no_second_cluster(server: Server) {
     let mut cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
     let survivor = cluster.leader().await;
     let others = [(survivor + 1) % 3, (survivor + 2) % 3];

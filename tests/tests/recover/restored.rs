@@ -9,7 +9,7 @@ use quorate_tests::{Cluster, ClusterConfig, Member, Process, Server, eventually,
 use crate::recover::program::{WAIT_TIMEOUT, lose, put, recover, said, values, writes};
 
 /// A member that was presumed lost has a newer write than the survivor, and archives it when it returns.
-pub async fn archive(server: Server) {
+pub async fn archive_is_restored_with_the_writes_in_its_log(server: Server) {
     let mut cluster = Cluster::start(&server, self_healing(3)).await;
     cluster.members[0].client().put(put("k/a", "old")).await.unwrap();
     lose(&mut cluster, 0, false);
@@ -29,7 +29,7 @@ pub async fn archive(server: Server) {
 }
 
 /// The second restore gets the cluster ID of the first, which the witness lists as superseded by then.
-pub async fn twice(server: Server) {
+pub async fn same_snapshot_is_restored_again_after_a_recovery(server: Server) {
     let mut source = Cluster::start(&server, ClusterConfig::of(1)).await;
     source.client().put(put("k/a", "saved")).await.unwrap();
     source.members[0].terminate();
@@ -62,7 +62,7 @@ pub async fn twice(server: Server) {
 }
 
 /// Without a witness, the second restore has the cluster ID of the first.
-pub async fn term(server: Server) {
+pub async fn term_does_not_fall_in_a_repeated_restore(server: Server) {
     let mut source = Cluster::start(&server, ClusterConfig::of(1)).await;
     source.members[0].terminate();
     source.members[0].exits_within(WAIT_TIMEOUT).await;

@@ -105,7 +105,7 @@ async fn logs(member: &Member, text: &str) {
     eventually_within(WAIT_TIMEOUT, text, async || member.log().contains(text).then_some(())).await;
 }
 
-pub async fn from_a_member(server: Server) {
+pub async fn revoked_quorum_learns_of_the_recovery(server: Server) {
     let mut hosts = Hosts::start(&server).await;
     hosts.recover_first(&server).await;
     hosts.switch_on().await;
@@ -126,7 +126,7 @@ pub async fn from_a_member(server: Server) {
 }
 
 /// Nothing listens at the survivor's former address.
-pub async fn from_a_seed(server: Server) {
+pub async fn revoked_quorum_learns_of_the_recovery_from_a_seed(server: Server) {
     let mut hosts = Hosts::start(&server).await;
     hosts.recover_first(&server).await;
     let unused = hosts.cluster.joining_member("unused");
@@ -139,7 +139,7 @@ pub async fn from_a_seed(server: Server) {
     hosts.switch_on().await;
 }
 
-pub async fn removal(server: Server) {
+pub async fn revoked_member_learns_only_of_its_removal(server: Server) {
     let mut hosts = Hosts::start(&server).await;
     let status = hosts.cluster.members[2].client().status(pb::Empty {}).await.unwrap();
     let id = status.header.unwrap().member_id;

@@ -18,7 +18,7 @@ fn secure(member: &mut Member, certificates: &Certificates) {
     flags.extra.extend(peer_flags(certificates));
 }
 
-pub async fn over_tls(server: Server) {
+pub async fn peers_are_queried_over_tls(server: Server) {
     let certificates = Certificates::new();
     let mut cluster = Cluster::prepare(&server, ClusterConfig::of(3));
     for member in &mut cluster.members {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
-use quorate_tests::{Cluster, ClusterConfig, Process, Server, Suite, WebRequest, fetch};
+use quorate_tests::{Cluster, ClusterConfig, Process, Server, Suite, WebRequest, cases, fetch};
 use serde_yaml::Value;
 
 use super::{RELEASES, output, quoratectl, stored_file};
@@ -24,13 +24,16 @@ const COMMANDS: [&str; 10] = [
 ];
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("released_flags_still_exist", None, flags);
-    suite.on_ours("released_quoratectl_commands_and_flags_still_exist", None, commands);
-    suite.on_ours("released_metrics_are_still_exported", None, metrics);
-    suite.case("released_charm_options_actions_and_endpoints_still_exist", None, charm);
+    cases!(
+        suite.on_ours(None),
+        released_flags_still_exist,
+        released_quoratectl_commands_and_flags_still_exist,
+        released_metrics_are_still_exported
+    );
+    cases!(suite.case(None), released_charm_options_actions_and_endpoints_still_exist);
 }
 
-async fn flags(server: Server) {
+async fn released_flags_still_exist(server: Server) {
     let mut found = BTreeSet::new();
     for command in COMMANDS {
         let mut quorate = Process::command(&server.path);
@@ -40,7 +43,7 @@ async fn flags(server: Server) {
     assert_none_is_missing("flags.txt", &found);
 }
 
-async fn commands(server: Server) {
+async fn released_quoratectl_commands_and_flags_still_exist(server: Server) {
     let released = released("quoratectl.txt");
     let commands = released.iter().map(String::as_str).filter(|line| !line.contains("--"));
     let mut found = BTreeSet::new();
@@ -53,7 +56,7 @@ async fn commands(server: Server) {
     assert_none_is_missing("quoratectl.txt", &found);
 }
 
-async fn metrics(server: Server) {
+async fn released_metrics_are_still_exported(server: Server) {
     let cluster = Cluster::start(&server, ClusterConfig::of(1).flag("--metrics=extensive")).await;
     let request = WebRequest::get(&cluster.members[0].client_address(), "/metrics");
     let page = fetch(request).await.unwrap().body;
@@ -62,7 +65,7 @@ async fn metrics(server: Server) {
 }
 
 /// Options and parameters also keep their types, and endpoints their interfaces.
-async fn charm() {
+async fn released_charm_options_actions_and_endpoints_still_exist() {
     let [config, actions, metadata] = ["config.yaml", "actions.yaml", "metadata.yaml"].map(yaml);
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let mut found = BTreeSet::new();

@@ -1,6 +1,6 @@
 //! Responses that could be sent before the request body has arrived.
 
-use quorate_tests::{Cluster, ClusterConfig, Server, Suite};
+use quorate_tests::{Cluster, ClusterConfig, Server, Suite, cases};
 
 use crate::tls::frames::{
     ACK, DATA, END_HEADERS, END_STREAM, HEADERS, RST_STREAM, RawHttp2, SETTINGS, post,
@@ -13,12 +13,12 @@ const REFUSED: [&str; 3] = ["/v3/nothing", "/nothing", "/health"];
 const ROUNDS: usize = 7;
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("response_waits_for_the_request_body", None, no_answer_overtakes);
+    cases!(suite.on_ours(None), response_waits_for_the_request_body);
 }
 
 /// Regression: `curl -d '{...}' https://member/v3/nothing` sometimes printed a framing error instead of the 404,
 /// because the response was sent before the body arrived and the stream was then reset.
-async fn no_answer_overtakes(server: Server) {
+async fn response_waits_for_the_request_body(server: Server) {
     let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let mut wire = RawHttp2::open(&cluster).await;
     for round in 0..ROUNDS * REFUSED.len() {

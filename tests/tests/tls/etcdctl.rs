@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::Output;
 use std::time::Duration;
 
-use quorate_tests::{Cluster, ClusterConfig, Server, Suite, etcdctl, eventually};
+use quorate_tests::{Cluster, ClusterConfig, Server, Suite, cases, etcdctl, eventually};
 use tokio::process::Command;
 
 use crate::tls::secure::{cluster, is_accepted, issue_all};
@@ -12,15 +12,14 @@ use crate::tls::site::{CertificateDir, authority};
 
 pub fn add(suite: &mut Suite) {
     let skip = etcdctl().is_none().then(|| "there is no etcdctl".to_owned());
-    suite.on_ours("etcdctl_uses_members_with_tls", skip.clone(), etcdctl_uses_members_with_tls);
-    suite.on_ours("clients_with_p521_keys_are_accepted", skip.clone(), clients_with_keys_on_p521);
-    suite.on_ours("a_revoked_client_is_refused_at_every_port", skip.clone(), revoked_everywhere);
-    suite.on_ours(
-        "etcdctl_connects_over_a_unix_socket",
-        skip.clone(),
-        etcdctl_connects_over_a_unix_socket,
+    cases!(
+        suite.on_ours(skip.clone()),
+        etcdctl_uses_members_with_tls,
+        clients_with_p521_keys_are_accepted,
+        a_revoked_client_is_refused_at_every_port,
+        etcdctl_connects_over_a_unix_socket
     );
-    suite.on_ours("auto_tls_encrypts_both_ports", skip, auto_tls_encrypts_both_ports);
+    cases!(suite.on_ours(skip), auto_tls_encrypts_both_ports);
 }
 
 /// Runs etcdctl, which must end by itself.
@@ -94,7 +93,7 @@ async fn etcdctl_uses_members_with_tls(server: Server) {
 
 /// etcd's `--auto-tls` generates P-521 keys. The signature that a client makes with such a key depends on the TLS
 /// version.
-async fn clients_with_keys_on_p521(server: Server) {
+async fn clients_with_p521_keys_are_accepted(server: Server) {
     let site = CertificateDir::new();
     let own = authority("only");
     issue_all(&site, &own);
@@ -113,7 +112,7 @@ async fn clients_with_keys_on_p521(server: Server) {
     }
 }
 
-async fn revoked_everywhere(server: Server) {
+async fn a_revoked_client_is_refused_at_every_port(server: Server) {
     let site = CertificateDir::new();
     let authority = authority("only");
     issue_all(&site, &authority);

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use quorate_tests::{Server, Suite, eventually, eventually_within};
+use quorate_tests::{Server, Suite, cases, eventually, eventually_within};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
@@ -16,15 +16,10 @@ const SILENT_CONNECTIONS: usize = 1_500;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(9);
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours(
-        "non_tls_connections_are_logged_and_counted",
-        None,
+    cases!(
+        suite.on_ours(None),
         non_tls_connections_are_logged_and_counted,
-    );
-    suite.on_ours(
-        "silent_connections_do_not_block_new_clients",
-        None,
-        silent_connections_do_not_block_new_clients,
+        silent_connections_do_not_block_new_clients
     );
 }
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use quorate_tests::{Cluster, ClusterConfig, Server, Suite, pb};
+use quorate_tests::{Cluster, ClusterConfig, Server, Suite, cases, pb};
 
 use crate::tls::frames::{
     ACK, DATA, END_HEADERS, END_STREAM, Frame, GOAWAY, HEADERS, PING, RawHttp2, WINDOW_BYTES,
@@ -26,9 +26,12 @@ const PINGS_WHILE_STALLED: usize = 6;
 const LARGE_KEYS: usize = 4;
 
 pub fn add(suite: &mut Suite) {
-    suite.on_each("fourth_idle_ping_gets_goaway", idle_pings);
-    suite.on_each("paced_pings_during_a_watch_are_allowed", pings_beside_a_watch);
-    suite.on_each("pings_during_a_large_slow_response_are_allowed", pings_beside_a_large_answer);
+    cases!(
+        suite.on_each(),
+        fourth_idle_ping_gets_goaway,
+        paced_pings_during_a_watch_are_allowed,
+        pings_during_a_large_slow_response_are_allowed
+    );
 }
 
 /// Sends pings one at a time. Returns how many were acknowledged, and the final frame if there was one.
@@ -50,7 +53,7 @@ async fn ping(wire: &mut RawHttp2, pause: Duration, count: usize) -> (usize, Opt
     (count, None)
 }
 
-async fn idle_pings(server: Server) {
+async fn fourth_idle_ping_gets_goaway(server: Server) {
     let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let mut wire = RawHttp2::open(&cluster).await;
     let (answered, last) = ping(&mut wire, Duration::ZERO, PINGS_MAX).await;
@@ -64,7 +67,7 @@ async fn idle_pings(server: Server) {
     }
 }
 
-async fn pings_beside_a_watch(server: Server) {
+async fn paced_pings_during_a_watch_are_allowed(server: Server) {
     let cluster = Cluster::start(&server, ClusterConfig::of(1).flag(MIN_PING_INTERVAL_FLAG)).await;
     let mut wire = RawHttp2::open(&cluster).await;
     call(&mut wire, "/etcdserverpb.Watch/Watch").await;
@@ -75,7 +78,7 @@ async fn pings_beside_a_watch(server: Server) {
 
 /// A slow reader sends keepalive pings, and a bandwidth-estimation ping for each piece it reads, as grpc-go does. These
 /// pings count as too many only once the response is complete and the connection is idle.
-async fn pings_beside_a_large_answer(server: Server) {
+async fn pings_during_a_large_slow_response_are_allowed(server: Server) {
     let cluster = Cluster::start(&server, ClusterConfig::of(1).flag(MIN_PING_INTERVAL_FLAG)).await;
     for key in 0..LARGE_KEYS {
         let value = Bytes::from(vec![b'v'; 1 << 20]);

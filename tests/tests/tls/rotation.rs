@@ -3,22 +3,17 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate_tests::{Cluster, Server, Suite, eventually};
+use quorate_tests::{Cluster, Server, Suite, cases, eventually};
 
 use crate::tls::secure::{client, cluster, is_accepted, issue_all, page, serves};
 use crate::tls::site::{CertificateDir, authority};
 use crate::tls::writers::Writers;
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours(
-        "leaf_and_ca_certificates_rotate_under_load",
-        None,
+    cases!(
+        suite.on_ours(None),
         leaf_and_ca_certificates_rotate_under_load,
-    );
-    suite.on_ours(
-        "invalid_certificate_file_is_not_loaded",
-        None,
-        invalid_certificate_file_is_not_loaded,
+        invalid_certificate_file_is_not_loaded
     );
 }
 

@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use hyper_util::rt::TokioIo;
-use quorate_tests::{Client, Cluster, ClusterConfig, Member, Port, Server, Suite, etcdctl, pb};
+use quorate_tests::{
+    Client, Cluster, ClusterConfig, Member, Port, Server, Suite, cases, etcdctl, pb,
+};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::UnixStream;
 use tonic::transport::Endpoint;
@@ -14,12 +16,11 @@ use crate::tls::site::{CertificateDir, authority};
 
 pub fn add(suite: &mut Suite) {
     let skip = etcdctl().is_none().then(|| "there is no etcdctl".to_owned());
-    suite.on_ours("unix_socket_with_tls_requires_a_client_certificate", None, known_clients_only);
+    cases!(suite.on_ours(None), unix_socket_with_tls_requires_a_client_certificate);
     if skip.is_none() {
-        suite.on_each("etcdctl_connects_over_a_unix_socket_with_tls", etcdctl_comes_in);
+        cases!(suite.on_each(), etcdctl_connects_over_a_unix_socket_with_tls);
     } else {
-        let name = "etcdctl_connects_over_a_unix_socket_with_tls";
-        suite.on_ours(name, skip, etcdctl_comes_in);
+        cases!(suite.on_ours(skip), etcdctl_connects_over_a_unix_socket_with_tls);
     }
 }
 
@@ -37,7 +38,7 @@ fn prepare(server: &Server, url: &str) -> (CertificateDir, Cluster) {
     (site, cluster)
 }
 
-async fn known_clients_only(server: Server) {
+async fn unix_socket_with_tls_requires_a_client_certificate(server: Server) {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("q.sock");
     let (site, mut cluster) = prepare(&server, &format!("unixs://{}", path.display()));
@@ -95,7 +96,7 @@ where
 }
 
 /// etcd names a socket `host:port`, relative to the working directory. With TLS, so does etcdctl.
-async fn etcdctl_comes_in(server: Server) {
+async fn etcdctl_connects_over_a_unix_socket_with_tls(server: Server) {
     // Its number makes the name unique; nobody listens on it.
     let port = Port::claim();
     let url = format!("unixs://localhost:{}", port.number());

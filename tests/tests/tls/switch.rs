@@ -4,18 +4,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use quorate_tests::{Client, Cluster, ClusterConfig, Server, Suite, eventually, pb};
+use quorate_tests::{Client, Cluster, ClusterConfig, Server, Suite, cases, eventually, pb};
 
 use crate::tls::secure::{ListenMode, certificates, client, issue_all, serves, ways};
 use crate::tls::site::{CertificateDir, authority};
 use crate::tls::writers::Writers;
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours(
-        "cluster_switches_to_tls_and_back_without_failed_writes",
-        None,
-        cluster_switches_to_tls_and_back_without_failed_writes,
-    );
+    cases!(suite.on_ours(None), cluster_switches_to_tls_and_back_without_failed_writes);
 }
 
 async fn cluster_switches_to_tls_and_back_without_failed_writes(server: Server) {

@@ -1,7 +1,7 @@
 //! v2 keys in a cluster of three, and across restarts.
 
 use http::StatusCode;
-use quorate_tests::{Cluster, ClusterConfig, Server, Suite, eventually};
+use quorate_tests::{Cluster, ClusterConfig, Server, Suite, cases, eventually};
 
 use crate::v2::ask::{answer, ask, index};
 
@@ -9,13 +9,12 @@ use crate::v2::ask::{answer, ask, index};
 const WRITES: usize = 60;
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("every_member_accepts_writes", None, every_member_accepts_writes);
-    suite.on_ours(
-        "no_write_is_lost_when_the_leader_dies",
-        None,
+    cases!(
+        suite.on_ours(None),
+        every_member_accepts_writes,
         no_write_is_lost_when_the_leader_dies,
+        restart_keeps_keys_ttls_and_index
     );
-    suite.on_ours("restart_keeps_keys_ttls_and_index", None, a_restart_keeps_everything);
 }
 
 async fn every_member_accepts_writes(server: Server) {
@@ -73,7 +72,7 @@ async fn no_write_is_lost_when_the_leader_dies(server: Server) {
     }
 }
 
-async fn a_restart_keeps_everything(server: Server) {
+async fn restart_keeps_keys_ttls_and_index(server: Server) {
     let mut cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let address = cluster.members[0].client_address();
     answer(&address, "PUT /d/a value=1").await;

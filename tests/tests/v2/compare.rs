@@ -1,7 +1,7 @@
 //! Sends every request in the table to etcd and to Quorate.
 
 use quorate_tests::{
-    Cluster, ClusterConfig, Server, Suite, WebRequest, eventually, fetch, readable_diff,
+    Cluster, ClusterConfig, Server, Suite, WebRequest, cases, eventually, fetch, readable_diff,
 };
 
 use crate::v2::ask::{answer, index, shown};
@@ -15,7 +15,7 @@ pub fn reference() -> Option<Server> {
 
 pub fn add(suite: &mut Suite) {
     let skip = reference().is_none().then(|| "no etcd 3.4 or 3.5 installed".to_owned());
-    suite.on_ours("responses_match_etcd", skip, responses_match_etcd);
+    cases!(suite.on_ours(skip), responses_match_etcd);
 }
 
 /// Starts one member with the v2 API, at the same initial index as etcd.

@@ -3,7 +3,7 @@
 use std::process::Output;
 use std::time::Duration;
 
-use quorate_tests::{Server, Suite, etcdctl, readable_diff};
+use quorate_tests::{Server, Suite, cases, etcdctl, readable_diff};
 use tokio::process::Command;
 
 use crate::v2::compare::{one, reference};
@@ -41,8 +41,8 @@ pub fn add(suite: &mut Suite) {
         (_, None) => Some("there is no etcdctl".to_owned()),
         _ => None,
     };
-    suite.on_ours("etcdctl_v2_output_matches_etcd", skip.clone(), etcdctl_v2_output_matches_etcd);
-    suite.on_ours("etcdctl_2_finds_the_members", skip, etcdctl_2_finds_the_members);
+    cases!(suite.on_ours(skip.clone()), etcdctl_v2_output_matches_etcd);
+    cases!(suite.on_ours(skip), etcdctl_2_finds_the_members);
 }
 
 async fn run(address: &str, words: &str) -> Output {

@@ -3,7 +3,7 @@
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use http::Method;
-use quorate_tests::{Server, Suite, WebRequest, fetch, readable_diff};
+use quorate_tests::{Server, Suite, WebRequest, cases, fetch, readable_diff};
 
 use crate::v2::ask::shown;
 use crate::v2::compare::{one, reference};
@@ -87,15 +87,11 @@ root:r DELETE /auth/enable
 
 pub fn add(suite: &mut Suite) {
     let skip = reference().is_none().then(|| "no etcd 3.4 or 3.5 installed".to_owned());
-    suite.on_ours("users_and_roles_are_as_in_etcd", skip, as_in_etcd);
-    suite.on_ours(
-        "users_are_not_readable_through_the_keys_api",
-        None,
-        users_are_not_readable_through_the_keys_api,
-    );
+    cases!(suite.on_ours(skip), users_and_roles_are_as_in_etcd);
+    cases!(suite.on_ours(None), users_are_not_readable_through_the_keys_api);
 }
 
-async fn as_in_etcd(ours: Server) {
+async fn users_and_roles_are_as_in_etcd(ours: Server) {
     let reference = reference().unwrap();
     let (expected, actual) = (transcript(&reference).await, transcript(&ours).await);
     if expected != actual {

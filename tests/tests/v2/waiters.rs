@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use quorate_tests::{Cluster, ClusterConfig, Server, Suite, eventually};
+use quorate_tests::{Cluster, ClusterConfig, Server, Suite, cases, eventually};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
@@ -14,8 +14,11 @@ const WAITERS: usize = 1000;
 const WAITERS_KB_MAX: u64 = 40 * 1024;
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("a_thousand_waiters_fit_in_40_mb", None, a_thousand_waiters);
-    suite.on_ours("a_stream_has_a_line_for_each_event", None, a_stream_has_every_event);
+    cases!(
+        suite.on_ours(None),
+        a_thousand_waiters_fit_in_40_mb,
+        a_stream_has_a_line_for_each_event
+    );
 }
 
 /// Opens a watch and waits for its response headers.
@@ -39,7 +42,7 @@ async fn read_until(stream: &mut TcpStream, received: &mut Vec<u8>, end: &str) {
     }
 }
 
-async fn a_thousand_waiters(server: Server) {
+async fn a_thousand_waiters_fit_in_40_mb(server: Server) {
     let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let address = cluster.members[0].client_address();
     answer(&address, "PUT /other value=1").await;
@@ -65,7 +68,7 @@ async fn a_thousand_waiters(server: Server) {
     }
 }
 
-async fn a_stream_has_every_event(server: Server) {
+async fn a_stream_has_a_line_for_each_event(server: Server) {
     let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let address = cluster.members[0].client_address();
     let (mut stream, mut received) = watch(&address, "stream=true&recursive=true").await;

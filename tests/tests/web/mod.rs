@@ -2,27 +2,24 @@
 
 use http::{Method, StatusCode};
 use quorate_tests::{
-    Cluster, ClusterConfig, Page, Server, Suite, WebRequest, eventually, fetch, pb,
+    Cluster, ClusterConfig, Page, Server, Suite, WebRequest, cases, eventually, fetch, pb,
 };
 use serde_json::Value;
 
 pub fn add(suite: &mut Suite) {
-    suite.on_each("health_is_true_and_get_only", health_is_true_and_get_only);
-    suite.on_each("health_reports_an_alarm", health_reports_an_alarm);
-    suite.on_each("health_without_quorum_is_false", health_without_quorum_is_false);
-    suite.on_each("version_names_server_and_cluster", version_names_server_and_cluster);
-    suite.on_each(
-        "the_peer_port_has_the_same_version_page",
+    cases!(
+        suite.on_each(),
+        health_is_true_and_get_only,
+        health_reports_an_alarm,
+        health_without_quorum_is_false,
+        version_names_server_and_cluster,
         the_peer_port_has_the_same_version_page,
-    );
-    suite.on_each(
-        "probes_answer_ok_and_explain_themselves",
         probes_answer_ok_and_explain_themselves,
+        metrics_have_etcds_names,
+        unknown_paths_are_not_found,
+        cors_headers_are_always_there,
+        metrics_listener_serves_the_same
     );
-    suite.on_each("metrics_have_etcds_names", metrics_have_etcds_names);
-    suite.on_each("unknown_paths_are_not_found", unknown_paths_are_not_found);
-    suite.on_each("cors_headers_are_always_there", cors_headers_are_always_there);
-    suite.on_each("metrics_listener_serves_the_same", metrics_listener_serves_the_same);
 }
 
 async fn one(server: &Server) -> (Cluster, String) {

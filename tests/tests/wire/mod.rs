@@ -18,7 +18,8 @@ mod watch;
 
 use quorate_tests::Suite;
 
-macro_rules! cases {
+/// Adds each function as the case `module::function`, for every server.
+macro_rules! cases_by_module {
     ($suite:ident, $($module:ident: $($case:ident)*;)*) => {
         $($($suite.on_each(
             concat!(stringify!($module), "::", stringify!($case)),
@@ -28,7 +29,7 @@ macro_rules! cases {
 }
 
 pub fn add(suite: &mut Suite) {
-    cases! { suite,
+    cases_by_module! { suite,
         kv: headers_follow_the_revision_rules
             range_ends_select_what_etcd_selects
             limit_count_and_more_agree

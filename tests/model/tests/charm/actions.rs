@@ -14,7 +14,7 @@ use super::upgrade_server::WebServer;
 const WRITES_MAX: u32 = 1_000;
 
 /// Every action on a healthy cluster.
-pub fn healthy_cluster() {
+pub fn actions_on_a_healthy_cluster_answer_by_key_and_text() {
     let etcd = Etcd::healthy(61, 3);
     for number in 0..5 {
         etcd.store().put("key", &number.to_string());
@@ -71,7 +71,7 @@ pub fn healthy_cluster() {
 }
 
 /// `compact` with a revision, without one, and with an invalid one.
-pub fn compact() {
+pub fn actions_compact_and_what_it_refuses() {
     let etcd = Etcd::healthy(62, 1);
     let mut revision = 0;
     for number in 0..10 {
@@ -97,7 +97,7 @@ pub fn compact() {
 }
 
 /// Undeclared parameters and values of the wrong type never reach an action.
-pub fn parameters() {
+pub fn actions_reject_undeclared_parameters() {
     let etcd = Etcd::healthy(63, 1);
     for action in [
         "health",
@@ -120,7 +120,7 @@ pub fn parameters() {
 }
 
 /// Option `audit-log` on a running unit, and action `usage`.
-pub fn audit_and_usage() {
+pub fn config_audit_log_is_written_and_action_usage_answers() {
     let etcd = Etcd::healthy(64, 1);
     etcd.model.set_config(APP, &[("audit-log", "true")]).unwrap();
     let file = || variable(&etcd, "etcd/0", "ETCD_AUDIT_LOG");
@@ -141,7 +141,7 @@ pub fn audit_and_usage() {
 }
 
 /// A cluster with a member down, seen from a follower and from the leader; then after quorum loss.
-pub fn members_down() {
+pub fn actions_with_members_down_say_why_and_what_to_do() {
     let etcd = Etcd::healthy(64, 3);
     let leader = etcd.raft_leader();
     let mut others: Vec<String> = etcd.units().into_iter().filter(|unit| *unit != leader).collect();
@@ -184,7 +184,7 @@ pub fn members_down() {
 }
 
 /// The NOSPACE alarm is listed, reported by `health` and the unit status, and cleared.
-pub fn alarms() {
+pub fn actions_show_and_clear_the_nospace_alarm() {
     let etcd = Etcd::healthy(65, 1);
     etcd.model.set_config(APP, &[("quota-backend-bytes", "1048576")]).unwrap();
     etcd.model.drain().unwrap();
@@ -213,7 +213,7 @@ pub fn alarms() {
 }
 
 /// Rolls back to the previous release, and stays there until the operator asks for an upgrade.
-pub fn rollback() {
+pub fn actions_rollback_release_is_not_undone() {
     let etcd = Etcd::healthy(66, 1);
     etcd.store().put("key", "value");
     let carried = current(&etcd, "etcd/0");

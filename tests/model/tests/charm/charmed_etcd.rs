@@ -23,7 +23,7 @@ pub fn server() -> Result<Server, String> {
     Server::references().pop().ok_or_else(|| "no etcd on the PATH".to_owned())
 }
 
-pub fn guide() {
+pub fn guide_for_charmed_etcd_runs_as_printed() {
     let (mut guide, directory) = (Recipes::of("charmed-etcd"), tempfile::tempdir().unwrap());
     let options = Options { seed: 97, is_parallel: true, ..Options::default() };
     let etcd = Etcd::of(Model::new(options).unwrap());

@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::common::Etcd;
 
 /// Each unit publishes its own metrics endpoint, and that endpoint serves metrics.
-pub fn reads_every_unit() {
+pub fn relations_cos_agent_leads_to_the_metrics() {
     let etcd = Etcd::healthy(44, 2);
     etcd.model.deploy_consumer("collector", 1).unwrap();
     etcd.model.relate("collector:cos-agent", "etcd:cos-agent").unwrap();

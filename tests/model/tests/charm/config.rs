@@ -9,7 +9,7 @@ use super::common::{APP, Etcd, Load, Store, WRITE_MAX};
 use super::config_watch::Watch;
 
 /// A change of configuration restarts the members one after another, and writing goes on.
-pub fn change_rolls() {
+pub fn config_change_rolls_one_by_one_and_never_stops_writing() {
     let etcd = Etcd::healthy(11, 3);
     let before = main_pids(&etcd);
     let load = Load::start(etcd.client_urls());
@@ -39,7 +39,7 @@ pub fn change_rolls() {
 }
 
 /// Each invalid value is reported in the status with its fix and changes nothing. Correcting it clears the status.
-pub fn bad_values() {
+pub fn config_each_invalid_value_is_reported_with_its_fix() {
     let etcd = Etcd::healthy(12, 1);
     let store = etcd.store();
     store.put("key", "kept");
@@ -90,7 +90,7 @@ pub fn bad_values() {
 }
 
 /// A unit that is deployed with an invalid configuration waits for a valid one.
-pub fn bad_at_deploy() {
+pub fn config_bad_at_deploy_waits_for_a_good_one() {
     let etcd = Etcd::deployed_as(Options::default(), 1, &[("port", "0")], &[]);
     etcd.model.drain().unwrap();
     let shown = etcd.model.status().units["etcd/0"].status.clone();
@@ -104,7 +104,7 @@ pub fn bad_at_deploy() {
 }
 
 /// Extra flags reach the member, and a valid change made together with an invalid one is not lost.
-pub fn extra_arguments() {
+pub fn config_extra_args_reach_the_member_or_change_nothing() {
     let etcd = Etcd::healthy(13, 1);
     etcd.model
         .set_config(APP, &[("extra-args", "--snapshot-count=50000\r\n --log-level debug\r\n")])
@@ -127,7 +127,7 @@ pub fn extra_arguments() {
 }
 
 /// Clients and members find each other at the new ports, and the old ones are closed.
-pub fn ports() {
+pub fn config_new_ports_are_served_opened_and_published() {
     let etcd = Etcd::healthy(14, 3);
     etcd.store().put("key", "value");
     etcd.model.set_config(APP, &[("port", "4001"), ("management-port", "7001")]).unwrap();
@@ -146,7 +146,7 @@ pub fn ports() {
 }
 
 /// The member cannot start on a port that another program holds, and reverts to its previous settings.
-pub fn taken_port() {
+pub fn config_port_that_is_taken_is_rolled_back() {
     let etcd = Etcd::healthy(15, 1);
     etcd.store().put("key", "value");
     let held = TcpListener::bind((etcd.model.address("etcd/0").unwrap(), 4001)).unwrap();
@@ -177,7 +177,7 @@ pub fn taken_port() {
 
 /// With the quota exceeded, the restart lock cannot be written. The members must still restart one at a time with the
 /// raised quota.
-pub fn raised_quota() {
+pub fn config_raising_an_exceeded_quota_restarts_members_one_by_one() {
     let etcd = Etcd::healthy(17, 3);
     etcd.model.set_config(APP, &[("quota-backend-bytes", "1048576")]).unwrap();
     etcd.becomes_healthy();
@@ -201,7 +201,7 @@ pub fn raised_quota() {
 }
 
 /// A machine gets another address; then all of them do, one after another.
-pub fn addresses() {
+pub fn config_machine_addresses_change_one_after_another() {
     let etcd = Etcd::healthy(16, 3);
     etcd.store().put("key", "0");
     for (round, unit) in ["etcd/1", "etcd/0", "etcd/1", "etcd/2"].into_iter().enumerate() {
@@ -217,7 +217,7 @@ pub fn addresses() {
 }
 
 /// Without Juju leader election, no unit can be chosen to bootstrap the cluster.
-pub fn old_juju() {
+pub fn juju_without_leader_election_is_refused_by_name() {
     let juju = Version::V1_18;
     let etcd =
         Etcd::deployed_as(Options { juju, retries_max: 0, ..Options::default() }, 1, &[], &[]);

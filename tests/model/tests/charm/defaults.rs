@@ -17,7 +17,7 @@ fn settings(etcd: &Etcd) -> [String; 2] {
 }
 
 /// A new application has the new defaults, also on a unit that joins later.
-pub fn new_application(juju: Version) {
+pub fn defaults_of_a_new_application(juju: Version) {
     let etcd = Etcd::healthy_on(juju, 93, 1, &[]);
     let [quota, retention] = settings(&etcd);
     assert!((64 << 20..=8 << 30).contains(&quota.parse::<u64>().unwrap()), "{quota}");
@@ -30,7 +30,7 @@ pub fn new_application(juju: Version) {
 
 /// An application with the databag and the settings that an earlier charm left keeps them, also on a unit that joins
 /// later, and warns before its quota is full.
-pub fn refreshed_application(juju: Version) {
+pub fn defaults_of_a_refreshed_application(juju: Version) {
     let etcd = Etcd::healthy_on(juju, 94, 1, &[]);
     let peers = etcd.model.peer_relation(APP).unwrap();
     etcd.model.write_databag(peers, APP, &[("default-quota-bytes", "")]).unwrap();
@@ -55,7 +55,7 @@ pub fn refreshed_application(juju: Version) {
 }
 
 /// A bundle of the earlier etcd charm deploys. An option without an equivalent names its replacement.
-pub fn earlier_options(juju: Version) {
+pub fn config_of_the_earlier_etcd_charm(juju: Version) {
     let config =
         [("management_port", "7001"), ("snapshot_count", "auto"), ("channel", "3.4/stable")];
     let etcd = Etcd::healthy_on(juju, 95, 1, &config);

@@ -10,7 +10,7 @@ const KILL_POINTS: [u32; 5] = [1, 6, 13, 19, 25];
 const KILL_POINTS_MAX: u32 = 60;
 
 /// The Juju leader's machine loses power. Another unit is elected and removes the dead member.
-pub fn dead_juju_leader() {
+pub fn a_dead_juju_leader_is_replaced_and_cleaned_up() {
     let etcd = Etcd::healthy(32, 3);
     let dead = &etcd.juju_leader();
     etcd.store().put("before", "kept");
@@ -31,7 +31,7 @@ pub fn dead_juju_leader() {
 }
 
 /// After power returns, the member is still in the cluster and resumes with its data.
-pub fn power_comes_back() {
+pub fn a_member_resumes_after_power_loss() {
     let etcd = Etcd::healthy(33, 3);
     let away = etcd.raft_leader();
     let member = etcd.agent(&away).unwrap()["member_id"].clone();
@@ -44,7 +44,7 @@ pub fn power_comes_back() {
 }
 
 /// All machines lose power at once, and come back.
-pub fn power_fails_everywhere() {
+pub fn all_members_resume_after_power_loss() {
     let etcd = Etcd::healthy(34, 3);
     etcd.store().put("before", "kept");
     for unit in etcd.units() {
@@ -125,7 +125,7 @@ fn three_units(juju: Version) -> Etcd {
 
 /// One `juju remove-unit` names a unit whose machine is dead and the Juju leader. The third unit
 /// ends up as a cluster of one.
-pub fn dead_unit_and_leader_removed(juju: Version) {
+pub fn dead_unit_and_leader_are_removed(juju: Version) {
     let etcd = three_units(juju);
     etcd.store().put("before", "kept");
     let leader = etcd.juju_leader();
@@ -144,7 +144,7 @@ pub fn dead_unit_and_leader_removed(juju: Version) {
 }
 
 /// Two of three units are force-removed. The survivor is blocked, and its status says how to recover.
-pub fn quorum_lost(juju: Version) {
+pub fn lost_quorum_blocks(juju: Version) {
     let etcd = three_units(juju);
     for unit in etcd.others("etcd/0") {
         etcd.model.force_remove_unit(&unit).unwrap();

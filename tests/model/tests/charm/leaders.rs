@@ -12,7 +12,7 @@ const HOOKS_AFTER: usize = 8;
 const HOOKS_MAX: usize = 60;
 
 /// Moves leadership after each tool call of leader-elected, the hook that chooses the bootstrap unit.
-pub fn in_the_middle_of_leader_elected() {
+pub fn juju_leader_moves_inside_leader_elected() {
     let calls = calls_of_leader_elected();
     assert!(
         calls > 5,
@@ -32,7 +32,7 @@ pub fn in_the_middle_of_leader_elected() {
 }
 
 /// Moves leadership once, between any two hooks.
-pub fn between_hooks() {
+pub fn juju_leader_moves_between_hooks() {
     for hooks in sample(hooks_until_formed()) {
         let etcd = deployed();
         for _ in 0..hooks {
@@ -44,7 +44,7 @@ pub fn between_hooks() {
 }
 
 /// Moves leadership round-robin after every hook.
-pub fn after_every_hook() {
+pub fn juju_leader_moves_after_every_hook() {
     let etcd = deployed();
     let hooks_of =
         |unit: &str| etcd.model.journal().iter().filter(|entry| entry.unit == unit).count();
@@ -64,7 +64,7 @@ pub fn after_every_hook() {
 
 /// The bootstrap unit is removed during bootstrap. Either another unit bootstraps, or the others join before it leaves.
 /// The result is one cluster with two members.
-pub fn bootstrap_unit_removed() {
+pub fn the_bootstrap_unit_is_removed_during_bootstrap() {
     let formed = hooks_until_formed();
     for hooks in sample(formed + HOOKS_AFTER) {
         // Parallel mode, because a departing unit's hook waits for the other units' hooks.

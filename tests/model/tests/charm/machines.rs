@@ -10,12 +10,12 @@ use crate::common::{APP, Etcd};
 const SLOW: Duration = Duration::from_secs(5);
 
 /// A new application on the machine of a removed one is a cluster of its own.
-pub fn redeployed_one() {
+pub fn machines_of_a_removed_unit_serve_none_of_its_data() {
     redeployed(71, 1);
 }
 
 /// Three units are redeployed on the same machines. None may resume its old membership.
-pub fn redeployed_three() {
+pub fn machines_of_three_removed_units_become_a_new_cluster() {
     redeployed(72, 3);
 }
 
@@ -34,7 +34,7 @@ fn redeployed(seed: u64, count: u32) {
 }
 
 /// A force-removed unit's member restarts with its machine and holds the ports that the next unit needs.
-pub fn after_force() {
+pub fn machines_of_a_force_removed_unit_can_be_reused() {
     let options = Options { seed: 79, is_parallel: true, ..Options::default() };
     let etcd = Etcd::deployed_as(options, 3, &[], &[]);
     etcd.becomes_healthy();
@@ -51,22 +51,22 @@ pub fn after_force() {
 }
 
 /// A single member keeps its data when its disk is mounted after its service starts. The disk has a systemd mount unit.
-pub fn late_disk_of_one() {
+pub fn machines_disk_after_the_service_one_unit() {
     late_disk(73, 1, "data");
 }
 
-/// Like [`late_disk_of_one`], with a bind mount, which has no mount unit to wait for.
-pub fn late_directory_of_one() {
+/// Like [`machines_disk_after_the_service_one_unit`], with a bind mount, which has no mount unit to wait for.
+pub fn machines_bind_mount_after_the_service_one_unit() {
     late_disk(74, 1, "data=rootfs");
 }
 
 /// One of three members keeps its membership when its disk is mounted late.
-pub fn late_disk_of_three() {
+pub fn machines_disk_after_the_service_one_of_three() {
     late_disk(75, 3, "data");
 }
 
-/// Like [`late_disk_of_three`], with a bind mount.
-pub fn late_directory_of_three() {
+/// Like [`machines_disk_after_the_service_one_of_three`], with a bind mount.
+pub fn machines_bind_mount_after_the_service_one_of_three() {
     late_disk(76, 3, "data=rootfs");
 }
 
@@ -97,7 +97,7 @@ fn late_disk(seed: u64, count: u32, storage: &str) {
 }
 
 /// Storage that is being attached while hooks run makes none of them fail.
-pub fn storage_on_its_way(juju: model::Version) {
+pub fn added_storage_is_reported_as_unused(juju: model::Version) {
     let etcd = Etcd::deployed_on(juju, 77, 1, &[]);
     etcd.becomes_healthy();
     etcd.store().put("before", "kept");

@@ -20,7 +20,7 @@ pub fn archive() -> Result<PathBuf, String> {
 }
 
 /// Deploys three units from the archive, with nothing else of the workspace.
-pub fn deploys() {
+pub fn packed_charm_deploys_from_its_own_files() {
     let dir = tempfile::tempdir().unwrap();
     unpack(&archive().unwrap(), dir.path());
     for file in ["metadata.yaml", "config.yaml", "actions.yaml", "manifest.yaml", "version"] {

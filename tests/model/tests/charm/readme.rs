@@ -12,7 +12,7 @@ use super::common::Etcd;
 use super::lifecycle::{CHARM, Workstation};
 use super::relations::read_through;
 
-pub fn juju_commands() {
+pub fn readme_juju_commands_run_as_printed() {
     let juju = Workstation::new(Version::V3_6, 72);
     juju.deploy_client("myapp", "etcd-proxy");
     let mut lines = PrintedCommands::of("README.md").lines();
@@ -30,7 +30,7 @@ pub fn juju_commands() {
     juju.becomes_healthy();
 }
 
-pub fn guide() {
+pub fn guide_juju_commands_run_as_printed() {
     let (mut guide, juju) = (Recipes::of("juju"), Workstation::new(Version::V3_6, 72));
     juju.deploy_client("myapp", "etcd");
     for section in ["Deploy", "Check cluster health", "Connect applications", "monitor.md"] {
@@ -93,7 +93,7 @@ fn undo_a_write(juju: &Workstation, guide: &mut Recipes) {
 }
 
 /// The integrator is a stand-in that publishes its options, and the content of a secret that it was granted.
-pub fn guide_for_s3() {
+pub fn guide_for_s3_runs_as_printed() {
     let (etcd, port) = (Etcd::healthy(73, 1), quorate_tests::Port::claim());
     let script = Recipes::of("juju with S3")
         .take("Schedule backups")
@@ -128,7 +128,7 @@ pub fn guide_for_s3() {
     etcd.hooks_never_failed();
 }
 
-pub fn guide_for_recovery() {
+pub fn guide_for_recovery_runs_as_printed() {
     let (mut guide, juju) = (Recipes::of("juju recovery"), Workstation::new(Version::V3_6, 72));
     juju.run(&format!("juju deploy {CHARM} etcd -n 2\njuju status"));
     juju.store().put("key", "value");

@@ -71,7 +71,7 @@ pub fn newest_survivor(juju: Version) {
 }
 
 /// Two of three machines are down during the rebuild, and come back with a quorum of the old cluster.
-pub fn lost_units_return(juju: Version) {
+pub fn rebuild_wins_when_lost_units_return(juju: Version) {
     let etcd = Etcd::healthy_on(juju, 92, 3, &[]);
     etcd.allow_update_status();
     let seen = etcd.store().put("key", "before");

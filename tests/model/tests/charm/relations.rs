@@ -9,7 +9,7 @@ use super::common::{APP, Etcd, Store};
 
 /// A consumer reaches the cluster using only the relation data, as an etcd proxy does: it fetches the member list from
 /// a peer URL, then connects to the members.
-pub fn proxy() {
+pub fn relations_proxy_text_leads_to_the_cluster_and_follows_it() {
     let etcd = Etcd::healthy(41, 3);
     etcd.store().put("key", "value");
     etcd.model.deploy_consumer("app", 2).unwrap();
@@ -31,7 +31,7 @@ pub fn proxy() {
 }
 
 /// `client` publishes each unit's address; `db` publishes the whole cluster's.
-pub fn client_and_db() {
+pub fn relations_client_and_db_have_the_earlier_charms_keys() {
     let etcd = Etcd::deployed(42, 2);
     etcd.model.deploy_consumer("app", 1).unwrap();
     etcd.model.deploy_consumer("other", 1).unwrap();
@@ -86,7 +86,7 @@ fn is_told(etcd: &Etcd, port: u16) {
 }
 
 /// Removing a relation leaves no state behind and does not affect the cluster. It can be added again.
-pub fn broken() {
+pub fn relations_that_end_leave_nothing_behind() {
     let etcd = Etcd::healthy(43, 2);
     etcd.model.deploy_consumer("app", 1).unwrap();
     for endpoint in ["client", "db", "proxy"] {

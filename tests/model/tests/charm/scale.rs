@@ -6,7 +6,7 @@ use crate::common::{APP, Etcd, Load};
 
 /// Scales from one unit to five and back while a client writes. The client sees errors only around raft leader changes,
 /// and no write is lost.
-pub fn to_five_and_back() {
+pub fn scale_1_3_5_3_1_under_load() {
     let etcd = Etcd::healthy(11, 1);
     let load = Load::start(etcd.client_urls());
     let mut gone = BTreeSet::new();
@@ -27,7 +27,7 @@ pub fn to_five_and_back() {
 }
 
 /// The Juju leader can be removed like any other unit.
-pub fn without_juju_leader() {
+pub fn the_juju_leader_is_removed() {
     let etcd = Etcd::healthy(12, 3);
     etcd.store().put("before", "kept");
     remove(&etcd, &[&etcd.juju_leader()]);
@@ -35,7 +35,7 @@ pub fn without_juju_leader() {
 }
 
 /// The raft leader transfers leadership before it is removed.
-pub fn without_raft_leader() {
+pub fn the_raft_leader_is_removed_under_load() {
     let etcd = Etcd::healthy(13, 3);
     let load = Load::start(etcd.client_urls());
     let leader = etcd.raft_leader();

@@ -9,7 +9,7 @@ use super::actions::fill;
 use super::common::{APP, Etcd, Load};
 
 /// Three units are deployed together. Each knows the others, and a later relation lists all of them.
-pub fn deploy() {
+pub fn statuses_of_a_deploy_are_right_at_its_last_hook() {
     let etcd = Etcd::deployed(81, 3);
     is_right(&etcd, "deployed");
     etcd.model.deploy_consumer("app", 1).unwrap();
@@ -26,7 +26,7 @@ pub fn deploy() {
 }
 
 /// Units are added and removed, including the Juju leader and the second-to-last unit.
-pub fn scale() {
+pub fn statuses_follow_the_scale() {
     let etcd = Etcd::deployed(82, 1);
     etcd.model.deploy_consumer("app", 1).unwrap();
     etcd.model.relate("app:etcd", "etcd:db").unwrap();
@@ -49,7 +49,7 @@ pub fn scale() {
 }
 
 /// Once one unit detects a powered-off machine, all others report it. None reports it after it returns.
-pub fn lost_and_back() {
+pub fn statuses_report_an_unreachable_member_until_it_returns() {
     let etcd = Etcd::deployed(83, 3);
     is_right(&etcd, "deployed");
     let lost = etcd.raft_leader();
@@ -77,7 +77,7 @@ pub fn lost_and_back() {
 }
 
 /// A configuration change and enabling TLS restart every member. No status mentions the restart afterwards.
-pub fn restarts() {
+pub fn statuses_follow_a_restart_and_tls() {
     let etcd = Etcd::deployed(84, 3);
     is_right(&etcd, "deployed");
     etcd.model.set_config(APP, &[("heartbeat-interval", "120")]).unwrap();
@@ -91,7 +91,7 @@ pub fn restarts() {
 
 /// Once one unit sees the NOSPACE alarm, all units show it, and no member is reported as unreachable. Clearing the
 /// alarm clears every status.
-pub fn alarm() {
+pub fn statuses_of_all_units_show_an_alarm_until_it_is_cleared() {
     let etcd = Etcd::deployed(85, 3);
     etcd.model.set_config(APP, &[("quota-backend-bytes", "1048576")]).unwrap();
     is_right(&etcd, "deployed");
@@ -122,7 +122,7 @@ pub fn alarm() {
 }
 
 /// Regression test: `quota-backend-bytes=8`, meant as GiB, rejected every write while all units showed active.
-pub fn small_quota() {
+pub fn statuses_reject_an_implausibly_small_quota() {
     let etcd = Etcd::deployed(86, 1);
     is_right(&etcd, "deployed");
     etcd.model.set_config(APP, &[("quota-backend-bytes", "8")]).unwrap();
@@ -136,7 +136,7 @@ pub fn small_quota() {
 }
 
 /// `juju remove-unit` of four units in one command, while a client writes.
-pub fn four_of_five() {
+pub fn statuses_after_four_of_five_units_are_removed_at_once() {
     let etcd = Etcd::deployed(87, 5);
     is_right(&etcd, "deployed");
     let load = Load::start(etcd.client_urls());

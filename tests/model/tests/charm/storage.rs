@@ -7,7 +7,7 @@ use model::Options;
 use super::common::{APP, Etcd};
 
 /// A unit with storage is removed, and a new unit resumes with its data.
-pub fn one_unit() {
+pub fn storage_of_one_unit_is_taken_over_with_its_data() {
     let etcd = on_storage(1);
     let location = etcd.model.storage_location("data/0").unwrap();
     assert!(location.join("quorate/member").is_dir(), "the data are on the storage");
@@ -27,7 +27,7 @@ pub fn one_unit() {
 }
 
 /// Three units are removed one by one, then three new units attach their storage in any order.
-pub fn to_zero_and_back() {
+pub fn storage_scale_to_zero_and_back_keeps_the_data() {
     let etcd = on_storage(3);
     etcd.store().put("key", "value");
     let cluster = etcd.peer_bag(APP)["cluster-id"].clone();
@@ -43,7 +43,7 @@ pub fn to_zero_and_back() {
 }
 
 /// All units are removed at once.
-pub fn all_at_once() {
+pub fn storage_all_units_removed_at_once_come_back() {
     let etcd = on_storage(3);
     etcd.store().put("key", "value");
     let cluster = etcd.peer_bag(APP)["cluster-id"].clone();
@@ -71,7 +71,7 @@ fn comes_back(etcd: &Etcd, storages: &[&str], cluster: &str) {
 }
 
 /// One of three units is removed and a new unit attaches its storage. The old data is archived, not deleted.
-pub fn one_of_three() {
+pub fn storage_of_a_removed_member_is_archived() {
     let etcd = on_storage(3);
     etcd.store().put("key", "value");
     etcd.model.remove_unit("etcd/1").unwrap();
@@ -88,7 +88,7 @@ pub fn one_of_three() {
 
 /// New units without the retained storage cannot recover the data. They report this, and attaching the storage fixes
 /// it.
-pub fn forgotten() {
+pub fn storage_that_was_not_reattached_is_requested() {
     let etcd = on_storage(1);
     etcd.store().put("key", "value");
     etcd.model.remove_unit("etcd/0").unwrap();

@@ -11,7 +11,7 @@ use super::upgrade_archive as archive;
 use super::upgrade_server::WebServer;
 
 /// All units upgrade one at a time. Writes continue and none is lost.
-pub fn good() {
+pub fn upgrade_good_release_rolls_and_data_are_intact() {
     let etcd = Etcd::healthy(21, 3);
     etcd.store().put("key", "value");
     let carried = current(&etcd, "etcd/0");
@@ -44,7 +44,7 @@ pub fn good() {
 }
 
 /// No member restarts for an upgrade while another is down. All upgrade once it is back.
-pub fn with_a_member_down() {
+pub fn upgrade_waits_while_a_member_is_down() {
     let etcd = Etcd::healthy(29, 3);
     let down = etcd.others(&etcd.juju_leader()).remove(0);
     let others = etcd.others(&down);
@@ -71,7 +71,7 @@ pub fn with_a_member_down() {
 }
 
 /// A checksum mismatch blocks the unit, shows both checksums and changes nothing. The correct checksum unblocks it.
-pub fn bad_sum() {
+pub fn upgrade_checksum_mismatch_blocks_and_changes_nothing() {
     let etcd = Etcd::healthy(22, 1);
     etcd.store().put("key", "value");
     let before = UnitSnapshot::of(&etcd);
@@ -96,7 +96,7 @@ pub fn bad_sum() {
 }
 
 /// Corrupt or malicious archives are rejected entirely, even with a matching checksum.
-pub fn bad_archives() {
+pub fn upgrade_damaged_and_harmful_archives_change_nothing() {
     let etcd = Etcd::healthy(23, 1);
     etcd.store().put("key", "value");
     let before = UnitSnapshot::of(&etcd);
@@ -137,7 +137,7 @@ pub fn bad_archives() {
 }
 
 /// A release that exits immediately is rolled back on the first unit, and no other unit tries it.
-pub fn crashing() {
+pub fn upgrade_release_that_crashes_is_tried_by_one_unit() {
     let etcd = Etcd::healthy(24, 3);
     etcd.store().put("key", "value");
     let carried = current(&etcd, "etcd/0");
@@ -150,7 +150,7 @@ pub fn crashing() {
 }
 
 /// A release that starts but never reports readiness is rolled back too.
-pub fn silent() {
+pub fn upgrade_release_that_is_never_ready_is_rolled_back() {
     let etcd = Etcd::healthy(25, 1);
     etcd.store().put("key", "value");
     let carried = current(&etcd, "etcd/0");
@@ -197,7 +197,7 @@ fn never_ready(etcd: &Etcd, archive: &[u8], carried: &str) {
 }
 
 /// A release whose own configuration check rejects the options is never started.
-pub fn unwilling() {
+pub fn upgrade_release_that_refuses_the_options_is_not_started() {
     let etcd = Etcd::healthy(26, 1);
     let before = UnitSnapshot::of(&etcd);
     let web = WebServer::start();
@@ -212,7 +212,7 @@ pub fn unwilling() {
 }
 
 /// The resource `release` is used once its checksum is configured, and dropped when the checksum is removed.
-pub fn resource() {
+pub fn upgrade_resource_release_waits_for_its_checksum() {
     let etcd = Etcd::healthy(27, 1);
     etcd.store().put("key", "value");
     let carried = current(&etcd, "etcd/0");
@@ -262,7 +262,7 @@ fn waits_for_its_sum(etcd: &Etcd) {
 
 /// A bundle for the earlier charm pins an etcd archive. The application runs, and its status says which option to
 /// reset.
-pub fn of_etcd() {
+pub fn upgrade_release_of_etcd_is_named_with_what_to_reset() {
     let web = WebServer::start();
     let archive = archive::of_etcd();
     let sum = archive::sha1(&archive);
@@ -286,7 +286,7 @@ pub fn of_etcd() {
 }
 
 /// A charm refresh upgrades to the bundled binary. A charm with the same binary restarts no member.
-pub fn refresh() {
+pub fn upgrade_charm_restarts_members_only_for_a_new_binary() {
     let etcd = Etcd::healthy(28, 3);
     etcd.store().put("key", "value");
     let (carried, before) = (current(&etcd, "etcd/0"), pids(&etcd));

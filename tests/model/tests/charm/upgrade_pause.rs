@@ -12,7 +12,7 @@ const PAUSE: &str = "pause-after-unit-refresh";
 
 /// A refresh pauses after the first unit and is rolled back. The next one pauses after each unit, and then runs to its
 /// end.
-pub fn paused_and_resumed(juju: Version) {
+pub fn upgrade_pauses_and_resumes(juju: Version) {
     let etcd = Etcd::healthy_on(juju, 97, 3, &[(PAUSE, "first")]);
     etcd.store().put("key", "value");
     let old = done(&etcd, "etcd/0", "pre-refresh-check", json!({})).results["release"].clone();

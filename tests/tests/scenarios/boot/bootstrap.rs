@@ -4,7 +4,7 @@ use super::{files, set_env, waits, with_witness};
 use crate::scenarios::kubelet::{Kubelet, Pod, until};
 
 /// The member dies after it has been included in the initial membership.
-pub async fn renamed_initial_member(kubelet: Kubelet) {
+pub async fn initial_member_returns_under_another_name(kubelet: Kubelet) {
     let mut pods = kubelet.initial_members(3);
     with_witness(&pods);
     set_env(&pods, "ETCD_CLUSTER_SIZE", "3");
@@ -23,7 +23,7 @@ pub async fn renamed_initial_member(kubelet: Kubelet) {
     kubelet.record("three voters");
 }
 
-pub async fn late_initial_member(kubelet: Kubelet) {
+pub async fn quorum_bootstraps_only_with_a_witness(kubelet: Kubelet) {
     let pods = kubelet.initial_members(3);
     let early = &pods[..2];
     early.iter().for_each(Pod::start);

@@ -47,7 +47,7 @@ async fn hashes_agree(pods: &[Pod]) {
 }
 
 /// The log ends with half a record.
-pub async fn torn_tail(kubelet: Kubelet) {
+pub async fn a_torn_tail_is_cut(kubelet: Kubelet) {
     let pods = kubelet.initial_members(3);
     let ids = kubelet.start(&pods).await;
     pods[0].kill();
@@ -66,7 +66,7 @@ pub async fn torn_tail(kubelet: Kubelet) {
 }
 
 /// The corrupt data is kept as long as there is no quorum to rebuild it from.
-pub async fn flipped_bit(kubelet: Kubelet) {
+pub async fn a_corrupt_log_is_rebuilt(kubelet: Kubelet) {
     let pods = kubelet.initial_members(3);
     let ids = marked(&kubelet, &pods).await;
     files::flip(&files::segment(&pods[0]), MARK);
@@ -79,7 +79,7 @@ pub async fn flipped_bit(kubelet: Kubelet) {
     is_rebuilt(&kubelet, &pods, ids[0]).await;
 }
 
-pub async fn database_with_seeds(kubelet: Kubelet) {
+pub async fn a_corrupt_database_is_rebuilt_with_seeds_alone(kubelet: Kubelet) {
     let pods = kubelet.initial_members(3);
     pods[0].configure(|spec| {
         spec.command = vec!["quorate".into(), "--join-seeds=http://m1:2380".into()]
@@ -90,7 +90,7 @@ pub async fn database_with_seeds(kubelet: Kubelet) {
     is_rebuilt(&kubelet, &pods, ids[0]).await;
 }
 
-pub async fn only_member(kubelet: Kubelet) {
+pub async fn corrupt_single_member_refuses_to_start(kubelet: Kubelet) {
     let pods = kubelet.initial_members(1);
     let ids = marked(&kubelet, &pods).await;
     let whole = pods[0].volume().snapshot();
@@ -100,7 +100,7 @@ pub async fn only_member(kubelet: Kubelet) {
     assert_eq!(kubelet.start(&pods).await, ids);
 }
 
-pub async fn only_member_with_backup(kubelet: Kubelet) {
+pub async fn the_only_member_restores_its_backup(kubelet: Kubelet) {
     let pods = kubelet.cluster(1).await;
     kubelet.expect_new_cluster(SurvivingWrites::UpTo(with_backup(&pods).await));
     with_auto(&pods);
@@ -110,7 +110,7 @@ pub async fn only_member_with_backup(kubelet: Kubelet) {
     assert_eq!(files::archives(&pods[0]), 1);
 }
 
-pub async fn changed_value(kubelet: Kubelet) {
+pub async fn a_changed_value_is_found_by_its_checksum(kubelet: Kubelet) {
     let pods = kubelet.initial_members(3);
     let ids = marked(&kubelet, &pods).await;
     files::flip(&files::checkpointed(&pods[0]), MARK);
@@ -119,7 +119,7 @@ pub async fn changed_value(kubelet: Kubelet) {
 }
 
 /// A historical read, or the next write, hits the damaged pages.
-pub async fn broken_pages(kubelet: Kubelet) {
+pub async fn pages_that_break_under_a_member_are_rebuilt(kubelet: Kubelet) {
     let pods = kubelet.cluster(3).await;
     let revision = put(&pods[0], &MARK.repeat(PAGE_BYTES)).await;
     let ids = marked(&kubelet, &pods).await;
@@ -131,7 +131,7 @@ pub async fn broken_pages(kubelet: Kubelet) {
     is_rebuilt(&kubelet, &pods, ids[0]).await;
 }
 
-pub async fn old_database(kubelet: Kubelet) {
+pub async fn an_old_database_is_caught_up_from_the_log(kubelet: Kubelet) {
     let pods = kubelet.initial_members(3);
     marked(&kubelet, &pods).await;
     let old = pods[0].volume().snapshot();

@@ -14,7 +14,7 @@ async fn grown(kubelet: &Kubelet) -> (Vec<Pod>, u64) {
     (pods, initial_member)
 }
 
-pub async fn lost_disk(kubelet: Kubelet) {
+pub async fn initial_member_without_seeds_is_found_by_its_cluster(kubelet: Kubelet) {
     let (pods, old) = grown(&kubelet).await;
     pods[0].kill();
     pods[0].lose_volume();
@@ -27,7 +27,7 @@ pub async fn lost_disk(kubelet: Kubelet) {
     is_replaced(&kubelet, &pods, &pods[0], old).await;
 }
 
-pub async fn alarm(kubelet: Kubelet) {
+pub async fn initial_member_without_seeds_remembers_its_peers(kubelet: Kubelet) {
     let (pods, member_id) = grown(&kubelet).await;
     pods[0].client().alarm(pb::AlarmRequest { action: 1, member_id, alarm: 2 }).await.unwrap();
     is_replaced(&kubelet, &pods, &pods[0], member_id).await;

@@ -4,7 +4,7 @@ use super::{files, is_replaced, waits};
 use crate::scenarios::kubelet::{Kubelet, without};
 
 /// The member knows only the other members' client URLs.
-pub async fn at_a_new_address(kubelet: Kubelet) {
+pub async fn a_lost_disk_rejoins_from_a_new_address(kubelet: Kubelet) {
     let pods = kubelet.initial_members_by_address(3);
     let ids = kubelet.start(&pods).await;
     pods[0].delete();
@@ -16,7 +16,7 @@ pub async fn at_a_new_address(kubelet: Kubelet) {
 
 /// While partitioned, the member waits. When the original disk returns after the member was replaced, its data is
 /// archived.
-pub async fn missing_mount(kubelet: Kubelet) {
+pub async fn missing_mount_bootstraps_no_cluster(kubelet: Kubelet) {
     let pods = kubelet.cluster(3).await;
     let (pod, old) = (&pods[0], pods[0].header().await.member_id);
     pod.stop().await;

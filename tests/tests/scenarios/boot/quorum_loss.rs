@@ -39,7 +39,7 @@ async fn await_new_cluster(kubelet: &Kubelet, pods: &[Pod], before: &pb::Header)
     }
 }
 
-pub async fn two_disks(kubelet: Kubelet) {
+pub async fn manual_waits_and_auto_recovers(kubelet: Kubelet) {
     let pods = kubelet.initial_members(3);
     set_env(&pods, "ETCD_QUORUM_LOSS_AFTER", "1m");
     kubelet.start(&pods).await;
@@ -54,7 +54,7 @@ pub async fn two_disks(kubelet: Kubelet) {
     await_new_cluster(&kubelet, &pods, &before).await;
 }
 
-pub async fn three_of_five(kubelet: Kubelet) {
+pub async fn best_of_two_survivors_recovers_the_cluster(kubelet: Kubelet) {
     let pods = kubelet.initial_members(5);
     with_auto(&pods);
     with_witness(&pods);
@@ -68,11 +68,11 @@ pub async fn three_of_five(kubelet: Kubelet) {
     assert_eq!(files::archives(&pods[0]) + files::archives(&pods[1]), 1);
 }
 
-pub async fn survivor_away(kubelet: Kubelet) {
+pub async fn two_empty_disks_bootstrap_no_cluster(kubelet: Kubelet) {
     wait_for_survivor(&kubelet, &kubelet.initial_members(3)).await;
 }
 
-pub async fn survivor_away_with_witness(kubelet: Kubelet) {
+pub async fn two_empty_disks_with_a_witness_bootstrap_no_cluster(kubelet: Kubelet) {
     let pods = kubelet.initial_members(3);
     with_witness(&pods);
     wait_for_survivor(&kubelet, &pods).await;
@@ -93,7 +93,7 @@ async fn wait_for_survivor(kubelet: &Kubelet, pods: &[Pod]) {
     assert_eq!(kubelet.start(pods).await, ids);
 }
 
-pub async fn all_with_backups(kubelet: Kubelet) {
+pub async fn auto_restores_the_newest_backup(kubelet: Kubelet) {
     let pods = kubelet.cluster(3).await;
     let before = pods[0].header().await;
     kubelet.expect_new_cluster(SurvivingWrites::UpTo(with_backup(&pods).await));
@@ -119,7 +119,7 @@ async fn one_behind(kubelet: &Kubelet) -> (Vec<Pod>, pb::Header) {
     (pods, before)
 }
 
-pub async fn damaged_backup(kubelet: Kubelet) {
+pub async fn survivor_is_preferred_to_a_damaged_backup(kubelet: Kubelet) {
     let (pods, before) = one_behind(&kubelet).await;
     with_backup(&pods).await;
     let store = format!("{SHARED}/backups");
@@ -130,7 +130,7 @@ pub async fn damaged_backup(kubelet: Kubelet) {
     survivor_goes_on(&kubelet, &pods, &before).await;
 }
 
-pub async fn corrupt_peer(kubelet: Kubelet) {
+pub async fn a_corrupt_peer_blocks_nothing(kubelet: Kubelet) {
     let (pods, before) = one_behind(&kubelet).await;
     with_backup(&pods).await;
     pods[1].stop().await;
@@ -146,7 +146,7 @@ async fn survivor_goes_on(kubelet: &Kubelet, pods: &[Pod], before: &pb::Header) 
     assert_eq!(files::archives(&pods[2]), 0);
 }
 
-pub async fn stale_survivor(kubelet: Kubelet) {
+pub async fn a_backup_that_is_newer_than_the_survivor_wins(kubelet: Kubelet) {
     let (pods, _) = one_behind(&kubelet).await;
     let before = pods[0].header().await;
     kubelet.expect_new_cluster(SurvivingWrites::UpTo(with_backup(&pods).await));
@@ -165,7 +165,7 @@ async fn doomed(kubelet: &Kubelet) -> (Vec<Pod>, pb::Header) {
     (pods, before)
 }
 
-pub async fn all_then_forced(kubelet: Kubelet) {
+pub async fn force_bootstraps_a_new_cluster_only_once(kubelet: Kubelet) {
     let (pods, before) = doomed(&kubelet).await;
     wipe(&pods);
     assert_no_bootstrap(&pods, &format!("used by cluster {:x}", before.cluster_id)).await;
@@ -177,7 +177,7 @@ pub async fn all_then_forced(kubelet: Kubelet) {
     assert_no_bootstrap(&pods, "works once").await;
 }
 
-pub async fn all_with_auto(kubelet: Kubelet) {
+pub async fn auto_bootstraps_across_crashes_and_fences_old_disks(kubelet: Kubelet) {
     let (pods, before) = doomed(&kubelet).await;
     with_auto(&pods);
     let lost = wipe(&pods);
@@ -205,7 +205,7 @@ pub async fn all_with_auto(kubelet: Kubelet) {
 }
 
 /// The recovered cluster loses all disks between admitting an old survivor and sending it the data.
-pub async fn lost_again(kubelet: Kubelet) {
+pub async fn a_survivor_returns_to_its_archive(kubelet: Kubelet) {
     let pods = kubelet.initial_members(3);
     with_witness(&pods);
     with_auto(&pods);
@@ -228,7 +228,7 @@ pub async fn lost_again(kubelet: Kubelet) {
     pods[2].logs("recovered from quorum loss").await;
 }
 
-pub async fn one_of_two(kubelet: Kubelet) {
+pub async fn a_silent_voter_is_waited_for(kubelet: Kubelet) {
     let pods = kubelet.initial_members(2);
     with_auto(&pods);
     let ids = kubelet.start(&pods).await;

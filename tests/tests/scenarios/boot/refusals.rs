@@ -18,7 +18,7 @@ pub async fn refuses(pod: &Pod, code: i32, reason: &str) {
     assert!(files::contents(pod.volume().path()) == before, "the directory has changed");
 }
 
-pub async fn wrong_disks(kubelet: Kubelet) {
+pub async fn a_wrong_disk_is_refused_untouched(kubelet: Kubelet) {
     let stranger = kubelet.pod("stranger", Spec { is_written_to: false, ..Spec::member() });
     stranger.start();
     let pods = kubelet.initial_members(3);
@@ -50,7 +50,7 @@ pub async fn wrong_disks(kubelet: Kubelet) {
     assert_eq!(kubelet.start(&pods).await, ids);
 }
 
-pub async fn read_only(kubelet: Kubelet) {
+pub async fn read_only_disk_is_not_treated_as_empty(kubelet: Kubelet) {
     let pods = kubelet.cluster(3).await;
     let (pod, old) = (&pods[0], pods[0].header().await.member_id);
     pod.stop().await;
@@ -63,7 +63,7 @@ pub async fn read_only(kubelet: Kubelet) {
     is_replaced(&kubelet, &pods, pod, old).await;
 }
 
-pub async fn permissions(kubelet: Kubelet) {
+pub async fn unreadable_directory_is_not_treated_as_empty(kubelet: Kubelet) {
     let pods = kubelet.initial_members(3);
     let (ids, pod) = (kubelet.start(&pods).await, &pods[0]);
     pod.stop().await;
@@ -83,7 +83,7 @@ pub async fn permissions(kubelet: Kubelet) {
     assert_eq!(kubelet.start(&pods).await, ids);
 }
 
-pub async fn second_process(kubelet: Kubelet) {
+pub async fn a_second_process_is_refused(kubelet: Kubelet) {
     let pods = kubelet.initial_members(3);
     let ids = kubelet.start(&pods).await;
     assert_eq!(pods[0].exec(&["boot"]).await.status.code(), Some(75));

@@ -6,7 +6,7 @@ use crate::scenarios::kubelet::{Issuer, Kubelet, until};
 const LIFETIME_S: i64 = 60 * 86_400;
 const EXPIRY: &str = r#"quorate_certificate_expiry_seconds{used_by="peers",used_as="certificate"}"#;
 
-pub async fn expired(kubelet: Kubelet) {
+pub async fn an_expired_certificate_removes_nobody(kubelet: Kubelet) {
     let (pods, issuer) = (kubelet.initial_members(3), Issuer::new("peers"));
     for pod in &pods {
         let secret = issuer.issue(pod.name(), pod.name(), LIFETIME_S);

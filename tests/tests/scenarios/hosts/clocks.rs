@@ -16,7 +16,7 @@ pub fn cannot_jump() -> Option<String> {
     (!Path::new(&libfaketime()).exists()).then(|| "needs the package faketime".to_owned())
 }
 
-pub async fn jumps(kubelet: Kubelet) {
+pub async fn leases_ignore_the_wall_clock(kubelet: Kubelet) {
     let pods = kubelet.initial_members(3);
     let offset = |pod: &Pod| format!("{SHARED}/{pod:?}.offset");
     for pod in &pods {
@@ -43,7 +43,7 @@ pub async fn jumps(kubelet: Kubelet) {
 }
 
 /// The first member to start runs alone for longer than the dead-member timeout.
-pub async fn weeks_later(kubelet: Kubelet) {
+pub async fn all_start_again_a_month_later(kubelet: Kubelet) {
     let pods = kubelet.cluster(3).await;
     let ids = voters(&pods).await;
     for pod in &pods {
@@ -61,7 +61,7 @@ pub async fn weeks_later(kubelet: Kubelet) {
 }
 
 /// By the resumed member's clock, the lease has expired.
-pub async fn suspended(kubelet: Kubelet) {
+pub async fn resumed_leader_expires_no_lease(kubelet: Kubelet) {
     const TTL_S: u64 = 8;
     let pods = kubelet.cluster(3).await;
     let (ids, old) = (voters(&pods).await, leader(&pods).await);

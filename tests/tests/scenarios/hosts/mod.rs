@@ -8,6 +8,8 @@ mod restores;
 
 use std::time::Instant;
 
+use quorate_tests::cases;
+
 use crate::scenarios::kubelet::{Kubelet, Pod, TIME_SCALE};
 use crate::scenarios::list::List;
 
@@ -17,32 +19,27 @@ const PAST_DEAD_AFTER_S: u64 = (300.0 * TIME_SCALE) as u64 + 1;
 pub fn register(list: &mut List) {
     let long = quorate_tests::extended;
     list.simulated(1, "follower_is_killed");
-    list.run(2, "a_killed_leader_resumes", processes::leader_killed);
-    list.run(3, "terminated_leader_transfers_leadership", processes::leader_terminated);
-    list.run(4, "a_member_killed_ten_times_stays", processes::killed_in_a_loop);
+    cases!(list.run(2), processes::a_killed_leader_resumes);
+    cases!(list.run(3), processes::terminated_leader_transfers_leadership);
+    cases!(list.run(4), processes::a_member_killed_ten_times_stays);
     list.note(4, "The test sends the SIGKILL; it sets no memory limit.");
-    list.run(5, "a_stopped_leader_answers_no_stale_read", processes::leader_stopped);
+    cases!(list.run(5), processes::a_stopped_leader_answers_no_stale_read);
     list.simulated(6, "all_members_restart");
     for (size, skip) in [(3, None), (5, long())] {
         let cut_off = move |kubelet| partitions::minority_with_leader(kubelet, size);
-        list.run_unless(41, &format!("the_leader_of_{size}_is_cut_off"), skip, cut_off);
+        list.run_unless(&format!("the_leader_of_{size}_is_cut_off"), 41, skip, cut_off);
     }
-    list.run_unless(
-        39,
-        "all_start_again_a_month_later",
-        clocks::cannot_jump(),
-        clocks::weeks_later,
-    );
-    list.run(43, "member_reachable_by_another_peer_is_not_replaced", partitions::one_way_loss);
+    cases!(list.run_unless(39, clocks::cannot_jump()), clocks::all_start_again_a_month_later);
+    cases!(list.run(43), partitions::member_reachable_by_another_peer_is_not_replaced);
     list.simulated(44, "link_flaps");
     list.simulated(45, "all_members_are_isolated");
-    list.run_unless(56, "leases_ignore_the_wall_clock", clocks::cannot_jump(), clocks::jumps);
+    cases!(list.run_unless(56, clocks::cannot_jump()), clocks::leases_ignore_the_wall_clock);
     list.note(56, "No warning is logged. TTLs of v2 keys follow the wall clock.");
-    list.run(57, "resumed_leader_expires_no_lease", clocks::suspended);
-    list.run(60, "an_expired_certificate_removes_nobody", certificates::expired);
+    cases!(list.run(57), clocks::resumed_leader_expires_no_lease);
+    cases!(list.run(60), certificates::an_expired_certificate_removes_nobody);
     list.note(60, "Only the charm renews certificates; `quorate boot` loads what it is given.");
-    list.run(65, "a_restored_member_grows_to_five", restores::to_one_then_five);
-    list.run(66, "an_old_member_stays_out_of_a_restored_cluster", restores::beside_an_old_member);
+    cases!(list.run(65), restores::a_restored_member_grows_to_five);
+    cases!(list.run(66), restores::an_old_member_stays_out_of_a_restored_cluster);
     list.note(66, "The old member stays unready until it is given an empty disk.");
     list.cannot_run(69, "agent and store are one process; row 70 kills it");
     register_other_suites(list);

@@ -24,7 +24,7 @@ pub async fn minority_with_leader(kubelet: Kubelet, size: usize) {
 }
 
 /// Meanwhile a standby keeps requesting to replace a dead member.
-pub async fn one_way_loss(kubelet: Kubelet) {
+pub async fn member_reachable_by_another_peer_is_not_replaced(kubelet: Kubelet) {
     let pods = kubelet.initial_members(3);
     let standby = kubelet.joining_member("standby", &pods);
     kubelet.pods().iter().for_each(|pod| pod.set_env("ETCD_CLUSTER_SIZE", 3));

@@ -5,7 +5,7 @@ use quorate_tests::pb;
 use super::serve_past_dead_after;
 use crate::scenarios::kubelet::{Kubelet, followers, leader, voters, without};
 
-pub async fn leader_killed(kubelet: Kubelet) {
+pub async fn a_killed_leader_resumes(kubelet: Kubelet) {
     let pods = kubelet.cluster(3).await;
     let (ids, victim) = (voters(&pods).await, leader(&pods).await);
     kubelet.start_clock();
@@ -17,7 +17,7 @@ pub async fn leader_killed(kubelet: Kubelet) {
     kubelet.record("back");
 }
 
-pub async fn leader_terminated(kubelet: Kubelet) {
+pub async fn terminated_leader_transfers_leadership(kubelet: Kubelet) {
     let pods = kubelet.cluster(3).await;
     let (ids, old) = (voters(&pods).await, leader(&pods).await);
     let (others, term) = (without(&pods, &old), old.header().await.raft_term);
@@ -30,7 +30,7 @@ pub async fn leader_terminated(kubelet: Kubelet) {
 }
 
 /// Each run lasts longer than the previous one, so the kills hit different steps of startup.
-pub async fn killed_in_a_loop(kubelet: Kubelet) {
+pub async fn a_member_killed_ten_times_stays(kubelet: Kubelet) {
     let pods = kubelet.cluster(3).await;
     let (ids, victim) = (voters(&pods).await, followers(&pods).await.remove(0));
     let others = without(&pods, &victim);
@@ -46,7 +46,7 @@ pub async fn killed_in_a_loop(kubelet: Kubelet) {
     assert_eq!(kubelet.start(&pods).await, ids);
 }
 
-pub async fn leader_stopped(kubelet: Kubelet) {
+pub async fn a_stopped_leader_answers_no_stale_read(kubelet: Kubelet) {
     let pods = kubelet.cluster(3).await;
     let (ids, old) = (voters(&pods).await, leader(&pods).await);
     let (others, client) = (without(&pods, &old), old.client());

@@ -7,7 +7,7 @@ use quorate_tests::pb;
 use super::serve_past_dead_after;
 use crate::scenarios::kubelet::{Kubelet, Pod, SHARED, SurvivingWrites};
 
-pub async fn to_one_then_five(kubelet: Kubelet) {
+pub async fn a_restored_member_grows_to_five(kubelet: Kubelet) {
     let old = kubelet.cluster(3).await;
     let before = restore(&kubelet, &old).await;
     let mut watch = old[0].client().watch().await.unwrap();
@@ -27,7 +27,7 @@ pub async fn to_one_then_five(kubelet: Kubelet) {
 }
 
 /// The restored members reuse the old cluster's names, addresses and token.
-pub async fn beside_an_old_member(kubelet: Kubelet) {
+pub async fn an_old_member_stays_out_of_a_restored_cluster(kubelet: Kubelet) {
     let pods = kubelet.cluster(3).await;
     let (old, restored) = pods.split_last().unwrap();
     let before = restore(&kubelet, restored).await;

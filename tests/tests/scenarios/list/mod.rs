@@ -25,15 +25,15 @@ pub struct List {
 
 impl List {
     /// The test `row_NN::name`.
-    pub fn run(&mut self, row: u8, name: &str, case: impl AsyncFnOnce(Kubelet) + Send + 'static) {
-        self.run_unless(row, name, None, case);
+    pub fn run(&mut self, name: &str, row: u8, case: impl AsyncFnOnce(Kubelet) + Send + 'static) {
+        self.run_unless(name, row, None, case);
     }
 
     /// The same, skipped if there is a reason: a missing tool, or `extended()` for a long variant.
     pub fn run_unless(
         &mut self,
-        row: u8,
         name: &str,
+        row: u8,
         skip: Option<String>,
         case: impl AsyncFnOnce(Kubelet) + Send + 'static,
     ) {

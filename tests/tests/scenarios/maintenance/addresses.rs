@@ -5,7 +5,7 @@ use std::fs;
 use crate::scenarios::kubelet::{Kubelet, Pod, until};
 
 /// Only a Service's DNS name resolves to the pods, and all peer URLs in the membership are stale.
-pub async fn all_move(kubelet: Kubelet) {
+pub async fn all_resume_on_new_addresses(kubelet: Kubelet) {
     let pods = kubelet.initial_members_by_address(3);
     for pod in &pods {
         pod.configure(|spec| spec.aliases.push("peers".to_owned()));
@@ -29,7 +29,7 @@ pub async fn are_listed(pods: &[Pod]) {
     }
 }
 
-pub async fn dns_dies(kubelet: Kubelet) {
+pub async fn all_restart_while_dns_is_dead(kubelet: Kubelet) {
     let pods = kubelet.initial_members(3);
     let ids = kubelet.start(&pods).await;
     for pod in &pods {

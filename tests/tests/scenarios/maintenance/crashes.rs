@@ -15,7 +15,7 @@ const ROUNDS_MAX: usize = 5;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-pub async fn replace(kubelet: Kubelet) {
+pub async fn a_replacement_survives_every_crash(kubelet: Kubelet) {
     let points = "replace:recording,replace:removing,replace:adding,replace:closing,claimant:granted,claimant:identified";
     sweep(&kubelet, points, async |pods| {
         pods[0].kill();
@@ -24,7 +24,7 @@ pub async fn replace(kubelet: Kubelet) {
     .await;
 }
 
-pub async fn change_address(kubelet: Kubelet) {
+pub async fn a_move_survives_every_crash(kubelet: Kubelet) {
     sweep(&kubelet, "move:recording,move:moving,move:closing", async |pods| {
         pods[0].delete();
         pods[0].start();
@@ -33,26 +33,26 @@ pub async fn change_address(kubelet: Kubelet) {
     .await;
 }
 
-pub async fn join(kubelet: Kubelet) {
+pub async fn a_join_survives_every_crash(kubelet: Kubelet) {
     let points = "join:recording,join:adding,join:promoting,join:closing";
     sweep(&kubelet, points, async |pods| comes_and_leaves(&kubelet, pods).await).await;
 }
 
-pub async fn leave(kubelet: Kubelet) {
+pub async fn a_leave_survives_every_crash(kubelet: Kubelet) {
     let points = "leave:recording,leave:removing,leave:closing";
     sweep(&kubelet, points, async |pods| comes_and_leaves(&kubelet, pods).await).await;
 }
 
-pub async fn leaver(kubelet: Kubelet) {
+pub async fn leaving_member_that_crashes_stays_out(kubelet: Kubelet) {
     sweep(&kubelet, "leaver:removed", async |pods| comes_and_leaves(&kubelet, pods).await).await;
 }
 
-pub async fn remove(kubelet: Kubelet) {
+pub async fn a_removal_survives_every_crash(kubelet: Kubelet) {
     let points = "remove:recording,remove:removing,remove:closing,claimant:archived";
     sweep(&kubelet, points, remove_one).await;
 }
 
-pub async fn roll_back(kubelet: Kubelet) {
+pub async fn a_rollback_survives_a_crash(kubelet: Kubelet) {
     sweep(&kubelet, "join:rolling-back", async |pods| {
         let fourth = fourth(&kubelet, pods);
         fourth.configure(|spec| spec.is_written_to = false);

@@ -14,7 +14,7 @@ use crate::scenarios::kubelet::{
 
 /// The worst case: with the leader down, the rolled-back member could form a quorum with a member that lacks the last
 /// writes and knows of the rollback only from its own disk.
-pub async fn rolled_back(kubelet: Kubelet) {
+pub async fn a_disk_that_was_rolled_back_does_not_vote(kubelet: Kubelet) {
     let pods = kubelet.cluster(3).await;
     let [reverted, lagging] = followers(&pods).await.try_into().unwrap();
     let old = reverted.header().await.member_id;
@@ -40,7 +40,7 @@ pub async fn rolled_back(kubelet: Kubelet) {
 }
 
 /// Uses only seeds, as the charm does. The member with the newest disk detects the two rollbacks and is then lost.
-pub async fn two_old_copies(kubelet: Kubelet) {
+pub async fn old_copies_are_kept_and_can_be_recovered(kubelet: Kubelet) {
     let pods = kubelet.initial_members(3);
     let ids = kubelet.start(&pods).await;
     let kept = pods[1].header().await.revision;
@@ -79,7 +79,7 @@ fn mark(pod: &Pod, member: u64) -> Option<u64> {
     line.rsplit(' ').next()?.parse().ok()
 }
 
-pub async fn one_is_full(kubelet: Kubelet) {
+pub async fn a_full_disk_sheds_leadership_and_resumes(kubelet: Kubelet) {
     let pods = kubelet.initial_members(3);
     let ids = kubelet.start(&pods).await;
     let full = leader(&pods).await;
@@ -103,7 +103,7 @@ pub async fn one_is_full(kubelet: Kubelet) {
     resumes(&kubelet, &pods, &ids).await;
 }
 
-pub async fn all_are_full(kubelet: Kubelet) {
+pub async fn full_disks_serve_reads_and_resume(kubelet: Kubelet) {
     let pods = kubelet.initial_members(3);
     let ids = kubelet.start(&pods).await;
     put(&pods[0], 1).await.unwrap();
@@ -145,7 +145,7 @@ async fn resumes(kubelet: &Kubelet, pods: &[Pod], ids: &[u64]) {
     assert!(pods.iter().all(|pod| archives(pod) == 0));
 }
 
-pub async fn quota_with_retention(kubelet: Kubelet) {
+pub async fn history_beyond_the_retention_is_compacted_at_the_quota(kubelet: Kubelet) {
     let pods = kubelet.initial_members(3);
     set_all(&pods, "ETCD_AUTO_COMPACTION_MODE", "revision");
     set_all(&pods, "ETCD_AUTO_COMPACTION_RETENTION", "2");
@@ -158,7 +158,7 @@ pub async fn quota_with_retention(kubelet: Kubelet) {
     assert_eq!(read(&pods[0], first).await.err(), Some(Code::OutOfRange));
 }
 
-pub async fn quota_without_retention(kubelet: Kubelet) {
+pub async fn without_a_retention_history_stays(kubelet: Kubelet) {
     let pods = kubelet.initial_members(3);
     let first = use_up_quota(&kubelet, &pods).await;
     holds(3, "writes are refused", async || put(&pods[0], 1).await.is_err()).await;
@@ -192,7 +192,7 @@ async fn read(pod: &Pod, revision: i64) -> Result<pb::RangeResponse, Code> {
     pod.client().range(request).await.map_err(|status| status.code())
 }
 
-pub async fn slow_leader(kubelet: Kubelet) {
+pub async fn slow_leader_transfers_leadership(kubelet: Kubelet) {
     let pods = kubelet.cluster(3).await;
     let slow = leader(&pods).await;
     kubelet.start_clock();
@@ -211,7 +211,7 @@ pub async fn slow_leader(kubelet: Kubelet) {
     kubelet.writes(&others).await;
 }
 
-pub async fn corrupt_leader(kubelet: Kubelet) {
+pub async fn leader_with_a_corrupt_alarm_is_rebuilt(kubelet: Kubelet) {
     let pods = kubelet.cluster(3).await;
     let corrupt = leader(&pods).await;
     let member_id = corrupt.header().await.member_id;

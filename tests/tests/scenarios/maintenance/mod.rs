@@ -7,68 +7,67 @@ mod replacements;
 mod sizes;
 mod status;
 
-use quorate_tests::extended;
+use quorate_tests::{cases, extended};
 
 use crate::scenarios::list::List;
 
 pub fn register(list: &mut List) {
-    list.run(7, "all_resume_on_new_addresses", addresses::all_move);
+    cases!(list.run(7), addresses::all_resume_on_new_addresses);
     list.simulated(12, "address_changes");
-    list.run(46, "all_restart_while_dns_is_dead", addresses::dns_dies);
+    cases!(list.run(46), addresses::all_restart_while_dns_is_dead);
     register_disks(list);
     register_members(list);
     register_crashes(list);
 }
 
 fn register_disks(list: &mut List) {
-    list.run(15, "a_disk_that_was_rolled_back_does_not_vote", disks::rolled_back);
-    list.run_unless(
-        15,
-        "old_copies_are_kept_and_can_be_recovered",
-        extended(),
-        disks::two_old_copies,
+    cases!(list.run(15), disks::a_disk_that_was_rolled_back_does_not_vote);
+    cases!(list.run_unless(15, extended()), disks::old_copies_are_kept_and_can_be_recovered);
+    cases!(list.run(18), disks::leader_with_a_corrupt_alarm_is_rebuilt);
+    cases!(list.run(20), disks::a_full_disk_sheds_leadership_and_resumes);
+    cases!(list.run(21), disks::full_disks_serve_reads_and_resume);
+    cases!(
+        list.run(22),
+        disks::history_beyond_the_retention_is_compacted_at_the_quota,
+        disks::without_a_retention_history_stays
     );
-    list.run(18, "leader_with_a_corrupt_alarm_is_rebuilt", disks::corrupt_leader);
-    list.run(20, "a_full_disk_sheds_leadership_and_resumes", disks::one_is_full);
-    list.run(21, "full_disks_serve_reads_and_resume", disks::all_are_full);
-    list.run(
-        22,
-        "history_beyond_the_retention_is_compacted_at_the_quota",
-        disks::quota_with_retention,
-    );
-    list.run(22, "without_a_retention_history_stays", disks::quota_without_retention);
-    list.run_unless(
-        24,
-        "slow_leader_transfers_leadership",
-        quorate_tests::lacks_strace(),
-        disks::slow_leader,
+    cases!(
+        list.run_unless(24, quorate_tests::lacks_strace()),
+        disks::slow_leader_transfers_leadership
     );
 }
 
 fn register_members(list: &mut List) {
-    list.run(31, "two_lost_disks_of_five_are_replaced_in_turn", replacements::two_of_five);
-    list.run(
-        32,
-        "new_join_request_evicts_a_dead_joining_member",
-        replacements::dies_and_claims_again,
+    cases!(list.run(31), replacements::two_lost_disks_of_five_are_replaced_in_turn);
+    cases!(list.run(32), replacements::new_join_request_evicts_a_dead_joining_member);
+    cases!(list.run(33), replacements::a_replacement_that_never_starts_is_evicted);
+    cases!(
+        list.run(34),
+        replacements::removed_member_rejoins_with_a_new_id,
+        replacements::scaled_in_member_stays_out
     );
-    list.run(33, "a_replacement_that_never_starts_is_evicted", replacements::never_starts);
-    list.run(34, "removed_member_rejoins_with_a_new_id", replacements::returns_and_is_wanted);
-    list.run(34, "scaled_in_member_stays_out", replacements::returns_and_is_not_wanted);
-    list.run(35, "duplicate_member_name_is_rejected", replacements::duplicate_name);
-    let name = "member_unreachable_only_from_the_leader_keeps_its_name";
-    list.run_unless(35, name, extended(), replacements::duplicate_name_during_partition);
-    list.run(37, "a_smaller_size_counts_once_all_agree", sizes::shrinks_once_all_agree);
-    list.run(38, "a_member_whose_pod_is_gone_is_removed", sizes::node_is_deleted);
-    list.run(42, "standbys_replace_a_minority_that_is_cut_off", replacements::minority_is_replaced);
+    cases!(list.run(35), replacements::duplicate_member_name_is_rejected);
+    cases!(
+        list.run_unless(35, extended()),
+        replacements::member_unreachable_only_from_the_leader_keeps_its_name
+    );
+    cases!(list.run(37), sizes::a_smaller_size_counts_once_all_agree);
+    cases!(list.run(38), sizes::a_member_whose_pod_is_gone_is_removed);
+    cases!(list.run(42), replacements::standbys_replace_a_minority_that_is_cut_off);
 }
 
 fn register_crashes(list: &mut List) {
-    list.run(70, "a_join_survives_every_crash", crashes::join);
-    list.run(70, "a_replacement_survives_every_crash", crashes::replace);
-    list.run(70, "a_move_survives_every_crash", crashes::change_address);
-    list.run(70, "a_removal_survives_every_crash", crashes::remove);
-    list.run(70, "a_leave_survives_every_crash", crashes::leave);
-    list.run_unless(70, "leaving_member_that_crashes_stays_out", extended(), crashes::leaver);
-    list.run_unless(70, "a_rollback_survives_a_crash", extended(), crashes::roll_back);
+    cases!(
+        list.run(70),
+        crashes::a_join_survives_every_crash,
+        crashes::a_replacement_survives_every_crash,
+        crashes::a_move_survives_every_crash,
+        crashes::a_removal_survives_every_crash,
+        crashes::a_leave_survives_every_crash
+    );
+    cases!(
+        list.run_unless(70, extended()),
+        crashes::leaving_member_that_crashes_stays_out,
+        crashes::a_rollback_survives_a_crash
+    );
 }

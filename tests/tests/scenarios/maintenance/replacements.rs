@@ -3,7 +3,7 @@
 use super::status::{admin, archives, reasons, set_all};
 use crate::scenarios::kubelet::{Kubelet, Pod, followers, holds, leader, until, voters, without};
 
-pub async fn two_of_five(kubelet: Kubelet) {
+pub async fn two_lost_disks_of_five_are_replaced_in_turn(kubelet: Kubelet) {
     let pods = kubelet.cluster(5).await;
     kubelet.start_clock();
     for pod in &pods[..2] {
@@ -28,7 +28,7 @@ pub async fn dies_when_admitted(pod: &Pod) {
     pod.unset_env("QUORATE_FAILPOINT");
 }
 
-pub async fn dies_and_claims_again(kubelet: Kubelet) {
+pub async fn new_join_request_evicts_a_dead_joining_member(kubelet: Kubelet) {
     let pods = kubelet.initial_members(3);
     // With full-length timers, only the new join request can cause the dead member's removal.
     set_all(&pods, "ETCD_AGENT_TIME_SCALE", "1");
@@ -43,7 +43,7 @@ pub async fn dies_and_claims_again(kubelet: Kubelet) {
     pod.logs("failed while joining").await;
 }
 
-pub async fn never_starts(kubelet: Kubelet) {
+pub async fn a_replacement_that_never_starts_is_evicted(kubelet: Kubelet) {
     let pods = kubelet.cluster(3).await;
     dies_when_admitted(&pods[0]).await;
     kubelet.start_clock();
@@ -69,14 +69,14 @@ async fn removed_while_down(kubelet: &Kubelet, reason: &str) -> (Pod, Vec<Pod>) 
     (pod, others)
 }
 
-pub async fn returns_and_is_wanted(kubelet: Kubelet) {
+pub async fn removed_member_rejoins_with_a_new_id(kubelet: Kubelet) {
     let (pod, others) = removed_while_down(&kubelet, "operator").await;
     kubelet.healthy(&kubelet.pods()).await;
     assert_eq!(reasons(&others[0]).await, ["operator"]);
     assert_eq!(archives(&pod), 1);
 }
 
-pub async fn returns_and_is_not_wanted(kubelet: Kubelet) {
+pub async fn scaled_in_member_stays_out(kubelet: Kubelet) {
     let (pod, others) = removed_while_down(&kubelet, "scale-in").await;
     let has_left = async || admin(&pod, &["status"]).await.filter(|it| it["state"] == "left");
     until("the member knows that it has left", has_left).await;
@@ -84,14 +84,14 @@ pub async fn returns_and_is_not_wanted(kubelet: Kubelet) {
     assert_eq!(reasons(&others[0]).await, ["scale-in"]);
 }
 
-pub async fn duplicate_name(kubelet: Kubelet) {
+pub async fn duplicate_member_name_is_rejected(kubelet: Kubelet) {
     let pods = kubelet.initial_members(3);
     let ids = kubelet.start(&pods).await;
     is_refused(&kubelet, &pods, &pods[0]).await;
     assert_eq!(kubelet.healthy(&pods).await, ids);
 }
 
-pub async fn duplicate_name_during_partition(kubelet: Kubelet) {
+pub async fn member_unreachable_only_from_the_leader_keeps_its_name(kubelet: Kubelet) {
     let pods = kubelet.initial_members(3);
     let ids = kubelet.start(&pods).await;
     let leading = [leader(&pods).await];
@@ -114,7 +114,7 @@ async fn is_refused(kubelet: &Kubelet, seeds: &[Pod], first: &Pod) {
     holds(6, "no exit loop", async || second.exit_code().is_none()).await;
 }
 
-pub async fn minority_is_replaced(kubelet: Kubelet) {
+pub async fn standbys_replace_a_minority_that_is_cut_off(kubelet: Kubelet) {
     let pods = kubelet.initial_members(5);
     let standbys = ["s0", "s1", "s2"].map(|name| kubelet.joining_member(name, &pods[..3]));
     set_all(&kubelet.pods(), "ETCD_CLUSTER_SIZE", "5");

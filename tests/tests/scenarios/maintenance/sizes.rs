@@ -6,7 +6,7 @@ use super::status::{reasons, set_all};
 use crate::scenarios::kubelet::{Kubelet, Pod, Spec, holds, introduce, until, voters};
 use crate::scenarios::platform::api_server::ApiServer;
 
-pub async fn shrinks_once_all_agree(kubelet: Kubelet) {
+pub async fn a_smaller_size_counts_once_all_agree(kubelet: Kubelet) {
     let pods = kubelet.initial_members(5);
     let ids = kubelet.start(&pods).await;
     set_all(&pods[1..], "ETCD_CLUSTER_SIZE", "3");
@@ -30,7 +30,7 @@ pub async fn shrinks_once_all_agree(kubelet: Kubelet) {
     assert_eq!(reasons(&rest[0]).await, ["scale-in"; 2]);
 }
 
-pub async fn node_is_deleted(kubelet: Kubelet) {
+pub async fn a_member_whose_pod_is_gone_is_removed(kubelet: Kubelet) {
     let (api, labels) = (ApiServer::start().await, json!({"app": "store"}));
     let spec = json!({"replicas": 3, "selector": {"matchLabels": labels}});
     api.apply(json!({"kind": "StatefulSet", "metadata": {"name": "quorate"}, "spec": spec}));

@@ -28,7 +28,7 @@ async fn install(kubelet: &Kubelet, values: &str) -> Workload {
     Workload::install(kubelet, helm::render(&flags)).await
 }
 
-pub async fn default_install(kubelet: Kubelet) {
+pub async fn the_chart_serves_no_anonymous_client(kubelet: Kubelet) {
     let set = install(&kubelet, &format!("auth.rbac.rootPassword={PASSWORD}")).await;
     for pod in &set.pods {
         pod.configure(|spec| spec.root_password = Some(PASSWORD));
@@ -69,7 +69,7 @@ async fn never_serves_anonymous_clients(pod: &Pod) {
     }
 }
 
-pub async fn restores(kubelet: Kubelet) {
+pub async fn the_chart_restores_only_without_a_cluster(kubelet: Kubelet) {
     let snapshot = format!("{}/etcd.db", claim_directory("old"));
     save_initial_snapshot(&kubelet, &snapshot).await;
     let values = "auth.rbac.create=false,startFromSnapshot.enabled=true,\

@@ -6,7 +6,7 @@ mod workload;
 
 use std::time::Duration;
 
-use quorate_tests::extended;
+use quorate_tests::{cases, extended};
 
 use crate::manifests::{helm, rendered};
 use crate::scenarios::kubelet::{Issuer, Kubelet, Spec, SurvivingWrites, holds, leader, until};
@@ -17,23 +17,29 @@ use workload::Workload;
 pub fn register(list: &mut List) {
     let missing = || rendered::kubectl().is_none().then(|| "needs kubectl".to_owned());
     let long = || missing().or_else(extended);
-    list.run_unless(8, "pods_without_disks_are_evicted_in_turn", missing(), two_nodes_drained);
-    list.run_unless(71, "the_base_keeps_its_members", missing(), base);
-    list.run_unless(71, "the_tls_overlay_keeps_its_members", long(), with_tls);
-    list.run_unless(71, "the_ephemeral_overlay_rebuilds_itself", long(), ephemeral);
-    list.run_unless(71, "probes_restart_only_a_member_that_hangs", long(), probes);
-    list.run_unless(71, "the_discovery_deployment_keeps_its_tokens", long(), discovery);
+    cases!(list.run_unless(8, missing()), pods_without_disks_are_evicted_in_turn);
+    cases!(list.run_unless(71, missing()), the_base_keeps_its_members);
+    cases!(
+        list.run_unless(71, long()),
+        the_tls_overlay_keeps_its_members,
+        the_ephemeral_overlay_rebuilds_itself,
+        probes_restart_only_a_member_that_hangs,
+        the_discovery_deployment_keeps_its_tokens
+    );
     let no_helm = || helm::program().is_none().then(|| "needs helm".to_owned());
-    list.run_unless(71, "the_chart_serves_no_anonymous_client", no_helm(), chart::default_install);
-    list.run_unless(71, "the_chart_restores_only_without_a_cluster", no_helm(), chart::restores);
+    cases!(
+        list.run_unless(71, no_helm()),
+        chart::the_chart_serves_no_anonymous_client,
+        chart::the_chart_restores_only_without_a_cluster
+    );
 }
 
-async fn base(kubelet: Kubelet) {
+async fn the_base_keeps_its_members(kubelet: Kubelet) {
     keeps_its_members(&kubelet, &Workload::apply(&kubelet, "base").await).await;
 }
 
 /// It includes the persistent overlay.
-async fn with_tls(kubelet: Kubelet) {
+async fn the_tls_overlay_keeps_its_members(kubelet: Kubelet) {
     let domain = format!("quorate-peers.{NAMESPACE}.svc");
     let [server, _] = ["quorate-server-tls", "quorate-peer-tls"]
         .map(|secret| Issuer::new(secret).issue(secret, &format!("*.{domain}"), 60 * 86_400));
@@ -73,7 +79,7 @@ async fn keeps_its_members(kubelet: &Kubelet, set: &Workload) {
     kubelet.record("drained");
 }
 
-async fn ephemeral(kubelet: Kubelet) {
+async fn the_ephemeral_overlay_rebuilds_itself(kubelet: Kubelet) {
     let set = Workload::apply(&kubelet, "overlays/ephemeral").await;
     set.healthy().await;
     set.delete(&set.pods[..1]).await;
@@ -89,7 +95,7 @@ async fn ephemeral(kubelet: Kubelet) {
     }
 }
 
-async fn two_nodes_drained(kubelet: Kubelet) {
+async fn pods_without_disks_are_evicted_in_turn(kubelet: Kubelet) {
     let set = Workload::apply(&kubelet, "overlays/ephemeral").await;
     let before = set.healthy().await;
     kubelet.start_clock();
@@ -99,7 +105,7 @@ async fn two_nodes_drained(kubelet: Kubelet) {
     assert_eq!([0, 1, 2].map(|at| after[at] == before[at]), [false, false, true]);
 }
 
-async fn probes(kubelet: Kubelet) {
+async fn probes_restart_only_a_member_that_hangs(kubelet: Kubelet) {
     let mut set = Workload::apply(&kubelet, "base").await;
     set.probes.liveness.timeout = Duration::from_millis(500);
     set.probes.liveness.period /= 5;
@@ -118,7 +124,7 @@ async fn probes(kubelet: Kubelet) {
     assert_eq!(set.healthy().await, ids);
 }
 
-async fn discovery(kubelet: Kubelet) {
+async fn the_discovery_deployment_keeps_its_tokens(kubelet: Kubelet) {
     let deployment = Workload::apply(&kubelet, rendered::DISCOVERY).await;
     let service = &deployment.pods[0];
     service.configure(|spec| {

@@ -6,16 +6,16 @@ use super::api_server::ApiServer;
 use super::tokens::Service;
 use crate::scenarios::kubelet::{Kubelet, Pod, SHARED, Spec, introduce, until};
 
-pub async fn by_file(kubelet: Kubelet) {
+pub async fn one_set_wins_the_file(kubelet: Kubelet) {
     race(&kubelet, 2, |pod| pod.set_env("ETCD_WITNESS", format!("file:{SHARED}/formed"))).await;
 }
 
-pub async fn by_token(kubelet: Kubelet) {
+pub async fn one_set_wins_the_token(kubelet: Kubelet) {
     let service = Service::start(&kubelet, 1).await;
     race(&kubelet, 1, |pod| pod.set_env("ETCD_WITNESS", &service.token)).await;
 }
 
-pub async fn by_config_map(kubelet: Kubelet) {
+pub async fn one_set_wins_the_config_map(kubelet: Kubelet) {
     let api = ApiServer::start().await;
     api.apply(json!({"kind": "ConfigMap", "metadata": {"name": "quorate-witness"}}));
     api.gather_writes(2);

@@ -75,7 +75,7 @@ fn spec(program: &str, port: u16) -> Spec {
     spec
 }
 
-pub async fn pods_are_replaced(kubelet: Kubelet) {
+pub async fn deis_pods_replace_one_another(kubelet: Kubelet) {
     let deis = Deis::start(&kubelet).await;
     let early = deis.pod();
     early.start();
@@ -97,7 +97,7 @@ pub async fn pods_are_replaced(kubelet: Kubelet) {
     assert_eq!(deis.api.denied(), [""; 0]);
 }
 
-pub async fn only_the_service_is_left(kubelet: Kubelet) {
+pub async fn a_deis_pod_joins_by_the_service_alone(kubelet: Kubelet) {
     let deis = Deis { dead_after: "5m", ..Deis::start(&kubelet).await };
     let mut pods = deis.cluster().await;
     deis.discovery.kill();
@@ -114,7 +114,7 @@ pub async fn only_the_service_is_left(kubelet: Kubelet) {
     kubelet.start(&pods).await;
 }
 
-pub async fn most_pods_are_lost(kubelet: Kubelet) {
+pub async fn deis_recovers_from_one_pod_and_from_none(kubelet: Kubelet) {
     let deis = Deis::start(&kubelet).await;
     let mut pods = deis.cluster().await;
     pods[..2].iter_mut().for_each(|pod| deis.replace(pod));

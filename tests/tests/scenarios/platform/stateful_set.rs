@@ -54,7 +54,7 @@ impl Set {
     }
 }
 
-pub async fn scaling(kubelet: Kubelet) {
+pub async fn a_stateful_set_grows_and_shrinks(kubelet: Kubelet) {
     let set = Set::new(&kubelet, 1, "Parallel").await;
     let first = set.scale(1).await;
     set.api.rotate_token();
@@ -71,7 +71,7 @@ pub async fn scaling(kubelet: Kubelet) {
     assert_eq!(set.api.denied(), [""; 0]);
 }
 
-pub async fn two_go_with_the_leader(kubelet: Kubelet) {
+pub async fn two_pods_leave_and_one_leads(kubelet: Kubelet) {
     let set = Set::new(&kubelet, 5, "Parallel").await;
     let ids = set.scale(5).await;
     until("the last pod leads", async || {
@@ -85,7 +85,7 @@ pub async fn two_go_with_the_leader(kubelet: Kubelet) {
 }
 
 /// Regression test: the pod asked once, exited as a voter, and took the quorum with it.
-pub async fn api_is_down_during_a_scale_in(kubelet: Kubelet) {
+pub async fn a_stopping_pod_waits_for_the_api(kubelet: Kubelet) {
     let set = Set::new(&kubelet, 2, "Parallel").await;
     let grace_s = (20.0 / TIME_SCALE) as u64;
     set.change_spec("template", json!({"spec": {"terminationGracePeriodSeconds": grace_s}}));
@@ -100,7 +100,7 @@ pub async fn api_is_down_during_a_scale_in(kubelet: Kubelet) {
 }
 
 /// A pod that has already seen the scale-in leaves, even if the API server is unreachable for its whole grace period.
-pub async fn api_goes_down_after_a_scale_in(kubelet: Kubelet) {
+pub async fn a_pod_remembers_a_scale_in(kubelet: Kubelet) {
     /// Enough polls of two members for each to have completed one.
     const POLLS: usize = 6;
     let set = Set::new(&kubelet, 2, "Parallel").await;
@@ -122,7 +122,7 @@ pub async fn api_goes_down_after_a_scale_in(kubelet: Kubelet) {
 
 /// Regression test: the live pod could not leave while the dead pod was a voter, and exited before the leader had
 /// removed that voter. The timers are not scaled, because the leader was too slow only in real time.
-pub async fn dead_pod_is_scaled_in_too(kubelet: Kubelet) {
+pub async fn a_dead_pod_is_removed_first(kubelet: Kubelet) {
     let set = Set::new(&kubelet, 3, "Parallel").await;
     set.pods.iter().for_each(|pod| pod.unset_env("ETCD_AGENT_TIME_SCALE"));
     let ids = set.scale(3).await;
@@ -130,7 +130,7 @@ pub async fn dead_pod_is_scaled_in_too(kubelet: Kubelet) {
     assert_eq!(set.scale(1).await, ids[..1]);
 }
 
-pub async fn ordered_start_and_scale_to_zero(kubelet: Kubelet) {
+pub async fn zero_replicas_remove_nobody(kubelet: Kubelet) {
     let set = Set::new(&kubelet, 3, "OrderedReady").await;
     kubelet.start(&set.pods[..1]).await;
     kubelet.start(&set.pods[..2]).await;
@@ -139,7 +139,7 @@ pub async fn ordered_start_and_scale_to_zero(kubelet: Kubelet) {
     assert_eq!(set.scale(3).await, ids);
 }
 
-pub async fn api_is_down(kubelet: Kubelet) {
+pub async fn members_restart_and_rejoin_without_the_api(kubelet: Kubelet) {
     let set = Set::new(&kubelet, 3, "Parallel").await;
     let (ids, pods) = (set.scale(3).await, &set.pods[..3]);
     set.api.set_down(true);
@@ -153,7 +153,7 @@ pub async fn api_is_down(kubelet: Kubelet) {
     set.scale(4).await;
 }
 
-pub async fn config_map_is_out_of_reach(kubelet: Kubelet) {
+pub async fn bootstrap_waits_for_the_config_map(kubelet: Kubelet) {
     let set = Set::new(&kubelet, 1, "Parallel").await;
     let pods = &set.pods[..1];
     pods[0].set_env("ETCD_WITNESS", "kubernetes:other");
@@ -170,7 +170,7 @@ pub async fn config_map_is_out_of_reach(kubelet: Kubelet) {
 }
 
 /// Regression test: the two empty pods bootstrapped a second cluster while the pod with the data was still starting.
-pub async fn witness_is_deleted(kubelet: Kubelet) {
+pub async fn a_new_config_map_needs_every_pod(kubelet: Kubelet) {
     let set = Set::new(&kubelet, 3, "Parallel").await;
     let (ids, pods) = (set.scale(3).await, &set.pods[..3]);
     set.api.delete("ConfigMap", WITNESS);
@@ -200,7 +200,7 @@ pub async fn witness_is_deleted(kubelet: Kubelet) {
 }
 
 /// DNS never learns these pods' names here. A real cluster's DNS denies them for 30 s.
-pub async fn names_do_not_resolve(kubelet: Kubelet) {
+pub async fn pods_find_each_other_before_dns_does(kubelet: Kubelet) {
     let set = Set::new(&kubelet, 3, "Parallel").await;
     set.change_spec("serviceName", "peers".into());
     for pod in &set.pods {

@@ -57,7 +57,7 @@ async fn cluster(kubelet: &Kubelet, names: &[&str]) -> (Service, Vec<Pod>, Vec<u
     (service, pods, ids)
 }
 
-pub async fn down_at_first(kubelet: Kubelet) {
+pub async fn bootstrap_waits_for_the_discovery_service(kubelet: Kubelet) {
     let service = Service::start(&kubelet, 3).await;
     service.pod.kill();
     let pods = service.members(&["a", "b", "c"]);
@@ -69,7 +69,7 @@ pub async fn down_at_first(kubelet: Kubelet) {
     assert!(marker_names(&service.marker().await, &pods[0]).await);
 }
 
-pub async fn down_later(kubelet: Kubelet) {
+pub async fn members_restart_and_rejoin_without_discovery(kubelet: Kubelet) {
     let (service, pods, ids) = cluster(&kubelet, &["a", "b", "c"]).await;
     service.pod.delete();
     pods.iter().for_each(Pod::kill);
@@ -77,14 +77,14 @@ pub async fn down_later(kubelet: Kubelet) {
     assert_eq!(restart_and_replace(&kubelet, &pods).await, ids);
 }
 
-pub async fn token_of_a_living_cluster(kubelet: Kubelet) {
+pub async fn token_of_a_live_cluster_bootstraps_no_second_cluster(kubelet: Kubelet) {
     let (service, pods, ids) = cluster(&kubelet, &["a", "b"]).await;
     let late = service.members(&["x", "y"]);
     stay_out(&late, "standby").await;
     assert_eq!(kubelet.healthy(&pods).await, ids);
 }
 
-pub async fn token_of_a_dead_cluster(kubelet: Kubelet) {
+pub async fn the_token_of_a_dead_cluster_is_refused(kubelet: Kubelet) {
     let (service, pods, ids) = cluster(&kubelet, &["a"]).await;
     let used = format!("used by cluster {:x}", pods[0].header().await.cluster_id);
     pods[0].delete();
@@ -101,7 +101,7 @@ pub async fn token_of_a_dead_cluster(kubelet: Kubelet) {
     assert_eq!(kubelet.start(&pods).await, ids);
 }
 
-pub async fn wiped(kubelet: Kubelet) {
+pub async fn a_wiped_service_gets_its_marker_back(kubelet: Kubelet) {
     let (service, pods, _) = cluster(&kubelet, &["a", "b", "c"]).await;
     kubelet.start_clock();
     for pod in [&service.pod, &pods[2]] {

@@ -19,7 +19,7 @@ const ANONYMOUS: &str = "user name is empty";
 const PASSWORD: &str = "a \"b\" $c:d";
 
 /// Authentication is enabled and disabled under TLS while an application on `db` writes.
-pub fn on_and_off(juju: Version) {
+pub fn related_applications_keep_working(juju: Version) {
     let directory = tempfile::tempdir().unwrap();
     let backups =
         [("backup-directory", directory.path().to_str().unwrap()), ("backup-full-every", "0")];
@@ -102,7 +102,7 @@ pub fn on_and_off(juju: Version) {
 }
 
 /// A generated password, scheduled backups, the actions, monitoring and the v2 API.
-pub fn without_tls() {
+pub fn without_tls_backups_and_actions_work() {
     let directory = tempfile::tempdir().unwrap();
     let backups = ("backup-directory", directory.path().to_str().unwrap());
     let etcd = deployed(92, 1, Version::V3_6, &[backups, ("backup-incremental-every", "1s")]);
@@ -151,7 +151,7 @@ pub fn without_tls() {
 
 /// The option neither changes an operator's password nor disables an operator's authentication, and it reports the v2
 /// guest.
-pub fn by_hand() {
+pub fn authentication_enabled_by_hand_stays() {
     let etcd = deployed(93, 1, Version::V4_0, &[]);
     etcd.becomes_healthy();
     assert_eq!(
@@ -176,7 +176,7 @@ pub fn by_hand() {
 }
 
 /// Restores a snapshot from before authentication, and then recovers from quorum loss.
-pub fn recovery() {
+pub fn snapshot_restore_and_rebuild_keep_authentication() {
     let etcd = deployed(95, 2, Version::V3_6, &[]);
     etcd.becomes_healthy();
     let directory = tempfile::tempdir().unwrap();

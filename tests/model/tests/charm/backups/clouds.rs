@@ -13,7 +13,7 @@ use mock::{ACCOUNT, CREDENTIAL, Dialect, Mock};
 const UNIT: &str = "etcd/0";
 
 /// Backups go to Azure and are restored from there. Then GCS replaces Azure.
-pub fn azure_then_gcs() {
+pub fn backups_go_to_azure_or_gcs() {
     let etcd = Etcd::healthy(77, 1);
     let (azure, gcs) = (Mock::start(Dialect::Azure), Mock::start(Dialect::Gcs));
     // The real services use HTTPS, so a wrong endpoint cannot lead a request off this machine.

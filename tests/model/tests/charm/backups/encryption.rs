@@ -11,7 +11,7 @@ const PUBLIC: &str = "age1emuvhhjgcrr9nhplhy4c9a3arzks8hz43szuf3uats008jj4lglsa3
 const PRIVATE: &str = "AGE-SECRET-KEY-1CGKZ408P9NCCV7D567WEV96LUE835MF4ZHXAQ5WJCVUAYDDMTSKQVG55EW";
 
 /// The schedule and the action encrypt; a restore needs the secret; resetting the option does not stop encryption.
-pub fn keys() {
+pub fn backups_are_encrypted_and_restored_with_a_secret() {
     let directory = tempfile::tempdir().unwrap();
     let etcd = with_directory(76, 1, &directory, &[("backup-encrypt-to", PUBLIC), EVERY_SECOND]);
     assert_eq!(saved(&etcd, 1)["encrypted"], true);

@@ -11,7 +11,7 @@ use crate::common::{APP, Etcd, is_extended};
 
 /// Restores three units. Then restores again on one unit while the other two are down. Those two come back with a
 /// quorum of the replaced cluster.
-pub fn three_units() {
+pub fn backups_restore_three_units_even_after_quorum_loss() {
     let directory = tempfile::tempdir().unwrap();
     let etcd = with_directory(71, 3, &directory, &[NO_SCHEDULE]);
     etcd.store().put("key", "saved");
@@ -41,7 +41,7 @@ pub fn three_units() {
 
 /// A new application with storage restores a removed application's backup, then scales up. A failed restore changes
 /// nothing.
-pub fn fresh_application() {
+pub fn backups_restore_into_a_fresh_application() {
     let directory = tempfile::tempdir().unwrap();
     let (wanted, backup) = {
         let gone = with_directory(72, 1, &directory, &[NO_SCHEDULE]);
@@ -76,7 +76,7 @@ pub fn fresh_application() {
 }
 
 /// Wherever the action is killed, the next hook brings back the data from before the restore.
-pub fn killed() {
+pub fn backups_restore_that_is_killed_is_undone() {
     let directory = tempfile::tempdir().unwrap();
     let etcd = with_directory(74, 1, &directory, &[NO_SCHEDULE]);
     etcd.store().put("key", "saved");

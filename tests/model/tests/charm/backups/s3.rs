@@ -26,7 +26,7 @@ pub fn minio() -> Result<PathBuf, String> {
 }
 
 /// Covers the relation's lifecycle, from the bucket request to its removal.
-pub fn relation() {
+pub fn backups_go_to_a_related_bucket() {
     let etcd = Etcd::healthy(76, 1);
     let (port, root) = (Port::claim(), etcd.model.root(UNIT).unwrap());
     let began = etcd.agent(UNIT).unwrap()["began_s"].clone();

@@ -12,7 +12,7 @@ use crate::common::{APP, Etcdctl, unpacked};
 const ROOT: &str = "root:a \"b\" $c:d";
 
 /// Scheduled backups work with mandatory client certificates, and after authentication is enabled.
-pub fn with_tls_and_authentication() {
+pub fn backups_with_tls_and_authentication() {
     let directory = tempfile::tempdir().unwrap();
     let config = [
         ("tls", "true"),

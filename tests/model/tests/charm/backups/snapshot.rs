@@ -17,7 +17,7 @@ const CHECKSUM_BYTES: usize = 32;
 
 /// Restores what `etcdctl snapshot save` wrote, and then an archive of the earlier etcd charm, which holds a database
 /// without a checksum. Unusable files change nothing.
-pub fn from_resource(juju: Version) {
+pub fn backups_restore_from_a_snapshot_file(juju: Version) {
     let etcd = Etcd::healthy_on(juju, 96, 2, &[]);
     let dir = tempfile::tempdir().unwrap();
     let saved = dir.path().join("saved.db");

@@ -6,7 +6,7 @@ use super::{CHARM, Workstation};
 
 /// The raft leader's machine loses power. Another member takes over, and the dead one stays a member until the
 /// operator removes its unit. A new unit then gets all data.
-pub fn raft_leader() {
+pub fn a_dead_raft_leader_is_replaced_and_cleaned_up() {
     let juju = Workstation::new(Version::V3_6, 31);
     juju.run(&format!("juju deploy {CHARM} etcd -n 3\njuju status"));
     juju.store().put("before", "kept");

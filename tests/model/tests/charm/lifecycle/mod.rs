@@ -7,15 +7,20 @@ mod refresh;
 mod workstation;
 
 pub use self::workstation::{CHARM, Workstation};
+use quorate_tests::cases;
+
 use crate::common::Suite;
 use crate::readme;
 
 pub fn add(suite: &mut Suite<'_>) {
     let etcdctl = quorate_tests::etcdctl().ok_or_else(|| "no etcdctl on this machine".to_owned());
-    suite.case("readme_juju_commands_run_as_printed", readme::juju_commands);
-    suite.case_with("guide_juju_commands_run_as_printed", etcdctl, readme::guide);
-    suite.case("guide_for_recovery_runs_as_printed", readme::guide_for_recovery);
-    suite.case("a_dead_raft_leader_is_replaced_and_cleaned_up", lost_unit::raft_leader);
+    cases!(suite.case(), readme::readme_juju_commands_run_as_printed);
+    cases!(suite.case_with(etcdctl), readme::guide_juju_commands_run_as_printed);
+    cases!(
+        suite.case(),
+        readme::guide_for_recovery_runs_as_printed,
+        lost_unit::a_dead_raft_leader_is_replaced_and_cleaned_up
+    );
     for (name, juju, variable) in cloud::refreshes() {
         let charm = std::env::var(variable).map_err(|_| {
             format!("needs a released charm in {variable}: run `cargo xtask test --all`")

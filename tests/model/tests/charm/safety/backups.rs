@@ -22,7 +22,7 @@ pub fn root() -> Result<(), String> {
 }
 
 /// The schedule writes to a directory that only another user may write to, as `create-backup` does.
-pub fn directory_of_another_user(juju: Version) {
+pub fn schedule_writes_to_a_directory_of_another_user(juju: Version) {
     let directory = tempfile::tempdir().unwrap();
     std::fs::set_permissions(&directory, PermissionsExt::from_mode(0o700)).unwrap();
     chown(&directory, Some(NOBODY), Some(NOBODY)).unwrap();
@@ -37,7 +37,7 @@ pub fn directory_of_another_user(juju: Version) {
 
 /// Track 2 of s3-integrator passes its keys in a secret, in a model with a legacy proxy. Requests are signed with those
 /// keys and go to the proxy, and Amazon's global endpoint becomes that of the region.
-pub fn s3_through_a_proxy(juju: Version) {
+pub fn s3_uses_secret_keys_legacy_proxy_and_region(juju: Version) {
     let etcd = Etcd::deployed_on(juju, 86, 1, &[]);
     let (proxy, requests) = refusing_proxy();
     etcd.model.set_legacy_proxy("HTTP", &proxy);

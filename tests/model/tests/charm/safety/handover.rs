@@ -15,7 +15,7 @@ const NEW: &str = "etcd/1";
 const RETRY_MAX: Duration = Duration::from_secs(300);
 
 /// Option `tls` is set while the unit is off, so its member has no certificate.
-pub fn tls_turned_on(juju: Version) {
+pub fn data_is_handed_over_while_tls_is_turned_on(juju: Version) {
     let (etcd, history) = with_data(juju);
     etcd.model.kill_machine(OLD).unwrap();
     etcd.model.set_config(APP, &[("tls", "true")]).unwrap();
@@ -24,7 +24,7 @@ pub fn tls_turned_on(juju: Version) {
 }
 
 /// The provider is removed while the unit is off, so the new unit has no issuer.
-pub fn tls_turned_off(juju: Version) {
+pub fn data_is_handed_over_while_tls_is_turned_off(juju: Version) {
     let (etcd, history) = with_data(juju);
     let provider = with_provider(&etcd);
     etcd.model.kill_machine(OLD).unwrap();
@@ -35,7 +35,7 @@ pub fn tls_turned_off(juju: Version) {
 
 /// The dying unit remains the Juju leader, the provider is gone, and option `tls` is off. Its agent restarts, so its `stop`
 /// hook has no peer relation.
-pub fn no_issuer(juju: Version) {
+pub fn data_is_handed_over_without_issuer_and_peer_relation(juju: Version) {
     let (etcd, history) = with_data(juju);
     let provider = with_provider(&etcd);
     etcd.model.remove_unit(OLD).unwrap();
@@ -67,7 +67,7 @@ pub fn provider_replaced(juju: Version, has_goal_state: bool) {
 
 /// The machine loses power at each point of the action that replaces the built-in CA. The member may then have a
 /// certificate from a CA that Juju never committed.
-pub fn power_lost_with_a_new_ca(juju: Version) {
+pub fn data_is_handed_over_after_power_loss_with_a_new_ca(juju: Version) {
     for after_tool_calls in (0..100).step_by(if is_extended() { 1 } else { 25 }) {
         let (etcd, history) = with_data(juju);
         etcd.model.set_config(APP, &[("tls", "true")]).unwrap();

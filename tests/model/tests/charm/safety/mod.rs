@@ -11,15 +11,22 @@ mod plan;
 pub mod refresh;
 pub mod scenarios;
 
+use quorate_tests::cases;
+
 use crate::common::Suite;
 
 pub fn add(suite: &mut Suite<'_>) {
     for seed in operator::REAL_SEEDS {
         suite.case(operator::case_name(seed), move || operator::run(seed));
     }
-    suite.fault("data_is_handed_over_while_tls_is_turned_on", handover::tls_turned_on);
-    suite.fault("db_follows_its_space_binding", scenarios::db_binding);
-    suite.fault("s3_uses_secret_keys_legacy_proxy_and_region", backups::s3_through_a_proxy);
-    let name = "schedule_writes_to_a_directory_of_another_user";
-    suite.fault_with(name, &backups::root(), backups::directory_of_another_user);
+    cases!(
+        suite.fault(),
+        handover::data_is_handed_over_while_tls_is_turned_on,
+        scenarios::db_follows_its_space_binding,
+        backups::s3_uses_secret_keys_legacy_proxy_and_region
+    );
+    cases!(
+        suite.fault_with(&backups::root()),
+        backups::schedule_writes_to_a_directory_of_another_user
+    );
 }

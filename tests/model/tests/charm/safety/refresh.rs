@@ -31,7 +31,7 @@ fn refresh_as_documented(model: &Model, charm: &Path, dir: &Path) -> model::Resu
 
 /// Juju accepts the manual's command for an application of each released charm that uses every endpoint, storage and
 /// option. No hook runs.
-pub fn is_accepted_from_every_release() {
+pub fn documented_refresh_is_accepted_from_every_release() {
     let workspace = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let releases: Vec<_> = fs::read_dir(workspace.join("tests/stored"))
         .unwrap()

@@ -7,7 +7,7 @@ use crate::common::{APP, Etcd, Etcdctl};
 
 /// With one of three machines dead, a live unit is removed. Its member keeps serving, and its status gives the remedy.
 /// The hook fails after three minutes. The unit leaves once the machine is back.
-pub fn needed_member(juju: Version) {
+pub fn member_that_the_quorum_needs_keeps_serving(juju: Version) {
     let etcd = Etcd::deployed_on(juju, 81, 3, &[]);
     etcd.becomes_healthy();
     let leaver = etcd.juju_leader();
@@ -32,7 +32,7 @@ pub fn needed_member(juju: Version) {
 }
 
 /// The status names the missing quorum first and the invalid option second.
-pub fn bad_option_in_an_outage(juju: Version) {
+pub fn bad_option_does_not_hide_an_outage(juju: Version) {
     let etcd = Etcd::deployed_on(juju, 82, 2, &[]);
     etcd.becomes_healthy();
     etcd.model.set_config(APP, &[("port", "0")]).unwrap();
@@ -49,7 +49,7 @@ pub fn bad_option_in_an_outage(juju: Version) {
 }
 
 /// The CA is replaced three times before Juju 4 removes any secret. The last CA is the one that remains.
-pub fn replaced_secret(juju: Version) {
+pub fn replaced_secret_is_not_read_again(juju: Version) {
     let etcd = Etcd::deployed_on(juju, 83, 1, &[("tls", "true"), ("tls-grace", "3600")]);
     etcd.becomes_healthy();
     let trusted = || -> Vec<String> {
@@ -76,7 +76,7 @@ pub fn replaced_secret(juju: Version) {
 
 /// Endpoint `db` is bound to another space than `client`. Its applications get an address in that space, at which the
 /// member listens with a matching certificate.
-pub fn db_binding(juju: Version) {
+pub fn db_follows_its_space_binding(juju: Version) {
     let config = [("bind-to-all-interfaces", "false"), ("tls", "true")];
     let etcd = Etcd::deployed_on(juju, 84, 1, &config);
     let bound = etcd.model.bind("etcd/0", "db").unwrap();

@@ -3,6 +3,7 @@
 use std::fs;
 
 use model::Version;
+use quorate_tests::cases;
 
 use super::UNIT;
 use crate::common::{APP, Etcd, Generation, Provider, Suite};
@@ -10,8 +11,11 @@ use crate::safety::invariants::History;
 use crate::tls::client_ca::{is_separate, is_shared};
 
 pub fn add(suite: &mut Suite<'_>) {
-    suite.scenario("client_ca_comes_rotates_and_goes_without_an_outage", lifecycle);
-    suite.scenario("client_ca_outlives_its_only_unit_and_keeps_tls_on", only_unit);
+    cases!(
+        suite.scenario(),
+        client_ca_comes_rotates_and_goes_without_an_outage,
+        client_ca_outlives_its_only_unit_and_keeps_tls_on
+    );
 }
 
 fn deployed(juju: Version, count: u32, config: &[(&str, &str)]) -> Etcd {
@@ -22,7 +26,7 @@ fn deployed(juju: Version, count: u32, config: &[(&str, &str)]) -> Etcd {
     etcd
 }
 
-fn lifecycle(juju: Version) {
+fn client_ca_comes_rotates_and_goes_without_an_outage(juju: Version) {
     let etcd = deployed(juju, 3, &[("tls", "true"), ("tls-grace", "60")]);
     etcd.becomes_healthy();
     let generation = if juju.major == 3 { Generation::Zero } else { Generation::One };
@@ -66,7 +70,7 @@ fn assert_handshakes(etcd: &Etcd, provider: &Provider) {
     assert!(!peer_trust.contains(provider.authority_pem().trim()));
 }
 
-fn only_unit(juju: Version) {
+fn client_ca_outlives_its_only_unit_and_keeps_tls_on(juju: Version) {
     let etcd = deployed(juju, 1, &[("tls-grace", "0")]);
     let provider = Provider::for_clients(&etcd, Generation::Zero);
     let becomes_separate = || {

@@ -5,6 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use model::{Options, Version};
+use quorate_tests::cases;
 use serde_json::json;
 
 use super::{UNIT, healthy};
@@ -13,31 +14,16 @@ use crate::common::{APP, Etcd, Suite};
 const ARCHIVE: &str = "home/ubuntu/etcd_credentials.tar.gz";
 
 pub fn add(suite: &mut Suite<'_>) {
-    suite.simulated(
-        "data_of_a_removed_application_is_archived_before_the_member_starts",
+    cases!(
+        suite.simulated(),
         data_of_a_removed_application_is_archived_before_the_member_starts,
-    );
-    suite.simulated(
-        "refreshed_charm_knows_the_data_of_its_running_unit",
         refreshed_charm_knows_the_data_of_its_running_unit,
-    );
-    suite.simulated(
-        "storage_of_another_application_is_archived_and_named_in_the_status",
         storage_of_another_application_is_archived_and_named_in_the_status,
-    );
-    suite.simulated(
-        "unit_waits_for_its_storage_and_takes_no_other_disk",
         unit_waits_for_its_storage_and_takes_no_other_disk,
-    );
-    suite.simulated("start_hook_waits_for_a_late_mount", start_hook_waits_for_a_late_mount);
-    suite.simulated("removal_leaves_nothing_but_data", removal_leaves_nothing_but_data);
-    suite.simulated(
-        "removal_keeps_the_account_of_another_unit_and_no_empty_data_directory",
+        start_hook_waits_for_a_late_mount,
+        removal_leaves_nothing_but_data,
         removal_keeps_the_account_of_another_unit_and_no_empty_data_directory,
-    );
-    suite.simulated(
-        "new_unit_cleans_up_after_a_force_removed_unit_of_the_same_name",
-        new_unit_cleans_up_after_a_force_removed_unit_of_the_same_name,
+        new_unit_cleans_up_after_a_force_removed_unit_of_the_same_name
     );
 }
 

@@ -4,6 +4,7 @@ use std::fs;
 use std::time::Duration;
 
 use model::Version;
+use quorate_tests::cases;
 use serde_json::Value;
 
 use super::{UNIT, healthy};
@@ -11,48 +12,33 @@ use crate::common::{APP, Etcd, Suite};
 use crate::fake::{failure, refusal};
 
 pub fn add(suite: &mut Suite<'_>) {
-    suite.scenario(
-        "cluster_is_bootstrapped_only_after_juju_has_committed_the_bootstrap_unit",
-        cluster_is_bootstrapped_only_after_juju_has_committed_the_bootstrap_unit,
+    cases!(
+        suite.scenario(),
+        cluster_is_bootstrapped_only_after_juju_has_committed_the_bootstrap_unit
     );
-    suite.simulated(
-        "changed_option_restarts_once_and_a_bad_one_never",
+    cases!(
+        suite.simulated(),
         changed_option_restarts_once_and_a_bad_one_never,
+        alarm_that_blocks_the_restart_lock_restarts_no_member
     );
-    suite.simulated(
-        "alarm_that_blocks_the_restart_lock_restarts_no_member",
-        alarm_that_blocks_the_restart_lock_restarts_no_member,
-    );
-    suite.scenario("invalid_option_does_not_turn_tls_off", invalid_option_does_not_turn_tls_off);
-    suite.scenario(
-        "removed_unit_whose_member_restarts_without_a_quorum_keeps_its_vote",
+    cases!(
+        suite.scenario(),
+        invalid_option_does_not_turn_tls_off,
         removed_unit_whose_member_restarts_without_a_quorum_keeps_its_vote,
+        option_is_not_blamed_for_the_power_loss_of_another_unit
     );
-    suite.scenario(
-        "option_is_not_blamed_for_the_power_loss_of_another_unit",
-        option_is_not_blamed_for_the_power_loss_of_another_unit,
+    cases!(
+        suite.simulated(),
+        failed_start_is_finished_by_the_retry,
+        member_that_left_by_hand_is_archived_and_rejoins
     );
-    suite.simulated("failed_start_is_finished_by_the_retry", failed_start_is_finished_by_the_retry);
-    suite.simulated(
-        "member_that_left_by_hand_is_archived_and_rejoins",
-        member_that_left_by_hand_is_archived_and_rejoins,
-    );
-    suite.scenario(
-        "unit_without_a_cluster_is_not_waited_for",
+    cases!(
+        suite.scenario(),
         unit_without_a_cluster_is_not_waited_for,
-    );
-    suite.scenario(
-        "unit_that_stays_alone_publishes_only_its_own_address",
         unit_that_stays_alone_publishes_only_its_own_address,
+        status_does_not_advise_a_removal_that_was_made
     );
-    suite.scenario(
-        "status_does_not_advise_a_removal_that_was_made",
-        status_does_not_advise_a_removal_that_was_made,
-    );
-    suite.simulated(
-        "scrape_job_is_published_once_and_prefers_a_metrics_url",
-        scrape_job_is_published_once_and_prefers_a_metrics_url,
-    );
+    cases!(suite.simulated(), scrape_job_is_published_once_and_prefers_a_metrics_url);
 }
 
 fn cluster_is_bootstrapped_only_after_juju_has_committed_the_bootstrap_unit(juju: Version) {

@@ -11,6 +11,7 @@ use std::fs;
 use std::path::PathBuf;
 
 use model::{Answer, Version};
+use quorate_tests::cases;
 use serde_json::Value;
 
 use crate::common::{APP, Etcd, Suite};
@@ -21,48 +22,39 @@ use crate::{config, faults, leaders, machines, seeds, statuses, tls};
 const UNIT: &str = "etcd/0";
 
 pub fn add(suite: &mut Suite<'_>) {
-    suite.simulated(
-        "documented_refresh_is_accepted_from_every_release",
-        refresh::is_accepted_from_every_release,
+    cases!(
+        suite.simulated(),
+        refresh::documented_refresh_is_accepted_from_every_release,
+        config::juju_without_leader_election_is_refused_by_name,
+        leaders::juju_leader_moves_inside_leader_elected,
+        leaders::juju_leader_moves_between_hooks,
+        leaders::juju_leader_moves_after_every_hook,
+        leaders::the_bootstrap_unit_is_removed_during_bootstrap,
+        faults::a_dead_juju_leader_is_replaced_and_cleaned_up,
+        statuses::statuses_follow_the_scale,
+        statuses::statuses_follow_a_restart_and_tls
     );
-    suite.simulated("juju_without_leader_election_is_refused_by_name", config::old_juju);
-    suite.simulated(
-        "juju_leader_moves_inside_leader_elected",
-        leaders::in_the_middle_of_leader_elected,
-    );
-    suite.simulated("juju_leader_moves_between_hooks", leaders::between_hooks);
-    suite.simulated("juju_leader_moves_after_every_hook", leaders::after_every_hook);
-    suite.simulated(
-        "the_bootstrap_unit_is_removed_during_bootstrap",
-        leaders::bootstrap_unit_removed,
-    );
-    suite.simulated("a_dead_juju_leader_is_replaced_and_cleaned_up", faults::dead_juju_leader);
-    suite.simulated("statuses_follow_the_scale", statuses::scale);
-    suite.simulated("statuses_follow_a_restart_and_tls", statuses::restarts);
 
-    suite.simulated("machines_disk_after_the_service_one_of_three", machines::late_disk_of_three);
-    suite.simulated(
-        "machines_bind_mount_after_the_service_one_of_three",
-        machines::late_directory_of_three,
+    cases!(
+        suite.simulated(),
+        machines::machines_disk_after_the_service_one_of_three,
+        machines::machines_bind_mount_after_the_service_one_of_three,
+        machines::machines_of_three_removed_units_become_a_new_cluster
     );
-    suite.simulated(
-        "machines_of_three_removed_units_become_a_new_cluster",
-        machines::redeployed_three,
+    cases!(
+        suite.scenario(),
+        faults::dead_unit_and_leader_are_removed,
+        scenarios::member_that_the_quorum_needs_keeps_serving,
+        scenarios::bad_option_does_not_hide_an_outage,
+        scenarios::replaced_secret_is_not_read_again,
+        handover::data_is_handed_over_while_tls_is_turned_on,
+        handover::data_is_handed_over_while_tls_is_turned_off,
+        handover::data_is_handed_over_without_issuer_and_peer_relation
     );
-    suite.scenario("dead_unit_and_leader_are_removed", faults::dead_unit_and_leader_removed);
-    suite.scenario("member_that_the_quorum_needs_keeps_serving", scenarios::needed_member);
-    suite.scenario("bad_option_does_not_hide_an_outage", scenarios::bad_option_in_an_outage);
-    suite.scenario("replaced_secret_is_not_read_again", scenarios::replaced_secret);
-    suite.scenario("data_is_handed_over_while_tls_is_turned_on", handover::tls_turned_on);
-    suite.scenario("data_is_handed_over_while_tls_is_turned_off", handover::tls_turned_off);
-    suite.scenario("data_is_handed_over_without_issuer_and_peer_relation", handover::no_issuer);
     suite.scenario("data_is_handed_over_after_the_provider_changed_its_ca", |juju| {
         handover::provider_replaced(juju, true)
     });
-    suite.scenario(
-        "data_is_handed_over_after_power_loss_with_a_new_ca",
-        handover::power_lost_with_a_new_ca,
-    );
+    cases!(suite.scenario(), handover::data_is_handed_over_after_power_loss_with_a_new_ca);
     suite.simulated("data_is_handed_over_without_goal_state", || {
         handover::provider_replaced(Version::V3_6, false)
     });

@@ -3,6 +3,7 @@
 use std::fs;
 use std::time::Duration;
 
+use quorate_tests::cases;
 use serde_json::json;
 
 use super::{UNIT, healthy};
@@ -15,37 +16,16 @@ const WORKING: &str = "works";
 const OFFERED: &str = "555555555555";
 
 pub fn add(suite: &mut Suite<'_>) {
-    suite.simulated(
-        "release_that_fails_is_rolled_back_and_not_tried_again",
+    cases!(
+        suite.simulated(),
         release_that_fails_is_rolled_back_and_not_tried_again,
-    );
-    suite.simulated(
-        "release_that_a_failed_hook_left_half_installed_is_rolled_back",
         release_that_a_failed_hook_left_half_installed_is_rolled_back,
-    );
-    suite.simulated(
-        "source_that_fails_blocks_and_is_retried_later",
         source_that_fails_blocks_and_is_retried_later,
-    );
-    suite.simulated(
-        "release_of_etcd_is_named_with_what_to_reset",
         release_of_etcd_is_named_with_what_to_reset,
-    );
-    suite.simulated(
-        "attached_release_runs_only_with_its_checksum_and_is_rarely_fetched",
         attached_release_runs_only_with_its_checksum_and_is_rarely_fetched,
-    );
-    suite.simulated(
-        "unverified_release_of_an_earlier_charm_keeps_running_with_a_hint",
         unverified_release_of_an_earlier_charm_keeps_running_with_a_hint,
-    );
-    suite.simulated(
-        "rolled_back_release_is_held_back_until_another_is_configured",
         rolled_back_release_is_held_back_until_another_is_configured,
-    );
-    suite.simulated(
-        "release_that_failed_on_one_unit_is_tried_on_no_other",
-        release_that_failed_on_one_unit_is_tried_on_no_other,
+        release_that_failed_on_one_unit_is_tried_on_no_other
     );
 }
 

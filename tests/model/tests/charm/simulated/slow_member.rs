@@ -1,6 +1,7 @@
 //! A member that is only slow makes its unit `waiting`, never `blocked`.
 
 use model::{Answer, Version};
+use quorate_tests::cases;
 use serde_json::json;
 
 use super::{UNIT, healthy};
@@ -8,11 +9,14 @@ use crate::common::{Etcd, Suite};
 use crate::fake::{failure, refusal};
 
 pub fn add(suite: &mut Suite<'_>) {
-    suite.simulated("slow_member_is_awaited_at_every_request", is_awaited_at_every_request);
-    suite.simulated("slow_member_postpones_the_restart_of_another", postpones_a_restart);
+    cases!(
+        suite.simulated(),
+        slow_member_is_awaited_at_every_request,
+        slow_member_postpones_the_restart_of_another
+    );
 }
 
-fn is_awaited_at_every_request() {
+fn slow_member_is_awaited_at_every_request() {
     let backups = tempfile::tempdir().unwrap();
     let config = [("auth", "true"), ("backup-directory", backups.path().to_str().unwrap())];
     let etcd = Etcd::healthy_on(Version::V3_6, 7, 1, &config);
@@ -40,7 +44,7 @@ fn is_awaited_at_every_request() {
     });
 }
 
-fn postpones_a_restart() {
+fn slow_member_postpones_the_restart_of_another() {
     let etcd = healthy(3);
     let mut status = etcd.agent(UNIT).unwrap();
     let members = status["members"].as_array_mut().unwrap();

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use model::{Bag, Fault, FaultKind, Version};
+use quorate_tests::cases;
 
 use super::{UNIT, healthy};
 use crate::auth::requirer::request;
@@ -11,34 +12,28 @@ use crate::common::{APP, Etcd, Generation, Provider, Suite};
 const GOAL_STATE_ERROR: &str = "saas application \"remote-ae5b8839\" not found";
 
 pub fn add(suite: &mut Suite<'_>) {
-    suite.simulated(
-        "departed_hooks_replace_a_failing_goal_state",
+    cases!(
+        suite.simulated(),
         departed_hooks_replace_a_failing_goal_state,
+        no_member_is_removed_without_evidence
     );
-    suite.simulated("no_member_is_removed_without_evidence", no_member_is_removed_without_evidence);
-    suite.scenario(
-        "port_that_another_unit_has_opened_blocks_until_it_is_free",
+    cases!(
+        suite.scenario(),
         port_that_another_unit_has_opened_blocks_until_it_is_free,
-    );
-    suite.scenario(
-        "grant_on_a_dying_relation_is_not_repeated",
         grant_on_a_dying_relation_is_not_repeated,
+        unit_that_becomes_the_leader_during_a_hook_keeps_the_shared_secrets
     );
-    suite.scenario(
-        "unit_that_becomes_the_leader_during_a_hook_keeps_the_shared_secrets",
-        unit_that_becomes_the_leader_during_a_hook_keeps_the_shared_secrets,
-    );
-    suite.simulated(
-        "built_in_ca_is_replaced_once_a_provider_has_taken_over",
+    cases!(
+        suite.simulated(),
         built_in_ca_is_replaced_once_a_provider_has_taken_over,
+        dropped_grant_is_made_again
     );
-    suite.simulated("dropped_grant_is_made_again", dropped_grant_is_made_again);
 
-    suite.scenario(
-        "old_revisions_of_a_shared_secret_are_removed",
+    cases!(
+        suite.scenario(),
         old_revisions_of_a_shared_secret_are_removed,
+        etcd_client_follows_its_space_binding
     );
-    suite.scenario("etcd_client_follows_its_space_binding", etcd_client_follows_its_space_binding);
 }
 
 /// With a dead member left as a voter, the next lost machine would cost the quorum.

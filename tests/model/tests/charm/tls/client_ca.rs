@@ -28,7 +28,7 @@ pub fn is_shared(etcd: &Etcd) -> bool {
 }
 
 /// While a client writes, each port comes to accept only its own CA. Backups and the operator follow.
-pub fn under_writes() {
+pub fn client_ca_is_separate_from_the_peer_ca() {
     let backups = tempfile::tempdir().unwrap();
     let config = [
         GRACE,

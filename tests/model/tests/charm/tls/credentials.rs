@@ -11,7 +11,7 @@ use crate::common::{APP, Etcd, Etcdctl, unpacked, with_files};
 
 /// `client`, `db` and `proxy` each have a certificate of their own that works, and so does the
 /// archive of the action.
-pub fn work() {
+pub fn credentials_of_each_relation_and_of_the_operator_work() {
     let etcd = deployed(81, 2, Version::V3_6);
     for (app, endpoint) in [("one", "client"), ("two", "proxy")] {
         etcd.model.deploy_consumer(app, 1).unwrap();
@@ -59,7 +59,7 @@ fn same_from_every_unit(etcd: &Etcd) {
 }
 
 /// With `client-cert-auth`, a client without a certificate is rejected, and actions still work.
-pub fn demanded() {
+pub fn credentials_are_required_with_client_cert_auth() {
     let etcd = deployed(82, 2, Version::V3_6);
     becomes_tls(&etcd);
     client(&etcd).without_certificate().put("before", "welcome");
@@ -109,7 +109,7 @@ fn collector(etcd: &Etcd, has_certificate: bool) -> Option<Etcdctl> {
 }
 
 /// Without TLS there is nothing to package or renew, and the action says what to do.
-pub fn without_tls() {
+pub fn credentials_without_tls_are_refused_with_what_to_do() {
     let etcd = Etcd::healthy(83, 1);
     for action in ["package-client-credentials", "renew-certificates"] {
         let outcome = etcd.model.run_action("etcd/0", action, &Value::Null).unwrap();

@@ -7,7 +7,7 @@ use super::{answers_plain, becomes_tls, client, deployed, is_all_tls, starts, tr
 use crate::common::{APP, SteadyWrites};
 
 /// A new application with option `tls` never runs without it.
-pub fn from_the_first_day() {
+pub fn own_ca_from_deployment() {
     let etcd = deployed(61, 3, Version::V3_6);
     becomes_tls(&etcd);
     assert_eq!(starts(&etcd), 3, "nobody was restarted to get there");
@@ -39,7 +39,7 @@ pub fn from_the_first_day() {
 }
 
 /// On Juju 2.9, the CA key is in the peer databag and each unit's key is on its machine.
-pub fn without_secrets() {
+pub fn own_ca_on_juju_2_9_without_secrets() {
     let etcd = deployed(62, 2, Version::V2_9);
     becomes_tls(&etcd);
     assert!(etcd.peer_bag(APP)["tls-authority"].contains("PRIVATE KEY"));
@@ -53,7 +53,7 @@ pub fn without_secrets() {
 }
 
 /// Units are added and removed with TLS enabled.
-pub fn scale() {
+pub fn own_ca_scale_1_3_2() {
     let etcd = deployed(63, 1, Version::V4_0);
     becomes_tls(&etcd);
     client(&etcd).put("key", "value");
@@ -66,7 +66,7 @@ pub fn scale() {
 
 /// The CA is rotated while a client writes. Meanwhile Juju leadership moves, and a Juju leader's machine fails
 /// permanently. No member restarts.
-pub fn replaced() {
+pub fn own_ca_is_rotated_while_the_juju_leader_moves_and_dies() {
     let etcd = deployed(64, 3, Version::V3_6);
     becomes_tls(&etcd);
     let old = etcd.peer_bag(APP)["tls-trust"].clone();

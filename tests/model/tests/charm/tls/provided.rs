@@ -27,7 +27,7 @@ fn is_by(etcd: &Etcd, provider: &Provider) -> bool {
 }
 
 /// While a client writes, a provider is related to a running cluster, rotates its CA, and is removed again.
-pub fn version_1() {
+pub fn provider_that_signs_is_related_rotates_and_is_removed() {
     let etcd = plain(71, 3, Version::V3_6);
     etcd.becomes_healthy();
     etcd.settle("the client is told", |etcd| {
@@ -58,7 +58,7 @@ pub fn version_1() {
 
 /// A provider replaces the application's own CA and later rotates its CA. Clients with the previously published CA
 /// certificates keep working for `tls-grace`.
-pub fn told_first() {
+pub fn provider_change_is_published_to_clients_before_it_is_used() {
     let options = Options { seed: 75, is_parallel: true, ..Options::default() };
     let config = [("tls", "true"), ("tls-grace", "3600")];
     let etcd = Etcd::deployed_as(options, 2, &config, &[]);
@@ -90,7 +90,7 @@ pub fn told_first() {
 }
 
 /// The Vault charm signs only RSA keys, and reports the requests that it rejects.
-pub fn vault() {
+pub fn provider_that_signs_rsa_only_says_what_it_refuses() {
     let etcd = plain(76, 2, Version::V3_6);
     etcd.becomes_healthy();
     let provider = Provider::related(&etcd, Generation::Vault);
@@ -112,7 +112,7 @@ pub fn vault() {
 }
 
 /// On Juju 2.9, a provider that generates the keys is related before the first hook.
-pub fn version_0() {
+pub fn provider_that_generates_keys_serves_from_deployment() {
     let etcd = plain(72, 2, Version::V2_9);
     let provider = Provider::related(&etcd, Generation::Zero);
     becomes_tls_by(&etcd, &provider);
@@ -125,7 +125,7 @@ pub fn version_0() {
 }
 
 /// A provider is related to an application with its own CA, then removed. TLS stays on throughout.
-pub fn takes_over() {
+pub fn provider_replaces_the_own_ca_until_it_is_removed() {
     let etcd = super::deployed(73, 2, Version::V4_0);
     super::becomes_tls(&etcd);
     let starts_before = starts(&etcd);
@@ -145,7 +145,7 @@ pub fn takes_over() {
 
 /// The provider never responds. A running cluster that once used its own CA keeps serving and reports what it is
 /// waiting for. Removing the relation restores the previous state.
-pub fn silent() {
+pub fn provider_that_never_responds_is_awaited_until_it_is_removed() {
     let etcd = super::deployed(74, 2, Version::V3_6);
     super::becomes_tls(&etcd);
     etcd.model.set_config(APP, &[("tls", "false")]).unwrap();
@@ -200,7 +200,7 @@ pub fn leader_removed(juju: Version, tls: &str) {
 }
 
 /// Relations that were removed by force fail no hook, and TLS stays on until Juju breaks them.
-pub fn removed_by_force(juju: Version) {
+pub fn relations_removed_by_force_fail_no_hook(juju: Version) {
     let etcd = plain(78, 1, juju);
     let provider = Provider::related(&etcd, Generation::One);
     becomes_tls_by(&etcd, &provider);

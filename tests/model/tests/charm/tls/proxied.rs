@@ -25,7 +25,7 @@ pub fn server() -> Result<Server, String> {
 }
 
 /// The proxies discover all members, serve requests, and discover a new member through the known ones.
-pub fn serves() {
+pub fn proxy_of_real_etcd_serves() {
     let etcd = deployed(84, 2, Version::V3_6);
     etcd.model.deploy_consumer("proxy", 1).unwrap();
     etcd.model.relate("proxy:etcd", "etcd:proxy").unwrap();

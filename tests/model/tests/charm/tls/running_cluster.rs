@@ -10,7 +10,7 @@ use super::{
 use crate::common::{APP, Etcd, SteadyWrites};
 
 /// TLS is enabled and disabled again while a client writes and follows the published settings.
-pub fn on_and_off() {
+pub fn running_cluster_turns_tls_on_and_off_and_refuses_no_write() {
     let etcd = Etcd::deployed(65, 3);
     etcd.model.set_config(APP, &[GRACE]).unwrap();
     relate_client(&etcd);
@@ -37,7 +37,7 @@ pub fn on_and_off() {
 }
 
 /// Juju 4.0 keeps listing removed units. The TLS rollout must not wait for their confirmation.
-pub fn after_removals() {
+pub fn running_cluster_turns_tls_on_after_units_were_removed() {
     let options =
         Options { seed: 67, is_parallel: true, juju: Version::V4_0, ..Options::default() };
     let etcd = Etcd::deployed_as(options, 4, &[GRACE], &[]);
@@ -62,7 +62,7 @@ fn neighbours_only(etcd: &Etcd) {
 }
 
 /// Every unit gets a new key and certificate, by action.
-pub fn renewed() {
+pub fn running_cluster_renews_certificates_without_a_restart() {
     let etcd = super::deployed(66, 3, Version::V3_6);
     becomes_tls(&etcd);
     let writes = SteadyWrites::start(&etcd);
