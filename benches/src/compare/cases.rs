@@ -7,7 +7,7 @@ use crate::compare::options::Options;
 use crate::load::{Case, Keyspace, Limit, Order, Workload};
 
 /// The key size in all cases.
-pub const KEY_BYTES: usize = 8;
+const KEY_BYTES: usize = 8;
 /// The value size in most cases, with keys of [`KEY_BYTES`].
 pub const VALUE_BYTES: usize = 256;
 
@@ -182,8 +182,7 @@ const SPECS: [Spec; 17] = [
 ];
 
 /// The cases that are not rounds of load.
-const OTHERS: [&str; 8] =
-    ["stalls", "footprint", "million", "restart", "put-snapshot", "failover", "audit", "usage"];
+const OTHERS: [&str; 6] = ["footprint", "million", "restart", "put-snapshot", "failover", "audit"];
 
 /// The cases that run only when they are named, because they need much time, much disk space or root.
 pub const ON_REQUEST: [&str; 4] = ["large", "soak", "restart-cold", "partial-faults"];

@@ -13,7 +13,6 @@ use bytes::Bytes;
 use tokio::time::timeout;
 
 use crate::load::requests;
-use client::usage::{DEPTH_DEFAULT, LIMIT_DEFAULT, UsageRequest, UsageResponse};
 use client::{Channel, Credentials, Fields, Keep, Method, block_on, encode};
 
 /// The interval between polls of a server that is not ready.
@@ -143,16 +142,6 @@ fn call(endpoint: &str, method: Method, frame: Bytes) -> Result<Bytes> {
     };
     let outcome = block_on(async { timeout(SNAPSHOT_MAX, call).await })?;
     outcome.with_context(|| format!("{} timed out", method.name()))?
-}
-
-/// Asks for the usage of all keys, and returns how many keys were counted.
-///
-/// # Errors
-/// When the server refuses.
-pub fn usage(endpoint: &str) -> Result<u64> {
-    let request = UsageRequest { prefix: Vec::new(), depth: DEPTH_DEFAULT, limit: LIMIT_DEFAULT };
-    let response = call(endpoint, Method::Usage, encode(&request))?;
-    Ok(<UsageResponse as prost::Message>::decode(response)?.total.keys)
 }
 
 /// The status and the body of a GET. `max` bounds the connection attempt and each read.

@@ -7,8 +7,6 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread::{self, sleep};
 use std::time::{Duration, Instant};
 
-use serde::Serialize;
-
 /// The pause between two syncs of [`longest_sync_during`]: short against a stall, and little load for the disk.
 const PROBE_PAUSE: Duration = Duration::from_millis(10);
 
@@ -16,41 +14,6 @@ const PROBE_PAUSE: Duration = Duration::from_millis(10);
 const CALM_WINDOW: Duration = Duration::from_secs(5);
 const CALM_SYNC_MAX: Duration = Duration::from_millis(30);
 const CALM_WINDOWS_MAX: usize = 12;
-
-/// The disk's latency, measured from when a write was due until it was synced.
-#[derive(Clone, Debug, Serialize)]
-pub struct DiskBaseline {
-    pub per_s: u64,
-    pub p999_us: u128,
-    pub max_us: u128,
-}
-
-impl DiskBaseline {
-    /// Writes one block over and over; all writes that are due share a sync.
-    ///
-    /// # Errors
-    /// When the disk cannot be written.
-    pub fn measure(directory: &Path, per_s: u64, window: Duration) -> io::Result<Self> {
-        let write = block_writer(directory)?;
-        let (mut due, mut waits) = (Instant::now(), Vec::new());
-        let end = due + window;
-        while due <= end {
-            if let Some(early) = due.checked_duration_since(Instant::now()) {
-                sleep(early);
-                // As in the load generator, oversleeping does not count as latency.
-                due = Instant::now();
-            }
-            let begin = Instant::now();
-            write()?;
-            while due <= begin {
-                waits.push(due.elapsed().as_micros());
-                due += Duration::from_nanos(1_000_000_000 / per_s);
-            }
-        }
-        waits.sort_unstable();
-        Ok(Self { per_s, p999_us: waits[waits.len() * 999 / 1000], max_us: waits[waits.len() - 1] })
-    }
-}
 
 /// Runs `work`, and also returns the longest time that this process needed to sync one block meanwhile. No server can
 /// acknowledge a write sooner.

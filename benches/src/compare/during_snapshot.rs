@@ -51,7 +51,7 @@ pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<()> {
 ///
 /// # Errors
 /// When a put fails.
-pub fn p99_us(puts: &Workload) -> Result<f64> {
+fn p99_us(puts: &Workload) -> Result<f64> {
     let report = load::run(puts, &mut |_| {})?;
     ensure!(
         report.operations > 0 && report.errors_total() == 0,
@@ -65,7 +65,7 @@ pub fn p99_us(puts: &Workload) -> Result<f64> {
 ///
 /// # Errors
 /// When a put or `work` fails.
-pub fn p99_us_during(puts: &Workload, mut work: impl FnMut() -> Result<()> + Send) -> Result<f64> {
+fn p99_us_during(puts: &Workload, mut work: impl FnMut() -> Result<()> + Send) -> Result<f64> {
     let is_over = AtomicBool::new(false);
     thread::scope(|scope| {
         let worker = scope.spawn(|| {

@@ -35,9 +35,7 @@ mod shedding;
 mod signals;
 mod slow_disk;
 mod soak;
-mod stalls;
 mod table;
-mod usage;
 
 use std::io::Write as _;
 
@@ -60,7 +58,6 @@ pub fn main() -> Result<()> {
     let mut outcome = Outcome::new(&bench)?;
     for &members in &options.members {
         rounds::run(&bench, members, &mut outcome)?;
-        stalls::run(&bench, members, &mut outcome)?;
         footprint::run(&bench, members, &mut outcome)?;
         failover::run(&bench, members, &mut outcome)?;
         restart::run(&bench, members, &mut outcome)?;
@@ -68,7 +65,6 @@ pub fn main() -> Result<()> {
         million::run(&bench, members, &mut outcome)?;
         during_snapshot::run(&bench, members, &mut outcome)?;
         audit::run(&bench, members, &mut outcome)?;
-        usage::run(&bench, members, &mut outcome)?;
         large::run(&bench, members, &mut outcome)?;
         large_member::run(&bench, members, &mut outcome)?;
         soak::run(&bench, members, &mut outcome)?;

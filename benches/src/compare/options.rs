@@ -56,7 +56,7 @@ pub struct Options {
     /// Cases to run, by name; without it all: put-1, put-100, put-1000, txn-100, get-1, get-100,
     /// put-follower-1, get-follower-1, put-64k,
     /// get-serializable-100, list-1000, mixed-100, keepalive-100, watch-latency, watch-fanout,
-    /// watch-lists, put-offered, stalls, footprint, million, restart, put-snapshot, failover, audit, usage.
+    /// watch-lists, put-offered, footprint, million, restart, put-snapshot, failover, audit.
     /// Only when named: large, soak, restart-cold, partial-faults.
     #[arg(long, value_delimiter = ',')]
     pub cases: Vec<String>,
@@ -69,19 +69,15 @@ pub struct Options {
     /// Keys loaded before the rounds (8 B keys, 256 B values).
     #[arg(long, default_value_t = 100_000)]
     pub keys: u64,
-    /// Keys of the cases `million`, `put-snapshot` and `usage`.
+    /// Keys of the cases `million` and `put-snapshot`.
     #[arg(long, default_value_t = 1_000_000)]
     pub million_keys: u64,
-    /// Puts per second of the cases `put-offered`, `put-snapshot` and `usage`.
+    /// Puts per second of the cases `put-offered` and `put-snapshot`.
     #[arg(long, default_value_t = 5_000)]
     pub offered: u64,
     /// Keys of the case `restart`.
     #[arg(long, default_value_t = 3_000_000)]
     pub restart_keys: u64,
-    /// Seconds that the case `stalls` runs. It then runs a third as long during a snapshot, a compaction and a follower
-    /// restart.
-    #[arg(long, default_value_t = 60.0)]
-    pub stall_seconds: f64,
     /// Gigabytes of values in the cases `large`, `soak` and `restart-cold`. Three members need five times as much disk space.
     #[arg(long, default_value_t = 2.0)]
     pub gigabytes: f64,
@@ -109,7 +105,7 @@ pub struct Options {
 }
 
 const EXAMPLES: &str = "Examples:
-  compare                                              all cases, about 70 minutes
+  compare                                              all cases, up to an hour
   compare --members 1 --cases put-100,get-100          two cases
   compare --members 3 --round-trip-ms 2 --fsync-ms 2   zones and disks as in a cloud
   compare --rounds 3 --seconds 2 --json figures.json
@@ -126,7 +122,7 @@ impl Options {
     /// When an option is invalid; the message names it and its allowed values.
     pub fn check(&self) -> Result<()> {
         ensure!((1..=1000).contains(&self.rounds), "--rounds must be between 1 and 1000");
-        for seconds in [self.seconds, self.idle_seconds, self.stall_seconds] {
+        for seconds in [self.seconds, self.idle_seconds] {
             ensure!((0.1..=3600.0).contains(&seconds), "times must be between 0.1 and 3600 s");
         }
         ensure!((1000..=10_000_000).contains(&self.keys), "--keys must be 1000 to 10,000,000");

@@ -6,7 +6,6 @@ use anyhow::Result;
 use serde::Serialize;
 
 use crate::compare::bars::{Bar, Better, median};
-use crate::compare::disk_alone::DiskBaseline;
 use crate::compare::figure::Figure;
 use crate::compare::machine::Machine;
 use crate::compare::options::Bench;
@@ -47,8 +46,6 @@ impl CaseOutcome {
 pub struct Outcome {
     /// The machine that ran the benchmark.
     pub machine: Machine,
-    /// The disk's own write latency, measured as part of the `stalls` case.
-    pub disk_alone: Option<DiskBaseline>,
     /// Each server's version.
     pub servers: BTreeMap<ServerKind, String>,
     /// Turns per case.
@@ -82,7 +79,6 @@ impl Outcome {
         let servers = bench.servers.iter();
         Ok(Self {
             machine: Machine::describe(bench.directory.path())?,
-            disk_alone: None,
             servers: servers.map(|server| (server.kind, server.version.clone())).collect(),
             rounds: bench.options.rounds,
             seconds: bench.options.seconds,

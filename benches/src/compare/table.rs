@@ -40,13 +40,6 @@ fn write_head(text: &mut String, outcome: &Outcome) -> std::fmt::Result {
     if outcome.busy_threads > 0 {
         writeln!(text, "- spinning during the soak: {} threads", outcome.busy_threads)?;
     }
-    if let Some(disk) = &outcome.disk_alone {
-        let (rate, tail, longest) = (disk.per_s, disk.p999_us, disk.max_us);
-        writeln!(
-            text,
-            "- the disk alone, up to {rate} synced writes/s: p99.9 {tail} us, longest {longest} us"
-        )?;
-    }
     Ok(())
 }
 
