@@ -9,13 +9,14 @@ use client::http1;
 use http::header::{CONTENT_TYPE, HOST};
 use http::{Request, Response, StatusCode};
 use hyper::body::Incoming;
+use json_types::error::ErrorResponse;
 use serde_json::Value;
 use thiserror::Error;
 use tokio::net::UnixStream;
 
 use super::command::Command;
 use super::routes::SNAPSHOT_TIME_MAX;
-use super::snapshot_file::SnapshotFile;
+use super::snapshot_file::{SaveError, SnapshotFile};
 
 /// Maximum response size: many times the status of the largest cluster.
 const RESPONSE_BYTES_MAX: usize = 4 << 20;
@@ -39,8 +40,8 @@ enum RequestError {
     TimedOut { path: String, seconds: u64 },
     #[error("incomplete response on {path}: {reason}")]
     Incomplete { path: String, reason: String },
-    #[error("{0}")]
-    File(String),
+    #[error(transparent)]
+    File(SaveError),
 }
 
 impl RequestError {
@@ -77,10 +78,9 @@ pub fn run(command: &Command) -> ExitCode {
 
 /// The human-readable message of an error response.
 fn line(status: StatusCode, text: &str) -> String {
-    let answer: Value = serde_json::from_str(text).unwrap_or_default();
-    match answer["error"].as_str() {
-        Some(error) => error.to_owned(),
-        None => format!("the member responded with {status}"),
+    match serde_json::from_str::<ErrorResponse>(text) {
+        Ok(response) if !response.error.is_empty() => response.error,
+        _ => format!("the member responded with {status}"),
     }
 }
 
@@ -99,11 +99,9 @@ fn request_with_timeout(command: &Command) -> Result<(StatusCode, String), Reque
 
 async fn ask(command: &Command) -> Result<(StatusCode, String), RequestError> {
     let stream = connect(&command.socket).await?;
-    let path = command.socket.display().to_string();
-    let incomplete = |reason| RequestError::Incomplete { path: path.clone(), reason };
     let file = command.file.as_deref().map(SnapshotFile::create).transpose();
     let file = file.map_err(RequestError::File)?;
-    let response = send(command, stream).await.map_err(incomplete)?;
+    let response = send(command, stream).await?;
     let (status, body) = (response.status(), response.into_body());
     if let Some(file) = file
         && status.is_success()
@@ -111,7 +109,7 @@ async fn ask(command: &Command) -> Result<(StatusCode, String), RequestError> {
         return Ok((status, file.fill(body).await.map_err(RequestError::File)?));
     }
     let body = http1::read_body(body, RESPONSE_BYTES_MAX).await;
-    let bytes = body.map_err(|error| incomplete(error.to_string()))?;
+    let bytes = body.map_err(|error| incomplete(command, error.to_string()))?;
     Ok((status, String::from_utf8_lossy(&bytes).into_owned()))
 }
 
@@ -125,7 +123,7 @@ async fn connect(socket: &Path) -> Result<UnixStream, RequestError> {
     })
 }
 
-async fn send(command: &Command, stream: UnixStream) -> Result<Response<Incoming>, String> {
+async fn send(command: &Command, stream: UnixStream) -> Result<Response<Incoming>, RequestError> {
     let body = command.body.as_ref().map(Value::to_string).unwrap_or_default();
     let request = Request::builder()
         .method(&command.method)
@@ -133,12 +131,15 @@ async fn send(command: &Command, stream: UnixStream) -> Result<Response<Incoming
         .header(HOST, "quorate")
         .header(CONTENT_TYPE, "application/json")
         .body(Bytes::from(body))
-        .map_err(|error| error.to_string())?;
+        .map_err(|error| incomplete(command, error.to_string()))?;
     http1::send(stream, request).await.map_err(|error| {
-        format!(
-            "{error}; the member closes connections from users other than root and its own user"
-        )
+        let hint = "the member closes connections from users other than root and its own user";
+        incomplete(command, format!("{error}; {hint}"))
     })
+}
+
+fn incomplete(command: &Command, reason: String) -> RequestError {
+    RequestError::Incomplete { path: command.socket.display().to_string(), reason }
 }
 
 #[cfg(test)]

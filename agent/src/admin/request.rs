@@ -5,6 +5,7 @@ use std::time::Duration;
 use http::{Request, StatusCode};
 use http_body_util::{BodyExt, LengthLimitError, Limited};
 use hyper::body::Incoming;
+use json_types::error_code;
 use serde::de::DeserializeOwned;
 
 use super::error::AdminError;
@@ -23,7 +24,7 @@ pub async fn json<T: DeserializeOwned>(request: Request<Incoming>) -> Result<T, 
     let body = Limited::new(request.into_body(), BODY_BYTES_MAX).collect();
     let body = tokio::time::timeout(BODY_TIMEOUT, body).await.map_err(|_| {
         let error = format!("the request body did not arrive within {} s", BODY_TIMEOUT.as_secs());
-        AdminError::new(StatusCode::REQUEST_TIMEOUT, "timeout", error)
+        AdminError::new(StatusCode::REQUEST_TIMEOUT, error_code::TIMEOUT, error)
     })?;
     let bytes = body.map_err(|error| unreadable(error.as_ref()))?.to_bytes();
     let text = if bytes.is_empty() { b"{}" } else { bytes.as_ref() };
@@ -34,7 +35,7 @@ pub async fn json<T: DeserializeOwned>(request: Request<Incoming>) -> Result<T, 
 fn unreadable(error: &(dyn std::error::Error + 'static)) -> AdminError {
     if error.is::<LengthLimitError>() {
         let error = format!("the request body is larger than {BODY_BYTES_MAX} bytes");
-        return AdminError::new(StatusCode::PAYLOAD_TOO_LARGE, "too-large", error);
+        return AdminError::new(StatusCode::PAYLOAD_TOO_LARGE, error_code::TOO_LARGE, error);
     }
     AdminError::bad_request(format!("cannot read the request body: {error}"))
 }

@@ -5,6 +5,7 @@ use http::header::{ALLOW, CONTENT_TYPE};
 use http::{HeaderValue, Response, StatusCode};
 use http_body_util::combinators::UnsyncBoxBody;
 use http_body_util::{BodyExt, Full};
+use json_types::error_code;
 use serde::Serialize;
 
 use super::error::AdminError;
@@ -18,15 +19,18 @@ pub type Reply = Response<UnsyncBoxBody<Bytes, String>>;
 pub fn of<T: Serialize>(outcome: Result<T, AdminError>) -> Reply {
     match outcome {
         Ok(value) => with(StatusCode::OK, &value),
-        Err(refusal) => with(refusal.status, &refusal),
+        Err(refusal) => with(refusal.status, &refusal.body),
     }
 }
 
 /// The path is there, but not for this method.
 pub fn method_not_allowed(allowed: &str) -> Reply {
     let error = format!("method not allowed; this path accepts {allowed}");
-    let mut reply =
-        of::<()>(Err(AdminError::new(StatusCode::METHOD_NOT_ALLOWED, "method-not-allowed", error)));
+    let mut reply = of::<()>(Err(AdminError::new(
+        StatusCode::METHOD_NOT_ALLOWED,
+        error_code::METHOD_NOT_ALLOWED,
+        error,
+    )));
     if let Ok(allowed) = HeaderValue::from_str(allowed) {
         reply.headers_mut().insert(ALLOW, allowed);
     }

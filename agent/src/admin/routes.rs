@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use http::{Method, Request, StatusCode};
 use hyper::body::Incoming;
+use json_types::error_code;
 
 use super::calls;
 use super::error::AdminError;
@@ -90,7 +91,7 @@ pub async fn answer(lifecycle: &Arc<Lifecycle>, uid: u32, request: Request<Incom
         let error = format!("unknown path {path}; docs/reference/admin.md lists the paths");
         return response::of::<()>(Err(AdminError::new(
             StatusCode::NOT_FOUND,
-            "unknown-path",
+            error_code::UNKNOWN_PATH,
             error,
         )));
     };
@@ -111,7 +112,7 @@ pub async fn answer(lifecycle: &Arc<Lifecycle>, uid: u32, request: Request<Incom
         Ok(reply) => reply,
         Err(_) => response::of::<()>(Err(AdminError::new(
             StatusCode::GATEWAY_TIMEOUT,
-            "timeout",
+            error_code::TIMEOUT,
             format!("timed out after {} s; the operation may still be running", limit.as_secs()),
         ))),
     };

@@ -8,160 +8,20 @@ use api::ETCD_VERSION;
 use api::etcdserverpb::AlarmMember;
 use client::member_version;
 use client::redact::hide_passwords;
+use json_types::status::{
+    Alarm, CertificateStatus, LastBackup, Member as MemberStatus, OperationStatus, ReportedFinding,
+    State as ReportedState, Status, TombstoneStatus, TrustedStatus, WaitStatus,
+};
 use raft::{Operation, Tombstone};
-use serde::Serialize;
 use store::MemberId;
 
 use crate::member::Member;
 use crate::member::certificates::{Certificates, FileExpiry, now};
 use crate::member::health::advice::{self, Advice};
 use crate::member::health::{self, Survey, SurveyedMember};
-use crate::member::largest_prefixes::PrefixSize;
 use crate::member::lifecycle::{Lifecycle, State};
-use crate::member::report;
-use crate::member::transfers::SnapshotTransfer;
+use crate::member::{report, transfers};
 use crate::services::diagnostics;
-
-/// The status response; docs/reference/admin.md describes each field.
-#[derive(Debug, Default, Serialize)]
-pub struct Status {
-    name: String,
-    version: &'static str,
-    etcd_version: &'static str,
-    began_s: u64,
-    state: &'static str,
-    reason: String,
-    cluster_id: Option<String>,
-    recovered_from: Vec<String>,
-    member_id: Option<String>,
-    leader: Option<String>,
-    is_leader: bool,
-    is_learner: bool,
-    is_ready: bool,
-    term: u64,
-    revision: i64,
-    applied_index: u64,
-    committed_index: u64,
-    members: Vec<MemberStatus>,
-    operation: Option<OperationStatus>,
-    tombstones: Vec<TombstoneStatus>,
-    alarms: Vec<Alarm>,
-    health: Option<Verdict>,
-    advice: Vec<String>,
-    findings: Vec<FindingStatus>,
-    waits: Vec<WaitStatus>,
-    in_use_bytes: u64,
-    quota_bytes: u64,
-    largest_prefixes: Vec<PrefixSize>,
-    archives: Vec<PathBuf>,
-    snapshots: Vec<SnapshotTransfer>,
-    certificates: Vec<CertificateStatus>,
-    certificates_read_ms: Option<u64>,
-    certificate_problems: Vec<String>,
-    last_backup: Option<BackupStatus>,
-    is_migrating: bool,
-    version_notice: Option<String>,
-    desired_size: Option<usize>,
-    size_notice: Option<String>,
-}
-
-#[derive(Debug, Serialize)]
-struct MemberStatus {
-    id: String,
-    name: String,
-    peer_urls: Vec<String>,
-    client_urls: Vec<String>,
-    is_learner: bool,
-    is_leader: bool,
-    is_alive: Option<bool>,
-    version: Option<String>,
-    impairments: Vec<Impairment>,
-}
-
-#[derive(Debug, Serialize)]
-struct FindingStatus {
-    kind: &'static str,
-    member: Option<String>,
-    message: String,
-}
-
-impl From<Advice> for FindingStatus {
-    fn from(Advice { kind, member, message }: Advice) -> Self {
-        Self { kind: kind.as_str(), member: member.map(hex), message }
-    }
-}
-
-#[derive(Debug, Serialize)]
-struct BackupStatus {
-    revision: i64,
-    age_s: u32,
-    interval_s: u32,
-}
-
-/// A condition that needs an operator.
-#[derive(Debug, Serialize)]
-struct WaitStatus {
-    kind: &'static str,
-    message: String,
-}
-
-/// A certificate or CA bundle in use.
-#[derive(Debug, Serialize)]
-struct CertificateStatus {
-    used_by: &'static str,
-    used_as: &'static str,
-    file: PathBuf,
-    not_after_s: i64,
-    standing: &'static str,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    trusted: Option<Vec<TrustedStatus>>,
-}
-
-/// One certificate of a CA bundle.
-#[derive(Debug, Serialize)]
-struct TrustedStatus {
-    sha256: String,
-    subject: String,
-    not_after_s: i64,
-    is_ca: bool,
-}
-
-impl From<tls::TrustedCertificate> for TrustedStatus {
-    fn from(certificate: tls::TrustedCertificate) -> Self {
-        let tls::TrustedCertificate { sha256, subject, not_after_s, is_ca } = certificate;
-        Self { sha256, subject, not_after_s, is_ca }
-    }
-}
-
-#[derive(Debug, Serialize)]
-struct OperationStatus {
-    kind: &'static str,
-    member: String,
-    name: String,
-    phase: &'static str,
-    started_s: u64,
-    deadline_s: u64,
-}
-
-#[derive(Debug, Serialize)]
-struct TombstoneStatus {
-    id: String,
-    name: String,
-    reason: &'static str,
-}
-
-/// An active alarm.
-#[derive(Debug, Serialize)]
-pub struct Alarm {
-    pub(super) member: String,
-    pub(super) alarm: &'static str,
-}
-
-impl From<&AlarmMember> for Alarm {
-    fn from(alarm: &AlarmMember) -> Self {
-        Self { member: hex(MemberId(alarm.member_id)), alarm: health::alarm_name(alarm) }
-    }
-}
 
 /// Collects the current status.
 pub async fn status(lifecycle: &Arc<Lifecycle>) -> Status {
@@ -169,14 +29,14 @@ pub async fn status(lifecycle: &Arc<Lifecycle>) -> Status {
     let waits = lifecycle.waits().list().into_iter();
     let process = Status {
         name: lifecycle.name().to_owned(),
-        version: env!("CARGO_PKG_VERSION"),
-        etcd_version: ETCD_VERSION,
+        version: env!("CARGO_PKG_VERSION").to_owned(),
+        etcd_version: ETCD_VERSION.to_owned(),
         began_s: lifecycle.began_s(),
-        state: stage.state.as_str(),
+        state: of_state(stage.state),
         reason: stage.reason,
         waits: waits
             .map(|wait| WaitStatus {
-                kind: wait.kind,
+                kind: wait.kind.to_owned(),
                 message: hide_passwords(&wait.message).into_owned(),
             })
             .collect(),
@@ -213,7 +73,7 @@ async fn with_findings(member: &Arc<Member>, status: Status, survey: &Survey) ->
         health: Some(Verdict::of(&findings)),
         advice: problems.map(|line| line.message.clone()).collect(),
         size_notice: wrong_size.map(|line| line.message.clone()),
-        findings: lines.into_iter().map(FindingStatus::from).collect(),
+        findings: lines.into_iter().map(of_advice).collect(),
         largest_prefixes,
         ..status
     }
@@ -232,18 +92,18 @@ fn of_member(member: &Member, process: Status, survey: &Survey) -> Status {
         is_leader: raft.is_leader,
         is_learner: raft.is_learner(),
         term: raft.term,
-        revision: member.store.current_revision(),
+        revision: member.store.current_revision().cast_unsigned(),
         applied_index: raft.applied_index,
         committed_index: raft.committed_index,
         members: survey.members.iter().map(|peer| of_peer(peer, raft.leader)).collect(),
         operation: node.operation().map(operation),
         tombstones: node.tombstones().into_iter().map(tombstone).collect(),
-        alarms: alarms.iter().map(Alarm::from).collect(),
+        alarms: alarms.iter().map(of_alarm).collect(),
         in_use_bytes: member.applied.bytes_in_use(),
         quota_bytes: member.quota.bytes(),
         archives: archives(member),
-        snapshots: SnapshotTransfer::all_of(member),
-        last_backup: member.backup_report().map(|last| BackupStatus {
+        snapshots: transfers::all_of(member),
+        last_backup: member.backup_report().map(|last| LastBackup {
             revision: last.revision,
             age_s: last.age_s,
             interval_s: last.interval_s,
@@ -270,6 +130,25 @@ fn of_peer(peer: &SurveyedMember, leader: Option<MemberId>) -> MemberStatus {
     }
 }
 
+fn of_state(state: State) -> ReportedState {
+    match state {
+        State::Joining => ReportedState::Joining,
+        State::Starting => ReportedState::Starting,
+        State::Member => ReportedState::Member,
+        State::Leaving => ReportedState::Leaving,
+        State::Left => ReportedState::Left,
+        State::Refused => ReportedState::Refused,
+    }
+}
+
+fn of_advice(Advice { kind, member, message }: Advice) -> ReportedFinding {
+    ReportedFinding { kind: kind.as_str().to_owned(), member: member.map(hex), message }
+}
+
+pub(super) fn of_alarm(alarm: &AlarmMember) -> Alarm {
+    Alarm { member: hex(MemberId(alarm.member_id)), alarm: health::alarm_name(alarm).to_owned() }
+}
+
 /// Empty while the data directory's disk is stalled, because listing the directory could block this thread.
 fn archives(member: &Member) -> Vec<PathBuf> {
     if report::own_impairments(member).contains(&Impairment::DatabaseStalled) {
@@ -281,22 +160,27 @@ fn archives(member: &Member) -> Vec<PathBuf> {
 fn certificates(all: &Certificates) -> Vec<CertificateStatus> {
     let now = now();
     let status = |expiry: FileExpiry| CertificateStatus {
-        used_by: expiry.used.by,
-        used_as: expiry.used.as_what,
+        used_by: expiry.used.by.to_owned(),
+        used_as: expiry.used.as_what.to_owned(),
         not_after_s: expiry.not_after_s,
-        standing: expiry.standing(now),
+        standing: expiry.standing(now).to_owned(),
         file: expiry.file,
-        trusted: all.trusted(expiry.used).map(|list| list.into_iter().map(Into::into).collect()),
+        trusted: all.trusted(expiry.used).map(|list| list.into_iter().map(trusted).collect()),
     };
     all.expiries().into_iter().map(status).collect()
 }
 
+fn trusted(certificate: tls::TrustedCertificate) -> TrustedStatus {
+    let tls::TrustedCertificate { sha256, subject, not_after_s, is_ca } = certificate;
+    TrustedStatus { sha256, subject, not_after_s, is_ca }
+}
+
 fn operation(operation: Operation) -> OperationStatus {
     OperationStatus {
-        kind: operation.kind.as_str(),
+        kind: operation.kind.as_str().to_owned(),
         member: hex(operation.member),
         name: operation.name,
-        phase: operation.phase,
+        phase: operation.phase.to_owned(),
         started_s: operation.started_s,
         deadline_s: operation.deadline_s,
     }
@@ -306,7 +190,7 @@ fn tombstone(tombstone: Tombstone) -> TombstoneStatus {
     TombstoneStatus {
         id: hex(tombstone.id),
         name: tombstone.name,
-        reason: tombstone.reason.as_str(),
+        reason: tombstone.reason.as_str().to_owned(),
     }
 }
 

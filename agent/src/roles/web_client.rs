@@ -146,16 +146,7 @@ impl WebClient {
 
 /// Percent-encodes a value for a form or a query string.
 pub fn encoded(text: &str) -> String {
-    let mut encoded = String::with_capacity(text.len());
-    for byte in text.bytes() {
-        match byte {
-            b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'.' | b'_' => {
-                encoded.push(char::from(byte));
-            }
-            _ => encoded.push_str(&format!("%{byte:02X}")),
-        }
-    }
-    encoded
+    client::percent::encoded(text.as_bytes())
 }
 
 /// Opens a tunnel to `address` through a proxy with CONNECT.

@@ -29,6 +29,7 @@ mod keepalive;
 pub mod member_version;
 mod method;
 pub mod password_change;
+pub mod percent;
 pub mod printable;
 pub mod redact;
 mod reply;

@@ -1,14 +1,15 @@
 //! `GET` and `POST /v1/auth`: list and change v3 users and roles without credentials. The charm
 //! manages authentication through them, so it cannot lock itself out.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use api::authpb::Permission;
 use api::authpb::permission::Type;
 use http::{Request, StatusCode};
 use hyper::body::Incoming;
-use serde::{Deserialize, Serialize};
+use json_types::auth::{Change, ChangeResponse, StoreAuth, StoreUser};
+use json_types::error_code;
+use serde::Deserialize;
 use store::{AuthOp, Op, PasswordHash};
 
 use super::member;
@@ -23,85 +24,17 @@ use crate::services::v2::auth as v2;
 /// Longest name of a user or role that this call creates, in bytes.
 const NAME_BYTES_MAX: usize = 1024;
 
-/// The authentication state, without passwords.
-#[derive(Serialize)]
-pub struct AuthResponse {
-    enabled: bool,
-    users: BTreeMap<String, UserEntry>,
-    /// The prefixes that each role may read and write. Other permissions are left out.
-    roles: BTreeMap<String, Vec<String>>,
-    v2_users: Vec<String>,
-    /// Clients without credentials have access to v2 keys through the role `guest`.
-    v2_guest_access: bool,
-}
-
-#[derive(Serialize)]
-struct UserEntry {
-    roles: Vec<String>,
-    no_password: bool,
-}
-
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct ChangeRequest {
     changes: Vec<Change>,
 }
 
-/// One change to the auth configuration. The type has no `Debug`, because a change may hold a password.
-#[derive(Deserialize)]
-#[serde(tag = "op", rename_all = "kebab-case", deny_unknown_fields)]
-enum Change {
-    Enable,
-    Disable,
-    /// Without a password, the user can authenticate only by certificate.
-    AddUser {
-        user: String,
-        password: Option<String>,
-    },
-    DeleteUser {
-        user: String,
-    },
-    /// Keeps the user's tokens if the password is already the same.
-    SetPassword {
-        user: String,
-        password: String,
-    },
-    AddRole {
-        role: String,
-    },
-    DeleteRole {
-        role: String,
-    },
-    GrantRole {
-        user: String,
-        role: String,
-    },
-    RevokeRole {
-        user: String,
-        role: String,
-    },
-    GrantPrefix {
-        role: String,
-        prefix: String,
-    },
-    RevokePrefix {
-        role: String,
-        prefix: String,
-    },
-}
-
-/// The result of a list of changes.
-#[derive(Serialize)]
-pub struct ChangeResponse {
-    /// The number of changes that were written to the raft log.
-    applied: usize,
-}
-
 /// Lists users and roles, linearizably.
 ///
 /// # Errors
 /// `no-quorum`, `no-member`.
-pub async fn list_auth(lifecycle: &Arc<Lifecycle>) -> Result<AuthResponse, AdminError> {
+pub async fn list_auth(lifecycle: &Arc<Lifecycle>) -> Result<StoreAuth, AdminError> {
     let member = member(lifecycle)?;
     member.node.read_index().await?;
     let v2_users = v2::User::all(&member).into_iter().map(|user| user.user).collect();
@@ -112,13 +45,14 @@ pub async fn list_auth(lifecycle: &Arc<Lifecycle>) -> Result<AuthResponse, Admin
     Ok(member.store.read(|store| {
         let auth = store.auth();
         let users = auth.users().map(|user| {
-            let entry = UserEntry { roles: user.roles.clone(), no_password: user.no_password };
+            let roles = user.roles.iter().cloned().collect();
+            let entry = StoreUser { roles, no_password: user.no_password };
             (user.name.clone(), entry)
         });
         let roles = auth.roles().map(|role| {
             (role.name.clone(), role.permissions.iter().filter_map(prefix_of).collect())
         });
-        AuthResponse {
+        StoreAuth {
             enabled: auth.is_enabled(),
             users: users.collect(),
             roles: roles.collect(),
@@ -138,12 +72,12 @@ pub async fn change_auth(
     request: Request<Incoming>,
 ) -> Result<ChangeResponse, AdminError> {
     let ChangeRequest { changes } = request::json(request).await?;
-    changes.iter().try_for_each(Change::check)?;
+    changes.iter().try_for_each(check)?;
     let member = member(lifecycle)?;
     member.node.read_index().await?;
     let mut applied = 0;
     for change in changes {
-        let Some(op) = change.into_op(&member).await? else { continue };
+        let Some(op) = operation(change, &member).await? else { continue };
         context.describe(|event| event.add_auth_change(&op));
         member.node.propose_op(Op::Auth(op.clone())).await?;
         tracing::info!(change = ?op, "changed users or roles through the admin socket");
@@ -152,58 +86,56 @@ pub async fn change_auth(
     Ok(ChangeResponse { applied })
 }
 
-impl Change {
-    fn check(&self) -> Result<(), AdminError> {
-        match self {
-            Self::AddUser { user: name, .. } | Self::AddRole { role: name }
-                if name.len() > NAME_BYTES_MAX =>
-            {
-                let line = format!("a name has {} bytes: use at most {NAME_BYTES_MAX}", name.len());
-                Err(AdminError::bad_request(line))
-            }
-            Self::GrantPrefix { prefix, .. } | Self::RevokePrefix { prefix, .. }
-                if prefix.is_empty() =>
-            {
-                Err(AdminError::bad_request("a prefix is empty: use at least one character"))
-            }
-            _ => Ok(()),
+fn check(change: &Change) -> Result<(), AdminError> {
+    match change {
+        Change::AddUser { user: name, .. } | Change::AddRole { role: name }
+            if name.len() > NAME_BYTES_MAX =>
+        {
+            let line = format!("a name has {} bytes: use at most {NAME_BYTES_MAX}", name.len());
+            Err(AdminError::bad_request(line))
         }
+        Change::GrantPrefix { prefix, .. } | Change::RevokePrefix { prefix, .. }
+            if prefix.is_empty() =>
+        {
+            Err(AdminError::bad_request("a prefix is empty: use at least one character"))
+        }
+        _ => Ok(()),
     }
+}
 
-    /// `None` if there is nothing to change.
-    async fn into_op(self, member: &Member) -> Result<Option<AuthOp>, AdminError> {
-        Ok(Some(match self {
-            Self::Enable => AuthOp::Enable,
-            Self::Disable => AuthOp::Disable,
-            Self::AddUser { user: name, password } => {
-                let no_password = password.is_none();
-                let hashed_password = match password {
-                    Some(password) => hash(member, Password::new(password)).await?,
-                    None => PasswordHash::default(),
-                };
-                AuthOp::UserAdd { name, hashed_password, no_password }
+/// `None` if there is nothing to change.
+async fn operation(change: Change, member: &Member) -> Result<Option<AuthOp>, AdminError> {
+    Ok(Some(match change {
+        Change::Enable => AuthOp::Enable,
+        Change::Disable => AuthOp::Disable,
+        Change::AddUser { user: name, password } => {
+            let no_password = password.is_none();
+            let hashed_password = match password {
+                Some(password) => hash(member, Password::new(password.0)).await?,
+                None => PasswordHash::default(),
+            };
+            AuthOp::UserAdd { name, hashed_password, no_password }
+        }
+        Change::DeleteUser { user: name } => AuthOp::UserDelete { name },
+        Change::SetPassword { user: name, password } => {
+            let password = Password::new(password.0);
+            if has_password(member, &name, password.clone()).await? {
+                return Ok(None);
             }
-            Self::DeleteUser { user: name } => AuthOp::UserDelete { name },
-            Self::SetPassword { user: name, password } => {
-                let password = Password::new(password);
-                if has_password(member, &name, password.clone()).await? {
-                    return Ok(None);
-                }
-                AuthOp::UserChangePassword { name, hashed_password: hash(member, password).await? }
-            }
-            Self::AddRole { role: name } => AuthOp::RoleAdd { name },
-            Self::DeleteRole { role: name } => AuthOp::RoleDelete { name },
-            Self::GrantRole { user, role } => AuthOp::UserGrantRole { user, role },
-            Self::RevokeRole { user, role } => AuthOp::UserRevokeRole { user, role },
-            Self::GrantPrefix { role, prefix } => {
-                AuthOp::RoleGrantPermission { role, permission: Some(permission(&prefix)) }
-            }
-            Self::RevokePrefix { role, prefix } => {
-                let Permission { key, range_end, .. } = permission(&prefix);
-                AuthOp::RoleRevokePermission { role, key, range_end }
-            }
-        }))
-    }
+            AuthOp::UserChangePassword { name, hashed_password: hash(member, password).await? }
+        }
+        Change::AddRole { role: name } => AuthOp::RoleAdd { name },
+        Change::DeleteRole { role: name } => AuthOp::RoleDelete { name },
+        Change::GrantRole { user, role } => AuthOp::UserGrantRole { user, role },
+        Change::RevokeRole { user, role } => AuthOp::UserRevokeRole { user, role },
+        Change::GrantPrefix { role, prefix } => {
+            AuthOp::RoleGrantPermission { role, permission: Some(permission(&prefix)) }
+        }
+        Change::RevokePrefix { role, prefix } => {
+            let Permission { key, range_end, .. } = permission(&prefix);
+            AuthOp::RoleRevokePermission { role, key, range_end }
+        }
+    }))
 }
 
 async fn hash(member: &Member, password: Password) -> Result<PasswordHash, AdminError> {
@@ -215,7 +147,7 @@ async fn has_password(member: &Member, name: &str, password: Password) -> Result
     let user = user.ok_or(api::Error::UserNotFound)?;
     if user.no_password {
         let line = format!("user {name} was added with --no-password and cannot get a password");
-        return Err(AdminError::new(StatusCode::CONFLICT, "failed-precondition", line));
+        return Err(AdminError::new(StatusCode::CONFLICT, error_code::FAILED_PRECONDITION, line));
     }
     let hash = str::from_utf8(&user.password.0).ok();
     Ok(member.authenticator.passwords.verify_password(name, hash, password).await?)

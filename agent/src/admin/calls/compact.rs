@@ -6,7 +6,8 @@ use api::Error;
 use api::etcdserverpb::CompactionRequest;
 use http::Request;
 use hyper::body::Incoming;
-use serde::{Deserialize, Serialize};
+use json_types::operations::CompactResponse;
+use serde::Deserialize;
 
 use super::member;
 use crate::admin::error::AdminError;
@@ -24,15 +25,6 @@ struct CompactRequest {
     /// Wait until the rows are gone from this member.
     #[serde(default)]
     physical: bool,
-}
-
-/// The result of a compaction.
-#[derive(Serialize)]
-pub struct CompactResponse {
-    revision: i64,
-    /// The history was already compacted to the current revision.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    was_compacted: bool,
 }
 
 /// Compacts as the service does; at the current revision a second time is no error.

@@ -4,19 +4,13 @@ use std::sync::Arc;
 
 use http::{Request, StatusCode};
 use hyper::body::Incoming;
-use serde::Serialize;
+use json_types::error_code;
+use json_types::operations::ConfirmMoveResponse;
 
 use super::{Empty, member};
 use crate::admin::error::AdminError;
 use crate::admin::request;
 use crate::member::lifecycle::Lifecycle;
-
-/// The member takes part in raft.
-#[derive(Serialize)]
-pub struct ConfirmMoveResponse {
-    /// False if the member was already taking part in raft before the request.
-    was_held: bool,
-}
 
 /// Lets a member that waits at a new address take part in raft.
 ///
@@ -29,6 +23,8 @@ pub async fn confirm_move(
     let Empty {} = request::json(request).await?;
     match member(lifecycle)?.node.confirm_move().await {
         Ok(was_held) => Ok(ConfirmMoveResponse { was_held }),
-        Err(error) => Err(AdminError::new(StatusCode::CONFLICT, "move-refused", error.to_string())),
+        Err(error) => {
+            Err(AdminError::new(StatusCode::CONFLICT, error_code::MOVE_REFUSED, error.to_string()))
+        }
     }
 }

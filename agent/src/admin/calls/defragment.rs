@@ -4,20 +4,13 @@ use std::sync::Arc;
 
 use http::Request;
 use hyper::body::Incoming;
-use serde::Serialize;
+use json_types::operations::DefragmentResponse;
 
 use super::{Empty, member};
 use crate::admin::error::AdminError;
 use crate::admin::request;
 use crate::member::lifecycle::Lifecycle;
 use crate::services::maintenance;
-
-/// Size of the database's files.
-#[derive(Serialize)]
-pub struct DefragmentResponse {
-    bytes_before: u64,
-    bytes_after: u64,
-}
 
 /// Defragments as the service does.
 ///

@@ -4,20 +4,14 @@ use std::sync::Arc;
 
 use http::Request;
 use hyper::body::Incoming;
-use serde::Serialize;
+use json_types::operations::DisarmResponse;
 
 use super::{Empty, member};
 use crate::admin::error::AdminError;
 use crate::admin::request;
-use crate::admin::status::Alarm;
+use crate::admin::status::of_alarm;
 use crate::member::lifecycle::Lifecycle;
 use crate::services::maintenance;
-
-/// The alarms that were cleared.
-#[derive(Serialize)]
-pub struct DisarmResponse {
-    disarmed: Vec<Alarm>,
-}
 
 /// Clears the alarms one by one, as `etcdctl alarm disarm` does.
 ///
@@ -35,7 +29,7 @@ pub async fn disarm(
     let mut disarmed = Vec::with_capacity(alarms.len());
     for alarm in alarms {
         maintenance::disarm(&member, &alarm).await?;
-        disarmed.push(Alarm::from(&alarm));
+        disarmed.push(of_alarm(&alarm));
     }
     Ok(DisarmResponse { disarmed })
 }

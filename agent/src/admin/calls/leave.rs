@@ -4,18 +4,13 @@ use std::sync::Arc;
 
 use http::{Request, StatusCode};
 use hyper::body::Incoming;
-use serde::Serialize;
+use json_types::error_code;
+use json_types::operations::LeaveResponse;
 
 use super::Empty;
 use crate::admin::error::AdminError;
 use crate::admin::request;
 use crate::member::lifecycle::{Lifecycle, State};
-
-/// The process state after leaving.
-#[derive(Serialize)]
-pub struct LeaveResponse {
-    state: &'static str,
-}
 
 /// Leaves the cluster and responds once the member has stopped; the process keeps running. Idempotent.
 ///
@@ -29,9 +24,13 @@ pub async fn leave(
     match lifecycle.stage().state {
         State::Joining | State::Refused => {
             let error = "this process has not joined a cluster, so it cannot leave: stop the process instead";
-            return Err(AdminError::new(StatusCode::SERVICE_UNAVAILABLE, "no-member", error));
+            return Err(AdminError::new(
+                StatusCode::SERVICE_UNAVAILABLE,
+                error_code::NO_MEMBER,
+                error,
+            ));
         }
         State::Starting | State::Member | State::Leaving | State::Left => lifecycle.leave().await?,
     }
-    Ok(LeaveResponse { state: State::Left.as_str() })
+    Ok(LeaveResponse { state: json_types::status::State::Left })
 }

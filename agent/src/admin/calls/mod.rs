@@ -21,6 +21,7 @@ pub use confirm_move::confirm_move;
 pub use defragment::defragment;
 pub use disarm::disarm;
 use http::StatusCode;
+use json_types::error_code;
 pub use leave::leave;
 pub use operator_lock::{release_lock, take_lock};
 pub use recovery::{plan_recovery, recover};
@@ -48,6 +49,6 @@ fn member(lifecycle: &Lifecycle) -> Result<Arc<Member>, AdminError> {
         if !stage.reason.is_empty() {
             error = format!("{error} ({})", stage.reason);
         }
-        AdminError::new(StatusCode::SERVICE_UNAVAILABLE, "no-member", error)
+        AdminError::new(StatusCode::SERVICE_UNAVAILABLE, error_code::NO_MEMBER, error)
     })
 }

@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use http::Request;
 use hyper::body::Incoming;
-use serde::{Deserialize, Serialize};
+use json_types::operations::{ReleaseResponse, TakeResponse};
+use serde::Deserialize;
 
 use super::member;
 use crate::admin::error::AdminError;
@@ -27,16 +28,6 @@ struct TakeRequest {
 fn ttl_s_default() -> i64 {
     TTL_S_DEFAULT
 }
-
-/// The current holder of the lock.
-#[derive(Serialize)]
-pub struct TakeResponse {
-    holder: String,
-}
-
-/// The empty response to a release.
-#[derive(Serialize)]
-pub struct ReleaseResponse {}
 
 /// Takes or renews a lock for this member.
 ///

@@ -1,12 +1,16 @@
 //! `GET /v1/recovery` compares the survivors after quorum loss; `POST /v1/recovery` recovers from this member.
 
-use std::path::PathBuf;
 use std::sync::Arc;
 
 use http::{Request, StatusCode};
 use hyper::body::Incoming;
+use json_types::error_code;
+use json_types::recovery::{
+    MemberLog, MemberName, PlanVerdict, PossibleLoss, Recovered, RecoveryPlan as PlanResponse,
+    SurvivorState,
+};
 use raft::{MemberCondition, MemberInfo, REVISIONS_SKIPPED, RecoveryPlan, RecoveryVerdict};
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use store::MemberId;
 
 use super::member;
@@ -18,61 +22,11 @@ use crate::member::lifecycle::Lifecycle;
 /// The largest revision bump, as in `quorate recover`.
 const BUMP_REVISION_MAX: i64 = 1 << 52;
 
-/// The comparison of the survivors; docs/reference/admin.md describes each field.
-#[derive(Serialize)]
-pub struct PlanResponse {
-    verdict: &'static str,
-    advice: String,
-    cluster_id: String,
-    member_id: String,
-    recover_on: Option<MemberName>,
-    members: Vec<MemberReport>,
-    may_lose: Option<PossibleLoss>,
-    confirmation: Option<String>,
-}
-
-#[derive(Serialize)]
-struct MemberName {
-    id: String,
-    name: String,
-}
-
-#[derive(Serialize)]
-struct MemberReport {
-    #[serde(flatten)]
-    member: MemberName,
-    peer_urls: Vec<String>,
-    is_learner: bool,
-    state: &'static str,
-    detail: String,
-    last_term: Option<u64>,
-    last_index: Option<u64>,
-}
-
-/// The writes that a recovery gives up.
-#[derive(Serialize)]
-struct PossibleLoss {
-    after_index: u64,
-    /// Known only on the member that would be recovered.
-    after_revision: Option<i64>,
-    held_by: Vec<MemberName>,
-}
-
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct RecoverRequest {
     confirm: String,
     bump_revision: Option<i64>,
-}
-
-/// The cluster that a recovery has created.
-#[derive(Serialize)]
-pub struct RecoverResponse {
-    cluster_id: String,
-    recovered_from: String,
-    last_revision: i64,
-    revision: i64,
-    archive: PathBuf,
 }
 
 /// Asks the other members about their logs, and changes nothing.
@@ -93,7 +47,7 @@ pub async fn plan_recovery(lifecycle: &Arc<Lifecycle>) -> Result<PlanResponse, A
             after_index: last.index,
             after_revision: (verdict == RecoveryVerdict::RecoverHere)
                 .then(|| member.store.current_revision()),
-            held_by: plan.unaccounted().map(MemberName::of).collect(),
+            held_by: plan.unaccounted().map(member_name).collect(),
         });
     let (verdict, advice) = explain(&plan);
     Ok(PlanResponse {
@@ -101,7 +55,7 @@ pub async fn plan_recovery(lifecycle: &Arc<Lifecycle>) -> Result<PlanResponse, A
         advice,
         cluster_id: hex(plan.cluster),
         member_id: hex(plan.own.0),
-        recover_on: newest.map(|(member, _)| MemberName::of(member)),
+        recover_on: newest.map(|(member, _)| member_name(member)),
         members: plan.members.iter().map(|(member, condition)| report(member, condition)).collect(),
         may_lose,
         confirmation: plan.confirmation(),
@@ -115,7 +69,7 @@ pub async fn plan_recovery(lifecycle: &Arc<Lifecycle>) -> Result<PlanResponse, A
 pub async fn recover(
     lifecycle: &Arc<Lifecycle>,
     request: Request<Incoming>,
-) -> Result<RecoverResponse, AdminError> {
+) -> Result<Recovered, AdminError> {
     let RecoverRequest { confirm, bump_revision } = request::json(request).await?;
     let bump_revision = bump_revision.unwrap_or(REVISIONS_SKIPPED);
     if !(0..=BUMP_REVISION_MAX).contains(&bump_revision) {
@@ -124,27 +78,28 @@ pub async fn recover(
     }
     let plan = member(lifecycle)?.node.recovery_plan().await;
     if plan.verdict() != RecoveryVerdict::RecoverHere {
-        let (code, advice) = explain(&plan);
-        return Err(AdminError::new(StatusCode::CONFLICT, code, advice));
+        let (verdict, advice) = explain(&plan);
+        return Err(AdminError::new(StatusCode::CONFLICT, verdict.as_str(), advice));
     }
     if plan.confirmation() != Some(confirm) {
         let error = "the confirmation does not match the current survivors; run quorate admin recover \
                      again and review the new plan";
-        return Err(AdminError::new(StatusCode::CONFLICT, "plan-changed", error));
+        return Err(AdminError::new(StatusCode::CONFLICT, error_code::PLAN_CHANGED, error));
     }
-    let failed = |error| AdminError::new(StatusCode::INTERNAL_SERVER_ERROR, "failed", error);
+    let failed =
+        |error| AdminError::new(StatusCode::INTERNAL_SERVER_ERROR, error_code::FAILED, error);
     let recovered = lifecycle.recover(bump_revision).await.map_err(failed)?;
-    Ok(RecoverResponse {
+    Ok(Recovered {
         cluster_id: hex(recovered.cluster),
         recovered_from: hex(plan.cluster),
-        last_revision: recovered.last_revision,
-        revision: recovered.revision,
-        archive: recovered.kept,
+        last_revision: recovered.last_revision.cast_unsigned(),
+        revision: recovered.revision.cast_unsigned(),
+        archive: recovered.kept.display().to_string(),
     })
 }
 
 /// The verdict as a code for programs and as a line for the operator.
-fn explain(plan: &RecoveryPlan) -> (&'static str, String) {
+fn explain(plan: &RecoveryPlan) -> (PlanVerdict, String) {
     let members: Vec<MemberInfo> = plan.members.iter().map(|(member, _)| member.clone()).collect();
     let name = |id: MemberId| name_of(&members, id);
     let confirm =
@@ -168,7 +123,7 @@ fn explain(plan: &RecoveryPlan) -> (&'static str, String) {
                  {loss}; if those disks are permanently lost, run: {}",
                 confirm()
             );
-            ("recover-here", advice)
+            (PlanVerdict::RecoverHere, advice)
         }
         RecoveryVerdict::RecoverOn(id) => {
             let step = if is_rolled_back(id) {
@@ -177,16 +132,16 @@ fn explain(plan: &RecoveryPlan) -> (&'static str, String) {
                 format!("run there: {}", confirm())
             };
             let advice = format!("quorum is lost and {} has the newest log; {step}", name(id));
-            ("recover-elsewhere", advice)
+            (PlanVerdict::RecoverElsewhere, advice)
         }
         RecoveryVerdict::QuorumAvailable => (
-            "quorum-available",
+            PlanVerdict::QuorumAvailable,
             "the running members are a quorum, so no recovery is needed; if they elect no leader, check the \
              network between them"
                 .to_owned(),
         ),
         RecoveryVerdict::Undecided(id) => (
-            "undecided",
+            PlanVerdict::Undecided,
             format!(
                 "member {} has data but does not report its log; retry when it has started, or stop it and \
                  compare with quorate recover --dry-run",
@@ -194,31 +149,36 @@ fn explain(plan: &RecoveryPlan) -> (&'static str, String) {
             ),
         ),
         RecoveryVerdict::AlreadyRecovered(cluster) => (
-            "already-recovered",
+            PlanVerdict::AlreadyRecovered,
             format!("the cluster was already recovered as {cluster:016x}; restart this member to join it"),
         ),
         RecoveryVerdict::NotAMember => (
-            "not-a-member",
+            PlanVerdict::NotAMember,
             "this member was removed or has not received any data yet; recover on another member".to_owned(),
         ),
     }
 }
 
-fn report(member: &MemberInfo, condition: &MemberCondition) -> MemberReport {
+fn report(member: &MemberInfo, condition: &MemberCondition) -> MemberLog {
     let (state, detail) = match condition {
-        MemberCondition::Running(_) => ("running", String::new()),
-        MemberCondition::HasQuorum => ("has-quorum", String::new()),
-        MemberCondition::Starting => ("starting", String::new()),
-        MemberCondition::RolledBack(_) => ("rolled-back", String::new()),
-        MemberCondition::Forked => ("forked", String::new()),
-        MemberCondition::NoData(reason) => ("no-data", (*reason).to_owned()),
-        MemberCondition::RemovedThis => ("running", "it has removed this member".to_owned()),
-        MemberCondition::Recovered(cluster) => ("recovered", format!("cluster {cluster:016x}")),
-        MemberCondition::Unreachable(reason) => ("unreachable", reason.clone()),
+        MemberCondition::Running(_) => (SurvivorState::Running, String::new()),
+        MemberCondition::HasQuorum => (SurvivorState::HasQuorum, String::new()),
+        MemberCondition::Starting => (SurvivorState::Starting, String::new()),
+        MemberCondition::RolledBack(_) => (SurvivorState::RolledBack, String::new()),
+        MemberCondition::Forked => (SurvivorState::Forked, String::new()),
+        MemberCondition::NoData(reason) => (SurvivorState::NoData, (*reason).to_owned()),
+        MemberCondition::RemovedThis => {
+            (SurvivorState::Running, "it has removed this member".to_owned())
+        }
+        MemberCondition::Recovered(cluster) => {
+            (SurvivorState::Recovered, format!("cluster {cluster:016x}"))
+        }
+        MemberCondition::Unreachable(reason) => (SurvivorState::Unreachable, reason.clone()),
     };
     let last = condition.last_entry();
-    MemberReport {
-        member: MemberName::of(member),
+    MemberLog {
+        id: hex(member.id.0),
+        name: member.name.clone(),
         peer_urls: member.peer_urls.clone(),
         is_learner: !member.votes,
         state,
@@ -228,10 +188,8 @@ fn report(member: &MemberInfo, condition: &MemberCondition) -> MemberReport {
     }
 }
 
-impl MemberName {
-    fn of(member: &MemberInfo) -> Self {
-        Self { id: hex(member.id.0), name: member.name.clone() }
-    }
+fn member_name(member: &MemberInfo) -> MemberName {
+    MemberName { id: hex(member.id.0), name: member.name.clone() }
 }
 
 fn hex(id: u64) -> String {

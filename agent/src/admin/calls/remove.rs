@@ -4,8 +4,10 @@ use std::sync::Arc;
 
 use http::{Request, StatusCode};
 use hyper::body::Incoming;
+use json_types::error_code;
+use json_types::operations::RemoveResponse;
 use raft::{MemberInfo, RemovalReason};
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use store::MemberId;
 
 use super::member;
@@ -26,12 +28,6 @@ struct RemoveRequest {
 
 fn operator() -> String {
     RemovalReason::Operator.as_str().to_owned()
-}
-
-/// The removed member.
-#[derive(Serialize)]
-pub struct RemoveResponse {
-    removed: String,
 }
 
 /// Removes a member if the cluster can safely do without it.
@@ -73,7 +69,7 @@ fn find(members: &[MemberInfo], whom: &str) -> Result<MemberId, AdminError> {
         ))),
         (None, _) => Err(AdminError::new(
             StatusCode::NOT_FOUND,
-            "not-found",
+            error_code::NOT_FOUND,
             format!("no member has the id or name {whom:?}; quorate admin status lists them"),
         )),
     }
@@ -93,9 +89,9 @@ mod tests {
         for (whom, id) in [("000000000000000a", 0xa), ("etcd-0", 0xa), ("a", 0xa), ("b", 0xb)] {
             assert_eq!(find(&members, whom), Ok(MemberId(id)), "{whom}");
         }
-        let code = |whom| find(&members, whom).map_err(|refusal| refusal.code);
-        assert_eq!(code("twin"), Err("bad-request"));
-        assert_eq!(code("etcd-9"), Err("not-found"));
-        assert_eq!(find(&[info(1, "")], "").map_err(|refusal| refusal.code), Err("not-found"));
+        let code = |whom| find(&members, whom).unwrap_err().body.code;
+        assert_eq!(code("twin"), "bad-request");
+        assert_eq!(code("etcd-9"), "not-found");
+        assert_eq!(find(&[info(1, "")], "").unwrap_err().body.code, "not-found");
     }
 }

@@ -5,8 +5,11 @@ use std::sync::Arc;
 
 use http::{Request, StatusCode};
 use hyper::body::Incoming;
+use json_types::auth::RedactedString;
+use json_types::error_code;
+use json_types::operations::ResetResponse;
 use rand::RngExt;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use store::{AuthOp, Op, PasswordHash};
 
 use super::member;
@@ -26,13 +29,6 @@ struct ResetRequest {
     /// The user is one of the v2 API.
     #[serde(default)]
     v2: bool,
-}
-
-/// The only place where the new password appears in clear text.
-#[derive(Serialize)]
-pub struct ResetResponse {
-    user: String,
-    password: String,
 }
 
 /// Replaces the password, which also invalidates the user's tokens.
@@ -56,7 +52,7 @@ pub async fn reset_password(
         reset_v3(&member, &user, &password).await?
     }
     tracing::warn!(user, v2, "reset a password through the admin socket");
-    Ok(ResetResponse { user, password })
+    Ok(ResetResponse { user, password: RedactedString(password) })
 }
 
 async fn reset_v3(member: &Member, name: &str, password: &str) -> Result<(), AdminError> {
@@ -66,7 +62,7 @@ async fn reset_v3(member: &Member, name: &str, password: &str) -> Result<(), Adm
             "user {name} was added with --no-password; issue a client certificate with that \
              common name instead"
         );
-        return Err(AdminError::new(StatusCode::CONFLICT, "failed-precondition", line));
+        return Err(AdminError::new(StatusCode::CONFLICT, error_code::FAILED_PRECONDITION, line));
     }
     let hash = member.authenticator.passwords.hash(Password::new(password.to_owned())).await?;
     let hashed_password = PasswordHash(hash.into());
@@ -90,5 +86,5 @@ async fn reset_v2(member: &Arc<Member>, name: &str, password: &str) -> Result<()
 
 fn not_found(api: &str, name: &str) -> AdminError {
     let line = format!("there is no {api} user {name:?}; check the name, and whether --v2 applies");
-    AdminError::new(StatusCode::NOT_FOUND, "not-found", line)
+    AdminError::new(StatusCode::NOT_FOUND, error_code::NOT_FOUND, line)
 }

@@ -17,7 +17,7 @@ use crate::member::Member;
 use crate::member::certificates::now;
 use crate::member::readiness::{self, NotReady};
 use crate::member::report::{self, Report, ReportOutcome};
-use crate::member::transfers::SnapshotTransfer;
+use crate::member::transfers;
 
 /// How long the report requests wait for the commit. Its entry gives every disk a write, without which a hung disk of an
 /// idle member goes unnoticed. A commit that takes longer has long reached the members that it can reach.
@@ -239,8 +239,8 @@ fn local_facts(member: &Member, members: &[MemberInfo]) -> Facts<NamedMember> {
         alarms.iter().filter(move |alarm| alarm.alarm == kind as i32).map(|alarm| alarm.member_id)
     };
     let mut local_conditions = conditions(member);
-    let snapshots = SnapshotTransfer::all_of(member);
-    local_conditions.extend(snapshots.iter().filter_map(SnapshotTransfer::advice));
+    let snapshots = transfers::all_of(member);
+    local_conditions.extend(snapshots.iter().filter_map(transfers::advice));
     Facts {
         corrupt: raised(AlarmType::Corrupt)
             .map(|id| (id != store::WHOLE_CLUSTER).then(|| named(id)))

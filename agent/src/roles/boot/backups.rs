@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use json_types::quoratectl::{FailureKind, FailureReport};
 use parking_lot::Mutex;
 use raft::{Backup, BackupOwner, Backups};
 use serde::Deserialize;
@@ -64,20 +65,6 @@ struct Choice {
     line: Option<u64>,
     cluster_id: Option<String>,
     doubt: Option<String>,
-}
-
-/// The JSON error of `quoratectl`.
-#[derive(Deserialize)]
-struct Report {
-    error: Reported,
-}
-
-#[derive(Deserialize)]
-struct Reported {
-    kind: String,
-    /// The message without the remedy, which names flags of `quoratectl`.
-    cause: String,
-    message: String,
 }
 
 #[derive(Deserialize)]
@@ -196,17 +183,20 @@ fn output(command: &mut Command) -> Result<Vec<u8>, String> {
         return Ok(output.stdout);
     }
     let stdout = String::from_utf8_lossy(&output.stdout);
-    let report = stdout.lines().last().and_then(|line| serde_json::from_str::<Report>(line).ok());
-    let Some(Report { error }) = report else {
+    let report =
+        stdout.lines().last().and_then(|line| serde_json::from_str::<FailureReport>(line).ok());
+    let Some(FailureReport { error }) = report else {
         // An earlier release, or a crash.
         let said = String::from_utf8_lossy(&output.stderr);
         return Err(said.lines().last().map_or_else(|| output.status.to_string(), str::to_owned));
     };
-    Err(match error.kind.as_str() {
-        "key" => {
+    Err(match error.kind {
+        FailureKind::Key => {
             format!("{}; pass the matching private key with --restore-identity-file", error.cause)
         }
-        "credentials" => format!("{}; set it, or pass --restore-instance-credentials", error.cause),
+        FailureKind::Credentials => {
+            format!("{}; set it, or pass --restore-instance-credentials", error.cause)
+        }
         _ => error.message,
     })
 }

@@ -8,6 +8,7 @@ use std::io::{self, Write};
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
+use json_types::quoratectl::RestoreWarnings;
 
 use crate::format::status::Status;
 use crate::restore::error::RestoreError;
@@ -101,7 +102,7 @@ impl Snapshot {
     ///
     /// # Errors
     /// As [`Self::run`].
-    pub fn run_with_warnings(&self) -> Result<(String, Vec<String>), RestoreError> {
+    pub fn run_with_warnings(&self) -> Result<(String, RestoreWarnings), RestoreError> {
         match self {
             Self::Restore(flags) => {
                 let mut restored = flags
@@ -113,10 +114,12 @@ impl Snapshot {
                     // The restore has succeeded even if stderr is closed.
                     let _ = writeln!(io::stderr(), "warning: {warning}");
                 }
-                Ok((flags.member.summary(&restored), restored.warnings))
+                let summary = flags.member.summary(&restored);
+                let Restored { warnings, etcd_log, .. } = restored;
+                Ok((summary, RestoreWarnings { warnings, etcd_log }))
             }
             Self::Status(flags) => {
-                Ok((Status::of(&flags.file)?.to_text(flags.write_out), Vec::new()))
+                Ok((Status::of(&flags.file)?.to_text(flags.write_out), RestoreWarnings::default()))
             }
         }
     }

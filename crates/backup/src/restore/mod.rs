@@ -16,6 +16,7 @@ mod plan;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use json_types::quoratectl::EtcdLogEnd;
 use linux::files::is_system_entry;
 use raft::{RestoredMember, restored_cluster_id, restored_membership, restored_position};
 use storage::{ArchivedMember, Backend, StagedDir};
@@ -70,6 +71,8 @@ pub struct Restored {
     pub v2: V2Summary,
     /// What the restore lacks, one line each, for the operator.
     pub warnings: Vec<String>,
+    /// Where etcd's WAL ends, if it was restored.
+    pub etcd_log: Option<EtcdLogEnd>,
 }
 
 impl Restore {
@@ -217,6 +220,10 @@ impl Restore {
         staged.identify(cluster, self.initial_members.own, self.wal_dir.as_deref())?;
         staged.put_in_place()?;
         let member = self.initial_members.own;
+        let etcd_log = plan.etcd.as_ref().map(|(etcd, _)| {
+            let (term, index) = etcd.end();
+            EtcdLogEnd { members: etcd.members.len(), term, index }
+        });
         let unknown_leases = plan.source.unknown_leases.into_iter().collect();
         Ok(Restored {
             cluster,
@@ -226,6 +233,7 @@ impl Restore {
             unknown_leases,
             v2: V2Summary::of(&plan.source.v2.tree),
             warnings: plan.warnings,
+            etcd_log,
         })
     }
 

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use chrono::{DateTime, NaiveDateTime, SecondsFormat, Utc};
+use json_types::quoratectl::Backup;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -114,17 +115,20 @@ impl Entry {
 
     /// The backup's description for JSON output.
     pub fn json(&self) -> Value {
-        json!({
-            "id": format!("{:016x}", self.id),
-            "kind": self.kind(),
-            "cluster_id": format!("{:x}", self.line.cluster),
-            "line": self.line.number,
-            "revision": self.revision,
-            "time": self.time(),
-            "bytes": self.bytes,
-            "compressed": !self.encoding.is_plain(),
-            "encrypted": self.encoding.is_encrypted(),
-        })
+        let backup = Backup {
+            id: format!("{:016x}", self.id),
+            kind: self.kind().to_owned(),
+            cluster_id: format!("{:x}", self.line.cluster),
+            line: self.line.number,
+            revision: self.revision.cast_unsigned(),
+            time: self.time(),
+            bytes: self.bytes,
+            encrypted: self.encoding.is_encrypted(),
+            warnings: Vec::new(),
+        };
+        let mut object = json!(backup);
+        object["compressed"] = Value::Bool(!self.encoding.is_plain());
+        object
     }
 }
 

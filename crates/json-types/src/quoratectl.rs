@@ -1,0 +1,104 @@
+//! The output of `quoratectl` that the charm, `quorate boot` and `quoratectl cluster` read.
+
+use serde::de::IgnoredAny;
+use serde::{Deserialize, Serialize};
+
+/// One backup in the store.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Backup {
+    /// The backup's name in the store.
+    pub id: String,
+    /// `full` or `incremental`.
+    pub kind: String,
+    /// ID of the backed-up cluster, in hex without leading zeros.
+    pub cluster_id: String,
+    /// Number of the backup's timeline. Each new cluster, and so each restore, starts a new timeline.
+    pub line: u64,
+    /// The last revision in the backup.
+    pub revision: u64,
+    /// Creation time, RFC 3339.
+    pub time: String,
+    /// Size of the backup.
+    pub bytes: u64,
+    /// Whether restoring the backup needs a private key.
+    #[serde(default)]
+    pub encrypted: bool,
+    /// What the command that created or restored the backup has left out.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
+}
+
+/// The output of `backup restore`.
+#[derive(Debug, Deserialize)]
+pub struct Restored {
+    /// The backup that was restored.
+    #[serde(flatten)]
+    pub backup: Backup,
+    /// Present if an older backup was restored in place of a damaged one.
+    pub lost: Option<IgnoredAny>,
+}
+
+/// The part of the output of `snapshot status` that programs read. The format is etcdutl's.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SnapshotStatus {
+    /// The last revision in the snapshot.
+    pub revision: u64,
+}
+
+/// The last line of `snapshot restore` with `QUORATECTL_ERROR_FORMAT=json`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct RestoreWarnings {
+    /// What the restore has left out.
+    pub warnings: Vec<String>,
+    /// Only if the WAL of an etcd data directory was restored. Missing before release 0.5.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub etcd_log: Option<EtcdLogEnd>,
+}
+
+/// The end of an etcd member's WAL. The member with the highest term, then index, has every acknowledged write.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EtcdLogEnd {
+    /// The size of etcd's cluster.
+    pub members: usize,
+    /// The term of the last entry.
+    pub term: u64,
+    /// The index of the last entry.
+    pub index: u64,
+}
+
+/// The last line of a failed command with `QUORATECTL_ERROR_FORMAT=json`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FailureReport {
+    /// Why the command failed.
+    pub error: ReportedFailure,
+}
+
+/// An error, split so that a caller can add a remedy in the caller's own terms.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReportedFailure {
+    /// The message without the remedy, unless the kind is [`FailureKind::Other`].
+    pub cause: String,
+    /// Decides the remedy.
+    pub kind: FailureKind,
+    /// The whole message, whose remedy may name flags of `quoratectl`.
+    pub message: String,
+}
+
+/// The classes of errors that have a remedy of their own.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum FailureKind {
+    /// The member has rejected the user or its permissions.
+    Denied,
+    /// The backup store cannot be read or written.
+    Store,
+    /// The backup store's credentials are missing.
+    Credentials,
+    /// An encryption key is missing or does not match.
+    Key,
+    /// Any other error, or a kind that only a later release knows.
+    #[default]
+    #[serde(other)]
+    Other,
+}
