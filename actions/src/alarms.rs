@@ -4,7 +4,7 @@ use hooks::Unit;
 use hooks::model::agent::Alarm;
 use juju::Parameters;
 
-use crate::outcome::{Failure, Outcome, refused, results, status};
+use crate::outcome::{Outcome, refused, results, status};
 use crate::refresh::refresh;
 
 /// Lists the active alarms and the member that raised each.
@@ -24,10 +24,8 @@ pub(crate) fn alarm_list(unit: &Unit, _parameters: &Parameters) -> Outcome {
 ///
 /// When the member does not respond, or there is no quorum.
 pub(crate) fn alarm_disarm(unit: &Unit, _parameters: &Parameters) -> Outcome {
-    let answer = unit.agent().disarm().map_err(|error| refused(unit, "disarm", error))?;
-    let disarmed = answer.get("disarmed").cloned().unwrap_or_default();
-    let alarms: Vec<Alarm> = serde_json::from_value(disarmed)
-        .map_err(|error| Failure::new(format!("cannot parse the agent's response: {error}")))?;
+    let response = unit.agent().disarm().map_err(|error| refused(unit, "disarm", error))?;
+    let alarms = response.disarmed;
     if !alarms.is_empty() {
         refresh(unit);
     }

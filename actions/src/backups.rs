@@ -36,7 +36,7 @@ pub(crate) fn create_backup(unit: &Unit, parameters: &Parameters) -> Outcome {
     let is_incremental = parameters.bool("incremental")?.unwrap_or(false);
     unit.show_progress(&format!("writing a backup to {}", quoratectl.store));
     let Backup { id, kind, revision, time, bytes, warnings, .. } =
-        quoratectl.create(is_incremental).map_err(Failure::new)?;
+        quoratectl.create(is_incremental).map_err(BackupError::from)?;
     let id = shown_id(&id);
     let mut results = results([
         ("output", format!("{kind} backup {id} in {} has revision {revision}", quoratectl.store)),
@@ -70,7 +70,7 @@ fn warnings_result(warnings: &[String]) -> Option<(String, String)> {
 /// When no backup location is configured, or the backup store rejects the request.
 pub(crate) fn list_backups(unit: &Unit, _parameters: &Parameters) -> Outcome {
     let quoratectl = Quoratectl::new(unit, &unit.tools.config_get()?)?;
-    let mut backups = quoratectl.list().map_err(Failure::new)?;
+    let mut backups = quoratectl.list().map_err(BackupError::from)?;
     backups.iter_mut().for_each(|backup| backup.id = shown_id(&backup.id));
     let listed = listed(&backups);
     let mut output =

@@ -84,10 +84,12 @@ fn advice(status: &AgentStatus, reason: &Reason) -> String {
 
 fn line(status: &AgentStatus, member: &Member) -> String {
     let name = if member.name.is_empty() { "not started yet" } else { &member.name };
-    let role = match () {
-        () if member.is_learner => ", learner",
-        () if Some(&member.id) == status.leader.as_ref() => ", leader",
-        () => "",
+    let role = if member.is_learner {
+        ", learner"
+    } else if Some(&member.id) == status.leader.as_ref() {
+        ", leader"
+    } else {
+        ""
     };
     let verdict = match is_alive(status, member) {
         Some(true) if member.impairments.is_empty() => "is healthy",
@@ -149,8 +151,11 @@ mod tests {
         let mut status = cluster();
         status.health = Some(kind.verdict());
         status.is_ready = kind.verdict() != Verdict::Down;
-        status.findings =
-            vec![ReportedFinding { kind: kind.as_str().to_owned(), message: message.clone() }];
+        status.findings = vec![ReportedFinding {
+            kind: kind.as_str().to_owned(),
+            member: None,
+            message: message.clone(),
+        }];
         if kind.verdict() != Verdict::Healthy {
             status.advice = vec![message.clone()];
         }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use hooks::model::agent::AgentStatus;
 use hooks::model::error::AgentError;
 use hooks::{Error, Unit};
+use json_types::error_code;
 
 /// Action results by key. Juju allows only `a-z`, `0-9` and hyphens in keys.
 pub(crate) type Results = BTreeMap<String, String>;
@@ -57,7 +58,7 @@ pub(crate) fn status(unit: &Unit) -> Result<AgentStatus, Failure> {
 pub(crate) fn refused(unit: &Unit, what: &str, error: AgentError) -> Failure {
     match error {
         AgentError::NotResponding(_) => not_responding(unit),
-        error if error.code() == "no-quorum" => Failure::new(format!(
+        error if error.code() == error_code::NO_QUORUM => Failure::new(format!(
             "cannot {what}: {error}; start the units that are down (see juju status)"
         )),
         error => Failure::new(format!("cannot {what}: {error}")),

@@ -2,9 +2,14 @@
 
 use hooks::Unit;
 use hooks::features::backup::restore::announce_rebuild;
+use hooks::model::agent::unit_text;
 use hooks::model::error::AgentError;
 use hooks::model::facts::Goal;
-use hooks::model::recovery_plan::{MemberLog, Recovered, RecoveryPlan};
+use json_types::error::ErrorResponse;
+use json_types::error_code;
+use json_types::recovery::{
+    MemberLog, MemberName, PlanVerdict, Recovered, RecoveryPlan, SurvivorState,
+};
 use juju::{Parameters, UnitName};
 
 use crate::outcome::{Failure, Outcome, refused, results};
@@ -15,6 +20,23 @@ const BY_HAND: &str = "see \"With Juju\" in docs/guide/recovery.md";
 
 /// Ends the token while the unreachable units may have a quorum. With it the operator states that they are stopped.
 const OTHERS_STOPPED: &str = "-others-are-stopped";
+
+/// Whether this unit may carry out the recovery plan.
+enum RebuildVerdict {
+    Confirmed,
+    RolledBackDisk,
+    NoToken,
+    WrongToken,
+    WrongUnit,
+}
+
+/// Whether the unreachable voters could be serving behind a network partition.
+#[derive(Debug, PartialEq, Eq)]
+enum QuorumElsewhere {
+    Impossible,
+    /// These units, separated by commas, are enough for a quorum.
+    Possible(String),
+}
 
 /// Shows the recovery plan. With the plan's token in `confirm`, makes this unit's member the only member of a new
 /// cluster, which the other units join.
@@ -35,7 +57,7 @@ pub(crate) fn rebuild_cluster(unit: &Unit, parameters: &Parameters) -> Outcome {
         announce_rebuild(unit, &facts, recovered)
     });
     refresh(unit);
-    let Recovered { cluster_id, last_revision, revision, archive } = recovered?;
+    let Recovered { cluster_id, last_revision, revision, archive, .. } = recovered?;
     if is_serving.transpose()? != Some(true) {
         return Err(Failure::new(format!(
             "the member was recovered as cluster {cluster_id} but does not serve: see journalctl -u {}, and \
@@ -59,11 +81,13 @@ pub(crate) fn rebuild_cluster(unit: &Unit, parameters: &Parameters) -> Outcome {
 
 fn no_plan(unit: &Unit, error: AgentError) -> Failure {
     match error {
-        AgentError::Refused { code, .. } if code == "no-member" => Failure::new(format!(
-            "this unit has no running member with data: run the action on another unit; if none has one, \
-             {BY_HAND}, or run action restore"
-        )),
-        AgentError::Refused { error, .. } => Failure::new(format!(
+        AgentError::Refused(ErrorResponse { code, .. }) if code == error_code::NO_MEMBER => {
+            Failure::new(format!(
+                "this unit has no running member with data: run the action on another unit; if none has one, \
+                 {BY_HAND}, or run action restore"
+            ))
+        }
+        AgentError::Refused(ErrorResponse { error, .. }) => Failure::new(format!(
             "this unit's release cannot recover while it runs ({error}): {BY_HAND}"
         )),
         error => refused(unit, "compare the survivors", error),
@@ -81,38 +105,43 @@ fn confirmed<'a>(
     let (Some(newest), Some(token), Some(loss)) =
         (&plan.recover_on, &plan.confirmation, &plan.may_lose)
     else {
-        let results = results([("output", lines.join("\n")), ("verdict", plan.verdict.clone())]);
+        let results =
+            results([("output", lines.join("\n")), ("verdict", plan.verdict.as_str().to_owned())]);
         return Err(Failure {
             message: format!("nothing was changed: {}", obstacle(plan)),
             results,
         });
     };
-    // Starts with a name, because Juju would read a token of digits as a number.
-    let hidden = possible_quorum(plan, goal);
-    let suffix = if hidden.is_some() { OTHERS_STOPPED } else { "" };
-    let expected = format!("{}-{token}{suffix}", newest.name);
-    let (target, confirm) = (newest.unit(), confirm.map(str::trim));
-    let is_here = target == own.to_string();
-    let command = format!("juju run {target} rebuild-cluster --wait 30m confirm={expected}");
-    let command = match &hidden {
-        Some(units) => format!("{command} (only after you have checked that {units} are stopped)"),
-        None => command,
+    let elsewhere = quorum_elsewhere(plan, goal);
+    let suffix = match elsewhere {
+        QuorumElsewhere::Possible(_) => OTHERS_STOPPED,
+        QuorumElsewhere::Impossible => "",
     };
-    let is_rolled_back = |one: &MemberLog| one.id == newest.id && one.state == "rolled-back";
-    let next_step = match confirm {
-        _ if plan.members.iter().any(is_rolled_back) => {
+    // Starts with a name, because Juju would read a token of digits as a number.
+    let expected = format!("{}-{token}{suffix}", newest.name);
+    let target = unit_text(&newest.name, &newest.id);
+    let command = format!("juju run {target} rebuild-cluster --wait 30m confirm={expected}");
+    let command = match &elsewhere {
+        QuorumElsewhere::Possible(units) => {
+            format!("{command} (only after you have checked that {units} are stopped)")
+        }
+        QuorumElsewhere::Impossible => command,
+    };
+    let next_step = match rebuild_verdict(plan, newest, own, confirm, &expected) {
+        RebuildVerdict::Confirmed => return Ok(token),
+        RebuildVerdict::RolledBackDisk => {
             format!("{target} has the newest log, but on a disk that was rolled back: {BY_HAND}")
         }
-        Some(confirm) if confirm == expected && is_here => return Ok(token),
-        Some(confirm) if confirm == expected => {
-            format!("{target} has the newest log: run {command}")
-        }
-        Some(_) => format!(
+        RebuildVerdict::WrongUnit => format!("{target} has the newest log: run {command}"),
+        RebuildVerdict::WrongToken => format!(
             "parameter confirm does not match the current survivors: review this plan, then run {command}"
         ),
-        None => format!("review the plan and, if the lost units cannot be started, run {command}"),
+        RebuildVerdict::NoToken => {
+            format!("review the plan and, if the lost units cannot be started, run {command}")
+        }
     };
-    let held_by: Vec<String> = loss.held_by.iter().map(MemberLog::unit).collect();
+    let held_by: Vec<String> =
+        loss.held_by.iter().map(|member| unit_text(&member.name, &member.id)).collect();
     let holders =
         if held_by.is_empty() { "a rolled-back disk".to_owned() } else { held_by.join(", ") };
     let revision = loss.after_revision.map(|revision| format!(" (revision {revision})"));
@@ -121,17 +150,17 @@ fn confirmed<'a>(
         loss.after_index,
         revision.unwrap_or_default()
     );
-    lines.push(match hidden {
-        Some(units) => format!(
+    lines.push(match elsewhere {
+        QuorumElsewhere::Possible(units) => format!(
             "{units} may still have quorum and accept writes behind a network partition: run action health \
              there, and do not rebuild if they serve; of the reachable units, {target} has the newest log"
         ),
-        None => format!("quorum is lost, and {target} has the newest log"),
+        QuorumElsewhere::Impossible => format!("quorum is lost, and {target} has the newest log"),
     });
     lines.push(format!("a rebuild loses the {may_lose}"));
     let results = results([
         ("output", lines.join("\n")),
-        ("verdict", plan.verdict.clone()),
+        ("verdict", plan.verdict.as_str().to_owned()),
         ("unit", target),
         ("may-lose", may_lose),
         ("confirm", expected),
@@ -139,27 +168,54 @@ fn confirmed<'a>(
     Err(Failure { message: format!("nothing was changed: {next_step}"), results })
 }
 
-/// Names the unreachable voters whose units Juju is not removing, if they are a majority. This unit cannot tell whether
-/// they are down or partitioned, and a rebuild replaces their data either way.
-fn possible_quorum(plan: &RecoveryPlan, goal: Option<&Goal>) -> Option<String> {
+/// `newest` is the survivor with the newest log, and `confirm` is the token that the operator gave.
+fn rebuild_verdict(
+    plan: &RecoveryPlan,
+    newest: &MemberName,
+    own: &UnitName,
+    confirm: Option<&str>,
+    expected_token: &str,
+) -> RebuildVerdict {
+    let is_rolled_back =
+        |one: &MemberLog| one.id == newest.id && one.state == SurvivorState::RolledBack;
+    if plan.members.iter().any(is_rolled_back) {
+        return RebuildVerdict::RolledBackDisk;
+    }
+    let Some(given_token) = confirm else { return RebuildVerdict::NoToken };
+    if given_token.trim() != expected_token {
+        return RebuildVerdict::WrongToken;
+    }
+    if unit_text(&newest.name, &newest.id) != own.to_string() {
+        return RebuildVerdict::WrongUnit;
+    }
+    RebuildVerdict::Confirmed
+}
+
+/// Counts the unreachable voters whose units Juju is not removing. This unit cannot tell whether they are down or
+/// partitioned, and a rebuild replaces their data either way.
+fn quorum_elsewhere(plan: &RecoveryPlan, goal: Option<&Goal>) -> QuorumElsewhere {
     let voters = || plan.members.iter().filter(|one| !one.is_learner);
     let stays = |unit: &String| {
-        goal.is_none_or(|goal| {
-            goal.iter().any(|(one, is_dying)| !is_dying && one.to_string() == *unit)
-        })
+        let Some(goal) = goal else { return true };
+        goal.iter().any(|(listed, is_dying)| !is_dying && listed.to_string() == *unit)
     };
-    let unreachable = voters().filter(|one| one.state == "unreachable");
-    let units: Vec<String> = unreachable.map(MemberLog::unit).filter(stays).collect();
-    (units.len() > voters().count() / 2).then(|| units.join(", "))
+    let unreachable = voters().filter(|one| one.state == SurvivorState::Unreachable);
+    let units: Vec<String> =
+        unreachable.map(|member| unit_text(&member.name, &member.id)).filter(stays).collect();
+    let quorum = voters().count() / 2 + 1;
+    if units.len() < quorum {
+        return QuorumElsewhere::Impossible;
+    }
+    QuorumElsewhere::Possible(units.join(", "))
 }
 
 /// Why there is nothing to confirm.
 fn obstacle(plan: &RecoveryPlan) -> String {
-    match plan.verdict.as_str() {
-        "already-recovered" => {
+    match plan.verdict {
+        PlanVerdict::AlreadyRecovered => {
             "the cluster was already rebuilt, and this unit joins it automatically".to_owned()
         }
-        "undecided" => {
+        PlanVerdict::Undecided => {
             format!(
                 "a member with data does not report its log: retry when it has started, or {BY_HAND}"
             )
@@ -169,12 +225,12 @@ fn obstacle(plan: &RecoveryPlan) -> String {
 }
 
 fn member_line(member: &MemberLog, goal: Option<&Goal>) -> String {
-    let (unit, state) = (member.unit(), &member.state);
+    let (unit, state) = (unit_text(&member.name, &member.id), member.state.as_str());
     let is_removed = goal.is_some_and(|goal| !goal.keys().any(|one| one.to_string() == unit));
     match member.last_term.zip(member.last_index) {
         Some((term, index)) => format!("{unit}: {state}, log ends at term {term}, index {index}"),
         None if is_removed => format!("{unit}: {state}, unit removed"),
-        None if state == "unreachable" => {
+        None if member.state == SurvivorState::Unreachable => {
             format!("{unit}: {state}; start it first if its disk still exists")
         }
         None => format!("{unit}: {state}"),
@@ -244,7 +300,7 @@ mod tests {
         let message = |plan| ask(plan, "etcd/1", Some("etcd-1-1234")).unwrap_err().message;
         assert_eq!(message(&healthy), "nothing was changed: a quorum");
         let mut rolled_back = plan();
-        rolled_back.members[1].state = "rolled-back".into();
+        rolled_back.members[1].state = SurvivorState::RolledBack;
         assert!(message(&rolled_back).ends_with("docs/guide/recovery.md"));
     }
 
@@ -253,7 +309,11 @@ mod tests {
         let mut plan = plan();
         plan.members[0] = MemberLog { name: "etcd-0".into(), ..plan.members[2].clone() };
         assert_eq!(ask(&plan, "etcd/1", Some("etcd-1-1234")).unwrap(), "1234", "2 of 4 voters");
-        assert!(possible_quorum(&plan, None).is_some(), "without goal-state, every unit counts");
+        assert_ne!(
+            quorum_elsewhere(&plan, None),
+            QuorumElsewhere::Impossible,
+            "without goal-state, every unit counts"
+        );
         plan.members[3].is_learner = true;
         let Failure { message, results } = ask(&plan, "etcd/1", Some("etcd-1-1234")).unwrap_err();
         assert!(message.contains("checked that etcd/0, etcd/2 are stopped"), "{message}");

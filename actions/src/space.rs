@@ -2,8 +2,9 @@
 
 use hooks::Unit;
 use hooks::model::error::AgentError;
+use json_types::error_code;
 use juju::Parameters;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::outcome::{Failure, Outcome, refused, results, status};
 use crate::refresh::refresh_after_alarm;
@@ -17,22 +18,21 @@ use crate::refresh::refresh_after_alarm;
 pub(crate) fn compact(unit: &Unit, parameters: &Parameters) -> Outcome {
     let revision = match parameters.int("revision")? {
         None => None,
+        Some(revision) if revision > 0 => Some(revision.unsigned_abs()),
         Some(revision) => {
-            Some(u64::try_from(revision).ok().filter(|revision| *revision > 0).ok_or_else(
-                || Failure::new(format!("revision is {revision}: specify 1 or higher")),
-            )?)
+            return Err(Failure::new(format!("revision is {revision}: specify 1 or higher")));
         }
     };
     let is_physical = parameters.bool("physical")?.unwrap_or(false);
-    let answer = match unit.agent().compact(revision, is_physical) {
-        Err(error) if is_compacted(&error) => {
+    let (revision, was_compacted) = match unit.agent().compact(revision, is_physical) {
+        Ok(response) => (response.revision.to_string(), response.was_compacted),
+        Err(AgentError::Refused(response)) if response.is_compacted() => {
             let revision = revision.or_else(|| status(unit).ok().map(|status| status.revision));
-            json!({ "revision": revision, "was_compacted": true })
+            (json!(revision).to_string(), true)
         }
-        answer => answer.map_err(|error| not_compacted(unit, error))?,
+        Err(error) => return Err(not_compacted(unit, error)),
     };
-    let revision = number(&answer, "revision");
-    let output = if answer["was_compacted"] == true {
+    let output = if was_compacted {
         format!("nothing to compact: revision {revision} is already compacted")
     } else {
         format!("compacted revision {revision}")
@@ -41,15 +41,10 @@ pub(crate) fn compact(unit: &Unit, parameters: &Parameters) -> Outcome {
     Ok(results([("output", output), ("revision", revision), ("physical", is_physical.to_string())]))
 }
 
-/// True if the revision was already compacted. Matches etcd's error text, which is stable.
-fn is_compacted(error: &AgentError) -> bool {
-    error.code() == "out-of-range" && error.to_string().ends_with("has been compacted")
-}
-
 /// For a future revision, adds the newest existing revision to the message.
 fn not_compacted(unit: &Unit, error: AgentError) -> Failure {
     let newest = match error.code() {
-        "out-of-range" => status(unit).ok().map(|status| status.revision),
+        error_code::OUT_OF_RANGE => status(unit).ok().map(|status| status.revision),
         _ => None,
     };
     let mut failure = refused(unit, "compact", error);
@@ -66,15 +61,11 @@ fn not_compacted(unit: &Unit, error: AgentError) -> Failure {
 ///
 /// When the member does not respond or has a disk error.
 pub(crate) fn defrag(unit: &Unit, _parameters: &Parameters) -> Outcome {
-    let answer = unit.agent().defragment().map_err(|error| refused(unit, "defragment", error))?;
-    let (before, after) = (number(&answer, "bytes_before"), number(&answer, "bytes_after"));
+    let sizes = unit.agent().defragment().map_err(|error| refused(unit, "defragment", error))?;
+    let (before, after) = (sizes.bytes_before.to_string(), sizes.bytes_after.to_string());
     Ok(results([
         ("output", format!("Finished defragmenting etcd member: {after} bytes, {before} before")),
         ("bytes-before", before),
         ("bytes-after", after),
     ]))
-}
-
-fn number(answer: &Value, key: &str) -> String {
-    answer.get(key).map_or_else(|| "unknown".to_owned(), Value::to_string)
 }

@@ -1,14 +1,24 @@
 //! `usage`: which prefixes and keys take the most space.
 
 use hooks::Unit;
+use json_types::error_code;
+use json_types::usage::{UsageReport, UsageRow};
 use juju::Parameters;
-use serde_json::Value;
 
 use crate::outcome::{Failure, Outcome, refused, results};
 
 /// Rows of each list, and characters of each name. Together they keep the results within Juju's size limit.
 const ROWS_MAX: usize = 20;
 const NAME_CHARS_MAX: usize = 200;
+
+/// A numeric column: its title and its value in a row.
+type Column = (&'static str, fn(&UsageRow) -> u64);
+
+const LIVE_BYTES: Column = ("live bytes", |row| row.live_bytes);
+const HISTORY_BYTES: Column = ("history bytes", |row| row.history_bytes);
+const KEYS: Column = ("keys", |row| row.keys);
+const LEASED_KEYS: Column = ("leased keys", |row| row.leased_keys);
+const REVISIONS: Column = ("revisions", |row| row.revisions);
 
 /// Reports the space that the keys with parameter `prefix` take.
 ///
@@ -18,74 +28,73 @@ const NAME_CHARS_MAX: usize = 200;
 pub(crate) fn usage(unit: &Unit, parameters: &Parameters) -> Outcome {
     let prefix = parameters.string("prefix")?.unwrap_or_default();
     let is_v2 = parameters.bool("v2")?.unwrap_or(false);
-    let answer = match unit.agent().usage(prefix, parameters.int("depth")?, is_v2) {
-        Err(error) if error.code() == "unknown-path" => {
+    let report = match unit.agent().usage(prefix, parameters.int("depth")?, is_v2) {
+        Err(error) if error.code() == error_code::UNKNOWN_PATH => {
             return Err(Failure::new(
                 "this unit's member runs an earlier release, which cannot report usage: upgrade it",
             ));
         }
-        answer => answer.map_err(|error| refused(unit, "report usage", error))?,
+        result => result.map_err(|error| refused(unit, "report usage", error))?,
     };
-    let total = &answer["total"];
-    let prefix_columns = ["live_bytes", "history_bytes", "keys", "leased_keys"];
+    let prefix_columns = [LIVE_BYTES, HISTORY_BYTES, KEYS, LEASED_KEYS];
     Ok(results([
-        ("output", table(&prefixes(&answer), &prefix_columns, "prefix")),
-        ("largest-keys", table(&answer["largest_keys"], &["live_bytes"], "key")),
+        ("output", table(&prefixes(&report), &prefix_columns, "prefix")),
+        ("largest-keys", table(&report.largest_keys, &[LIVE_BYTES], "key")),
         (
             "most-rewritten-keys",
-            table(&answer["most_rewritten_keys"], &["revisions", "history_bytes"], "key"),
+            table(&report.most_rewritten_keys, &[REVISIONS, HISTORY_BYTES], "key"),
         ),
-        ("keys", total["keys"].to_string()),
-        ("live-bytes", total["live_bytes"].to_string()),
-        ("history-bytes", total["history_bytes"].to_string()),
+        ("keys", report.total.keys.to_string()),
+        ("live-bytes", report.total.live_bytes.to_string()),
+        ("history-bytes", report.total.history_bytes.to_string()),
     ]))
 }
 
 /// The prefixes, with a row for the keys that are in none of them, largest first.
-fn prefixes(answer: &Value) -> Value {
-    let bytes = |row: &Value| -> u64 {
-        ["live_bytes", "history_bytes"].iter().filter_map(|field| row[field].as_u64()).sum()
-    };
-    let mut rows = answer["prefixes"].as_array().cloned().unwrap_or_default();
-    let mut unprefixed = answer["unprefixed"].clone();
-    if bytes(&unprefixed) > 0 {
-        unprefixed["name"] = "(no prefix)".into();
-        rows.insert(rows.partition_point(|row| bytes(row) >= bytes(&unprefixed)), unprefixed);
+fn prefixes(report: &UsageReport) -> Vec<UsageRow> {
+    let bytes = |row: &UsageRow| row.live_bytes + row.history_bytes;
+    let mut rows = report.prefixes.clone();
+    if let Some(unprefixed) = &report.unprefixed
+        && bytes(unprefixed) > 0
+    {
+        let position = rows.partition_point(|row| bytes(row) >= bytes(unprefixed));
+        rows.insert(position, UsageRow { name: "(no prefix)".to_owned(), ..unprefixed.clone() });
     }
-    rows.into()
+    rows
 }
 
-/// Renders numeric fields and the name of each entry. The member has escaped the names.
-fn table(entries: &Value, fields: &[&str], name_title: &str) -> String {
-    let entries = entries.as_array().map_or(&[][..], Vec::as_slice);
-    if entries.is_empty() {
+/// Renders the columns and the name of each row. The member has escaped the names.
+fn table(rows: &[UsageRow], columns: &[Column], name_title: &str) -> String {
+    if rows.is_empty() {
         return "none".to_owned();
     }
     let line = |cells: Vec<String>, name: &str| {
         let cells = cells.iter().map(|cell| format!("{cell:<15}"));
         cells.chain([name.chars().take(NAME_CHARS_MAX).collect()]).collect::<String>()
     };
-    let titles = line(fields.iter().map(|field| field.replace('_', " ")).collect(), name_title);
-    let rows = entries.iter().take(ROWS_MAX).map(|entry| {
-        line(
-            fields.iter().map(|field| entry[field].to_string()).collect(),
-            entry["name"].as_str().unwrap_or_default(),
-        )
-    });
-    std::iter::once(titles.to_uppercase()).chain(rows).collect::<Vec<_>>().join("\n")
+    let titles = columns.iter().map(|(title, _)| (*title).to_owned()).collect();
+    let mut lines = vec![line(titles, name_title).to_uppercase()];
+    for row in rows.iter().take(ROWS_MAX) {
+        let cells = columns.iter().map(|(_, value)| value(row).to_string()).collect();
+        lines.push(line(cells, &row.name));
+    }
+    lines.join("\n")
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
 
     #[test]
     fn keys_in_no_prefix_get_a_row_unless_the_member_is_older() {
-        let mut answer = json!({ "prefixes": [{ "name": "/a/", "live_bytes": 1 }] });
-        assert_eq!(prefixes(&answer), answer["prefixes"]);
-        answer["unprefixed"] = json!({ "name": "", "live_bytes": 2 });
-        assert_eq!(prefixes(&answer)[0], json!({ "name": "(no prefix)", "live_bytes": 2 }));
+        let row = |name: &str, live_bytes| UsageRow {
+            name: name.to_owned(),
+            live_bytes,
+            ..UsageRow::default()
+        };
+        let mut report = UsageReport { prefixes: vec![row("/a/", 1)], ..UsageReport::default() };
+        assert_eq!(prefixes(&report), report.prefixes);
+        report.unprefixed = Some(row("", 2));
+        assert_eq!(prefixes(&report)[0], row("(no prefix)", 2));
     }
 }

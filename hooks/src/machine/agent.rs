@@ -4,13 +4,16 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
+use json_types::auth::StoreAuth;
+use json_types::operations::{CompactResponse, DefragmentResponse, DisarmResponse};
+use json_types::recovery::{Recovered, RecoveryPlan};
+use json_types::usage::UsageReport;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::unit::Unit;
 use crate::model::agent::AgentStatus;
 use crate::model::error::{AgentError, CommandError};
-use crate::model::recovery_plan::{Recovered, RecoveryPlan};
 
 /// Exit code of `quorate admin` when nothing listens on the socket.
 const EXIT_NOT_LISTENING: i32 = 3;
@@ -93,19 +96,23 @@ impl Agent<'_> {
     }
 
     /// Compacts the history up to `revision`, or the current revision.
-    pub fn compact(&self, revision: Option<u64>, is_physical: bool) -> Result<Value, AgentError> {
+    pub fn compact(
+        &self,
+        revision: Option<u64>,
+        is_physical: bool,
+    ) -> Result<CompactResponse, AgentError> {
         let revision = revision.map(|revision| revision.to_string());
         let mut words = vec!["compact"];
         if let Some(revision) = &revision {
             words.extend(["--revision", revision]);
         }
         words.extend(is_physical.then_some("--physical"));
-        self.ask(&words, MAINTENANCE_TIMEOUT)
+        parsed(self.ask(&words, MAINTENANCE_TIMEOUT)?)
     }
 
     /// Returns unused database space to the file system.
-    pub fn defragment(&self) -> Result<Value, AgentError> {
-        self.ask(&["defragment"], MAINTENANCE_TIMEOUT)
+    pub fn defragment(&self) -> Result<DefragmentResponse, AgentError> {
+        parsed(self.ask(&["defragment"], MAINTENANCE_TIMEOUT)?)
     }
 
     /// Reports the space that the v3 or v2 keys with `prefix` take, down to `depth` levels.
@@ -114,29 +121,37 @@ impl Agent<'_> {
         prefix: &str,
         depth: Option<i64>,
         is_v2: bool,
-    ) -> Result<Value, AgentError> {
+    ) -> Result<UsageReport, AgentError> {
         let depth = depth.map(|depth| format!("--depth={depth}"));
         let mut words = vec!["usage"];
         words.extend(depth.as_deref());
         words.extend(is_v2.then_some("--v2"));
         words.extend(["--", prefix]);
-        self.ask(&words, MAINTENANCE_TIMEOUT)
+        parsed(self.ask(&words, MAINTENANCE_TIMEOUT)?)
     }
 
     /// Clears all alarms.
-    pub fn disarm(&self) -> Result<Value, AgentError> {
-        self.ask(&["disarm"], REQUEST_TIMEOUT)
+    pub fn disarm(&self) -> Result<DisarmResponse, AgentError> {
+        parsed(self.ask(&["disarm"], REQUEST_TIMEOUT)?)
     }
 
-    /// Lists users and roles, or applies the changes in a file.
+    /// Lists users and roles.
     ///
     /// # Errors
     ///
     /// When the request fails; code `unknown-path` for a release without this call.
-    pub fn auth(&self, changes: Option<&Path>) -> Result<Value, AgentError> {
-        let file = changes.map(|file| format!("--changes={}", file.display()));
-        let words: Vec<_> = std::iter::once("auth").chain(file.as_deref()).collect();
-        self.ask(&words, REQUEST_TIMEOUT)
+    pub fn auth(&self) -> Result<StoreAuth, AgentError> {
+        parsed(self.ask(&["auth"], REQUEST_TIMEOUT)?)
+    }
+
+    /// Applies the changes to users and roles that `file` lists.
+    ///
+    /// # Errors
+    ///
+    /// At the first change that fails. Earlier changes stay.
+    pub fn change_auth(&self, file: &Path) -> Result<(), AgentError> {
+        let changes = format!("--changes={}", file.display());
+        self.ask(&["auth", &changes], REQUEST_TIMEOUT).map(drop)
     }
 
     /// Archives the data of the stopped member, if `data_dir` has any. Nothing is deleted.
@@ -188,18 +203,13 @@ impl Agent<'_> {
             _ if finished.stdout.trim().is_empty() => {
                 Err(AgentError::NoResponse(finished.reason()))
             }
-            _ => Err(refusal(answer()?)),
+            _ => Err(AgentError::Refused(parsed(answer()?)?)),
         }
     }
 }
 
 fn parsed<T: DeserializeOwned>(answer: Value) -> Result<T, AgentError> {
     serde_json::from_value(answer).map_err(|error| AgentError::InvalidResponse(error.to_string()))
-}
-
-fn refusal(answer: Value) -> AgentError {
-    let text = |key: &str| answer.get(key).and_then(Value::as_str).unwrap_or_default().to_owned();
-    AgentError::Refused { code: text("code"), error: text("error"), answer }
 }
 
 #[cfg(test)]

@@ -20,7 +20,10 @@ pub(crate) fn listed(unit: &Unit, endpoint: &str) -> Result<Vec<RelationId>, juj
 pub(crate) fn broken(unit: &Unit) -> Option<&RelationId> {
     let is_broken =
         matches!(unit.environment.hook, Hook::Relation { event: RelationEvent::Broken, .. });
-    unit.environment.relation.as_ref().filter(|_| is_broken).map(|relation| &relation.id)
+    if !is_broken {
+        return None;
+    }
+    unit.environment.relation.as_ref().map(|relation| &relation.id)
 }
 
 /// Brings a databag that holds `bag` to `entries`.

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use health::{StopVerdict, VoterState};
+use json_types::error_code;
 use juju::Level;
 
 use super::unit::Unit;
@@ -32,56 +33,77 @@ pub enum RestartLock {
     Alarm,
 }
 
-impl RestartLock {
-    /// Why this member cannot restart now, if so.
-    pub fn obstacle(self) -> Option<&'static str> {
-        match self {
-            Self::Held | Self::NotNeeded => None,
-            Self::Taken => Some("another member is restarting"),
-            Self::Alarm => Some("an alarm is active: run action alarm-list"),
-        }
-    }
+/// The result of one request for the restart lock.
+enum LockAttempt {
+    /// Stop waiting, with this result.
+    Final(RestartLock),
+    /// Repeat the request. This result applies if the wait times out.
+    Retry(RestartLock),
+    /// `quorate admin` cannot be run.
+    Failed(AgentError),
 }
 
 /// Waits for the restart lock.
 pub fn take_lock(unit: &Unit) -> Result<RestartLock, AgentError> {
-    let (agent, limits) = (unit.agent(), &unit.limits);
+    let deadline = unit.host.elapsed() + unit.limits.no_quorum_max;
     let mut last = RestartLock::NotNeeded;
-    let deadline = unit.host.elapsed() + limits.no_quorum_max;
-    let is_over = || unit.host.elapsed() >= deadline;
-    let held = unit.wait_for(limits.lock_max, || match agent.take_lock(RESTART, LOCK_TTL) {
-        Ok(()) => Some(Ok(RestartLock::Held)),
-        Err(error) if error.code() == "taken" => {
-            last = RestartLock::Taken;
+    let decided = unit.wait_for(unit.limits.lock_max, || match try_lock(unit, last, deadline) {
+        LockAttempt::Final(lock) => Some(Ok(lock)),
+        LockAttempt::Failed(error) => Some(Err(error)),
+        LockAttempt::Retry(lock) => {
+            last = lock;
             None
         }
-        Err(error) if error.code() == "no-space" && is_only_impaired_voter(unit) => {
-            Some(Ok(RestartLock::NotNeeded))
+    });
+    decided.unwrap_or(Ok(last))
+}
+
+/// Requests the lock once. `last` is the previous attempt's result, and `deadline` ends the wait for a quorum or for
+/// free space.
+fn try_lock(unit: &Unit, last: RestartLock, deadline: Duration) -> LockAttempt {
+    let agent = unit.agent();
+    let Err(error) = agent.take_lock(RESTART, LOCK_TTL) else {
+        return LockAttempt::Final(RestartLock::Held);
+    };
+    if error.code() == error_code::TAKEN {
+        return LockAttempt::Retry(RestartLock::Taken);
+    }
+    if error.code() == error_code::NO_SPACE {
+        if is_only_impaired_voter(unit) {
+            return LockAttempt::Final(RestartLock::NotNeeded);
         }
         // The restart may be meant to raise the quota. Clearing the alarm is safe, because a client write over the
         // quota raises it again. A busy client can win that race.
-        Err(error) if error.code() == "no-space" => {
-            last = RestartLock::Alarm;
-            let is_held = agent.disarm().and_then(|_| agent.take_lock(RESTART, LOCK_TTL)).is_ok();
-            is_held
-                .then_some(Ok(RestartLock::Held))
-                .or_else(|| is_over().then_some(Ok(RestartLock::Alarm)))
+        if agent.disarm().is_ok() && agent.take_lock(RESTART, LOCK_TTL).is_ok() {
+            return LockAttempt::Final(RestartLock::Held);
         }
-        Err(error) if error.code() == "corrupt" => Some(Ok(RestartLock::Alarm)),
-        Err(AgentError::Command(error @ CommandError::NotRun { .. })) => Some(Err(error.into())),
-        Err(error) => (is_over() && last == RestartLock::NotNeeded).then(|| {
-            unit.log(Level::Warning, &format!("restarting without the restart lock: {error}"));
-            Ok(RestartLock::NotNeeded)
-        }),
-    });
-    held.unwrap_or(Ok(last))
+        if unit.host.elapsed() >= deadline {
+            return LockAttempt::Final(RestartLock::Alarm);
+        }
+        return LockAttempt::Retry(RestartLock::Alarm);
+    }
+    if error.code() == error_code::CORRUPT {
+        return LockAttempt::Final(RestartLock::Alarm);
+    }
+    if matches!(error, AgentError::Command(CommandError::NotRun { .. })) {
+        return LockAttempt::Failed(error);
+    }
+    let was_refused_earlier = last != RestartLock::NotNeeded;
+    if unit.host.elapsed() >= deadline && !was_refused_earlier {
+        unit.log(Level::Warning, &format!("restarting without the restart lock: {error}"));
+        return LockAttempt::Final(RestartLock::NotNeeded);
+    }
+    LockAttempt::Retry(last)
 }
 
 fn is_only_impaired_voter(unit: &Unit) -> bool {
     let Some(agent) = unit.tolerate(unit.agent().status()).flatten() else { return false };
+    let Some(own) = own_member(&agent) else { return false };
+    if own.impairments.is_empty() {
+        return false;
+    }
     let others = other_voters(&agent, |voter| voter.is_alive == Some(true));
-    own_member(&agent).is_some_and(|own| !own.impairments.is_empty())
-        && others.iter().all(|(_, state)| *state == VoterState::Serving)
+    others.iter().all(|(_, state)| *state == VoterState::Serving)
 }
 
 /// Why the member restarts.
@@ -93,28 +115,45 @@ pub enum RestartPurpose {
     Change,
 }
 
-/// The other voter's fault that this member's restart must wait for, if any. Waits briefly for a voter that has just
-/// restarted.
-pub fn obstacle_to_restart(unit: &Unit, purpose: RestartPurpose) -> Option<Reason> {
-    let mut obstacle = None;
-    unit.wait_for(unit.limits.settle_max, || {
-        obstacle = obstacle_in(&unit.tolerate(unit.agent().status())??, purpose);
-        obstacle.is_none().then_some(())
-    });
-    obstacle
+/// Whether the state of the other voters lets this member restart.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum RestartVerdict {
+    /// Restart now.
+    Proceed,
+    /// Wait until this fault of another voter is repaired.
+    Postpone(Reason),
 }
 
-pub(crate) fn obstacle_in(agent: &AgentStatus, purpose: RestartPurpose) -> Option<Reason> {
-    let (unit, state) = match may_restart(agent) {
-        StopVerdict::Safe | StopVerdict::Interrupts => return None,
-        StopVerdict::OtherFault(..) if purpose == RestartPurpose::Change => return None,
-        StopVerdict::OtherFault(unit, state) | StopVerdict::LosesQuorum(unit, state) => {
-            (unit, state)
+/// Waits briefly for a voter that has just restarted, and returns the last verdict. A member whose agent never responds
+/// may restart.
+pub fn wait_for_voters(unit: &Unit, purpose: RestartPurpose) -> RestartVerdict {
+    let mut verdict = RestartVerdict::Proceed;
+    unit.wait_for(unit.limits.settle_max, || {
+        let agent = unit.tolerate(unit.agent().status()).flatten()?;
+        verdict = restart_verdict(&agent, purpose);
+        match verdict {
+            RestartVerdict::Proceed => Some(()),
+            RestartVerdict::Postpone(_) => None,
         }
-    };
+    });
+    verdict
+}
+
+pub(crate) fn restart_verdict(agent: &AgentStatus, purpose: RestartPurpose) -> RestartVerdict {
+    match may_restart(agent) {
+        StopVerdict::Safe | StopVerdict::Interrupts => RestartVerdict::Proceed,
+        StopVerdict::LosesQuorum(unit, state) => RestartVerdict::Postpone(fault(unit, state)),
+        StopVerdict::OtherFault(unit, state) => match purpose {
+            RestartPurpose::Change => RestartVerdict::Proceed,
+            RestartPurpose::Upgrade => RestartVerdict::Postpone(fault(unit, state)),
+        },
+    }
+}
+
+fn fault(unit: String, state: VoterState) -> Reason {
     match state {
-        VoterState::Impaired(impairment) => Some(Reason::Impaired(unit, impairment)),
-        VoterState::Absent | VoterState::Serving => Some(Reason::Unreachable(vec![unit])),
+        VoterState::Impaired(impairment) => Reason::Impaired(unit, impairment),
+        VoterState::Absent | VoterState::Serving => Reason::Unreachable(vec![unit]),
     }
 }
 
@@ -138,8 +177,8 @@ pub fn wait_ready(unit: &Unit, time_max: Duration) -> Result<Option<AgentStatus>
         match &last {
             Ok(Some(status)) if is_ready(Some(status)) || status.state == State::Left => Some(()),
             Err(_) => Some(()),
-            Ok(None) => is_hopeless().then_some(()),
-            Ok(Some(_)) => None,
+            Ok(None) if is_hopeless() => Some(()),
+            Ok(_) => None,
         }
     });
     last

@@ -169,7 +169,10 @@ pub(crate) fn generated_passwords(tools: &Tools) -> Result<Option<Passwords>, Er
 
 /// Reads a secret that an operator or a related application names by its URI. `None`, with a log line, if that fails.
 pub(crate) fn foreign_secret(unit: &Unit, uri: &str, view: SecretView) -> Option<SecretContent> {
-    let id = uri.parse().ok().filter(|_| uri.starts_with("secret:"))?;
+    if !uri.starts_with("secret:") {
+        return None;
+    }
+    let id = uri.parse().ok()?;
     unit.tolerate(unit.tools.secret_get(&SecretRef::Id(id), view))
 }
 

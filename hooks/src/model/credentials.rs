@@ -4,8 +4,8 @@
 //! files, which are generated from this one.
 
 use std::collections::BTreeMap;
-use std::fmt;
 
+pub use json_types::auth::RedactedString;
 use juju::RelationId;
 use serde::{Deserialize, Serialize};
 use tls::make::Validity;
@@ -18,17 +18,6 @@ pub const MEMBER: &str = "member";
 
 /// The credential that an operator gets from action `package-client-credentials`.
 pub const OPERATOR: &str = "operator";
-
-/// A string that is redacted in debug output.
-#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(transparent)]
-pub struct RedactedString(pub String);
-
-impl fmt::Debug for RedactedString {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("(private)")
-    }
-}
 
 /// The common name and SANs requested for a certificate.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -4,7 +4,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use serde_json::Value;
+use json_types::error::ErrorResponse;
+use json_types::error_code;
 
 /// An unexpected failure. Juju shows the unit in error and retries the hook.
 #[derive(Debug, thiserror::Error)]
@@ -99,15 +100,8 @@ pub enum AgentError {
     #[error("the agent did not respond: {0}")]
     NoResponse(String),
     /// The agent rejected the request.
-    #[error("{error}")]
-    Refused {
-        /// Error code in kebab-case.
-        code: String,
-        /// One-line error message.
-        error: String,
-        /// The complete JSON response.
-        answer: Value,
-    },
+    #[error("{}", .0.error)]
+    Refused(ErrorResponse),
     /// The response cannot be parsed.
     #[error("cannot parse the agent's response: {0}")]
     InvalidResponse(String),
@@ -122,8 +116,9 @@ impl AgentError {
         match self {
             Self::NotResponding(_) | Self::NoResponse(_) => true,
             Self::Command(error) => matches!(error, CommandError::TimedOut { .. }),
-            Self::Refused { code, .. } => {
-                ["no-member", "no-quorum", "timeout"].contains(&code.as_str())
+            Self::Refused(response) => {
+                [error_code::NO_MEMBER, error_code::NO_QUORUM, error_code::TIMEOUT]
+                    .contains(&response.code.as_str())
             }
             Self::InvalidResponse(_) => false,
         }
@@ -132,7 +127,7 @@ impl AgentError {
     /// The error code of a rejected request; empty for other errors.
     pub fn code(&self) -> &str {
         match self {
-            Self::Refused { code, .. } => code,
+            Self::Refused(response) => &response.code,
             _ => "",
         }
     }
@@ -140,9 +135,7 @@ impl AgentError {
     /// The member that holds the lock, for code `taken`; empty otherwise.
     pub fn holder(&self) -> &str {
         match self {
-            Self::Refused { answer, .. } => {
-                answer.get("holder").and_then(Value::as_str).unwrap_or_default()
-            }
+            Self::Refused(response) => response.holder.as_deref().unwrap_or_default(),
             _ => "",
         }
     }

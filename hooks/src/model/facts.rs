@@ -159,8 +159,9 @@ impl PeerRelation {
         goal: Option<&'a Goal>,
     ) -> impl Iterator<Item = (&'a UnitName, &'a BTreeMap<String, String>)> {
         let all = self.units.iter().chain(&self.departed);
-        all.filter(move |(unit, _)| {
-            goal.map_or(!self.units.contains_key(*unit), |goal| goal.get(*unit) == Some(&true))
+        all.filter(move |(unit, _)| match goal {
+            Some(goal) => goal.get(*unit) == Some(&true),
+            None => !self.units.contains_key(*unit),
         })
     }
 
@@ -210,19 +211,23 @@ impl Facts {
 
     /// True for a unit of this application that no longer exists or, without `goal-state`, has departed.
     pub fn is_gone(&self, unit: &UnitName) -> bool {
-        let is_unlisted = self
-            .goal
-            .as_ref()
-            .map_or_else(|| self.has_departed(unit), |goal| !goal.contains_key(unit));
-        unit.app() == self.unit.app() && is_unlisted
+        if unit.app() != self.unit.app() {
+            return false;
+        }
+        match &self.goal {
+            Some(goal) => !goal.contains_key(unit),
+            None => self.has_departed(unit),
+        }
     }
 
     /// True if this hook or an earlier one has reported the unit's removal.
     pub fn has_departed(&self, unit: &UnitName) -> bool {
-        let is_own_app = unit.app() == self.unit.app();
-        is_own_app
-            && (self.departing.as_ref() == Some(unit)
-                || self.stored.gone_since_s.contains_key(&unit.member_name()))
+        if unit.app() != self.unit.app() {
+            return false;
+        }
+        let departs_now = self.departing.as_ref() == Some(unit);
+        let departed_earlier = self.stored.gone_since_s.contains_key(&unit.member_name());
+        departs_now || departed_earlier
     }
 
     /// Why this unit is leaving or has left, if so. A unit that left with its storage rejoins when the storage returns; a
@@ -231,16 +236,25 @@ impl Facts {
         if self.hook == Hook::Stop || self.is_dying() {
             return Some(Leaving::Removed);
         }
-        match (&self.hook, self.stored.leaving) {
-            (_, Some(Leaving::Removed)) => Some(Leaving::Removed),
-            (Hook::Storage { name, event: StorageEvent::Attached }, _) if name == "data" => None,
-            (_, Some(Leaving::Storage)) => Some(Leaving::Storage),
-            (Hook::Storage { name, event: StorageEvent::Detaching }, None) if name == "data" => {
-                // The data is, or would be, on that storage.
-                (self.stored.data_dir != Some(self.paths.data())).then_some(Leaving::Storage)
-            }
-            _ => None,
+        if self.stored.leaving == Some(Leaving::Removed) {
+            return Some(Leaving::Removed);
         }
+        if self.is_data_storage_hook(StorageEvent::Attached) {
+            return None;
+        }
+        if self.stored.leaving == Some(Leaving::Storage) {
+            return Some(Leaving::Storage);
+        }
+        // Unless the data is known to be on the machine's own disk, it is, or would be, on the storage.
+        let is_data_local = self.stored.data_dir == Some(self.paths.data());
+        if self.is_data_storage_hook(StorageEvent::Detaching) && !is_data_local {
+            return Some(Leaving::Storage);
+        }
+        None
+    }
+
+    fn is_data_storage_hook(&self, wanted: StorageEvent) -> bool {
+        matches!(&self.hook, Hook::Storage { name, event } if name == "data" && *event == wanted)
     }
 
     /// True if the Juju leader has published that authentication is enabled.

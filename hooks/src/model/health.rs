@@ -172,8 +172,12 @@ pub fn judge(agent: &AgentStatus, units: Option<&UnitView>) -> (Verdict, Vec<Rea
             }
             Finding::UnreachableVoters(missed) if quorum(agent) != Quorum::Lost => {
                 let (removed, silent) = split(missed);
-                reasons.extend((!silent.is_empty()).then_some(Reason::Unreachable(silent)));
-                reasons.extend((!removed.is_empty()).then_some(Reason::Removed(removed)));
+                if !silent.is_empty() {
+                    reasons.push(Reason::Unreachable(silent));
+                }
+                if !removed.is_empty() {
+                    reasons.push(Reason::Removed(removed));
+                }
             }
             // `Reason::NoQuorum` names the unreachable voters, and `further_findings` has all other kinds.
             _ => {}

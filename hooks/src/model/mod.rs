@@ -15,7 +15,6 @@ pub mod paths;
 pub mod pem;
 pub mod phase;
 pub mod plan;
-pub mod recovery_plan;
 pub mod restore;
 pub mod security;
 pub mod settings;

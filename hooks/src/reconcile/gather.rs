@@ -34,10 +34,7 @@ pub(super) fn gather(unit: &Unit, stored: &mut StoredState) -> Result<Facts, Err
     let is_juju_leader = tools.is_leader()?;
     let (peer, goal) = peer_and_goal(unit)?;
     let storage = features::data::read(unit)?;
-    // Only the Juju leader can list the units in another way. If this unit does not lead, another one does.
-    let has_other_units = goal.is_none()
-        && (!is_juju_leader
-            || unit.tolerate(tools.unit_statuses()).is_none_or(|units| units.len() > 1));
+    let has_other_units = goal.is_none() && may_have_other_units(unit, is_juju_leader);
     let mut facts = Facts {
         hook: environment.hook.clone(),
         unit: environment.unit.clone(),
@@ -71,6 +68,15 @@ pub(super) fn gather(unit: &Unit, stored: &mut StoredState) -> Result<Facts, Err
     facts.addresses =
         features::member::read(unit, stored.running.is_some() && facts.leaving().is_none())?;
     Ok(facts)
+}
+
+/// Without `goal-state`, only the Juju leader can list the units. If this unit does not lead, another one does.
+fn may_have_other_units(unit: &Unit, is_juju_leader: bool) -> bool {
+    if !is_juju_leader {
+        return true;
+    }
+    let Some(units) = unit.tolerate(unit.tools.unit_statuses()) else { return true };
+    units.len() > 1
 }
 
 fn token() -> Result<String, FileError> {
@@ -121,7 +127,7 @@ fn peer(
         departed: BTreeMap::new(),
     };
     // Without `goal-state`, only the member list names units that have left the relation.
-    let members = peer.member_units().filter(|_| goal.is_none()).unwrap_or_default();
+    let members = if goal.is_none() { peer.member_units().unwrap_or_default() } else { Vec::new() };
     let parted = parted_by_removal(&environment.unit, goal).chain(members);
     let parted = parted.filter(|one| *one != environment.unit && !peer.units.contains_key(one));
     let departed: BTreeSet<UnitName> =
@@ -144,7 +150,10 @@ fn parted_by_removal(own: &UnitName, goal: Option<&Goal>) -> impl Iterator<Item 
 /// The other unit that departs in this hook.
 fn departed_now(environment: &Environment) -> Option<UnitName> {
     let departed = Hook::relation(CLUSTER, RelationEvent::Departed);
-    let relation = environment.relation.as_ref().filter(|_| environment.hook == departed)?;
+    if environment.hook != departed {
+        return None;
+    }
+    let relation = environment.relation.as_ref()?;
     relation.remote_unit.clone().filter(|unit| *unit != environment.unit)
 }
 

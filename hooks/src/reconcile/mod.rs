@@ -142,10 +142,13 @@ fn round(
 /// without `goal-state` cannot distinguish the end of the relation from the end of this unit; if the
 /// unit stays, its next hook finds the relation gone.
 pub(crate) fn is_skipped(facts: &Facts) -> bool {
+    if facts.leaving().is_some() {
+        return false;
+    }
     let is_ambiguous = matches!(facts.hook, Hook::Relation { event: RelationEvent::Broken, .. })
         && facts.goal.is_none();
     let is_notice = [provider::ENDPOINT, provider::CLIENT_ENDPOINT]
         .into_iter()
         .any(|endpoint| facts.hook == Hook::relation(endpoint, RelationEvent::Departed));
-    (is_ambiguous || is_notice) && facts.leaving().is_none()
+    is_ambiguous || is_notice
 }

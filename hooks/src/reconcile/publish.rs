@@ -124,7 +124,10 @@ fn publish_app(
 
 /// The restore that this unit has applied and that `bag` does not record yet.
 fn followed(plan: &Plan, peer: &PeerRelation, bag: &BTreeMap<String, String>) -> Option<Restore> {
-    Restore::missing_in(peer, bag).filter(|_| matches!(plan.member_plan, MemberPlan::Run(_)))
+    if !matches!(plan.member_plan, MemberPlan::Run(_)) {
+        return None;
+    }
+    Restore::missing_in(peer, bag)
 }
 
 fn publish_application_status(

@@ -255,8 +255,10 @@ impl OtherUnit {
     /// status, which triggers another hook on the leader.
     fn counted(&self) -> Option<Status> {
         let now = status_of(&self.status)?;
-        let ended = self.ended.filter(|_| self.status != ERROR);
-        Some(ended.filter(|ended| rank(*ended) < rank(now)).unwrap_or(now))
+        if self.status == ERROR {
+            return Some(now);
+        }
+        Some(self.ended.filter(|ended| rank(*ended) < rank(now)).unwrap_or(now))
     }
 }
 

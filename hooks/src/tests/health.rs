@@ -4,8 +4,8 @@ use health::{Impairment, Verdict};
 use juju::Status;
 
 use super::fixture::{agent, member};
-use crate::features::member::decide::obstacle_to_stop;
-use crate::machine::restart::{RestartPurpose, obstacle_in};
+use crate::features::member::decide::{ShutdownVerdict, shutdown_verdict};
+use crate::machine::restart::{RestartPurpose, RestartVerdict, restart_verdict};
 use crate::model::agent::{AgentStatus, Alarm, ReportedFinding};
 use crate::model::health::{Reason, judge};
 use crate::model::plan::Outcome;
@@ -107,8 +107,11 @@ fn impaired_unit_is_blocked_and_the_others_name_it() {
 fn stalled_writes_are_shown_with_their_cause_and_not_as_quorum_loss() {
     let mut view = with_impaired(2, Impairment::LogStalled);
     (view.is_ready, view.health) = (false, Some(Verdict::Down));
-    view.findings =
-        vec![ReportedFinding { kind: "writes_stalled".to_owned(), message: String::new() }];
+    view.findings = vec![ReportedFinding {
+        kind: "writes_stalled".to_owned(),
+        member: None,
+        message: String::new(),
+    }];
     let (_, line) = shown(view);
     assert!(line.starts_with("Down with 3 known peers: writes do not commit"), "{line}");
     assert!(line.contains("etcd/2 has a stalled raft log") && !line.contains("quorum"), "{line}");
@@ -116,30 +119,32 @@ fn stalled_writes_are_shown_with_their_cause_and_not_as_quorum_loss() {
 
 #[test]
 fn only_the_faulty_unit_restarts_or_leaves_while_the_quorum_has_no_spare() {
-    let stalled = Some(Reason::Impaired("etcd/2".to_owned(), Impairment::LogStalled));
+    let stalled =
+        RestartVerdict::Postpone(Reason::Impaired("etcd/2".to_owned(), Impairment::LogStalled));
     let mut unknown = agent(0, &[1, 2]);
     unknown.members[2].is_alive = None;
     let mut down = agent(0, &[1, 2]);
     down.members[2].is_alive = Some(false);
     for purpose in [RestartPurpose::Upgrade, RestartPurpose::Change] {
-        assert_eq!(obstacle_in(&with_impaired(2, Impairment::LogStalled), purpose), stalled);
-        assert_eq!(obstacle_in(&with_impaired(0, Impairment::DiskFull), purpose), None);
-        assert_eq!(
-            obstacle_in(&down, purpose),
-            Some(Reason::Unreachable(vec!["etcd/2".to_owned()]))
-        );
-        assert_eq!(obstacle_in(&unknown, purpose), None, "an earlier release may never know");
+        let verdict = |view: &AgentStatus| restart_verdict(view, purpose);
+        assert_eq!(verdict(&with_impaired(2, Impairment::LogStalled)), stalled);
+        assert_eq!(verdict(&with_impaired(0, Impairment::DiskFull)), RestartVerdict::Proceed);
+        let unreachable = Reason::Unreachable(vec!["etcd/2".to_owned()]);
+        assert_eq!(verdict(&down), RestartVerdict::Postpone(unreachable));
+        assert_eq!(verdict(&unknown), RestartVerdict::Proceed, "an earlier release may never know");
     }
     let facts = member(0, &[1, 2]);
-    let line = obstacle_to_stop(&facts, &with_impaired(2, Impairment::LogStalled)).unwrap();
+    let verdict = shutdown_verdict(&facts, &with_impaired(2, Impairment::LogStalled));
+    let ShutdownVerdict::NeededForQuorum(line) = verdict else { panic!("the member may stop") };
     assert!(line.contains("1 of 3 voters would remain; etcd/2 has a stalled"), "{line}");
-    assert_eq!(obstacle_to_stop(&facts, &with_impaired(0, Impairment::LogStalled)), None);
+    let verdict = shutdown_verdict(&facts, &with_impaired(0, Impairment::LogStalled));
+    assert_eq!(verdict, ShutdownVerdict::MayStop);
 }
 
 #[test]
 fn with_a_spare_voter_only_an_upgrade_waits() {
     let mut view = agent(0, &[1, 2, 3, 4]);
     view.members[4].impairments = vec![Impairment::Lagging];
-    assert_eq!(obstacle_in(&view, RestartPurpose::Change), None);
-    assert!(obstacle_in(&view, RestartPurpose::Upgrade).is_some());
+    assert_eq!(restart_verdict(&view, RestartPurpose::Change), RestartVerdict::Proceed);
+    assert_ne!(restart_verdict(&view, RestartPurpose::Upgrade), RestartVerdict::Proceed);
 }

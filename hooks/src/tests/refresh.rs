@@ -1,7 +1,7 @@
 //! The check before a refresh, and pauses between units.
 
 use super::fixture::{config, entries, member, set_bag};
-use crate::features::release::refresh::{self, Resumption, obstacles, pause_message};
+use crate::features::release::refresh::{self, PauseVerdict, Resumption, obstacles, pause_verdict};
 use crate::model::facts::Facts;
 use crate::model::options::Pause;
 use crate::model::plan::Progress;
@@ -30,7 +30,8 @@ fn application(number: u32, pause: Pause, bags: [Bag; 3]) -> Facts {
 
 fn paused_units(pause: Pause, highest: Bag) -> Vec<u32> {
     let is_paused = |number: &u32| {
-        pause_message(&application(*number, pause, [OLD, OLD, highest]), "new").is_some()
+        let facts = application(*number, pause, [OLD, OLD, highest]);
+        pause_verdict(&facts, "new") != PauseVerdict::Proceed
     };
     [0, 9, 10].into_iter().filter(is_paused).collect()
 }
@@ -43,9 +44,13 @@ fn highest_unit_goes_first_and_the_others_when_resumed_for_that_release() {
     assert_eq!(paused_units(Pause::First, &[("resumed", "other 0")]), [0, 9]);
     assert!(paused_units(Pause::First, &[("resumed", "new 0")]).is_empty());
     let mut facts = application(0, Pause::First, [OLD; 3]);
-    assert_eq!(pause_message(&facts, "old"), None);
+    assert_eq!(pause_verdict(&facts, "old"), PauseVerdict::Proceed);
     facts.stored.running = None;
-    assert_eq!(pause_message(&facts, "new"), None, "a new unit has no release to keep");
+    assert_eq!(
+        pause_verdict(&facts, "new"),
+        PauseVerdict::Proceed,
+        "a new unit has no release to keep"
+    );
 }
 
 #[test]
@@ -53,7 +58,8 @@ fn misspelled_option_pauses_even_the_first_unit() {
     let pause = Pause::read(&config(r#"{"pause-after-unit-refresh":"frist"}"#));
     let facts = Facts { pause, ..application(10, Pause::None, [OLD; 3]) };
     let line = "option pause-after-unit-refresh is `frist`: use none, first or all";
-    assert_eq!(pause_message(&facts, "new").unwrap(), line);
+    let paused = PauseVerdict::Paused { kept: "old".to_owned(), message: line.to_owned() };
+    assert_eq!(pause_verdict(&facts, "new"), paused);
 }
 
 #[test]

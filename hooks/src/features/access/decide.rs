@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use json_types::error_code;
 use juju::{Status, UnitName};
 
 use super::admission::{Admission, admit_administrators};
@@ -9,7 +10,7 @@ use super::etcd_client::requests::{Refusal, Requirer};
 use super::options::RootPassword;
 use super::policy::Policy;
 use super::read::{Context, Found};
-use super::users::{self, Change, Marker, StoreAuth};
+use super::users::{self, Change, Marker, StoreAuth, UserOwnership};
 use super::{CONFIRMED, passwords};
 use crate::model::agent::{AgentStatus, Member};
 use crate::model::auth::{AuthState, Passwords};
@@ -106,7 +107,8 @@ impl Context<'_> {
     }
 
     fn turn_on(&self, state: Option<AuthState>, steps: &mut Vec<Step>) -> Option<StatusMessage> {
-        if matches!(&self.found.store, Some(Err(error)) if error.code() == "unknown-path") {
+        if matches!(&self.found.store, Some(Err(error)) if error.code() == error_code::UNKNOWN_PATH)
+        {
             return blocked(
                 "option auth needs a newer release: reset option bin-source or source-sum",
             );
@@ -189,8 +191,10 @@ impl Context<'_> {
         member: &AgentStatus,
     ) -> Option<StatusMessage> {
         let behind: Vec<_> = self.behind(state, member).map(|one| one.name.as_str()).collect();
+        if behind.is_empty() {
+            return None;
+        }
         waiting(format!("{doing} authentication: waiting for {}", behind.join(", ")))
-            .filter(|_| !behind.is_empty())
     }
 
     fn admit(
@@ -208,9 +212,11 @@ impl Context<'_> {
             };
         }
         state.grants.clear();
+        if !self.is_tls_off() {
+            return Vec::new();
+        }
         let reason = "the relation needs TLS: set option tls or relate endpoint certificates";
-        let refused = requirers.iter().filter(|_| self.is_tls_off());
-        refused.map(|requirer| requirer.refusal(reason.to_owned())).collect()
+        requirers.iter().map(|requirer| requirer.refusal(reason.to_owned())).collect()
     }
 
     /// Acts on the units' confirmations. A member that is down does not delay requirers.
@@ -237,9 +243,7 @@ impl Context<'_> {
             if let Some(state) = &mut state {
                 let may_be_trusted = state.revoke_grants();
                 steps.push(Step::Publish(Some(state.clone())));
-                if let Some(status) =
-                    self.awaited("disabling", state, member).filter(|_| may_be_trusted)
-                {
+                if may_be_trusted && let Some(status) = self.awaited("disabling", state, member) {
                     return Some(status);
                 }
             }
@@ -250,10 +254,10 @@ impl Context<'_> {
         if state.is_some() {
             steps.extend([Step::Withdraw, Step::Publish(None)]);
         }
-        self.found
-            .relations
-            .first()
-            .and_then(|_| blocked("relation etcd-client needs authentication: set option auth"))
+        if self.found.relations.is_empty() {
+            return None;
+        }
+        blocked("relation etcd-client needs authentication: set option auth")
     }
 
     /// Names an application that cannot authenticate. Interfaces `etcd` and `etcd-proxy` have no key for a password.
@@ -329,7 +333,9 @@ fn warning(store: &StoreAuth, state: &AuthState, admission: &Admission<'_>) -> O
         );
     }
     let taken = state.administrators.iter().find(|name| !store.is_user_available(name));
-    if let Some(name) = taken.filter(|_| !store.is_enabled_by_hand()) {
+    if let Some(name) = taken
+        && !store.is_enabled_by_hand()
+    {
         return Some(format!(
             "user {name} was added by hand and keeps its roles: delete it to give it role root"
         ));

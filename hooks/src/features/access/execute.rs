@@ -91,7 +91,7 @@ fn change_users(unit: &Unit, changes: &[Change]) -> Result<(), Error> {
     for chunk in changes.chunks(CHANGES_MAX) {
         let text = serde_json::to_string(chunk).expect("changes always serialize to JSON");
         files::write(&file, &text, PRIVATE_MODE)?;
-        let result = unit.agent().auth(Some(&file));
+        let result = unit.agent().change_auth(&file);
         files::remove(&file)?;
         result?;
     }

@@ -61,7 +61,10 @@ pub(crate) fn reconcile(
     tls: &TlsState,
     grants: &mut GrantLog,
 ) -> Result<AuthOutcome, Error> {
-    let Some(peer) = facts.peer.as_ref().filter(|_| facts.leaving().is_none()) else {
+    if facts.leaving().is_some() {
+        return Ok(AuthOutcome::default());
+    }
+    let Some(peer) = &facts.peer else {
         return Ok(AuthOutcome::default());
     };
     let confirmed = decide::confirmed(peer, tls, outcome.phase);

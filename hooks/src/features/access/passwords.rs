@@ -1,7 +1,7 @@
 //! Which passwords the charm's users have. The generated ones are in a secret of the application.
 
 use super::options::RootPassword;
-use super::users::StoreAuth;
+use super::users::{StoreAuth, UserOwnership};
 use crate::model::auth::Passwords;
 
 impl Passwords {
@@ -9,7 +9,8 @@ impl Passwords {
     pub(super) fn for_store(self, option: &RootPassword, store: &StoreAuth) -> Self {
         let root = match option {
             RootPassword::Given(password) => Some(password.clone()),
-            _ => self.root.filter(|_| is_root_generated(option, store)),
+            _ if is_root_generated(option, store) => self.root,
+            _ => None,
         };
         Self { root, ..self }
     }

@@ -55,12 +55,17 @@ pub(super) fn read<'a>(unit: &Unit, mut context: Context<'a>) -> Result<Context<
     }
     let found = &mut context.found;
     found.store = context.member.map(|_| store_auth(unit));
-    if let Some(Err(error)) = found.store.as_ref().filter(|_| context.options.is_on) {
+    if context.options.is_on
+        && let Some(Err(error)) = &found.store
+    {
         unit.log(Level::Warning, &format!("cannot list users: {error}"));
     }
     found.broken = broken(unit).map(RelationId::number);
     found.relations = listed(unit, ETCD_CLIENT)?;
-    let Some(state) = AuthState::read(&context.peer.app).filter(|_| context.options.is_on) else {
+    if !context.options.is_on {
+        return Ok(context);
+    }
+    let Some(state) = AuthState::read(&context.peer.app) else {
         return Ok(context);
     };
     found.passwords = generated_passwords(&unit.tools)?;
@@ -82,8 +87,7 @@ pub(super) fn read<'a>(unit: &Unit, mut context: Context<'a>) -> Result<Context<
 
 /// Reads the store's users and roles.
 pub(super) fn store_auth(unit: &Unit) -> Result<StoreAuth, AgentError> {
-    serde_json::from_value(unit.agent().auth(None)?)
-        .map_err(|error| AgentError::InvalidResponse(error.to_string()))
+    unit.agent().auth()
 }
 
 fn generate() -> Result<RedactedString, FileError> {

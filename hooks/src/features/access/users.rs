@@ -7,7 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::{Deserialize, Serialize};
+pub(super) use json_types::auth::{Change, StoreAuth, StoreUser};
 
 use crate::model::auth::{AuthState, BACKUP_USER, MARKER_PREFIX, Passwords, ROOT};
 use crate::model::credentials::RedactedString;
@@ -27,42 +27,6 @@ pub(super) struct Marker {
     enabled: String,
 }
 
-/// The response of `quorate admin auth`.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
-#[serde(default)]
-pub(super) struct StoreAuth {
-    pub(super) enabled: bool,
-    pub(super) users: BTreeMap<String, StoreUser>,
-    /// The prefixes of each role.
-    pub(super) roles: BTreeMap<String, BTreeSet<String>>,
-    pub(super) v2_users: BTreeSet<String>,
-    pub(super) v2_guest_access: bool,
-}
-
-#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
-#[serde(default)]
-pub(super) struct StoreUser {
-    pub(super) roles: BTreeSet<String>,
-    pub(super) no_password: bool,
-}
-
-/// One change for `quorate admin auth --changes`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[serde(tag = "op", rename_all = "kebab-case")]
-pub(super) enum Change {
-    Enable,
-    Disable,
-    AddUser { user: String, password: Option<RedactedString> },
-    DeleteUser { user: String },
-    SetPassword { user: String, password: RedactedString },
-    AddRole { role: String },
-    DeleteRole { role: String },
-    GrantRole { user: String, role: String },
-    RevokeRole { user: String, role: String },
-    GrantPrefix { role: String, prefix: String },
-    RevokePrefix { role: String, prefix: String },
-}
-
 impl Marker {
     pub(super) fn new(cluster_token: &str) -> Self {
         let name = format!("{MARKER_PREFIX}{}", &fingerprint(cluster_token)[..8]);
@@ -74,39 +38,51 @@ fn is_marker(role: &str, suffix: &str) -> bool {
     role.starts_with(MARKER_PREFIX) && role.ends_with(suffix)
 }
 
-impl StoreUser {
-    /// True if the charm added the user, in this application or in the one that a backup came from.
-    fn is_managed(&self) -> bool {
-        self.roles.iter().any(|role| is_marker(role, USER_SUFFIX))
-    }
-
-    /// A hook that is killed after adding a user leaves it without any role.
-    fn is_blank(&self) -> bool {
-        self.no_password && self.roles.is_empty()
-    }
+/// True if the charm added the user, in this application or in the one that a backup came from.
+fn is_managed(user: &StoreUser) -> bool {
+    user.roles.iter().any(|role| is_marker(role, USER_SUFFIX))
 }
 
-impl StoreAuth {
-    pub(super) fn is_enabled_by_hand(&self) -> bool {
-        self.enabled && !self.roles.keys().any(|role| is_marker(role, ENABLED_SUFFIX))
-    }
+/// A hook that is killed after adding a user leaves it without any role.
+fn is_blank(user: &StoreUser) -> bool {
+    user.no_password && user.roles.is_empty()
+}
+
+/// Tells the users and roles that the charm may change from those of an operator.
+pub(super) trait UserOwnership {
+    fn is_enabled_by_hand(&self) -> bool;
 
     /// True unless an operator's user has the name.
-    pub(super) fn is_user_available(&self, name: &str) -> bool {
-        self.users.get(name).is_none_or(|user| user.is_managed() || user.is_blank())
-    }
+    fn is_user_available(&self, name: &str) -> bool;
 
     /// True unless an operator's user or role has the name. A certificate also identifies a v2 user.
-    pub(super) fn is_available(&self, name: &str) -> bool {
-        let is_managed = self.users.get(name).is_some_and(StoreUser::is_managed);
-        self.is_user_available(name)
-            && (is_managed || !self.roles.contains_key(name))
-            && !self.v2_users.contains(name)
-    }
+    fn is_available(&self, name: &str) -> bool;
 
     /// True for a user as charmed-etcd creates it for a requirer: no password, and only a role of its own name that nobody
     /// shares. Replacing such a user takes nothing from any other.
-    pub(super) fn is_adoptable(&self, name: &str) -> bool {
+    fn is_adoptable(&self, name: &str) -> bool;
+
+    /// Makes an adoptable user available. Its role is deleted, because it may have permissions that are not listed here.
+    fn adopt(&mut self, name: &str) -> Change;
+}
+
+impl UserOwnership for StoreAuth {
+    fn is_enabled_by_hand(&self) -> bool {
+        self.enabled && !self.roles.keys().any(|role| is_marker(role, ENABLED_SUFFIX))
+    }
+
+    fn is_user_available(&self, name: &str) -> bool {
+        self.users.get(name).is_none_or(|user| is_managed(user) || is_blank(user))
+    }
+
+    fn is_available(&self, name: &str) -> bool {
+        let is_ours = self.users.get(name).is_some_and(is_managed);
+        self.is_user_available(name)
+            && (is_ours || !self.roles.contains_key(name))
+            && !self.v2_users.contains(name)
+    }
+
+    fn is_adoptable(&self, name: &str) -> bool {
         let Some(user) = self.users.get(name) else { return false };
         let holders = self.users.values().filter(|user| user.roles.contains(name)).count();
         user.no_password
@@ -115,8 +91,7 @@ impl StoreAuth {
             && !self.v2_users.contains(name)
     }
 
-    /// Makes an adoptable user available. Its role is deleted, because it may have permissions that are not listed here.
-    pub(super) fn adopt(&mut self, name: &str) -> Change {
+    fn adopt(&mut self, name: &str) -> Change {
         self.roles.remove(name);
         self.users.entry(name.to_owned()).and_modify(|user| user.roles.clear());
         Change::DeleteRole { role: name.to_owned() }
@@ -144,7 +119,7 @@ pub(super) fn converge(
     let with_all_keys = users_with_all_keys(store, state);
     let mut plan = Plan { store, changes: Vec::new() };
     for (name, user) in &store.users {
-        if user.is_managed() && name != BACKUP_USER && !wanted.contains_key(name.as_str()) {
+        if is_managed(user) && name != BACKUP_USER && !wanted.contains_key(name.as_str()) {
             plan.delete_user(name);
         } else if user.roles.contains(ALL_KEYS_ROLE) && !with_all_keys.contains(name) {
             plan.changes
@@ -167,7 +142,9 @@ pub(super) fn converge(
     if !store.is_enabled_by_hand() {
         plan.add_role(&marker.enabled);
     }
-    plan.changes.extend((!store.enabled).then_some(Change::Enable));
+    if !store.enabled {
+        plan.changes.push(Change::Enable);
+    }
     for role in store.roles.keys().filter(|role| ![&marker.user, &marker.enabled].contains(role)) {
         if is_marker(role, USER_SUFFIX) || is_marker(role, ENABLED_SUFFIX) {
             plan.delete_role(role);

@@ -22,6 +22,7 @@ use crate::model::stored_state::BackupState;
 use quoratectl::Login;
 use read::Schedule;
 
+pub use failure::QuoratectlError;
 pub use quoratectl::{Backup, Quoratectl, RestorePoint};
 
 /// Why a backup cannot be created, listed or restored.
@@ -118,7 +119,9 @@ fn run_schedule(
     else {
         return Ok(());
     };
-    state.awaited.take_if(|_| !agent.is_leader);
+    if !agent.is_leader {
+        state.awaited = None;
+    }
     // Probing an unresponsive backup store would delay every hook and action.
     let is_periodic = facts.hook == Hook::UpdateStatus && unit.environment.action.is_none();
     if !state.is_checked || is_periodic && (agent.is_leader || state.problem.is_some()) {
@@ -136,7 +139,9 @@ fn run_schedule(
         let since_s = state.unavailable_since_s.unwrap_or(facts.now_s);
         state.unavailable_since_s = matches!(login, Login::Unavailable(_)).then_some(since_s);
         state.problem = match login {
-            Login::Accepted => quoratectl.probe_store().and_then(decide).err(),
+            Login::Accepted => {
+                quoratectl.probe_store().map_err(|error| error.to_string()).and_then(decide).err()
+            }
             Login::Denied(line) | Login::Unavailable(line) => Some(line),
         };
         state.is_checked = true;

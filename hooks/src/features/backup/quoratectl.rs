@@ -5,12 +5,13 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
+pub use json_types::quoratectl::Backup;
+use json_types::quoratectl::Restored;
 use juju::Config;
-use serde::de::{DeserializeOwned, IgnoredAny};
-use serde::{Deserialize, Serialize};
+use serde::de::DeserializeOwned;
 
 use super::bucket::{self, Bucket, Integrator};
-use super::{BackupError, failure, keys, read};
+use super::{BackupError, QuoratectlError, keys, read};
 use crate::machine::files::{self, PRIVATE_MODE};
 use crate::machine::secrets::generated_passwords;
 use crate::machine::unit::Unit;
@@ -35,40 +36,6 @@ const PROBE_RETRY: &str = "--retry-for=2s";
 
 /// Holds [`Bucket::file`]. All services share the name, so that no key outlives its relation.
 const STORE_FILE: &str = "store.txt";
-
-/// One backup in the store.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Backup {
-    /// The backup's name in the store.
-    pub id: String,
-    /// `full` or `incremental`.
-    pub kind: String,
-    /// ID of the backed-up cluster, in hex without leading zeros.
-    pub cluster_id: String,
-    /// Number of the backup's timeline. Each new cluster, and so each restore, starts a new timeline.
-    pub line: u64,
-    /// The last revision in the backup.
-    pub revision: u64,
-    /// Creation time, RFC 3339.
-    pub time: String,
-    /// Size of the backup.
-    pub bytes: u64,
-    /// Whether restoring the backup needs a private key.
-    #[serde(default)]
-    pub encrypted: bool,
-    /// What the command that created or restored the backup has left out.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub warnings: Vec<String>,
-}
-
-/// Output of `backup restore`.
-#[derive(Deserialize)]
-struct Restored {
-    #[serde(flatten)]
-    backup: Backup,
-    /// Present if an older backup was restored in place of a damaged one.
-    lost: Option<IgnoredAny>,
-}
 
 /// Whether the member would serve a backup.
 pub(super) enum Login {
@@ -228,8 +195,8 @@ impl<'a> Quoratectl<'a> {
     ///
     /// # Errors
     ///
-    /// Returns quoratectl's error message.
-    pub fn create(&self, is_incremental: bool) -> Result<Backup, String> {
+    /// When `quoratectl` fails or times out.
+    pub fn create(&self, is_incremental: bool) -> Result<Backup, QuoratectlError> {
         let mut command = self.command(&["backup", "create", "--to", &self.store]);
         // The spool may share the member's full disk. A directory holds the temporary file itself.
         if !self.store.starts_with('/') {
@@ -244,8 +211,8 @@ impl<'a> Quoratectl<'a> {
     ///
     /// # Errors
     ///
-    /// Returns quoratectl's error message.
-    pub fn list(&self) -> Result<Vec<Backup>, String> {
+    /// When `quoratectl` fails or times out.
+    pub fn list(&self) -> Result<Vec<Backup>, QuoratectlError> {
         self.list_within(LIST_MAX, &[])
     }
 
@@ -256,17 +223,14 @@ impl<'a> Quoratectl<'a> {
             Ok(finished) => finished,
             Err(error) => return Login::Unavailable(error.to_string()),
         };
-        let line = failure::explain(&finished.stdout, &self.store, false)
-            .unwrap_or_else(|| finished.reason());
-        if failure::is_denied(&finished.stdout) {
-            Login::Denied(line)
-        } else {
-            Login::Unavailable(line)
-        }
+        let error =
+            QuoratectlError::of_failed(&finished.stdout, finished.reason(), &self.store, false);
+        let line = error.to_string();
+        if error.is_denied() { Login::Denied(line) } else { Login::Unavailable(line) }
     }
 
     /// Lists the backups for a hook.
-    pub(super) fn probe_store(&self) -> Result<Vec<Backup>, String> {
+    pub(super) fn probe_store(&self) -> Result<Vec<Backup>, QuoratectlError> {
         self.list_within(PROBE_MAX, &[PROBE_RETRY])
     }
 
@@ -278,7 +242,7 @@ impl<'a> Quoratectl<'a> {
         peer_url: &str,
         token: &str,
         bump: u64,
-    ) -> Result<Backup, String> {
+    ) -> Result<Backup, QuoratectlError> {
         let name = self.unit.paths.unit();
         let mut command = self.command(&["backup", "restore", "--from", &self.store]);
         command.args(point.flags()).arg("--data-dir").arg(data_dir).args(["--name", name]);
@@ -287,20 +251,24 @@ impl<'a> Quoratectl<'a> {
         command.args(["--bump-revision", &bump.to_string(), "--mark-compacted"]);
         match parse(&self.run(command, TRANSFER_MAX)?)? {
             Restored { backup, lost: None } => Ok(backup),
-            Restored { backup: Backup { id, time, .. }, .. } => Err(format!(
-                "that backup is damaged; the last intact backup before it is backup-id={id}, of {time}"
-            )),
+            Restored { backup: Backup { id, time, .. }, .. } => {
+                Err(QuoratectlError::Damaged { id, time })
+            }
         }
     }
 
     /// Records in the store that `revision` is in use. Returns the highest revision that the store knows.
-    pub(crate) fn reserve(&self, revision: u64) -> Result<u64, String> {
+    pub(crate) fn reserve(&self, revision: u64) -> Result<u64, QuoratectlError> {
         let revision = format!("--revision={revision}");
         let command = self.command(&["backup", "reserve", "--from", &self.store, &revision]);
         parse(&self.run(command, LIST_MAX)?)
     }
 
-    fn list_within(&self, time_max: Duration, flags: &[&str]) -> Result<Vec<Backup>, String> {
+    fn list_within(
+        &self,
+        time_max: Duration,
+        flags: &[&str],
+    ) -> Result<Vec<Backup>, QuoratectlError> {
         let words = [&["backup", "list", "--from", &self.store], flags].concat();
         parse(&self.run(self.command(&words), time_max)?)
     }
@@ -330,22 +298,26 @@ impl<'a> Quoratectl<'a> {
         command
     }
 
-    fn run(&self, command: Command, time_max: Duration) -> Result<String, String> {
+    fn run(&self, command: Command, time_max: Duration) -> Result<String, QuoratectlError> {
         let is_restore = command.get_args().any(|word| word == "restore");
         let finished = self.unit.host.output(command, time_max).map_err(|error| match error {
             CommandError::TimedOut { .. } => {
-                format!("no response from {} within {} s", self.store, time_max.as_secs())
+                QuoratectlError::StoreTimedOut { store: self.store.clone(), time_max }
             }
-            error => error.to_string(),
+            error => QuoratectlError::Command(error),
         })?;
         if finished.is_success() {
             return Ok(finished.stdout);
         }
-        Err(failure::explain(&finished.stdout, &self.store, is_restore)
-            .unwrap_or_else(|| finished.reason()))
+        Err(QuoratectlError::of_failed(
+            &finished.stdout,
+            finished.reason(),
+            &self.store,
+            is_restore,
+        ))
     }
 }
 
-fn parse<T: DeserializeOwned>(json: &str) -> Result<T, String> {
-    serde_json::from_str(json).map_err(|error| format!("cannot parse quoratectl's output: {error}"))
+fn parse<T: DeserializeOwned>(json: &str) -> Result<T, QuoratectlError> {
+    serde_json::from_str(json).map_err(QuoratectlError::InvalidOutput)
 }

@@ -55,17 +55,20 @@ fn interval_s(config: &Config, name: &str, default: &str) -> Result<u64, String>
 /// Reads `backup-directory`. The directory is never created here, because its absence may mean a missing mount.
 pub(super) fn directory(config: &Config) -> Result<Option<String>, String> {
     let given = text(config, "backup-directory", "")?;
+    if given.is_empty() {
+        return Ok(None);
+    }
+    let invalid =
+        |remedy: &str| format!("option backup-directory is `{}`: {remedy}", shown(&given));
     // The path is written into a systemd unit file.
     let is_plain = |c: char| c.is_alphanumeric() || "/._-+".contains(c);
-    let remedy = match () {
-        () if given.is_empty() => return Ok(None),
-        () if !given.starts_with('/') || given.contains("..") || !given.chars().all(is_plain) => {
-            "use an absolute path of letters, digits and ._-+"
-        }
-        () if !Path::new(&given).is_dir() => "create or mount that directory on this machine",
-        () => return Ok(Some(given)),
-    };
-    Err(format!("option backup-directory is `{}`: {remedy}", shown(&given)))
+    if !given.starts_with('/') || given.contains("..") || !given.chars().all(is_plain) {
+        return Err(invalid("use an absolute path of letters, digits and ._-+"));
+    }
+    if !Path::new(&given).is_dir() {
+        return Err(invalid("create or mount that directory on this machine"));
+    }
+    Ok(Some(given))
 }
 
 /// Reads `backup-user` as `name:password`. Error messages never include the value.

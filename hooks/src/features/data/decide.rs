@@ -11,8 +11,10 @@ pub(crate) fn decide(facts: &Facts) -> DataLocation {
     let local = &facts.local;
     let noted = facts.stored.data_dir.as_ref();
     let is_local = noted == Some(&local.path);
+    if is_local && local.has_member {
+        return claim(facts, local, token);
+    }
     match &facts.storage {
-        _ if is_local && local.has_member => claim(facts, local, token),
         Storage::Attached(disk) if is_storage_present(facts, disk) => {
             claim(facts, &disk.data, token)
         }
@@ -47,15 +49,22 @@ pub(super) fn awaited_storage(facts: &Facts) -> Option<&Disk> {
 /// False if the location is only an empty mount point. A missing mount does not prove that: in a container that cannot
 /// mount, the directory itself is the storage. The owner marker decides then, because it exists only on the storage.
 pub(super) fn is_storage_present(facts: &Facts, disk: &Disk) -> bool {
+    if disk.is_mounted {
+        return true;
+    }
     let stored = &facts.stored;
-    let is_known = stored.data_dir.as_ref() == Some(&disk.data.path);
-    // For units from before owner markers, the member directory serves as the marker.
-    let is_marked = if stored.is_marked {
-        disk.data.has_mark
-    } else {
-        disk.data.has_member || stored.running.is_none()
-    };
-    disk.is_mounted || !is_known || is_marked
+    let was_used_before = stored.data_dir.as_ref() == Some(&disk.data.path);
+    if !was_used_before {
+        return true;
+    }
+    if stored.is_marked {
+        return disk.data.has_mark;
+    }
+    // For units from before owner markers, the member directory serves as the marker, once a member has run.
+    if stored.running.is_none() {
+        return true;
+    }
+    disk.data.has_member
 }
 
 fn claim(facts: &Facts, data: &DataDir, token: &str) -> DataLocation {
@@ -73,16 +82,20 @@ fn claim(facts: &Facts, data: &DataDir, token: &str) -> DataLocation {
 /// another application has used the storage since.
 fn is_own(facts: &Facts, data: &DataDir, own: &Owner) -> bool {
     let is_noted = facts.stored.data_dir.as_ref() == Some(&data.path);
-    match &data.owner {
+    if let Some(found) = &data.owner {
+        if found.token == own.token {
+            return true;
+        }
         // While this unit exists, no other application in its model has the same name.
-        Some(found) => {
-            found.token == own.token
-                || is_noted && found.model == own.model && found.application == own.application
-        }
-        // Storage that was last used before owner markers existed.
-        None => {
-            let cluster_id = facts.peer.as_ref().and_then(|peer| peer.cluster_id());
-            is_noted || data.cluster_id.as_deref().is_some_and(|id| Some(id) == cluster_id)
-        }
+        let has_own_name = found.model == own.model && found.application == own.application;
+        return is_noted && has_own_name;
     }
+    // Storage that was last used before owner markers existed.
+    if is_noted {
+        return true;
+    }
+    let Some(own_cluster_id) = facts.peer.as_ref().and_then(|peer| peer.cluster_id()) else {
+        return false;
+    };
+    data.cluster_id.as_deref() == Some(own_cluster_id)
 }

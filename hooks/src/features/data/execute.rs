@@ -46,7 +46,10 @@ space",
 /// After a reboot, waits for storage that is mounted late and for the member that then starts by itself. Only the start
 /// hook waits, because no other hook follows it for minutes. Returns true if the storage has appeared.
 pub(crate) fn wait_for_storage(unit: &Unit, facts: &Facts) -> Result<bool, Error> {
-    let Some(disk) = awaited_storage(facts).filter(|_| facts.hook == Hook::Start) else {
+    if facts.hook != Hook::Start {
+        return Ok(false);
+    }
+    let Some(disk) = awaited_storage(facts) else {
         return Ok(false);
     };
     let is_there = || {

@@ -14,33 +14,27 @@ use crate::model::plan::{BootstrapPlan, MemberPlan, OrphanedMembers, Plan, Run};
 use crate::model::settings::{Connectivity, Role, Settings};
 use crate::model::stored_state::Generation;
 
-/// Seconds before a member without a unit is removed, if its liveness is unknown. Its unit may still be leaving by
-/// itself.
+/// Seconds before a member without a unit is removed, unless it is known to be dead. Its unit may still be leaving
+/// by itself.
 pub const GONE_GRACE_S: u64 = 30;
 
 /// Computes the plan for this hook. Must not be called in the `remove` hook.
 pub(crate) fn decide(facts: &Facts, location: DataLocation) -> Plan {
     let member_plan = member_plan(facts, &location);
-    let is_staying =
-        matches!(member_plan, MemberPlan::Run(_) | MemberPlan::Wait(_) | MemberPlan::Blocked(_));
-    Plan {
-        bootstrap_plan: facts
-            .peer
-            .as_ref()
-            .filter(|_| is_staying)
-            .and_then(|peer| bootstrap_plan(facts, peer)),
-        orphans: if is_staying { orphans(facts) } else { OrphanedMembers::default() },
-        member_plan,
-        location,
+    if matches!(member_plan, MemberPlan::Leave(_) | MemberPlan::StayStopped(_)) {
+        let orphans = OrphanedMembers::default();
+        return Plan { bootstrap_plan: None, member_plan, orphans, location };
     }
+    Plan { bootstrap_plan: bootstrap_plan(facts), member_plan, orphans: orphans(facts), location }
 }
 
 fn member_plan(facts: &Facts, location: &DataLocation) -> MemberPlan {
     if let Some(why) = facts.leaving() {
-        return match facts.stored.leaving {
-            Some(_) => MemberPlan::StayStopped(why),
-            None => MemberPlan::Leave(why),
-        };
+        let has_stopped = facts.stored.leaving.is_some();
+        if has_stopped {
+            return MemberPlan::StayStopped(why);
+        }
+        return MemberPlan::Leave(why);
     }
     let Some(peer) = &facts.peer else {
         return MemberPlan::Wait("waiting for the peer relation".to_owned());
@@ -57,7 +51,7 @@ fn member_plan(facts: &Facts, location: &DataLocation) -> MemberPlan {
     };
     let (options, problem) = match (&facts.options, &facts.stored.options) {
         (Ok(options), _) => (options, None),
-        (Err(line), Some(last)) => (last, Some(line.clone())),
+        (Err(line), Some(last_good)) => (last_good, Some(line.clone())),
         (Err(line), None) => return MemberPlan::Blocked(line.clone()),
     };
     let problem = problem.or(facts.extra_sans.clone().err()).or(facts.pause.clone().err());
@@ -72,15 +66,12 @@ fn member_plan(facts: &Facts, location: &DataLocation) -> MemberPlan {
     let role = if is_bootstrapping { Role::Bootstrap } else { Role::Join };
     let seeds = seeds(facts, peer);
     let reach = Connectivity::of(facts);
-    match Settings::new(&facts.paths, options, &reach, &claim.data.path, token, &role, seeds) {
-        Some(settings) => MemberPlan::Run(Box::new(Run {
-            settings,
-            claim,
-            problem,
-            is_to_rejoin: has_left(facts),
-        })),
-        None => MemberPlan::Wait("waiting for an address from Juju".to_owned()),
-    }
+    let Some(settings) =
+        Settings::new(&facts.paths, options, &reach, &claim.data.path, token, &role, seeds)
+    else {
+        return MemberPlan::Wait("waiting for an address from Juju".to_owned());
+    };
+    MemberPlan::Run(Box::new(Run { settings, claim, problem, is_to_rejoin: has_left(facts) }))
 }
 
 fn has_left(facts: &Facts) -> bool {
@@ -91,33 +82,71 @@ fn has_left(facts: &Facts) -> bool {
 /// the URLs it has seen, because the unit that published them may be gone before the join.
 fn seeds(facts: &Facts, peer: &PeerRelation) -> BTreeSet<String> {
     let has_cluster = facts.agent.as_ref().is_some_and(|agent| agent.cluster_id.is_some());
-    let departed = peer.departed.values().filter(|_| !has_cluster);
-    let bags = peer.units.values().chain(departed).filter(|bag| peer.is_current(bag));
-    let told = bags.filter_map(|bag| bag.get("peer-url")).filter(|url| !url.is_empty()).cloned();
-    let cluster = peer.app("cluster").filter(|_| peer.is_current(&peer.app));
-    let pairs = cluster.into_iter().flat_map(|texts| texts.split(','));
-    let published = pairs.filter_map(|pair| pair.split_once('='));
-    let others = published.filter(|(name, _)| *name != facts.paths.unit());
-    let mut seeds: BTreeSet<String> = told.chain(others.map(|(_, url)| url.to_owned())).collect();
+    let mut bags: Vec<_> = peer.units.values().collect();
+    if !has_cluster {
+        bags.extend(peer.departed.values());
+    }
+    bags.retain(|bag| peer.is_current(bag));
+    let urls = bags.into_iter().filter_map(|bag| bag.get("peer-url"));
+    let mut seeds: BTreeSet<String> = urls.filter(|url| !url.is_empty()).cloned().collect();
+    if peer.is_current(&peer.app)
+        && let Some(cluster) = peer.app("cluster")
+    {
+        let members = cluster.split(',').filter_map(|pair| pair.split_once('='));
+        let others = members.filter(|(name, _)| *name != facts.paths.unit());
+        seeds.extend(others.map(|(_, url)| url.to_owned()));
+    }
     if seeds.is_empty() || !has_cluster {
         seeds.extend(facts.stored.seeds.iter().cloned());
     }
     seeds
 }
 
+fn bootstrap_plan(facts: &Facts) -> Option<BootstrapPlan> {
+    match bootstrap_verdict(facts, facts.peer.as_ref()?) {
+        BootstrapVerdict::ChooseThisUnit => Some(BootstrapPlan {
+            token: facts.fresh_token.clone(),
+            bootstrap_unit: facts.unit.clone(),
+        }),
+        BootstrapVerdict::NotJujuLeader
+        | BootstrapVerdict::ClusterExists
+        | BootstrapVerdict::KeepChosenUnit => None,
+    }
+}
+
+/// Whether this unit makes itself the bootstrap unit.
+enum BootstrapVerdict {
+    ChooseThisUnit,
+    NotJujuLeader,
+    ClusterExists,
+    KeepChosenUnit,
+}
+
 /// The Juju leader chooses the bootstrap unit once. It chooses another only if the first is gone and no unit reports a
 /// cluster, and then uses a new token so that the two clusters can never merge.
-fn bootstrap_plan(facts: &Facts, peer: &PeerRelation) -> Option<BootstrapPlan> {
-    let fresh =
-        || BootstrapPlan { token: facts.fresh_token.clone(), bootstrap_unit: facts.unit.clone() };
-    if !facts.is_juju_leader || peer.cluster_id().is_some() {
-        return None;
+fn bootstrap_verdict(facts: &Facts, peer: &PeerRelation) -> BootstrapVerdict {
+    if !facts.is_juju_leader {
+        return BootstrapVerdict::NotJujuLeader;
     }
-    let Some(bootstrap_unit) = peer.bootstrap_unit().filter(|_| peer.app("token").is_some()) else {
-        return Some(fresh());
+    if peer.cluster_id().is_some() {
+        return BootstrapVerdict::ClusterExists;
+    }
+    let (Some(_token), Some(chosen_unit)) = (peer.app("token"), peer.bootstrap_unit()) else {
+        return BootstrapVerdict::ChooseThisUnit;
     };
-    let is_gone = facts.expected_units().is_some_and(|units| !units.contains(&bootstrap_unit));
-    (is_gone && !any_unit_has_cluster(facts, peer)).then(fresh)
+    if may_exist(facts, &chosen_unit) {
+        return BootstrapVerdict::KeepChosenUnit;
+    }
+    if any_unit_has_cluster(facts, peer) {
+        return BootstrapVerdict::ClusterExists;
+    }
+    BootstrapVerdict::ChooseThisUnit
+}
+
+/// False only if Juju's list of units is complete and lacks `unit`.
+fn may_exist(facts: &Facts, unit: &UnitName) -> bool {
+    let Some(expected_units) = facts.expected_units() else { return true };
+    expected_units.contains(unit)
 }
 
 /// True if any unit belongs to a cluster, or a departed unit last reported being a member.
@@ -131,7 +160,10 @@ fn any_unit_has_cluster(facts: &Facts, peer: &PeerRelation) -> bool {
 /// The cluster ID of a unit whose databag says that it is a member.
 fn cluster_of_member(bag: &BTreeMap<String, String>) -> Option<&String> {
     let is_member = bag.get("state").is_some_and(|state| state == State::Member.as_str());
-    bag.get("cluster-id").filter(|id| is_member && !id.is_empty())
+    if !is_member {
+        return None;
+    }
+    bag.get("cluster-id").filter(|id| !id.is_empty())
 }
 
 /// The cluster ID, as reported by the bootstrap unit once it is a member, or by any member if that unit is gone. While
@@ -139,96 +171,124 @@ fn cluster_of_member(bag: &BTreeMap<String, String>) -> Option<&String> {
 /// cluster.
 pub fn formed(facts: &Facts, peer: &PeerRelation, agent: Option<&AgentStatus>) -> Option<String> {
     let bootstrap_unit = peer.bootstrap_unit()?;
-    let own = || {
-        let agent = agent.filter(|agent| agent.state == State::Member)?;
-        agent.cluster_id.clone()
+    let own_cluster_id = match agent {
+        Some(agent) if agent.state == State::Member => agent.cluster_id.clone(),
+        _ => None,
     };
     if bootstrap_unit == facts.unit {
-        return own();
+        return own_cluster_id;
     }
-    let is_there = facts.expected_units().is_none_or(|units| units.contains(&bootstrap_unit));
-    let mut others = peer.units.values().chain(peer.departed.values());
-    if is_there {
-        peer.units.get(&bootstrap_unit).and_then(cluster_of_member).cloned()
-    } else {
-        // The bootstrap unit's last databag may be readable for only one hook. After that, use the members' reports.
-        own().or_else(|| others.find_map(cluster_of_member).cloned())
+    if may_exist(facts, &bootstrap_unit) {
+        return peer.units.get(&bootstrap_unit).and_then(cluster_of_member).cloned();
     }
+    // The bootstrap unit's last databag may be readable for only one hook. After that, use the members' reports.
+    if own_cluster_id.is_some() {
+        return own_cluster_id;
+    }
+    peer.units.values().chain(peer.departed.values()).find_map(cluster_of_member).cloned()
 }
 
 /// Members of this application whose unit is gone. Only the Juju leader removes one, and only while its member has a
 /// quorum. Every unit notes them, because without `goal-state` a single departed hook is the only evidence.
 fn orphans(facts: &Facts) -> OrphanedMembers {
     let mut since_s = facts.stored.gone_since_s.clone();
-    if let Some(unit) = facts.departing.as_ref().filter(|unit| facts.has_departed(unit)) {
+    if let Some(unit) = &facts.departing
+        && facts.has_departed(unit)
+    {
         since_s.entry(unit.member_name()).or_insert(facts.now_s);
     }
     let Some(agent) = facts.agent.as_ref().filter(|agent| agent.is_ready) else {
         return OrphanedMembers { remove: None, since_s };
     };
-    let expected = facts.expected_units();
-    let is_gone = |unit: UnitName| match &expected {
-        Some(expected) => unit.app() == facts.unit.app() && !expected.contains(&unit),
-        None => facts.has_departed(&unit),
-    };
-    let is_orphan = |member: &&Member| {
-        (UnitName::from_member_name(&member.name).is_some_and(is_gone)
-            || is_dead_and_removed(facts, member))
-            && Some(&member.id) != agent.member_id.as_ref()
-    };
-    let orphans: Vec<_> = agent.members.iter().filter(is_orphan).collect();
-    let since = |name: &String| *since_s.get(name).unwrap_or(&facts.now_s);
-    let is_due = |member: &&&Member| {
-        member.is_alive == Some(false)
-            || facts.now_s.saturating_sub(since(&member.name)) >= GONE_GRACE_S
-    };
-    OrphanedMembers {
-        remove: orphans
-            .iter()
-            .find(is_due)
-            .filter(|_| facts.is_juju_leader)
-            .map(|member| member.name.clone()),
-        since_s: orphans.iter().map(|member| (member.name.clone(), since(&member.name))).collect(),
+    let mut orphans = OrphanedMembers::default();
+    for member in agent.members.iter().filter(|member| is_orphan(facts, agent, member)) {
+        let gone_since_s = since_s.get(&member.name).copied().unwrap_or(facts.now_s);
+        orphans.since_s.insert(member.name.clone(), gone_since_s);
+        let verdict = orphan_verdict(facts, member, gone_since_s);
+        if verdict == OrphanVerdict::Remove && orphans.remove.is_none() {
+            orphans.remove = Some(member.name.clone());
+        }
     }
+    orphans
+}
+
+/// True for another member of this application that has no unit left to remove it.
+fn is_orphan(facts: &Facts, agent: &AgentStatus, member: &Member) -> bool {
+    let is_own_member = Some(&member.id) == agent.member_id.as_ref();
+    if is_own_member {
+        return false;
+    }
+    let Some(unit) = UnitName::from_member_name(&member.name) else { return false };
+    if unit.app() != facts.unit.app() {
+        return false;
+    }
+    if is_dead_and_removed(facts, member) {
+        return true;
+    }
+    match facts.expected_units() {
+        Some(expected_units) => !expected_units.contains(&unit),
+        None => facts.has_departed(&unit),
+    }
+}
+
+/// Whether this unit removes an orphaned member now.
+#[derive(PartialEq, Eq)]
+enum OrphanVerdict {
+    Remove,
+    NotJujuLeader,
+    InGracePeriod,
+}
+
+fn orphan_verdict(facts: &Facts, orphan: &Member, gone_since_s: u64) -> OrphanVerdict {
+    if !facts.is_juju_leader {
+        return OrphanVerdict::NotJujuLeader;
+    }
+    let is_known_dead = orphan.is_alive == Some(false);
+    if is_known_dead {
+        return OrphanVerdict::Remove;
+    }
+    if facts.now_s.saturating_sub(gone_since_s) < GONE_GRACE_S {
+        return OrphanVerdict::InGracePeriod;
+    }
+    OrphanVerdict::Remove
 }
 
 /// True for an unreachable member of this application whose unit is dying or gone. Its own hooks
 /// cannot remove it, and its vote makes the removal of a live member unsafe.
 pub fn is_dead_and_removed(facts: &Facts, member: &Member) -> bool {
-    let is_removed = |unit: UnitName| {
-        unit.app() == facts.unit.app() && unit != facts.unit && !facts.stays(&unit)
-    };
-    member.is_alive == Some(false)
-        && UnitName::from_member_name(&member.name).is_some_and(is_removed)
+    let is_known_dead = member.is_alive == Some(false);
+    if !is_known_dead {
+        return false;
+    }
+    let Some(unit) = UnitName::from_member_name(&member.name) else { return false };
+    let is_peer_unit = unit.app() == facts.unit.app() && unit != facts.unit;
+    if !is_peer_unit {
+        return false;
+    }
+    !facts.stays(&unit)
 }
 
-/// Why a member that could not leave must keep running: it still counts as a voter, and the units
-/// that stay have no quorum without it. `None` when it may stop.
-pub fn obstacle_to_stop(facts: &Facts, agent: &AgentStatus) -> Option<String> {
-    if !facts.others_stay() || agent.is_learner {
-        return None;
+/// Whether a member that could not leave the cluster may stop anyway.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ShutdownVerdict {
+    /// No remaining unit depends on the member's vote.
+    MayStop,
+    /// The units that stay have no quorum without the member. The message gives the remedy.
+    NeededForQuorum(String),
+}
+
+/// Judges stopping this unit's member for good, after it has failed to leave the cluster.
+pub fn shutdown_verdict(facts: &Facts, agent: &AgentStatus) -> ShutdownVerdict {
+    if !facts.others_stay() {
+        return ShutdownVerdict::MayStop;
     }
-    let voters = || agent.members.iter().filter(|member| !member.is_learner);
-    // A member that restarts without a quorum stays in state `starting`. So does one that was removed while it was down, if
-    // it cannot reach the others; the Juju leader's member list tells the two apart.
-    let is_voter = match agent.state {
-        State::Starting => {
-            voters().any(|member| Some(&member.id) == agent.member_id.as_ref())
-                && facts
-                    .peer
-                    .as_ref()
-                    .and_then(PeerRelation::member_units)
-                    .is_none_or(|units| units.contains(&facts.unit))
-        }
-        state => matches!(state, State::Member | State::Leaving),
-    };
-    if !is_voter {
-        return None;
+    if !counts_as_voter(facts, agent) {
+        return ShutdownVerdict::MayStop;
     }
     let others = other_voters(agent, |voter| voter.is_alive == Some(true));
     // The member is removed, so it counts as serving: an impairment might have passed.
     let remedy = match may_stop(VoterState::Serving, &others) {
-        StopVerdict::Safe | StopVerdict::OtherFault(..) => return None,
+        StopVerdict::Safe | StopVerdict::OtherFault(..) => return ShutdownVerdict::MayStop,
         StopVerdict::LosesQuorum(unit, VoterState::Impaired(impairment)) => {
             Reason::Impaired(unit, impairment).to_string()
         }
@@ -237,10 +297,34 @@ pub fn obstacle_to_stop(facts: &Facts, agent: &AgentStatus) -> Option<String> {
         }
     };
     let serving = others.iter().filter(|(_, state)| *state == VoterState::Serving).count();
-    Some(format!(
-        "cannot leave without losing quorum: {serving} of {} voters would remain; {remedy}",
-        voters().count()
+    let voters = agent.members.iter().filter(|member| !member.is_learner).count();
+    ShutdownVerdict::NeededForQuorum(format!(
+        "cannot leave without losing quorum: {serving} of {voters} voters would remain; {remedy}"
     ))
+}
+
+/// True if the cluster still counts this unit's member toward its quorum.
+fn counts_as_voter(facts: &Facts, agent: &AgentStatus) -> bool {
+    if agent.is_learner {
+        return false;
+    }
+    if matches!(agent.state, State::Member | State::Leaving) {
+        return true;
+    }
+    if agent.state != State::Starting {
+        return false;
+    }
+    let mut voters = agent.members.iter().filter(|member| !member.is_learner);
+    let lists_itself_as_voter = voters.any(|voter| Some(&voter.id) == agent.member_id.as_ref());
+    if !lists_itself_as_voter {
+        return false;
+    }
+    // A member that restarts without a quorum stays in state `starting`. So does one that was removed while it was down, if
+    // it cannot reach the others; the Juju leader's member list tells the two apart.
+    let Some(published_units) = facts.peer.as_ref().and_then(PeerRelation::member_units) else {
+        return true;
+    };
+    published_units.contains(&facts.unit)
 }
 
 /// The action that the service needs.
@@ -263,16 +347,20 @@ pub fn step(facts: &Facts, wanted: &Generation, is_bootstrap_new: bool) -> Step 
         return Step::Start;
     }
     let agent = facts.agent.as_ref();
-    if facts.stored.running.as_ref() == Some(wanted) {
-        let has_cluster = agent.is_some_and(|agent| agent.cluster_id.is_some());
-        return if is_bootstrap_new && !has_cluster { Step::Restart } else { Step::Nothing };
+    let is_generation_new = facts.stored.running.as_ref() != Some(wanted);
+    let has_other_members =
+        agent.is_some_and(|agent| agent.state == State::Member && agent.members.len() > 1);
+    if is_generation_new && has_other_members {
+        return Step::RollingRestart;
     }
-    match agent {
-        Some(agent) if agent.state == State::Member && agent.members.len() > 1 => {
-            Step::RollingRestart
-        }
-        _ => Step::Restart,
+    if is_generation_new {
+        return Step::Restart;
     }
+    let has_cluster = agent.is_some_and(|agent| agent.cluster_id.is_some());
+    if is_bootstrap_new && !has_cluster {
+        return Step::Restart;
+    }
+    Step::Nothing
 }
 
 /// True if a generation that does not become ready should be rolled back: the previous one was ready, only the change
@@ -280,15 +368,24 @@ pub fn step(facts: &Facts, wanted: &Generation, is_bootstrap_new: bool) -> Step 
 /// proves nothing about the change.
 pub fn can_roll_back(facts: &Facts, wanted: &Generation) -> bool {
     let Some(last) = &facts.stored.running else { return false };
-    let hosts = |env: &str| {
-        let line = env.lines().find(|line| line.starts_with("ETCD_INITIAL_ADVERTISE_PEER_URLS="));
-        let url = line.and_then(|line| line.split('"').nth(1)).unwrap_or_default();
-        url.rsplit_once(':').map(|(host, _)| host.to_owned())
-    };
-    // An unresponsive agent may be the result of this same change, begun by a hook that was killed.
-    let is_fit = facts.agent.as_ref().is_none_or(|agent| agent.is_ready);
-    facts.stored.is_proven
-        && is_fit
-        && last != wanted
-        && hosts(&last.member_env) == hosts(&wanted.member_env)
+    if !facts.stored.is_proven {
+        return false;
+    }
+    // An unresponsive agent does not count: it may be the result of this same change, begun by a hook that was killed.
+    let was_already_unready = facts.agent.as_ref().is_some_and(|agent| !agent.is_ready);
+    if was_already_unready {
+        return false;
+    }
+    if last == wanted {
+        return false;
+    }
+    peer_url_without_port(last) == peer_url_without_port(wanted)
+}
+
+fn peer_url_without_port(generation: &Generation) -> Option<&str> {
+    let mut lines = generation.member_env.lines();
+    let line = lines.find(|line| line.starts_with("ETCD_INITIAL_ADVERTISE_PEER_URLS="))?;
+    let url = line.split('"').nth(1)?;
+    let (scheme_and_host, _port) = url.rsplit_once(':')?;
+    Some(scheme_and_host)
 }

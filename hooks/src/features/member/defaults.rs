@@ -42,15 +42,21 @@ fn quota_for_disk(bytes: u64) -> u64 {
 /// machines would restart members unasked, and could drop below the bytes in use.
 pub fn entry(facts: &Facts, location: &DataLocation, is_bootstrapping: bool) -> Option<String> {
     let is_pending = facts.peer.as_ref()?.app(KEY) == Some(PENDING);
-    (is_bootstrapping || is_pending).then(|| {
-        measured(facts, location).map_or_else(|| PENDING.to_owned(), |bytes| bytes.to_string())
-    })
+    if !is_bootstrapping && !is_pending {
+        return None;
+    }
+    match measured(facts, location) {
+        Some(bytes) => Some(bytes.to_string()),
+        None => Some(PENDING.to_owned()),
+    }
 }
 
 /// The quota that fits the Juju leader's machine. 0, the agent's default, if the machine cannot be measured.
 fn measured(facts: &Facts, location: &DataLocation) -> Option<u64> {
-    (facts.is_juju_leader && !location.is_missing())
-        .then(|| facts.capacity.map_or(0, Capacity::quota_bytes))
+    if !facts.is_juju_leader || location.is_missing() {
+        return None;
+    }
+    Some(facts.capacity.map_or(0, Capacity::quota_bytes))
 }
 
 /// Replaces the defaults in `options` by their values. `None` while the Juju leader has not chosen the quota.
@@ -63,7 +69,9 @@ pub fn resolve(facts: &Facts, location: &DataLocation, options: &Options) -> Opt
     } else if options.compaction_retention == AUTO {
         options.compaction_retention = "0".to_owned();
     }
-    if let Some(published) = published.filter(|_| options.quota_bytes == 0) {
+    if options.quota_bytes == 0
+        && let Some(published) = published
+    {
         let bytes = published.parse().ok().or_else(|| measured(facts, location))?;
         options.quota_bytes = i64::try_from(bytes).unwrap_or(0);
     }
@@ -86,13 +94,15 @@ pub fn space_warning(facts: &Facts, agent: &AgentStatus) -> Option<String> {
     }
     let is_default = facts.peer.as_ref()?.app(KEY)? == quota.to_string();
     let disk_bytes = facts.capacity?.disk_bytes;
-    (is_default && quota > quota_for_disk(disk_bytes).max(QUOTA_STEP_BYTES)).then(|| {
-        format!(
-            "the {} disk is too small for the {} quota: lower quota-backend-bytes",
-            size(disk_bytes),
-            size(quota)
-        )
-    })
+    let fits_on_disk = quota <= quota_for_disk(disk_bytes).max(QUOTA_STEP_BYTES);
+    if !is_default || fits_on_disk {
+        return None;
+    }
+    Some(format!(
+        "the {} disk is too small for the {} quota: lower quota-backend-bytes",
+        size(disk_bytes),
+        size(quota)
+    ))
 }
 
 fn size(bytes: u64) -> String {

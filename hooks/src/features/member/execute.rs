@@ -10,11 +10,11 @@ use release::{ReleaseId, Releases};
 use super::decide::{self, Step};
 use super::read::ports_in_use;
 use super::removal;
-use super::rollout::end_trial;
+use super::rollout::{ChangeVerdict, end_trial};
 use crate::machine::disks::newest_archive;
 use crate::machine::files::{self, MEMBER_MODE, PUBLIC_MODE};
 use crate::machine::folders;
-use crate::machine::restart::{self, RestartLock};
+use crate::machine::restart::{self, RestartLock, RestartPurpose, RestartVerdict};
 use crate::machine::unit::Unit;
 use crate::model::agent::{AgentStatus, State, is_ready};
 use crate::model::data::DataLocation;
@@ -22,7 +22,7 @@ use crate::model::error::{CommandError, Error, FileError};
 use crate::model::facts::{Facts, ServiceState};
 use crate::model::options;
 use crate::model::phase::Phase;
-use crate::model::plan::{MemberPlan, Outcome, Plan, Progress, ReleaseChoice, Run, StatusMessage};
+use crate::model::plan::{MemberPlan, Outcome, Plan, Progress, ReleaseChoice, Run};
 use crate::model::settings::Settings;
 use crate::model::stored_state::{Generation, RefusedGeneration, StoredState};
 
@@ -62,7 +62,10 @@ pub(crate) fn execute(
 pub(crate) fn ready_phase(outcome: &Outcome, stored: &StoredState) -> Option<Phase> {
     let settings = outcome.settings.as_ref()?;
     let is_running = stored.running.as_ref()?.member_env == settings.member_env();
-    (is_running && is_ready(outcome.agent.as_ref())).then_some(settings.phase)
+    if is_running && is_ready(outcome.agent.as_ref()) {
+        return Some(settings.phase);
+    }
+    None
 }
 
 /// State of one hook while it applies its plan.
@@ -108,14 +111,19 @@ impl Executor<'_> {
         let ReleaseChoice { id, kept, problem, hint, .. } = self.release.clone();
         let (is_paused, problem) = (kept.is_some(), run.problem.clone().or(problem));
         let wanted = self.generation(&run.settings, kept.unwrap_or_else(|| id.clone()));
-        let outcome = match self.refusal(&run.settings, &wanted)? {
-            None => {
+        let outcome = match self.change_verdict(&run.settings, &wanted)? {
+            ChangeVerdict::Try => {
                 if let Some(change) = self.stored.refused.take().and_then(|one| one.change) {
                     end_trial(&self.unit.agent(), &change);
                 }
                 self.run_with(run, &wanted)?
             }
-            Some(obstacle) => self.run_with_last_good(run)?.hindered_by(obstacle),
+            ChangeVerdict::Wait(line) => {
+                self.run_with_last_good(run)?.hindered_by((Status::Waiting, line))
+            }
+            ChangeVerdict::Refuse(line) => {
+                self.run_with_last_good(run)?.hindered_by((Status::Blocked, line))
+            }
         };
         let archive = newest_archive(&run.claim.data.path);
         let running = self.stored.running.clone().unwrap_or_default().release;
@@ -150,21 +158,19 @@ impl Executor<'_> {
         }
     }
 
-    /// Runs `quorate check` of the target release on these settings. Returns its error message if it rejects them.
-    pub(super) fn check(
-        &self,
-        settings: &Settings,
-        release: &str,
-    ) -> Result<Option<StatusMessage>, Error> {
+    /// Runs `quorate check` of the target release on these settings.
+    pub(super) fn check(&self, settings: &Settings, release: &str) -> Result<ChangeVerdict, Error> {
         let releases = Releases::new(self.facts.paths.software());
-        let Some(release) = releases.get(&ReleaseId::new(release)?)? else { return Ok(None) };
+        let Some(release) = releases.get(&ReleaseId::new(release)?)? else {
+            return Ok(ChangeVerdict::Try);
+        };
         let mut command = Command::new(release.executable());
         command.arg("check").args(&settings.options.extra_args).env_clear();
         command.envs(&settings.member).envs(&settings.bootstrap);
         // Port conflicts are detected when the member starts.
         command.env("QUORATE_CHECK_SOCKETS", "false");
         match self.unit.host.output(command, CHECK_MAX) {
-            Ok(finished) if finished.is_success() => Ok(None),
+            Ok(finished) if finished.is_success() => Ok(ChangeVerdict::Try),
             Ok(finished) => {
                 let reason = finished.reason();
                 let reason = reason.trim_start_matches("quorate: ");
@@ -176,15 +182,15 @@ impl Executor<'_> {
                 } else {
                     options::refusal(reason, &settings.options)
                 };
-                Ok(Some((Status::Blocked, line)))
+                Ok(ChangeVerdict::Refuse(line))
             }
             Err(error @ CommandError::TimedOut { .. }) => {
-                Ok(Some((Status::Waiting, format!("cannot check the new settings yet: {error}"))))
+                Ok(ChangeVerdict::Wait(format!("cannot check the new settings yet: {error}")))
             }
             // If the check cannot even run, blame the release and not the machine.
             Err(error) => {
                 let line = format!("release {} does not work: {error}", release.id);
-                Ok(Some((Status::Blocked, line)))
+                Ok(ChangeVerdict::Refuse(line))
             }
         }
     }
@@ -237,67 +243,90 @@ impl Executor<'_> {
         is_bootstrap_new: bool,
         mut outcome: Outcome,
     ) -> Result<Outcome, Error> {
-        let step = match decide::step(self.facts, wanted, is_bootstrap_new) {
-            Step::Nothing if !run.is_to_rejoin && !run.claim.is_foreign => return Ok(outcome),
-            Step::Nothing => Step::Restart,
-            step => step,
-        };
-        if step == Step::Start && self.stored.running.is_none() {
+        let mut step = decide::step(self.facts, wanted, is_bootstrap_new);
+        let is_data_replaced = run.is_to_rejoin || run.claim.is_foreign;
+        if step == Step::Nothing && is_data_replaced {
+            step = Step::Restart;
+        }
+        if step == Step::Nothing {
+            return Ok(outcome);
+        }
+        let is_first_start = step == Step::Start && self.stored.running.is_none();
+        if is_first_start {
             let taken = ports_in_use(self.unit, &self.facts.addresses, &run.settings.options);
             if !taken.is_empty() {
                 outcome.problem = Some(in_use_message(&taken));
                 return Ok(outcome);
             }
         }
-        let lock = match step {
-            Step::RollingRestart => restart::take_lock(self.unit)?,
-            _ => RestartLock::NotNeeded,
-        };
-        match lock {
-            RestartLock::Held | RestartLock::NotNeeded => {}
+        if step != Step::RollingRestart {
+            return self.switch_without_lock(run, wanted, step, outcome);
+        }
+        match restart::take_lock(self.unit)? {
+            RestartLock::NotNeeded => self.switch_without_lock(run, wanted, step, outcome),
+            RestartLock::Held => {
+                let result = self.switch_with_lock(run, wanted, step, outcome);
+                restart::release_lock(self.unit);
+                result
+            }
             RestartLock::Taken => {
                 outcome.pending = Some("waiting for the restart lock".to_owned());
-                return Ok(outcome);
+                Ok(outcome)
             }
             RestartLock::Alarm => {
                 let line = "cannot restart with the new configuration while an alarm is active: delete keys and run \
                  action compact, or see action alarm-list";
                 outcome.problem = Some(line.to_owned());
-                return Ok(outcome);
+                Ok(outcome)
             }
         }
-        if lock == RestartLock::NotNeeded {
-            let change = self.change(&run.settings, wanted);
-            let is_new = self.stored.running.as_ref().is_some_and(|running| running != wanted);
-            let outcome = self.switch_generation(run, wanted, step, outcome)?;
-            // A hook that was killed during this restart has left its locks.
-            let has_succeeded = is_ready(outcome.agent.as_ref()) && self.stored.refused.is_none();
-            if has_succeeded && (is_new || change.is_some()) {
-                change.iter().for_each(|change| end_trial(&self.unit.agent(), change));
-                restart::release_lock(self.unit);
-            }
-            return Ok(outcome);
-        }
-        let result = match self.obstacle_to_restart(wanted) {
-            None => self.try_change(run, wanted, step, outcome),
-            Some(obstacle) => Ok(outcome.hindered_by(obstacle)),
-        };
-        restart::release_lock(self.unit);
-        result
     }
 
-    /// The status message if the restart must wait for another voter. The faulty unit itself does not wait, because the
+    fn switch_without_lock(
+        &mut self,
+        run: &Run,
+        wanted: &Generation,
+        step: Step,
+        outcome: Outcome,
+    ) -> Result<Outcome, Error> {
+        let change = self.change(&run.settings, wanted);
+        let is_new = self.stored.running.as_ref().is_some_and(|running| running != wanted);
+        let outcome = self.switch_generation(run, wanted, step, outcome)?;
+        let has_succeeded = is_ready(outcome.agent.as_ref()) && self.stored.refused.is_none();
+        if !has_succeeded {
+            return Ok(outcome);
+        }
+        // A hook that was killed during this restart has left its locks.
+        if let Some(change) = &change {
+            end_trial(&self.unit.agent(), change);
+        }
+        if is_new || change.is_some() {
+            restart::release_lock(self.unit);
+        }
+        Ok(outcome)
+    }
+
+    /// Restarts the member unless it must wait for another voter. The faulty unit itself does not wait, because the
     /// change may be what repairs it.
-    fn obstacle_to_restart(&self, wanted: &Generation) -> Option<StatusMessage> {
+    fn switch_with_lock(
+        &mut self,
+        run: &Run,
+        wanted: &Generation,
+        step: Step,
+        outcome: Outcome,
+    ) -> Result<Outcome, Error> {
         let running = self.stored.running.as_ref();
-        let (purpose, what) = if running.is_some_and(|running| running.release != wanted.release) {
-            (restart::RestartPurpose::Upgrade, "upgrade")
+        let is_release_new = running.is_some_and(|running| running.release != wanted.release);
+        let (purpose, what) = if is_release_new {
+            (RestartPurpose::Upgrade, "upgrade")
         } else {
-            (restart::RestartPurpose::Change, "restart")
+            (RestartPurpose::Change, "restart")
         };
-        let fault = restart::obstacle_to_restart(self.unit, purpose)?;
-        let status = if fault.is_transient() { Status::Waiting } else { Status::Blocked };
-        Some((status, format!("{what} postponed, {fault}")))
+        if let RestartVerdict::Postpone(fault) = restart::wait_for_voters(self.unit, purpose) {
+            let status = if fault.is_transient() { Status::Waiting } else { Status::Blocked };
+            return Ok(outcome.hindered_by((status, format!("{what} postponed, {fault}"))));
+        }
+        self.try_change(run, wanted, step, outcome)
     }
 
     /// The settings derived from the last good options.
@@ -335,16 +364,16 @@ impl Executor<'_> {
             outcome.agent = self.wait_ready(self.ready_time_max(run))?;
         }
         let is_ready = is_ready(outcome.agent.as_ref());
-        if is_ready || !decide::can_roll_back(self.facts, wanted) {
-            self.stored.is_proven =
-                is_ready || (self.stored.is_proven && self.stored.running.as_ref() == Some(wanted));
-            self.stored.running = Some(wanted.clone());
-            self.stored.options = Some(run.settings.options.clone());
-            self.unit.save(self.stored)?;
-            Releases::new(self.facts.paths.software()).keep(RELEASES_KEPT)?;
-            return Ok(outcome);
+        if !is_ready && decide::can_roll_back(self.facts, wanted) {
+            return self.roll_back(run, wanted, outcome);
         }
-        self.roll_back(run, wanted, outcome)
+        let was_proven = self.stored.is_proven && self.stored.running.as_ref() == Some(wanted);
+        self.stored.is_proven = is_ready || was_proven;
+        self.stored.running = Some(wanted.clone());
+        self.stored.options = Some(run.settings.options.clone());
+        self.unit.save(self.stored)?;
+        Releases::new(self.facts.paths.software()).keep(RELEASES_KEPT)?;
+        Ok(outcome)
     }
 
     /// How long to wait for a started member to become ready. The hook does not wait for a member that has no cluster
@@ -358,13 +387,13 @@ impl Executor<'_> {
         // Addresses left by departed units are tried but not waited for.
         let is_anybody_there =
             self.facts.peer.as_ref().is_some_and(|peer| peer.units.values().any(is_member));
-        match () {
-            () if is_bootstrap_unit || had_cluster => self.unit.limits.ready_max,
-            () if is_anybody_there || run.claim.data.cluster_id.is_some() => {
-                self.unit.limits.join_max
-            }
-            () => Duration::ZERO,
+        if is_bootstrap_unit || had_cluster {
+            return self.unit.limits.ready_max;
         }
+        if is_anybody_there || run.claim.data.cluster_id.is_some() {
+            return self.unit.limits.join_max;
+        }
+        Duration::ZERO
     }
 
     fn roll_back(
@@ -376,21 +405,17 @@ impl Executor<'_> {
         let Some(last) = self.stored.running.clone() else { return Ok(outcome) };
         self.unit.service().stop()?;
         let taken = self.taken_ports(&run.settings);
-        let message = match last.release == wanted.release {
-            _ if !taken.is_empty() => {
-                format!("{}; rolled back to the previous configuration", in_use_message(&taken))
-            }
-            true => {
-                "the member did not become ready with this configuration and was rolled back: correct the \
-                 changed options"
-                    .to_owned()
-            }
-            false => format!(
+        let message = if !taken.is_empty() {
+            format!("{}; rolled back to the previous configuration", in_use_message(&taken))
+        } else if last.release == wanted.release {
+            "the member did not become ready with this configuration and was rolled back: correct the \
+             changed options"
+                .to_owned()
+        } else {
+            format!(
                 "release {} did not become ready; rolled back to {}: {}",
-                wanted.release,
-                last.release,
-                self.release.remedy
-            ),
+                wanted.release, last.release, self.release.remedy
+            )
         };
         self.unit.log(Level::Error, &message);
         let mut refused = RefusedGeneration {

@@ -1,8 +1,11 @@
 //! Removes members from the cluster: this unit's own, and those whose unit is gone.
 
+use std::time::Duration;
+
+use json_types::error_code;
 use juju::{Hook, Level, Scope, Status};
 
-use super::decide;
+use super::decide::{self, ShutdownVerdict};
 use super::execute::Executor;
 use crate::machine::unit::Unit;
 use crate::model::agent::AgentStatus;
@@ -13,6 +16,14 @@ use crate::model::stored_state::Leaving;
 
 /// Status of the last member while it waits for joining units to become members.
 const HANDING_OVER: &str = "leaving the cluster: waiting for another unit to replicate the data";
+
+/// What follows one request to leave the cluster.
+enum LeaveVerdict {
+    /// Stop the member, and log this reason.
+    Stop(String),
+    /// Keep the member running, and repeat the request.
+    Retry,
+}
 
 impl Executor<'_> {
     /// Leaves the cluster and stops the member. If it cannot leave, the Juju leader removes it later;
@@ -29,71 +40,79 @@ impl Executor<'_> {
             return Ok(Outcome { pending, ..self.as_found() });
         }
         let began = self.unit.host.elapsed();
-        let waited = || self.unit.host.elapsed() - began;
-        let is_starting = others_stay && self.facts.service == ServiceState::Up;
-        let gone =
-            self.unit.wait_for(self.unit.limits.leave_max, || match self.unit.agent().leave() {
-                Ok(()) => Some("left the cluster".to_owned()),
-                // After a reboot this hook may run before the member listens, and the member may have the only copy of the data.
-                Err(AgentError::NotResponding(_))
-                    if is_starting && waited() < self.unit.limits.ready_max =>
-                {
-                    None
-                }
-                Err(AgentError::NotResponding(line)) => Some(format!(
-                    "the agent is not responding, so its member remains in the member list: {line}"
-                )),
-                Err(error) if error.code() == "last-voter" && !others_stay => {
-                    Some("the last member keeps its data".to_owned())
-                }
-                // If the join completes after all, the cluster removes the joining member when it stays unreachable.
-                Err(error)
-                    if error.code() == "no-member"
-                        && waited() >= self.unit.limits.no_member_max
-                        && matches!(self.obstacle_to_stop(), Ok(None)) =>
-                {
-                    Some(
-                        "this unit is not a cluster member, so there is no member to remove"
-                            .to_owned(),
-                    )
-                }
-                Err(AgentError::Command(CommandError::NotRun { program, source })) => {
-                    Some(format!(
-                        "cannot run {program}, so the member remains in the member list: {source}"
-                    ))
-                }
-                Err(error) => {
-                    self.unit.log(Level::Warning, &format!("leaving: {error}"));
-                    self.remove_dead_members(self.unit.agent().status().ok().flatten().as_ref());
-                    None
-                }
+        let reason_to_stop =
+            self.unit.wait_for(self.unit.limits.leave_max, || match self.try_to_leave(began) {
+                LeaveVerdict::Stop(reason) => Some(reason),
+                LeaveVerdict::Retry => None,
             });
-        if gone.is_none()
-            && let Some(line) = self.obstacle_to_stop()?
-        {
+        if let Some(reason) = reason_to_stop {
+            self.unit.log(Level::Info, &reason);
+            return self.stay_stopped(why);
+        }
+        if let ShutdownVerdict::NeededForQuorum(line) = self.shutdown_verdict()? {
             self.unit.tools.status_set(Scope::Unit, Status::Blocked, &line)?;
             return Err(Error::CannotLeave(line));
         }
-        let line = gone.unwrap_or_else(|| {
-            "gave up leaving the cluster; the member remains in the member list".to_owned()
-        });
-        self.unit.log(Level::Info, &line);
+        let line = "gave up leaving the cluster; the member remains in the member list";
+        self.unit.log(Level::Info, line);
         self.stay_stopped(why)
     }
 
-    fn obstacle_to_stop(&self) -> Result<Option<String>, AgentError> {
-        Ok(self
-            .unit
-            .agent()
-            .status()?
-            .and_then(|agent| decide::obstacle_to_stop(self.facts, &agent)))
+    /// Sends one request to leave. `began` is the host's elapsed time before the first attempt.
+    fn try_to_leave(&self, began: Duration) -> LeaveVerdict {
+        let Err(error) = self.unit.agent().leave() else {
+            return LeaveVerdict::Stop("left the cluster".to_owned());
+        };
+        let waited = self.unit.host.elapsed() - began;
+        let others_stay = self.facts.others_stay();
+        if let AgentError::NotResponding(line) = &error {
+            // After a reboot this hook may run before the member listens, and the member may have the only copy of the data.
+            let may_be_starting =
+                self.facts.service == ServiceState::Up && waited < self.unit.limits.ready_max;
+            if others_stay && may_be_starting {
+                return LeaveVerdict::Retry;
+            }
+            return LeaveVerdict::Stop(format!(
+                "the agent is not responding, so its member remains in the member list: {line}"
+            ));
+        }
+        if error.code() == error_code::LAST_VOTER && !others_stay {
+            return LeaveVerdict::Stop("the last member keeps its data".to_owned());
+        }
+        // If the join completes after all, the cluster removes the joining member when it stays unreachable.
+        if error.code() == error_code::NO_MEMBER
+            && waited >= self.unit.limits.no_member_max
+            && matches!(self.shutdown_verdict(), Ok(ShutdownVerdict::MayStop))
+        {
+            let line = "this unit is not a cluster member, so there is no member to remove";
+            return LeaveVerdict::Stop(line.to_owned());
+        }
+        if let AgentError::Command(CommandError::NotRun { program, source }) = &error {
+            return LeaveVerdict::Stop(format!(
+                "cannot run {program}, so the member remains in the member list: {source}"
+            ));
+        }
+        self.unit.log(Level::Warning, &format!("leaving: {error}"));
+        self.remove_dead_members(self.unit.agent().status().ok().flatten().as_ref());
+        LeaveVerdict::Retry
+    }
+
+    /// Judges the agent's current status. An agent that does not respond may stop.
+    fn shutdown_verdict(&self) -> Result<ShutdownVerdict, AgentError> {
+        let Some(agent) = self.unit.agent().status()? else { return Ok(ShutdownVerdict::MayStop) };
+        Ok(decide::shutdown_verdict(self.facts, &agent))
     }
 
     /// Removes the unreachable members of other removed units, while this member's vote still helps.
     fn remove_dead_members(&self, agent: Option<&AgentStatus>) {
-        let members = agent.filter(|agent| agent.is_ready).into_iter().flat_map(|one| &one.members);
-        for member in members.filter(|member| decide::is_dead_and_removed(self.facts, member)) {
-            remove_orphan(self.unit, &member.name);
+        let Some(agent) = agent else { return };
+        if !agent.is_ready {
+            return;
+        }
+        for member in &agent.members {
+            if decide::is_dead_and_removed(self.facts, member) {
+                remove_orphan(self.unit, &member.name);
+            }
         }
     }
 
@@ -104,7 +123,7 @@ impl Executor<'_> {
 
     /// Tries to leave, and returns whether that failed because this member is the only voter.
     fn is_last_voter(&self) -> bool {
-        matches!(self.unit.agent().leave(), Err(error) if error.code() == "last-voter")
+        matches!(self.unit.agent().leave(), Err(error) if error.code() == error_code::LAST_VOTER)
     }
 
     pub(super) fn stay_stopped(&mut self, why: Leaving) -> Result<Outcome, Error> {

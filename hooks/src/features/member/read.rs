@@ -46,7 +46,9 @@ pub(crate) fn read(unit: &Unit, is_running: bool) -> Result<Addresses, Error> {
             bind: bind(&network).filter(|own| Some(own) != addresses.client_bind.as_ref()),
             address: reached(&network).filter(|own| Some(own) != addresses.client.as_ref()),
         };
-        addresses.spaces.extend((space != Space::default()).then_some((endpoint, space)));
+        if space != Space::default() {
+            addresses.spaces.insert(endpoint, space);
+        }
     }
     Ok(addresses)
 }

@@ -62,25 +62,26 @@ pub(crate) fn clear_leftovers(unit: &Unit) -> Result<(), Error> {
 ///
 /// When a file or a service cannot be removed.
 pub(crate) fn clear_removed_units(unit: &Unit, facts: &Facts, owner: &Owner) -> Result<(), Error> {
-    // Juju lists dying units until they are gone.
-    let is_gone = |unit: UnitName| facts.goal.is_some() && facts.is_gone(&unit);
+    // Only `goal-state` proves that a unit is gone: it lists dying units until then.
+    if facts.goal.is_none() {
+        return Ok(());
+    }
     for folder in fs::read_dir(facts.paths.settings_of_all()).into_iter().flatten().flatten() {
         let name = folder.file_name().to_string_lossy().into_owned();
-        if !UnitName::from_member_name(&name).is_some_and(is_gone) {
+        let Some(other_unit) = UnitName::from_member_name(&name) else { continue };
+        if !facts.is_gone(&other_unit) {
             continue;
         }
         let paths = facts.paths.of(&name);
+        let Some(found) = DataDir::read(paths.data())?.owner else { continue };
         // Another model may have a unit of that name here.
-        let found = DataDir::read(paths.data())?;
-        let is_ours = |other: &Owner| {
-            (&other.model, &other.application) == (&owner.model, &owner.application)
-        };
-        if found.owner.as_ref().is_some_and(is_ours) {
-            let line =
-                format!("removing what the unit of member {name} left here, except for data");
-            unit.log(Level::Warning, &line);
-            clear(unit, &paths)?;
+        let is_ours = found.model == owner.model && found.application == owner.application;
+        if !is_ours {
+            continue;
         }
+        let line = format!("removing what the unit of member {name} left here, except for data");
+        unit.log(Level::Warning, &line);
+        clear(unit, &paths)?;
     }
     Ok(())
 }

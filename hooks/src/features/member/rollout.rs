@@ -1,6 +1,7 @@
 //! Rolls out release and option changes. One member tries a change first, and the others skip it if it fails.
 
-use juju::{Status, UnitName};
+use json_types::error_code;
+use juju::UnitName;
 
 use super::decide::Step;
 use super::execute::Executor;
@@ -8,36 +9,71 @@ use super::read::ports_in_use;
 use crate::machine::agent::Agent;
 use crate::model::agent::is_ready;
 use crate::model::error::Error;
-use crate::model::plan::{Outcome, Run, StatusMessage};
+use crate::model::plan::{Outcome, Run};
 use crate::model::settings::Settings;
-use crate::model::stored_state::Generation;
+use crate::model::stored_state::{Generation, RefusedGeneration};
 use crate::model::trial::{self, TRIAL_TTL};
 
+/// Whether the member may be started with the wanted generation. If not, it keeps the last good one.
+pub(super) enum ChangeVerdict {
+    Try,
+    /// A later hook decides. Carries the status message.
+    Wait(String),
+    /// The operator must act. Carries the status message.
+    Refuse(String),
+}
+
+/// Whether this member may begin the trial of a change.
+enum TrialVerdict {
+    Proceed,
+    /// This other unit began the same trial and has not ended it.
+    FailedOn(String),
+}
+
 impl Executor<'_> {
-    /// The reason not to try `wanted` at all, if any.
-    pub(super) fn refusal(
+    /// Judges `wanted` before the service is touched.
+    pub(super) fn change_verdict(
         &self,
         settings: &Settings,
         wanted: &Generation,
-    ) -> Result<Option<StatusMessage>, Error> {
-        let change = self.change(settings, wanted);
+    ) -> Result<ChangeVerdict, Error> {
         if let Some(refused) = &self.stored.refused
-            && (refused.generation == *wanted || change.is_some() && refused.change == change)
-            && (!refused.is_for_ports || !self.taken_ports(settings).is_empty())
-            && !(refused.is_inconclusive && is_ready(self.facts.agent.as_ref()))
+            && self.is_still_refused(refused, settings, wanted)
         {
-            return Ok(Some((Status::Blocked, refused.message.clone())));
+            return Ok(ChangeVerdict::Refuse(refused.message.clone()));
         }
         if self.stored.running.as_ref() == Some(wanted) {
-            return Ok(None);
+            return Ok(ChangeVerdict::Try);
         }
-        let peer = self.facts.peer.as_ref();
-        match peer.zip(change).and_then(|(peer, change)| trial::failed_at(peer, &change)) {
-            Some(unit) => {
-                Ok(Some((Status::Blocked, self.failed_elsewhere(wanted, &unit.to_string()))))
-            }
-            None => self.check(settings, &wanted.release),
+        if let Some(peer) = &self.facts.peer
+            && let Some(change) = self.change(settings, wanted)
+            && let Some(unit) = trial::failed_at(peer, &change)
+        {
+            return Ok(ChangeVerdict::Refuse(self.failed_elsewhere(wanted, &unit.to_string())));
         }
+        self.check(settings, &wanted.release)
+    }
+
+    /// True if `wanted` repeats what failed on this unit, and nothing justifies another trial.
+    fn is_still_refused(
+        &self,
+        refused: &RefusedGeneration,
+        settings: &Settings,
+        wanted: &Generation,
+    ) -> bool {
+        let change = self.change(settings, wanted);
+        let is_same_change = change.is_some() && refused.change == change;
+        let is_repetition = refused.generation == *wanted || is_same_change;
+        if !is_repetition {
+            return false;
+        }
+        if refused.is_for_ports && self.taken_ports(settings).is_empty() {
+            return false;
+        }
+        if refused.is_inconclusive && is_ready(self.facts.agent.as_ref()) {
+            return false;
+        }
+        true
     }
 
     /// Newly configured ports that another program is using.
@@ -54,9 +90,13 @@ impl Executor<'_> {
     /// this unit.
     pub(super) fn change(&self, settings: &Settings, wanted: &Generation) -> Option<String> {
         let last = self.stored.running.as_ref()?;
-        let is_change = last.release != wanted.release
-            || self.stored.options.as_ref().is_some_and(|options| *options != settings.options);
-        is_change.then(|| trial::name(&wanted.release, &settings.options))
+        let is_release_new = last.release != wanted.release;
+        let are_options_new =
+            self.stored.options.as_ref().is_some_and(|options| *options != settings.options);
+        if is_release_new || are_options_new {
+            return Some(trial::name(&wanted.release, &settings.options));
+        }
+        None
     }
 
     /// The message for a change that is skipped because it failed on another unit.
@@ -85,7 +125,7 @@ impl Executor<'_> {
         let Some(change) = self.change(&run.settings, wanted) else {
             return self.switch_generation(run, wanted, step, outcome);
         };
-        if let Some(unit) = begin_trial(&self.unit.agent(), &change) {
+        if let TrialVerdict::FailedOn(unit) = begin_trial(&self.unit.agent(), &change) {
             let problem = Some(self.failed_elsewhere(wanted, &unit));
             return Ok(Outcome { problem, settings: self.last_good(run), ..outcome });
         }
@@ -97,17 +137,18 @@ impl Executor<'_> {
     }
 }
 
-/// Begins the trial of a change. Returns the unit on which the change already failed, if any; it must not be tried here
-/// then.
-pub(super) fn begin_trial(agent: &Agent<'_>, change: &str) -> Option<String> {
+/// Begins the trial of a change, unless the change already failed on another unit.
+fn begin_trial(agent: &Agent<'_>, change: &str) -> TrialVerdict {
     match agent.take_lock(&trial::lock_name(change), TRIAL_TTL) {
-        Err(error) if error.code() == "taken" => {
+        Err(error) if error.code() == error_code::TAKEN => {
             let holder = error.holder();
-            let unit = UnitName::from_member_name(holder);
-            Some(unit.map_or_else(|| holder.to_owned(), |unit| unit.to_string()))
+            match UnitName::from_member_name(holder) {
+                Some(unit) => TrialVerdict::FailedOn(unit.to_string()),
+                None => TrialVerdict::FailedOn(holder.to_owned()),
+            }
         }
         // Proceed even if the request fails: this member still holds the restart lock.
-        _ => None,
+        _ => TrialVerdict::Proceed,
     }
 }
 

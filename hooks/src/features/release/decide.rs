@@ -2,7 +2,7 @@
 
 use juju::UnitName;
 
-use super::refresh::pause_message;
+use super::refresh::{PauseVerdict, pause_verdict};
 use crate::model::facts::Facts;
 use crate::model::options::source::Source;
 use crate::model::plan::Run;
@@ -78,30 +78,43 @@ pub struct Archive {
     pub is_resource: bool,
 }
 
-/// The message for a release that failed on another unit before this unit has joined. This unit then starts with a working
-/// release.
-pub(super) fn failed_before_first_start(
+/// Whether a unit that has not joined yet may start with a release.
+pub(super) enum FirstStartVerdict {
+    Proceed,
+    /// Start with a working release instead, and show this message.
+    FailedElsewhere(String),
+}
+
+/// Keeps a new unit from starting with a release that failed on another unit. The bundled release is always allowed.
+pub(super) fn first_start_verdict(
     facts: &Facts,
     stored: &StoredState,
     run: &Run,
     release: &str,
-) -> Option<String> {
-    let is_carried = stored.carried.as_ref().is_some_and(|carried| carried.id == release);
-    // A unit may start before Juju shows it the other units.
-    let is_new = stored.running.is_none() || run.claim.data.cluster_id.is_none();
-    let unit = failed_at(facts, run, release).filter(|_| is_new && !is_carried)?;
-    Some(format!(
+) -> FirstStartVerdict {
+    // A unit may start before Juju shows it the other units, so having run is not enough.
+    let has_joined = stored.running.is_some() && run.claim.data.cluster_id.is_some();
+    if has_joined {
+        return FirstStartVerdict::Proceed;
+    }
+    let is_bundled = stored.carried.as_ref().is_some_and(|carried| carried.id == release);
+    if is_bundled {
+        return FirstStartVerdict::Proceed;
+    }
+    let Some(unit) = failed_at(facts, run, release) else { return FirstStartVerdict::Proceed };
+    FirstStartVerdict::FailedElsewhere(format!(
         "release {release} did not become ready on {unit} and is not tried here: {}",
         remedy(facts)
     ))
 }
 
-/// The release to keep and the status message, while the change to `release` is paused. A release that failed on another
-/// unit is refused instead, because resuming would not help.
-pub(super) fn pause(facts: &Facts, run: &Run, release: &str) -> Option<(String, String)> {
-    let message =
-        pause_message(facts, release).filter(|_| failed_at(facts, run, release).is_none())?;
-    Some((facts.stored.running.as_ref()?.release.clone(), message))
+/// Whether the change to `release` is paused. A release that failed on another unit is not paused, because resuming
+/// would not help: the rollout refuses that release.
+pub(super) fn pause(facts: &Facts, run: &Run, release: &str) -> PauseVerdict {
+    if failed_at(facts, run, release).is_some() {
+        return PauseVerdict::Proceed;
+    }
+    pause_verdict(facts, release)
 }
 
 fn failed_at(facts: &Facts, run: &Run, release: &str) -> Option<UnitName> {

@@ -7,7 +7,8 @@ use juju::{Scope, Status};
 use release::{ReleaseId, Releases, digest};
 
 use super::archive;
-use super::decide::{WantedRelease, decide, failed_before_first_start, pause, remedy};
+use super::decide::{FirstStartVerdict, WantedRelease, decide, first_start_verdict, pause, remedy};
+use super::refresh::PauseVerdict;
 use crate::machine::unit::Unit;
 use crate::model::error::{Error, FileError};
 use crate::model::facts::Facts;
@@ -42,12 +43,12 @@ pub(crate) fn execute(
         unit.tools.status_set(Scope::Unit, Status::Maintenance, "installing")?;
     }
     let (id, hint) = match provide(unit, facts, &releases, stored)? {
-        Ok((id, hint)) => match failed_before_first_start(facts, stored, run, &id) {
-            Some(line) => {
+        Ok((id, hint)) => match first_start_verdict(facts, stored, run, &id) {
+            FirstStartVerdict::FailedElsewhere(line) => {
                 current.take_if(|current| *current == id);
                 (Err(line), hint)
             }
-            None => (Ok(id), hint),
+            FirstStartVerdict::Proceed => (Ok(id), hint),
         },
         Err(line) => (Err(line), None),
     };
@@ -57,7 +58,10 @@ pub(crate) fn execute(
         (Err(line), None) => (install_bundled(&releases, &facts.paths, stored)?, Some(line)),
     };
     unit.save(stored)?;
-    let (kept, paused) = pause(facts, run, &id).unzip();
+    let (kept, paused) = match pause(facts, run, &id) {
+        PauseVerdict::Proceed => (None, None),
+        PauseVerdict::Paused { kept, message } => (Some(kept), Some(message)),
+    };
     Ok(ReleaseChoice { id, kept, problem: problem.or(paused), hint, remedy: remedy(facts) })
 }
 
@@ -97,14 +101,13 @@ fn unverified(
     stored: &mut StoredState,
 ) -> Result<(String, Option<String>), Error> {
     let how = format!("juju config {} source-sum=\"$(sha256sum FILE)\"", facts.unit.app());
-    let running = stored.running.as_ref().map(|running| running.release.clone());
-    let taken = stored.fetched.as_ref().filter(|fetched| is_unverified(&fetched.source));
-    if let Some(id) =
-        taken.map(|fetched| fetched.id.clone()).filter(|id| running.as_ref() == Some(id))
-        && releases.get(&ReleaseId::new(id.as_str())?)?.is_some()
+    if let Some(fetched) = &stored.fetched
+        && is_unverified(&fetched.source)
+        && stored.running.as_ref().is_some_and(|running| running.release == fetched.id)
+        && releases.get(&ReleaseId::new(fetched.id.as_str())?)?.is_some()
     {
         let hint = format!("running the resource release without a checksum: {how}");
-        return Ok((id, Some(hint)));
+        return Ok((fetched.id.clone(), Some(hint)));
     }
     let is_there = matches!(facts.resource, Resource::File { .. });
     let hint = is_there.then(|| format!("the resource release needs its checksum: {how}"));

@@ -26,25 +26,44 @@ const RELEASE: &str = "release";
 const PAUSED: &str = "paused-release";
 const RESUMED: &str = "resumed";
 
-/// The status message if this unit must not change to release `wanted` yet. An invalid option pauses every unit,
-/// because the operator may have meant a pause.
-pub(crate) fn pause_message(facts: &Facts, wanted: &str) -> Option<String> {
-    facts.stored.running.as_ref().filter(|running| running.release != wanted)?;
+/// Whether option `pause-after-unit-refresh` lets this unit change its release.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum PauseVerdict {
+    Proceed,
+    /// Keep running release `kept`, with this status message.
+    Paused {
+        kept: String,
+        message: String,
+    },
+}
+
+/// Judges the change to release `wanted`. An invalid option pauses every unit, because the operator may have meant a
+/// pause.
+pub(crate) fn pause_verdict(facts: &Facts, wanted: &str) -> PauseVerdict {
+    let Some(running) = &facts.stored.running else { return PauseVerdict::Proceed };
+    if running.release == wanted {
+        return PauseVerdict::Proceed;
+    }
+    let kept = running.release.clone();
     match &facts.pause {
-        Err(line) => return Some(line.clone()),
-        Ok(Pause::None) => return None,
+        Err(line) => return PauseVerdict::Paused { kept, message: line.clone() },
+        Ok(Pause::None) => return PauseVerdict::Proceed,
         Ok(Pause::First | Pause::All) => {}
     }
     let bags = staying(facts);
-    let first = bags.keys().map(|unit| unit.number()).max()?;
+    let Some(highest_unit) = bags.keys().map(|unit| unit.number()).max() else {
+        return PauseVerdict::Proceed;
+    };
     let resumed = bags.values().filter_map(|bag| resumed_from(bag, wanted));
-    let lowest = resumed.fold(first, u32::min);
-    (facts.unit.number() < lowest).then(|| {
-        format!(
-            "refresh to release {wanted} is paused: check {}/{lowest}, then run action resume-refresh",
-            facts.unit.app()
-        )
-    })
+    let lowest_allowed = resumed.fold(highest_unit, u32::min);
+    if facts.unit.number() >= lowest_allowed {
+        return PauseVerdict::Proceed;
+    }
+    let message = format!(
+        "refresh to release {wanted} is paused: check {}/{lowest_allowed}, then run action resume-refresh",
+        facts.unit.app()
+    );
+    PauseVerdict::Paused { kept, message }
 }
 
 /// Entries for this unit's peer databag. A permission for another release is removed, so that it cannot skip the pause
@@ -81,9 +100,9 @@ impl Resumption {
         let mut paused = bags.iter().filter_map(|(unit, bag)| Some((*unit, bag.get(PAUSED)?)));
         let (next, release) = paused.next_back().ok_or("no refresh is paused: see juju status")?;
         for (unit, bag) in &bags {
-            let has = |key: &str| bag.get(key) == Some(release);
-            let may_wait = unit.number() <= next.number();
-            if !(has(RELEASE) || may_wait && has(PAUSED)) {
+            let runs_release = bag.get(RELEASE) == Some(release);
+            let awaits_turn = unit.number() <= next.number() && bag.get(PAUSED) == Some(release);
+            if !runs_release && !awaits_turn {
                 return Err(format!(
                     "{unit} does not run release {release} yet: see juju status, and try again"
                 ));
@@ -95,11 +114,11 @@ impl Resumption {
             ));
         }
         let mut units = vec![next.clone()];
-        if pause != Pause::All {
-            units.extend(paused.rev().map(|(unit, _)| unit.clone()));
+        if pause == Pause::All {
+            return Ok(Self { release: release.clone(), units, from: next.number() });
         }
-        let from = if pause == Pause::All { next.number() } else { 0 };
-        Ok(Self { release: release.clone(), units, from })
+        units.extend(paused.rev().map(|(unit, _)| unit.clone()));
+        Ok(Self { release: release.clone(), units, from: 0 })
     }
 
     /// Publishes the permission. The caller must reconcile the unit afterwards.
@@ -120,19 +139,25 @@ fn staying(facts: &Facts) -> BTreeMap<&UnitName, &BTreeMap<String, String>> {
 
 fn resumed_from(bag: &BTreeMap<String, String>, release: &str) -> Option<u32> {
     let (resumed, number) = bag.get(RESUMED)?.split_once(' ')?;
-    number.parse().ok().filter(|_| resumed == release)
+    if resumed != release {
+        return None;
+    }
+    number.parse().ok()
 }
 
 /// Every reason not to start a refresh now, each with its remedy.
 pub fn obstacles(facts: &Facts) -> Vec<String> {
     let mut lines: Vec<String> = cluster_problem(facts).into_iter().collect();
     let members = facts.agent.as_ref().map(|agent| agent.members.as_slice()).unwrap_or_default();
-    for (unit, is_dying) in facts.goal.iter().flatten().filter(|_| !members.is_empty()) {
-        let is_voter = members.iter().any(|one| one.name == unit.member_name() && !one.is_learner);
-        if *is_dying {
-            lines.push(format!("{unit} is being removed: wait until it is gone"));
-        } else if !is_voter {
-            lines.push(format!("{unit} has not joined yet: wait until it is active"));
+    if !members.is_empty() {
+        for (unit, is_dying) in facts.goal.iter().flatten() {
+            let is_voter =
+                members.iter().any(|one| one.name == unit.member_name() && !one.is_learner);
+            if *is_dying {
+                lines.push(format!("{unit} is being removed: wait until it is gone"));
+            } else if !is_voter {
+                lines.push(format!("{unit} has not joined yet: wait until it is active"));
+            }
         }
     }
     let bags = staying(facts);

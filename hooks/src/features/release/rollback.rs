@@ -2,7 +2,7 @@
 
 use release::{Release, Releases};
 
-use crate::machine::restart::{self, RestartLock};
+use crate::machine::restart::{self, RestartLock, RestartPurpose, RestartVerdict};
 use crate::machine::unit::Unit;
 use crate::model::agent::{State, is_ready};
 use crate::model::error::Error;
@@ -33,16 +33,17 @@ pub fn roll_back_release(unit: &Unit) -> Result<RollbackOutcome, Error> {
         return Ok(refused("this unit has left the cluster: its service stays down"));
     }
     let status = unit.agent().status()?;
-    let is_alone = status
-        .as_ref()
-        .is_none_or(|status| status.state != State::Member || status.members.len() <= 1);
-    let lock = if is_alone { RestartLock::NotNeeded } else { restart::take_lock(unit)? };
-    if let Some(obstacle) = lock.obstacle() {
-        let line = format!("cannot restart now, {obstacle}; run this again afterwards");
-        return Ok(RollbackOutcome::Refused(line));
+    let has_other_members =
+        status.is_some_and(|status| status.state == State::Member && status.members.len() > 1);
+    let lock = if has_other_members { restart::take_lock(unit)? } else { RestartLock::NotNeeded };
+    match lock {
+        RestartLock::Held | RestartLock::NotNeeded => {}
+        RestartLock::Taken => return Ok(postponed("another member is restarting")),
+        RestartLock::Alarm => return Ok(postponed("an alarm is active: run action alarm-list")),
     }
     if lock == RestartLock::Held
-        && let Some(fault) = restart::obstacle_to_restart(unit, restart::RestartPurpose::Change)
+        && let RestartVerdict::Postpone(fault) =
+            restart::wait_for_voters(unit, RestartPurpose::Change)
     {
         restart::release_lock(unit);
         return Ok(RollbackOutcome::Refused(format!(
@@ -80,6 +81,10 @@ pub fn roll_back_release(unit: &Unit) -> Result<RollbackOutcome, Error> {
             unit.paths.service()
         ))
     })
+}
+
+fn postponed(obstacle: &str) -> RollbackOutcome {
+    RollbackOutcome::Refused(format!("cannot restart now, {obstacle}; run this again afterwards"))
 }
 
 fn refused(line: &str) -> RollbackOutcome {

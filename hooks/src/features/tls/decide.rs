@@ -68,7 +68,7 @@ impl Context<'_> {
         decision: &mut Decision,
     ) -> Result<BTreeMap<String, SubjectNames>, Error> {
         let Decision { store, app_databag, .. } = decision;
-        let clients = app_databag.clients.as_ref().filter(|_| self.facts.is_juju_leader);
+        let clients = if self.facts.is_juju_leader { app_databag.clients.as_ref() } else { None };
         certificates::adopt_client_certificates(store, clients.unwrap_or(&BTreeMap::new()));
         let needs = self.needs(store, app_databag);
         self.ask(store, &needs)?;
@@ -98,7 +98,7 @@ impl Context<'_> {
                 log.push((Level::Info, "created a new built-in CA".to_owned()));
             }
         }
-        let authority = built_in.as_ref().filter(|_| self.issuer == Some(Issuer::Own));
+        let authority = if self.issuer == Some(Issuer::Own) { built_in.as_ref() } else { None };
         let is_trusted = |trust: &[String]| {
             self.built_in.as_ref().is_some_and(|ca| contains(trust, &ca.pair.certificate))
         };
@@ -228,15 +228,15 @@ impl Context<'_> {
                 Some(clients) => clients.get(&purpose),
                 None => store.active(&purpose),
             };
-            match active.filter(|_| app_databag.phase.accepts_tls()) {
-                Some(active) => Entries::from([
+            match active {
+                Some(active) if app_databag.phase.accepts_tls() => Entries::from([
                     ("client_ca", store.trust.concat()),
                     ("client_cert", active.chain()),
                     ("client_key", active.key.0.clone()),
                 ]),
                 // While a requested certificate is pending, leave the published credentials unchanged.
                 None if app_databag.phase.accepts_tls() => Entries::new(),
-                None => ["client_ca", "client_cert", "client_key"]
+                _ => ["client_ca", "client_cert", "client_key"]
                     .map(|key| (key, String::new()))
                     .into(),
             }

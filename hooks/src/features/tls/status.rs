@@ -32,9 +32,11 @@ impl Context<'_> {
             None => running.filter(|one| is_plain(&one.member_env)).map(|_| Phase::Plain),
         };
         let is_served = active.is_some_and(|active| active.not_after_s > self.now_s);
-        let problem = refused
-            .filter(|_| !is_served)
-            .map(|why| format!("the certificate from {issuer} cannot be used: {why}"));
+        let problem = if is_served {
+            None
+        } else {
+            refused.map(|why| format!("the certificate from {issuer} cannot be used: {why}"))
+        };
         let (unsigned, is_transient) = self.unsigned(refusals).unzip();
         let (stopping, passing) = match is_transient {
             Some(false) if !is_served => (unsigned, None),

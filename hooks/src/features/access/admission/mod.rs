@@ -12,7 +12,7 @@ use tls::make::{Inspected, Usage, inspect, verify_chain};
 
 use super::etcd_client::requests::{Certificate, Refusal, Request, Requirer};
 use super::policy::Policy;
-use super::users::{Change, StoreAuth};
+use super::users::{Change, StoreAuth, UserOwnership};
 use crate::model::auth::{AuthState, Grant, PrefixOwner, ROOT, is_reserved};
 use crate::model::options::values::shown;
 use crate::model::pem;

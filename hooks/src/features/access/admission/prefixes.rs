@@ -1,6 +1,7 @@
 //! Decides which keys a requirer gets, and reserves them against later requests.
 
 use super::{Admission, INVALID_POLICY};
+use crate::features::access::users::UserOwnership;
 use crate::model::auth::{AuthState, PrefixOwner};
 use crate::model::options::values::shown;
 

@@ -125,7 +125,8 @@ impl<'a> Sharer<'a> {
             .iter()
             .position(|info| known.as_ref().is_some_and(|id| id.is_same(&info.id)));
         // Juju lists the application's secrets only if the unit was the leader when the hook began.
-        if let Some(known) = self.earlier.get(&name).filter(|_| place.is_none())
+        if place.is_none()
+            && let Some(known) = self.earlier.get(&name)
             && found(tools.secret_get(&SecretRef::Id(known.id.clone()), SecretView::Peek))?
                 .is_some()
         {

@@ -168,14 +168,22 @@ fn member_to_replace<'a>(
             return Err("this unit has left the cluster: run the action on another one".to_owned());
         }
     };
-    let is_set_up = |peer: &&PeerRelation| {
-        peer.cluster_id().is_some()
-            && facts.stored.running.is_some()
-            && facts.stored.restore_attempt.as_ref().is_none_or(|last| is_announced(last, peer))
-    };
-    let peer = facts.peer.as_ref().filter(is_set_up);
-    peer.and_then(|peer| Some((peer, peer.own.get("peer-url")?.as_str(), data)))
-        .ok_or_else(|| "this unit is not set up yet: see juju status, and try again".to_owned())
+    let not_set_up = "this unit is not set up yet: see juju status, and try again".to_owned();
+    let Some(peer) = &facts.peer else { return Err(not_set_up) };
+    if peer.cluster_id().is_none() {
+        return Err(not_set_up);
+    }
+    let has_ever_started = facts.stored.running.is_some();
+    if !has_ever_started {
+        return Err(not_set_up);
+    }
+    if let Some(earlier_attempt) = &facts.stored.restore_attempt
+        && !is_announced(earlier_attempt, peer)
+    {
+        return Err(not_set_up);
+    }
+    let Some(peer_url) = peer.own.get("peer-url") else { return Err(not_set_up) };
+    Ok((peer, peer_url.as_str(), data))
 }
 
 /// Swaps in `staged` and starts the member. Returns its revision once it is ready.

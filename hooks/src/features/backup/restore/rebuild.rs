@@ -3,13 +3,14 @@
 //!
 //! Unlike a restore, a rebuild that is killed is never undone: the old members find the new cluster by themselves.
 
+use json_types::recovery::Recovered;
+
 use super::READY_MAX;
 use crate::machine::restart;
 use crate::machine::unit::Unit;
 use crate::model::agent::is_ready;
 use crate::model::error::Error;
 use crate::model::facts::Facts;
-use crate::model::recovery_plan::Recovered;
 use crate::model::restore::Restore;
 
 /// Waits until the recovered member serves, and announces its cluster. Returns false if it does not serve, for example
@@ -19,9 +20,11 @@ use crate::model::restore::Restore;
 ///
 /// When a hook tool fails, or `quorate admin` cannot be run.
 pub fn announce_rebuild(unit: &Unit, facts: &Facts, recovered: &Recovered) -> Result<bool, Error> {
-    let status = restart::wait_ready(unit, READY_MAX)?;
-    let ready = status.filter(|status| is_ready(Some(status)));
-    if ready.and_then(|status| status.cluster_id).as_ref() != Some(&recovered.cluster_id) {
+    let Some(status) = restart::wait_ready(unit, READY_MAX)? else { return Ok(false) };
+    if !is_ready(Some(&status)) {
+        return Ok(false);
+    }
+    if status.cluster_id.as_ref() != Some(&recovered.cluster_id) {
         return Ok(false);
     }
 

@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use serde_json::Value;
+use json_types::quoratectl::{RestoreWarnings, SnapshotStatus};
 
 use super::attempt::{Staging, Target, replace_data};
-use crate::features::backup::{BackupError, failure};
+use crate::features::backup::{BackupError, QuoratectlError};
 use crate::machine::unit::Unit;
 use crate::model::restore::RestoreAttempt;
 
@@ -42,8 +42,8 @@ pub fn restore_snapshot(
         command.args(["--initial-cluster-token", staging.token]);
         command.args(["--bump-revision", &bump.to_string(), "--mark-compacted"]);
         command.args(skips_hash_check.then_some("--skip-hash-check"));
-        let stdout =
-            run(unit, command).map_err(|line| BackupError::Failed(in_juju_terms(&line, &file)))?;
+        let stdout = run(unit, command)
+            .map_err(|error| BackupError::Failed(in_juju_terms(&error.to_string(), &file)))?;
         Ok(warnings(&stdout).iter().map(|line| in_juju_terms(line, &file)).collect::<Vec<_>>())
     };
     replace_data(unit, target, stage)
@@ -64,7 +64,9 @@ fn attached(unit: &Unit) -> Result<PathBuf, BackupError> {
 fn revision_of(unit: &Unit, file: &Path) -> Option<u64> {
     let mut command = quoratectl(unit, "status", file);
     command.arg("--write-out=json");
-    serde_json::from_str::<Value>(&run(unit, command).ok()?).ok()?.get("revision")?.as_u64()
+    let stdout = run(unit, command).ok()?;
+    let status: SnapshotStatus = serde_json::from_str(&stdout).ok()?;
+    Some(status.revision)
 }
 
 fn quoratectl(unit: &Unit, subcommand: &str, file: &Path) -> Command {
@@ -74,20 +76,18 @@ fn quoratectl(unit: &Unit, subcommand: &str, file: &Path) -> Command {
     command
 }
 
-fn run(unit: &Unit, command: Command) -> Result<String, String> {
-    let finished = unit.host.output(command, READ_MAX).map_err(|error| error.to_string())?;
+fn run(unit: &Unit, command: Command) -> Result<String, QuoratectlError> {
+    let finished = unit.host.output(command, READ_MAX)?;
     if finished.is_success() {
         return Ok(finished.stdout);
     }
-    Err(failure::explain(&finished.stdout, RESOURCE, true).unwrap_or_else(|| finished.reason()))
+    Err(QuoratectlError::of_failed(&finished.stdout, finished.reason(), RESOURCE, true))
 }
 
 /// The warnings in the last line of a successful restore's output.
 fn warnings(stdout: &str) -> Vec<String> {
-    let report = stdout.lines().last().and_then(|line| serde_json::from_str::<Value>(line).ok());
-    report
-        .and_then(|it| serde_json::from_value(it.get("warnings")?.clone()).ok())
-        .unwrap_or_default()
+    let last_line = stdout.lines().last().unwrap_or_default();
+    serde_json::from_str::<RestoreWarnings>(last_line).unwrap_or_default().warnings
 }
 
 /// Replaces the path and the flag in quoratectl's message by the resource and the parameter.
