@@ -9,11 +9,11 @@ access:
   paths: [tests/tests/access, agent/src/member/auth, agent/src/routes, agent/src/roles, crates/store/src/model/auth, crates/store/src/state/auth]
 admin:
   quick: [ours::a_lone_member_is_ready_and_leads, ours::three_members_report_live_and_unreachable_peers]
-  paths: [tests/tests/admin, agent/src/admin, agent/src/process, crates/health]
+  paths: [tests/tests/admin, agent/src/admin, agent/src/process, crates/health, crates/json-types]
 backup:
   quick: [ours::users_and_passwords_are_in_incremental_backups]
   needs: [age, minio, strace]
-  paths: [ctl/tests/backup, ctl/src/commands/backup, crates/backup]
+  paths: [ctl/tests/backup, ctl/src/data/backup, crates/backup]
 bootstrap:
   quick: [ours::a_member_that_never_caught_up_serves_nothing, ours::data_dir_of_another_member_is_rejected_naming_both]
   paths: [tests/tests/bootstrap, agent/src/roles/member, crates/raft/src/bootstrap]
@@ -40,14 +40,14 @@ gateway:
   paths: [tests/tests/gateway, agent/src/routes/json]
 installed:
   needs: [package, systemd, minio, age, shellcheck, newest-release]
-  paths: [tests/tests/installed, ctl/src/commands/cluster, ctl/src/commands/tls, xtask/src/release, deploy/debian, deploy/quorate.service, deploy/quorate-backup.service, deploy/quorate.yaml, README.md, docs/guide, tests/guide.txt]
+  paths: [tests/tests/installed, ctl/src/deploy/hosts, ctl/src/deploy/tls, xtask/src/release, deploy/debian, deploy/quorate.service, deploy/quorate-backup.service, deploy/quorate.yaml, README.md, docs/guide, tests/guide.txt]
 manifests:
   needs: [helm, kubectl, schemas]
   paths: [tests/tests/manifests, deploy/helm, deploy/kubernetes]
 migrate:
   quick: [ours::v2_keys_and_users_move_to_ours]
   needs: [etcd-3.5]
-  paths: [tests/tests/migrate, ctl/src/commands/migrate]
+  paths: [tests/tests/migrate, ctl/src/data/migrate]
 observing:
   quick: [ours::every_log_line_is_json_with_zaps_keys]
   needs: [browser]
@@ -94,7 +94,7 @@ wire:
 charm_auth:
   quick: [without_tls_backups_and_actions_work]
   needs: [requirer-library]
-  paths: &charm [tests/model, agent/src/admin, deploy/quorate.service.in, xtask/src/charm, hooks, actions, crates/juju, crates/release, metadata.yaml, config.yaml, actions.yaml]
+  paths: &charm [tests/model, agent/src/admin, deploy/quorate.service.in, xtask/src/charm, hooks, actions, crates/json-types, crates/juju, crates/release, metadata.yaml, config.yaml, actions.yaml]
 charm_certificates:
   quick: [own_ca_from_deployment]
   paths: *charm

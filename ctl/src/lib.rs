@@ -9,34 +9,38 @@
 //! | layer | |
 //! |---|---|
 //! | `model` | errors and exit codes, key ranges, Go's quoting |
-//! | `output`, `process` | the output formats; program name, signals, child processes, password prompts |
-//! | `flags` | the global flags; flag syntax and value parsers |
-//! | `cluster` | connections: RPCs, v2 requests, metrics, and watches and leases that survive reconnects |
-//! | `commands`, `v2` | one module per command; the separate command set of `ETCDCTL_API=2` |
-//! | `cli` | parsing the command line and the environment |
+//! | `output`, `process` | the output formats; program name, clock, signals, child processes, prompts |
+//! | `flags` | the global flags; flag syntax, value parsers and positional arguments |
+//! | `session` | connections: RPCs, v2 requests, metrics, and watches and leases that survive reconnects |
+//! | `etcdctl` | the commands of etcdctl and etcdutl, and the separate command set of `ETCDCTL_API=2` |
+//! | `inspect`, `data` | `status`, `top`, `usage`, `audit`; `backup`, `migrate`, `recover` |
+//! | `deploy` | `tls`, `cluster` (in `hosts`), `takeover` |
+//! | `cli` | the list of commands; parsing the command line and the environment |
 
 mod cli;
-mod cluster;
-mod commands;
+mod data;
+mod deploy;
+mod etcdctl;
 mod flags;
+mod inspect;
 mod model;
 mod output;
 mod process;
-mod v2;
+mod session;
 
 use std::process::exit;
 
 use cli::Request;
-use commands::context::Context;
 use model::failure::Failure;
 use output::failure_report;
 use process::program;
+use session::context::Context;
 
 /// Runs the command of this process and exits. `commit` is the git commit that the version output names.
 pub fn run(commit: &'static str) -> ! {
     program::set_commit(commit);
     if cli::is_v2() {
-        exit(v2::main());
+        exit(etcdctl::v2::main());
     }
     let outcome = cli::read().and_then(|request| match request {
         Request::Print(text) => Ok(output::print(&text)?),

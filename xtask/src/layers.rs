@@ -15,6 +15,18 @@ const CRATES: &[LayeredCrate] = &[
         ..LayeredCrate::new("crates/backup/src", BACKUP)
     },
     LayeredCrate::new("crates/raft/src", RAFT),
+    LayeredCrate {
+        skipped: &["bit_flips", "faulty_files", "kill", "sample"],
+        nested: &[
+            ("backend", STORAGE_BACKEND),
+            ("backend::sqlite", STORAGE_SQLITE),
+            ("backend::schema", STORAGE_SCHEMA),
+            ("backend::read", STORAGE_READ),
+            ("backend::state", STORAGE_STATE),
+            ("data_dir", STORAGE_DATA_DIR),
+        ],
+        ..LayeredCrate::new("crates/storage/src", STORAGE)
+    },
     LayeredCrate::new("crates/store/src", STORE),
     LayeredCrate::new("ctl/src", CTL),
     LayeredCrate {
@@ -62,6 +74,67 @@ const STORE: &Layers = &[
     (&["watch", "v2"], PeerImports::Forbidden),
 ];
 
+const STORAGE: &Layers = &[
+    (&["position", "REPLACE_IF_QUORUM"], PeerImports::Forbidden),
+    (&["log"], PeerImports::Forbidden),
+    (&["backend"], PeerImports::Forbidden),
+    (&["snapshot", "export", "data_dir"], PeerImports::Forbidden),
+];
+
+const STORAGE_BACKEND: &Layers = &[
+    (&["error", "sqlite", "write_behind"], PeerImports::Forbidden),
+    (&["schema"], PeerImports::Forbidden),
+    (&["files"], PeerImports::Forbidden),
+    (&["read"], PeerImports::Forbidden),
+    (&["state"], PeerImports::Forbidden),
+    (&["transaction"], PeerImports::Forbidden),
+    (&["writer", "builder"], PeerImports::Forbidden),
+    (&["handle"], PeerImports::Forbidden),
+];
+
+const STORAGE_SQLITE: &Layers = &[
+    (&["system_calls", "read_ahead"], PeerImports::Forbidden),
+    (&["pwrite"], PeerImports::Forbidden),
+    (&["pread"], PeerImports::Forbidden),
+];
+
+const STORAGE_SCHEMA: &Layers = &[
+    (&["names", "table"], PeerImports::Forbidden),
+    (&["checksum"], PeerImports::Forbidden),
+    (&["digest", "summaries"], PeerImports::Forbidden),
+    (&["tables"], PeerImports::Forbidden),
+    (&["meta", "rows"], PeerImports::Forbidden),
+    (&["auth", "v2", "lease_checkpoints"], PeerImports::Forbidden),
+    (&["migration", "connection"], PeerImports::Forbidden),
+];
+
+const STORAGE_READ: &Layers = &[
+    (&["generation", "revisions"], PeerImports::Forbidden),
+    (&["indexed"], PeerImports::Forbidden),
+    (&["load"], PeerImports::Forbidden),
+];
+
+const STORAGE_STATE: &Layers = &[
+    (&["pending", "progress", "hold_registry"], PeerImports::Forbidden),
+    (&["options", "removal_pace"], PeerImports::Forbidden),
+    (&["shared"], PeerImports::Forbidden),
+    (&["holds"], PeerImports::Forbidden),
+];
+
+const STORAGE_DATA_DIR: &Layers = &[
+    (&["names", "incarnation"], PeerImports::Forbidden),
+    (&["error"], PeerImports::Forbidden),
+    (&["disk", "sealed"], PeerImports::Forbidden),
+    (&["identity", "pins", "marker"], PeerImports::Forbidden),
+    (&["state"], PeerImports::Forbidden),
+    (&["log_location"], PeerImports::Forbidden),
+    (&["mounts"], PeerImports::Forbidden),
+    (&["layout"], PeerImports::Forbidden),
+    (&["foreign", "switch"], PeerImports::Forbidden),
+    (&["handle"], PeerImports::Forbidden),
+    (&["staged"], PeerImports::Forbidden),
+];
+
 const BACKUP: &Layers = &[
     (&["support"], PeerImports::Forbidden),
     (&["format"], PeerImports::Forbidden),
@@ -82,8 +155,10 @@ const CTL: &Layers = &[
     (&["model"], PeerImports::Forbidden),
     (&["output", "process"], PeerImports::Forbidden),
     (&["flags"], PeerImports::Forbidden),
-    (&["cluster"], PeerImports::Forbidden),
-    (&["commands", "v2"], PeerImports::Forbidden),
+    (&["session"], PeerImports::Forbidden),
+    (&["etcdctl"], PeerImports::Forbidden),
+    (&["inspect", "data"], PeerImports::Forbidden),
+    (&["deploy"], PeerImports::Forbidden),
     (&["cli"], PeerImports::Forbidden),
 ];
 
@@ -103,7 +178,7 @@ struct LayeredCrate {
     skipped: &'static [&'static str],
     /// Top-level modules whose children may import neither each other nor their parent, which could re-export them.
     isolated: &'static [&'static str],
-    /// Top-level modules whose children form layers of their own.
+    /// Modules, by their path from the crate root, whose children form layers of their own.
     nested: &'static [(&'static str, &'static Layers)],
 }
 
@@ -176,20 +251,26 @@ impl LayeredCrate {
         if !may_use(self.layers, layer, used_layer) {
             return Some(format!("{layer} uses {used_layer}"));
         }
-        if layer != used_layer {
+        (1..module.len()).find_map(|depth| self.violation_at(depth, module, used))
+    }
+
+    /// Applies the rules for the children of `module[..depth]`, if `used` is in that module too.
+    fn violation_at(&self, depth: usize, module: &[&str], used: &[&str]) -> Option<String> {
+        if !used.starts_with(&module[..depth]) {
             return None;
         }
-        let child = module.get(1)?;
-        let is_allowed = match self.nested.iter().find(|(name, _)| *name == layer) {
-            Some((_, layers)) => used.get(1).is_some_and(|other| may_use(layers, child, other)),
-            None => !self.isolated.contains(&layer) || used.get(1) == Some(child),
+        let parent = module[..depth].join("::");
+        let (child, other) = (module[depth], used.get(depth).copied());
+        let is_allowed = match self.nested.iter().find(|(name, _)| *name == parent) {
+            Some((_, layers)) => other.is_some_and(|other| may_use(layers, child, other)),
+            None => !self.isolated.contains(&parent.as_str()) || other == Some(child),
         };
         if is_allowed {
             return None;
         }
-        match used.get(1) {
-            Some(other) => Some(format!("{layer}::{child} uses {layer}::{other}")),
-            None => Some(format!("{layer}::{child} uses {layer}")),
+        match other {
+            Some(other) => Some(format!("{parent}::{child} uses {parent}::{other}")),
+            None => Some(format!("{parent}::{child} uses {parent}")),
         }
     }
 }
@@ -393,6 +474,15 @@ mod tests {
         }
         let inline = format!("{text}#[cfg(test)]\npub(crate) mod tests {{\n    {text}}}\n");
         assert_eq!(in_hooks("model/mod.rs", &inline), ["1: model uses reconcile"]);
+    }
+
+    #[test]
+    fn layers_are_checked_at_every_depth() {
+        let storage = CRATES.iter().find(|rules| rules.source == "crates/storage/src").unwrap();
+        let count =
+            |path| storage.violations("backend/schema/digest.rs", &format!("use {path};\n")).len();
+        assert_eq!(["crate::log", "crate::backend::error", "super::table"].map(count), [0; 3]);
+        assert_eq!(["crate::export", "crate::backend::writer", "super::rows"].map(count), [1; 3]);
     }
 
     #[test]

@@ -4,7 +4,7 @@
 use clap::{Arg, Args, Command};
 use clap_complete::{Shell, generate};
 
-use crate::commands::complete;
+use crate::cli::tool::complete;
 use crate::flags::Global;
 
 const PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../deploy/quoratectl.1");
@@ -71,12 +71,15 @@ fn commands(of: &Command, before: &str) -> String {
 }
 
 fn flag(flag: &Arg) -> String {
-    let value = flag.get_value_names().and_then(|names| names.first());
-    let takes_value = flag.get_action().takes_values();
-    let value = value.filter(|_| takes_value).map(|value| format!(" \\fI{}\\fR", escaped(value)));
+    let value = match flag.get_value_names() {
+        Some([name, ..]) if flag.get_action().takes_values() => {
+            format!(" \\fI{}\\fR", escaped(name))
+        }
+        _ => String::new(),
+    };
     let help = flag.get_help().map(ToString::to_string).unwrap_or_default();
     let name = escaped(flag.get_long().unwrap_or_default());
-    format!(".TP\n\\fB\\-\\-{name}\\fR{}\n{}.\n", value.unwrap_or_default(), escaped(&help))
+    format!(".TP\n\\fB\\-\\-{name}\\fR{value}\n{}.\n", escaped(&help))
 }
 
 /// Escapes text so that troff prints it literally.

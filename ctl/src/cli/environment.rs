@@ -39,7 +39,7 @@ impl Environment {
 
     /// The value of `ETCDCTL_API`, which etcdutl does not read.
     pub fn api(&self) -> Option<&OsString> {
-        self.get(API).filter(|_| self.program != ETCDUTL)
+        if self.program == ETCDUTL { None } else { self.get(API) }
     }
 
     /// The flags that are set in the environment and absent from `typed`. As in etcdctl, an invalid value is no error.
@@ -57,7 +57,10 @@ impl Environment {
         let all = each_flag(Global::augment_args(Command::new("flags")).args(cluster), tolerant);
         let flags = all.get_arguments().filter_map(|flag| {
             let source = endpoint.unwrap_or(typed).value_source(flag.get_id().as_str());
-            let name = flag.get_long().filter(|_| source != Some(ValueSource::CommandLine))?;
+            if source == Some(ValueSource::CommandLine) {
+                return None;
+            }
+            let name = flag.get_long()?;
             // The --key of `audit` is a key of the store, and ETCDCTL_KEY is a TLS key.
             if (typed.subcommand_name(), name) == (Some("audit"), "key") {
                 return None;

@@ -1,5 +1,6 @@
 //! Parses this process's command line and environment.
 
+mod commands;
 #[cfg(test)]
 mod documents;
 mod environment;
@@ -7,6 +8,7 @@ mod offline;
 mod order;
 #[cfg(test)]
 mod tests;
+mod tool;
 mod unknown_command;
 
 pub use environment::is_v2;
@@ -17,12 +19,12 @@ use clap::error::ErrorKind;
 use clap::parser::ValueSource;
 use clap::{Command, CommandFactory, FromArgMatches};
 
-use crate::commands::{self, Tool};
 use crate::flags::{Global, each_flag, explained, switch, tidy, tolerant};
 use crate::model::failure::Failure;
 use crate::output::{Format, warn};
 use crate::process::program;
 use environment::Environment;
+use tool::Tool;
 
 /// What the command line asks for.
 pub enum Request {
@@ -65,7 +67,10 @@ pub fn read() -> Result<Request, Failure> {
 fn normalised(words: Vec<OsString>) -> Vec<OsString> {
     let flags_end = words.iter().position(|word| word == "--").unwrap_or(words.len());
     let words = words.into_iter().enumerate().filter_map(|(place, word)| {
-        let flag = word.to_str().filter(|_| place < flags_end).and_then(|it| it.split_once('='));
+        if place >= flags_end {
+            return Some(word);
+        }
+        let flag = word.to_str().and_then(|it| it.split_once('='));
         let help = flag.filter(|(name, _)| ["--help", "-h"].contains(name));
         match help.and_then(|(_, value)| switch(value).ok()) {
             Some(is_wanted) => is_wanted.then(|| OsString::from("--help")),

@@ -61,9 +61,11 @@ fn for_recover(tool: &Command, words: &[OsString]) -> Option<Vec<OsString>> {
     while let Some(word) = rest.first() {
         let text = word.to_string_lossy();
         // `-data-dir` is a flag of the member, not `-d`.
-        let flag = flag_at(&[tool], rest).filter(|_| text.starts_with("--") || text.len() == 2);
+        let may_be_global = text.starts_with("--") || text.len() == 2;
+        let flag = if may_be_global { flag_at(&[tool], rest) } else { None };
         let length = flag.map_or(1, |(_, length)| length);
-        match (flag, subcommand(tool, &text).filter(|_| !is_named)) {
+        let command = if is_named { None } else { subcommand(tool, &text) };
+        match (flag, command) {
             (Some((flag, _)), _) if flag.get_long() != Some(SHARED_WITH_RECOVER) => {
                 global.extend_from_slice(rest.get(..length)?);
             }
@@ -102,7 +104,9 @@ fn flag_at<'a>(commands: &[&'a Command], words: &[OsString]) -> Option<(&'a Arg,
 fn subcommand<'a>(parent: &'a Command, name: &str) -> Option<&'a Command> {
     parent.find_subcommand(name).or_else(|| {
         let mut longer = parent.get_subcommands().filter(|it| it.get_name().starts_with(name));
-        longer.next().filter(|_| longer.next().is_none())
+        let first = longer.next()?;
+        let is_ambiguous = longer.next().is_some();
+        if is_ambiguous { None } else { Some(first) }
     })
 }
 
@@ -111,7 +115,7 @@ mod tests {
     use clap::CommandFactory;
 
     use super::*;
-    use crate::commands::Tool;
+    use crate::cli::tool::Tool;
 
     fn ordered(tool: &Command, line: &str) -> String {
         let words = format!("x {line}").split(' ').map(OsString::from).collect();

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::*;
-use crate::commands::complete;
+use crate::cli::tool::complete;
 use crate::flags::{NO_TIMEOUT, options};
 
 /// The flags of every etcdctl command from 3.4 to 3.7, as `name:type`. `s` is a string, `b` a boolean, `i` a signed and

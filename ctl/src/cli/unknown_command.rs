@@ -5,7 +5,7 @@ use std::ffi::OsString;
 use clap::Error;
 use clap::error::{ContextKind, ContextValue};
 
-use crate::commands::complete;
+use crate::cli::tool::complete;
 use crate::process::program;
 
 /// The flags that identify the commands of etcd's tools that are missing here, and the error for each.
@@ -39,7 +39,7 @@ pub fn unknown(error: &Error) -> String {
     let remedy = match similar {
         _ if program != program::ETCDUTL
             && is_first_command(name)
-            && crate::v2::has_command(name) =>
+            && crate::etcdctl::v2::has_command(name) =>
         {
             "it is a v2 API command: set ETCDCTL_API=2".to_owned()
         }

@@ -14,6 +14,9 @@ pub type Column = (&'static str, Align);
 
 /// Renders the rows under their titles. A column that is empty in every row is left out.
 pub fn columns(columns: &[Column], rows: &[Vec<String>]) -> String {
+    if rows.is_empty() {
+        return String::new();
+    }
     let titles: Vec<String> = columns.iter().map(|(title, _)| (*title).to_owned()).collect();
     let lines = || std::iter::once(&titles).chain(rows);
     let shown: Vec<(usize, usize)> = (0..columns.len())
@@ -23,7 +26,7 @@ pub fn columns(columns: &[Column], rows: &[Vec<String>]) -> String {
         })
         .collect();
     let mut text = String::new();
-    for row in lines().filter(|_| !rows.is_empty()) {
+    for row in lines() {
         let cells = shown.iter().map(|&(column, width)| match columns[column].1 {
             Align::Left => format!("{:width$}  ", row[column]),
             Align::Right => format!("{:>width$}  ", row[column]),

@@ -3,13 +3,14 @@
 use api::Error as Known;
 use backup::stores::Error;
 use client::redact::hide_passwords;
+use json_types::quoratectl::{FailureKind, FailureReport, ReportedFailure};
 use serde_json::{Value, json};
 
 use crate::model::failure::Failure;
 
 /// If this variable is `json`, a failing command also prints its error as the last line of stdout, and
 /// `snapshot restore` its warnings.
-const FORMAT_VARIABLE: &str = "QUORATECTL_ERROR_FORMAT";
+pub const FORMAT_VARIABLE: &str = "QUORATECTL_ERROR_FORMAT";
 
 /// The errors of a user that is unknown or lacks a permission.
 const DENIED: [Known; 4] =
@@ -30,14 +31,16 @@ fn report(failure: &Failure) -> Value {
     let message = failure.to_string();
     let denied = DENIED.iter().map(Known::text).find(|text| message.contains(text));
     let (kind, cause) = match (failure, denied) {
-        (Failure::Backup(Error::Store(problem)), _) => ("store", &*problem.cause),
-        (Failure::Backup(Error::Credentials(problem)), _) => ("credentials", &*problem.cause),
-        (Failure::Backup(Error::Key(problem)), _) => ("key", &*problem.cause),
-        (_, Some(text)) => ("denied", text),
-        _ => ("other", &*message),
+        (Failure::Backup(Error::Store(problem)), _) => (FailureKind::Store, &*problem.cause),
+        (Failure::Backup(Error::Credentials(problem)), _) => {
+            (FailureKind::Credentials, &*problem.cause)
+        }
+        (Failure::Backup(Error::Key(problem)), _) => (FailureKind::Key, &*problem.cause),
+        (_, Some(text)) => (FailureKind::Denied, text),
+        _ => (FailureKind::Other, &*message),
     };
-    let [cause, message] = [cause, &message].map(hide_passwords);
-    json!({ "error": { "kind": kind, "cause": cause, "message": message } })
+    let [cause, message] = [cause, &message].map(|text| hide_passwords(text).into_owned());
+    json!(FailureReport { error: ReportedFailure { cause, kind, message } })
 }
 
 #[cfg(test)]

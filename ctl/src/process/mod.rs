@@ -1,11 +1,13 @@
-//! This process: its name, signals, child processes and password prompts.
+//! This process: its name, clock, signals, child processes and prompts.
 
+pub mod confirmation;
 pub mod password;
 pub mod program;
 
 use std::ffi::OsString;
 use std::io;
 use std::process::Stdio;
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use tokio::process::Command;
 use tokio::signal::unix::{Signal, SignalKind, signal};
@@ -60,4 +62,10 @@ pub async fn exec(words: &[OsString], variables: &[(&str, OsString)]) -> Result<
         Some(code) => Err(Failure::Child(code)),
         None => Err(Failure::Other(ended.to_string())),
     }
+}
+
+/// Seconds since 1970.
+pub fn now_s() -> i64 {
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    i64::try_from(now.as_secs()).unwrap_or(i64::MAX)
 }

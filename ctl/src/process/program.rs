@@ -34,8 +34,10 @@ pub fn set_commit(commit: &'static str) {
 
 /// The last line of the version output, with its newline. Empty under the name of an etcd tool, whose output scripts parse.
 pub fn commit_line() -> String {
-    let commit = COMMIT.get().filter(|_| name() == QUORATECTL);
-    commit.map(|commit| format!("Git SHA: {commit}\n")).unwrap_or_default()
+    if name() != QUORATECTL {
+        return String::new();
+    }
+    COMMIT.get().map(|commit| format!("Git SHA: {commit}\n")).unwrap_or_default()
 }
 
 /// Prefixes a command's usage text with the program name.

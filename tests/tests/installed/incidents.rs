@@ -4,13 +4,13 @@ use std::fs;
 use std::process::Command;
 use std::time::Instant;
 
-use quorate_tests::Suite;
+use quorate_tests::{Suite, cases};
 
 use crate::installed::hosts::{HOSTS, TOOLS, missing_release, missing_writer};
 use crate::installed::lab::{CHECKOUT, Lab, missing_program};
 
 /// The shell code that runs as root on users' hosts, and that of this suite.
-const SHELL_FILES: &str = "ctl/src/commands/cluster/remote/*.sh deploy/debian/postinst deploy/debian/*rm \
+const SHELL_FILES: &str = "ctl/src/deploy/hosts/remote/*.sh deploy/debian/postinst deploy/debian/*rm \
     tests/tests/installed/lab/* tests/tests/installed/incidents/*";
 
 pub fn add(suite: &mut Suite) {
@@ -27,7 +27,7 @@ pub fn add(suite: &mut Suite) {
         run_steps("lost_quorum.sh", 4)
     });
     suite.case("hosts_use_an_own_ca_and_a_small_disk", missing(), || run_steps("own_ca.sh", 2));
-    suite.blocking_case("shell_code_passes_shellcheck", missing_program(&["shellcheck"]), lint);
+    cases!(suite.blocking_case(missing_program(&["shellcheck"])), shell_code_passes_shellcheck);
 }
 
 async fn run_steps(name: &'static str, host_count: usize) {
@@ -47,7 +47,7 @@ async fn run_steps(name: &'static str, host_count: usize) {
     }
 }
 
-fn lint() {
+fn shell_code_passes_shellcheck() {
     let command = format!("shellcheck {SHELL_FILES} 2>&1");
     let output = Command::new("sh").args(["-c", &command]).current_dir(CHECKOUT).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));

@@ -1,0 +1,133 @@
+//! `backup restore`
+
+use std::path::{Path, PathBuf};
+
+use backup::command::MemberFlags;
+use backup::progress;
+use backup::stores::{Download, Downloaded, Entry, Error, Selection, note};
+use backup::{PointInTime, UNKNOWN_LEASE_TTL_S};
+use clap::{Args, Command, FromArgMatches};
+use serde_json::{Value, json};
+
+use super::flags::Origin;
+use super::into_cluster::{self, IntoClusterFlags, Options};
+use crate::model::failure::Failure;
+use crate::output::Format;
+use crate::session::context::Context;
+
+/// The flags of `backup restore`.
+#[derive(Args, Debug)]
+pub struct Restore {
+    #[command(flatten)]
+    store: Origin,
+    #[command(flatten)]
+    selection: Selection,
+    /// Directory for downloaded backups; by default on the disk of the data directory, or TMPDIR with --into-cluster
+    #[arg(long, value_name = "path")]
+    spool_dir: Option<PathBuf>,
+    #[command(flatten)]
+    member: MemberFlags,
+    #[command(flatten)]
+    into_cluster: IntoClusterFlags,
+}
+
+impl Restore {
+    /// Restores a backup. Writes nothing until every checksum has been verified.
+    pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
+        context.printer.takes(&[Format::Simple, Format::Json])?;
+        match self.into_cluster.options()? {
+            Some(options) => self.restore_keys(&options, context).await,
+            None => self.restore_directory(context).await,
+        }
+    }
+
+    async fn restore_keys(&self, options: &Options, context: &mut Context) -> Result<(), Failure> {
+        if self.member != default_member_flags() {
+            let text = "--into-cluster creates no data directory; remove --data-dir and the other flags of snapshot restore";
+            return Err(Failure::Arguments(text.to_owned()));
+        }
+        let place = self.spool_dir.clone().unwrap_or_else(std::env::temp_dir);
+        let download = Download {
+            store: self.store.open()?,
+            directory: nearest_directory(&place),
+            selection: &self.selection,
+            skip_hash_check: false,
+        };
+        into_cluster::run(options, &download, context).await
+    }
+
+    async fn restore_directory(&self, context: &mut Context) -> Result<(), Failure> {
+        let failed = |error: backup::RestoreError| Failure::Other(error.to_string());
+        let mut restore = self.member.restore(PathBuf::new()).map_err(failed)?;
+        restore.check_directories().map_err(failed)?;
+        let place = self.spool_dir.as_ref().unwrap_or(&restore.data_dir);
+        let download = Download {
+            store: self.store.open()?,
+            directory: nearest_directory(place),
+            selection: &self.selection,
+            skip_hash_check: restore.skip_hash_check,
+        };
+        let catalog = download.store.catalog().await?;
+        let (wanted, Downloaded { last, mut full, mut increments }) =
+            download.best(&catalog).await?;
+        let v2 = download.store.manifest(&last).await.ok().and_then(|manifest| manifest.v2);
+        let revision = self.selection.revision.unwrap_or(last.revision);
+        restore.file = full.path().map_err(Error::from)?;
+        let increments = increments.path().map_err(Error::from)?;
+        let (earlier_id, earlier_leases) =
+            download.earlier_leases(&catalog, &last).await.unwrap_or_default();
+        let point = PointInTime { increments, revision, earlier_leases, id: last.id ^ earlier_id };
+        let restored = progress::during("restoring", || restore.run_to(Some(&point)));
+        let restored = restored.map_err(failed)?;
+
+        let mut object = Entry { revision, ..last }.json();
+        object["restored_revision"] = restored.revision.into();
+        object["restored_cluster_id"] = format!("{:x}", restored.cluster).into();
+        if let Some(mark) = v2.filter(|mark| mark.index > 0) {
+            object["v2_index"] = mark.index.into();
+        }
+        if !restored.unknown_leases.is_empty() {
+            object["unknown_leases"] =
+                restored.unknown_leases.iter().copied().map(report_lease).collect();
+        }
+        if !restored.warnings.is_empty() {
+            restored.warnings.iter().for_each(|warning| note(format!("warning: {warning}")));
+            object["warnings"] = restored.warnings.clone().into();
+        }
+        if last < wanted {
+            object["lost"] = report_loss(&last, &wanted);
+        }
+        Ok(context.printer.line(&match context.printer.format {
+            Format::Json => object.to_string(),
+            _ => format!(
+                "{}from {last} of timeline {}",
+                self.member.summary(&restored),
+                last.line.number
+            ),
+        })?)
+    }
+}
+
+fn nearest_directory(path: &Path) -> &Path {
+    path.ancestors().find(|it| it.is_dir()).unwrap_or(Path::new("."))
+}
+
+fn default_member_flags() -> MemberFlags {
+    let matches = MemberFlags::augment_args(Command::new("restore")).get_matches_from(["restore"]);
+    MemberFlags::from_arg_matches(&matches).expect("no member flag is required")
+}
+
+/// Reports the revisions lost by restoring `used` instead of `wanted`.
+pub fn report_loss(used: &Entry, wanted: &Entry) -> Value {
+    let (after, until, since, till) = (used.revision, wanted.revision, used.time(), wanted.time());
+    note(format!(
+        "warning: lost all changes after revision {after} ({since}) up to revision {until} ({till})"
+    ));
+    json!({ "after_revision": after, "to_revision": until, "after_time": since, "to_time": till })
+}
+
+/// Warns that a lease's TTL is unknown and a default is used.
+pub fn report_lease(id: i64) -> String {
+    note(format!("warning: the TTL of lease {id:016x} is unknown; using {UNKNOWN_LEASE_TTL_S} s"));
+    format!("{id:016x}")
+}

@@ -1,0 +1,157 @@
+//! An etcd that runs on a host as `etcd.service`. Its files are only read.
+
+use json_types::quoratectl::RestoreWarnings;
+
+use super::command::Command;
+use super::services::systemctl;
+use super::{DATA, Remote, SPARE_BYTES};
+use crate::deploy::hosts::console::say;
+use crate::deploy::tls::member::PEER_PORT;
+use crate::model::failure::Failure;
+use crate::output::failure_report::FORMAT_VARIABLE;
+
+pub(super) const ETCD_UNIT: &str = "etcd.service";
+
+/// A copy of etcd's files, which the member's user cannot read. Root writes it, so it is outside the data directory.
+const COPY: &str = "/var/lib/quorate-cluster/etcd";
+/// The converted data directory.
+const IMPORTED: &str = "/var/lib/quorate/import";
+
+/// The directories of an etcd member.
+#[derive(Debug, PartialEq, Eq)]
+pub struct EtcdFiles {
+    pub snap: String,
+    pub wal: String,
+}
+
+/// What the conversion of one member's files has found.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct EtcdLog {
+    /// The size of etcd's cluster.
+    pub members: usize,
+    /// The term and index of the last WAL entry; `None` for the only member.
+    pub end: Option<(u64, u64)>,
+}
+
+impl EtcdFiles {
+    /// Finds the directories among a process's open files, however etcd was configured.
+    pub(super) fn parse(open_files: &str) -> Option<Self> {
+        let database = open_files.lines().find(|path| path.ends_with("/member/snap/db"))?;
+        let segment = open_files.lines().find(|path| path.ends_with(".wal"))?;
+        let (snap, wal) = (database.rsplit_once('/')?.0, segment.rsplit_once('/')?.0);
+        Some(Self { snap: snap.to_owned(), wal: wal.to_owned() })
+    }
+}
+
+impl EtcdLog {
+    const WARNING: &str = "this is one of ";
+
+    const ONLY_MEMBER: Self = Self { members: 1, end: None };
+
+    /// Reads the output of `snapshot restore`.
+    pub(super) fn parse(stdout: &str, stderr: &str) -> Option<Self> {
+        let last_line = stdout.lines().next_back().unwrap_or_default();
+        let Ok(RestoreWarnings { etcd_log: Some(log), .. }) = serde_json::from_str(last_line)
+        else {
+            return Self::parse_warning(stderr);
+        };
+        if log.members <= 1 {
+            return Some(Self::ONLY_MEMBER);
+        }
+        Some(Self { members: log.members, end: Some((log.term, log.index)) })
+    }
+
+    /// Before release 0.5, only a warning describes a member of a larger cluster.
+    fn parse_warning(warnings: &str) -> Option<Self> {
+        let Some((_, rest)) = warnings.split_once(Self::WARNING) else {
+            return Some(Self::ONLY_MEMBER);
+        };
+        let (members, rest) = rest.split_once(" etcd members, and its WAL ends at term ")?;
+        let (term, rest) = rest.split_once(", index ")?;
+        let (index, _) = rest.split_once(' ')?;
+        let end = Some((term.parse().ok()?, index.parse().ok()?));
+        Some(Self { members: members.parse().ok()?, end })
+    }
+}
+
+impl Remote {
+    /// Finds the files of the running etcd, and checks that there is disk space to convert them.
+    pub async fn find_etcd(&self) -> Result<EtcdFiles, Failure> {
+        let shown =
+            self.run(systemctl(&["show", "--property=MainPID", "--value", ETCD_UNIT])).await?;
+        let process: u32 = self.parse("etcd's process ID", &shown)?;
+        let list = Command::new(&["find", &format!("/proc/{process}/fd"), "-printf", r"%l\n"]);
+        // A connection that closes meanwhile makes find fail.
+        let [open_files] = self.query([list]).await?;
+        let Some(files) = EtcdFiles::parse(&open_files.stdout) else {
+            return Err(self.failure(format!(
+                "the main process of {ETCD_UNIT} has no etcd database open; start etcd, or restore its snapshot \
+                 with --snapshot"
+            )));
+        };
+        let usage = self.run(Command::new(&["du", "-sb", &files.snap, &files.wal])).await?;
+        let mut bytes = 0;
+        for (number, _) in usage.lines().filter_map(|line| line.split_once('\t')) {
+            bytes += self.parse::<u64>("the output of du", number)?;
+        }
+        self.check_space(COPY, bytes + SPARE_BYTES, "a copy of etcd's files").await?;
+        self.check_space(DATA, bytes / 4 * 9 + SPARE_BYTES, "the import").await?;
+        Ok(files)
+    }
+
+    pub async fn etcd_database_bytes(&self, files: &EtcdFiles) -> Result<u64, Failure> {
+        self.file_bytes(&format!("{}/db", files.snap)).await
+    }
+
+    pub async fn stop_etcd(&self) -> Result<(), Failure> {
+        self.run(systemctl(&["disable", "--now", ETCD_UNIT])).await.map(drop)
+    }
+
+    /// Does not wait: etcd is ready only once it has a quorum.
+    pub async fn start_etcd(&self) -> Result<(), Failure> {
+        let start = systemctl(&["start", "--no-block", ETCD_UNIT]);
+        self.run_all(&[start, systemctl(&["enable", ETCD_UNIT])]).await.map(drop)
+    }
+
+    /// Converts the files of the stopped etcd to the data of a cluster whose only member is this host.
+    pub async fn import_etcd(&self, files: &EtcdFiles) -> Result<EtcdLog, Failure> {
+        self.discard_import().await?;
+        let (name, url) = (&self.host.member.name, self.host.member.url(PEER_PORT));
+        let member = format!("{COPY}/member");
+        let copy = |from: &str, to: &str| {
+            Command::new(&["cp", "-rT", from, &format!("{member}/{to}")]).long_running()
+        };
+        self.run_all(&[
+            Command::new(&["install", "-d", "--mode=700", COPY, &member]),
+            copy(&files.snap, "snap"),
+            copy(&files.wal, "wal"),
+            Command::new(&["chown", "-R", "quorate:quorate", COPY]),
+        ])
+        .await?;
+        let restore = Command::unprivileged(&["quoratectl", "snapshot", "restore"])
+            .args(&[&format!("{member}/snap/db"), "--skip-hash-check", "--data-dir", IMPORTED])
+            .args(&[format!("--name={name}"), format!("--initial-cluster={name}={url}")])
+            .args(&[format!("--initial-advertise-peer-urls={url}")])
+            .variable(FORMAT_VARIABLE, "json");
+        let [restored] = self.query([restore.long_running()]).await?;
+        if !restored.is_success() {
+            return Err(self.failure(restored.cause()));
+        }
+        for line in restored.stderr.lines().filter(|line| !line.contains(EtcdLog::WARNING)) {
+            say(&format!("  {}: {line}", self.host));
+        }
+        EtcdLog::parse(&restored.stdout, &restored.stderr)
+            .ok_or_else(|| self.failure(format!("cannot parse {:?}", restored.stderr)))
+    }
+
+    /// Makes the result of [`Self::import_etcd`] the member's data.
+    pub async fn commit_import(&self) -> Result<(), Failure> {
+        let (from, to) = (format!("{IMPORTED}/member"), format!("{DATA}/member"));
+        let rename = Command::unprivileged(&["mv", "-T", &from, &to]);
+        self.run_all(&[rename, Command::new(&["sync", DATA])]).await.map(drop)
+    }
+
+    pub async fn discard_import(&self) -> Result<(), Failure> {
+        self.run(Command::new(&["rm", "-rf", COPY, IMPORTED])).await.map(drop)
+    }
+}

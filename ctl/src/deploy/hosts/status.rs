@@ -1,0 +1,301 @@
+//! `cluster status`: members, services, backups, disks and certificates, as ssh shows them. Changes nothing.
+
+use std::time::Duration;
+
+use client::details::BackupReport;
+use serde::Serialize;
+use tls::ExpiryStage;
+use tls::make::inspect;
+
+use super::console::say;
+use super::deployment::Deployment;
+use super::file::{Host, NAME};
+use super::remote::admin::{LastBackup, MemberList, Status};
+use super::survey::{Report, Survey};
+use super::{abandoned, certificates, checks, generation, situation, summary};
+use crate::deploy::tls::host_certificates::Purpose;
+use crate::model::failure::Failure;
+use crate::output::{Align, Format, Printer, columns, duration, size};
+use crate::process::now_s;
+
+const TITLES: [&str; 8] =
+    ["NAME", "ADDRESS", "ROLE", "QUORATE", "SERVICE", "BACKUPS", "DISK FREE", "CERTIFICATES"];
+
+/// With less free space, a member shortens its raft log.
+const LOW_SPACE_BYTES: u64 = 256 << 20;
+
+const DAY_S: i64 = 24 * 3600;
+
+/// The command's output.
+#[derive(Default, Serialize)]
+struct Overview {
+    cluster_id: Option<String>,
+    generation: Option<u64>,
+    last_backup_age_s: Option<u32>,
+    hosts: Vec<HostRow>,
+    /// Each needs an operator, and makes the exit code 1.
+    problems: Vec<String>,
+    notes: Vec<String>,
+}
+
+/// A host of the file. What is unknown is `None`.
+#[derive(Default, Serialize)]
+struct HostRow {
+    name: String,
+    address: String,
+    role: &'static str,
+    version: Option<String>,
+    service: Option<String>,
+    backup_service: Option<String>,
+    free_bytes: Option<u64>,
+    /// When the first of the host's certificates expires.
+    certificates_expire_s: Option<i64>,
+}
+
+pub async fn run(deployment: &mut Deployment, printer: &mut Printer) -> Result<(), Failure> {
+    let mut overview = Overview::default();
+    let survey = match generation::catch_up(deployment).await {
+        Ok(survey) => survey,
+        Err(refusal) => {
+            overview.add(refusal.to_string());
+            Survey::take(deployment).await?
+        }
+    };
+    overview.generation = deployment.record.as_ref().map(|record| record.state.generation);
+    overview.hosts = deployment.file.hosts.iter().map(|host| HostRow::of(host, &survey)).collect();
+    overview.check_abandoned(deployment, &survey).await?;
+    overview.problems.extend(checks::outages(&survey));
+    overview.check_cluster(deployment, &survey);
+    for report in survey.wanted() {
+        overview.check_host(deployment, report)?;
+    }
+    overview.check_directory(deployment)?;
+    if printer.format == Format::Json {
+        printer.json_line(&overview)?;
+        printer.flush()?;
+    } else {
+        overview.print();
+    }
+    if overview.problems.is_empty() { Ok(()) } else { Err(Failure::AlreadyReported) }
+}
+
+impl Overview {
+    fn add(&mut self, problem: String) {
+        if !self.problems.contains(&problem) {
+            self.problems.push(problem);
+        }
+    }
+
+    fn add_failure(&mut self, outcome: Result<(), Failure>) {
+        if let Err(error) = outcome {
+            error.to_string().lines().for_each(|line| self.add(line.to_owned()));
+        }
+    }
+
+    async fn check_abandoned(
+        &mut self,
+        deployment: &mut Deployment,
+        survey: &Survey,
+    ) -> Result<(), Failure> {
+        let (hosts, returned) = abandoned::survey(deployment).await?;
+        for host in &hosts {
+            let Some(report) = returned.of(host) else {
+                self.notes.push(abandoned::notice(host));
+                continue;
+            };
+            if abandoned::holds_old_cluster(deployment, survey, report)?
+                && !report.facts.member.service.is_off()
+            {
+                self.add(format!(
+                    "{host} runs a member of the old cluster, whose writes are lost; quoratectl cluster up stops it"
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    fn check_cluster(&mut self, deployment: &Deployment, survey: &Survey) {
+        self.add_failure(checks::check_cluster(deployment, survey));
+        for departing in survey.departing(deployment) {
+            self.notes.push(format!("{} is not in {NAME}; cluster up removes it", departing.label));
+        }
+        if let Some(view) = survey.view() {
+            self.check_view(view);
+        } else if survey.ours().next().is_some() {
+            let problem = "no member that ssh reaches has a quorum; start the members with quoratectl cluster up. \
+                           If the quorum is lost permanently, run quoratectl cluster recover";
+            self.add(problem.to_owned());
+        }
+    }
+
+    fn check_view(&mut self, view: &Status) {
+        self.cluster_id.clone_from(&view.cluster_id);
+        for line in view.advice.iter().chain(view.findings.iter().map(|finding| &finding.message)) {
+            self.add(line.clone());
+        }
+        let Some(LastBackup { revision, age_s, interval_s }) = view.last_backup else {
+            return self.add(summary::NO_BACKUP.to_owned());
+        };
+        self.last_backup_age_s = Some(age_s);
+        if let Some(advice) = (BackupReport { revision, age_s, interval_s, cluster: 0 }).advice() {
+            self.add(advice.to_owned());
+        }
+    }
+
+    fn check_host(&mut self, deployment: &Deployment, report: &Report) -> Result<(), Failure> {
+        let (host, facts) = (report.host(), &report.facts);
+        self.add_failure(checks::check_owner(deployment, report));
+        self.add_failure(checks::check_clock(report));
+        self.add_failure(checks::check_edits(deployment, report));
+        if facts.member.serving().is_none() {
+            self.add(format!("{host} does not serve ({})", facts.member.condition()));
+        }
+        for (unit, service) in
+            [("quorate", facts.member.service), ("quorate-backup", facts.backup_service)]
+        {
+            if !service.is_in_service() {
+                self.add(format!(
+                    "{host}: {unit}.service is {}; see journalctl -u {unit} there, and run quoratectl cluster up",
+                    service.describe()
+                ));
+            }
+        }
+        if !report.has_full_disk() && report.free_bytes() < LOW_SPACE_BYTES {
+            let free = size(report.free_bytes());
+            self.add(format!(
+                "{host} has only {free} of free disk space; delete files, or enlarge the disk"
+            ));
+        }
+        if !report.is_ours {
+            return Ok(());
+        }
+        let mut changes = situation::member_changes(deployment, report);
+        changes.extend(situation::backup_changes(deployment, report));
+        changes.dedup();
+        if !changes.is_empty() {
+            self.notes.push(format!("{host} awaits cluster up for {}", changes.join("; ")));
+        }
+        self.check_certificates(deployment, report)
+    }
+
+    fn check_certificates(
+        &mut self,
+        deployment: &Deployment,
+        report: &Report,
+    ) -> Result<(), Failure> {
+        let (host, files) = (report.host(), &report.facts.files);
+        self.add_failure(checks::check_revocations(deployment, report));
+        for problem in
+            report.facts.member.status.iter().flat_map(|status| &status.certificate_problems)
+        {
+            self.add(format!("{host}: {problem}"));
+        }
+        if certificates::lacks_revocation(&files.revocations, &deployment.pki()?.revocations()?) {
+            self.add(format!("{host} may accept a revoked certificate; run quoratectl cluster up"));
+        } else if !certificates::is_current(deployment, report)? {
+            self.notes.push(format!("{host} awaits cluster up for its certificates"));
+        }
+        if let Some(expiry_s) = first_expiry_s(report) {
+            self.check_expiry(&format!("a certificate of {host}"), expiry_s, "cluster up");
+        }
+        Ok(())
+    }
+
+    fn check_directory(&mut self, deployment: &Deployment) -> Result<(), Failure> {
+        let state = &deployment.state;
+        if state.restore.is_some() || !state.stopped_etcd.is_empty() {
+            self.add("a restore is unfinished; run quoratectl cluster up".to_owned());
+        }
+        if state.is_destroying {
+            self.add("the cluster is partly erased; run quoratectl cluster destroy".to_owned());
+        }
+        self.notes.extend(summary::notes(deployment));
+        let Some(pki) = deployment.existing_pki()? else { return Ok(()) };
+        for (name, ca) in [("the client CA", pki.clients()), ("the peer CA", pki.peers()?)] {
+            if let Ok(found) = inspect(ca.signing_cert()) {
+                self.check_expiry(name, found.not_after, "cluster rotate-ca");
+            }
+        }
+        for name in pki.clients().names()? {
+            if let Some(found) = pki.clients().trusted(&name) {
+                self.check_expiry(&format!("tls/{name}.pem"), found.not_after, "tls renew");
+            }
+        }
+        Ok(())
+    }
+
+    fn check_expiry(&mut self, what: &str, expiry_s: i64, command: &str) {
+        let when = match ExpiryStage::at(expiry_s, now_s()) {
+            ExpiryStage::Fine => return,
+            ExpiryStage::Month | ExpiryStage::Week => format!("expires in {}", days_left(expiry_s)),
+            ExpiryStage::Expired => "has expired".to_owned(),
+        };
+        self.add(format!("{what} {when}; run quoratectl {command}"));
+    }
+
+    fn print(&self) {
+        let mut heading = format!("Cluster {}", self.cluster_id.as_deref().unwrap_or("unknown"));
+        if let Some(generation) = self.generation {
+            heading += &format!(", generation {generation}");
+        }
+        if let Some(age_s) = self.last_backup_age_s {
+            heading +=
+                &format!(", last backup {} ago", duration(Duration::from_secs(age_s.into())));
+        }
+        let rows = Vec::from_iter(self.hosts.iter().map(HostRow::cells));
+        say(&format!("{heading}\n{}", columns(&TITLES.map(|title| (title, Align::Left)), &rows)));
+        for note in &self.notes {
+            say(&format!("Note: {note}"));
+        }
+        for problem in &self.problems {
+            say(&format!("Problem: {problem}"));
+        }
+        if self.problems.is_empty() {
+            say("Nothing to do.");
+        }
+    }
+}
+
+impl HostRow {
+    fn of(host: &Host, survey: &Survey) -> Self {
+        let (name, address) = (host.member.name.clone(), host.member.address.clone());
+        let Some(report) = survey.of(host) else {
+            return Self { name, address, role: "unreachable", ..Self::default() };
+        };
+        let facts = &report.facts;
+        let listed = facts.member.status.as_ref().and_then(|status| status.listed(&host.member));
+        let running_version = listed.and_then(|listed| listed.version.clone());
+        Self {
+            name,
+            address,
+            role: listed.map_or("none", summary::role),
+            version: running_version.or_else(|| facts.installation.version.clone()),
+            service: Some(facts.member.service.describe()),
+            backup_service: Some(facts.backup_service.describe()),
+            free_bytes: Some(report.free_bytes()),
+            certificates_expire_s: first_expiry_s(report),
+        }
+    }
+
+    fn cells(&self) -> Vec<String> {
+        let mut cells = vec![self.name.clone(), self.address.clone(), self.role.to_owned()];
+        let optional = [
+            self.version.clone(),
+            self.service.clone(),
+            self.backup_service.clone(),
+            self.free_bytes.map(size),
+            self.certificates_expire_s.map(days_left),
+        ];
+        cells.extend(optional.map(|cell| cell.unwrap_or_else(|| "-".to_owned())));
+        cells
+    }
+}
+
+fn first_expiry_s(report: &Report) -> Option<i64> {
+    let held = Purpose::ALL.map(|purpose| inspect(certificates::held(report, purpose)));
+    held.into_iter().flatten().map(|cert| cert.not_after).min()
+}
+
+fn days_left(expiry_s: i64) -> String {
+    format!("{} days", (expiry_s - now_s()).div_euclid(DAY_S))
+}

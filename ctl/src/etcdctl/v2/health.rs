@@ -1,0 +1,96 @@
+//! `cluster-health`
+
+use std::time::Duration;
+
+use clap::Args;
+use serde_json::Value;
+
+use super::cli::Global;
+use super::members::{self, MemberInfo};
+use super::{Error, Words, say, until_interrupted};
+use crate::session::v2::Connection;
+
+/// Pause between two checks of `--forever`.
+const INTERVAL: Duration = Duration::from_secs(10);
+
+/// The flags of `cluster-health`.
+#[derive(Args, Debug)]
+pub struct ClusterHealth {
+    #[command(flatten)]
+    ignored: Words,
+    /// Check every 10 seconds until interrupted
+    #[arg(short, long)]
+    forever: bool,
+}
+
+impl ClusterHealth {
+    /// Checks each member at its own client URLs. A single check fails unless all members are healthy.
+    pub async fn run(self, global: &Global) -> Result<(), Error> {
+        let mut connection = global.connect_unsynced().await?;
+        let members = match members::list(&mut connection).await {
+            Ok(members) => members,
+            Err(error) => {
+                say("cluster may be unhealthy: failed to list members")?;
+                return Err(Error::server(error));
+            }
+        };
+        if !self.forever {
+            return check_all(&connection, &members)
+                .await?
+                .then_some(())
+                .ok_or_else(Error::unhealthy);
+        }
+        until_interrupted(async {
+            loop {
+                check_all(&connection, &members).await?;
+                say(format!("\nnext check after {} second...\n", INTERVAL.as_secs()))?;
+                tokio::time::sleep(INTERVAL).await;
+            }
+        })
+        .await
+    }
+}
+
+/// Prints the state of each member and of the cluster, and returns whether all are healthy.
+async fn check_all(connection: &Connection, members: &[MemberInfo]) -> Result<bool, Error> {
+    let mut healthy = 0;
+    for member in members {
+        if check(connection, member).await? {
+            healthy += 1;
+        }
+    }
+    say(match healthy {
+        _ if healthy == members.len() => "cluster is healthy",
+        0 => "cluster is unavailable",
+        _ => "cluster is degraded",
+    })?;
+    Ok(healthy == members.len())
+}
+
+async fn check(connection: &Connection, member: &MemberInfo) -> Result<bool, Error> {
+    let MemberInfo { id, client_urls, .. } = member;
+    for url in client_urls {
+        match connection.get_at(url, "/health").await.and_then(|body| is_healthy(&body)) {
+            Ok(is_healthy) => {
+                let state = if is_healthy { "healthy" } else { "unhealthy" };
+                say(format!("member {id} is {state}: got {state} result from {url}"))?;
+                return Ok(is_healthy);
+            }
+            Err(why) => say(format!("failed to check the health of member {id} on {url}: {why}"))?,
+        }
+    }
+    let why = if client_urls.is_empty() {
+        "no available published client urls".to_owned()
+    } else {
+        format!("[{}] are all unreachable", client_urls.join(" "))
+    };
+    say(format!("member {id} is unreachable: {why}"))?;
+    Ok(false)
+}
+
+/// Releases of etcd differ in whether `health` is a string or a boolean.
+fn is_healthy(body: &[u8]) -> Result<bool, String> {
+    let body: Value =
+        serde_json::from_slice(body).map_err(|error| format!("invalid JSON: {error}"))?;
+    Ok(body["health"] == "true" || body["health"] == true)
+}

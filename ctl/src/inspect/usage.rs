@@ -1,0 +1,181 @@
+//! `usage`
+
+use std::ffi::OsString;
+use std::os::unix::ffi::OsStringExt;
+
+use api::etcdserverpb::MemberListRequest;
+use clap::{Args, value_parser};
+use client::CallError;
+use client::printable::escape;
+use client::usage::{
+    self, DEPTH_DEFAULT, DEPTH_MAX, LIMIT_DEFAULT, LIMIT_MAX, NO_PREFIX, UsageRequest,
+    UsageResponse, UsageV2Request,
+};
+
+use crate::model::failure::{Failure, is_unsupported};
+use crate::output::Align::{Left, Right};
+use crate::output::{Column, Format, REPORT, columns, complain, size};
+use crate::session::Session;
+use crate::session::context::Context;
+use crate::session::target::Target;
+
+const UNSUPPORTED: &str =
+    "this endpoint does not support usage: it is etcd or an earlier release of Quorate";
+
+const PREFIX_COLUMNS: [Column; 6] = [
+    ("TOTAL", Right),
+    ("LIVE", Right),
+    ("HISTORY", Right),
+    ("KEYS", Right),
+    ("LEASED", Right),
+    ("PREFIX", Left),
+];
+const LARGEST_COLUMNS: [Column; 2] = [("LIVE", Right), ("LARGEST KEYS", Left)];
+const REWRITTEN_COLUMNS: [Column; 4] =
+    [("REVISIONS", Right), ("VERSION", Right), ("HISTORY", Right), ("MOST REWRITTEN KEYS", Left)];
+
+/// The arguments of `usage`.
+#[derive(Args, Debug)]
+pub struct Usage {
+    /// Count only the keys with this prefix
+    prefix: Option<OsString>,
+    /// Levels of /-separated prefixes to show
+    #[arg(long, value_name = "N", default_value_t = DEPTH_DEFAULT, value_parser = value_parser!(u32).range(..=i64::from(DEPTH_MAX)))]
+    depth: u32,
+    /// Show this many of the largest prefixes
+    #[arg(long, value_name = "N", default_value_t = LIMIT_DEFAULT, value_parser = value_parser!(u32).range(..=i64::from(LIMIT_MAX)))]
+    limit: u32,
+    /// Count the keys of the v2 API; the prefix is a directory
+    #[arg(long)]
+    v2: bool,
+}
+
+impl Usage {
+    /// Asks one member for the usage and prints it.
+    pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
+        context.printer.takes(REPORT)?;
+        let target = context.target().await?;
+        let session = target.open().await?;
+        let mut response = match self.ask(&session).await {
+            Err(error) if is_unsupported(&error) => self.ask_others(&target, &session).await?,
+            answer => answer?,
+        };
+        if self.depth > 0 {
+            response.infer_unprefixed();
+        }
+        match context.printer.format {
+            Format::Json => context.printer.json_line(&response)?,
+            _ => context.printer.line(show(&response).trim_end())?,
+        }
+        Ok(())
+    }
+
+    async fn ask(&self, session: &Session) -> Result<UsageResponse, CallError> {
+        let prefix = self.prefix.clone().unwrap_or_default().into_vec();
+        let query = UsageRequest { prefix, depth: self.depth, limit: self.limit };
+        if self.v2 {
+            session.use_v2_login();
+            return Ok(session.ask(&UsageV2Request { query }).await?.message);
+        }
+        Ok(session.ask(&query).await?.message)
+    }
+
+    /// Every member has all keys, so during an upgrade any upgraded one can answer. Tries each endpoint, and then each
+    /// member that `session` lists.
+    async fn ask_others(
+        &self,
+        target: &Target,
+        session: &Session,
+    ) -> Result<UsageResponse, Failure> {
+        let listed = session.ask(&MemberListRequest { linearizable: false }).await;
+        let members = listed.map(|answer| answer.message.members).unwrap_or_default();
+        let advertised = members.into_iter().filter_map(|it| it.client_ur_ls.into_iter().next());
+        let advertised = advertised.filter(|url| !target.endpoints.contains(url));
+        // A single endpoint has been asked already.
+        let endpoints: &[String] = if target.endpoints.len() > 1 { &target.endpoints } else { &[] };
+        for url in endpoints.iter().cloned().chain(advertised) {
+            let Ok(session) = target.at(&url).open().await else { continue };
+            match self.ask(&session).await {
+                Ok(response) => {
+                    complain(&format!("{UNSUPPORTED}; asked {} instead", escape(url.as_bytes())))?;
+                    return Ok(response);
+                }
+                Err(error @ CallError::Status { .. }) if !is_unsupported(&error) => {
+                    return Err(error.into());
+                }
+                Err(_) => {}
+            }
+        }
+        Err(Failure::Feature(format!(
+            "{UNSUPPORTED}, and no upgraded member is reachable; upgrade a member, or set --endpoints to one"
+        )))
+    }
+}
+
+fn show(response: &UsageResponse) -> String {
+    let prefix_row = |usage: &usage::Usage, name: String| {
+        let [total, live, history] =
+            [usage.bytes(), usage.live_bytes, usage.history_bytes].map(size);
+        vec![total, live, history, usage.keys.to_string(), usage.leased_keys.to_string(), name]
+    };
+    let total = prefix_row(
+        &response.total,
+        format!("{} (total)", name(&response.total)).trim_start().to_owned(),
+    );
+    let mut prefixes: Vec<_> =
+        response.prefixes.iter().map(|usage| prefix_row(usage, name(usage))).collect();
+    if let Some(rest) = response.unprefixed.as_ref().filter(|rest| rest.bytes() > 0) {
+        let label = if response.total.name.is_empty() {
+            NO_PREFIX.to_owned()
+        } else {
+            format!("{} (no further prefix)", name(&response.total))
+        };
+        let position = response.prefixes.partition_point(|it| it.bytes() >= rest.bytes());
+        prefixes.insert(position, prefix_row(rest, label));
+    }
+    let mut text =
+        columns(&PREFIX_COLUMNS, &std::iter::once(total).chain(prefixes).collect::<Vec<_>>());
+    if response.prefixes_omitted > 0 {
+        text += &format!(
+            "Smaller prefixes not shown: {}; raise --limit or give a prefix.\n",
+            response.prefixes_omitted
+        );
+    }
+    if response.is_partial {
+        text += "Only the keys that this user may read are counted.\n";
+    }
+    let largest = response.largest_keys.iter().map(|key| vec![size(key.live_bytes), name(key)]);
+    let rewritten = response.most_rewritten_keys.iter().map(|key| {
+        vec![key.revisions.to_string(), key.writes.to_string(), size(key.history_bytes), name(key)]
+    });
+    let largest = columns(&LARGEST_COLUMNS, &largest.collect::<Vec<_>>());
+    let rewritten = columns(&REWRITTEN_COLUMNS, &rewritten.collect::<Vec<_>>());
+    format!("{text}\n{largest}\n{rewritten}")
+}
+
+fn name(usage: &usage::Usage) -> String {
+    format!("{}{}", escape(&usage.name), if usage.is_truncated { "..." } else { "" })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn keys_in_no_prefix_get_a_row_in_order_of_size() {
+        let row = |name: &str, live_bytes| usage::Usage {
+            name: name.into(),
+            live_bytes,
+            ..Default::default()
+        };
+        let response = UsageResponse {
+            prefixes: vec![row("/big/", 9), row("/small/", 1)],
+            unprefixed: Some(row("", 5)),
+            ..UsageResponse::default()
+        };
+        let text = show(&response);
+        let names: Vec<_> =
+            text.lines().skip(2).take(3).filter_map(|it| it.rsplit("  ").next()).collect();
+        assert_eq!(names, ["/big/", "(no prefix)", "/small/"]);
+    }
+}

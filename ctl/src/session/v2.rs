@@ -1,0 +1,399 @@
+//! Requests to the v2 API, with failover between endpoints.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use client::percent::encoded;
+use client::v2::etcd_index;
+use client::{CallError, Credentials, SetupError, http1};
+use http::header::{AUTHORIZATION, CONNECTION, CONTENT_TYPE};
+use http::{HeaderValue, Method, StatusCode};
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use thiserror::Error;
+use tls::{Alpn, ClientFiles, Policy};
+
+use crate::model::failure::without_errno;
+use crate::output::complain;
+use crate::session::target::Target;
+
+/// Largest response: a recursive listing of a very large store.
+const BODY_BYTES_MAX: usize = 1 << 30;
+
+/// Largest response that does not hold keys.
+const SMALL_BODY_BYTES_MAX: usize = 16 << 20;
+
+/// Longest path and query that the HTTP library takes.
+const TARGET_BYTES_MAX: usize = 65_534;
+
+/// How long an endpoint may take to report that it is ready for a write.
+const READINESS_WAIT_MAX: Duration = Duration::from_secs(1);
+
+/// The error of [`Connection::exchange`] after the time limit.
+pub const DEADLINE_EXCEEDED: &str = "context deadline exceeded";
+
+/// The path below which the keys are.
+pub const KEYS: &str = "/v2/keys";
+
+const FORM: &str = "application/x-www-form-urlencoded";
+const JSON: &str = "application/json";
+
+/// A request to the v2 API.
+pub struct Request {
+    method: Method,
+    /// The path with its query, percent-encoded.
+    target: String,
+    content_type: &'static str,
+    body: String,
+    /// A watch: no time limit applies to the response's body.
+    pub is_watch: bool,
+}
+
+/// A successful response.
+pub struct Reply {
+    /// The header `X-Etcd-Index`; 0 without it.
+    pub index: u64,
+    pub body: Bytes,
+}
+
+/// The endpoints of a cluster and the credentials for them.
+pub struct Connection {
+    /// The endpoint that responded last is first.
+    pub endpoints: Vec<String>,
+    pub files: ClientFiles,
+    pub authorization: Option<HeaderValue>,
+    /// The limit for connecting to one endpoint, and again for its response headers; zero for none.
+    pub header_timeout: Duration,
+    /// The limit for a request that is not a watch; zero for none.
+    pub total_timeout: Duration,
+    /// Print each request as a curl command on stderr.
+    pub is_debug: bool,
+}
+
+/// Why a request gave no result.
+#[derive(Debug, Error)]
+pub enum RequestError {
+    /// The server refused a request for keys.
+    #[error("{}: {} ({}) [{}]", .0.error_code, .0.message, .0.cause, .0.index)]
+    Key(ErrorBody),
+    /// The server refused another request, or its response is unusable.
+    #[error("{0}")]
+    Refused(String),
+    /// No endpoint responded; holds the cause for each one that was tried.
+    #[error("{}", unavailable(.0))]
+    Unavailable(Vec<String>),
+    /// `--total-timeout` has passed.
+    #[error("context deadline exceeded")]
+    Deadline,
+}
+
+/// The JSON body of an error response. Only errors of keys have more than a message.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct ErrorBody {
+    pub error_code: u32,
+    pub message: String,
+    pub cause: String,
+    pub index: u64,
+}
+
+/// Why one endpoint gave no response.
+struct Attempt {
+    cause: String,
+    /// The request may have reached the server.
+    was_sent: bool,
+}
+
+impl Request {
+    /// A request without a body.
+    pub fn new(method: Method, target: String) -> Self {
+        Self { method, target, content_type: FORM, body: String::new(), is_watch: false }
+    }
+
+    /// The HTTP method.
+    pub fn method(&self) -> &Method {
+        &self.method
+    }
+
+    /// Adds a query parameter.
+    pub fn query(mut self, name: &str, value: impl AsRef<[u8]>) -> Self {
+        let separator = if self.target.contains('?') { '&' } else { '?' };
+        self.target += &format!("{separator}{name}={}", encoded(value.as_ref()));
+        self
+    }
+
+    /// Adds a form field to the body.
+    pub fn field(mut self, name: &str, value: impl AsRef<[u8]>) -> Self {
+        let separator = if self.body.is_empty() { "" } else { "&" };
+        self.body += &format!("{separator}{name}={}", encoded(value.as_ref()));
+        self
+    }
+
+    /// Sets a JSON body.
+    pub fn json(self, body: &serde_json::Value) -> Self {
+        Self { content_type: JSON, body: body.to_string(), ..self }
+    }
+}
+
+impl Reply {
+    /// Decodes the body. serde_json refuses more than 128 levels of nesting.
+    pub fn json<T: DeserializeOwned>(&self) -> Result<T, RequestError> {
+        serde_json::from_slice(&self.body).map_err(|error| {
+            RequestError::Refused(format!("client: response is invalid json: {error}"))
+        })
+    }
+}
+
+impl Connection {
+    /// A connection with the endpoints, certificates and request timeout of a v3 command.
+    pub fn to(target: &Target) -> Self {
+        let url = |endpoint: &String| match (endpoint.contains("://"), target.is_tls(endpoint)) {
+            (false, true) => format!("https://{endpoint}"),
+            _ => endpoint.clone(),
+        };
+        Self {
+            endpoints: target.endpoints.iter().map(url).collect(),
+            files: target.files.clone(),
+            authorization: None,
+            header_timeout: Duration::ZERO,
+            total_timeout: target.call_max,
+            is_debug: false,
+        }
+    }
+
+    /// Returns the response of the first endpoint that gives one, whatever its status. The request may be sent twice.
+    pub async fn exchange(
+        &mut self,
+        request: &Request,
+        authorization: Option<HeaderValue>,
+    ) -> Result<(StatusCode, Reply), String> {
+        if request.target.len() > TARGET_BYTES_MAX {
+            let body = format!("a key exceeds {TARGET_BYTES_MAX} bytes in a URL").into();
+            return Ok((StatusCode::URI_TOO_LONG, Reply { index: 0, body }));
+        }
+        self.authorization = authorization;
+        let mut cause = String::new();
+        for _ in 0..self.endpoints.len() {
+            match within(self.total_timeout, self.send_to(&self.endpoints[0], request)).await {
+                Some(Ok(response)) => return Ok(response),
+                Some(Err(attempt)) => cause = attempt.cause,
+                None => cause = DEADLINE_EXCEEDED.to_owned(),
+            }
+            self.endpoints.rotate_left(1);
+        }
+        Err(cause)
+    }
+
+    /// Sends a request to the first endpoint that responds. A write that may have arrived is never sent again.
+    pub async fn send(&mut self, request: &Request) -> Result<Reply, RequestError> {
+        if request.target.len() > TARGET_BYTES_MAX {
+            let text =
+                format!("the key and the compared value exceed {TARGET_BYTES_MAX} bytes in a URL");
+            return Err(RequestError::Refused(text));
+        }
+        let limit = if request.is_watch { Duration::ZERO } else { self.total_timeout };
+        within(limit, self.send_to_any(request)).await.unwrap_or(Err(RequestError::Deadline))
+    }
+
+    /// The body of `GET path` at `url`, whatever its status. Sends no password.
+    pub async fn get_at(&self, url: &str, path: &str) -> Result<Bytes, String> {
+        let get = async {
+            let request = http::Request::get(path).body(Bytes::new()).expect("a constant path");
+            let response = self.connect(url).await?.send(request).await.map_err(cause)?;
+            response.body(SMALL_BODY_BYTES_MAX).await.map_err(cause)
+        };
+        within(self.total_timeout, get).await.unwrap_or(Err(RequestError::Deadline.to_string()))
+    }
+
+    async fn send_to_any(&mut self, request: &Request) -> Result<Reply, RequestError> {
+        if request.method != Method::GET && self.endpoints.len() > 1 {
+            self.prefer_ready_endpoint().await;
+        }
+        let mut causes = Vec::new();
+        for _ in 0..self.endpoints.len() {
+            match self.send_to(&self.endpoints[0], request).await {
+                Ok((status, reply)) if status.is_success() => return Ok(reply),
+                Ok((status, reply))
+                    if status.is_server_error() && request.method == Method::GET =>
+                {
+                    causes.push(format!("{}: {}", self.endpoints[0], refusal(status, &reply)));
+                }
+                Ok((status, reply)) => return Err(refusal(status, &reply)),
+                Err(Attempt { cause, was_sent: true }) if request.method != Method::GET => {
+                    causes.push(format!("{cause} (the write may have been applied)"));
+                    break;
+                }
+                Err(attempt) => causes.push(attempt.cause),
+            }
+            self.endpoints.rotate_left(1);
+        }
+        Err(RequestError::Unavailable(causes))
+    }
+
+    /// Moves the first ready endpoint to the front, and keeps the order if there is none. A member that sheds its clients
+    /// closes the connection of a write, which looks like a lost response, so the write could not be repeated elsewhere.
+    async fn prefer_ready_endpoint(&mut self) {
+        for _ in 0..self.endpoints.len() {
+            if within(READINESS_WAIT_MAX, self.is_ready(&self.endpoints[0])).await == Some(true) {
+                return;
+            }
+            self.endpoints.rotate_left(1);
+        }
+    }
+
+    /// Any status but 503 counts as ready: old releases of etcd lack the page.
+    async fn is_ready(&self, url: &str) -> bool {
+        let Ok(connection) = self.connect(url).await else { return false };
+        let request = http::Request::get("/readyz").body(Bytes::new()).expect("a constant path");
+        let response = connection.send(request).await;
+        response.is_ok_and(|response| response.status != StatusCode::SERVICE_UNAVAILABLE)
+    }
+
+    async fn send_to(&self, url: &str, request: &Request) -> Result<(StatusCode, Reply), Attempt> {
+        let late = || format!("client: endpoint {url} exceeded header timeout");
+        let sent = |cause| Attempt { cause, was_sent: true };
+        if self.is_debug {
+            let Request { method, target, body, .. } = request;
+            let data = if body.is_empty() { String::new() } else { format!(" -d {body:?}") };
+            let _ = complain(&format!("cURL Command: curl -X {method} {url}{target}{data}"));
+        }
+        let connected = within(self.header_timeout, self.connect(url)).await;
+        let connected = connected.unwrap_or_else(|| Err(late()));
+        let connection = connected.map_err(|cause| Attempt { cause, was_sent: false })?;
+        // A proxy may hold back the headers of a watch until its event.
+        let limit = if request.is_watch { Duration::ZERO } else { self.header_timeout };
+        let response = within(limit, connection.send(self.to_http(request))).await;
+        let response = response.ok_or_else(|| sent(late()))?.map_err(cause).map_err(sent)?;
+        let (status, index) = (response.status, etcd_index(&response.headers));
+        let has_keys = status.is_success() && request.target.starts_with(KEYS);
+        let bytes_max = if has_keys { BODY_BYTES_MAX } else { SMALL_BODY_BYTES_MAX };
+        let body = response.body(bytes_max).await.map_err(cause).map_err(sent)?;
+        Ok((status, Reply { index, body }))
+    }
+
+    async fn connect(&self, url: &str) -> Result<http1::Connection, String> {
+        let tls = is_tls(url).then(|| tls_client(&self.files)).transpose()?;
+        let opened = http1::Connection::open(url, &Credentials { tls, token: None }).await;
+        opened.map_err(|error| match error {
+            SetupError::Call(error) => cause(error),
+            other => other.to_string(),
+        })
+    }
+
+    fn to_http(&self, request: &Request) -> http::Request<Bytes> {
+        let mut builder = http::Request::builder().method(&request.method).uri(&request.target);
+        if !request.body.is_empty() {
+            builder = builder.header(CONTENT_TYPE, request.content_type);
+        }
+        if self.endpoints.len() == 1 {
+            // With this header, a member that sheds its clients responds instead of closing the connection.
+            builder = builder.header(CONNECTION, "close");
+        }
+        if let Some(authorization) = &self.authorization {
+            builder = builder.header(AUTHORIZATION, authorization);
+        }
+        builder
+            .body(request.body.clone().into())
+            .expect("the target is encoded and its length checked")
+    }
+}
+
+/// The error that a response with a failing status stands for.
+fn refusal(status: StatusCode, reply: &Reply) -> RequestError {
+    match reply.json::<ErrorBody>() {
+        Ok(body) if body.error_code != 0 => RequestError::Key(body),
+        Ok(body) if !body.message.is_empty() => RequestError::Refused(body.message),
+        _ if status == StatusCode::NOT_FOUND => RequestError::Refused(
+            "client: response is invalid json. The endpoint is probably not valid etcd cluster endpoint \
+             (the members need --enable-v2)"
+                .to_owned(),
+        ),
+        _ => RequestError::Refused(format!("unexpected status code {}", status.as_u16())),
+    }
+}
+
+fn unavailable(causes: &[String]) -> String {
+    let causes = causes.iter().enumerate().map(|(at, cause)| format!("; error #{at}: {cause}"));
+    format!("client: etcd cluster is unavailable or misconfigured{}", causes.collect::<String>())
+}
+
+/// Whether the scheme of an endpoint asks for TLS.
+pub fn is_tls(url: &str) -> bool {
+    url.starts_with("https://") || url.starts_with("unixs://")
+}
+
+/// Loads the TLS files. The error names the flags of the v2 commands.
+pub fn tls_client(files: &ClientFiles) -> Result<tls::Client, String> {
+    let policy = Policy { alpn: vec![Alpn::Http11], ..Policy::default() };
+    tls::Client::open(files.clone(), policy)
+        .map_err(|error| format!("{error} (see --ca-file, --cert-file and --key-file)"))
+}
+
+fn cause(error: CallError) -> String {
+    match error {
+        // In Go's spelling, which scripts search for.
+        CallError::Transport(text) => without_errno(&text).replace("Connection r", "connection r"),
+        other => other.to_string(),
+    }
+}
+
+/// `None` when the future takes longer than `limit`; a limit of zero is no limit.
+async fn within<T>(limit: Duration, future: impl Future<Output = T>) -> Option<T> {
+    if limit.is_zero() {
+        Some(future.await)
+    } else {
+        tokio::time::timeout(limit, future).await.ok()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::{BufRead, BufReader, Write};
+    use std::net::TcpListener;
+
+    use super::*;
+
+    /// The URL of a server that treats HTTP/1 requests as a member does. Its responses name `index`.
+    fn member(is_shedding: bool, index: u64) -> String {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let url = format!("http://{}", listener.local_addr().unwrap());
+        std::thread::spawn(move || {
+            for mut stream in listener.incoming().map_while(Result::ok) {
+                let lines = BufReader::new(&stream).lines().map_while(Result::ok);
+                let head: String = lines.take_while(|line| !line.is_empty()).collect();
+                let is_probe = head.starts_with("GET /readyz");
+                if is_shedding && !is_probe && !head.contains("connection: close") {
+                    continue;
+                }
+                let status = if is_shedding { 503 } else { 200 };
+                let response = format!("HTTP/1.1 {status} -\r\nx-etcd-index: {index}\r\n\r\n");
+                let _ = stream.write_all(response.as_bytes());
+            }
+        });
+        url
+    }
+
+    fn delete(endpoints: Vec<String>) -> Result<u64, RequestError> {
+        let mut connection = Connection {
+            endpoints,
+            files: ClientFiles::default(),
+            authorization: None,
+            header_timeout: Duration::ZERO,
+            total_timeout: Duration::from_secs(20),
+            is_debug: false,
+        };
+        let request = Request::new(Method::DELETE, format!("{KEYS}/a"));
+        client::block_on(connection.send(&request)).unwrap().map(|reply| reply.index)
+    }
+
+    #[test]
+    fn a_write_skips_a_member_that_sheds_its_clients() {
+        assert_eq!(delete(vec![member(true, 1), member(false, 2)]).unwrap(), 2);
+    }
+
+    #[test]
+    fn the_only_endpoint_responds_although_it_sheds_its_clients() {
+        let error = delete(vec![member(true, 1)]).unwrap_err();
+        assert_eq!(error.to_string(), "unexpected status code 503");
+    }
+}
