@@ -232,13 +232,18 @@ impl Store {
         (self.slice_start, &self.fresh)
     }
 
+    /// The newest record of a key, if it is in memory. Shrinking the cache may evict a row that the history still lacks.
+    pub(crate) fn newest_in_memory<'a>(&'a self, entry: &'a Entry) -> Option<&'a Record> {
+        entry.read().or_else(|| self.fresh(entry.revision()))
+    }
+
     /// The newest record of a key, from memory or the history.
     pub(crate) fn load(
         &self,
         entry: &Entry,
         history: &dyn History,
     ) -> Result<Record, HistoryError> {
-        match entry.read() {
+        match self.newest_in_memory(entry) {
             Some(record) => Ok(record.clone()),
             None => history.load(entry.revision()),
         }

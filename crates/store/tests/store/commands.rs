@@ -6,6 +6,7 @@ use crate::common::history::MemoryHistory;
 use crate::common::member::{HEADER, Member, all_keys, delete, get, put, txn_reply};
 use api::Error;
 use api::etcdserverpb::alarm_request::AlarmAction;
+use api::etcdserverpb::range_request::SortTarget;
 use api::etcdserverpb::request_op::Request;
 use api::etcdserverpb::response_op::Response;
 use api::etcdserverpb::{
@@ -388,6 +389,21 @@ fn versions_replaced_in_the_same_slice_can_be_read_before_the_database_has_them(
     store.apply(&[], &mut outcomes, &mut changes).unwrap();
     assert_eq!(store.hash_kv(0).unwrap(), hash);
     assert_eq!(store.read(Store::hot_bytes), 0);
+}
+
+/// A member shrinks its cache when a snapshot begins to arrive, whether or not it is applying entries.
+#[test]
+fn newest_version_can_be_read_after_the_cache_shrinks_and_before_the_database_has_it() {
+    let member = Member::new(0);
+    let id = CommandId { member: MemberId(1), sequence: 1 };
+    let commands = [Command::new(id, Op::Put(put("k", "1")))];
+    member.store.apply(&commands, &mut Vec::new(), &mut Vec::new()).unwrap();
+    member.store.shrink_cache();
+    assert_eq!(member.store.read(Store::hot_bytes), 0);
+    let by_value = RangeRequest { sort_target: SortTarget::Value.into(), ..all_keys() };
+    for request in [get("k"), all_keys(), by_value] {
+        assert_eq!(member.range(&request).unwrap().kvs[0].value, "1", "{request:?}");
+    }
 }
 
 #[test]

@@ -26,7 +26,7 @@ impl Candidate {
         match entry.at(main) {
             At::Absent => None,
             At::Newest => {
-                let record = entry.read().cloned();
+                let record = store.newest_in_memory(entry).cloned();
                 Some(Self {
                     revision: entry.revision(),
                     create: entry.create(),

@@ -183,7 +183,7 @@ fn append(
     }
     match at {
         At::Newest if keys_only => output.view(&entry.view_without_value()),
-        At::Newest => match entry.read() {
+        At::Newest => match store.newest_in_memory(entry) {
             Some(record) => output.record(record, false),
             None => output.cold(entry.revision(), size, false),
         },
