@@ -1,9 +1,9 @@
 //! Finds a failing seed for each mutant, with many mutants switched on in one run.
 //!
-//! Most runs pass, and then count for every mutant in them. A group that fails is split, until one mutant fails alone.
+//! Most runs pass, and then count for every mutant in them. A group that fails a seed is split, and its halves run that
+//! seed again, until one mutant fails alone.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::ops::RangeInclusive;
 use std::sync::mpsc;
 
 use anyhow::Result;
@@ -11,44 +11,23 @@ use anyhow::Result;
 /// A failing seed and its failure.
 pub(super) type Finding = (u64, String);
 
-/// Mutants that run together, and the seeds that they have left.
+/// One run.
 struct Trial<'a> {
     mutants: Vec<&'a str>,
-    seeds: RangeInclusive<u64>,
+    seed: u64,
+    is_split: bool,
 }
 
-/// Tries the seeds from 1 to `last_seed` on `jobs` threads. `run` returns the first seed of a range that fails with
-/// the given mutants.
+/// Tries the seeds from 1 to `last_seed` on `jobs` threads. `run` returns the failure of a seed with the given mutants.
 pub(super) fn search<'a>(
     mutants: &[&'a str],
     last_seed: u64,
     jobs: usize,
-    run: impl Fn(&[&str], RangeInclusive<u64>) -> Result<Option<Finding>> + Sync,
+    run: impl Fn(&[&str], u64) -> Result<Option<String>> + Sync,
 ) -> Result<BTreeMap<&'a str, Finding>> {
+    let with_all = |seed| Trial { mutants: mutants.to_vec(), seed, is_split: false };
+    let mut waiting: VecDeque<Trial<'a>> = (1..=last_seed).map(with_all).collect();
     let mut found = BTreeMap::new();
-    let mut first = 1;
-    // Each round joins the survivors again. The rounds double in length, because the mutants that are left fail rarely,
-    // and must fail once more after each split.
-    while first <= last_seed {
-        let last = last_seed.min(2 * first - 1);
-        let seeds_per_job = (last - first + 1).div_ceil(jobs as u64);
-        let trials = (first..=last).step_by(seeds_per_job as usize).map(|from| Trial {
-            mutants: mutants.to_vec(),
-            seeds: from..=last.min(from + seeds_per_job - 1),
-        });
-        run_round(trials.collect(), jobs, &run, &mut found)?;
-        eprintln!("[seeds 1 to {last}] {} of {} mutants found", found.len(), mutants.len());
-        first = last + 1;
-    }
-    Ok(found)
-}
-
-fn run_round<'a>(
-    mut waiting: VecDeque<Trial<'a>>,
-    jobs: usize,
-    run: &(impl Fn(&[&str], RangeInclusive<u64>) -> Result<Option<Finding>> + Sync),
-    found: &mut BTreeMap<&'a str, Finding>,
-) -> Result<()> {
     std::thread::scope(|scope| {
         let (sender, finished) = mpsc::channel();
         let mut running = 0;
@@ -58,29 +37,34 @@ fn run_round<'a>(
             {
                 trial.mutants.retain(|name| !found.contains_key(name));
                 if !trial.mutants.is_empty() {
-                    let sender = sender.clone();
+                    let (sender, run) = (sender.clone(), &run);
                     running += 1;
                     scope.spawn(move || {
-                        let outcome = run(&trial.mutants, trial.seeds.clone());
+                        let outcome = run(&trial.mutants, trial.seed);
                         // The receiver is gone if another trial has ended with an error.
                         let _ = sender.send((trial, outcome));
                     });
                 }
             }
             if running == 0 {
-                return Ok(());
+                return Ok(found);
             }
-            let (trial, outcome) = finished.recv().expect("a sender is left");
+            let (Trial { mutants, seed, is_split }, outcome) =
+                finished.recv().expect("a sender is left");
             running -= 1;
-            let Some((seed, failure)) = outcome? else { continue };
-            if let [name] = trial.mutants[..] {
+            let failure = outcome?;
+            if !is_split {
+                let result = failure.as_deref().unwrap_or("passed");
+                eprintln!("[seed {seed}/{last_seed}] {} mutants: {result}", mutants.len());
+            }
+            let Some(failure) = failure else { continue };
+            if let [name] = mutants[..] {
                 eprintln!("  {name}: seed {seed}");
                 found.entry(name).or_insert((seed, failure));
                 continue;
             }
-            for half in trial.mutants.chunks(trial.mutants.len().div_ceil(2)) {
-                waiting
-                    .push_front(Trial { mutants: half.to_vec(), seeds: seed..=*trial.seeds.end() });
+            for half in mutants.chunks(mutants.len().div_ceil(2)) {
+                waiting.push_front(Trial { mutants: half.to_vec(), seed, is_split: true });
             }
         }
     })
@@ -98,12 +82,10 @@ mod tests {
         let mutants: Vec<&str> = names.iter().map(String::as_str).collect();
         let failing = [("3", 1), ("4", 1), ("40", 7), ("63", 200), ("9", 201)];
         let runs = AtomicU64::new(0);
-        let run = |on: &[&str], mut seeds: RangeInclusive<u64>| {
-            let fails = |seed: &u64| {
-                runs.fetch_add(1, Ordering::Relaxed);
-                failing.iter().any(|(name, at)| at == seed && on.contains(name))
-            };
-            Ok(seeds.find(fails).map(|seed| (seed, on.join(","))))
+        let run = |on: &[&str], seed: u64| {
+            runs.fetch_add(1, Ordering::Relaxed);
+            let fails = failing.iter().any(|(name, at)| *at == seed && on.contains(name));
+            Ok(fails.then(|| on.join(",")))
         };
         let found = search(&mutants, 200, 2, run).unwrap();
         let expected = failing[..4].iter().map(|(name, seed)| (*name, (*seed, (*name).to_owned())));

@@ -27,9 +27,6 @@ use crate::step::{self, has_cargo};
 /// The value of the switch that leaves every mutant off.
 const NO_MUTANT: &str = "";
 
-/// How much of a seed's failure text is shown.
-const FAILURE_CHARS_MAX: usize = 100;
-
 #[derive(Args)]
 pub(crate) struct Options {
     /// Mutants, or lists in tests/mutants without `.yaml` [default: all].
@@ -73,12 +70,11 @@ pub(crate) fn run(options: &Options) -> Result<ExitCode> {
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
     let survivors = verdicts.iter().filter(|(_, verdict)| matches!(verdict, Verdict::Survived));
     let names: Vec<&str> = survivors.map(|&(mutant, _)| mutant.name.as_str()).collect();
-    let found = groups::search(&names, options.seeds, cores, |on, seeds| {
-        simulator.failing_seed(on, seeds)
-    })?;
+    let found =
+        groups::search(&names, options.seeds, cores, |on, seed| simulator.failure(on, seed))?;
     for (mutant, verdict) in &mut verdicts {
         if let Some((seed, failure)) = found.get(mutant.name.as_str()) {
-            *verdict = Verdict::Seed(*seed, failure.chars().take(FAILURE_CHARS_MAX).collect());
+            *verdict = Verdict::Seed(*seed, failure.clone());
         }
     }
     if !options.no_tests {

@@ -1,7 +1,6 @@
 //! Runs the mutated simulator's seeds and scripts. The simulator itself ends a run that hangs.
 
 use std::collections::BTreeSet;
-use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::process::{Command, Output};
 use std::sync::Mutex;
@@ -9,12 +8,14 @@ use std::sync::Mutex;
 use anyhow::{Context, Result, bail, ensure};
 
 use super::NO_MUTANT;
-use super::groups::Finding;
 use super::list::{PROBE, VARIABLE};
 use crate::step::output;
 
 /// How the failure of a run begins that has crashed or timed out, which an overloaded machine can cause too.
 const UNFINISHED: &str = "the run ";
+
+/// How much of a seed's failure text is shown.
+const FAILURE_CHARS_MAX: usize = 160;
 
 /// The mutated simulator. Each call uses one core.
 pub(super) struct Simulator {
@@ -30,36 +31,26 @@ impl Simulator {
 
     /// Checks that the build passes without a mutant, and that a mutant can be switched on.
     pub(super) fn check(&self) -> Result<()> {
-        if let Some((seed, failure)) = self.run_seeds(NO_MUTANT, 1, 1)? {
-            bail!(
-                "seed {seed} fails without a mutant: {failure}; see `cargo xtask sim --seed {seed}`"
-            );
+        if let Some(failure) = self.run_seed(NO_MUTANT, 1)? {
+            bail!("seed 1 fails without a mutant: {failure}; see `cargo xtask sim --seed 1`");
         }
         ensure!(
-            self.run_seeds(PROBE, 1, 1)?.is_some(),
+            self.run_seed(PROBE, 1)?.is_some(),
             "the simulator's runs ignore {VARIABLE}; check how tests/sim/src/batch.rs starts them"
         );
         Ok(())
     }
 
-    /// The first of `seeds` that fails with all of `mutants` on, and passes without them.
-    pub(super) fn failing_seed(
-        &self,
-        mutants: &[&str],
-        seeds: RangeInclusive<u64>,
-    ) -> Result<Option<Finding>> {
-        let (mutant, (mut first, last)) = (&mutants.join(","), seeds.into_inner());
-        while first <= last
-            && let Some((seed, failure)) = self.run_seeds(mutant, first, last)?
-        {
-            let is_certain =
-                !failure.starts_with(UNFINISHED) || self.run_seeds(mutant, seed, seed)?.is_some();
-            if is_certain && self.passes_unchanged(seed)? {
-                return Ok(Some((seed, failure)));
-            }
-            eprintln!("  ignored: seed {seed} fails only once, or also without a mutant");
-            first = seed + 1;
+    /// The failure of `seed` with all of `mutants` on, if the seed passes without them.
+    pub(super) fn failure(&self, mutants: &[&str], seed: u64) -> Result<Option<String>> {
+        let mutants = &mutants.join(",");
+        let Some(failure) = self.run_seed(mutants, seed)? else { return Ok(None) };
+        let is_certain =
+            !failure.starts_with(UNFINISHED) || self.run_seed(mutants, seed)?.is_some();
+        if is_certain && self.passes_unchanged(seed)? {
+            return Ok(Some(failure.chars().take(FAILURE_CHARS_MAX).collect()));
         }
+        eprintln!("  ignored: seed {seed} fails only once, or also without a mutant");
         Ok(None)
     }
 
@@ -82,15 +73,14 @@ impl Simulator {
     fn passes_unchanged(&self, seed: u64) -> Result<bool> {
         let passing = || self.passing.lock().expect("no worker panics");
         let is_known = passing().contains(&seed);
-        let passes = is_known || self.run_seeds(NO_MUTANT, seed, seed)?.is_none();
+        let passes = is_known || self.run_seed(NO_MUTANT, seed)?.is_none();
         passing().extend(passes.then_some(seed));
         Ok(passes)
     }
 
-    fn run_seeds(&self, mutant: &str, first: u64, last: u64) -> Result<Option<(u64, String)>> {
-        let (seed, seeds) = (format!("--seed={first}"), format!("--seeds={}", last - first + 1));
-        let ran = self.run(mutant, &[seed.as_str(), seeds.as_str(), "--failures=1", "--jobs=1"])?;
-        let failure = lowest_failure(&String::from_utf8_lossy(&ran.stdout));
+    fn run_seed(&self, mutant: &str, seed: u64) -> Result<Option<String>> {
+        let ran = self.run(mutant, &[&format!("--seed={seed}")])?;
+        let failure = failure_of(seed, &String::from_utf8_lossy(&ran.stdout));
         ensure!(
             ran.status.success() || failure.is_some(),
             "the simulator failed without naming a seed ({}): {}",
@@ -106,12 +96,9 @@ impl Simulator {
     }
 }
 
-fn lowest_failure(printed: &str) -> Option<(u64, String)> {
-    let failures = printed.lines().filter_map(|line| {
-        let (seed, failure) = line.strip_prefix("seed ")?.split_once(" failed: ")?;
-        Some((seed.parse::<u64>().ok()?, failure.to_owned()))
-    });
-    failures.min()
+fn failure_of(seed: u64, printed: &str) -> Option<String> {
+    let prefix = format!("seed {seed} failed: ");
+    printed.lines().find_map(|line| line.strip_prefix(&prefix)).map(str::to_owned)
 }
 
 #[cfg(test)]
@@ -119,9 +106,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_lowest_failed_seed_is_reported() {
-        let printed = "seed 10 failed: a gap\n  a timeline\nseed 9 failed: put failed: twice\n";
-        assert_eq!(lowest_failure(printed), Some((9, "put failed: twice".to_owned())));
-        assert_eq!(lowest_failure("10 seeds and 24 simulated minutes in 4s; 0 failed\n"), None);
+    fn failure_is_read_without_its_timeline() {
+        let printed = "seed 9 failed: put failed: twice\n  a timeline\n";
+        assert_eq!(failure_of(9, printed).as_deref(), Some("put failed: twice"));
+        assert_eq!(failure_of(9, "180 simulated seconds, trace hash 0\n"), None);
     }
 }
