@@ -69,13 +69,16 @@ impl Setup {
         let is_self_healing = rand::random_bool(0.8);
         let platforms = [Platform::Hosts, Platform::FixedSize, Platform::Pods];
         let platform = if is_self_healing { pick(&platforms) } else { Platform::Hosts };
+        let has_backup_store = is_self_healing && rand::random_bool(0.35);
+        // An automatic restore needs both settings.
+        let automatic_probability = if has_backup_store { 0.7 } else { 0.3 };
         Self {
             size: pick(&[1, 2, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 4, 4, 5, 5, 5, 6, 7]),
             is_self_healing,
             platform,
             has_witness: is_self_healing && rand::random_bool(0.5),
-            has_backup_store: is_self_healing && rand::random_bool(0.3),
-            recovers_automatically: is_self_healing && rand::random_bool(0.4),
+            has_backup_store,
+            recovers_automatically: is_self_healing && rand::random_bool(automatic_probability),
             uses_names: platform == Platform::Pods || rand::random_bool(0.3),
             seeds_max: usize::MAX,
             // The data is small, so only a slow link makes catching up last long enough for a fault to hit it.

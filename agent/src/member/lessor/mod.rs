@@ -257,6 +257,11 @@ impl Lessor {
         self.revocations.lock().contains(id)
     }
 
+    /// See [`store::Lessor::find_unscheduled`].
+    pub fn find_unscheduled(&self) -> Option<LeaseId> {
+        self.state.lock().lessor.find_unscheduled()
+    }
+
     /// Whether this member leads and keeps the deadlines.
     pub fn leads(&self) -> bool {
         self.state.lock().leads_in.is_some()

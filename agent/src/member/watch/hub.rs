@@ -68,6 +68,11 @@ impl Hub {
         self.inbox.skip(current_revision);
     }
 
+    /// The highest revision passed to [`Self::applied`] or [`Self::replaced`].
+    pub fn announced_revision(&self) -> i64 {
+        self.inbox.position()
+    }
+
     /// Ends all streams and the hub task, because the member stops.
     pub fn stop(&self) {
         self.state.lock().stop();

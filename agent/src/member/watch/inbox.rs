@@ -73,6 +73,10 @@ impl Inbox {
         }
     }
 
+    pub(super) fn position(&self) -> i64 {
+        self.queue.lock().position
+    }
+
     /// Removes and returns everything queued.
     pub(super) fn take(&self) -> Applied {
         let mut queue = self.queue.lock();

@@ -109,6 +109,11 @@ impl Node {
         self.shared.propose_as_leader(Command::new(self.next_command_id(), op), term).await
     }
 
+    /// The sequence number and term of each proposal that is proposed again if that term ends first, in no order.
+    pub fn retryable_proposals(&self) -> Vec<(u64, u64)> {
+        self.shared.local.machine.waiters.retryable()
+    }
+
     /// Whether this member, as the leader, has proposed to revoke one of these leases and has not applied that yet.
     pub fn is_revoking(&self, leases: impl Iterator<Item = store::LeaseId>) -> bool {
         self.shared.group_commit.revocations.contains_any(leases)

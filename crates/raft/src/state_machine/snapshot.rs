@@ -144,6 +144,7 @@ impl MachineState {
         if let Some(last) = meta.last_log_id {
             self.advance(last);
         }
+        host::step("store replaced");
         self.membership_applied.notify_one();
         Ok(())
     }

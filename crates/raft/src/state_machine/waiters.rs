@@ -215,6 +215,17 @@ impl Waiters {
         self.bytes_in_flight.load(Ordering::Relaxed)
     }
 
+    /// The sequence number and term of each waiter that [`Self::applied_in`] would signal in a later term.
+    pub(crate) fn retryable(&self) -> Vec<(u64, u64)> {
+        let mut found = Vec::new();
+        for shard in &self.shards {
+            for (sequence, waiter) in shard.lock().iter() {
+                found.extend(waiter.only_in.map(|term| (*sequence, term)));
+            }
+        }
+        found
+    }
+
     /// The deadline of the proposal that has waited longest. Scans all waiters.
     pub(crate) fn earliest_deadline(&self) -> Option<Instant> {
         let earliest_in = |shard: &Shard| shard.lock().values().map(|waiter| waiter.deadline).min();

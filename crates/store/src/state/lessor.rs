@@ -198,6 +198,13 @@ impl Lessor {
         expired
     }
 
+    /// A lease without a queued expiry check, which would never be revoked. The simulator checks that none exists.
+    pub fn find_unscheduled(&self) -> Option<LeaseId> {
+        let queued: BTreeSet<_> = self.queue.iter().map(|check| check.0).collect();
+        let mut checks = self.leases.iter().map(|(id, held)| (held.next_check_ms, *id));
+        checks.find(|check| !queued.contains(check)).map(|(_, id)| id)
+    }
+
     /// All leases, earliest deadline first.
     pub fn sorted_by_expiry(&self) -> Vec<LeaseId> {
         let mut leases: Vec<_> =

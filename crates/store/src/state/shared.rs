@@ -138,6 +138,11 @@ impl SharedStore {
         self.is_replacing.store(false, Ordering::Release);
     }
 
+    /// The lowest revision that a running read protects from physical compaction.
+    pub fn lowest_pinned_revision(&self) -> Option<i64> {
+        self.pins.lowest()
+    }
+
     pub(crate) fn pins(&self) -> &Arc<Pins> {
         &self.pins
     }

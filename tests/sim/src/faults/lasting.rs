@@ -22,6 +22,9 @@ const LEADER_PROBABILITY: f64 = 0.4;
 /// How often the leader of at least three members is well, and lacks a quorum because its followers' disks hang.
 const HUNG_FOLLOWERS_PROBABILITY: f64 = 0.08;
 
+/// How often one of three members is isolated, so that the quorum needs both others.
+const BARE_QUORUM_PROBABILITY: f64 = 0.1;
+
 pub struct LastingFault {
     pub fault: Fault,
     /// The members that cannot serve, or cannot keep what they acknowledge.
@@ -57,6 +60,10 @@ impl LastingFault {
         }
         if rand::random_bool(LEADER_PROBABILITY) {
             members.sort_by_key(|id| Some(*id) != cluster.leader());
+        }
+        if members.len() == 3 && rand::random_bool(BARE_QUORUM_PROBABILITY) {
+            let (one, others) = (vec![members[0]], members[1..].to_vec());
+            return Self::disabling(Fault::Partition(one.clone(), others), one);
         }
         let mut choices = LOCAL_FAULTS.to_vec();
         if members.len() > 1 {
@@ -101,6 +108,12 @@ impl LastingFault {
             return !self.spares_quorum(voters);
         }
         matches!(self.fault, Fault::HungDisk(..)) && self.sick.len() == voters
+    }
+
+    /// Whether no packet passes between the sick members and `id`.
+    pub fn hides_sick_from(&self, id: MachineId) -> bool {
+        let Fault::Partition(isolated, others) = &self.fault else { return false };
+        *isolated == self.sick && others.contains(&id)
     }
 
     fn hangs_logs(&self) -> bool {

@@ -75,6 +75,7 @@ pub const STEPS: &[(&str, u64)] = &[
     ("snapshot opened", 100),
     ("snapshot chunk sent", 0),
     ("snapshot received", 100),
+    ("store replaced", 0),
     ("snapshot installed", 0),
     ("compaction step done", 50),
 ];
@@ -231,6 +232,10 @@ impl Schedule {
                 .find(|(name, ..)| *name == "WipeDisk")
                 .filter(|_| rand::random_bool(0.3)),
         );
+        // A slow disk has the most unsynced data to lose.
+        if kinds.iter().any(|(name, ..)| *name == "PowerCut") {
+            kinds.extend(possible.iter().find(|(name, ..)| *name == "SlowDisk"));
+        }
         let harsh = pick(&DISK_LOSSES);
         kinds.extend(possible.iter().find(|(name, ..)| is_harsh && *name == harsh));
         Self {

@@ -232,7 +232,7 @@ impl Disk {
         if state.is_failing { Err(io::Error::from_raw_os_error(EIO)) } else { Ok(()) }
     }
 
-    fn track(&self, file: Arc<dyn File>, path: &Path) -> io::Result<Arc<dyn File>> {
+    fn track(&self, file: Arc<dyn File>, path: &Path) -> io::Result<Arc<OpenFile>> {
         let (disk, inode, path) = (self.clone(), fs::metadata(path)?.ino(), path.to_owned());
         let (unsynced, synced_database) = Default::default();
         let file = Arc::new(OpenFile { disk, file, path, inode, unsynced, synced_database });
@@ -256,11 +256,13 @@ impl Fs for Disk {
 
     fn create(&self, path: &Path) -> io::Result<Arc<dyn File>> {
         self.0.lock().unsynced_names.insert(path.to_owned());
-        self.track(files::Disk.create(path)?, path)
+        Ok(self.track(files::Disk.create(path)?, path)?)
     }
 
     fn open(&self, path: &Path) -> io::Result<Arc<dyn File>> {
-        self.track(files::Disk.open(path)?, path)
+        let file = self.track(files::Disk.open(path)?, path)?;
+        file.copy_database()?;
+        Ok(file)
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
@@ -308,7 +310,7 @@ struct OpenFile {
     inode: u64,
     /// The durable content of the sectors that were overwritten since the last fsync, by offset.
     unsynced: Mutex<BTreeMap<u64, Vec<u8>>>,
-    /// For a write-ahead file: its content and that of its database at the last fsync.
+    /// For a write-ahead file: its content and that of its database at the last fsync, or else when it was opened.
     synced_database: Mutex<Vec<(PathBuf, Vec<u8>)>>,
 }
 

@@ -36,11 +36,21 @@ struct Steps {
     /// After a delay, a machine is not delayed at that step for the same duration, so a delayed loop can catch up.
     free_until: BTreeMap<(MachineId, &'static str), Duration>,
     occurrences: BTreeMap<&'static str, u32>,
+    occurrences_by_machine: BTreeMap<(MachineId, &'static str), u32>,
+    hold: Option<Hold>,
     /// The step that the next fault waits for, and the time from which every occurrence is a hit.
     aim: Option<(&'static str, Duration)>,
     hit: Option<MachineId>,
     /// The state checker empties this list in every tick.
     new_waits: Vec<Wait>,
+}
+
+/// Until the time `until`, only the machine `exempt` passes the step.
+#[derive(Clone, Copy)]
+pub struct Hold {
+    pub step: &'static str,
+    pub exempt: MachineId,
+    pub until: Duration,
 }
 
 /// A delay that has begun.
@@ -53,6 +63,18 @@ pub struct Wait {
 /// Replaces the delays of all steps. Without this call, no step is delayed.
 pub fn set_delays(delays: BTreeMap<&'static str, Delay>) {
     STEPS.with_borrow_mut(|steps| steps.delays = delays);
+}
+
+/// Replaces any earlier hold. Has no effect while the run delays no step, as during healing.
+pub fn hold(hold: Hold) {
+    STEPS.with_borrow_mut(|steps| steps.hold = Some(hold));
+}
+
+/// How often all processes of `machine` together have reached a step.
+pub fn count_on(machine: MachineId, name: &'static str) -> u32 {
+    STEPS.with_borrow(|steps| {
+        steps.occurrences_by_machine.get(&(machine, name)).copied().unwrap_or(0)
+    })
 }
 
 /// Waits for one machine to reach the step `name`: for certain from the time `due` on, and sometimes earlier.
@@ -88,9 +110,12 @@ pub fn counts() -> Vec<(String, u64)> {
 pub(super) fn reach(machine: MachineId, name: &'static str) -> Option<Duration> {
     STEPS.with_borrow_mut(|steps| {
         *steps.occurrences.entry(name).or_default() += 1;
+        *steps.occurrences_by_machine.entry((machine, name)).or_default() += 1;
         let delay = if steps.is_hit(name) {
             (steps.aim, steps.hit) = (None, Some(machine));
             AIMED_DELAY
+        } else if let Some(delay) = steps.held_for(machine, name) {
+            delay
         } else {
             steps.delay(machine, name)?
         };
@@ -104,6 +129,15 @@ impl Steps {
         let Some((_, due)) = self.aim.filter(|(aimed, _)| *aimed == name) else { return false };
         let early = EARLY_HITS / f64::from(self.occurrences[name]);
         clock::now() >= due || rand::random_bool(early.min(EARLY_PROBABILITY_MAX))
+    }
+
+    fn held_for(&self, machine: MachineId, name: &'static str) -> Option<Duration> {
+        if self.delays.is_empty() {
+            return None;
+        }
+        let hold = self.hold?;
+        let is_held = hold.step == name && hold.exempt != machine && clock::now() < hold.until;
+        is_held.then(|| hold.until - clock::now())
     }
 
     fn delay(&mut self, machine: MachineId, name: &'static str) -> Option<Duration> {

@@ -40,7 +40,7 @@ const OLD_BACKUP_PROBABILITY: f64 = 0.4;
 
 /// The share of the restores in which the machines return one by one, and the time between two of them.
 const ONE_BY_ONE_PROBABILITY: f64 = 0.75;
-const RETURNS_APART: Duration = Duration::from_secs(3);
+const RETURNS_APART: Duration = Duration::from_secs(5);
 
 /// The share of the restores that are followed up to their first member. A power cut may interrupt the others earlier.
 const FOLLOWED_PROBABILITY: f64 = 0.85;
@@ -49,7 +49,14 @@ const FOLLOWED_PROBABILITY: f64 = 0.85;
 const SECOND_LOSS_PROBABILITY: f64 = 0.7;
 
 /// The share of the quorum losses in which the network fails before the disks.
-const CUT_OFF_PROBABILITY: f64 = 0.8;
+const CUT_OFF_PROBABILITY: f64 = 0.9;
+
+/// How often the leader's disk is lost for certain. A leader that survives knows of every commit.
+const LEADER_LOST_PROBABILITY: f64 = 0.8;
+
+/// How often a survivor's link fails at most before it stays down, and for how long each time.
+const FLAPS_MAX: usize = 10;
+const FLAP: Duration = Duration::from_millis(150);
 
 /// How long a member is given to notice that its disk was rolled back.
 const NOTICING_MAX: Duration = Duration::from_secs(15);
@@ -138,6 +145,9 @@ impl Disaster {
 fn lose_quorum(simulation: &mut Simulation) {
     let mut lost = simulation.cluster.members();
     lost.shuffle(&mut rand::rng());
+    if rand::random_bool(LEADER_LOST_PROBABILITY) {
+        lost.sort_by_key(|id| Some(*id) != simulation.cluster.leader());
+    }
     let survivors = lost.split_off(lost.len() + 1 - quorum(lost.len()));
     if survivors.is_empty() {
         return;
@@ -168,10 +178,33 @@ fn lose_quorum(simulation: &mut Simulation) {
 /// The survivors lose contact one by one. So their logs differ, and end with entries whose commit they never learn of.
 fn cut_off(simulation: &mut Simulation, survivors: &[MachineId], lost: &[MachineId]) {
     for survivor in survivors {
+        flap_until_commit_is_missed(simulation, *survivor, lost);
         simulation.inject(Fault::Partition(vec![*survivor], lost.to_vec()), Duration::MAX);
         simulation.run_for(seconds_between(0.05, 0.3));
     }
     simulation.inject(Fault::PowerCut(lost.to_vec()), Duration::MAX);
+}
+
+/// Interrupts the traffic from `lost` to `survivor`, until the survivor has synced a write and missed its commit.
+fn flap_until_commit_is_missed(
+    simulation: &mut Simulation,
+    survivor: MachineId,
+    lost: &[MachineId],
+) {
+    let cluster_id = cluster_id(simulation);
+    for _ in 0..FLAPS_MAX {
+        let Some(leader) = simulation.cluster.leader().filter(|id| lost.contains(id)) else {
+            return;
+        };
+        simulation.clients.write_back_to_back(leader, 3 * FLAP);
+        simulation.run_for(seconds_between(0.15, 0.3));
+        simulation.inject(Fault::OneWayPartition(lost.to_vec(), vec![survivor]), FLAP);
+        simulation.run_for(FLAP);
+        let synced = simulation.state.newest_on_disk(survivor, cluster_id).revision;
+        if simulation.cluster.servers[survivor].revision() < Some(synced) {
+            return trace::count("survivor that has missed a commit");
+        }
+    }
 }
 
 fn interrupt_rejoin(simulation: &mut Simulation) {

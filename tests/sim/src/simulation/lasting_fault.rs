@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use agent::member::lifecycle::Lifecycle;
 use futures::FutureExt;
-use raft::RemovalReason;
+use raft::{RemovalReason, RemoveError};
 use tokio::task::JoinHandle;
 
 use super::Simulation;
@@ -23,8 +23,14 @@ const WARM_UP: Duration = Duration::from_secs(1);
 /// How long no client writes behind a firewall: longer than the firewall remembers a connection.
 const IDLE_FOR: Duration = Duration::from_secs(7);
 
+/// A follower may acknowledge earlier entries for this long after its disk has begun to hang.
+const LAST_ACKNOWLEDGMENTS_FOR: Duration = Duration::from_millis(100);
+
 /// A removal that was accepted without a quorum commits within this time after the end of the fault.
 const LATE_COMMIT_MAX: Duration = Duration::from_secs(2);
+
+/// How long a leader may take to reject a removal. A new leader needs two election timeouts to find a voter silent.
+const REJECTION_MAX: Duration = Duration::from_secs(5);
 
 /// No round of probes begins later than this after the start of the fault.
 const PROBING_UNTIL: Duration = Duration::from_secs(24);
@@ -76,7 +82,15 @@ impl Simulation {
             self.run_without_writes(IDLE_FOR);
             writes = self.clients.start_balanced_writes(endpoints.clone());
         }
+        // A leader that cannot commit may have stepped down by the time of the later request.
+        let mut early_removal = None;
+        if lasting.forbids_any_removal(members.len()) && members.len() > 2 {
+            self.run_for(LAST_ACKNOWLEDGMENTS_FOR);
+            early_removal = self.request_removal(lasting);
+        }
         self.run_for(began_at + DETECTION_MAX - clock::now());
+        early_removal.iter().for_each(JoinHandle::abort);
+        self.check_prompt_rejection(lasting)?;
         let (has_quorum, term) = (lasting.spares_quorum(members.len()), self.leader_term());
         let removal = self.request_removal(lasting);
         while clock::now() < began_at + PROBING_UNTIL {
@@ -133,6 +147,26 @@ impl Simulation {
             let _ = member.node.member_remove(id).await;
             let _ = member.node.remove_member(id, RemovalReason::Operator).await;
         })
+    }
+
+    /// If the quorum would need a silent voter, `quorate admin remove` fails at once and does not keep trying.
+    fn check_prompt_rejection(&mut self, lasting: &LastingFault) -> Result<(), String> {
+        let Some(leader) = self.cluster.leader().filter(|id| lasting.hides_sick_from(*id)) else {
+            return Ok(());
+        };
+        let Some(follower) = self.unremovable_follower(lasting, leader) else { return Ok(()) };
+        let id = self.cluster.servers[follower].with_member(|it| it.node.member_id());
+        let removal = self.cluster.servers[leader].query(move |lifecycle| async move {
+            let member = lifecycle.member()?;
+            Some(member.node.remove_member(id?, RemovalReason::Operator).await)
+        });
+        self.run_until(REJECTION_MAX, |_| removal.as_ref().is_none_or(JoinHandle::is_finished));
+        match output(removal).flatten() {
+            Some(Err(RemoveError::Unsafe(_))) => Ok(()),
+            outcome => Err(format!(
+                "the removal of server {follower} is not rejected as unsafe within {REJECTION_MAX:?}: {outcome:?}"
+            )),
+        }
     }
 
     fn probe_all(&mut self, endpoints: &[Endpoint]) -> Vec<Observation> {

@@ -88,6 +88,9 @@ impl LeaseChecker {
         if !has_taken_over && !has_found_expired && clock::now() < history.next_read_at {
             return Ok(());
         }
+        if let Some(id) = member.lessor.find_unscheduled() {
+            return Err(format!("the leader has no expiry check queued for {id:?}"));
+        }
         let deadlines = read_deadlines(member)?;
         let is_revoking = deadlines.iter().any(|deadline| deadline.is_being_revoked);
         history.next_read_at = if is_revoking { clock::now() } else { clock::now() + READ_EVERY };

@@ -10,6 +10,7 @@ mod history;
 mod leadership;
 pub mod lease_promises;
 mod leases;
+mod local_state;
 mod promises;
 mod proposals;
 mod synced_log;
@@ -26,6 +27,7 @@ use self::fingerprint::Fingerprint;
 use self::freshness::Progress;
 use self::history::ClusterHistory;
 use self::leases::{LeaseChecker, LessorHistory};
+use self::local_state::{LocalState, REPLACEMENT_STEP};
 use self::promises::{Conversations, Promise};
 use self::synced_log::SyncedLog;
 use self::watch_hub::HubActivity;
@@ -73,6 +75,7 @@ struct Replica {
     member: u64,
     log: SyncedLog,
     lessor: LessorHistory,
+    local: LocalState,
     hub: HubActivity,
     applied: Option<Progress>,
     /// The index up to which the member takes its database to be durable.
@@ -247,11 +250,15 @@ impl StateChecker {
             replica.hub.check(member).map_err(on_server)?;
         }
         self.leases.check(member, now, &mut replica.lessor).map_err(on_server)?;
+        replica.local.check_pins(member).map_err(on_server)?;
+        let replacements = steps::count_on(server.hardware.id, REPLACEMENT_STEP);
+        replica.local.check_proposals(member, replacements).map_err(on_server)?;
         let before = replica.applied.replace(now).unwrap_or_default();
         // Index 0 is also the status of a member that has applied nothing.
         if index == 0 || (index, term) == (before.index, before.term) {
             return Ok(());
         }
+        watch_hub::check_announced(member).map_err(on_server)?;
         let history = self.histories.entry(cluster_id).or_default();
         let is_new_write = history.newest().is_some_and(|newest| newest.revision < now.revision);
         if is_new_write && needs_quorum {
@@ -295,6 +302,7 @@ impl Replica {
             log: SyncedLog::new(member.node.log().directory().to_owned()),
             applied: None,
             lessor: LessorHistory::default(),
+            local: LocalState::default(),
             hub: HubActivity::default(),
             durable: None,
             verified: None,

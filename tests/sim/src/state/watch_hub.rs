@@ -17,6 +17,18 @@ const STEP_PREFIX: &str = "watch ";
 /// How long the process may run while its hub leaves a watcher behind.
 const IDLE_MAX: Duration = Duration::from_millis(100);
 
+/// The hub must learn of each revision at once, whether the revision comes from an entry or from a snapshot.
+pub fn check_announced(member: &Member) -> Result<(), String> {
+    let (announced, current) =
+        (member.watchers.announced_revision(), member.store.current_revision());
+    if announced < current {
+        return Err(format!(
+            "the store is at revision {current}, and the watch hub at {announced}"
+        ));
+    }
+    Ok(())
+}
+
 /// The durations count only the ticks in which the process has run.
 #[derive(Default)]
 pub struct HubActivity {

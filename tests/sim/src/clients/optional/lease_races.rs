@@ -16,6 +16,7 @@ use tokio::time::{sleep, timeout};
 use crate::clients::grpc::{AnyResponse, Connection};
 use crate::clients::{Clients, Shared};
 use crate::machine::clock::{self, TICK, seconds_between};
+use crate::machine::steps::{self, Hold};
 use crate::state::lease_promises;
 use crate::trace;
 
@@ -32,6 +33,10 @@ const IDLE_RENEWALS: usize = 8;
 
 /// Outlasts a member's own timeouts, so that a renewal can wait through a quorum loss.
 const RENEWAL_TIMEOUT: Duration = Duration::from_secs(12);
+
+/// Some revocations are applied late by all members but the one that acknowledges them.
+const LAG_PROBABILITY: f64 = 0.2;
+const LAG: Duration = Duration::from_millis(300);
 
 /// What a client's renewals race with.
 #[derive(Clone, Copy)]
@@ -89,6 +94,10 @@ impl Client<'_> {
         let mut lease = self.grant(SHORT_TTL_S).await?;
         try_join(self.renew(&lease), self.query(&lease)).await?;
         self.ensure_writable()?;
+        if rand::random_bool(LAG_PROBABILITY) {
+            let (exempt, until) = (self.writer.server, clock::now() + LAG);
+            steps::hold(Hold { step: "entries committed", exempt, until });
+        }
         let request = LeaseRevokeRequest { id: lease.id };
         let response: AnyResponse = self.writer.unary("Lease/LeaseRevoke", &request).await?;
         ensure!(cluster_id(response.header)? == lease.cluster_id, "the cluster has changed");

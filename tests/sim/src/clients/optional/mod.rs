@@ -11,7 +11,7 @@ use super::Clients;
 use crate::trace;
 
 const LEASE_HOLDERS_PROBABILITY: f64 = 0.6;
-const LEASE_RACES_PROBABILITY: f64 = 0.25;
+const LEASE_RACES_PROBABILITY: f64 = 0.4;
 const LOCKS_PROBABILITY: f64 = 0.2;
 const SLOW_RANGE_PROBABILITY: f64 = 0.15;
 const V2_PROBABILITY: f64 = 0.3;
