@@ -136,8 +136,9 @@ pub(crate) async fn resign_for_slow_log(shared: &Shared, unfit: &[MemberId]) {
     transfer_to(shared, successor).await;
 }
 
-/// Transfers leadership and logs the result.
+/// Transfers leadership away from a slow or stalled log, and logs the result.
 async fn transfer_to(shared: &Shared, successor: MemberId) {
+    shared.drain_before_handover().await;
     match shared.transfer(successor, 2 * shared.election_timeout).await {
         Ok(()) => tracing::info!(%successor, "leadership transferred"),
         Err(error) => tracing::warn!(%successor, %error, "leadership transfer failed"),

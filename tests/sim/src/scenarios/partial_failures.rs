@@ -19,6 +19,7 @@ pub const ALL: &[Scenario] = &[
     ("disk_of_a_follower_is_full", || disable(Fault::FullDisk, Disks::Both, follower)),
     ("fsyncs_of_a_follower_take_seconds", fsyncs_of_a_follower_take_seconds),
     ("fsyncs_of_a_follower_outlast_its_clients", fsyncs_of_a_follower_outlast_its_clients),
+    ("leader_with_slow_fsyncs_hands_over", leader_with_slow_fsyncs_hands_over),
     ("quorum_needs_a_follower_that_keeps_stalling", quorum_needs_a_follower_that_keeps_stalling),
     ("firewall_forgets_idle_connections", firewall_forgets_idle_connections),
 ];
@@ -50,6 +51,16 @@ fn fsyncs_of_a_follower_take_seconds() -> Script {
 fn fsyncs_of_a_follower_outlast_its_clients() -> Script {
     let slow = |members, disks| Fault::SlowDisk(members, disks, Duration::from_millis(6500));
     disable(slow, Disks::Log, follower)
+}
+
+/// The disk never counts as stalled, so the leader serves for 10 s. It then needs three fsyncs to follow its successor.
+fn leader_with_slow_fsyncs_hands_over() -> Script {
+    let mut script = Script::running(Setup::of_size(3));
+    let (before, slow) = (script.member_ids(), leader(&script));
+    let fault = Fault::SlowDisk(slow.clone(), Disks::Log, Duration::from_millis(1900));
+    assert_eq!(script.check_service(&LastingFault::borderline(fault, &slow)), Ok(()));
+    assert_ne!(leader(&script), slow);
+    script.expect_same_members(20, &before)
 }
 
 /// Every write waits for the slow disk, so the follower has no better member to send its clients to.

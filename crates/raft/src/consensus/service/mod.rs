@@ -4,6 +4,7 @@
 //! it, so a health check also calls the functions in [`checks`].
 
 mod checks;
+mod handover;
 mod monitor;
 mod peers;
 mod shedding;
@@ -20,6 +21,7 @@ use transport::shedding::Shedding;
 
 use self::checks::Checks;
 pub(crate) use self::checks::commit_when_asked;
+use self::handover::Handover;
 pub(crate) use self::monitor::monitor_service;
 use self::peers::PeerReports;
 pub(crate) use self::slow_writes::probe_while_shedding;
@@ -40,6 +42,7 @@ pub(crate) struct ServiceState {
     times_shed: AtomicU64,
     /// While the member sheds its clients: whether its latest probes have all passed.
     probes_pass: AtomicBool,
+    handover: Handover,
     checks: Checks,
 }
 

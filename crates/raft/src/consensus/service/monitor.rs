@@ -98,7 +98,8 @@ impl Monitor {
         let working_logs = own_logs + peers.iter().filter(|peer| peer.stores_entries()).count();
         condition.has_write_quorum = working_logs > membership.voter_ids().count() / 2;
 
-        let is_sick = condition.is_impaired() || condition.is_leaderless;
+        let hands_over = shared.service.handover.is_under_way(now);
+        let is_sick = condition.is_impaired() || condition.is_leaderless || hands_over;
         let others = if has_clients { Others::of(condition, &peers) } else { Others::CannotServe };
         let probes_pass = shared.service.probes_pass.load(Ordering::Acquire);
         let shedding = self.shedder.next(now, is_sick, probes_pass, others);
@@ -132,6 +133,7 @@ impl Monitor {
     fn observe(&mut self, shared: &Shared, now: Instant, has_leader: bool) -> Condition {
         let writer = shared.local.machine.backend.writer_progress();
         let log_stall = self.log.listen(shared.write_progress.write_counts(), now, MONITOR_PAUSE);
+        shared.service.handover.observe_log(log_stall);
         let database_stall =
             self.database.listen((writer.steps, writer.is_busy), now, MONITOR_PAUSE);
         let applied = shared.local.machine.applied_index().unwrap_or_default();
@@ -213,7 +215,10 @@ fn cause(condition: Condition) -> &'static str {
     if condition.is_leaderless {
         return "this member reaches no leader";
     }
-    "this member lags behind the others"
+    if condition.is_lagging {
+        return "this member lags behind the others";
+    }
+    "this member transfers leadership because its disk is slow"
 }
 
 fn log_changes(shared: &Shared, before: Condition, now: Condition) {
