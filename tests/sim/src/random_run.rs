@@ -13,8 +13,9 @@ use crate::setup::{Setup, pick};
 use crate::simulation::{Ending, Simulation};
 use crate::{log_workload, trace};
 
-/// How long faults keep beginning.
+/// How long faults keep beginning. A run with a disaster spends the difference on that.
 const FAULTS_FOR: Duration = Duration::from_secs(120);
+const FAULTS_BEFORE_DISASTER_FOR: Duration = Duration::from_secs(60);
 
 /// How long a cluster may take to form, or to recover from a lasting fault, when nothing disturbs it.
 const UNDISTURBED_MAX: Duration = Duration::from_secs(60);
@@ -65,7 +66,9 @@ pub fn run(is_harsh: bool) -> Result<Ending, String> {
     if awaits_bootstrap {
         await_health(simulation, "formed")?;
     }
-    let (end, mut aimed_left) = (clock::now() + FAULTS_FOR, pick(&[0, AIMED_FAULTS_MAX]));
+    let is_shortened = simulation.plans_disaster() && !is_harsh;
+    let faults_for = if is_shortened { FAULTS_BEFORE_DISASTER_FOR } else { FAULTS_FOR };
+    let (end, mut aimed_left) = (clock::now() + faults_for, pick(&[0, AIMED_FAULTS_MAX]));
     let mut steps_left = STEP_FAULTS_MAX;
     while clock::now() < end {
         simulation.clients.record().first_violation()?;

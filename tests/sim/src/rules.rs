@@ -324,6 +324,10 @@ impl Rules {
         last_revision: i64,
     ) -> Result<(), String> {
         for (id, member) in self.holders(facts) {
+            // A sole member that has restored a backup on a new disk may serve before its event is checked.
+            if facts.state.member_on(id, parent) != Some(member.0) {
+                continue;
+            }
             let server = &facts.cluster.servers[id];
             let LastState { member: last_member, cluster, revision: applied } =
                 self.last_states[&id];

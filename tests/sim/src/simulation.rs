@@ -210,6 +210,10 @@ impl Simulation {
         true
     }
 
+    pub fn plans_disaster(&self) -> bool {
+        self.plan.disaster.is_some()
+    }
+
     pub fn is_healthy(&self) -> bool {
         self.healthy_since.is_some_and(|since| clock::now() - since >= STEADY)
     }

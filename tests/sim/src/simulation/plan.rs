@@ -6,7 +6,10 @@ use crate::setup::Setup;
 /// About a fifth of these runs do excuse something.
 const MAY_EXCUSE_PROBABILITY: f64 = 0.06;
 
-const DISASTER_PROBABILITY: f64 = 0.65;
+/// Plain members have few ways out of a disaster.
+const SELF_HEALING_DISASTER_PROBABILITY: f64 = 0.75;
+const PLAIN_DISASTER_PROBABILITY: f64 = 0.25;
+
 const LOG_DISKS_PROBABILITY: f64 = 0.2;
 const NO_DIRECT_IO_PROBABILITY: f64 = 0.4;
 const SMALL_DISKS_PROBABILITY: f64 = 0.05;
@@ -29,12 +32,17 @@ pub struct Plan {
 
 impl Plan {
     pub fn random(setup: &Setup, is_harsh: bool) -> Self {
+        let disaster_probability = if setup.is_self_healing {
+            SELF_HEALING_DISASTER_PROBABILITY
+        } else {
+            PLAIN_DISASTER_PROBABILITY
+        };
         Self {
             may_excuse: is_harsh || rand::random_bool(MAY_EXCUSE_PROBABILITY),
             has_log_disks: rand::random_bool(LOG_DISKS_PROBABILITY),
             has_small_disks: rand::random_bool(SMALL_DISKS_PROBABILITY),
             lacks_direct_io: rand::random_bool(NO_DIRECT_IO_PROBABILITY),
-            disaster: (is_harsh || rand::random_bool(DISASTER_PROBABILITY))
+            disaster: (is_harsh || rand::random_bool(disaster_probability))
                 .then(|| Disaster::random(setup)),
             owes_lasting_fault: true,
         }

@@ -119,6 +119,11 @@ impl StateChecker {
         self.histories[&cluster_id].newest_in(&replica.log).unwrap_or_default()
     }
 
+    /// The ID of the latest member of the cluster on `server`.
+    pub fn member_on(&self, server: MachineId, cluster_id: u64) -> Option<u64> {
+        self.replicas.get(&(server, cluster_id)).map(|replica| replica.member)
+    }
+
     fn check(&mut self, cluster: &Cluster) -> Result<(), String> {
         let mut promises = vec![Vec::new(); cluster.servers.len()];
         let written = std::mem::take(&mut cluster.network.lock().written);
