@@ -10,13 +10,14 @@ use crate::faults::lasting::LastingFault;
 use crate::machine::clock;
 use crate::machine::disk::Disks;
 use crate::machine::network::MachineId;
-use crate::setup::Setup;
+use crate::setup::{Platform, Setup};
 
 pub const ALL: &[Scenario] = &[
     ("disks_of_both_followers_hang", || disable(Fault::HungDisk, Disks::Both, Script::followers)),
     ("log_disk_of_a_follower_hangs", || disable(Fault::HungDisk, Disks::Log, follower)),
     ("database_disk_of_the_leader_hangs", || disable(Fault::HungDisk, Disks::Database, leader)),
     ("disk_of_a_follower_is_full", || disable(Fault::FullDisk, Disks::Both, follower)),
+    ("disk_of_a_leader_fills_after_a_scale_out", disk_of_a_leader_fills_after_a_scale_out),
     ("fsyncs_of_a_follower_take_seconds", fsyncs_of_a_follower_take_seconds),
     ("fsyncs_of_a_follower_outlast_its_clients", fsyncs_of_a_follower_outlast_its_clients),
     ("leader_with_slow_fsyncs_hands_over", leader_with_slow_fsyncs_hands_over),
@@ -36,6 +37,20 @@ fn disable(
     let lasting = LastingFault::disabling(fault(sick.clone(), disks), sick);
     assert_eq!(script.check_service(&lasting), Ok(()));
     script.expect_same_members(20, &before)
+}
+
+/// A single member checks its disk space rarely, and the clients that it has sent away trigger no check.
+fn disk_of_a_leader_fills_after_a_scale_out() -> Script {
+    let mut script = Script::running(Setup { platform: Platform::Hosts, ..Setup::of_size(1) });
+    script.suffer(Fault::ScaleOut(2), 0);
+    script.expect_voters(20, 3);
+    script.clients.set_read_only(true);
+    script.run_for(Duration::from_secs(2));
+    script.begin(Fault::FullDisk(vec![0], Disks::Both));
+    script.expect(4, "another member leads", |it| it.cluster.leader().is_some_and(|id| id != 0));
+    script.clients.set_read_only(false);
+    script.expect_writes();
+    script
 }
 
 /// The disk never counts as stalled. No write may wait for two fsyncs when the follower purges its log.
