@@ -198,8 +198,9 @@ fn dead_connections(members: &[MachineId]) -> LastingFault {
     LastingFault::borderline(Fault::DeadConnections(members[0]), &members[..1])
 }
 
+/// A quiet connection gets an echo after 1 to 1.5 s. A firewall that is faster than that makes a member lag.
 fn firewall(_: &[MachineId]) -> LastingFault {
-    LastingFault::tolerable(Fault::ForgetfulFirewall(seconds_between(1.0, 4.0)))
+    LastingFault::tolerable(Fault::ForgetfulFirewall(seconds_between(2.0, 4.0)))
 }
 
 fn one_or_two(members: &[MachineId]) -> Vec<MachineId> {
