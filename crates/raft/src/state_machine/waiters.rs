@@ -50,6 +50,8 @@ struct Waiter {
     deadline: Instant,
     /// The only term in which the command can enter the log; `None` if that is not certain.
     only_in: Option<u64>,
+    /// If a snapshot has brought the command, the waiter learns no outcome, however well this member works.
+    may_be_in_snapshot: bool,
 }
 
 type Shard = Mutex<HashMap<u64, Waiter>>;
@@ -114,7 +116,7 @@ impl Waiters {
         if others >= PROPOSALS_IN_FLIGHT_MAX || is_too_much {
             return Err(Error::TooManyRequests);
         }
-        let waiter = Waiter { sender, deadline, only_in };
+        let waiter = Waiter { sender, deadline, only_in, may_be_in_snapshot: false };
         let replaced = self.shard(id.sequence).lock().insert(id.sequence, waiter);
         assert!(replaced.is_none(), "two proposals in flight have the ID {}", id.sequence);
         // The term may have ended since the caller read it, and `applied_in` may have run before the insert.
@@ -162,7 +164,10 @@ impl Waiters {
     /// being notified, so none may be proposed again.
     pub(crate) fn may_be_in_snapshot(&self) {
         for shard in &self.shards {
-            shard.lock().values_mut().for_each(|waiter| waiter.only_in = None);
+            for waiter in shard.lock().values_mut() {
+                waiter.only_in = None;
+                waiter.may_be_in_snapshot = true;
+            }
         }
     }
 
@@ -226,9 +231,13 @@ impl Waiters {
         found
     }
 
-    /// The deadline of the proposal that has waited longest. Scans all waiters.
+    /// The deadline of the proposal that has waited longest, of those since the last snapshot. Scans all waiters.
     pub(crate) fn earliest_deadline(&self) -> Option<Instant> {
-        let earliest_in = |shard: &Shard| shard.lock().values().map(|waiter| waiter.deadline).min();
+        let earliest_in = |shard: &Shard| {
+            let waiters = shard.lock();
+            let awaiting_outcome = waiters.values().filter(|waiter| !waiter.may_be_in_snapshot);
+            awaiting_outcome.map(|waiter| waiter.deadline).min()
+        };
         self.shards.iter().filter_map(earliest_in).min()
     }
 
@@ -278,6 +287,19 @@ mod tests {
         assert!(matches!(told, Ok(WaiterSignal::TimedOut)));
         assert!(soon <= Instant::now() && Instant::now() <= soon + EXPIRY_PAUSE);
         assert!(patient.receiver.try_recv().is_err());
+    }
+
+    /// Regression test: a member that had caught up from a snapshot shed its clients, because its own write seemed slow.
+    #[tokio::test]
+    async fn proposal_from_before_a_snapshot_is_not_the_longest_waiting() {
+        let waiters = Waiters::new(MemberId(1));
+        let (first, second) = (Instant::now(), later());
+        let _before = waiters.register(waiters.next_id(), 1, first, None).expect("room");
+        assert_eq!(waiters.earliest_deadline(), Some(first));
+        waiters.may_be_in_snapshot();
+        assert_eq!(waiters.earliest_deadline(), None);
+        let _after = waiters.register(waiters.next_id(), 1, second, None).expect("room");
+        assert_eq!(waiters.earliest_deadline(), Some(second));
     }
 
     #[tokio::test]
