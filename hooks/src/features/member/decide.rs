@@ -277,7 +277,7 @@ pub enum ShutdownVerdict {
     NeededForQuorum(String),
 }
 
-/// Judges stopping this unit's member for good, after it has failed to leave the cluster.
+/// Judges stopping this unit's member permanently, after it has failed to leave the cluster.
 pub fn shutdown_verdict(facts: &Facts, agent: &AgentStatus) -> ShutdownVerdict {
     if !facts.others_stay() {
         return ShutdownVerdict::MayStop;
