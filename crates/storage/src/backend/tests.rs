@@ -98,6 +98,24 @@ fn enqueued_rows_are_committed_without_a_flush() {
 }
 
 #[test]
+fn writer_reports_progress_within_one_large_batch() {
+    const ROWS: i64 = 20_000;
+    let temporary = directory();
+    let backend = open(&temporary);
+    let steps_of = |batch| {
+        let before = backend.writer_progress().steps;
+        backend.enqueue(batch);
+        flush(&backend);
+        backend.writer_progress().steps - before
+    };
+    let inserted = (1..=ROWS).map(|main| row(main, 1)).collect();
+    assert!(steps_of(batch(1, inserted)) >= 30);
+    let removed = (1..ROWS).map(|main| Revision::new(main, 0)).collect();
+    assert!(steps_of(batch(2, vec![Change::RowsRemoved(removed)])) >= 30);
+    assert_eq!(scan(&backend, 1, i64::MAX), [ROWS]);
+}
+
+#[test]
 fn scan_sees_every_row_once_during_concurrent_commits() {
     let temporary = directory();
     let backend = open(&temporary);

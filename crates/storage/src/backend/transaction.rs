@@ -13,11 +13,17 @@ use super::schema::table::Table;
 use super::schema::tables::Tables;
 use super::schema::{self, auth, lease_checkpoints, v2};
 use super::state::pending::Batch;
+use super::state::progress::ProgressCounters;
 use crate::position::LogPosition;
+
+/// Rows that are inserted between two reports of progress. On a busy CPU, all rows of a transaction can take as long as
+/// a stalled disk.
+const ROWS_PER_STEP: usize = 512;
 
 /// An open transaction. It commits all of its batches or none, so that the writer can retry any prefix of them.
 pub(super) struct Transaction<'a> {
     connection: &'a Tables,
+    progress: &'a ProgressCounters,
     /// The position after the last complete batch in this transaction.
     position: Option<LogPosition>,
     /// Changes were applied that `position` does not cover yet.
@@ -30,11 +36,16 @@ pub(super) struct Transaction<'a> {
 }
 
 impl<'a> Transaction<'a> {
-    pub fn begin(connection: &'a Tables, position: Option<LogPosition>) -> rusqlite::Result<Self> {
+    pub fn begin(
+        connection: &'a Tables,
+        progress: &'a ProgressCounters,
+        position: Option<LogPosition>,
+    ) -> rusqlite::Result<Self> {
         connection.begin()?;
         let v2 = v2::Changes::default();
         Ok(Self {
             connection,
+            progress,
             position,
             is_inside_batch: false,
             current: None,
@@ -95,12 +106,17 @@ impl<'a> Transaction<'a> {
         let begin = Instant::now();
         for revision in revisions {
             rows::remove(self.connection, *revision)?;
+            self.progress.step();
         }
         Ok(begin.elapsed())
     }
 
     fn write_versions(&mut self) -> rusqlite::Result<()> {
-        rows::insert_all(self.connection, &std::mem::take(&mut self.versions))
+        for part in std::mem::take(&mut self.versions).chunks(ROWS_PER_STEP) {
+            rows::insert_all(self.connection, part)?;
+            self.progress.step();
+        }
+        Ok(())
     }
 
     pub fn finish(&mut self, batch: &Batch) -> rusqlite::Result<()> {
@@ -123,6 +139,7 @@ impl<'a> Transaction<'a> {
         if let Some(current) = self.current {
             schema::set_meta(self.connection, schema::META_CURRENT, current)?;
         }
+        self.progress.step();
         self.connection.commit()?;
         Ok(self.position)
     }

@@ -280,7 +280,8 @@ impl Writer {
     fn write(&mut self, batches: &[Batch]) -> rusqlite::Result<()> {
         #[cfg(test)]
         self.shared.limit_pages(&self.connection)?;
-        let mut transaction = Transaction::begin(&self.connection, self.committed)?;
+        let mut transaction =
+            Transaction::begin(&self.connection, &self.shared.progress, self.committed)?;
         for batch in batches {
             self.shared.progress.step();
             for change in &batch.changes {
