@@ -1,5 +1,7 @@
 //! `create-backup`, `list-backups` and `restore`.
 
+use std::fmt::Display;
+
 use hooks::Unit;
 use hooks::features::access::lacks_authentication;
 use hooks::features::backup::restore::{self, Target};
@@ -144,16 +146,14 @@ pub(crate) fn restore(unit: &Unit, parameters: &Parameters) -> Outcome {
     ]);
     results.extend(warnings_result(&warnings));
     results.extend(backup.map(|backup| ("backup-id".to_owned(), shown_id(&backup.id))));
-    match authentication_problem(
-        lacks_authentication(unit, &facts).map_err(|error| error.to_string()),
-    ) {
+    match authentication_problem(lacks_authentication(unit, &facts)) {
         Some(message) => Err(Failure { message, results }),
         None => Ok(results),
     }
 }
 
 /// Why a finished restore must not be reported as a success: the restored data may be older than option `auth`.
-fn authentication_problem(is_lacking: Result<bool, String>) -> Option<String> {
+fn authentication_problem(is_lacking: Result<bool, impl Display>) -> Option<String> {
     let fact = match is_lacking {
         Ok(false) => return None,
         Ok(true) => "the member serves without authentication".to_owned(),
@@ -267,7 +267,7 @@ mod tests {
 
     #[test]
     fn restore_succeeds_only_if_authentication_is_known_to_be_in_force() {
-        assert_eq!(authentication_problem(Ok(false)), None);
+        assert_eq!(authentication_problem(Ok::<_, String>(false)), None);
         for (is_lacking, fact) in
             [(Ok(true), "without authentication"), (Err("down".to_owned()), "(down)")]
         {

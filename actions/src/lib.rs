@@ -21,4 +21,4 @@ mod space;
 mod upgrade;
 mod usage;
 
-pub use run::run;
+pub use run::{RunError, run};

@@ -8,19 +8,42 @@ use crate::outcome::{Failure, Outcome};
 /// An action: takes the unit and the parameters, returns results or a failure.
 type Action = fn(&Unit, &Parameters) -> Outcome;
 
+/// Why the charm's program exits with a failure. The message is the line for standard error.
+#[derive(Debug, thiserror::Error)]
+pub enum RunError {
+    /// A hook failed, and Juju will retry it.
+    #[error("{hook}: {error}")]
+    Hook {
+        /// The hook that was running.
+        hook: Hook,
+        /// The cause.
+        error: Box<hooks::Error>,
+    },
+    /// The charm does not implement the action.
+    #[error("unknown action {name:?}")]
+    UnknownAction {
+        /// The action's name.
+        name: String,
+    },
+    /// A hook tool failed to read an action's parameters or to report its outcome.
+    #[error(transparent)]
+    Tool(juju::Error),
+}
+
 /// Runs the hook or action that `unit` names.
 ///
 /// # Errors
 ///
-/// The line for standard error if the hook failed. A failed action is reported through Juju, unless a hook tool fails.
-pub fn run(unit: &Unit) -> Result<(), String> {
+/// When the hook fails. A failed action is reported through Juju, unless a hook tool fails.
+pub fn run(unit: &Unit) -> Result<(), RunError> {
     let hook = &unit.environment.hook;
     let Hook::Action(name) = hook else {
         // Juju's log has levels, unlike standard error.
-        let line = hooks::reconcile(unit).map_err(|error| format!("{hook}: {error}"));
-        return line.inspect_err(|line| unit.log(Level::Error, line));
+        let reconciled = hooks::reconcile(unit)
+            .map_err(|error| RunError::Hook { hook: hook.clone(), error: Box::new(error) });
+        return reconciled.inspect_err(|error| unit.log(Level::Error, &error.to_string()));
     };
-    let action = action(name).ok_or_else(|| format!("unknown action {name:?}"))?;
+    let action = action(name).ok_or_else(|| RunError::UnknownAction { name: name.clone() })?;
     let tools = &unit.tools;
     let reported = tools.action_get().and_then(|parameters| match action(unit, &parameters) {
         Ok(results) => tools.action_set(&results),
@@ -28,7 +51,7 @@ pub fn run(unit: &Unit) -> Result<(), String> {
             tools.action_set(&results).and_then(|()| tools.action_fail(&message))
         }
     });
-    reported.map_err(|error| error.to_string())
+    reported.map_err(RunError::Tool)
 }
 
 fn action(name: &str) -> Option<Action> {

@@ -28,7 +28,7 @@ pub(crate) fn pre_refresh_check(unit: &Unit, _parameters: &Parameters) -> Outcom
     if facts.agent.is_some_and(|agent| agent.members.len() < VOTERS_MIN) {
         lines.push("with fewer than three units, each restart interrupts clients".to_owned());
     }
-    let pause = match facts.pause.map_err(Failure::new)? {
+    let pause = match facts.pause.map_err(|error| Failure::new(error.to_string()))? {
         Pause::None => "the refresh will not pause; see option pause-after-unit-refresh",
         Pause::First => "the refresh will pause after the first unit, until action resume-refresh",
         Pause::All => "the refresh will pause after each unit, until action resume-refresh",
@@ -45,7 +45,7 @@ pub(crate) fn pre_refresh_check(unit: &Unit, _parameters: &Parameters) -> Outcom
 /// When no refresh is paused, or the units that went first do not run the release in a healthy cluster.
 pub(crate) fn resume_refresh(unit: &Unit, _parameters: &Parameters) -> Outcome {
     let facts = hooks::observe(unit)?;
-    let resumption = Resumption::decide(&facts).map_err(Failure::new)?;
+    let resumption = Resumption::decide(&facts).map_err(|error| Failure::new(error.to_string()))?;
     resumption.publish(unit, &facts)?;
     refresh(unit);
     let units: Vec<String> = resumption.units.iter().map(ToString::to_string).collect();

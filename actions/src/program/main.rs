@@ -39,13 +39,16 @@ fn run(words: &[&str]) -> ExitCode {
 }
 
 fn run_as(hook: Hook) -> ExitCode {
-    let unit = Unit::new(env::vars_os().collect(), Arc::new(Processes));
-    let done = unit.map_err(|error| format!("{hook}: {error}")).and_then(|mut unit| {
-        // The executable's name determines the hook, not the environment.
-        unit.environment.hook = hook;
-        actions::run(&unit)
-    });
-    done.map_or_else(|line| refuse(&line), |()| ExitCode::SUCCESS)
+    let mut unit = match Unit::new(env::vars_os().collect(), Arc::new(Processes)) {
+        Ok(unit) => unit,
+        Err(error) => return refuse(&format!("{hook}: {error}")),
+    };
+    // The executable's name determines the hook, not the environment.
+    unit.environment.hook = hook;
+    match actions::run(&unit) {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(error) => refuse(&error.to_string()),
+    }
 }
 
 fn refuse(line: &str) -> ExitCode {

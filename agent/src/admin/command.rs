@@ -214,11 +214,19 @@ pub fn parse(args: &[String], socket: Option<&str>) -> Result<Parsed, ConfigErro
     Ok(Parsed::Command(Command { socket, timeout, method, path, body, file }))
 }
 
+/// Why the file of `--changes` is unusable. clap adds the path to the message.
+#[derive(Debug, thiserror::Error)]
+enum ChangesFileError {
+    #[error(transparent)]
+    Unreadable(#[from] std::io::Error),
+    #[error(transparent)]
+    NotJson(#[from] serde_json::Error),
+}
+
 /// Changes come in a file because they may hold passwords, which must not be in a command line.
-fn read_changes(path: &str) -> Result<Value, String> {
-    let text = bounded::read_text(path, super::request::BODY_BYTES_MAX as u64);
-    let text = text.map_err(|error| error.to_string())?;
-    serde_json::from_str(text.trim_start_matches('\u{feff}')).map_err(|error| error.to_string())
+fn read_changes(path: &str) -> Result<Value, ChangesFileError> {
+    let text = bounded::read_text(path, super::request::BODY_BYTES_MAX as u64)?;
+    Ok(serde_json::from_str(text.trim_start_matches('\u{feff}'))?)
 }
 
 fn request(verb: AdminCommand) -> (Method, String, Option<Value>) {

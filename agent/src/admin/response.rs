@@ -9,11 +9,12 @@ use json_types::error_code;
 use serde::Serialize;
 
 use super::error::AdminError;
+use crate::services::maintenance::SnapshotFileError;
 
 const JSON: HeaderValue = HeaderValue::from_static("application/json");
 
 /// An HTTP response. An error in its body closes the connection.
-pub type Reply = Response<UnsyncBoxBody<Bytes, String>>;
+pub type Reply = Response<UnsyncBoxBody<Bytes, SnapshotFileError>>;
 
 /// Encodes a result or an error as a JSON response.
 pub fn of<T: Serialize>(outcome: Result<T, AdminError>) -> Reply {

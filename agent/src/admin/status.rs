@@ -10,7 +10,7 @@ use client::member_version;
 use client::redact::hide_passwords;
 use json_types::status::{
     Alarm, CertificateStatus, LastBackup, Member as MemberStatus, OperationStatus, ReportedFinding,
-    State as ReportedState, Status, TombstoneStatus, TrustedStatus, WaitStatus,
+    Status, TombstoneStatus, TrustedStatus, WaitStatus,
 };
 use raft::{Operation, Tombstone};
 use store::MemberId;
@@ -32,7 +32,7 @@ pub async fn status(lifecycle: &Arc<Lifecycle>) -> Status {
         version: env!("CARGO_PKG_VERSION").to_owned(),
         etcd_version: ETCD_VERSION.to_owned(),
         began_s: lifecycle.began_s(),
-        state: of_state(stage.state),
+        state: stage.state,
         reason: stage.reason,
         waits: waits
             .map(|wait| WaitStatus {
@@ -127,17 +127,6 @@ fn of_peer(peer: &SurveyedMember, leader: Option<MemberId>) -> MemberStatus {
         peer_urls: info.peer_urls,
         client_urls: info.client_urls,
         is_learner: !info.votes,
-    }
-}
-
-fn of_state(state: State) -> ReportedState {
-    match state {
-        State::Joining => ReportedState::Joining,
-        State::Starting => ReportedState::Starting,
-        State::Member => ReportedState::Member,
-        State::Leaving => ReportedState::Leaving,
-        State::Left => ReportedState::Left,
-        State::Refused => ReportedState::Refused,
     }
 }
 

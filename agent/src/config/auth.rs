@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use zeroize::Zeroizing;
 
+use super::auth_error::{AuthTokenError, RootPasswordError};
 use super::build::FlagReader;
 use super::error::ConfigError;
 use super::jwt_algorithm::JwtAlgorithm;
@@ -48,22 +49,21 @@ pub struct RootPassword {
 
 impl RootPassword {
     /// Fails, with the reason and the remedy, for a password that bcrypt would truncate.
-    pub(crate) fn new(text: String, file: Option<PathBuf>) -> Result<Self, String> {
+    pub(crate) fn new(text: String, file: Option<PathBuf>) -> Result<Self, RootPasswordError> {
         if text.len() > PASSWORD_BYTES_MAX {
-            return Err(format!(
-                "the password is longer than {PASSWORD_BYTES_MAX} bytes; use a shorter password"
-            ));
+            return Err(RootPasswordError::TooLong { bytes_max: PASSWORD_BYTES_MAX });
         }
         Ok(Self { text: Zeroizing::new(text), file, is_followed: false })
     }
 
     /// The password that the file holds now, or the reason why it holds none. Blocks.
-    pub(crate) fn reread(self) -> Result<Self, String> {
+    pub(crate) fn reread(self) -> Result<Self, RootPasswordError> {
         let Some(path) = &self.file else { return Ok(self) };
         let text = super::read_text(path, PASSWORD_FILE_BYTES_MAX).map(Zeroizing::new);
-        let text = text.map_err(|error| format!("cannot read {}: {error}", path.display()))?;
+        let text =
+            text.map_err(|error| RootPasswordError::Unreadable { path: path.clone(), error })?;
         match super::environment::text(&text) {
-            "" => Err(format!("{} is empty; write the password into it", path.display())),
+            "" => Err(RootPasswordError::EmptyFile(path.clone())),
             text => Self::new(text.to_owned(), self.file),
         }
     }
@@ -114,14 +114,14 @@ pub(super) fn auth(get: &FlagReader<'_>) -> Result<AuthSettings, ConfigError> {
         seconds => Duration::from_secs(seconds),
     };
     let tokens = tokens(&text, ttl, &|warning| get.warn("auth-token", warning))
-        .map_err(|expected| get.settings.invalid("auth-token", expected))?;
+        .map_err(|error| get.settings.invalid("auth-token", error.to_string()))?;
     let bcrypt_cost =
         u32::try_from(get.count("bcrypt-cost")?).expect("substitutes.rs limits the bcrypt cost");
     let backup_common_name = Some(get.text("backup-cert-cn")?).filter(|name| !name.is_empty());
     Ok(AuthSettings { tokens, bcrypt_cost, root_password: None, backup_common_name })
 }
 
-fn tokens(text: &str, ttl: Duration, warn: &dyn Fn(&str)) -> Result<TokenSettings, String> {
+fn tokens(text: &str, ttl: Duration, warn: &dyn Fn(&str)) -> Result<TokenSettings, AuthTokenError> {
     let mut words = text.split(',');
     match words.next().map(str::to_ascii_lowercase).as_deref() {
         Some("simple") => {
@@ -131,46 +131,44 @@ fn tokens(text: &str, ttl: Duration, warn: &dyn Fn(&str)) -> Result<TokenSetting
             Ok(TokenSettings::Simple { ttl })
         }
         Some("jwt") => jwt(words, warn).map(TokenSettings::Jwt),
-        _ => Err("expected simple, or jwt,sign-method=<method>,priv-key=<file>,pub-key=<file>\
-                  ,ttl=<duration>"
-            .to_owned()),
+        _ => Err(AuthTokenError::UnknownType),
     }
 }
 
 fn jwt<'a>(
     words: impl Iterator<Item = &'a str>,
     warn: &dyn Fn(&str),
-) -> Result<JwtSettings, String> {
+) -> Result<JwtSettings, AuthTokenError> {
     let mut options = BTreeMap::new();
     for word in words {
         let (name, value) =
-            word.split_once('=').ok_or_else(|| format!("expected name=value, found {word}"))?;
+            word.split_once('=').ok_or_else(|| AuthTokenError::NoEqualsSign(word.to_owned()))?;
         if !["sign-method", "pub-key", "priv-key", "ttl"].contains(&name) {
             warn(&format!("the unknown jwt option {name} has no effect"));
         }
         if options.insert(name, value).is_some() {
-            return Err(format!("{name} is given twice"));
+            return Err(AuthTokenError::DuplicateOption(name.to_owned()));
         }
     }
     let get = |name| options.get(name).copied().filter(|value| !value.is_empty());
     let path = |name| get(name).map(PathBuf::from);
+    let method = get("sign-method").ok_or(AuthTokenError::NoSignMethod)?;
     let settings = JwtSettings {
-        algorithm: JwtAlgorithm::parse(
-            get("sign-method").ok_or("jwt needs sign-method=<method>")?,
-        )?,
+        algorithm: JwtAlgorithm::parse(method)
+            .ok_or_else(|| AuthTokenError::UnknownSignMethod(method.to_owned()))?,
         public_key: path("pub-key"),
         private_key: path("priv-key"),
         ttl: get("ttl").map_or(Ok(TTL_DEFAULT), |text| parse_ttl(text, warn))?,
     };
     if settings.public_key.is_none() && settings.private_key.is_none() {
-        return Err("jwt needs priv-key=<file>, or pub-key=<file> to verify only".to_owned());
+        return Err(AuthTokenError::NoKey);
     }
     Ok(settings)
 }
 
-fn parse_ttl(text: &str, warn: &dyn Fn(&str)) -> Result<Duration, String> {
+fn parse_ttl(text: &str, warn: &dyn Fn(&str)) -> Result<Duration, AuthTokenError> {
     let nanoseconds =
-        duration::parse(text).ok_or_else(|| format!("expected a ttl such as 5m, found {text}"))?;
+        duration::parse(text).ok_or_else(|| AuthTokenError::InvalidTtl(text.to_owned()))?;
     let ttl = Duration::from_nanos(u64::try_from(nanoseconds).unwrap_or(0));
     if ttl < JWT_TTL_MIN {
         warn(&format!("ttl={text} is out of range, using 1s"));
@@ -184,7 +182,7 @@ mod tests {
 
     const TTL: Duration = Duration::from_secs(9);
 
-    fn parsed(text: &str) -> Result<TokenSettings, String> {
+    fn parsed(text: &str) -> Result<TokenSettings, AuthTokenError> {
         tokens(text, TTL, &|_| {})
     }
 
@@ -218,7 +216,7 @@ mod tests {
             ("jwt,sign-method=HS256,key=/k", "needs priv-key"),
             ("jwt,sign-method=HS256,priv-key=/k,priv-key=/l", "twice"),
         ] {
-            let error = parsed(text).unwrap_err();
+            let error = parsed(text).unwrap_err().to_string();
             assert!(error.contains(part) && !error.contains('\n'), "{text}: {error}");
         }
     }

@@ -129,7 +129,7 @@ impl Bitnami<'_> {
         let suffix = if file.is_some() { "_FILE" } else { "" };
         let place = format!("environment variable {ROOT_PASSWORD}{suffix}");
         let mut password = RootPassword::new(text, file)
-            .map_err(|reason| ConfigError::Unavailable { place, reason })?;
+            .map_err(|error| ConfigError::Unavailable { place, reason: error.to_string() })?;
         password.is_followed = self.is_on(FOLLOW_PASSWORD)?;
         Ok(Some(password))
     }

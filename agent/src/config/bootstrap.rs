@@ -7,15 +7,25 @@ use raft::UrlMismatch;
 
 use super::error::ConfigError;
 use super::types::{ClusterState, Config, InitialMember};
-use super::url::Url;
+use super::url::{Url, UrlError};
+
+/// Why a text is not a valid value of `--initial-cluster`.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum MemberListError {
+    /// This entry is not of the form `name=url`.
+    #[error("expected name=url,name=url but {0:?} has no =")]
+    NoEqualsSign(String),
+    /// A member's peer URL is invalid.
+    #[error(transparent)]
+    Url(#[from] UrlError),
+}
 
 /// Reads `name=url,name=url`; a name may come several times, once per address.
-pub(super) fn parse(text: &str) -> Result<Vec<InitialMember>, String> {
+pub(super) fn parse(text: &str) -> Result<Vec<InitialMember>, MemberListError> {
     let mut members = BTreeMap::<String, Vec<Url>>::new();
     for part in text.split(',').map(str::trim).filter(|part| !part.is_empty()) {
-        let (name, url) = part
-            .split_once('=')
-            .ok_or_else(|| format!("expected name=url,name=url but {part:?} has no ="))?;
+        let (name, url) =
+            part.split_once('=').ok_or_else(|| MemberListError::NoEqualsSign(part.to_owned()))?;
         let url = Url::parse(url)?;
         members.entry(name.to_owned()).or_default().push(url);
     }
@@ -30,8 +40,8 @@ impl InitialMember {
     /// Reads a list as `--initial-cluster` has it.
     ///
     /// # Errors
-    /// What is wrong with it, as a clause.
-    pub fn parse_list(text: &str) -> Result<Vec<Self>, String> {
+    /// If an entry has no `=` or an invalid URL.
+    pub fn parse_list(text: &str) -> Result<Vec<Self>, MemberListError> {
         parse(text)
     }
 }

@@ -206,7 +206,7 @@ fn initial_members(
     let flag = "initial-cluster";
     match get.settings.text(flag) {
         Some(text) => {
-            bootstrap::parse(text).map_err(|expected| get.settings.invalid(flag, expected))
+            bootstrap::parse(text).map_err(|error| get.settings.invalid(flag, error.to_string()))
         }
         None => Ok(vec![super::InitialMember {
             name: name.to_owned(),

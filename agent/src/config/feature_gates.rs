@@ -7,6 +7,7 @@ use super::build::FlagReader;
 use super::error::ConfigError;
 use super::settings::Settings;
 use super::types::FeatureGate;
+use super::value_error::ValueError;
 
 pub(super) const FLAG: &str = "feature-gates";
 
@@ -78,7 +79,7 @@ pub(super) fn spread(settings: &mut Settings) -> Result<ExplicitGates, ConfigErr
     let Some(text) = settings.text(FLAG).map(str::to_owned) else { return Ok(Vec::new()) };
     let words = text.split(',').map(str::trim).filter(|word| !word.is_empty());
     let words = words.map(parse).collect::<Result<Vec<_>, _>>();
-    let words = words.map_err(|expected| settings.invalid(FLAG, expected))?;
+    let words = words.map_err(|error| settings.invalid(FLAG, error.to_string()))?;
     let last = |name: &str| words.iter().rfind(|(it, _)| *it == name).map(|(_, is_on)| *is_on);
     let mut given = Vec::new();
     for gate in &GATES {
@@ -106,18 +107,30 @@ pub(super) fn spread(settings: &mut Settings) -> Result<ExplicitGates, ConfigErr
     Ok(given)
 }
 
-fn parse(word: &str) -> Result<(&'static str, bool), String> {
+/// Why an entry of `--feature-gates` is invalid.
+#[derive(Debug, thiserror::Error)]
+enum GateError {
+    #[error("expected Name=true or Name=false but {0:?} has no =")]
+    NoEqualsSign(String),
+    #[error("unknown feature gate {0}; known gates: {known}", known = Vec::from_iter(known_names()).join(", "))]
+    Unknown(String),
+    #[error("{error} for feature gate {name}")]
+    InvalidValue { name: String, error: ValueError },
+}
+
+fn parse(word: &str) -> Result<(&'static str, bool), GateError> {
     let Some((name, value)) = word.split_once('=') else {
-        return Err(format!("expected Name=true or Name=false but {word:?} has no ="));
+        return Err(GateError::NoEqualsSign(word.to_owned()));
     };
-    let known = || GATES.iter().map(|gate| gate.name).chain([ALL_ALPHA, ALL_BETA]);
-    let gate = known().find(|gate| gate.eq_ignore_ascii_case(name.trim())).ok_or_else(|| {
-        let names: Vec<&str> = known().collect();
-        format!("unknown feature gate {name}; known gates: {}", names.join(", "))
-    })?;
+    let gate = known_names().find(|gate| gate.eq_ignore_ascii_case(name.trim()));
+    let gate = gate.ok_or_else(|| GateError::Unknown(name.to_owned()))?;
     let is_on = super::value::boolean(value.trim())
-        .map_err(|expected| format!("{expected} for feature gate {name}"))?;
+        .map_err(|error| GateError::InvalidValue { name: name.to_owned(), error })?;
     Ok((gate, is_on))
+}
+
+fn known_names() -> impl Iterator<Item = &'static str> {
+    GATES.iter().map(|gate| gate.name).chain([ALL_ALPHA, ALL_BETA])
 }
 
 /// The effective state of every gate, whether it was set as a gate or through its flag.

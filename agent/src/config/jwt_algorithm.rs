@@ -33,16 +33,11 @@ pub enum JwtAlgorithm {
 
 impl JwtAlgorithm {
     /// Parses a name in any letter case.
-    pub(crate) fn parse(name: &str) -> Result<Self, String> {
+    pub(crate) fn parse(name: &str) -> Option<Self> {
         use JwtAlgorithm::*;
         [HS256, HS384, HS512, RS256, RS384, RS512, PS256, PS384, PS512, ES256, ES384, ES512, EdDSA]
             .into_iter()
             .find(|algorithm| algorithm.name().eq_ignore_ascii_case(name))
-            .ok_or_else(|| {
-                format!(
-                    "unknown sign-method {name}: expected an RS, PS, ES or HS algorithm such as RS256, or EdDSA"
-                )
-            })
     }
 
     /// The value of `alg` in a token's header.

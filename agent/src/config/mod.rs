@@ -9,6 +9,7 @@
 
 mod audit;
 mod auth;
+mod auth_error;
 mod bitnami;
 mod boot;
 mod bootstrap;
@@ -37,6 +38,7 @@ mod types;
 mod url;
 mod usage;
 mod value;
+mod value_error;
 pub mod words;
 mod yaml;
 
@@ -47,6 +49,7 @@ pub use self::audit::AuditConfig;
 pub use self::auth::{AuthSettings, JwtSettings, RootPassword, TokenSettings};
 pub use self::bitnami::{IMAGE_CONFIG_FILE, ROOT_PASSWORD};
 pub use self::boot::{Boot, StoreAccess, WitnessLocation};
+pub use self::bootstrap::MemberListError;
 pub use self::certificates::{CertificateSource, Certificates, KeyPair, Side};
 pub use self::command_line::{help, version};
 pub use self::discovery::{Discovery, DiscoveryKeys};
@@ -58,9 +61,10 @@ pub use self::types::{
     Limits, LogConfig, LogFormat, LogLevel, LogOutput, LogRotation, ProxyMode, ProxySettings,
     Quota, SlowRequests, Timing, Tuning, Urls, Web,
 };
-pub use self::url::{Scheme, Url};
+pub use self::url::{Scheme, Url, UrlError};
 pub use self::usage::usage_error;
 pub use self::value::{boolean, read_count, read_duration};
+pub use self::value_error::{IntegerKind, ValueError};
 pub use bounded::text::read as read_text;
 
 /// The configuration file of the packaged service.

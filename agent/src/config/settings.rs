@@ -113,7 +113,7 @@ impl Settings {
     /// When the text is malformed.
     pub(super) fn value(&self, flag: &Flag) -> Result<Value, ConfigError> {
         let text = self.text(flag.name).unwrap_or(flag.default);
-        Value::parse(flag.kind, text).map_err(|expected| self.invalid(flag.name, expected))
+        Value::parse(flag.kind, text).map_err(|error| self.invalid(flag.name, error.to_string()))
     }
 
     /// The error for a flag whose value is not right.

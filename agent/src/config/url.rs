@@ -42,12 +42,35 @@ pub struct Url {
     port: u16,
 }
 
+/// Why a text is not a valid [`Url`]. Each variant holds the rejected text.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum UrlError {
+    /// The scheme is missing or is no [`Scheme`].
+    #[error("a URL starts with http://, https://, unix:// or unixs://: {0}")]
+    UnknownScheme(String),
+    /// The URL has credentials, which are redacted in the text.
+    #[error("a URL must not have a user name or password: {0}")]
+    HasPassword(String),
+    /// The URL has a path, a query or a fragment.
+    #[error("a URL must not have a path: {0}")]
+    HasPath(String),
+    /// The URL contains `@`, `%` or a space.
+    #[error("a URL has only scheme, host and port: {0}")]
+    InvalidCharacter(String),
+    /// The port is missing, or an IPv6 address lacks its brackets.
+    #[error("a URL needs host and port, as http://host:port: {0}")]
+    NoHostAndPort(String),
+    /// The port is not a 16-bit number.
+    #[error("a port is a number from 0 to 65535: {0}")]
+    InvalidPort(String),
+}
+
 impl Url {
     /// Reads one address.
     ///
     /// # Errors
-    /// What is wrong with it, as a clause. The rules are those of etcd's `types.NewURLs`.
-    pub fn parse(text: &str) -> Result<Self, String> {
+    /// If the text breaks a rule of etcd's `types.NewURLs`.
+    pub fn parse(text: &str) -> Result<Self, UrlError> {
         let (scheme, rest) = scheme(text.trim())?;
         // Normalize the scheme as etcd does, so that derived IDs do not depend on how it was typed.
         let text = format!("{}://{rest}", scheme.as_str());
@@ -56,15 +79,13 @@ impl Url {
         }
         reject_password(&text)?;
         if rest.contains(['/', '?', '#']) {
-            return Err(format!("a URL must not have a path: {text}"));
+            return Err(UrlError::HasPath(text));
         }
         if rest.contains(['@', ' ', '%']) {
-            return Err(format!("a URL has only scheme, host and port: {text}"));
+            return Err(UrlError::InvalidCharacter(text));
         }
-        let (host, port) = split(rest)
-            .ok_or_else(|| format!("a URL needs host and port, as http://host:port: {text}"))?;
-        let port =
-            port.parse().map_err(|_| format!("a port is a number from 0 to 65535: {text}"))?;
+        let (host, port) = split(rest).ok_or_else(|| UrlError::NoHostAndPort(text.clone()))?;
+        let port = port.parse().map_err(|_| UrlError::InvalidPort(text.clone()))?;
         Ok(Self { host: host.into(), text, scheme, port })
     }
 
@@ -72,7 +93,7 @@ impl Url {
     ///
     /// # Errors
     /// As [`Url::parse`]; an empty text is an empty list.
-    pub fn parse_list(text: &str) -> Result<Vec<Self>, String> {
+    pub fn parse_list(text: &str) -> Result<Vec<Self>, UrlError> {
         if text.trim().is_empty() {
             return Ok(Vec::new());
         }
@@ -169,19 +190,19 @@ impl fmt::Debug for Url {
     }
 }
 
-fn reject_password(text: &str) -> Result<(), String> {
+fn reject_password(text: &str) -> Result<(), UrlError> {
     match hide_passwords(text) {
         shown if shown == text => Ok(()),
-        shown => Err(format!("a URL must not have a user name or password: {shown}")),
+        shown => Err(UrlError::HasPassword(shown.into_owned())),
     }
 }
 
-fn scheme(text: &str) -> Result<(Scheme, &str), String> {
+fn scheme(text: &str) -> Result<(Scheme, &str), UrlError> {
     let found = text.split_once("://").and_then(|(name, rest)| {
         let is_meant = |scheme: &Scheme| scheme.as_str().eq_ignore_ascii_case(name);
         Some((Scheme::ALL.into_iter().find(is_meant)?, rest))
     });
-    found.ok_or_else(|| format!("a URL starts with http://, https://, unix:// or unixs://: {text}"))
+    found.ok_or_else(|| UrlError::UnknownScheme(text.to_owned()))
 }
 
 fn split(authority: &str) -> Option<(&str, &str)> {
@@ -225,7 +246,7 @@ mod tests {
             ("http://u@a:1", "a URL has only scheme, host and port: http://u@a:1"),
         ];
         for (text, expected) in cases {
-            assert_eq!(Url::parse(text).unwrap_err(), expected);
+            assert_eq!(Url::parse(text).unwrap_err().to_string(), expected);
         }
     }
 
@@ -233,7 +254,10 @@ mod tests {
     fn password_is_rejected_without_being_quoted() {
         for password in ["s3cret", "s3/cret", "s3,cret"] {
             let error = Url::parse_list(&format!("http://u:{password}@a:1")).unwrap_err();
-            assert_eq!(error, "a URL must not have a user name or password: http://***@a:1");
+            assert_eq!(
+                error.to_string(),
+                "a URL must not have a user name or password: http://***@a:1"
+            );
         }
     }
 }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::flags::Kind;
 use super::url::Url;
+use super::value_error::{IntegerKind, ValueError};
 
 /// One value, typed by the flag's [`Kind`].
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -22,7 +23,7 @@ impl Value {
     ///
     /// # Errors
     /// What was expected, as a clause that can follow a colon.
-    pub(super) fn parse(kind: Kind, text: &str) -> Result<Self, String> {
+    pub(super) fn parse(kind: Kind, text: &str) -> Result<Self, ValueError> {
         if kind == Kind::Text {
             return Ok(Self::Text(text.to_owned()));
         }
@@ -30,12 +31,10 @@ impl Value {
         match kind {
             Kind::Text => Ok(Self::Text(text.to_owned())),
             Kind::Bool => boolean(text).map(Self::Bool),
-            Kind::Integer { min, max } => integer(text, min, max, "a whole number"),
-            Kind::Milliseconds { min, max } => {
-                integer(text, min, max, "a whole number of milliseconds")
-            }
+            Kind::Integer { min, max } => integer(text, min, max, IntegerKind::Plain),
+            Kind::Milliseconds { min, max } => integer(text, min, max, IntegerKind::Milliseconds),
             Kind::Duration => nanoseconds(text).map(Self::Duration),
-            Kind::Urls => Url::parse_list(text).map(Self::Urls),
+            Kind::Urls => Ok(Self::Urls(Url::parse_list(text)?)),
             Kind::Choice(words) => choice(text, words),
             Kind::List => Ok(Self::List(list(text))),
         }
@@ -46,11 +45,11 @@ impl Value {
 ///
 /// # Errors
 /// What was expected.
-pub fn boolean(text: &str) -> Result<bool, String> {
+pub fn boolean(text: &str) -> Result<bool, ValueError> {
     match text.to_ascii_lowercase().as_str() {
         "1" | "t" | "true" | "y" | "yes" | "on" => Ok(true),
         "0" | "f" | "false" | "n" | "no" | "off" => Ok(false),
-        _ => Err("expected true or false".into()),
+        _ => Err(ValueError::NotBoolean),
     }
 }
 
@@ -60,20 +59,17 @@ pub(super) fn is_quoted(text: &str) -> bool {
     inner('"').or_else(|| inner('\'')).is_some()
 }
 
-fn integer(text: &str, min: i64, max: i64, what: &str) -> Result<Value, String> {
+fn integer(text: &str, min: i64, max: i64, kind: IntegerKind) -> Result<Value, ValueError> {
     let number = whole(text).ok_or_else(|| {
         // People write sizes as 4GB, times as 100ms.
         let has_unit = text.ends_with(|last: char| last.is_ascii_alphabetic())
             && text.starts_with(|first: char| first.is_ascii_digit());
-        format!("expected {what}{}", if has_unit { ", without a unit" } else { "" })
+        if has_unit { ValueError::HasUnit(kind) } else { ValueError::NotInteger(kind) }
     })?;
-    if number >= i128::from(min) && number <= i128::from(max) {
-        return i64::try_from(number).map(Value::Integer).map_err(|_| format!("expected {what}"));
+    match i64::try_from(number) {
+        Ok(number) if (min..=max).contains(&number) => Ok(Value::Integer(number)),
+        _ => Err(ValueError::OutOfRange { kind, min, max }),
     }
-    Err(match (min, max) {
-        (_, i64::MAX) => format!("expected {what}, at least {min}"),
-        _ => format!("expected {what} from {min} to {max}"),
-    })
 }
 
 /// From here on Go writes a floating-point number with an exponent, which no whole number has.
@@ -115,39 +111,33 @@ fn without_fraction(digits: &str) -> Option<i128> {
 ///
 /// # Errors
 /// What was expected.
-pub fn read_count<T: TryFrom<i128>>(text: &str) -> Result<T, String> {
-    let number = whole(text).ok_or("expected a whole number")?;
-    T::try_from(number.max(0)).map_err(|_| "expected a smaller number".to_owned())
+pub fn read_count<T: TryFrom<i128>>(text: &str) -> Result<T, ValueError> {
+    let number = whole(text).ok_or(ValueError::NotInteger(IntegerKind::Plain))?;
+    T::try_from(number.max(0)).map_err(|_| ValueError::TooLarge)
 }
 
 /// A duration as Go writes it, such as `1h30m`, for the proxies' flags. A negative duration counts as 0.
 ///
 /// # Errors
 /// What was expected.
-pub fn read_duration(text: &str) -> Result<Duration, String> {
+pub fn read_duration(text: &str) -> Result<Duration, ValueError> {
     if duration::parse(text).is_some_and(i64::is_negative) {
         return Ok(Duration::ZERO);
     }
     nanoseconds(text).map(Duration::from_nanos)
 }
 
-fn nanoseconds(text: &str) -> Result<u64, String> {
-    let nanoseconds = duration::parse(text).ok_or_else(|| {
-        "expected a duration with its unit, such as 100ms, 5s or 1h30m".to_owned()
-    })?;
-    u64::try_from(nanoseconds).map_err(|_| "a duration cannot be negative".to_owned())
+fn nanoseconds(text: &str) -> Result<u64, ValueError> {
+    let nanoseconds = duration::parse(text).ok_or(ValueError::NotDuration)?;
+    u64::try_from(nanoseconds).map_err(|_| ValueError::NegativeDuration)
 }
 
 /// Matches case-insensitively and returns the table's spelling.
-fn choice(text: &str, words: &[&str]) -> Result<Value, String> {
+fn choice(text: &str, words: &'static [&'static str]) -> Result<Value, ValueError> {
     if let Some(word) = words.iter().find(|word| word.eq_ignore_ascii_case(text)) {
         return Ok(Value::Text((*word).to_owned()));
     }
-    Err(match words {
-        [only] => format!("expected {only}"),
-        [most @ .., last] => format!("expected {} or {last}", most.join(", ")),
-        [] => "expected nothing".into(),
-    })
+    Err(ValueError::UnknownChoice(words))
 }
 
 fn list(text: &str) -> Vec<String> {
@@ -225,7 +215,7 @@ mod tests {
             (Kind::Choice(&["zap"]), "capnslog", "expected zap"),
         ];
         for (kind, text, expected) in cases {
-            assert_eq!(Value::parse(kind, text).unwrap_err(), expected, "{text:?}");
+            assert_eq!(Value::parse(kind, text).unwrap_err().to_string(), expected, "{text:?}");
         }
     }
 }

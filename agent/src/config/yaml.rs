@@ -85,7 +85,14 @@ pub(super) fn parse(text: &str) -> Result<Document, serde_yaml::Error> {
     Ok(Document { root, has_more })
 }
 
-fn check_brackets(text: &str) -> Result<(), String> {
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "the file has more than {BRACKETS_MAX} opening brackets or {BRACKET_LEVELS_MAX} levels of \
+     nesting; check that it is the right file"
+)]
+struct TooManyBrackets;
+
+fn check_brackets(text: &str) -> Result<(), TooManyBrackets> {
     let (mut level, mut opened) = (0_usize, 0);
     for byte in text.bytes() {
         match byte {
@@ -94,10 +101,7 @@ fn check_brackets(text: &str) -> Result<(), String> {
             _ => {}
         }
         if level > BRACKET_LEVELS_MAX || opened > BRACKETS_MAX {
-            return Err(format!(
-                "the file has more than {BRACKETS_MAX} opening brackets or {BRACKET_LEVELS_MAX} levels of \
-                 nesting; check that it is the right file"
-            ));
+            return Err(TooManyBrackets);
         }
     }
     Ok(())

@@ -7,8 +7,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::SystemTime;
 
+pub use json_types::status::State;
 use parking_lot::Mutex;
-use raft::{LeaveError, OperatorWaits, Recovered};
+use raft::{LeaveError, OperatorWaits, RecoverError, Recovered};
 use tokio::sync::{Notify, mpsc, oneshot, watch};
 
 use crate::member::Member;
@@ -17,41 +18,10 @@ use crate::member::certificates::Certificates;
 /// Maximum number of leave requests queued behind the one in progress.
 const LEAVE_REQUESTS_MAX: usize = 4;
 
-/// The lifecycle state of the process.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum State {
-    /// Not a member yet; asking to join a cluster.
-    Joining,
-    /// A member that does not serve clients yet.
-    Starting,
-    /// Serving clients.
-    Member,
-    /// Leaving the cluster on request.
-    Leaving,
-    /// Has left the cluster and waits to be stopped.
-    Left,
-    /// Cannot start without operator action.
-    Refused,
-}
-
-impl State {
-    /// The state's name in admin socket responses.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Joining => "joining",
-            Self::Starting => "starting",
-            Self::Member => "member",
-            Self::Leaving => "leaving",
-            Self::Left => "left",
-            Self::Refused => "refused",
-        }
-    }
-}
-
 /// A state and the reason for remaining in it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Stage {
-    /// The current state.
+    /// The current state; never [`State::Unknown`].
     pub state: State,
     /// One line; empty when there is nothing to say.
     pub reason: String,
@@ -73,14 +43,25 @@ impl LeaveRequest {
 pub struct RecoveryRequest {
     /// How far to raise the revision.
     pub bump_revision: i64,
-    outcome: oneshot::Sender<Result<Recovered, String>>,
+    outcome: oneshot::Sender<Result<Recovered, RecoveryRequestError>>,
 }
 
 impl RecoveryRequest {
     /// Sends the outcome. The caller may have hung up.
-    pub fn answer(self, outcome: Result<Recovered, String>) {
+    pub fn answer(self, outcome: Result<Recovered, RecoveryRequestError>) {
         let _ = self.outcome.send(outcome);
     }
+}
+
+/// Why a [`RecoveryRequest`] was not carried out.
+#[derive(Debug, thiserror::Error)]
+pub enum RecoveryRequestError {
+    /// The recovery ran and failed.
+    #[error("cannot recover: {0}")]
+    Failed(RecoverError),
+    /// The request was dropped without a response.
+    #[error("another recovery is in progress or the process is exiting; see quorate admin status")]
+    Dropped,
 }
 
 /// The process state, the running member if any, and the channels for leave and recovery requests.
@@ -211,14 +192,12 @@ impl Lifecycle {
     /// Asks the process to recover the cluster from this member, and waits until the new data directory is durable.
     ///
     /// # Errors
-    /// One line for the operator.
-    pub async fn recover(&self, bump_revision: i64) -> Result<Recovered, String> {
+    /// If the recovery fails, another request replaces this request, or the process exits first.
+    pub async fn recover(&self, bump_revision: i64) -> Result<Recovered, RecoveryRequestError> {
         let (outcome, answer) = oneshot::channel();
         *self.recovery.lock() = Some(RecoveryRequest { bump_revision, outcome });
         self.recovery_requested.notify_one();
-        let dropped =
-            "another recovery is in progress or the process is exiting; see quorate admin status";
-        answer.await.map_err(|_| dropped.to_owned())?
+        answer.await.map_err(|_| RecoveryRequestError::Dropped)?
     }
 
     /// Waits for the next call of [`Self::recover`].

@@ -9,7 +9,7 @@ use thiserror::Error;
 use tls::ClientFiles;
 use tokio::time::timeout;
 
-use super::web_client::{WebClient, encoded};
+use super::web_client::{WebClient, WebError, encoded};
 
 /// The key that holds the number of initial members.
 pub const SIZE: &str = "/_config/size";
@@ -30,15 +30,36 @@ pub struct Token {
     url: String,
 }
 
-/// Why a request has no reply.
+/// Why a request has no reply. A retry may succeed, except after `OtherService`.
 #[derive(Debug, Error)]
 pub enum NoReply {
-    /// A retry may succeed.
-    #[error("the discovery service at {url} {reason}")]
-    Unavailable { url: String, reason: String },
+    #[error("the discovery service at {url} answers {status}")]
+    ServerFailure { url: String, status: StatusCode },
+    #[error("the discovery service at {url} is unreachable ({cause})")]
+    Unreachable { url: String, cause: WebError },
+    #[error("the discovery service at {url} timed out")]
+    TimedOut { url: String },
     /// The server does not speak the v2 API.
     #[error("{url} is not a discovery service: it returned {status} without JSON")]
     OtherService { url: String, status: StatusCode },
+}
+
+/// Why a token's key cannot be read or written. `message` is the service's own text.
+#[derive(Debug, Error)]
+pub enum TokenError {
+    #[error(transparent)]
+    NoReply(#[from] NoReply),
+    #[error("cannot read {url}{key}: {message}")]
+    Read { url: String, key: String, message: String },
+    #[error("cannot write {url}{key}: {message}")]
+    Write { url: String, key: String, message: String },
+    #[error(
+        "unknown discovery token {url}: create one with the service's /new?size=N, or write the \
+         cluster size to {url}{SIZE}"
+    )]
+    Unknown { url: String },
+    #[error("{url}{SIZE} is {value:?}, not a number of members")]
+    InvalidSize { url: String, value: String },
 }
 
 /// An answer of the v2 API, as far as it matters here.
@@ -80,13 +101,16 @@ impl Token {
     ///
     /// # Errors
     /// One line, for any result other than the key or "key not found".
-    pub async fn get(&self, key: &str) -> Result<Option<Node>, String> {
-        let reply = self.ask(&Method::GET, &format!("{key}?quorum=true"), None).await;
-        let reply = reply.map_err(|error| error.to_string())?;
+    pub async fn get(&self, key: &str) -> Result<Option<Node>, TokenError> {
+        let reply = self.ask(&Method::GET, &format!("{key}?quorum=true"), None).await?;
         match reply.error_code {
             0 if !reply.node.key.is_empty() => Ok(Some(reply.node)),
             KEY_NOT_FOUND => Ok(None),
-            _ => Err(format!("cannot read {}{key}: {}", self.url, reply.message)),
+            _ => Err(TokenError::Read {
+                url: self.url.clone(),
+                key: key.to_owned(),
+                message: reply.message,
+            }),
         }
     }
 
@@ -94,15 +118,18 @@ impl Token {
     ///
     /// # Errors
     /// One line; the key may have been written.
-    pub async fn put(&self, key: &str, fields: &[(&str, &str)]) -> Result<bool, String> {
+    pub async fn put(&self, key: &str, fields: &[(&str, &str)]) -> Result<bool, TokenError> {
         let fields = fields.iter().map(|(name, value)| format!("{name}={}", encoded(value)));
         let form = fields.collect::<Vec<_>>().join("&");
-        let reply = self.ask(&Method::PUT, key, Some(&form)).await;
-        let reply = reply.map_err(|error| error.to_string())?;
+        let reply = self.ask(&Method::PUT, key, Some(&form)).await?;
         match reply.error_code {
             0 if !reply.node.key.is_empty() => Ok(true),
             KEY_NOT_FOUND | COMPARE_FAILED | KEY_EXISTS => Ok(false),
-            _ => Err(format!("cannot write {}{key}: {}", self.url, reply.message)),
+            _ => Err(TokenError::Write {
+                url: self.url.clone(),
+                key: key.to_owned(),
+                message: reply.message,
+            }),
         }
     }
 
@@ -124,26 +151,25 @@ impl Token {
         form: Option<&str>,
     ) -> Result<Reply, NoReply> {
         let url = self.url.clone();
-        let reason =
-            match timeout(ANSWER_MAX, self.client.ask(method, &format!("{url}{rest}"), form)).await
-            {
-                Ok(Ok(page)) if page.status.is_server_error() => format!("answers {}", page.status),
-                Ok(Ok(page)) => {
-                    let reply = serde_json::from_slice::<Reply>(&page.body)
-                        .map_err(|_| NoReply::OtherService { url, status: page.status })?;
-                    return Ok(Reply { index: etcd_index(&page.headers), ..reply });
-                }
-                Ok(Err(error)) => format!("is unreachable ({error})"),
-                Err(_) => "timed out".to_owned(),
-            };
-        Err(NoReply::Unavailable { url, reason })
+        let target = format!("{url}{rest}");
+        let page = match timeout(ANSWER_MAX, self.client.ask(method, &target, form)).await {
+            Ok(Ok(page)) => page,
+            Ok(Err(cause)) => return Err(NoReply::Unreachable { url, cause }),
+            Err(_) => return Err(NoReply::TimedOut { url }),
+        };
+        if page.status.is_server_error() {
+            return Err(NoReply::ServerFailure { url, status: page.status });
+        }
+        let reply = serde_json::from_slice::<Reply>(&page.body)
+            .map_err(|_| NoReply::OtherService { url, status: page.status })?;
+        Ok(Reply { index: etcd_index(&page.headers), ..reply })
     }
 
     /// Writes a key unless it is there.
     ///
     /// # Errors
     /// As [`Token::put`].
-    pub async fn create(&self, key: &str, value: &str) -> Result<bool, String> {
+    pub async fn create(&self, key: &str, value: &str) -> Result<bool, TokenError> {
         self.put(key, &[("value", value), ("prevExist", "false")]).await
     }
 
@@ -151,7 +177,7 @@ impl Token {
     ///
     /// # Errors
     /// Those of [`Token::get`] and [`Token::size_in`].
-    pub async fn size(&self) -> Result<usize, String> {
+    pub async fn size(&self) -> Result<usize, TokenError> {
         self.size_in(self.get(SIZE).await?.as_ref())
     }
 
@@ -159,17 +185,14 @@ impl Token {
     ///
     /// # Errors
     /// One line, if the node is missing or not a positive number.
-    pub fn size_in(&self, found: Option<&Node>) -> Result<usize, String> {
+    pub fn size_in(&self, found: Option<&Node>) -> Result<usize, TokenError> {
         let url = &self.url;
         let Some(Node { value, .. }) = found else {
-            return Err(format!(
-                "unknown discovery token {url}: create one with the service's /new?size=N, or write the \
-                 cluster size to {url}{SIZE}"
-            ));
+            return Err(TokenError::Unknown { url: url.clone() });
         };
         match value.trim().parse() {
             Ok(size @ 1..) => Ok(size),
-            _ => Err(format!("{url}{SIZE} is {value:?}, not a number of members")),
+            _ => Err(TokenError::InvalidSize { url: url.clone(), value: value.clone() }),
         }
     }
 }

@@ -209,16 +209,16 @@ impl Meta {
         bytes
     }
 
-    /// Decodes a meta page. The error describes why it is invalid.
-    pub fn from_bytes(bytes: &[u8; META_BYTES]) -> Result<Self, String> {
+    /// Decodes a meta page.
+    pub fn from_bytes(bytes: &[u8; META_BYTES]) -> Result<Self, MetaError> {
         if u32_at(bytes, 0) != MAGIC {
-            return Err("wrong magic number".to_owned());
+            return Err(MetaError::WrongMagic);
         }
         if u32_at(bytes, 4) != VERSION {
-            return Err(format!("unsupported version {} (expected {VERSION})", u32_at(bytes, 4)));
+            return Err(MetaError::UnsupportedVersion { version: u32_at(bytes, 4) });
         }
         if u64_at(bytes, 56) != fnv64a(&bytes[..56]) {
-            return Err("checksum mismatch".to_owned());
+            return Err(MetaError::ChecksumMismatch);
         }
         let freelist = u64_at(bytes, 32);
         Ok(Self {
@@ -229,6 +229,19 @@ impl Meta {
             transaction: u64_at(bytes, 48),
         })
     }
+}
+
+/// Why a meta page is invalid.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum MetaError {
+    #[error("the file has only {file_bytes} bytes")]
+    Truncated { file_bytes: u64 },
+    #[error("wrong magic number")]
+    WrongMagic,
+    #[error("unsupported version {version} (expected {})", VERSION)]
+    UnsupportedVersion { version: u32 },
+    #[error("checksum mismatch")]
+    ChecksumMismatch,
 }
 
 /// FNV-1a with 64 bits, the checksum of metas.

@@ -8,6 +8,15 @@ const UTF8_BOM: &[u8] = &[0xef, 0xbb, 0xbf];
 const UTF16_LE_BOM: &[u8] = &[0xff, 0xfe];
 const UTF16_BE_BOM: &[u8] = &[0xfe, 0xff];
 
+/// Why a file's bytes are not text.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+enum EncodingError {
+    #[error("line {line} is not UTF-8; save the file as UTF-8")]
+    InvalidUtf8 { line: usize },
+    #[error("the file is neither UTF-8 nor valid UTF-16; save the file as UTF-8")]
+    InvalidUtf16,
+}
+
 /// Reads a whole file as text, without its byte-order mark.
 ///
 /// # Errors
@@ -17,11 +26,11 @@ pub fn read(path: &Path, bytes_max: u64) -> io::Result<String> {
     decode(crate::read_file(path, bytes_max)?).map_err(invalid)
 }
 
-fn invalid(reason: String) -> io::Error {
+fn invalid(reason: EncodingError) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, reason)
 }
 
-fn decode(bytes: Vec<u8>) -> Result<String, String> {
+fn decode(bytes: Vec<u8>) -> Result<String, EncodingError> {
     if let Some(text) = bytes.strip_prefix(UTF8_BOM) {
         return utf8(text.to_vec());
     }
@@ -39,19 +48,19 @@ fn decode(bytes: Vec<u8>) -> Result<String, String> {
     }
 }
 
-fn utf8(bytes: Vec<u8>) -> Result<String, String> {
+fn utf8(bytes: Vec<u8>) -> Result<String, EncodingError> {
     String::from_utf8(bytes).map_err(|error| {
         let good = &error.as_bytes()[..error.utf8_error().valid_up_to()];
         let line = good.iter().filter(|byte| **byte == b'\n').count() + 1;
-        format!("line {line} is not UTF-8; save the file as UTF-8")
+        EncodingError::InvalidUtf8 { line }
     })
 }
 
-fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, String> {
+fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, EncodingError> {
     let units: Vec<u16> = bytes.chunks_exact(2).map(|pair| unit([pair[0], pair[1]])).collect();
     match String::from_utf16(&units) {
         Ok(text) if bytes.len().is_multiple_of(2) && !text.contains('\0') => Ok(text),
-        _ => Err("the file is neither UTF-8 nor valid UTF-16; save the file as UTF-8".to_owned()),
+        _ => Err(EncodingError::InvalidUtf16),
     }
 }
 
@@ -85,9 +94,9 @@ mod tests {
     #[test]
     fn invalid_encoding_error_names_the_line_and_the_remedy() {
         let latin = decode(b"a: b\n# caf\xe9\n".to_vec());
-        assert_eq!(latin, Err("line 2 is not UTF-8; save the file as UTF-8".to_owned()));
+        assert_eq!(latin.unwrap_err().to_string(), "line 2 is not UTF-8; save the file as UTF-8");
         for half in [&b"\xff\xfea"[..], b"\xff\xfe\0\0a\0\0\0", b"\xfe\xff\xd8\0"] {
-            let reason = decode(half.to_vec()).expect_err("not text");
+            let reason = decode(half.to_vec()).expect_err("not text").to_string();
             assert!(reason.contains("save the file as UTF-8"), "{reason}");
         }
     }

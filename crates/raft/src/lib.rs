@@ -64,7 +64,9 @@ pub use model::ids::{cluster_id, initial_member_id};
 pub use model::member_info::MemberInfo;
 pub use model::milestone::Milestone;
 pub use model::observers::{Observer, Observers};
-pub use model::operation::{Operation, OperationKind, RemovalReason, Tombstone};
+pub use model::operation::{
+    Operation, OperationKind, RemovalReason, Tombstone, UnknownRemovalReason,
+};
 pub use model::participation::{Action, Restriction};
 pub use model::seeds::SeedSource;
 pub use model::stop_reason::StopReason;
@@ -72,7 +74,7 @@ pub use model::timers::Timers;
 pub use model::url::each_address;
 pub use model::url_match::{DNS_WAIT, UrlMismatch, match_urls, match_urls_blocking};
 pub use model::waits::{Advice, OperatorWait, OperatorWaits};
-pub use model::witness::{Witness, WitnessReading};
+pub use model::witness::{ExternalError, Witness, WitnessReading};
 pub use node::{Node, Status};
 pub use peer::{ForkStatus, PeerStats, TransferProgress, TransferStats};
 pub use peer::{PeerListener, ReverseLookup};

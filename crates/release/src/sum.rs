@@ -37,14 +37,14 @@ pub struct SumError {
     /// The input, truncated.
     text: String,
     /// Why the input is not a checksum.
-    why: String,
+    why: written::FindError,
 }
 
 impl SumError {
     /// The problem, phrased to follow a name for the input: `has 3 digits`.
     #[must_use]
-    pub fn why(&self) -> &str {
-        &self.why
+    pub fn why(&self) -> String {
+        self.why.to_string()
     }
 }
 

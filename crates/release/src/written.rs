@@ -13,9 +13,23 @@ use std::collections::BTreeSet;
 /// Hex digits of SHA-1, SHA-256 and SHA-512.
 const DIGITS: [usize; 3] = [40, 64, 128];
 
-/// Returns the checksum in `text` in lower case; if there are several, the one for `file`. An error is phrased to
-/// follow a name for the input.
-pub(crate) fn find(text: &str, file: Option<&str>) -> Result<String, String> {
+/// Why a text yields no checksum. Each message is phrased to follow a name for the input.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum FindError {
+    #[error("is empty")]
+    Empty,
+    #[error("has {digits} digits")]
+    WrongLength { digits: usize },
+    #[error("has {0:?}, which is not a hex digit")]
+    NotHex(char),
+    #[error("has no sum in it")]
+    NotFound,
+    #[error("has several sums")]
+    Ambiguous,
+}
+
+/// Returns the checksum in `text` in lower case; if there are several, the one for `file`.
+pub(crate) fn find(text: &str, file: Option<&str>) -> Result<String, FindError> {
     let lines: Vec<(&str, String)> =
         text.lines().filter_map(|line| Some((line, sum_of(line)?))).collect();
     let different = |sums: Vec<&String>| sums.into_iter().cloned().collect::<BTreeSet<String>>();
@@ -28,7 +42,7 @@ pub(crate) fn find(text: &str, file: Option<&str>) -> Result<String, String> {
     match (sums.len(), lines.len()) {
         (1, _) => Ok(sums.pop_first().unwrap_or_default()),
         (_, 0) => Err(fault(text)),
-        _ => Err("has several sums".to_owned()),
+        _ => Err(FindError::Ambiguous),
     }
 }
 
@@ -60,14 +74,14 @@ fn names(line: &str, file: &str) -> bool {
 }
 
 /// Explains why a text contains no checksum.
-fn fault(text: &str) -> String {
+fn fault(text: &str) -> FindError {
     let mut words = text.split_whitespace();
-    let Some(first) = words.next().map(bare) else { return "is empty".to_owned() };
+    let Some(first) = words.next().map(bare) else { return FindError::Empty };
     let wrong = first.chars().find(|c| !c.is_ascii_hexdigit());
     match (wrong, words.next()) {
-        (None, _) if !first.is_empty() => format!("has {} digits", first.len()),
-        (Some(wrong), None) => format!("has {wrong:?}, which is not a hex digit"),
-        _ => "has no sum in it".to_owned(),
+        (None, _) if !first.is_empty() => FindError::WrongLength { digits: first.len() },
+        (Some(wrong), None) => FindError::NotHex(wrong),
+        _ => FindError::NotFound,
     }
 }
 
@@ -110,7 +124,7 @@ mod tests {
         ] {
             assert_eq!(find(&list, Some("quorate-amd64.tar.gz")).as_ref(), Ok(&two), "{list}");
             for file in [None, Some("amd64.tar.gz"), Some("another.tar.gz")] {
-                let fault = find(&list, file).unwrap_err();
+                let fault = find(&list, file).unwrap_err().to_string();
                 assert!(fault.contains("several sums"), "{fault}");
             }
         }
@@ -128,7 +142,7 @@ mod tests {
             ("g".repeat(64).as_str(), "has 'g', which is not a hex digit"),
             ("sha256sum: quorate.tar.gz: No such file or directory", "has no sum in it"),
         ] {
-            assert_eq!(find(text, None), Err(why.to_owned()), "{text:?}");
+            assert_eq!(find(text, None).unwrap_err().to_string(), why, "{text:?}");
         }
     }
 }

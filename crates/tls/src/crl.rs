@@ -5,11 +5,21 @@ use std::collections::HashSet;
 use x509_parser::prelude::FromDer;
 use x509_parser::revocation_list::CertificateRevocationList;
 
-use crate::facts::{CertificateFields, hex, number};
+use crate::facts::{CertificateFields, ParseError, hex, number};
 use crate::material::revocation_lists;
+use crate::material_error::MaterialError;
 
 /// Size limit of a CRL file: about 400,000 revoked certificates.
 pub(crate) const CRL_BYTES_MAX: u64 = 16 << 20;
+
+/// Why a certificate chain fails the CRL check.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum RevocationError {
+    #[error(transparent)]
+    Unreadable(#[from] ParseError),
+    #[error("serial number {} is revoked", hex(.serial))]
+    Revoked { serial: Vec<u8> },
+}
 
 /// The revoked serial numbers of all CRLs in a file.
 ///
@@ -20,32 +30,33 @@ pub(crate) struct Revoked(HashSet<Vec<u8>>);
 
 impl Revoked {
     /// Parses any number of CRLs in PEM, or one CRL in DER.
-    pub(crate) fn read(file: &[u8]) -> Result<Self, String> {
+    pub(crate) fn read(file: &[u8]) -> Result<Self, MaterialError> {
         Ok(Self(revocation_lists(file, serials)?.into_iter().flatten().collect()))
     }
 
     /// Fails if any certificate of the presented chain is revoked.
-    pub(crate) fn check<'a>(&self, shown: impl Iterator<Item = &'a [u8]>) -> Result<(), String> {
+    pub(crate) fn check<'a>(
+        &self,
+        shown: impl Iterator<Item = &'a [u8]>,
+    ) -> Result<(), RevocationError> {
         if self.0.is_empty() {
             return Ok(());
         }
         for certificate in shown {
             let facts = CertificateFields::read(certificate)?;
             if self.0.contains(&facts.serial) {
-                return Err(format!("serial number {} is revoked", hex(&facts.serial)));
+                return Err(RevocationError::Revoked { serial: facts.serial });
             }
         }
         Ok(())
     }
 }
 
-fn serials(list: &[u8]) -> Result<Vec<Vec<u8>>, String> {
-    let (rest, list) = CertificateRevocationList::from_der(list)
-        .map_err(|error| format!("cannot parse the CRL: {error}"))?;
+fn serials(list: &[u8]) -> Result<Vec<Vec<u8>>, MaterialError> {
+    let (rest, list) =
+        CertificateRevocationList::from_der(list).map_err(MaterialError::MalformedCrl)?;
     if !rest.is_empty() {
-        return Err(
-            "trailing data after the CRL: write each CRL as a separate PEM block".to_owned()
-        );
+        return Err(MaterialError::DataAfterCrl);
     }
     Ok(list.iter_revoked_certificates().map(|gone| number(gone.raw_serial())).collect())
 }

@@ -3,11 +3,27 @@
 use std::net::IpAddr;
 
 use x509_parser::certificate::X509Certificate;
+use x509_parser::error::X509Error;
 use x509_parser::extensions::GeneralName;
 use x509_parser::prelude::FromDer;
 use x509_parser::x509::X509Version;
 
 use crate::make::Usage;
+
+/// Why a DER certificate cannot be parsed.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ParseError {
+    #[error("cannot parse the certificate: {0}")]
+    Malformed(x509_parser::nom::Err<X509Error>),
+    #[error("trailing data after the certificate: write each certificate as a separate PEM block")]
+    TrailingData,
+    #[error("cannot parse the certificate's SANs: {0}")]
+    Sans(X509Error),
+    #[error("cannot parse the certificate's basic constraints or key usage: {0}")]
+    Constraints(X509Error),
+    #[error("cannot parse the certificate's extended key usage: {0}")]
+    ExtendedKeyUsage(X509Error),
+}
 
 /// The certificate fields that this crate's checks use.
 #[derive(Debug, Clone)]
@@ -37,11 +53,10 @@ pub(crate) struct CertificateFields {
 }
 
 impl CertificateFields {
-    pub(crate) fn read(der: &[u8]) -> Result<Self, String> {
-        let (rest, certificate) = X509Certificate::from_der(der)
-            .map_err(|error| format!("cannot parse the certificate: {error}"))?;
+    pub(crate) fn read(der: &[u8]) -> Result<Self, ParseError> {
+        let (rest, certificate) = X509Certificate::from_der(der).map_err(ParseError::Malformed)?;
         if !rest.is_empty() {
-            return Err("trailing data after the certificate: write each certificate as a separate PEM block".to_owned());
+            return Err(ParseError::TrailingData);
         }
         let (dns_names, ip_addresses) = names(&certificate)?;
         let (for_servers, for_clients) = purposes(&certificate)?;
@@ -99,11 +114,10 @@ pub(crate) fn hex(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
-fn names(certificate: &X509Certificate<'_>) -> Result<(Vec<String>, Vec<IpAddr>), String> {
-    let damaged = |error| format!("cannot parse the certificate's SANs: {error}");
+fn names(certificate: &X509Certificate<'_>) -> Result<(Vec<String>, Vec<IpAddr>), ParseError> {
     let mut dns_names = Vec::new();
     let mut ip_addresses = Vec::new();
-    let Some(names) = certificate.subject_alternative_name().map_err(damaged)? else {
+    let Some(names) = certificate.subject_alternative_name().map_err(ParseError::Sans)? else {
         return Ok((dns_names, ip_addresses));
     };
     for name in &names.value.general_names {
@@ -124,15 +138,13 @@ fn address(bytes: &[u8]) -> Option<IpAddr> {
 }
 
 /// Returns whether the certificate may issue others, and its path length constraint, by Go's rules.
-fn issuing(certificate: &X509Certificate<'_>) -> Result<(bool, Option<usize>), String> {
-    let damaged =
-        |error| format!("cannot parse the certificate's basic constraints or key usage: {error}");
-    let constraints = certificate.basic_constraints().map_err(damaged)?;
+fn issuing(certificate: &X509Certificate<'_>) -> Result<(bool, Option<usize>), ParseError> {
+    let constraints = certificate.basic_constraints().map_err(ParseError::Constraints)?;
     let is_ca = match &constraints {
         Some(constraints) => constraints.value.ca,
         None => certificate.version() != X509Version::V3,
     };
-    let usage = certificate.key_usage().map_err(damaged)?;
+    let usage = certificate.key_usage().map_err(ParseError::Constraints)?;
     let may_sign = usage.is_none_or(|usage| usage.value.key_cert_sign());
     let between_max = constraints.and_then(|constraints| constraints.value.path_len_constraint);
     let between_max = between_max.map(|max| usize::try_from(max).unwrap_or(usize::MAX));
@@ -140,9 +152,8 @@ fn issuing(certificate: &X509Certificate<'_>) -> Result<(bool, Option<usize>), S
 }
 
 /// Returns whether the extended key usage allows (server, client) use. Without the extension, both are allowed.
-fn purposes(certificate: &X509Certificate<'_>) -> Result<(bool, bool), String> {
-    let damaged = |error| format!("cannot parse the certificate's extended key usage: {error}");
-    match certificate.extended_key_usage().map_err(damaged)? {
+fn purposes(certificate: &X509Certificate<'_>) -> Result<(bool, bool), ParseError> {
+    match certificate.extended_key_usage().map_err(ParseError::ExtendedKeyUsage)? {
         None => Ok((true, true)),
         Some(usage) => {
             let usage = usage.value;

@@ -1,5 +1,6 @@
 //! Reads certificate and key files, with error messages that explain common mistakes.
 
+use std::fmt::Display;
 use std::io::ErrorKind;
 use std::os::unix::fs::FileTypeExt;
 use std::path::Path;
@@ -46,6 +47,6 @@ pub fn check_system_ca_file() -> Result<(), Error> {
     }
 }
 
-pub(crate) fn at(path: &Path, why: String) -> Error {
-    Error::File { path: path.to_owned(), why }
+pub(crate) fn at(path: &Path, why: impl Display) -> Error {
+    Error::File { path: path.to_owned(), why: why.to_string() }
 }

@@ -30,12 +30,12 @@ pub fn https_config(bundle: Option<&Path>, skip_verify: bool) -> Result<ClientCo
         trusted = material::certificates(&text).map_err(|why| at(file, why))?;
         trusted.retain(is_usable);
         if trusted.is_empty() {
-            return Err(at(file, "it contains no usable certificate".to_owned()));
+            return Err(at(file, "it contains no usable certificate"));
         }
     }
     crate::check_system_ca_file()?;
     trusted.extend(rustls_native_certs::load_native_certs().certs.into_iter().filter(is_usable));
-    let trust = Trust::from_der(trusted).map_err(Error::Options)?;
+    let trust = Trust::from_der(trusted).map_err(|error| Error::Options(error.to_string()))?;
     let trust = if skip_verify { None } else { Some(trust) };
     let policy = Policy::default();
     let verifier = Verifier::new(trust, Revoked::default(), &policy, true)?;

@@ -46,6 +46,7 @@ mod identity;
 mod leaf;
 pub mod make;
 mod material;
+mod material_error;
 #[cfg(feature = "connections")]
 mod peer;
 pub mod pem;

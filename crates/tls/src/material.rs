@@ -4,6 +4,7 @@
 use rustls::pki_types::{CertificateDer, CertificateSigningRequestDer, PrivateKeyDer};
 
 use crate::facts::CertificateFields;
+use crate::material_error::MaterialError;
 use crate::pem::{self, Block};
 
 /// The DER tag of a SEQUENCE, the first byte of every certificate, key and CRL.
@@ -11,13 +12,11 @@ const SEQUENCE: u8 = 0x30;
 
 /// Returns all certificates in the PEM text; there must be at least one, and all must parse. Keys and CSRs in the text
 /// are ignored. A single DER certificate is also accepted.
-pub(crate) fn certificates(text: &[u8]) -> Result<Vec<CertificateDer<'static>>, String> {
+pub(crate) fn certificates(text: &[u8]) -> Result<Vec<CertificateDer<'static>>, MaterialError> {
     const WHAT: &str = "certificate";
     if let Some(der) = binary(text) {
-        let why = |why| {
-            format!("{why}; if the file is not DER, convert it to PEM (openssl x509, or pkcs12)")
-        };
-        return CertificateFields::read(der).map(|_| vec![der.to_vec().into()]).map_err(why);
+        CertificateFields::read(der).map_err(MaterialError::NotDerCertificate)?;
+        return Ok(vec![der.to_vec().into()]);
     }
     let is_certificate = |block: &Block| {
         // The second is what OpenSSL wrote in its early days.
@@ -29,7 +28,7 @@ pub(crate) fn certificates(text: &[u8]) -> Result<Vec<CertificateDer<'static>>, 
     let found = choose(blocks(text, WHAT)?, WHAT, "CERTIFICATE", is_certificate, may_stand_beside)?;
     let readable = |block: Block| match CertificateFields::read(&block.der) {
         Ok(_) => Ok(block.der.into()),
-        Err(why) => Err(at(&block, &why)),
+        Err(why) => Err(at(&block, why.into())),
     };
     found.into_iter().map(readable).collect()
 }
@@ -39,47 +38,41 @@ pub(crate) fn certificates(text: &[u8]) -> Result<Vec<CertificateDer<'static>>, 
 #[cfg(feature = "connections")]
 pub(crate) fn revocation_lists<T>(
     text: &[u8],
-    read: impl Fn(&[u8]) -> Result<T, String>,
-) -> Result<Vec<T>, String> {
+    read: impl Fn(&[u8]) -> Result<T, MaterialError>,
+) -> Result<Vec<T>, MaterialError> {
     const WHAT: &str = "CRL";
     if let Some(der) = binary(text) {
         return Ok(vec![read(der)?]);
     }
     let is_list = |block: &Block| block.label == "X509 CRL";
     let found = choose(blocks(text, WHAT)?, WHAT, "X509 CRL", is_list, |_| false)?;
-    found.into_iter().map(|block| read(&block.der).map_err(|why| at(&block, &why))).collect()
+    found.into_iter().map(|block| read(&block.der).map_err(|why| at(&block, why))).collect()
 }
 
 /// The first private key of the text, as in Go. One key in DER is taken as well.
-pub(crate) fn private_key(text: &[u8]) -> Result<PrivateKeyDer<'static>, String> {
+pub(crate) fn private_key(text: &[u8]) -> Result<PrivateKeyDer<'static>, MaterialError> {
     const WHAT: &str = "private key";
     if let Some(der) = binary(text) {
         let key = PrivateKeyDer::try_from(der.to_vec());
-        return key.map_err(|_| {
-            "the file is binary but not a DER private key: convert it to PEM (openssl pkey, or pkcs12)"
-                .to_owned()
-        });
+        return key.map_err(|_| MaterialError::NotDerKey);
     }
     let is_key = |block: &Block| block.label.ends_with("PRIVATE KEY");
     let mut found = choose(blocks(text, WHAT)?, WHAT, "PRIVATE KEY", is_key, |_| true)?;
     let Block { label, line, der, is_encrypted } = found.swap_remove(0);
     match &*label {
-        "ENCRYPTED PRIVATE KEY" => Err(encrypted()),
-        _ if is_encrypted => Err(encrypted()),
+        "ENCRYPTED PRIVATE KEY" => Err(MaterialError::EncryptedKey),
+        _ if is_encrypted => Err(MaterialError::EncryptedKey),
         "PRIVATE KEY" => Ok(PrivateKeyDer::Pkcs8(der.into())),
         "RSA PRIVATE KEY" => Ok(PrivateKeyDer::Pkcs1(der.into())),
         "EC PRIVATE KEY" => Ok(PrivateKeyDer::Sec1(der.into())),
-        _ => Err(format!(
-            "line {line}: the {label} format is not supported: convert the key to PKCS#8 (openssl pkey, or \
-             ssh-keygen -p -m PKCS8)"
-        )),
+        _ => Err(MaterialError::UnsupportedKeyFormat { line, label }),
     }
 }
 
 /// Returns the CSR in the PEM text, which must contain exactly one CSR and no other block.
 pub(crate) fn signing_request(
     text: &[u8],
-) -> Result<CertificateSigningRequestDer<'static>, String> {
+) -> Result<CertificateSigningRequestDer<'static>, MaterialError> {
     const WHAT: &str = "signing request";
     // The second is what Microsoft's tools write.
     let is_request =
@@ -87,12 +80,8 @@ pub(crate) fn signing_request(
     let found = choose(blocks(text, WHAT)?, WHAT, "CERTIFICATE REQUEST", is_request, |_| false)?;
     match <[Block; 1]>::try_from(found) {
         Ok([block]) => Ok(block.der.into()),
-        Err(found) => Err(at(&found[1], "more than one signing request: submit one at a time")),
+        Err(found) => Err(MaterialError::SecondSigningRequest { line: found[1].line }),
     }
-}
-
-fn encrypted() -> String {
-    "the key is encrypted: remove its passphrase (openssl pkey)".to_owned()
 }
 
 /// The whole file, when it is not text but starts as DER does.
@@ -101,13 +90,13 @@ fn binary(file: &[u8]) -> Option<&[u8]> {
 }
 
 /// Parses the PEM blocks of a text that must have at least one. The errors tell an empty file from a non-PEM file.
-fn blocks(text: &[u8], what: &str) -> Result<Vec<Block>, String> {
+fn blocks(text: &[u8], what: &'static str) -> Result<Vec<Block>, MaterialError> {
     if text.iter().all(u8::is_ascii_whitespace) {
-        return Err(format!("the file is empty: expected a {what}"));
+        return Err(MaterialError::Empty { what });
     }
     let blocks = pem::blocks(text)?;
     if blocks.is_empty() {
-        return Err(format!("not PEM: the {what} must be between BEGIN and END lines"));
+        return Err(MaterialError::NotPem { what });
     }
     Ok(blocks)
 }
@@ -116,41 +105,28 @@ fn blocks(text: &[u8], what: &str) -> Result<Vec<Block>, String> {
 /// operator who added it expects it to have an effect.
 fn choose(
     blocks: Vec<Block>,
-    what: &str,
-    label: &str,
+    what: &'static str,
+    label: &'static str,
     is_wanted: impl Fn(&Block) -> bool,
     may_stand_beside: impl Fn(&Block) -> bool,
-) -> Result<Vec<Block>, String> {
+) -> Result<Vec<Block>, MaterialError> {
     let (wanted, others): (Vec<_>, Vec<_>) = blocks.into_iter().partition(is_wanted);
     let misplaced = others.iter().find(|block| !may_stand_beside(block));
     if let Some(other) = misplaced.or(others.first())
         && wanted.is_empty()
     {
-        let Block { label: found, line, .. } = other;
-        return Err(format!(
-            "no {what} found: the file needs a BEGIN {label} block, but line {line} begins {found}{}",
-            remedy(other)
-        ));
+        let found = other.label.clone();
+        return Err(MaterialError::MissingBlock { what, label, line: other.line, found });
     }
     match misplaced {
         Some(other) => {
-            let why = format!("unexpected {} block in a file of {what}s: remove it", other.label);
-            Err(at(other, &(why + remedy(other))))
+            let found = other.label.clone();
+            Err(MaterialError::UnexpectedBlock { what, line: other.line, found })
         }
         None => Ok(wanted),
     }
 }
 
-fn at(block: &Block, why: &str) -> String {
-    format!("line {}: {why}", block.line)
-}
-
-/// A hint for the error about a misplaced block, such as how to convert it to a plain certificate.
-fn remedy(block: &Block) -> &'static str {
-    match &*block.label {
-        "TRUSTED CERTIFICATE" => ", or convert it to a plain certificate (openssl x509 -in FILE)",
-        "PKCS7" | "CMS" => ", or extract its certificates (openssl pkcs7 -print_certs -in FILE)",
-        "X509 CRL" => "; CRLs belong in a separate file",
-        _ => "",
-    }
+fn at(block: &Block, cause: MaterialError) -> MaterialError {
+    MaterialError::InBlock { line: block.line, cause: Box::new(cause) }
 }

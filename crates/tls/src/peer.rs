@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use crate::facts::{CertificateFields, hex};
+use crate::facts::{CertificateFields, ParseError, hex};
 
 /// Fields of the peer's verified certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -21,7 +21,7 @@ pub struct PeerCertificate {
 }
 
 impl PeerCertificate {
-    pub(crate) fn read(der: &[u8]) -> Result<Self, String> {
+    pub(crate) fn read(der: &[u8]) -> Result<Self, ParseError> {
         let facts = CertificateFields::read(der)?;
         Ok(Self {
             common_name: facts.common_name,

@@ -153,7 +153,7 @@ impl Server {
         if let Err(why) = revoked.check(chain.iter().map(AsRef::as_ref)) {
             self.0.refused.fetch_add(1, Ordering::Relaxed);
             let subject = chain.first().and_then(|leaf| subject(leaf));
-            let reason = HandshakeError::Certificate { why, subject };
+            let reason = HandshakeError::Certificate { why: why.to_string(), subject };
             return Ok(Screened::Revoked { stream: stream.into(), reason });
         }
         Ok(Screened::Accepted(AcceptedConnection { stream: stream.into(), peer }))
@@ -283,6 +283,7 @@ fn accepted<S>(stream: ServerStream<S>) -> Result<Accepted<S>, HandshakeError> {
     let alpn = session.alpn_protocol().and_then(Alpn::from_name);
     let leaf = session.peer_certificates().and_then(<[_]>::first);
     let peer = leaf.map(|leaf| PeerCertificate::read(leaf)).transpose();
-    let peer = peer.map_err(|why| HandshakeError::Certificate { why, subject: None })?;
+    let peer =
+        peer.map_err(|why| HandshakeError::Certificate { why: why.to_string(), subject: None })?;
     Ok(Accepted { stream, peer, alpn })
 }

@@ -40,5 +40,5 @@ fn system(contents: &mut Contents) -> Result<Trust, Error> {
         return Err(Error::Options(why.to_owned()));
     }
     usable.iter().for_each(|der| contents.add(der));
-    Trust::from_der(usable).map_err(Error::Options)
+    Trust::from_der(usable).map_err(|error| Error::Options(error.to_string()))
 }

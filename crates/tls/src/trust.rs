@@ -5,22 +5,29 @@ use std::time::Duration;
 use rustls::pki_types::{CertificateDer, SignatureVerificationAlgorithm, TrustAnchor, UnixTime};
 use webpki::{EndEntityCert, ExtendedKeyUsageValidator, KeyPurposeIdIter, VerifiedPath};
 
-use crate::facts::CertificateFields;
+use crate::facts::{CertificateFields, ParseError};
 use crate::leaf::Leaf;
 use crate::make::Usage;
 use crate::material;
+use crate::material_error::MaterialError;
 use crate::provider::provider;
 
 /// Why a certificate failed chain verification.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug)]
 pub(crate) enum Untrusted {
     Expired,
     NotYetValid,
     UnknownIssuer,
     WrongPurpose(Usage),
     /// The certificate cannot be parsed.
-    Unreadable(String),
-    Other(String),
+    Unreadable(ParseError),
+    /// webpki rejects the DER encoding of a certificate in the chain.
+    BadEncoding(webpki::Error),
+    IntermediateNotV3,
+    IssuerNotCa,
+    UnsupportedSignatureAlgorithm,
+    BadSignature,
+    Other(webpki::Error),
 }
 
 impl std::fmt::Display for Untrusted {
@@ -35,7 +42,19 @@ impl std::fmt::Display for Untrusted {
             Self::WrongPurpose(_) => f.write_str(
                 "the certificate is not valid for servers (extended key usage serverAuth)",
             ),
-            Self::Unreadable(why) | Self::Other(why) => f.write_str(why),
+            Self::Unreadable(error) => write!(f, "{error}"),
+            Self::BadEncoding(error) => write!(f, "cannot parse the certificate ({error})"),
+            Self::IntermediateNotV3 => {
+                f.write_str("an intermediate certificate is not X.509 version 3: reissue it")
+            }
+            Self::IssuerNotCa => f.write_str("the issuer is not a CA certificate"),
+            Self::UnsupportedSignatureAlgorithm => f.write_str(
+                "unsupported signature algorithm (such as SHA-1): reissue the certificate with SHA-256",
+            ),
+            Self::BadSignature => f.write_str(
+                "the signature does not match a trusted CA of that name, or the CA has an RSA key below 2048 bits",
+            ),
+            Self::Other(error) => write!(f, "certificate verification failed ({error})"),
         }
     }
 }
@@ -52,18 +71,21 @@ pub(crate) struct Trust {
 impl Trust {
     /// Trusts every certificate in the text. One unparsable certificate fails the whole bundle, so that a damaged file
     /// is noticed rather than half used.
-    pub(crate) fn from_pem(text: &[u8]) -> Result<Self, String> {
+    pub(crate) fn from_pem(text: &[u8]) -> Result<Self, MaterialError> {
         Self::from_der(material::certificates(text)?)
     }
 
-    pub(crate) fn from_der(certificates: Vec<CertificateDer<'static>>) -> Result<Self, String> {
+    pub(crate) fn from_der(
+        certificates: Vec<CertificateDer<'static>>,
+    ) -> Result<Self, MaterialError> {
         let mut anchors = Vec::with_capacity(certificates.len());
         let mut authorities = Vec::with_capacity(certificates.len());
         for (index, der) in certificates.iter().enumerate() {
-            let nth = |why: String| format!("certificate {} in the file: {why}", index + 1);
-            let facts = CertificateFields::read(der).map_err(nth)?;
+            let position = index + 1;
+            let facts = CertificateFields::read(der)
+                .map_err(|cause| MaterialError::UnreadableCa { position, cause })?;
             let anchor = webpki::anchor_from_trusted_cert(der)
-                .map_err(|error| nth(format!("cannot be used as a trusted CA: {error}")))?;
+                .map_err(|cause| MaterialError::UnusableCa { position, cause })?;
             anchors.push(anchor.to_owned());
             authorities.push(facts);
         }
@@ -240,24 +262,14 @@ fn reason(error: webpki::Error, usage: Usage) -> Untrusted {
         E::CertNotValidYet { .. } => Untrusted::NotYetValid,
         E::UnknownIssuer => Untrusted::UnknownIssuer,
         E::EmptyEkuExtension => Untrusted::WrongPurpose(usage),
-        E::BadDer | E::BadDerTime | E::TrailingData(_) => {
-            Untrusted::Unreadable(format!("cannot parse the certificate ({error})"))
-        }
-        E::UnsupportedCertVersion => Untrusted::Other(
-            "an intermediate certificate is not X.509 version 3: reissue it".to_owned(),
-        ),
-        E::EndEntityUsedAsCa => {
-            Untrusted::Other("the issuer is not a CA certificate".to_owned())
-        }
+        E::BadDer | E::BadDerTime | E::TrailingData(_) => Untrusted::BadEncoding(error),
+        E::UnsupportedCertVersion => Untrusted::IntermediateNotV3,
+        E::EndEntityUsedAsCa => Untrusted::IssuerNotCa,
         E::UnsupportedSignatureAlgorithmContext(_)
-        | E::UnsupportedSignatureAlgorithmForPublicKeyContext(_) => Untrusted::Other(
-            "unsupported signature algorithm (such as SHA-1): reissue the certificate with SHA-256"
-                .to_owned(),
-        ),
-        E::InvalidSignatureForPublicKey => Untrusted::Other(
-            "the signature does not match a trusted CA of that name, or the CA has an RSA key below 2048 bits"
-                .to_owned(),
-        ),
-        other => Untrusted::Other(format!("certificate verification failed ({other})")),
+        | E::UnsupportedSignatureAlgorithmForPublicKeyContext(_) => {
+            Untrusted::UnsupportedSignatureAlgorithm
+        }
+        E::InvalidSignatureForPublicKey => Untrusted::BadSignature,
+        other => Untrusted::Other(other),
     }
 }

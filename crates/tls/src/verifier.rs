@@ -13,7 +13,7 @@ use rustls::{
 use webpki::EndEntityCert;
 
 use crate::crl::Revoked;
-use crate::facts::CertificateFields;
+use crate::facts::{CertificateFields, ParseError};
 use crate::handshake::note_refused;
 use crate::leaf::Leaf;
 use crate::make::Usage;
@@ -38,6 +38,21 @@ enum Allowed {
     Everybody,
     CommonNames(Vec<String>),
     Hosts(Vec<ServerName<'static>>),
+}
+
+/// Why the names in a trusted certificate are rejected.
+#[derive(Debug, thiserror::Error)]
+enum NameError {
+    #[error(transparent)]
+    Unreadable(#[from] ParseError),
+    #[error("{0}")]
+    BadEncoding(webpki::Error),
+    #[error("common name {name:?} is not allowed")]
+    CommonNameNotAllowed { name: String },
+    #[error("no SAN matches an allowed host name")]
+    NoAllowedSan,
+    #[error("the certificate is not valid for {host:?}; it has {}", list_sans(.sans))]
+    WrongHost { host: String, sans: Vec<String> },
 }
 
 /// A rejection message, wrapped as an error so that it can pass through rustls.
@@ -121,30 +136,21 @@ impl Allowed {
         Ok(Self::Hosts(names.collect::<Result<_, _>>()?))
     }
 
-    fn check(&self, leaf: &CertificateDer<'_>) -> Result<(), String> {
+    fn check(&self, leaf: &CertificateDer<'_>) -> Result<(), NameError> {
         match self {
             Self::Everybody => Ok(()),
             Self::CommonNames(names) => {
                 let name = CertificateFields::read(leaf)?.common_name.unwrap_or_default();
                 let is_allowed = names.contains(&name);
-                if is_allowed {
-                    Ok(())
-                } else {
-                    Err(format!("common name {name:?} is not allowed"))
-                }
+                if is_allowed { Ok(()) } else { Err(NameError::CommonNameNotAllowed { name }) }
             }
             Self::Hosts(hosts) => {
                 let leaf = Leaf::new(leaf);
-                let parsed =
-                    EndEntityCert::try_from(leaf.der()).map_err(|error| error.to_string())?;
+                let parsed = EndEntityCert::try_from(leaf.der()).map_err(NameError::BadEncoding)?;
                 let is_for =
                     |host: &ServerName<'_>| parsed.verify_is_valid_for_subject_name(host).is_ok();
                 let is_allowed = hosts.iter().any(is_for);
-                if is_allowed {
-                    Ok(())
-                } else {
-                    Err("no SAN matches an allowed host name".to_owned())
-                }
+                if is_allowed { Ok(()) } else { Err(NameError::NoAllowedSan) }
             }
         }
     }
@@ -159,8 +165,8 @@ pub(crate) fn server_name(host: &str) -> Result<ServerName<'static>, crate::Erro
     })
 }
 
-fn refused(why: String) -> TlsError {
-    CertificateError::Other(OtherError(Arc::new(Refused(why)))).into()
+fn refused(why: impl std::fmt::Display) -> TlsError {
+    CertificateError::Other(OtherError(Arc::new(Refused(why.to_string())))).into()
 }
 
 /// Converts to a rustls error. Reasons that have a TLS alert keep their variant, so that the peer learns the reason.
@@ -169,8 +175,15 @@ fn untrusted(why: Untrusted) -> TlsError {
         Untrusted::Expired => CertificateError::Expired.into(),
         Untrusted::NotYetValid => CertificateError::NotValidYet.into(),
         Untrusted::UnknownIssuer => CertificateError::UnknownIssuer.into(),
-        Untrusted::Unreadable(_) => CertificateError::BadEncoding.into(),
-        other @ (Untrusted::WrongPurpose(_) | Untrusted::Other(_)) => refused(other.to_string()),
+        Untrusted::Unreadable(_) | Untrusted::BadEncoding(_) => {
+            CertificateError::BadEncoding.into()
+        }
+        Untrusted::WrongPurpose(_)
+        | Untrusted::IntermediateNotV3
+        | Untrusted::IssuerNotCa
+        | Untrusted::UnsupportedSignatureAlgorithm
+        | Untrusted::BadSignature
+        | Untrusted::Other(_) => refused(why),
     }
 }
 
@@ -283,16 +296,18 @@ impl ServerCertVerifier for Verifier {
     }
 }
 
-fn verify_name(leaf: &CertificateDer<'_>, host: &ServerName<'_>) -> Result<(), String> {
+fn verify_name(leaf: &CertificateDer<'_>, host: &ServerName<'_>) -> Result<(), NameError> {
     let readable = Leaf::new(leaf);
-    let parsed = EndEntityCert::try_from(readable.der()).map_err(|error| error.to_string())?;
+    let parsed = EndEntityCert::try_from(readable.der()).map_err(NameError::BadEncoding)?;
     if parsed.verify_is_valid_for_subject_name(host).is_ok() {
         return Ok(());
     }
     let facts = CertificateFields::read(leaf)?;
     let addresses = facts.ip_addresses.iter().map(ToString::to_string);
-    let names: Vec<_> = facts.dns_names.iter().cloned().chain(addresses).collect();
-    let names =
-        if names.is_empty() { "no subject alternative name".into() } else { names.join(", ") };
-    Err(format!("the certificate is not valid for {:?}; it has {names}", host.to_str()))
+    let sans = facts.dns_names.iter().cloned().chain(addresses).collect();
+    Err(NameError::WrongHost { host: host.to_str().into_owned(), sans })
+}
+
+fn list_sans(sans: &[String]) -> String {
+    if sans.is_empty() { "no subject alternative name".to_owned() } else { sans.join(", ") }
 }

@@ -25,7 +25,7 @@ impl Compaction {
         let [revision] = &self.words[..] else {
             return Err(wrong("compaction command needs 1 argument"));
         };
-        let revision = decimal(revision).map_err(Failure::Other)?;
+        let revision = decimal(revision).map_err(|error| Failure::Other(error.to_string()))?;
         let request = CompactionRequest { revision, physical: self.physical };
         context.session().await?.ask(&request).await?;
         Ok(context.printer.line(&format!("compacted revision {revision}"))?)

@@ -29,7 +29,7 @@ impl MoveLeader {
         let [target_id] = &self.words[..] else {
             return Err(wrong("move-leader command needs 1 argument"));
         };
-        let target_id = unsigned_hex(target_id).map_err(wrong)?;
+        let target_id = unsigned_hex(target_id).map_err(|error| wrong(error.to_string()))?;
         context.printer.takes(BARE)?;
         let target = context.target().await?;
         for endpoint in &target.endpoints {

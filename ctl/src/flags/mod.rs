@@ -11,5 +11,6 @@ pub use global::{Global, options};
 pub use syntax::{Line, each_flag, has_long, tidy, tolerant};
 pub use usage_errors::explained;
 pub use values::{
-    NO_TIMEOUT, decimal, duration, hex, integer, number, path, switch, timeout, unsigned_hex,
+    NO_TIMEOUT, ValueError, decimal, duration, hex, integer, number, path, switch, timeout,
+    unsigned_hex,
 };

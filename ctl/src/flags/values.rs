@@ -3,6 +3,7 @@
 use std::num::{IntErrorKind, ParseIntError};
 use std::time::Duration;
 
+use backup::command::values::ParseError;
 pub use backup::command::values::{integer, path, switch};
 
 /// An effectively infinite timeout, for calls that wait for a lock, an election or an unavailable member.
@@ -14,12 +15,24 @@ const REQUEST_BYTES_DEFAULT: usize = 2 << 20;
 /// The keepalive timeout of gRPC.
 const KEEPALIVE_TIMEOUT_DEFAULT: Duration = Duration::from_secs(20);
 
+/// Why a flag value or an argument cannot be parsed.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub enum ValueError {
+    #[error("time: invalid duration {text:?} (examples: 5s, 100ms, 1m30s)")]
+    Duration { text: String },
+    /// `function` is the Go function that etcdctl names in its message.
+    #[error("strconv.{function}: parsing {text:?}: invalid syntax")]
+    NotAnInteger { function: &'static str, text: String },
+    #[error("strconv.{function}: parsing {text:?}: value out of range")]
+    OutOfRange { function: &'static str, text: String },
+}
+
 /// A time with its unit, as `5s`, `1m30s`, `1.5h` or `2d`.
 ///
 /// # Errors
 /// When the text is not a duration, or is negative.
-pub fn duration(text: &str) -> Result<Duration, String> {
-    let wrong = || format!("time: invalid duration {text:?} (examples: 5s, 100ms, 1m30s)");
+pub fn duration(text: &str) -> Result<Duration, ValueError> {
+    let wrong = || ValueError::Duration { text: text.to_owned() };
     let nanoseconds = duration::parse(text).and_then(|parsed| u64::try_from(parsed).ok());
     nanoseconds.map(Duration::from_nanos).ok_or_else(wrong)
 }
@@ -28,7 +41,7 @@ pub fn duration(text: &str) -> Result<Duration, String> {
 ///
 /// # Errors
 /// When the text is not a duration.
-pub fn timeout(text: &str) -> Result<Duration, String> {
+pub fn timeout(text: &str) -> Result<Duration, ValueError> {
     match duration::parse(text) {
         Some(..0) => Ok(Duration::ZERO),
         _ => duration(text),
@@ -39,7 +52,7 @@ pub fn timeout(text: &str) -> Result<Duration, String> {
 ///
 /// # Errors
 /// When the text is not a duration.
-pub fn timeout_or_never(text: &str) -> Result<Duration, String> {
+pub fn timeout_or_never(text: &str) -> Result<Duration, ValueError> {
     timeout(text).map(|time| if time.is_zero() { NO_TIMEOUT } else { time })
 }
 
@@ -47,7 +60,7 @@ pub fn timeout_or_never(text: &str) -> Result<Duration, String> {
 ///
 /// # Errors
 /// When the text is not a duration.
-pub fn keepalive_timeout(text: &str) -> Result<Duration, String> {
+pub fn keepalive_timeout(text: &str) -> Result<Duration, ValueError> {
     timeout(text).map(|time| if time.is_zero() { KEEPALIVE_TIMEOUT_DEFAULT } else { time })
 }
 
@@ -55,7 +68,7 @@ pub fn keepalive_timeout(text: &str) -> Result<Duration, String> {
 ///
 /// # Errors
 /// As [`number`].
-pub fn request_bytes(text: &str) -> Result<usize, String> {
+pub fn request_bytes(text: &str) -> Result<usize, ParseError> {
     let bytes = usize::try_from(number(text)?).ok();
     Ok(bytes.filter(|bytes| *bytes > 0).unwrap_or(REQUEST_BYTES_DEFAULT))
 }
@@ -64,7 +77,7 @@ pub fn request_bytes(text: &str) -> Result<usize, String> {
 ///
 /// # Errors
 /// When the text is not an integer, or is out of range.
-pub fn number(text: &str) -> Result<i64, String> {
+pub fn number(text: &str) -> Result<i64, ParseError> {
     integer(text)
 }
 
@@ -72,7 +85,7 @@ pub fn number(text: &str) -> Result<i64, String> {
 ///
 /// # Errors
 /// When the text is not an integer, or is out of range.
-pub fn decimal(text: &str) -> Result<i64, String> {
+pub fn decimal(text: &str) -> Result<i64, ValueError> {
     let (sign, digits) = text.strip_prefix('-').map_or(("", text), |digits| ("-", digits));
     let (digits, base) = match digits.get(..2) {
         Some("0x" | "0X") => (&digits[2..], 16),
@@ -87,7 +100,7 @@ pub fn decimal(text: &str) -> Result<i64, String> {
 ///
 /// # Errors
 /// When the text is not a hexadecimal `i64`.
-pub fn hex(text: &str) -> Result<i64, String> {
+pub fn hex(text: &str) -> Result<i64, ValueError> {
     i64::from_str_radix(text, 16).map_err(|error| wrong("ParseInt", text, &error))
 }
 
@@ -95,16 +108,18 @@ pub fn hex(text: &str) -> Result<i64, String> {
 ///
 /// # Errors
 /// When the text is not a hexadecimal `u64`.
-pub fn unsigned_hex(text: &str) -> Result<u64, String> {
+pub fn unsigned_hex(text: &str) -> Result<u64, ValueError> {
     u64::from_str_radix(text, 16).map_err(|error| wrong("ParseUint", text, &error))
 }
 
-fn wrong(function: &str, text: &str, error: &ParseIntError) -> String {
-    let why = match error.kind() {
-        IntErrorKind::PosOverflow | IntErrorKind::NegOverflow => "value out of range",
-        _ => "invalid syntax",
-    };
-    format!("strconv.{function}: parsing {text:?}: {why}")
+fn wrong(function: &'static str, text: &str, error: &ParseIntError) -> ValueError {
+    let text = text.to_owned();
+    match error.kind() {
+        IntErrorKind::PosOverflow | IntErrorKind::NegOverflow => {
+            ValueError::OutOfRange { function, text }
+        }
+        _ => ValueError::NotAnInteger { function, text },
+    }
 }
 
 #[cfg(test)]
@@ -128,7 +143,12 @@ mod tests {
         assert_eq!((number("0x10"), number("-1")), (Ok(16), Ok(-1)));
         assert_eq!((number("010"), decimal("010")), (Ok(8), Ok(10)));
         let text = "strconv.ParseInt: parsing \"zz\": invalid syntax";
-        assert_eq!(hex("zz"), Err(text.to_owned()));
-        assert!(unsigned_hex("11112222333344445").unwrap_err().ends_with("value out of range"));
+        assert_eq!(hex("zz").unwrap_err().to_string(), text);
+        assert!(
+            unsigned_hex("11112222333344445")
+                .unwrap_err()
+                .to_string()
+                .ends_with("value out of range")
+        );
     }
 }

@@ -6,6 +6,8 @@ use api::Error as Known;
 use client::{CallError, SetupError};
 use thiserror::Error;
 
+use crate::model::timeout_cause::TimeoutCause;
+
 /// Why a command failed.
 #[derive(Debug, Error)]
 pub enum Failure {
@@ -21,6 +23,9 @@ pub enum Failure {
     /// Connecting or authenticating to the cluster failed.
     #[error("{0}")]
     Connection(String),
+    /// The cluster rejected the user name or the password.
+    #[error("{}", explained(.0))]
+    LoginRejected(CallError),
     /// The operation was interrupted before it completed.
     #[error("{0}")]
     Interrupted(String),
@@ -49,7 +54,7 @@ impl Failure {
     pub fn code(&self) -> i32 {
         match self {
             Self::Other(_) | Self::Backup(_) | Self::Call(_) | Self::AlreadyReported => 1,
-            Self::Connection(_) => 2,
+            Self::Connection(_) | Self::LoginRejected(_) => 2,
             Self::Input(_) => 3,
             Self::Feature(_) => 4,
             Self::Interrupted(_) => 5,
@@ -71,6 +76,9 @@ impl Failure {
 
     /// Wraps an RPC error that occurred while connecting or authenticating.
     pub fn while_connecting(error: &CallError) -> Self {
+        if plain(error).contains("authentication failed") {
+            return Self::LoginRejected(error.clone());
+        }
         Self::Connection(explained(error))
     }
 
@@ -111,20 +119,20 @@ pub fn explained(error: &CallError) -> String {
 
 /// The remedy for a call that timed out. `why` is the error of its last attempt, or empty.
 fn timeout_remedy(why: &str) -> &'static str {
-    // A rejected client certificate appears as either error, depending on whether the TLS alert is read before the next
-    // write.
-    if why.contains("broken pipe") || why.contains("fatal alert") {
-        "does the endpoint use TLS or require a client certificate? See --cacert, --cert and --key"
-    } else if why.contains("certificate") {
-        "check --cacert, --cert and --key, and that a SAN of the member's certificate matches the endpoint"
-    } else if why.contains(client::REFUSED) {
-        "the member cannot serve now, and sends its clients to the others: list all members in --endpoints"
-    } else if why.starts_with("etcdserver: ") {
-        remedy(why).unwrap_or(
+    match TimeoutCause::of(why) {
+        TimeoutCause::TlsRejected => {
+            "does the endpoint use TLS or require a client certificate? See --cacert, --cert and --key"
+        }
+        TimeoutCause::Certificate => {
+            "check --cacert, --cert and --key, and that a SAN of the member's certificate matches the endpoint"
+        }
+        TimeoutCause::Refused => {
+            "the member cannot serve now, and sends its clients to the others: list all members in --endpoints"
+        }
+        TimeoutCause::Server => remedy(why).unwrap_or(
             "the member is reachable, but did not serve the request: see endpoint status",
-        )
-    } else {
-        "is the cluster running, and is --endpoints correct?"
+        ),
+        TimeoutCause::Unknown => "is the cluster running, and is --endpoints correct?",
     }
 }
 

@@ -3,4 +3,5 @@
 pub mod failure;
 pub mod quote;
 pub mod ranges;
+pub mod timeout_cause;
 pub mod words;

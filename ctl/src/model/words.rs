@@ -5,11 +5,18 @@ use std::os::unix::ffi::OsStringExt;
 
 use crate::model::quote::unquoted;
 
+/// Why a line cannot be split into arguments.
+#[derive(Debug, thiserror::Error)]
+pub enum SplitError {
+    #[error("{argument} contains an invalid escape sequence")]
+    InvalidEscape { argument: String },
+}
+
 /// Splits at whitespace outside quotes. An unmatched quote is skipped.
 ///
 /// # Errors
 /// On an invalid escape sequence; the message quotes the argument.
-pub fn split(line: &[u8]) -> Result<Vec<OsString>, String> {
+pub fn split(line: &[u8]) -> Result<Vec<OsString>, SplitError> {
     let (mut words, mut rest) = (Vec::new(), line);
     while let Some((&first, after)) = rest.split_first() {
         match first {
@@ -19,7 +26,7 @@ pub fn split(line: &[u8]) -> Result<Vec<OsString>, String> {
                 Some(end) => {
                     let (word, _) = unquoted(rest).ok_or_else(|| {
                         let text = String::from_utf8_lossy(&rest[..end + 2]);
-                        format!("{text} contains an invalid escape sequence")
+                        SplitError::InvalidEscape { argument: text.into_owned() }
                     })?;
                     words.push(OsString::from_vec(word));
                     rest = &after[end + 1..];

@@ -14,13 +14,23 @@ const PAGE_BYTES_MAX: usize = 16 << 20;
 
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// Why a metrics page cannot be fetched.
+#[derive(Debug, thiserror::Error)]
+pub enum MetricsError {
+    #[error("{endpoint} did not respond")]
+    TimedOut { endpoint: String },
+    #[error(transparent)]
+    Request(SetupError),
+}
+
 /// Fetches an endpoint's metrics page.
 ///
 /// # Errors
 /// When the request fails or times out.
-pub async fn page(target: &Target, endpoint: &str) -> Result<String, String> {
+pub async fn page(target: &Target, endpoint: &str) -> Result<String, MetricsError> {
     let page = timeout(RESPONSE_TIMEOUT, fetch(target, endpoint)).await;
-    page.map_err(|_| format!("{endpoint} did not respond"))?.map_err(|error| error.to_string())
+    let fetched = page.map_err(|_| MetricsError::TimedOut { endpoint: endpoint.to_owned() })?;
+    fetched.map_err(MetricsError::Request)
 }
 
 /// The values of all series of a metric, regardless of labels.

@@ -55,7 +55,7 @@ impl Target {
         if !global.discovery_srv.is_empty() {
             let (domain, name) = (&global.discovery_srv, &global.discovery_srv_name);
             let found = dns::client_urls(domain, name, global.insecure_discovery).await;
-            endpoints = found.map_err(Failure::Other)?;
+            endpoints = found.map_err(|error| Failure::Other(error.to_string()))?;
             if !global.insecure_discovery {
                 files.server_name = Some(domain.clone());
             }

@@ -29,9 +29,6 @@ const TARGET_BYTES_MAX: usize = 65_534;
 /// How long an endpoint may take to report that it is ready for a write.
 const READINESS_WAIT_MAX: Duration = Duration::from_secs(1);
 
-/// The error of [`Connection::exchange`] after the time limit.
-pub const DEADLINE_EXCEEDED: &str = "context deadline exceeded";
-
 /// The path below which the keys are.
 pub const KEYS: &str = "/v2/keys";
 
@@ -87,6 +84,25 @@ pub enum RequestError {
     Deadline,
 }
 
+/// Why one endpoint gave no response.
+#[derive(Debug, Error)]
+pub enum EndpointError {
+    /// The list of endpoints is empty, so nothing was tried.
+    #[error("")]
+    NoEndpoints,
+    #[error("{0} (see --ca-file, --cert-file and --key-file)")]
+    TlsFiles(tls::Error),
+    #[error(transparent)]
+    Setup(SetupError),
+    #[error("{}", cause(.0))]
+    Call(CallError),
+    #[error("client: endpoint {url} exceeded header timeout")]
+    HeaderTimeout { url: String },
+    /// [`Connection::total_timeout`] has passed.
+    #[error("context deadline exceeded")]
+    Deadline,
+}
+
 /// The JSON body of an error response. Only errors of keys have more than a message.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
@@ -97,11 +113,20 @@ pub struct ErrorBody {
     pub index: u64,
 }
 
-/// Why one endpoint gave no response.
+/// A failed request to one endpoint.
 struct Attempt {
-    cause: String,
+    cause: EndpointError,
     /// The request may have reached the server.
     was_sent: bool,
+}
+
+impl RequestError {
+    /// Whether the server says that the user or role does not exist; `kind` is `user` or `role`. The v2 auth API has
+    /// no error codes.
+    pub fn is_missing(&self, kind: &str, name: &str) -> bool {
+        let missing = format!("{kind} {name} does not exist").to_lowercase();
+        self.to_string().to_lowercase().contains(&missing)
+    }
 }
 
 impl Request {
@@ -166,18 +191,18 @@ impl Connection {
         &mut self,
         request: &Request,
         authorization: Option<HeaderValue>,
-    ) -> Result<(StatusCode, Reply), String> {
+    ) -> Result<(StatusCode, Reply), EndpointError> {
         if request.target.len() > TARGET_BYTES_MAX {
             let body = format!("a key exceeds {TARGET_BYTES_MAX} bytes in a URL").into();
             return Ok((StatusCode::URI_TOO_LONG, Reply { index: 0, body }));
         }
         self.authorization = authorization;
-        let mut cause = String::new();
+        let mut cause = EndpointError::NoEndpoints;
         for _ in 0..self.endpoints.len() {
             match within(self.total_timeout, self.send_to(&self.endpoints[0], request)).await {
                 Some(Ok(response)) => return Ok(response),
                 Some(Err(attempt)) => cause = attempt.cause,
-                None => cause = DEADLINE_EXCEEDED.to_owned(),
+                None => cause = EndpointError::Deadline,
             }
             self.endpoints.rotate_left(1);
         }
@@ -196,13 +221,14 @@ impl Connection {
     }
 
     /// The body of `GET path` at `url`, whatever its status. Sends no password.
-    pub async fn get_at(&self, url: &str, path: &str) -> Result<Bytes, String> {
+    pub async fn get_at(&self, url: &str, path: &str) -> Result<Bytes, EndpointError> {
         let get = async {
             let request = http::Request::get(path).body(Bytes::new()).expect("a constant path");
-            let response = self.connect(url).await?.send(request).await.map_err(cause)?;
-            response.body(SMALL_BODY_BYTES_MAX).await.map_err(cause)
+            let response =
+                self.connect(url).await?.send(request).await.map_err(EndpointError::Call)?;
+            response.body(SMALL_BODY_BYTES_MAX).await.map_err(EndpointError::Call)
         };
-        within(self.total_timeout, get).await.unwrap_or(Err(RequestError::Deadline.to_string()))
+        within(self.total_timeout, get).await.unwrap_or(Err(EndpointError::Deadline))
     }
 
     async fn send_to_any(&mut self, request: &Request) -> Result<Reply, RequestError> {
@@ -223,7 +249,7 @@ impl Connection {
                     causes.push(format!("{cause} (the write may have been applied)"));
                     break;
                 }
-                Err(attempt) => causes.push(attempt.cause),
+                Err(attempt) => causes.push(attempt.cause.to_string()),
             }
             self.endpoints.rotate_left(1);
         }
@@ -250,7 +276,7 @@ impl Connection {
     }
 
     async fn send_to(&self, url: &str, request: &Request) -> Result<(StatusCode, Reply), Attempt> {
-        let late = || format!("client: endpoint {url} exceeded header timeout");
+        let late = || EndpointError::HeaderTimeout { url: url.to_owned() };
         let sent = |cause| Attempt { cause, was_sent: true };
         if self.is_debug {
             let Request { method, target, body, .. } = request;
@@ -263,20 +289,21 @@ impl Connection {
         // A proxy may hold back the headers of a watch until its event.
         let limit = if request.is_watch { Duration::ZERO } else { self.header_timeout };
         let response = within(limit, connection.send(self.to_http(request))).await;
-        let response = response.ok_or_else(|| sent(late()))?.map_err(cause).map_err(sent)?;
+        let response =
+            response.ok_or_else(|| sent(late()))?.map_err(EndpointError::Call).map_err(sent)?;
         let (status, index) = (response.status, etcd_index(&response.headers));
         let has_keys = status.is_success() && request.target.starts_with(KEYS);
         let bytes_max = if has_keys { BODY_BYTES_MAX } else { SMALL_BODY_BYTES_MAX };
-        let body = response.body(bytes_max).await.map_err(cause).map_err(sent)?;
+        let body = response.body(bytes_max).await.map_err(EndpointError::Call).map_err(sent)?;
         Ok((status, Reply { index, body }))
     }
 
-    async fn connect(&self, url: &str) -> Result<http1::Connection, String> {
+    async fn connect(&self, url: &str) -> Result<http1::Connection, EndpointError> {
         let tls = is_tls(url).then(|| tls_client(&self.files)).transpose()?;
         let opened = http1::Connection::open(url, &Credentials { tls, token: None }).await;
         opened.map_err(|error| match error {
-            SetupError::Call(error) => cause(error),
-            other => other.to_string(),
+            SetupError::Call(error) => EndpointError::Call(error),
+            other => EndpointError::Setup(other),
         })
     }
 
@@ -323,16 +350,15 @@ pub fn is_tls(url: &str) -> bool {
 }
 
 /// Loads the TLS files. The error names the flags of the v2 commands.
-pub fn tls_client(files: &ClientFiles) -> Result<tls::Client, String> {
+pub fn tls_client(files: &ClientFiles) -> Result<tls::Client, EndpointError> {
     let policy = Policy { alpn: vec![Alpn::Http11], ..Policy::default() };
-    tls::Client::open(files.clone(), policy)
-        .map_err(|error| format!("{error} (see --ca-file, --cert-file and --key-file)"))
+    tls::Client::open(files.clone(), policy).map_err(EndpointError::TlsFiles)
 }
 
-fn cause(error: CallError) -> String {
+fn cause(error: &CallError) -> String {
     match error {
         // In Go's spelling, which scripts search for.
-        CallError::Transport(text) => without_errno(&text).replace("Connection r", "connection r"),
+        CallError::Transport(text) => without_errno(text).replace("Connection r", "connection r"),
         other => other.to_string(),
     }
 }

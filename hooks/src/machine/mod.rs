@@ -6,6 +6,7 @@ pub mod disks;
 pub mod files;
 pub(crate) mod folders;
 pub mod host;
+pub(crate) mod ports;
 pub(crate) mod relations;
 pub mod restart;
 pub(crate) mod secrets;

@@ -9,8 +9,8 @@ use super::auth::AuthState;
 use super::data::{Capacity, DataDir, Storage};
 use super::databag::ETCD_CLIENT;
 use super::options::extra_sans::ExtraSans;
-use super::options::source::Source;
-use super::options::{Options, Pause};
+use super::options::source::{Source, SourceError};
+use super::options::{OptionError, Options, Pause};
 use super::paths::Paths;
 use super::restore::Restore;
 use super::security::Security;
@@ -41,15 +41,15 @@ pub struct Facts {
     /// All options, as Juju reports them.
     pub config: Config,
     /// The options of the member, or what is wrong with them.
-    pub options: Result<Options, String>,
+    pub options: Result<Options, OptionError>,
     /// Option `certificate-extra-sans`, or what is wrong with it.
     pub extra_sans: ExtraSans,
     /// Option `pause-after-unit-refresh`, or what is wrong with it.
-    pub pause: Result<Pause, String>,
+    pub pause: Result<Pause, OptionError>,
     /// This machine's memory and disk; `None` if they cannot be measured.
     pub capacity: Option<Capacity>,
     /// The configured release, or the error in its options.
-    pub source: Result<Source, String>,
+    pub source: Result<Source, SourceError>,
     /// The peer relation, once it exists.
     pub peer: Option<PeerRelation>,
     /// The units in Juju's `goal-state`; `None` if unavailable.

@@ -21,26 +21,64 @@ const FINGERPRINT_BYTES: usize = 16;
 /// Maximum number of certificates in a text; more than any real chain or bundle has.
 const BLOCKS_MAX: usize = 64;
 
+/// Why PEM text cannot be split into certificates.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum PemError {
+    /// A BEGIN marker lacks its closing dashes.
+    #[error("damaged PEM, line {line}: the BEGIN line is incomplete")]
+    IncompleteBegin {
+        /// The line of the BEGIN marker, counted from 1.
+        line: usize,
+    },
+    /// A block has no END marker with the same label.
+    #[error("damaged PEM, line {line}: the {label} has no END line")]
+    MissingEnd {
+        /// The line of the BEGIN marker, counted from 1.
+        line: usize,
+        /// The block's label, such as `CERTIFICATE`.
+        label: String,
+    },
+    /// A certificate has a character outside the base64 alphabet.
+    #[error("damaged PEM, line {line}: the CERTIFICATE is not base64")]
+    NotBase64 {
+        /// The line of the BEGIN marker, counted from 1.
+        line: usize,
+    },
+    /// The text between blocks has a fragment of a marker.
+    #[error("damaged PEM, line {line}: unmatched BEGIN or END marker")]
+    UnmatchedMarker {
+        /// The line of the fragment, counted from 1.
+        line: usize,
+    },
+    /// The text has more certificates than any real chain or bundle.
+    #[error("{count} certificates: more than {BLOCKS_MAX}")]
+    TooManyCertificates {
+        /// The number of certificates in the text.
+        count: usize,
+    },
+}
+
 /// Returns the certificates in a text, in order, each as one block that ends with a newline.
 ///
 /// # Errors
 ///
 /// One line that says where the text is damaged. Skipping a truncated certificate would silently drop a trusted CA.
-pub fn blocks(text: &str) -> Result<Vec<String>, String> {
+pub fn blocks(text: &str) -> Result<Vec<String>, PemError> {
     let mut blocks = Vec::new();
     let mut at = 0;
     while let Some(start) = text[at..].find(BEGIN).map(|start| at + start) {
-        let damaged = |why: &str| damaged(text, start, why);
+        let line = || line_number(text, start);
         check_between(text, at, start)?;
         let (label, body) = text[start + BEGIN.len()..]
             .split_once(DASHES)
             .filter(|(label, _)| !label.contains('\n'))
-            .ok_or_else(|| damaged("the BEGIN line is incomplete"))?;
+            .ok_or_else(|| PemError::IncompleteBegin { line: line() })?;
         let end = format!("{END}{label}{DASHES}");
         let length = body.find(DASHES).filter(|length| body[*length..].starts_with(&end));
-        let length = length.ok_or_else(|| damaged(&format!("the {label} has no END line")))?;
+        let length =
+            length.ok_or_else(|| PemError::MissingEnd { line: line(), label: label.to_owned() })?;
         if !body[..length].chars().all(is_content) && label == CERTIFICATE {
-            return Err(damaged("the CERTIFICATE is not base64"));
+            return Err(PemError::NotBase64 { line: line() });
         }
         at = text.len() - body.len() + length + end.len();
         if label == CERTIFICATE {
@@ -51,22 +89,21 @@ pub fn blocks(text: &str) -> Result<Vec<String>, String> {
     if blocks.len() <= BLOCKS_MAX {
         Ok(blocks)
     } else {
-        Err(format!("{} certificates: more than {BLOCKS_MAX}", blocks.len()))
+        Err(PemError::TooManyCertificates { count: blocks.len() })
     }
 }
 
 /// Any text is allowed between blocks, except fragments of a marker.
-fn check_between(text: &str, from: usize, to: usize) -> Result<(), String> {
+fn check_between(text: &str, from: usize, to: usize) -> Result<(), PemError> {
     let found = MARKER_FRAGMENTS.iter().filter_map(|mark| text[from..to].find(mark)).min();
     match found {
-        Some(at) => Err(damaged(text, from + at, "unmatched BEGIN or END marker")),
+        Some(at) => Err(PemError::UnmatchedMarker { line: line_number(text, from + at) }),
         None => Ok(()),
     }
 }
 
-fn damaged(text: &str, at: usize, why: &str) -> String {
-    let line = text[..at].matches('\n').count() + 1;
-    format!("damaged PEM, line {line}: {why}")
+fn line_number(text: &str, at: usize) -> usize {
+    text[..at].matches('\n').count() + 1
 }
 
 fn is_content(c: char) -> bool {
@@ -119,7 +156,7 @@ mod tests {
             (block("AAAA").replace("END C", "END X509 C"), "no END line"),
             (one.repeat(BLOCKS_MAX + 1), "65 certificates"),
         ] {
-            let error = blocks(&text).unwrap_err();
+            let error = blocks(&text).unwrap_err().to_string();
             assert!(error.contains(why), "{why}: {error}");
         }
     }

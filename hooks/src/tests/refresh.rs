@@ -75,7 +75,8 @@ fn permission_is_removed_when_another_release_is_wanted() {
 #[test]
 fn resuming_needs_the_first_unit_on_the_release_and_a_healthy_cluster() {
     let units = |pause, bags| {
-        let resumption = Resumption::decide(&application(0, pause, bags))?;
+        let resumption =
+            Resumption::decide(&application(0, pause, bags)).map_err(|error| error.to_string())?;
         Ok::<Vec<u32>, String>(resumption.units.iter().map(|unit| unit.number()).collect())
     };
     assert_eq!(units(Pause::First, [PAUSED, PAUSED, NEW]).unwrap(), [9, 0]);
@@ -85,7 +86,7 @@ fn resuming_needs_the_first_unit_on_the_release_and_a_healthy_cluster() {
     assert!(line.starts_with("etcd/10 does not run release new yet"), "{line}");
     let mut facts = application(0, Pause::First, [PAUSED, PAUSED, NEW]);
     facts.agent = None;
-    assert!(Resumption::decide(&facts).unwrap_err().contains("not serving"));
+    assert!(Resumption::decide(&facts).unwrap_err().to_string().contains("not serving"));
 }
 
 #[test]

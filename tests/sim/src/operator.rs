@@ -130,14 +130,14 @@ pub fn continue_scale_in(cluster: &mut Cluster, damage: &mut Damage) {
     }
 }
 
-fn succeed(command: &str) {
+fn record_success(command: &str) {
     trace::count(format!("operator {command}"));
     trace::note(format!("operator: {command} succeeded"));
 }
 
 fn report<T, E: ToString>(command: &str, outcome: Result<T, E>) {
     match outcome {
-        Ok(_) => succeed(command),
+        Ok(_) => record_success(command),
         Err(error) => trace::note(format!("operator: {command} failed: {}", error.to_string())),
     }
 }

@@ -22,7 +22,7 @@ pub async fn leave(
 ) -> Result<LeaveResponse, AdminError> {
     let Empty {} = request::json(request).await?;
     match lifecycle.stage().state {
-        State::Joining | State::Refused => {
+        State::Joining | State::Refused | State::Unknown => {
             let error = "this process has not joined a cluster, so it cannot leave: stop the process instead";
             return Err(AdminError::new(
                 StatusCode::SERVICE_UNAVAILABLE,
@@ -32,5 +32,5 @@ pub async fn leave(
         }
         State::Starting | State::Member | State::Leaving | State::Left => lifecycle.leave().await?,
     }
-    Ok(LeaveResponse { state: json_types::status::State::Left })
+    Ok(LeaveResponse { state: State::Left })
 }

@@ -86,9 +86,8 @@ pub async fn recover(
                      again and review the new plan";
         return Err(AdminError::new(StatusCode::CONFLICT, error_code::PLAN_CHANGED, error));
     }
-    let failed =
-        |error| AdminError::new(StatusCode::INTERNAL_SERVER_ERROR, error_code::FAILED, error);
-    let recovered = lifecycle.recover(bump_revision).await.map_err(failed)?;
+    let outcome = lifecycle.recover(bump_revision).await;
+    let recovered = outcome.map_err(|error| AdminError::failed(error.to_string()))?;
     Ok(Recovered {
         cluster_id: hex(recovered.cluster),
         recovered_from: hex(plan.cluster),

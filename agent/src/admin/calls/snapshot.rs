@@ -20,7 +20,7 @@ use crate::services::maintenance;
 /// `failed`, `no-member`.
 pub async fn snapshot(lifecycle: &Arc<Lifecycle>) -> Result<Reply, AdminError> {
     let mut blocks = maintenance::snapshot_file(member(lifecycle)?).boxed();
-    let first = blocks.try_next().await.map_err(AdminError::failed)?;
+    let first = blocks.try_next().await.map_err(|error| AdminError::failed(error.to_string()))?;
     let frames = stream::iter(first.map(Ok)).chain(blocks).map_ok(Frame::data);
     let mut reply = Response::new(StreamBody::new(frames).boxed_unsync());
     reply.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/octet-stream"));

@@ -29,7 +29,7 @@ pub use access::Access;
 pub use authenticator::Authenticator;
 pub use backup_certificate::backup_credentials;
 pub use credentials::Credentials;
-pub use jwt::KeyError;
+pub use jwt::{KeyError, KeyFileError};
 pub use read_permit::Permit;
 
 use self::authenticator::TokenValidity;

@@ -68,16 +68,16 @@ impl ClientSeeds {
         let url = format!("{}{PATH}", url.trim_end_matches('/'));
         let page =
             tokio::time::timeout(ANSWER_MAX, self.client.ask(&Method::GET, &url, None)).await;
-        match page.unwrap_or_else(|_| Err("timed out".to_owned())) {
-            Ok(page) => {
+        let error = match page {
+            Ok(Ok(page)) => {
                 let list = page.headers.get(PEER_URLS).and_then(|list| list.to_str().ok());
-                list.iter().flat_map(|it| it.split(',')).map(str::to_owned).collect()
+                return list.iter().flat_map(|it| it.split(',')).map(str::to_owned).collect();
             }
-            Err(error) => {
-                tracing::debug!(url, error, "cannot get the member list from a seed's client URL");
-                Vec::new()
-            }
-        }
+            Ok(Err(error)) => error.to_string(),
+            Err(_) => "timed out".to_owned(),
+        };
+        tracing::debug!(url, error, "cannot get the member list from a seed's client URL");
+        Vec::new()
     }
 
     pub fn peer_urls(&self) -> Vec<String> {

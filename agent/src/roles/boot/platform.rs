@@ -12,12 +12,13 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::environment::Variables;
-use super::kubernetes::{Api, Observed, Owner, Workload};
+use super::kubernetes::{Api, ApiError, Observed, Owner, Workload, WorkloadError};
+use super::registration::RegistrationError;
 use super::witness::{ConfigMapWitness, DiscoveryWitness, FileWitness};
 use super::{deis, registration};
 use crate::config::{Config, Discovery, InitialMember, Url, WitnessLocation};
 use crate::member::lifecycle::{Lifecycle, State};
-use crate::roles::discovery_token::Token;
+use crate::roles::discovery_token::{Token, TokenError};
 
 /// The polling interval before time scaling, and its lower bound.
 const POLL_EVERY: Duration = Duration::from_secs(5);
@@ -32,6 +33,17 @@ const GRACE_RESERVE: Duration = Duration::from_secs(10);
 /// The least time, and the pause between attempts, for asking Kubernetes why the pod is being stopped.
 const STOP_QUERY_MIN: Duration = Duration::from_secs(2);
 const STOP_QUERY_PAUSE: Duration = Duration::from_millis(250);
+
+/// Why the platform cannot determine the initial members yet.
+#[derive(Debug, thiserror::Error)]
+pub enum InitialMembersError {
+    #[error(transparent)]
+    Token(#[from] TokenError),
+    #[error(transparent)]
+    Registration(#[from] RegistrationError),
+    #[error(transparent)]
+    Workload(#[from] WorkloadError),
+}
 
 /// The deployment environment of one member.
 pub struct Platform {
@@ -83,7 +95,7 @@ impl Platform {
         let workload = |owner| Workload::new(api()?, owner, own.clone());
         let workload = match boot.kubernetes_statefulset.clone().map(Owner::StatefulSet) {
             Some(set) => {
-                Some(workload(set).map_err(|line| anyhow!("--kubernetes-statefulset: {line}"))?)
+                Some(workload(set).map_err(|error| anyhow!("--kubernetes-statefulset: {error}"))?)
             }
             // deis/etcd pods also work without the API server, only more slowly.
             None if is_deis => workload(Owner::Labels(deis::SELECTOR)).ok(),
@@ -133,7 +145,7 @@ impl Platform {
     ///
     /// # Errors
     /// One line that says what is still missing. The member may still join a cluster through the seeds.
-    pub async fn initial_members(&self) -> Result<Option<Vec<InitialMember>>, String> {
+    pub async fn initial_members(&self) -> Result<Option<Vec<InitialMember>>, InitialMembersError> {
         match (&self.token, &self.workload) {
             (Some(token), workload) => {
                 if let Some(workload) = workload {
@@ -142,11 +154,12 @@ impl Platform {
                 }
                 self.read_token(token).await?;
                 let pods = self.facts.borrow().existing_names.clone();
-                registration::initial_members(token, &self.own, pods.as_ref()).await.map(Some)
+                Ok(Some(registration::initial_members(token, &self.own, pods.as_ref()).await?))
             }
-            (None, Some(workload)) if self.founds_by_workload => workload
-                .initial_members(&self.observe(workload).await?, self.witness.is_some())
-                .map(Some),
+            (None, Some(workload)) if self.founds_by_workload => {
+                let observed = self.observe(workload).await?;
+                Ok(Some(workload.initial_members(&observed, self.witness.is_some())?))
+            }
             _ => Ok(None),
         }
     }
@@ -181,10 +194,10 @@ impl Platform {
             match workload.is_scaled_in().await {
                 Ok(is_scaled_in) => return is_scaled_in,
                 // An uninstall deletes the pod's permissions, and must not wait for them.
-                Err(error) if was_scaled_in || !error.is_transient => return was_scaled_in,
+                Err(error) if was_scaled_in || !error.is_transient() => return was_scaled_in,
                 Err(_) if has_logged => {}
                 Err(error) => tracing::warn!(
-                    error = error.line,
+                    error = error.to_string(),
                     "cannot tell a scale-in from a restart; retrying during the grace period"
                 ),
             }
@@ -212,7 +225,7 @@ impl Platform {
             match &error {
                 Some(error) if !was_away => {
                     tracing::warn!(
-                        error,
+                        error = error.to_string(),
                         "cannot query the Kubernetes API; continuing without pod information"
                     )
                 }
@@ -232,7 +245,7 @@ impl Platform {
             let is_needed = lifecycle.stage().state != State::Member
                 || self.facts.borrow().admitted_size().is_none();
             if is_needed && let Err(error) = self.read_token(token).await {
-                tracing::debug!(error, "cannot read the discovery token");
+                tracing::debug!(error = error.to_string(), "cannot read the discovery token");
             }
             self.pause().await;
         }
@@ -242,7 +255,7 @@ impl Platform {
         sleep(self.timers.scaled(POLL_EVERY).max(POLL_EVERY_MIN)).await;
     }
 
-    async fn observe(&self, workload: &Workload) -> Result<Observed, String> {
+    async fn observe(&self, workload: &Workload) -> Result<Observed, WorkloadError> {
         let observed = workload.observe().await;
         self.learn(|learned| match &observed {
             Ok(observed) => {
@@ -257,7 +270,7 @@ impl Platform {
         observed
     }
 
-    async fn read_token(&self, token: &Token) -> Result<(), String> {
+    async fn read_token(&self, token: &Token) -> Result<(), TokenError> {
         let (size, members) = (token.size().await?, registration::registered(token).await?);
         self.learn(|learned| {
             // A StatefulSet may have grown since: the token's size must not stand in for its own.
@@ -283,7 +296,7 @@ impl Platform {
 fn witness(
     place: Option<&WitnessLocation>,
     token: Option<&Token>,
-    api: impl Fn() -> Result<Api, String>,
+    api: impl Fn() -> Result<Api, ApiError>,
 ) -> anyhow::Result<Option<Arc<dyn Witness>>> {
     let of_token = |token: Token| {
         Arc::new(DiscoveryWitness { is_volatile: deis::is_its_token(token.url()), token })
@@ -291,7 +304,7 @@ fn witness(
     Ok(Some(match (place, token) {
         (Some(WitnessLocation::File(path)), _) => Arc::new(FileWitness::new(path)),
         (Some(WitnessLocation::Kubernetes(name)), _) => {
-            let api = api().map_err(|line| anyhow!("--witness: {line}"))?;
+            let api = api().map_err(|error| anyhow!("--witness: {error}"))?;
             Arc::new(ConfigMapWitness { api, name: name.clone() })
         }
         (Some(WitnessLocation::Discovery(url)), _) => of_token(Token::new(url, None)?),

@@ -6,11 +6,22 @@ use std::collections::BTreeSet;
 use client::v2::Node;
 
 use crate::config::InitialMember;
-use crate::roles::discovery_token::{Token, registrations};
+use crate::roles::discovery_token::{Token, TokenError, registrations};
 use crate::routes::v2::registry::FORMED;
 
+/// Why a discovery token does not determine the initial members yet.
+#[derive(Debug, thiserror::Error)]
+pub enum RegistrationError {
+    #[error(transparent)]
+    Token(#[from] TokenError),
+    #[error("{name} is registered at {url} with different peer URLs")]
+    NameTaken { name: String, url: String },
+    #[error("waiting for {missing} of {size} members at {url}")]
+    Incomplete { missing: usize, size: usize, url: String },
+}
+
 /// The registered members, earliest first. Entries that do not parse are skipped.
-pub async fn registered(token: &Token) -> Result<Vec<InitialMember>, String> {
+pub async fn registered(token: &Token) -> Result<Vec<InitialMember>, TokenError> {
     let directory = token.get("").await?.unwrap_or_default();
     let mut keys: Vec<Node> = registrations(directory).collect();
     keys.sort_by_key(|key| key.created_index);
@@ -26,7 +37,7 @@ pub async fn initial_members(
     token: &Token,
     own: &InitialMember,
     pods: Option<&BTreeSet<String>>,
-) -> Result<Vec<InitialMember>, String> {
+) -> Result<Vec<InitialMember>, RegistrationError> {
     let (size, url) = (token.size().await?, token.url());
     let mut initial_members = choose(registered(token).await?, size, pods);
     let has_room =
@@ -36,11 +47,11 @@ pub async fn initial_members(
         initial_members = choose(registered(token).await?, size, pods);
     }
     if initial_members.iter().any(|it| it.name == own.name && it != own) {
-        return Err(format!("{} is registered at {url} with different peer URLs", own.name));
+        return Err(RegistrationError::NameTaken { name: own.name.clone(), url: url.to_owned() });
     }
     match size - initial_members.len() {
         0 => Ok(initial_members),
-        missing => Err(format!("waiting for {missing} of {size} members at {url}")),
+        missing => Err(RegistrationError::Incomplete { missing, size, url: url.to_owned() }),
     }
 }
 
@@ -50,7 +61,7 @@ pub fn may_exist(member: &InitialMember, pods: Option<&BTreeSet<String>>) -> boo
 }
 
 /// Registers `own`, with the same key and value as etcd.
-async fn register(token: &Token, own: &InitialMember) -> Result<(), String> {
+async fn register(token: &Token, own: &InitialMember) -> Result<(), TokenError> {
     let urls: Vec<String> = own.peer_urls.iter().map(ToString::to_string).collect();
     let parts: Vec<String> = urls.iter().map(|url| format!("{}={url}", own.name)).collect();
     let (key, value) =

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use anyhow::Context;
 use backup::{InitialCluster, Restore};
-use raft::{RestoreKind, RestoreSource};
+use raft::{ExternalError, RestoreKind, RestoreSource};
 use sha1::{Digest, Sha1};
 
 use super::backups::{BackupStore, OnlyMember};
@@ -106,6 +106,11 @@ struct Snapshot {
     member: OnlyMember,
 }
 
+/// Displays the whole chain of causes, because `raft` prints only the outermost error.
+#[derive(Debug, thiserror::Error)]
+#[error("{0:#}")]
+struct RestoreFailure(anyhow::Error);
+
 impl RestoreSource for Snapshot {
     fn describe(&self) -> String {
         format!("the snapshot {}", self.path.display())
@@ -115,22 +120,22 @@ impl RestoreSource for Snapshot {
         self.kind
     }
 
-    fn fingerprint(&self) -> Result<u32, String> {
-        read_ends(&self.path).map(|ends| fingerprint(&ends)).map_err(|error| error.to_string())
+    fn fingerprint(&self) -> Result<u32, ExternalError> {
+        Ok(fingerprint(&read_ends(&self.path)?))
     }
 
-    fn restore(&self, data_dir: &Path) -> Result<(), String> {
+    fn restore(&self, data_dir: &Path) -> Result<(), ExternalError> {
         let OnlyMember { name, list, token, peer_urls } = &self.member;
         let members = InitialCluster::parse(name, list, token, peer_urls);
         let restore = Restore {
             file: self.path.clone(),
             data_dir: data_dir.to_owned(),
             wal_dir: None,
-            initial_members: members.map_err(|error| error.to_string())?,
+            initial_members: members?,
             skip_hash_check: false,
             bump_revision: Some(bump()),
         };
-        restore_logged(&restore).map_err(|error| format!("{error:#}"))
+        restore_logged(&restore).map_err(|error| RestoreFailure(error).into())
     }
 }
 
@@ -151,13 +156,14 @@ impl RestoreSource for InitialBackup {
         self.kind
     }
 
-    fn fingerprint(&self) -> Result<u32, String> {
+    fn fingerprint(&self) -> Result<u32, ExternalError> {
         Ok(self.fingerprint)
     }
 
-    fn restore(&self, data_dir: &Path) -> Result<(), String> {
+    fn restore(&self, data_dir: &Path) -> Result<(), ExternalError> {
         let raise = [format!("--bump-revision={}", bump()), "--mark-compacted".to_owned()];
-        self.store.restore_with(&[&raise[..], &self.flags].concat(), data_dir).map(drop)
+        self.store.restore_with(&[&raise[..], &self.flags].concat(), data_dir)?;
+        Ok(())
     }
 }
 

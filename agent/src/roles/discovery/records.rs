@@ -23,7 +23,7 @@ pub async fn urls(domain: &str, name: &str) -> anyhow::Result<Vec<Url>> {
                     urls.push(Url::parse(&url).map_err(anyhow::Error::msg)?);
                 }
             }
-            Err(reason) => reasons.push(reason),
+            Err(reason) => reasons.push(reason.to_string()),
         }
     }
     if urls.is_empty() {

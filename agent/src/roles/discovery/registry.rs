@@ -60,7 +60,7 @@ impl Registry<'_> {
             KEY_NOT_FOUND => None,
             _ => anyhow::bail!("--discovery: {}: {}", self.url, reply.message),
         };
-        self.token.size_in(found).map_err(|line| anyhow::anyhow!("--discovery: {line}"))
+        self.token.size_in(found).map_err(|error| anyhow::anyhow!("--discovery: {error}"))
     }
 
     /// The registrations, and the v2 index at which they were read.

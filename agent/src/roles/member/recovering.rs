@@ -8,7 +8,7 @@ use super::probes::Probes;
 use super::restart::Restart;
 use super::start::Running;
 use crate::config::Config;
-use crate::member::lifecycle::{Lifecycle, RecoveryRequest, State};
+use crate::member::lifecycle::{Lifecycle, RecoveryRequest, RecoveryRequestError, State};
 use crate::process::signals::Signals;
 
 /// Stops the member, recovers from its data directory, and answers the request. Runs to its end even if the caller
@@ -35,7 +35,7 @@ pub async fn recover(
     // On a thread of its own: copying the database must not block the admin socket or the probes.
     let recovery = move || async move { node.recover(bump_revision, now_s).await };
     let outcome = host::task::spawn_on_own_thread(recovery).await?;
-    let outcome = outcome.map_err(|error| format!("cannot recover: {error}"));
+    let outcome = outcome.map_err(RecoveryRequestError::Failed);
     match &outcome {
         Ok(recovered) => tracing::warn!(
             parent = format!("{parent:x}"),

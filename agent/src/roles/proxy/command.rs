@@ -123,7 +123,7 @@ impl AddressFlags {
         if !self.discovery.discovery_srv.is_empty() {
             return Ok(Vec::new());
         }
-        addresses::list(&self.endpoints).map_err(|expected| invalid("endpoints", expected))
+        addresses::list(&self.endpoints).map_err(|error| invalid("endpoints", error.to_string()))
     }
 }
 

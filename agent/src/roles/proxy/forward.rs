@@ -45,6 +45,19 @@ const HOP_BY_HOP: [HeaderName; 8] = [
     UPGRADE,
 ];
 
+/// Why no member responded. Only after `Lost` may the request have been executed.
+#[derive(Debug, thiserror::Error)]
+pub enum ForwardError {
+    #[error("the proxy has not obtained the member list yet")]
+    NoMemberList,
+    #[error("no member is reachable: {}", .addresses.join(", "))]
+    Unreachable { addresses: Vec<String> },
+    #[error("{address} {}: {reason}", client::REFUSED)]
+    Declined { address: String, reason: String },
+    #[error("{address}: {reason}")]
+    Lost { address: String, reason: String },
+}
+
 /// Forwards a gRPC call, streaming its messages in both directions.
 pub async fn call(
     members: &Arc<Members<Upstream>>,
@@ -52,7 +65,7 @@ pub async fn call(
 ) -> Response<Answer> {
     match open(members, request).await {
         Ok(response) => passed_on(response),
-        Err(reason) => status::failure(Code::Unavailable, &reason),
+        Err(error) => status::failure(Code::Unavailable, &error.to_string()),
     }
 }
 
@@ -63,7 +76,7 @@ pub async fn call(
 pub async fn open(
     members: &Arc<Members<Upstream>>,
     request: Request<RequestBody>,
-) -> Result<Response<CallAnswer>, String> {
+) -> Result<Response<CallAnswer>, ForwardError> {
     let method = RpcMethod::from_path(request.uri().path());
     let (mut request, mut tried) = (Replay::new(request), Vec::new());
     let (mut refused, mut is_leaderless) = (None, false);
@@ -86,9 +99,12 @@ pub async fn open(
             Err(Failed::Unreached(reason, _)) => members.deactivate(member.clone(), &reason),
             Err(Failed::Declined(reason)) => {
                 members.avoid(member.clone(), &reason);
-                declined = Some(format!("{} {}: {reason}", member.address(), client::REFUSED));
+                declined =
+                    Some(ForwardError::Declined { address: member.address().to_owned(), reason });
             }
-            Err(Failed::Lost(reason)) => return Err(format!("{}: {reason}", member.address())),
+            Err(Failed::Lost(reason)) => {
+                return Err(ForwardError::Lost { address: member.address().to_owned(), reason });
+            }
         }
         tried.push(member);
     }
@@ -159,7 +175,7 @@ async fn exchange<T: Message + Default>(
     request: Request<RequestBody>,
 ) -> Result<T, Failure> {
     let gone = |reason: String| Failure::new(Code::Unavailable, reason);
-    let answer = open(members, request).await.map_err(gone)?;
+    let answer = open(members, request).await.map_err(|error| gone(error.to_string()))?;
     let (head, body) = answer.into_parts();
     let whole = Limited::new(body, BODY_BYTES_MAX).collect().await;
     let whole = whole.map_err(|error| gone(error.to_string()))?;
@@ -215,7 +231,7 @@ pub async fn fetch(
         }
         tried.push(member);
     }
-    refusal(StatusCode::SERVICE_UNAVAILABLE, &nobody(members))
+    refusal(StatusCode::SERVICE_UNAVAILABLE, &nobody(members).to_string())
 }
 
 /// The request target in origin form (path and query). An absolute URI may have no path.
@@ -231,11 +247,12 @@ pub fn refusal(status: StatusCode, line: &str) -> Response<Answer> {
     response.body(Answer::Full(body.into())).expect("a status and a type are valid")
 }
 
-fn nobody(members: &Members<Upstream>) -> String {
-    match members.addresses() {
-        none if none.is_empty() => "the proxy has not obtained the member list yet".to_owned(),
-        addresses => format!("no member is reachable: {}", addresses.join(", ")),
+fn nobody(members: &Members<Upstream>) -> ForwardError {
+    let addresses = members.addresses();
+    if addresses.is_empty() {
+        return ForwardError::NoMemberList;
     }
+    ForwardError::Unreachable { addresses }
 }
 
 fn passed_on<B>(response: Response<B>) -> Response<Answer>

@@ -42,7 +42,7 @@ fn members(addresses: &[&str]) -> Arc<Members<Upstream>> {
 async fn call(
     members: &Arc<Members<Upstream>>,
     path: &'static str,
-) -> Result<Response<CallAnswer>, String> {
+) -> Result<Response<CallAnswer>, forward::ForwardError> {
     let request = forward::request(path, HeaderMap::new(), RequestBody::Whole(EMPTY_MESSAGE));
     timeout(LONG, forward::open(members, request)).await.unwrap()
 }
@@ -144,7 +144,7 @@ async fn a_shedding_member_still_gets_calls_when_it_is_the_only_one() {
     let members = members(&[&member.address]);
     for count in 1..=2 {
         let Err(reason) = call(&members, PUT).await else { panic!("the call is served") };
-        assert!(reason.contains(client::REFUSED), "{reason}");
+        assert!(reason.to_string().contains(client::REFUSED), "{reason}");
         assert_eq!(member.requests(), count);
     }
 }

@@ -6,7 +6,7 @@ use http::Method;
 use tls::ClientFiles;
 
 use crate::config::{CertificateSource, Config};
-use crate::roles::web_client::WebClient;
+use crate::roles::web_client::{WebClient, WebError};
 
 /// The header that has a cluster's id.
 const CLUSTER_ID: &str = "x-etcd-cluster-id";
@@ -17,6 +17,21 @@ const ASK_EVERY: Duration = Duration::from_millis(100);
 
 /// How long the last answer may take: a frozen process accepts connections.
 const ANSWER_MAX: Duration = Duration::from_secs(10);
+
+/// Why an endpoint does not prove that the cluster has a quorum. Displayed after the endpoint's URL.
+#[derive(Debug, thiserror::Error)]
+enum ProbeError {
+    #[error("timed out")]
+    TimedOut,
+    #[error("is unreachable: {0}")]
+    Unreachable(WebError),
+    #[error("belongs to another cluster, {id:x}")]
+    OtherCluster { id: u64 },
+    #[error("{0}")]
+    HealthRequest(WebError),
+    #[error("has no quorum")]
+    NoQuorum,
+}
 
 /// Returns the first endpoint that belongs to `cluster` and has a quorum, if any. The reason for rejecting
 /// each other endpoint is passed to `note`.
@@ -36,7 +51,7 @@ pub async fn find_quorum(
         let url = format!("{scheme}{}", endpoint.trim_end_matches('/'));
         let looking = look(&client, &url, cluster, Instant::now() + patience);
         let found = tokio::time::timeout(patience + ANSWER_MAX, looking).await;
-        match found.unwrap_or_else(|_| Err("timed out".to_owned())) {
+        match found.unwrap_or(Err(ProbeError::TimedOut)) {
             Ok(()) => return Ok(Some(url)),
             Err(reason) => note(format!("{url} {reason}")),
         }
@@ -49,24 +64,25 @@ async fn look(
     url: &str,
     cluster: u64,
     deadline: Instant,
-) -> Result<(), String> {
+) -> Result<(), ProbeError> {
     let members = client.ask(&Method::GET, &format!("{url}/members"), None).await;
-    let members = members.map_err(|error| format!("is unreachable: {error}"))?;
+    let members = members.map_err(ProbeError::Unreachable)?;
     let id = members.headers.get(CLUSTER_ID).and_then(|id| id.to_str().ok());
     match id.map(|id| u64::from_str_radix(id, 16)) {
-        Some(Ok(id)) if id != cluster => return Err(format!("belongs to another cluster, {id:x}")),
+        Some(Ok(id)) if id != cluster => return Err(ProbeError::OtherCluster { id }),
         _ => {}
     }
     // With alarms excluded, `/health` succeeds exactly when a linearizable read does.
     let url = format!("{url}/health?exclude=NOSPACE&exclude=CORRUPT");
     loop {
-        let health = client.ask(&Method::GET, &url, None).await?;
+        let health =
+            client.ask(&Method::GET, &url, None).await.map_err(ProbeError::HealthRequest)?;
         let health: serde_json::Value = serde_json::from_slice(&health.body).unwrap_or_default();
         if health["health"] == "true" {
             return Ok(());
         }
         if Instant::now() >= deadline {
-            return Err("has no quorum".to_owned());
+            return Err(ProbeError::NoQuorum);
         }
         tokio::time::sleep(ASK_EVERY).await;
     }
@@ -90,7 +106,7 @@ mod tests {
     use super::*;
 
     /// Looks at a member that is healthy from the fourth request on.
-    async fn look_for(patience: Duration) -> Result<(), String> {
+    async fn look_for(patience: Duration) -> Result<(), ProbeError> {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
         let url = format!("http://{}", listener.local_addr().expect("bound"));
         std::thread::spawn(move || {
@@ -108,7 +124,7 @@ mod tests {
     /// Regression: a quorum in the middle of an election was taken as lost, which created a second cluster.
     #[tokio::test]
     async fn quorum_that_is_electing_a_leader_is_detected() {
-        assert_eq!(look_for(Duration::from_secs(60)).await, Ok(()));
-        assert_eq!(look_for(Duration::ZERO).await, Err("has no quorum".to_owned()));
+        look_for(Duration::from_secs(60)).await.expect("a quorum");
+        assert_eq!(look_for(Duration::ZERO).await.unwrap_err().to_string(), "has no quorum");
     }
 }

@@ -79,29 +79,42 @@ impl Check {
         }
     }
 
-    async fn run(self, member: &Member) -> Result<(), String> {
-        let outcome = match self {
-            Self::DataCorruption if member.is_corrupt() => Err("alarm activated: CORRUPT"),
+    async fn run(self, member: &Member) -> Result<(), CheckError> {
+        match self {
+            Self::DataCorruption if member.is_corrupt() => Err(CheckError::CorruptAlarm),
             Self::NonLearner if member.voting_status() != VotingStatus::Voter => {
-                Err("not supported for learner")
+                Err(CheckError::Learner)
             }
-            Self::Writable => {
-                let outcome = readiness::check_apart_from_disk_space(member).await;
-                return outcome.map_err(|reason| reason.to_string());
-            }
-            Self::DiskSpace if !member.disk_has_space() => Err("the disk is full"),
-            Self::Authentication => Err("authentication is not enabled yet"),
-            Self::ClientPorts => Err("not open yet"),
+            Self::Writable => readiness::check_apart_from_disk_space(member)
+                .await
+                .map_err(CheckError::NotWritable),
+            Self::DiskSpace if !member.disk_has_space() => Err(CheckError::DiskFull),
+            Self::Authentication => Err(CheckError::AuthenticationPending),
+            Self::ClientPorts => Err(CheckError::PortsClosed),
             Self::DataCorruption | Self::NonLearner | Self::DiskSpace => Ok(()),
-            Self::SerializableRead => return read(member, true).await.map_err(range_error),
-            Self::LinearizableRead => return read(member, false).await.map_err(range_error),
-        };
-        outcome.map_err(str::to_owned)
+            Self::SerializableRead => read(member, true).await.map_err(CheckError::Read),
+            Self::LinearizableRead => read(member, false).await.map_err(CheckError::Read),
+        }
     }
 }
 
-fn range_error(error: Error) -> String {
-    format!("range error: {error}")
+/// Why a [`Check`] failed.
+#[derive(Debug, thiserror::Error)]
+enum CheckError {
+    #[error("alarm activated: CORRUPT")]
+    CorruptAlarm,
+    #[error("not supported for learner")]
+    Learner,
+    #[error("{0}")]
+    NotWritable(readiness::NotReady),
+    #[error("the disk is full")]
+    DiskFull,
+    #[error("authentication is not enabled yet")]
+    AuthenticationPending,
+    #[error("not open yet")]
+    PortsClosed,
+    #[error("range error: {0}")]
+    Read(Error),
 }
 
 /// What a path asks for.

@@ -16,7 +16,7 @@ use super::scalar;
 /// A request that cannot be read; the text says where.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
-pub struct DecodeError(String);
+pub struct DecodeError(serde_json::Error);
 
 /// Reads one message from the first JSON value of the text; what follows is not looked at, as Go's
 /// decoder has it. Text without any value is an empty message.
@@ -32,7 +32,7 @@ pub fn decode(message: &'static Message, json: &[u8]) -> Result<Vec<u8>, DecodeE
     }
     let mut deserializer = serde_json::Deserializer::from_slice(json);
     let seed = MessageSeed { message, out: &mut encoded };
-    seed.deserialize(&mut deserializer).map_err(|error| DecodeError(error.to_string()))?;
+    seed.deserialize(&mut deserializer).map_err(DecodeError)?;
     Ok(encoded)
 }
 
@@ -79,6 +79,15 @@ impl<'de> Visitor<'de> for MessageSeed<'_> {
     }
 }
 
+/// Why an object may not set the named field.
+#[derive(Debug, thiserror::Error)]
+enum FieldError {
+    #[error("field {0} is given twice")]
+    Duplicate(&'static str),
+    #[error("field {0} conflicts with another field of the same oneof")]
+    OneofConflict(&'static str),
+}
+
 /// Which fields an object has named already.
 #[derive(Default)]
 struct Seen {
@@ -87,13 +96,13 @@ struct Seen {
 }
 
 impl Seen {
-    fn note(&mut self, index: usize, field: &Field) -> Result<(), String> {
+    fn note(&mut self, index: usize, field: &Field) -> Result<(), FieldError> {
         if set(&mut self.fields, index) {
-            return Err(format!("field {} is given twice", field.name));
+            return Err(FieldError::Duplicate(field.name));
         }
         match field.oneof {
             Some(oneof) if set(&mut self.oneofs, oneof as usize) => {
-                Err(format!("field {} conflicts with another field of the same oneof", field.name))
+                Err(FieldError::OneofConflict(field.name))
             }
             _ => Ok(()),
         }

@@ -5,7 +5,7 @@ use http::{HeaderMap, Method, Request};
 use http_body_util::{BodyExt, LengthLimitError, Limited};
 use hyper::body::Incoming;
 
-use super::percent::{self, Plus};
+use super::percent::{self, InvalidEscape, Plus};
 use crate::routes::http::drain_body;
 
 const FORM: &str = "application/x-www-form-urlencoded";
@@ -18,6 +18,23 @@ const PARAMETERS_BYTES_MAX: usize = 64 * 1024;
 
 /// Parameters of one request. An empty one takes two bytes in the form and fifty in memory.
 const PARAMETERS_MAX: usize = 10_000;
+
+/// Why a request's parameters cannot be read.
+#[derive(Debug, thiserror::Error)]
+pub enum FormError {
+    #[error("mime: no media type")]
+    NoMediaType,
+    #[error("http: POST too large")]
+    TooLarge,
+    #[error("{0}")]
+    Body(Box<dyn std::error::Error + Send + Sync>),
+    #[error("more than {PARAMETERS_MAX} parameters")]
+    TooManyParameters,
+    #[error("invalid semicolon separator in query")]
+    Semicolon,
+    #[error(transparent)]
+    Escape(#[from] InvalidEscape),
+}
 
 /// Names with their values; those of the body come first.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -32,7 +49,7 @@ impl Form {
     pub async fn of(
         request: &mut Request<Incoming>,
         value_bytes_max: usize,
-    ) -> Result<Self, String> {
+    ) -> Result<Self, FormError> {
         let mut form = Self::default();
         if has_form(request.method(), request.headers())? {
             let bytes_max = value_bytes_max * ENCODED_BYTES_MAX + PARAMETERS_BYTES_MAX;
@@ -49,13 +66,13 @@ impl Form {
     ///
     /// # Errors
     /// As [`Self::of`].
-    pub fn add(&mut self, text: &[u8]) -> Result<(), String> {
+    pub fn add(&mut self, text: &[u8]) -> Result<(), FormError> {
         for pair in text.split(|byte| *byte == b'&').filter(|pair| !pair.is_empty()) {
             if self.0.len() >= PARAMETERS_MAX {
-                return Err(format!("more than {PARAMETERS_MAX} parameters"));
+                return Err(FormError::TooManyParameters);
             }
             if pair.contains(&b';') {
-                return Err("invalid semicolon separator in query".to_owned());
+                return Err(FormError::Semicolon);
             }
             let end = pair.iter().position(|byte| *byte == b'=').unwrap_or(pair.len());
             let (name, value) = (&pair[..end], pair.get(end + 1..).unwrap_or_default());
@@ -72,7 +89,7 @@ impl Form {
 }
 
 /// A body without a type is passed over, as one of another type.
-fn has_form(method: &Method, headers: &HeaderMap) -> Result<bool, String> {
+fn has_form(method: &Method, headers: &HeaderMap) -> Result<bool, FormError> {
     if ![Method::PUT, Method::POST].contains(method) {
         return Ok(false);
     }
@@ -80,17 +97,13 @@ fn has_form(method: &Method, headers: &HeaderMap) -> Result<bool, String> {
     let kind = String::from_utf8_lossy(kind.as_bytes());
     let word = kind.split(';').next().unwrap_or_default().trim();
     if word.is_empty() && !kind.is_empty() {
-        return Err("mime: no media type".to_owned());
+        return Err(FormError::NoMediaType);
     }
     Ok(word.eq_ignore_ascii_case(FORM))
 }
 
-fn unreadable(error: Box<dyn std::error::Error + Send + Sync>) -> String {
-    if error.is::<LengthLimitError>() {
-        "http: POST too large".to_owned()
-    } else {
-        error.to_string()
-    }
+fn unreadable(error: Box<dyn std::error::Error + Send + Sync>) -> FormError {
+    if error.is::<LengthLimitError>() { FormError::TooLarge } else { FormError::Body(error) }
 }
 
 #[cfg(test)]
@@ -99,7 +112,11 @@ mod tests {
 
     fn form(texts: &[&str]) -> Result<Form, String> {
         let mut form = Form::default();
-        texts.iter().try_for_each(|text| form.add(text.as_bytes())).map(|()| form)
+        texts
+            .iter()
+            .try_for_each(|text| form.add(text.as_bytes()))
+            .map(|()| form)
+            .map_err(|error| error.to_string())
     }
 
     #[test]
@@ -119,7 +136,7 @@ mod tests {
     fn only_form_bodies_of_write_requests_are_parsed() {
         let has = |method: Method, kind: Option<&'static str>| {
             let kind = kind.map(|kind| (CONTENT_TYPE, http::HeaderValue::from_static(kind)));
-            has_form(&method, &kind.into_iter().collect())
+            has_form(&method, &kind.into_iter().collect()).map_err(|error| error.to_string())
         };
         assert_eq!(has(Method::PUT, Some("application/X-www-form-urlencoded; a=b")), Ok(true));
         assert_eq!(has(Method::POST, Some(FORM)), Ok(true));

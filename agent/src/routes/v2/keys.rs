@@ -7,7 +7,7 @@ use http::{Method, Request, Response, StatusCode};
 use hyper::body::Incoming;
 use store::v2::{Error, ErrorCode, Path};
 
-use super::form::Form;
+use super::form::{Form, FormError};
 use super::parameters::{Parameters, wrong};
 use super::percent::{self, Plus};
 use super::{KEYS, answer, below, events, login};
@@ -57,7 +57,7 @@ async fn respond(
     mut request: Request<Incoming>,
     puts: PutMode,
 ) -> Result<Response<Answer>, Error> {
-    let invalid = |cause: String| wrong(ErrorCode::InvalidForm, &cause);
+    let invalid = |error: FormError| wrong(ErrorCode::InvalidForm, &error.to_string());
     let form = Form::of(&mut request, member.limits.request_bytes_max).await.map_err(invalid)?;
     let method = request.method();
     let mut parameters = Parameters::read(&form, method)?;
@@ -66,7 +66,8 @@ async fn respond(
     }
     drop(form);
     let key = below(KEYS, request.uri().path()).unwrap_or_default();
-    let key = percent::decode(key.as_bytes(), Plus::Plus).map_err(invalid)?;
+    let key = percent::decode(key.as_bytes(), Plus::Plus)
+        .map_err(|error| invalid(FormError::Escape(error)))?;
     let path = Path::parse(&key)?;
     let recursive = parameters.is_recursive();
     let keys =

@@ -192,7 +192,9 @@ async fn peer_urls(request: &mut Request<Incoming>) -> Result<Vec<String>, Refus
     if urls.is_empty() {
         return Err(bad("no valid URLs given".to_owned()));
     }
-    urls.iter().try_for_each(|url| Url::parse(url).map(drop)).map_err(bad)?;
+    urls.iter()
+        .try_for_each(|url| Url::parse(url).map(drop))
+        .map_err(|error| bad(error.to_string()))?;
     Ok(urls)
 }
 

@@ -9,11 +9,19 @@ pub enum Plus {
     Space,
 }
 
+/// A `%` that is not followed by two hex digits.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+#[error("invalid URL escape \"%{digits}\"")]
+pub struct InvalidEscape {
+    /// Up to two bytes that follow the `%`.
+    digits: String,
+}
+
 /// Percent-decodes text. Invalid UTF-8 is replaced, as in etcd's responses.
 ///
 /// # Errors
 /// The error text of Go's library, which includes the invalid escape.
-pub fn decode(encoded: &[u8], plus: Plus) -> Result<String, String> {
+pub fn decode(encoded: &[u8], plus: Plus) -> Result<String, InvalidEscape> {
     let is_encoded = encoded.contains(&b'%') || (plus == Plus::Space && encoded.contains(&b'+'));
     if !is_encoded && let Ok(text) = str::from_utf8(encoded) {
         return Ok(text.to_owned());
@@ -44,9 +52,9 @@ fn byte([high, low]: [u8; 2]) -> Option<u8> {
     Some((digit(high)? << 4) | digit(low)?)
 }
 
-fn refusal(after_percent: &[u8]) -> String {
+fn refusal(after_percent: &[u8]) -> InvalidEscape {
     let piece = &after_percent[..after_percent.len().min(2)];
-    format!("invalid URL escape \"%{}\"", String::from_utf8_lossy(piece))
+    InvalidEscape { digits: String::from_utf8_lossy(piece).into_owned() }
 }
 
 #[cfg(test)]
@@ -70,7 +78,7 @@ mod tests {
     fn error_shows_the_invalid_escape() {
         for (encoded, piece) in [("%zz", "%zz"), ("ab%", "%"), ("%q", "%q"), ("a%41%4g1", "%4g")] {
             let expected = format!("invalid URL escape \"{piece}\"");
-            assert_eq!(decode(encoded.as_bytes(), Plus::Space), Err(expected));
+            assert_eq!(decode(encoded.as_bytes(), Plus::Space).unwrap_err().to_string(), expected);
         }
     }
 }

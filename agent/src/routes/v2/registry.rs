@@ -12,7 +12,7 @@ use hyper::body::Incoming;
 use rand::RngExt;
 use store::v2::{Error, ErrorCode, New, Path, Write};
 
-use super::form::Form;
+use super::form::{Form, FormError};
 use super::keys::{self, PutMode};
 use super::{KEYS, answer, login, parse_key};
 use crate::member::Member;
@@ -115,7 +115,7 @@ async fn new(
 ) -> Response<Answer> {
     let size = match size(request.uri().query().unwrap_or_default()) {
         Ok(size) => size,
-        Err(line) => return reply::error(StatusCode::BAD_REQUEST, &line),
+        Err(error) => return reply::error(StatusCode::BAD_REQUEST, &error.to_string()),
     };
     let caller = Caller { connection, headers: request.headers(), entry: Entry::Gateway };
     match register(member, context, &caller, size).await {
@@ -125,16 +125,25 @@ async fn new(
     }
 }
 
-fn size(query: &str) -> Result<u32, String> {
+/// Why the query of `/new` gives no cluster size.
+#[derive(Debug, thiserror::Error)]
+enum SizeError {
+    #[error(transparent)]
+    Query(#[from] FormError),
+    #[error("size must be the number of initial members, 1 to {SIZE_MAX}, not {0:?}")]
+    Invalid(String),
+}
+
+fn size(query: &str) -> Result<u32, SizeError> {
     let mut form = Form::default();
     form.add(query.as_bytes())?;
     match form.get("size") {
         None | Some("") => Ok(SIZE_DEFAULT),
-        Some(text) => {
-            text.parse().ok().filter(|size| (1..=SIZE_MAX).contains(size)).ok_or_else(|| {
-                format!("size must be the number of initial members, 1 to {SIZE_MAX}, not {text:?}")
-            })
-        }
+        Some(text) => text
+            .parse()
+            .ok()
+            .filter(|size| (1..=SIZE_MAX).contains(size))
+            .ok_or_else(|| SizeError::Invalid(text.to_owned())),
     }
 }
 
@@ -212,6 +221,7 @@ mod tests {
 
     #[test]
     fn size_must_be_a_number_in_range() {
+        let size = |query: &str| size(query).map_err(|error| error.to_string());
         assert_eq!((size(""), size("size=5&x=1"), size("size=")), (Ok(3), Ok(5), Ok(3)));
         for wrong in ["size=0", "size=100", "size=-1", "size=three"] {
             assert!(size(wrong).unwrap_err().contains("1 to 99"), "{wrong}");

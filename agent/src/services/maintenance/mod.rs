@@ -17,6 +17,6 @@ pub use downgrade::respond as downgrade;
 pub use hash::hash;
 pub use hash_kv::hash_kv;
 pub use move_leader::move_leader;
-pub use snapshot::{snapshot, snapshot_file};
+pub use snapshot::{SnapshotFileError, snapshot, snapshot_file};
 pub use status::status;
 pub(super) use v2_backup::v2_root;

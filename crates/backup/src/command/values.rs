@@ -4,6 +4,20 @@ use std::path::PathBuf;
 
 use clap::builder::{OsStringValueParser, TypedValueParser};
 
+/// Why a flag's value is invalid. Each variant holds the rejected text.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum ParseError {
+    /// The text is none of Go's spellings of `true` and `false`.
+    #[error("strconv.ParseBool: parsing {0:?}: invalid syntax")]
+    NotBoolean(String),
+    /// The text is not a Go integer literal.
+    #[error("strconv.ParseInt: parsing {0:?}: invalid syntax")]
+    NotInteger(String),
+    /// The integer does not fit the flag's type.
+    #[error("strconv.ParseInt: parsing {0:?}: value out of range")]
+    OutOfRange(String),
+}
+
 /// Parses a path. Unlike clap's parser it accepts an empty one, whose meaning the command decides.
 pub fn path() -> impl TypedValueParser<Value = PathBuf> {
     OsStringValueParser::new().map(PathBuf::from)
@@ -13,11 +27,11 @@ pub fn path() -> impl TypedValueParser<Value = PathBuf> {
 ///
 /// # Errors
 /// On any other word.
-pub fn switch(text: &str) -> Result<bool, String> {
+pub fn switch(text: &str) -> Result<bool, ParseError> {
     match text {
         "1" | "t" | "T" | "true" | "TRUE" | "True" => Ok(true),
         "0" | "f" | "F" | "false" | "FALSE" | "False" => Ok(false),
-        _ => Err(format!("strconv.ParseBool: parsing {text:?}: invalid syntax")),
+        _ => Err(ParseError::NotBoolean(text.to_owned())),
     }
 }
 
@@ -25,8 +39,7 @@ pub fn switch(text: &str) -> Result<bool, String> {
 ///
 /// # Errors
 /// When the text is not an integer, or does not fit `T`.
-pub fn integer<T: TryFrom<i128>>(text: &str) -> Result<T, String> {
-    let wrong = |why: &str| format!("strconv.ParseInt: parsing {text:?}: {why}");
+pub fn integer<T: TryFrom<i128>>(text: &str) -> Result<T, ParseError> {
     let sign: i128 = if text.starts_with('-') { -1 } else { 1 };
     let literal = text.strip_prefix(['-', '+']).unwrap_or(text).replace('_', "").to_lowercase();
     let (digits, base) = match literal.split_at_checked(2) {
@@ -38,11 +51,11 @@ pub fn integer<T: TryFrom<i128>>(text: &str) -> Result<T, String> {
         _ => (literal.as_str(), 10),
     };
     if digits.is_empty() || !digits.chars().all(|digit| digit.is_digit(base)) {
-        return Err(wrong("invalid syntax"));
+        return Err(ParseError::NotInteger(text.to_owned()));
     }
     let magnitude = i128::from_str_radix(digits, base).ok();
     let value = magnitude.and_then(|magnitude| T::try_from(sign * magnitude).ok());
-    value.ok_or_else(|| wrong("value out of range"))
+    value.ok_or_else(|| ParseError::OutOfRange(text.to_owned()))
 }
 
 #[cfg(test)]

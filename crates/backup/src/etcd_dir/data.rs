@@ -138,7 +138,9 @@ fn read_raft_snapshot(
     else {
         return Err(EtcdDirError::log(&path, "cannot decode the raft snapshot"));
     };
-    Ok((known, V2Store::from_json(&data).map_err(|what| EtcdDirError::log(&path, what))?))
+    let store =
+        V2Store::from_json(&data).map_err(|error| EtcdDirError::log(&path, error.to_string()))?;
+    Ok((known, store))
 }
 
 type Members = BTreeMap<u64, StoredMember>;

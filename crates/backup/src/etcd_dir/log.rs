@@ -83,7 +83,8 @@ impl EtcdLog {
                     Ok(Some((record, at, bytes))) => {
                         let place = RecordLocation { segment: number, at, bytes };
                         let taken = reading.take(record.kind, record.data, place);
-                        taken.map_err(|what| EtcdDirError::log(&segment.path, what))?;
+                        taken
+                            .map_err(|error| EtcdDirError::log(&segment.path, error.to_string()))?;
                     }
                     // A torn final write was never acknowledged, so it is safe to drop.
                     Err(SegmentError::Torn) if is_last => break,
@@ -133,6 +134,17 @@ impl EtcdLog {
     }
 }
 
+/// Why a WAL record with a valid checksum is unusable.
+#[derive(Debug, thiserror::Error)]
+enum RecordError {
+    #[error("cannot decode a record: {0}")]
+    Malformed(prost::DecodeError),
+    #[error("cannot decode entry {index}: {error}")]
+    ConfChange { index: u64, error: prost::DecodeError },
+    #[error("entries are missing before {0}")]
+    GapBefore(u64),
+}
+
 /// What has been read so far.
 #[derive(Default)]
 struct WalScan {
@@ -153,28 +165,36 @@ struct WalScan {
 }
 
 impl WalScan {
-    fn take(&mut self, kind: i64, data: bytes::Bytes, place: RecordLocation) -> Result<(), String> {
-        let wrong = |error: prost::DecodeError| format!("cannot decode a record: {error}");
+    fn take(
+        &mut self,
+        kind: i64,
+        data: bytes::Bytes,
+        place: RecordLocation,
+    ) -> Result<(), RecordError> {
         match kind {
-            METADATA => self.metadata = Some(Metadata::decode(data).map_err(wrong)?),
+            METADATA => {
+                self.metadata = Some(Metadata::decode(data).map_err(RecordError::Malformed)?)
+            }
             SNAPSHOT => {
-                let mark = SnapshotMark::decode(data).map_err(wrong)?;
+                let mark = SnapshotMark::decode(data).map_err(RecordError::Malformed)?;
                 if mark.index >= self.snapshot.index {
                     self.snapshot = mark;
                 }
             }
             STATE => {
-                let state = HardState::decode(data).map_err(wrong)?;
+                let state = HardState::decode(data).map_err(RecordError::Malformed)?;
                 (self.term, self.commit) = (state.term, state.commit);
             }
-            ENTRY => self.take_entry(Entry::decode(data).map_err(wrong)?, place)?,
+            ENTRY => {
+                self.take_entry(Entry::decode(data).map_err(RecordError::Malformed)?, place)?
+            }
             _ => {}
         }
         Ok(())
     }
 
     /// An entry that repeats an earlier index replaces that entry and discards all later ones.
-    fn take_entry(&mut self, entry: Entry, place: RecordLocation) -> Result<(), String> {
+    fn take_entry(&mut self, entry: Entry, place: RecordLocation) -> Result<(), RecordError> {
         self.changes.retain(|(index, _)| *index < entry.index);
         self.v2_entries
             .truncate(self.v2_entries.partition_point(|(index, _)| *index < entry.index));
@@ -184,7 +204,7 @@ impl WalScan {
         self.end = (entry.term, entry.index);
         if entry.kind == CONF_CHANGE {
             let change = ConfChange::decode(entry.data)
-                .map_err(|error| format!("cannot decode entry {}: {error}", entry.index))?;
+                .map_err(|error| RecordError::ConfChange { index: entry.index, error })?;
             self.changes.push((entry.index, change));
         } else {
             self.has_run = true;
@@ -198,7 +218,7 @@ impl WalScan {
         let first = *self.first.get_or_insert(entry.index);
         let at = entry.index.checked_sub(first).and_then(|at| usize::try_from(at).ok());
         let Some(at) = at.filter(|at| *at <= self.pending.len()) else {
-            return Err(format!("entries are missing before {}", entry.index));
+            return Err(RecordError::GapBefore(entry.index));
         };
         self.pending.truncate(at);
         self.pending.push(place);

@@ -22,6 +22,19 @@ const PLACEHOLDER: &str = "/0/placeholder";
 /// Go's zero time, which a node without a TTL has.
 const NEVER: &str = "0001-01-01T00:00:00Z";
 
+/// Why the v2 store in a raft snapshot cannot be read.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum V2StoreError {
+    #[error("cannot read the v2 store, or its keys are more than 60 levels deep: {0}")]
+    Json(serde_json::Error),
+    #[error("the v2 index {0} is out of range")]
+    IndexOutOfRange(u64),
+    #[error(transparent)]
+    Path(store::v2::Error),
+    #[error("a v2 key has an invalid expiry time: {0}")]
+    Expiry(chrono::ParseError),
+}
+
 /// A copy of etcd's v2 store, with etcd's paths.
 #[derive(Default)]
 pub(super) struct V2Store {
@@ -78,24 +91,22 @@ pub(super) fn internal_write() -> V2Request {
 }
 
 impl V2Store {
-    /// Parses the data of a raft snapshot. The error describes the problem.
-    pub fn from_json(json: &[u8]) -> Result<Self, String> {
+    /// Parses the data of a raft snapshot.
+    pub fn from_json(json: &[u8]) -> Result<Self, V2StoreError> {
         let mut store = Self::default();
         if json.is_empty() {
             return Ok(store);
         }
-        let saved: SavedStore = serde_json::from_slice(json).map_err(|error| {
-            format!("cannot read the v2 store, or its keys are more than 60 levels deep: {error}")
-        })?;
+        let saved: SavedStore = serde_json::from_slice(json).map_err(V2StoreError::Json)?;
         if saved.current_index > i64::MAX.cast_unsigned() / 2 {
-            return Err(format!("the v2 index {} is out of range", saved.current_index));
+            return Err(V2StoreError::IndexOutOfRange(saved.current_index));
         }
         store.has_deleted = saved.stats.is_some_and(|stats| {
             [stats.delete_success, stats.compare_and_delete_success, stats.expire_count] != [0; 3]
         });
         let mut nodes = vec![saved.root];
         while let Some(saved) = nodes.pop() {
-            let path = Path::parse(&saved.path).map_err(|error| error.to_string())?;
+            let path = Path::parse(&saved.path).map_err(V2StoreError::Path)?;
             let content = match saved.children {
                 Some(_) => Content::Directory,
                 None => Content::File(saved.value.into()),
@@ -191,12 +202,12 @@ fn add_auth_record(tree: &mut Tree, record: &str, node: &Node) {
 }
 
 /// A time beyond the year 2262 counts as never, as for a new key.
-fn expiry(text: &str) -> Result<Option<UnixNanos>, String> {
+fn expiry(text: &str) -> Result<Option<UnixNanos>, V2StoreError> {
     if text == NEVER {
         return Ok(None);
     }
     let time = chrono::DateTime::parse_from_rfc3339(text);
-    let time = time.map_err(|error| format!("a v2 key has an invalid expiry time: {error}"))?;
+    let time = time.map_err(V2StoreError::Expiry)?;
     // etcd treats all times before 2000 as "no TTL".
     const YEAR_2000_S: i64 = 946_684_800;
     if time.timestamp() < YEAR_2000_S {

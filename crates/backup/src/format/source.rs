@@ -104,7 +104,7 @@ impl<'a> Source<'a> {
             }
             self.v2
                 .apply(trailer.v2)
-                .map_err(|what| ReadError::content(&point.increments, what))?;
+                .map_err(|error| ReadError::content(&point.increments, error.to_string()))?;
         }
         Ok(before)
     }

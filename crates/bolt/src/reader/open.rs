@@ -6,7 +6,7 @@ use std::path::Path;
 
 use super::Cipher;
 use super::error::ReadError;
-use crate::format::{HEADER_BYTES, META_BYTES, META_PAGES, Meta, PAGE_BYTES_READ};
+use crate::format::{HEADER_BYTES, META_BYTES, META_PAGES, Meta, MetaError, PAGE_BYTES_READ};
 
 /// Returns the newer valid meta page. If the first is corrupt the page size is unknown, so the second is searched for
 /// at every supported page size.
@@ -19,11 +19,11 @@ pub(super) fn newest_meta(
         .metadata()
         .map_err(|error| ReadError::io("reading the metadata of", path, error))?
         .len();
-    let read = |page_bytes: u32, page: u64| -> Result<Result<Meta, String>, ReadError> {
+    let read = |page_bytes: u32, page: u64| -> Result<Result<Meta, MetaError>, ReadError> {
         let mut meta = [0; META_BYTES];
         let at = page * u64::from(page_bytes) + HEADER_BYTES as u64;
         if at + META_BYTES as u64 > bytes {
-            return Ok(Err(format!("the file has only {bytes} bytes")));
+            return Ok(Err(MetaError::Truncated { file_bytes: bytes }));
         }
         file.read_exact_at(&mut meta, at).map_err(|error| ReadError::io("reading", path, error))?;
         cipher.iter().for_each(|cipher| cipher.apply(at, &mut meta));

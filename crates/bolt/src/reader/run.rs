@@ -32,7 +32,7 @@ impl PageSpan {
         let page_bytes = u64::from(reader.meta.page_bytes);
         let start = id.0 * page_bytes;
         let head = reader.bytes_at(start, reader.meta.page_bytes as usize)?;
-        let header = header(&head).map_err(|reason| reader.damaged(id, reason))?;
+        let header = header(&head).map_err(|error| reader.damaged(id, error.to_string()))?;
         if header.id != id {
             return Err(reader.damaged(id, format!("header has page ID {}", header.id)));
         }
@@ -46,7 +46,7 @@ impl PageSpan {
 
     /// Takes the page that follows the header of an inline bucket in the page `id`.
     pub fn inline(reader: &Reader, id: PageId, head: Vec<u8>) -> Result<Self, ReadError> {
-        let header = header(&head).map_err(|reason| reader.damaged(id, reason))?;
+        let header = header(&head).map_err(|error| reader.damaged(id, error.to_string()))?;
         let bytes = head.len() as u64;
         Ok(Self { id, kind: header.kind, count: header.count, pages: 0, head, start: 0, bytes })
     }
@@ -88,9 +88,18 @@ impl PageSpan {
     }
 }
 
-fn header(page: &[u8]) -> Result<PageHeader, String> {
-    let bytes: &[u8; HEADER_BYTES] = page.first_chunk().ok_or("page is shorter than its header")?;
-    PageHeader::from_bytes(bytes).map_err(|flags| format!("unknown page type {flags:#x}"))
+/// Why a page header is invalid.
+#[derive(Debug, thiserror::Error)]
+enum HeaderError {
+    #[error("page is shorter than its header")]
+    Truncated,
+    #[error("unknown page type {flags:#x}")]
+    UnknownType { flags: u16 },
+}
+
+fn header(page: &[u8]) -> Result<PageHeader, HeaderError> {
+    let bytes: &[u8; HEADER_BYTES] = page.first_chunk().ok_or(HeaderError::Truncated)?;
+    PageHeader::from_bytes(bytes).map_err(|flags| HeaderError::UnknownType { flags })
 }
 
 impl Reader {

@@ -4,6 +4,7 @@
 //! queries the name servers of `/etc/resolv.conf` with that file's search list, as Go's resolver does for etcd.
 //! Decision 0021 says why this is not a resolver library.
 
+mod error;
 mod resolver_config;
 mod reverse;
 
@@ -15,6 +16,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::UdpSocket;
 use tokio::time::timeout;
 
+pub use error::{LookupError, NoClientUrls, QueryError, ResolveError};
 use resolver_config::ResolverConfig;
 pub use reverse::names_of;
 
@@ -40,7 +42,7 @@ pub struct Service {
 ///
 /// # Errors
 /// One line that says why there are none.
-pub async fn services(service: &str, domain: &str) -> Result<Vec<Service>, String> {
+pub async fn services(service: &str, domain: &str) -> Result<Vec<Service>, LookupError> {
     let name = format!("_{service}._tcp.{}", domain.trim_start_matches('.'));
     search(&ResolverConfig::of_system(), &name).await
 }
@@ -54,53 +56,51 @@ pub async fn client_urls(
     domain: &str,
     name: &str,
     accepts_plain: bool,
-) -> Result<Vec<String>, String> {
+) -> Result<Vec<String>, NoClientUrls> {
     let suffix = if name.is_empty() { String::new() } else { format!("-{name}") };
     let mut urls = Vec::new();
-    let mut reasons = Vec::new();
+    let mut lookups = Vec::new();
     for (scheme, service) in [("https", "etcd-client-ssl"), ("http", "etcd-client")] {
         if scheme == "http" && !accepts_plain {
-            reasons.push("endpoints without TLS require --insecure-discovery".to_owned());
             continue;
         }
         match services(&format!("{service}{suffix}"), domain).await {
             Ok(found) => urls
                 .extend(found.into_iter().map(|at| format!("{scheme}://{}:{}", at.host, at.port))),
-            Err(reason) => reasons.push(reason),
+            Err(error) => lookups.push(error),
         }
     }
-    if urls.is_empty() { Err(reasons.join("; ")) } else { Ok(urls) }
+    if urls.is_empty() { Err(NoClientUrls { lookups, accepts_plain }) } else { Ok(urls) }
 }
 
 /// Returns the records of the first candidate name that has any.
-async fn search(config: &ResolverConfig, name: &str) -> Result<Vec<Service>, String> {
-    let mut reason = "no such name".to_owned();
+async fn search(config: &ResolverConfig, name: &str) -> Result<Vec<Service>, LookupError> {
+    let mut reason = ResolveError::NoSuchName;
     let mut failure = None;
     let candidates = config.candidates(name);
     for candidate in &candidates {
         match ask_all(config, candidate, TYPE::SRV).await {
             Ok(Answer::Records(records)) => return Ok(records),
             Ok(Answer::Unavailable) => {
-                return Err(format!(
-                    "{candidate}: the service is declared unavailable (target \".\")"
-                ));
+                return Err(LookupError::Unavailable { name: candidate.clone() });
             }
             Ok(Answer::Names(_)) => {}
-            Ok(Answer::None(why)) => why.clone_into(&mut reason),
+            Ok(Answer::NoSuchName) => reason = ResolveError::NoSuchName,
+            Ok(Answer::NoRecords) => reason = ResolveError::NoRecords,
             Err(why) => failure = failure.or(Some(why)),
         }
     }
-    Err(format!("{}: {}", candidates.join(", "), failure.unwrap_or(reason)))
+    Err(LookupError::NotFound { candidates, cause: failure.unwrap_or(reason) })
 }
 
 /// Queries the name servers in turn until one gives a definite response.
-async fn ask_all(config: &ResolverConfig, name: &str, kind: TYPE) -> Result<Answer, String> {
-    let mut last = "no name server is configured".to_owned();
+async fn ask_all(config: &ResolverConfig, name: &str, kind: TYPE) -> Result<Answer, ResolveError> {
+    let mut last = ResolveError::NoServer;
     for server in config.servers.iter().cycle().take(config.servers.len() * config.attempts) {
         match timeout(config.timeout, ask(*server, name, kind)).await {
             Ok(Ok(answer)) => return Ok(answer),
-            Ok(Err(error)) => last = format!("name server {server}: {error}"),
-            Err(_) => last = format!("name server {server} does not respond"),
+            Ok(Err(cause)) => last = ResolveError::Query { server: *server, cause },
+            Err(_) => last = ResolveError::TimedOut { server: *server },
         }
     }
     Err(last)
@@ -114,23 +114,23 @@ enum Answer {
     Names(Vec<String>),
     /// Every record has the target `.`: the domain does not offer the service (RFC 2782).
     Unavailable,
-    None(&'static str),
+    NoSuchName,
+    NoRecords,
 }
 
-async fn ask(server: SocketAddr, name: &str, kind: TYPE) -> Result<Answer, String> {
-    let text = |error: std::io::Error| error.to_string();
+async fn ask(server: SocketAddr, name: &str, kind: TYPE) -> Result<Answer, QueryError> {
     let id = rand::random();
-    let question = question(id, name, kind).map_err(|error| error.to_string())?;
+    let question = question(id, name, kind).map_err(QueryError::Encode)?;
     let any: SocketAddr = match server {
         SocketAddr::V4(_) => (Ipv4Addr::UNSPECIFIED, 0).into(),
         SocketAddr::V6(_) => (std::net::Ipv6Addr::UNSPECIFIED, 0).into(),
     };
-    let socket = UdpSocket::bind(any).await.map_err(text)?;
-    socket.connect(server).await.map_err(text)?;
-    socket.send(&question).await.map_err(text)?;
+    let socket = UdpSocket::bind(any).await?;
+    socket.connect(server).await?;
+    socket.send(&question).await?;
     let mut packet = vec![0; PACKET_BYTES_MAX];
     loop {
-        let length = socket.recv(&mut packet).await.map_err(text)?;
+        let length = socket.recv(&mut packet).await?;
         if length == PACKET_BYTES_MAX {
             // The socket may have dropped the rest.
             break;
@@ -142,10 +142,10 @@ async fn ask(server: SocketAddr, name: &str, kind: TYPE) -> Result<Answer, Strin
             None => {}
         }
     }
-    let packet = query_tcp(server, &question).await.map_err(text)?;
+    let packet = query_tcp(server, &question).await?;
     match read(id, &packet)? {
         Some(ParsedResponse::Whole(answer)) => Ok(answer),
-        _ => Err("the response does not match the query".to_owned()),
+        _ => Err(QueryError::Mismatch),
     }
 }
 
@@ -174,7 +174,7 @@ enum ParsedResponse {
     Cut,
 }
 
-fn read(id: u16, packet: &[u8]) -> Result<Option<ParsedResponse>, String> {
+fn read(id: u16, packet: &[u8]) -> Result<Option<ParsedResponse>, QueryError> {
     // The header comes first: a server may truncate a response in the middle of a record.
     let [high, low, flags, ..] = *packet else { return Ok(None) };
     if u16::from_be_bytes([high, low]) != id || flags & RESPONSE_BIT == 0 {
@@ -183,11 +183,11 @@ fn read(id: u16, packet: &[u8]) -> Result<Option<ParsedResponse>, String> {
     if flags & TRUNCATED_BIT != 0 {
         return Ok(Some(ParsedResponse::Cut));
     }
-    let packet = Packet::parse(packet).map_err(|error| format!("malformed response: {error}"))?;
+    let packet = Packet::parse(packet).map_err(QueryError::Malformed)?;
     match packet.rcode() {
         RCODE::NoError => {}
-        RCODE::NameError => return Ok(Some(ParsedResponse::Whole(Answer::None("no such name")))),
-        other => return Err(format!("response code {other:?}")),
+        RCODE::NameError => return Ok(Some(ParsedResponse::Whole(Answer::NoSuchName))),
+        other => return Err(QueryError::ResponseCode(other)),
     }
     let records = packet.answers.iter().filter_map(|record| match &record.rdata {
         RData::SRV(record) => Some(Service {
@@ -201,7 +201,7 @@ fn read(id: u16, packet: &[u8]) -> Result<Option<ParsedResponse>, String> {
     if records.is_empty() {
         let names = reverse::targets(&packet);
         return Ok(Some(ParsedResponse::Whole(if names.is_empty() {
-            Answer::None("no SRV records")
+            Answer::NoRecords
         } else {
             Answer::Names(names)
         })));
@@ -237,7 +237,7 @@ mod tests {
         answer.build_bytes_vec().expect("a packet")
     }
 
-    fn hosts(found: Result<Vec<Service>, String>) -> Vec<String> {
+    fn hosts(found: Result<Vec<Service>, LookupError>) -> Vec<String> {
         found.expect("records").into_iter().map(|service| service.host).collect()
     }
 
@@ -275,10 +275,16 @@ mod tests {
     fn srv_target_dot_is_not_an_endpoint() {
         let query = question(7, NAME, TYPE::SRV).expect("a packet");
         let unavailable = read(7, &answer(&query, &[(".", 0)]));
-        assert_eq!(unavailable, Ok(Some(ParsedResponse::Whole(Answer::Unavailable))));
+        assert_eq!(
+            unavailable.expect("a response"),
+            Some(ParsedResponse::Whole(Answer::Unavailable))
+        );
         let one = Service { host: "a".to_owned(), port: 2380, priority: 0 };
         let mixed = read(7, &answer(&query, &[(".", 0), ("a", 0)]));
-        assert_eq!(mixed, Ok(Some(ParsedResponse::Whole(Answer::Records(vec![one])))));
+        assert_eq!(
+            mixed.expect("a response"),
+            Some(ParsedResponse::Whole(Answer::Records(vec![one])))
+        );
     }
 
     #[tokio::test]
@@ -340,6 +346,6 @@ mod tests {
     fn empty_response_is_final() {
         let question = question(7, NAME, TYPE::SRV).expect("a packet");
         let none = read(7, &answer(&question, &[]));
-        assert_eq!(none, Ok(Some(ParsedResponse::Whole(Answer::None("no SRV records")))));
+        assert_eq!(none.expect("a response"), Some(ParsedResponse::Whole(Answer::NoRecords)));
     }
 }

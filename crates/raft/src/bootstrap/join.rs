@@ -19,6 +19,7 @@ mod boot;
 mod debounce;
 mod decide;
 mod directory;
+mod error;
 mod execute;
 mod facts;
 mod long_wait;

@@ -61,7 +61,7 @@ pub(crate) async fn replace_exited_leaders(shared: Arc<Shared>) {
             answered_in = term;
         }
         if let Some(vote) = shared.ended_leader() {
-            shared.succeed(vote).await;
+            shared.run_failover_round(vote).await;
         }
         let left = bound.saturating_sub(shared.local.silence());
         tokio::time::sleep(left.max(shared.election_timeout / TURNS)).await;
@@ -113,7 +113,7 @@ impl Shared {
     }
 
     /// One failover round: releases the leader's lease, then starts an election when it is this member's turn.
-    async fn succeed(&self, vote: Vote) {
+    async fn run_failover_round(&self, vote: Vote) {
         let (term, leader) = (vote.leader_id().term, vote.leader_id().voted_for);
         if self.failover.released_in.swap(term, Ordering::AcqRel) != term {
             // A transfer to another member only ends the lease. The only possible error, here and below, is that

@@ -156,7 +156,7 @@ pub(crate) fn decide(
         now.members.iter().filter(|member| is_meant(join_request, member)).collect();
     match matching[..] {
         [] => place(now, probed),
-        [member] => succeed(join_request, member, probed),
+        [member] => adopt_or_replace(join_request, member, probed),
         _ => replace_same_name(join_request, now, probed),
     }
 }
@@ -176,7 +176,7 @@ fn replace_same_name(
         is_in_use |= reach(other, probed)? == Reachability::Reached;
     }
     if !is_in_use && let [namesake] = named[..] {
-        return succeed(join_request, namesake, probed);
+        return adopt_or_replace(join_request, namesake, probed);
     }
     let ids: Vec<_> =
         named.iter().chain(&others).map(|member| format!("{:x}", member.id)).collect();
@@ -283,7 +283,7 @@ fn desired_voters(now: &ClusterView) -> Option<usize> {
 
 /// Decides on a requester whose name or address matches `member`, which may never have started, may have lost its
 /// disk, or may be alive.
-fn succeed(
+fn adopt_or_replace(
     join_request: &JoinRequest,
     member: &MemberView,
     probed: &ProbeResults,

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 
 use crate::model::types::Peer;
-use crate::model::witness::{Witness, WitnessReading};
+use crate::model::witness::{ExternalError, Witness, WitnessReading};
 
 /// Maximum number of superseded cluster IDs in a marker. The oldest are dropped.
 const SUPERSEDED_MAX: usize = 64;
@@ -116,16 +117,30 @@ impl Marker {
     }
 }
 
+/// Why the marker could not be read or updated. `place` is [`Witness::place`].
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum MarkerError {
+    #[error("waiting for the witness {place}: {cause}")]
+    Unavailable { place: String, cause: ExternalError },
+    #[error("waiting for the witness {place}: timed out")]
+    TimedOut { place: String },
+    #[error("the witness {place} holds an invalid marker: {cause}")]
+    Invalid { place: String, cause: serde_json::Error },
+    #[error("another member updated the witness first")]
+    Conflict,
+    #[error("the witness belongs to cluster {cluster:x}; give each cluster its own witness")]
+    OtherCluster { cluster: u64 },
+}
+
 /// Reads the marker from a witness. Content that cannot be parsed is an error and never counts as a missing marker.
 pub(crate) async fn read(
     witness: &dyn Witness,
     limit: Duration,
-) -> Result<(WitnessReading, Option<Marker>), String> {
+) -> Result<(WitnessReading, Option<Marker>), MarkerError> {
     let reading = in_time(witness, limit, witness.read()).await?;
     let marker = reading.text.as_deref().map(serde_json::from_str).transpose();
-    let unknown =
-        |error| format!("the witness {} holds an invalid marker: {error}", witness.place());
-    Ok((reading, marker.map_err(unknown)?))
+    let invalid = |cause| MarkerError::Invalid { place: witness.place(), cause };
+    Ok((reading, marker.map_err(invalid)?))
 }
 
 /// Stores the marker by compare-and-swap. Returns false if the witness has changed since `seen` was read.
@@ -133,16 +148,16 @@ pub(crate) async fn swap(
     witness: &dyn Witness,
     seen: &WitnessReading,
     marker: &Marker,
-) -> Result<bool, String> {
+) -> Result<bool, MarkerError> {
     in_time(witness, WITNESS_TIMEOUT, witness.swap(seen, &marker.to_text())).await
 }
 
 async fn in_time<T>(
     witness: &dyn Witness,
     limit: Duration,
-    asking: impl Future<Output = Result<T, String>>,
-) -> Result<T, String> {
+    asking: BoxFuture<'_, Result<T, ExternalError>>,
+) -> Result<T, MarkerError> {
     let answer = tokio::time::timeout(limit, asking).await;
-    let answer = answer.unwrap_or_else(|_| Err("timed out".to_owned()));
-    answer.map_err(|error| format!("waiting for the witness {}: {error}", witness.place()))
+    let answer = answer.map_err(|_| MarkerError::TimedOut { place: witness.place() })?;
+    answer.map_err(|cause| MarkerError::Unavailable { place: witness.place(), cause })
 }

@@ -96,13 +96,19 @@ impl fmt::Display for RemovalReason {
     }
 }
 
-impl FromStr for RemovalReason {
-    type Err = String;
+/// The parsed text is not the name of a [`RemovalReason`].
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("unknown removal reason {name:?}; use scale-in, replaced or operator")]
+pub struct UnknownRemovalReason {
+    name: String,
+}
 
-    fn from_str(text: &str) -> Result<Self, String> {
-        Self::ALL.into_iter().find(|reason| reason.as_str() == text).ok_or_else(|| {
-            format!("unknown removal reason {text:?}; use scale-in, replaced or operator")
-        })
+impl FromStr for RemovalReason {
+    type Err = UnknownRemovalReason;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let known = Self::ALL.into_iter().find(|reason| reason.as_str() == text);
+        known.ok_or_else(|| UnknownRemovalReason { name: text.to_owned() })
     }
 }
 

@@ -5,7 +5,11 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 
-/// Stores the marker of one cluster. Errors are one-line messages and never mean that the marker is missing.
+/// The error of a witness, backup store or restore source. The agent implements those, each with its own error type.
+/// This crate only displays the error, which must fit on one line and include its cause.
+pub type ExternalError = Box<dyn std::error::Error + Send + Sync>;
+
+/// Stores the marker of one cluster. An error never means that the marker is missing.
 pub trait Witness: Send + Sync {
     /// The witness's location, for messages.
     fn place(&self) -> String;
@@ -17,14 +21,14 @@ pub trait Witness: Send + Sync {
     }
 
     /// Reads the current content.
-    fn read(&self) -> BoxFuture<'_, Result<WitnessReading, String>>;
+    fn read(&self) -> BoxFuture<'_, Result<WitnessReading, ExternalError>>;
 
     /// Stores `text` if the content still equals `seen`. Returns false otherwise.
     fn swap<'a>(
         &'a self,
         seen: &'a WitnessReading,
         text: &'a str,
-    ) -> BoxFuture<'a, Result<bool, String>>;
+    ) -> BoxFuture<'a, Result<bool, ExternalError>>;
 }
 
 /// What a witness held at one moment.

@@ -77,8 +77,9 @@ impl ConnectionChecks {
         };
         if let (Some(certificate), Some(from), Some(names_of)) =
             (entered.peer, from, self.origin_check)
-            && let Err(reason) = origin::check(&certificate, from, names_of).await
+            && let Err(mismatch) = origin::check(&certificate, from, names_of).await
         {
+            let reason = mismatch.to_string();
             self.door.count_refused();
             self.warn_once(from, &reason);
             return Ok(Caller::Rejected(RejectedCaller::new(entered.stream, reason)));

@@ -25,15 +25,28 @@ const LOOK_UPS_LIMIT: Duration = Duration::from_millis(800);
 /// Limits concurrent lookups across all connections, because each blocks a thread until the resolver returns.
 static LOOK_UPS: Semaphore = Semaphore::const_new(NAMES_MAX);
 
+/// A peer connects from an address that no SAN of its certificate covers.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "the peer certificate's SANs are {}, but the peer connects from {from}; issue a certificate with \
+     this address as a SAN, or start with --peer-skip-client-san-verification",
+    .sans.join(", ")
+)]
+pub(super) struct SanMismatch {
+    /// At most [`NAMES_MAX`], IP addresses first.
+    sans: Vec<String>,
+    from: IpAddr,
+}
+
 /// Compares a certificate with the address its connection comes from.
 ///
 /// # Errors
-/// A one-line description of the mismatch.
+/// If the certificate has SANs and none matches the address.
 pub(super) async fn check(
     certificate: &PeerCertificate,
     from: IpAddr,
     names_of: ReverseLookup,
-) -> Result<(), String> {
+) -> Result<(), SanMismatch> {
     let from = from.to_canonical();
     let PeerCertificate { dns_names, ip_addresses, .. } = certificate;
     if dns_names.is_empty() && ip_addresses.is_empty() {
@@ -53,11 +66,7 @@ pub(super) async fn check(
     if !dns_names.is_empty() && any(lookups.into_iter()).await {
         return Ok(());
     }
-    Err(format!(
-        "the peer certificate's SANs are {}, but the peer connects from {from}; issue a certificate with \
-         this address as a SAN, or start with --peer-skip-client-san-verification",
-        listed(certificate)
-    ))
+    Err(SanMismatch { sans: listed(certificate), from })
 }
 
 /// Whether any of the concurrent lookups returns true within [`LOOK_UPS_LIMIT`].
@@ -82,10 +91,10 @@ fn covers(san: &str, name: &str) -> bool {
     }
 }
 
-fn listed(certificate: &PeerCertificate) -> String {
+fn listed(certificate: &PeerCertificate) -> Vec<String> {
     let addresses = certificate.ip_addresses.iter().map(IpAddr::to_string);
     let names = certificate.dns_names.iter().cloned();
-    addresses.chain(names).take(NAMES_MAX).collect::<Vec<_>>().join(", ")
+    addresses.chain(names).take(NAMES_MAX).collect()
 }
 
 /// A name that is not known has no addresses.
@@ -131,7 +140,7 @@ mod tests {
         }
     }
 
-    async fn comes_from(addresses: &[&str], names: &[&str]) -> Result<(), String> {
+    async fn comes_from(addresses: &[&str], names: &[&str]) -> Result<(), SanMismatch> {
         let names_of: ReverseLookup = |_| {
             let names = ["first.one.invalid", "second.two.invalid.", "Third.invalid"];
             async move { names.map(str::to_owned).to_vec() }.boxed()
@@ -158,7 +167,9 @@ mod tests {
     async fn certificate_is_rejected_from_other_addresses() {
         let error = comes_from(&["10.0.0.1"], &["nowhere.invalid"]).await.expect_err("elsewhere");
         assert!(
-            error.starts_with("the peer certificate's SANs are 10.0.0.1, nowhere.invalid, but")
+            error
+                .to_string()
+                .starts_with("the peer certificate's SANs are 10.0.0.1, nowhere.invalid, but")
         );
         assert!(comes_from(&["10.0.0.1"], &[]).await.is_err());
         assert!(comes_from(&[], &["*.nowhere.invalid"]).await.is_err());

@@ -74,7 +74,7 @@ impl Authority {
                     .to_owned(),
             ));
         }
-        let certificates = material::certificates(cert_pem.as_bytes()).map_err(Error::Material)?;
+        let certificates = material::certificates(cert_pem.as_bytes())?;
         let issuer = Issuer::from_ca_cert_der(&certificates[0], key)
             .map_err(subject::cannot("an issuer from the CA certificate"))?;
         let pair = Pair { cert_pem: cert_pem.to_owned(), key_pem: key_pem.to_owned() };

@@ -4,6 +4,7 @@ use sha2::{Digest, Sha256};
 
 use super::Usage;
 use crate::facts::{CertificateFields, hex};
+use crate::material_error::MaterialError;
 use crate::trust::Trust;
 use crate::{Error, material, provider};
 
@@ -38,7 +39,7 @@ pub struct Inspected {
 ///
 /// [`Error::Material`] if the text has no certificate or cannot be parsed.
 pub fn inspect(cert_pem: &str) -> Result<Inspected, Error> {
-    let facts = first(cert_pem).map_err(Error::Material)?;
+    let facts = first(cert_pem)?;
     let addresses = facts.ip_addresses.iter().map(ToString::to_string);
     Ok(Inspected {
         common_name: facts.common_name,
@@ -71,7 +72,7 @@ pub fn matches(cert_pem: &str, key_pem: &str) -> bool {
 ///
 /// [`Error::Material`] with the reason.
 pub fn verify_chain(leaf_pem: &str, bundle_pem: &str, usage: Usage, now: i64) -> Result<(), Error> {
-    let chain = material::certificates(leaf_pem.as_bytes()).map_err(Error::Material)?;
+    let chain = material::certificates(leaf_pem.as_bytes())?;
     let trust = Trust::from_pem(bundle_pem.as_bytes())
         .map_err(|why| Error::Material(format!("CA bundle: {why}")))?;
     let (leaf, intermediates) = chain.split_first().expect("the certificate chain is not empty");
@@ -80,7 +81,8 @@ pub fn verify_chain(leaf_pem: &str, bundle_pem: &str, usage: Usage, now: i64) ->
         .map_err(|why| Error::Material(format!("the certificate does not verify: {why}")))
 }
 
-fn first(cert_pem: &str) -> Result<CertificateFields, String> {
+fn first(cert_pem: &str) -> Result<CertificateFields, MaterialError> {
     let certificates = material::certificates(cert_pem.as_bytes())?;
-    CertificateFields::read(certificates.first().expect("the certificate chain is not empty"))
+    let leaf = certificates.first().expect("the certificate chain is not empty");
+    Ok(CertificateFields::read(leaf)?)
 }

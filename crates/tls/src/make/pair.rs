@@ -69,7 +69,7 @@ pub(super) fn generate() -> Result<KeyPair, Error> {
 
 /// Parses a PEM private key for signing.
 pub(super) fn key(key_pem: &str) -> Result<KeyPair, Error> {
-    let der = material::private_key(key_pem.as_bytes()).map_err(Error::Material)?;
+    let der = material::private_key(key_pem.as_bytes())?;
     KeyPair::try_from(&der)
         .map_err(|_| Error::Material(format!("the private key cannot be used: use {KEY_TYPES}")))
 }

@@ -36,7 +36,7 @@ pub fn requested(request_pem: &str) -> Result<Requested, Error> {
 }
 
 pub(super) fn read(request_pem: &str) -> Result<CertificateSigningRequestParams, Error> {
-    let der = material::signing_request(request_pem.as_bytes()).map_err(Error::Material)?;
+    let der = material::signing_request(request_pem.as_bytes())?;
     CertificateSigningRequestParams::from_der(&der)
         .map_err(|error| Error::Material(format!("the signing request cannot be used: {error}")))
 }

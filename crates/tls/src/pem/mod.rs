@@ -6,10 +6,13 @@
 //! another. A library still does the base64 decoding.
 
 mod encoding;
+mod error;
 #[cfg(test)]
 mod tests;
 
 use rustls::pki_types::pem::{PemObject, SectionKind};
+
+pub use error::PemError;
 
 const BEGIN: &[u8] = b"-----BEGIN ";
 const END: &[u8] = b"-----END ";
@@ -55,7 +58,7 @@ impl std::fmt::Debug for Block {
 /// # Errors
 ///
 /// When the text is malformed. The message is one line and starts with the line number, where there is one.
-pub fn blocks(text: &[u8]) -> Result<Vec<Block>, String> {
+pub fn blocks(text: &[u8]) -> Result<Vec<Block>, PemError> {
     let text = encoding::decode(text)?;
     let mut reader = Reader::default();
     for (index, line) in lines(&text).enumerate() {
@@ -89,7 +92,7 @@ struct Open {
 
 impl Reader {
     /// Parses one line. Blocks may begin and end anywhere in a line, even several times.
-    fn read(&mut self, line: &[u8], number: usize) -> Result<(), String> {
+    fn read(&mut self, line: &[u8], number: usize) -> Result<(), PemError> {
         let mut rest = line;
         loop {
             rest = match self.open.take() {
@@ -119,7 +122,7 @@ impl Reader {
 }
 
 /// Looks for a `BEGIN` marker in text outside any block. Returns the opened block and the text after the marker.
-fn begin(text: &[u8], number: usize) -> Result<Option<(Open, &[u8])>, String> {
+fn begin(text: &[u8], number: usize) -> Result<Option<(Open, &[u8])>, PemError> {
     let Some(at) = find(text, BEGIN) else {
         return check_between(text, number).map(|()| None);
     };
@@ -135,7 +138,7 @@ fn begin(text: &[u8], number: usize) -> Result<Option<(Open, &[u8])>, String> {
 }
 
 impl Open {
-    fn add(&mut self, text: &[u8], number: usize) -> Result<(), String> {
+    fn add(&mut self, text: &[u8], number: usize) -> Result<(), PemError> {
         // Headers precede the content and contain a colon, which base64 never does.
         if self.body.is_empty() && text.contains(&b':') {
             self.is_encrypted |= find(text, b"ENCRYPTED").is_some();
@@ -143,68 +146,58 @@ impl Open {
         }
         let is_content = |byte: &u8| byte.is_ascii_alphanumeric() || b"+/=".contains(byte);
         if text.iter().any(|byte| !is_content(byte) && !byte.is_ascii_whitespace()) {
-            let label = &self.label;
-            return Err(format!(
-                "line {number}: damaged PEM: invalid base64 in the {label} block that begins on line {}; \
-                 recreate the file",
-                self.line
-            ));
+            let label = self.label.clone();
+            return Err(PemError::InvalidBase64 { line: number, label, begin_line: self.line });
         }
         self.body.extend(text.iter().filter(|byte| is_content(byte)));
         Ok(())
     }
 
     /// Consumes the `END` marker at the start of `text` and returns the rest.
-    fn end<'a>(&self, text: &'a [u8], number: usize) -> Result<&'a [u8], String> {
+    fn end<'a>(&self, text: &'a [u8], number: usize) -> Result<&'a [u8], PemError> {
         let Some(rest) = text.strip_prefix(END) else { return Err(self.has_no_end()) };
         let Some(end) = find(rest, DASHES) else { return Err(damaged_mark("END", number)) };
         let label = String::from_utf8_lossy(&rest[..end]);
         if label.trim() != self.label {
-            return Err(format!(
-                "line {number}: damaged PEM: END {} closes the block that begins on line {} as {}; recreate \
-                 the file",
-                label.trim(),
-                self.line,
-                self.label
-            ));
+            return Err(PemError::LabelMismatch {
+                line: number,
+                end_label: label.trim().to_owned(),
+                begin_line: self.line,
+                begin_label: self.label.clone(),
+            });
         }
         Ok(&rest[end + DASHES.len()..])
     }
 
-    fn has_no_end(&self) -> String {
-        let Self { label, line, .. } = self;
-        format!("line {line}: damaged PEM: the {label} block has no END line; recreate the file")
+    fn has_no_end(&self) -> PemError {
+        PemError::MissingEnd { line: self.line, label: self.label.clone() }
     }
 
     /// Decodes with the library's constant-time base64 decoder. The library knows only some labels, so keys are passed
     /// as `PRIVATE KEY` and everything else as `CERTIFICATE`.
-    fn decode(self) -> Result<Block, String> {
+    fn decode(self) -> Result<Block, PemError> {
         let Self { label, line, body, is_encrypted } = self;
         let kind: &[u8] = if label.ends_with("KEY") { b"PRIVATE KEY" } else { b"CERTIFICATE" };
         let text = [BEGIN, kind, DASHES, b"\n", &body, b"\n", END, kind, DASHES].concat();
         match <(SectionKind, Vec<u8>)>::from_pem_slice(&text) {
             Ok((_, der)) => Ok(Block { label, line, der, is_encrypted }),
-            Err(_) => Err(format!(
-                "line {line}: damaged PEM: the {label} block is incomplete; recreate the file"
-            )),
+            Err(_) => Err(PemError::Incomplete { line, label }),
         }
     }
 }
 
 /// Rejects a damaged marker in text outside any block: its block would otherwise be skipped as a comment.
-fn check_between(text: &[u8], number: usize) -> Result<(), String> {
+fn check_between(text: &[u8], number: usize) -> Result<(), PemError> {
     if let Some(at) = find(text, END)
         && !is_comment_sign(&text[..at])
     {
-        return Err(format!(
-            "line {number}: damaged PEM: an END line without its BEGIN line; recreate the file"
-        ));
+        return Err(PemError::MissingBegin { line: number });
     }
     if is_changed_mark(text) { Err(damaged_mark("BEGIN", number)) } else { Ok(()) }
 }
 
-fn damaged_mark(which: &str, number: usize) -> String {
-    format!("line {number}: damaged PEM: the {which} line must have five dashes (-) at each end")
+fn damaged_mark(marker: &'static str, line: usize) -> PemError {
+    PemError::DamagedMarker { line, marker }
 }
 
 /// Whether the text is a `BEGIN` marker with a known label but altered dashes, as mail programs and word processors

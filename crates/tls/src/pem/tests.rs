@@ -16,7 +16,7 @@ fn read(text: impl AsRef<[u8]>) -> Vec<(String, Vec<u8>)> {
 
 fn refusal(text: impl AsRef<[u8]>) -> String {
     let text = text.as_ref();
-    blocks(text).map(|found| panic!("{}: {found:?}", text.escape_ascii())).unwrap_err()
+    blocks(text).map(|found| panic!("{}: {found:?}", text.escape_ascii())).unwrap_err().to_string()
 }
 
 /// Regression test for `cat a.pem b.pem` where `a.pem` has no final newline: the second block was skipped as a comment,

@@ -15,7 +15,7 @@ use tokio::time::{Instant, timeout_at};
 use super::large;
 use super::leases::Leases;
 use super::revision::{ANY_ORDER_MAX, Revision, any_order, any_order_count, is_put};
-use super::side::{AttemptError, ClusterClient, START_OVER, ZERO, is};
+use super::side::{AttemptError, ClusterClient, START_OVER, ZERO, is, is_too_large};
 use crate::model::failure::plain;
 use crate::session::watcher::{Watcher, reason};
 
@@ -240,7 +240,7 @@ fn refused(target: &ClusterClient, error: &CallError) -> AttemptError {
     let text = plain(error);
     let flag = if is(error, &Error::TooManyOps) {
         "--max-txn-ops"
-    } else if is(error, &Error::RequestTooLarge) || text.contains("larger than max") {
+    } else if is_too_large(error) {
         "--max-request-bytes"
     } else if is(error, &Error::LeaseNotFound) {
         return AttemptError::Retry("a lease has expired on the target".into());

@@ -7,7 +7,7 @@ use api::etcdserverpb::{RangeRequest, ResponseHeader};
 use bytes::Bytes;
 use client::{CallError, MIGRATION_ROLE, Request};
 
-use crate::model::failure::{Failure, cause, explained};
+use crate::model::failure::{Failure, cause, explained, plain};
 use crate::session::Session;
 use crate::session::target::Target;
 
@@ -86,8 +86,8 @@ impl ClusterClient {
     /// Connects to the cluster and reads its ID, which requires a quorum.
     pub async fn open(name: &'static str, cluster: &Target) -> Result<Self, AttemptError> {
         let session = cluster.open().await.map_err(|failure| match failure {
-            Failure::Connection(text) if text.contains("authentication failed") => {
-                AttemptError::Fatal(Failure::Connection(format!("{name}: {text}")))
+            rejected @ Failure::LoginRejected(_) => {
+                AttemptError::Fatal(Failure::Connection(format!("{name}: {rejected}")))
             }
             Failure::Connection(text) => {
                 AttemptError::Retry(format!("{name} is unreachable: {text}"))
@@ -161,4 +161,9 @@ pub fn successor(key: &[u8]) -> Bytes {
 /// Whether a request failed with the etcd error `known`.
 pub fn is(error: &CallError, known: &Error) -> bool {
     matches!(error, CallError::Status { message, .. } if message == known.text())
+}
+
+/// Whether a request exceeded the size limit of the member or of gRPC, whose error has no code of its own.
+pub fn is_too_large(error: &CallError) -> bool {
+    is(error, &Error::RequestTooLarge) || plain(error).contains("larger than max")
 }

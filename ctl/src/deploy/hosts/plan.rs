@@ -115,11 +115,18 @@ pub struct Plan {
     pub risks: Vec<String>,
 }
 
+/// Why a change cannot be made in one run.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub enum PlanError {
+    #[error("{label} is the only member; add the new hosts first, and remove it in a second run")]
+    RemovesOnlyMember { label: String },
+}
+
 /// Plans one round. After `Phase::Down` another round follows.
 ///
 /// # Errors
 /// The reason, if the change cannot be made in one run.
-pub fn plan(situation: &Situation) -> Result<Plan, String> {
+pub fn plan(situation: &Situation) -> Result<Plan, PlanError> {
     let mut situation = situation.clone();
     let mut planner = Planner::default();
     match situation.phase {
@@ -186,7 +193,7 @@ impl Planner {
     /// Dead members go first, because their votes make every other step unsafe. Members leave before a smaller size is
     /// set, or the leader would choose which ones to remove. Members join before the restarts as far as the size allows,
     /// so that a restart has the most voters to spare.
-    fn change_members(&mut self, situation: &Situation) -> Result<(), String> {
+    fn change_members(&mut self, situation: &Situation) -> Result<(), PlanError> {
         let with_role = |role| situation.hosts.iter().filter(move |host| host.role == role);
         let (alive, dead): (Vec<_>, Vec<_>) =
             situation.departing.iter().partition(|departing| departing.is_alive);
@@ -196,10 +203,7 @@ impl Planner {
         if self.voters == 1
             && let [only] = &alive[..]
         {
-            return Err(format!(
-                "{} is the only member; add the new hosts first, and remove it in a second run",
-                only.label
-            ));
+            return Err(PlanError::RemovesOnlyMember { label: only.label.clone() });
         }
         for departing in &dead {
             self.remove(departing);
@@ -417,7 +421,7 @@ mod tests {
             assert_eq!(order(&situation(words, capacity)), expected, "{words}");
         }
         assert_eq!(plan(&situation("a b c", 3)), Ok(Plan::default()));
-        assert!(plan(&situation("-a +b", 1)).unwrap_err().contains("only member"));
+        assert!(plan(&situation("-a +b", 1)).unwrap_err().to_string().contains("only member"));
     }
 
     #[test]

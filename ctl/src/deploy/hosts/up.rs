@@ -105,7 +105,7 @@ pub async fn checked_plan(
             host.changes.push("your request".to_owned());
         }
     }
-    let mut plan = plan(&situation).map_err(failure)?;
+    let mut plan = plan(&situation).map_err(|error| failure(error.to_string()))?;
     plan.risks.extend(preflight::downgrades(deployment, survey).await?);
     Ok(plan)
 }

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use super::kubectl::finish;
+use super::kubectl_error::KubectlError;
 use super::record::Server;
 use super::template::{self, items, push, remove, text};
 use super::workload::{Workload, describe, require};
@@ -62,12 +63,10 @@ async fn admits_resources(workload: &Workload, set: &Value) -> Result<(), Failur
         workload.kubectl.spawn(&["create", "-f=-", "--validate=false", "--dry-run=server"])?;
     match finish(child, &pod.to_string()).await {
         // The quota still counts the pods that the new ones replace.
-        Err(error) if !error.to_string().contains("exceeded quota") => {
-            Err(Failure::Other(format!(
-                "Kubernetes would reject the new pods: {error}; correct the values, such as resources"
-            )))
-        }
-        _ => Ok(()),
+        Ok(_) | Err(KubectlError::QuotaExceeded { .. }) => Ok(()),
+        Err(error) => Err(Failure::Other(format!(
+            "Kubernetes would reject the new pods: {error}; correct the values, such as resources"
+        ))),
     }
 }
 

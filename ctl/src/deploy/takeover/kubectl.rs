@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt;
 use tokio::process::{Child, Command};
 
+use super::kubectl_error::KubectlError;
 use super::template::items;
 use crate::model::failure::Failure;
 
@@ -67,9 +68,7 @@ impl Kubectl {
             let mut body = merge_patch(&old, &new);
             body["metadata"]["resourceVersion"] = old["metadata"]["resourceVersion"].clone();
             match finish(self.spawn_patch(kind, name)?, &body.to_string()).await {
-                Err(error) if error.to_string().contains("(Conflict)") => {
-                    old = self.get(kind, name).await?
-                }
+                Err(KubectlError::Conflict { .. }) => old = self.get(kind, name).await?,
                 outcome => return parse(&outcome?),
             }
         }
@@ -77,42 +76,43 @@ impl Kubectl {
     }
 
     pub async fn run(&self, words: &[&str]) -> Result<String, Failure> {
+        Ok(self.output(words).await?)
+    }
+
+    /// As [`Self::run`], for callers that tell the errors apart.
+    pub async fn output(&self, words: &[&str]) -> Result<String, KubectlError> {
         finish(self.spawn(words)?, "").await
     }
 
     /// Not `kubectl replace`: it records the change as applied, so the next `kubectl apply` would undo it.
-    pub fn spawn_patch(&self, kind: &str, name: &str) -> Result<Child, Failure> {
+    pub fn spawn_patch(&self, kind: &str, name: &str) -> Result<Child, KubectlError> {
         let flags = ["--type=merge", "--patch-file=/dev/stdin", "-o=json", "--show-managed-fields"];
         self.spawn(&[&["patch", kind, name, "--field-manager", FIELD_MANAGER], &flags[..]].concat())
     }
 
-    pub fn spawn(&self, words: &[&str]) -> Result<Child, Failure> {
+    pub fn spawn(&self, words: &[&str]) -> Result<Child, KubectlError> {
         let mut command = Command::new("kubectl");
         command.args(&self.flags).args(words).kill_on_drop(true);
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-        command.spawn().map_err(|error| {
-            Failure::Other(format!("cannot run kubectl: {error}; install it on the PATH"))
-        })
+        command.spawn().map_err(KubectlError::Spawn)
     }
 }
 
 /// Gives kubectl its input. Returns its stdout, or fails with its stderr.
-pub async fn finish(mut child: Child, input: &str) -> Result<String, Failure> {
+pub async fn finish(mut child: Child, input: &str) -> Result<String, KubectlError> {
     let call = async {
         // If kubectl exits without reading, its own error is the useful one.
         let _ = child.stdin.take().expect("it is piped").write_all(input.as_bytes()).await;
         child.wait_with_output().await
     };
-    let late = format!("kubectl took more than {CALL_TIMEOUT:?}; check its connection");
-    let output =
-        tokio::time::timeout(CALL_TIMEOUT, call).await.map_err(|_| Failure::Other(late))??;
+    let output = tokio::time::timeout(CALL_TIMEOUT, call)
+        .await
+        .map_err(|_| KubectlError::TimedOut { after: CALL_TIMEOUT })?
+        .map_err(KubectlError::Output)?;
     if output.status.success() {
         return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
     }
-    let errors = String::from_utf8_lossy(&output.stderr);
-    // etcdctl logs each error as JSON before it prints it.
-    let lines = errors.lines().filter(|line| !line.starts_with("{\"level\""));
-    Err(Failure::Other(Vec::from_iter(lines).join("; ")))
+    Err(KubectlError::from_stderr(&String::from_utf8_lossy(&output.stderr)))
 }
 
 /// Empty output is null.

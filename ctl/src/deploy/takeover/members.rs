@@ -8,6 +8,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::timeout;
 
 use super::kubectl::{finish, parse};
+use super::kubectl_error::KubectlError;
 use super::record::Server;
 use super::template::{self, CONTAINER, FALLBACK, items, named, text};
 use super::workload::{Workload, describe, has_failed, require};
@@ -38,9 +39,9 @@ impl Workload {
     }
 
     pub async fn in_named_pod(&self, pod: &str, words: &[&str]) -> Result<String, Failure> {
-        let outcome = self.kubectl.run(&exec(pod, CONTAINER, words)).await;
+        let outcome = self.kubectl.output(&exec(pod, CONTAINER, words)).await;
         outcome.map_err(|error| {
-            let is_password = error.to_string().contains("authentication failed");
+            let is_password = matches!(error, KubectlError::AuthenticationFailed { .. });
             let hint = if is_password { "; put root's password into the pod's Secret" } else { "" };
             Failure::Other(format!("in {pod}: {error}{hint}"))
         })
@@ -106,7 +107,8 @@ impl Workload {
         // The receiver's error explains a broken pipe.
         finish(receiver, "").await?;
         copied?;
-        finish(sender, "").await.map(drop)
+        finish(sender, "").await?;
+        Ok(())
     }
 
     /// The members besides pod 0. Fails if one of them is not a pod of the StatefulSet.
@@ -135,7 +137,8 @@ impl Workload {
 
     /// Downloads a snapshot of pod 0, and verifies its checksum.
     pub async fn save_snapshot(&self, path: &Path) -> Result<(), Failure> {
-        let mut file = PartialFile::create(path).map_err(Failure::Other)?.writer();
+        let mut file =
+            PartialFile::create(path).map_err(|error| Failure::Other(error.to_string()))?.writer();
         let bar = backup::progress::bytes(self.status().await?["dbSize"].as_u64().unwrap_or(0));
         let mut child = self.kubectl.spawn(&exec(&self.pod_name(0), CONTAINER, &["snapshot"]))?;
         let mut stream = child.stdout.take().expect("it is piped");
@@ -151,7 +154,7 @@ impl Workload {
             }
         }
         bar.finish_and_clear();
-        file.finish().await?.map_err(Failure::Other)
+        file.finish().await?.map_err(|error| Failure::Other(error.to_string()))
     }
 }
 

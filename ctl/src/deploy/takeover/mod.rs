@@ -16,6 +16,7 @@ mod bridge;
 mod checks;
 mod helper_pod;
 mod kubectl;
+mod kubectl_error;
 mod members;
 mod pause;
 mod record;

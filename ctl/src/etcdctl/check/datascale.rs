@@ -8,7 +8,7 @@ use super::{Cleanup, empty, perf, size};
 use crate::flags::NoArgs;
 use crate::model::failure::Failure;
 use crate::session::context::Context;
-use crate::session::metrics;
+use crate::session::metrics::{self, MetricsError};
 use crate::session::target::Target;
 
 /// Keys, and clients that write them, for each size.
@@ -72,14 +72,25 @@ impl Datascale {
     }
 }
 
-/// The resident memory of the first endpoint's process.
-async fn resident_bytes(target: &Target) -> Result<f64, String> {
-    let endpoint = target.endpoints.first().ok_or("no endpoint")?;
-    let page = metrics::page(target, endpoint).await?;
-    let found = metrics::values(&page, MEMORY).next();
-    found.ok_or_else(|| format!("{endpoint} has no such metric"))
+/// Why a member's resident memory cannot be read.
+#[derive(Debug, thiserror::Error)]
+enum MemoryError {
+    #[error("no endpoint")]
+    NoEndpoint,
+    #[error(transparent)]
+    Fetch(#[from] MetricsError),
+    #[error("{endpoint} has no such metric")]
+    MissingMetric { endpoint: String },
 }
 
-fn unread(when: &str, why: &str) -> Failure {
+/// The resident memory of the first endpoint's process.
+async fn resident_bytes(target: &Target) -> Result<f64, MemoryError> {
+    let endpoint = target.endpoints.first().ok_or(MemoryError::NoEndpoint)?;
+    let page = metrics::page(target, endpoint).await?;
+    let found = metrics::values(&page, MEMORY).next();
+    found.ok_or_else(|| MemoryError::MissingMetric { endpoint: endpoint.clone() })
+}
+
+fn unread(when: &str, why: &MemoryError) -> Failure {
     Failure::Other(format!("Could not read {MEMORY} {when} the put operations ({why})"))
 }

@@ -7,9 +7,9 @@ use api::etcdserverpb::{HashKvRequest, HashKvResponse};
 use clap::Args;
 use client::Answer;
 
-use super::endpoints;
+use super::{QueryError, endpoints};
 use crate::flags::number;
-use crate::model::failure::{Failure, plain};
+use crate::model::failure::Failure;
 use crate::model::quote::quoted;
 use crate::output::{Format, Printer, ROWS, complain, field, header_fields, json_text, table};
 use crate::session::context::Context;
@@ -42,7 +42,7 @@ impl HashKv {
         }
         show(&mut context.printer, &found)?;
         context.printer.flush()?;
-        failed.map_or(Ok(()), |why| Err(Failure::Other(why)))
+        failed.map_or(Ok(()), |why| Err(Failure::Other(why.to_string())))
     }
 }
 
@@ -50,9 +50,9 @@ async fn ask(
     target: &Target,
     endpoint: &str,
     revision: i64,
-) -> Result<Answer<HashKvResponse>, String> {
-    let session = target.at(endpoint).open().await.map_err(|failure| failure.to_string())?;
-    session.ask(&HashKvRequest { revision }).await.map_err(|error| plain(&error))
+) -> Result<Answer<HashKvResponse>, QueryError> {
+    let session = target.at(endpoint).open().await.map_err(QueryError::Open)?;
+    session.ask(&HashKvRequest { revision }).await.map_err(QueryError::Call)
 }
 
 fn show(printer: &mut Printer, found: &[(String, Answer<HashKvResponse>)]) -> io::Result<()> {

@@ -6,9 +6,10 @@ mod status;
 
 use api::etcdserverpb::MemberListRequest;
 use clap::{Args, Subcommand};
+use client::CallError;
 
 use crate::flags::NoArgs;
-use crate::model::failure::{Failure, explained};
+use crate::model::failure::{Failure, explained, plain};
 use crate::session::context::Context;
 use crate::session::target::Target;
 
@@ -30,6 +31,15 @@ enum EndpointCommand {
     Status(NoArgs),
     /// Print a hash of each endpoint's key history, for comparing members
     Hashkv(hashkv::HashKv),
+}
+
+/// Why the query of one endpoint failed.
+#[derive(Debug, thiserror::Error)]
+enum QueryError {
+    #[error(transparent)]
+    Open(Failure),
+    #[error("{}", plain(.0))]
+    Call(CallError),
 }
 
 impl Endpoint {

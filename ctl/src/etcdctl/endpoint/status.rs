@@ -6,8 +6,8 @@ use api::etcdserverpb::{StatusRequest, StatusResponse};
 use client::Answer;
 use futures::future::join_all;
 
-use super::endpoints;
-use crate::model::failure::{Failure, plain};
+use super::{QueryError, endpoints};
+use crate::model::failure::Failure;
 use crate::model::quote::quoted;
 use crate::output::{
     Format, Printer, ROWS, complain, field, header_fields, json_text, size, table,
@@ -50,9 +50,9 @@ pub async fn run(context: &mut Context, cluster: bool) -> Result<(), Failure> {
     if found.len() < endpoints.len() { Err(Failure::AlreadyReported) } else { Ok(()) }
 }
 
-async fn ask(target: &Target, endpoint: &str) -> Result<Answer<StatusResponse>, String> {
-    let session = target.at(endpoint).open().await.map_err(|failure| failure.to_string())?;
-    session.ask(&StatusRequest {}).await.map_err(|error| plain(&error))
+async fn ask(target: &Target, endpoint: &str) -> Result<Answer<StatusResponse>, QueryError> {
+    let session = target.at(endpoint).open().await.map_err(QueryError::Open)?;
+    session.ask(&StatusRequest {}).await.map_err(QueryError::Call)
 }
 
 fn show(printer: &mut Printer, found: &[EndpointStatus]) -> io::Result<()> {

@@ -25,6 +25,27 @@ const WAITING_MAX: usize = 64;
 /// Write-back is started after this many bytes, so that the final fsync has little left to do.
 const WRITE_BACK_BYTES: u64 = 8 << 20;
 
+/// Why a [`PartialFile`] cannot be created.
+#[derive(Debug, thiserror::Error)]
+pub enum CreateError {
+    #[error(
+        "could not open {} (open {}: {})",
+        .path.display(),
+        .path.display(),
+        without_errno(&cause.to_string()).to_lowercase()
+    )]
+    Open { path: PathBuf, cause: io::Error },
+}
+
+/// Why a downloaded snapshot fails verification.
+#[derive(Debug, thiserror::Error)]
+pub enum ChecksumError {
+    #[error("sha256 checksum not found [bytes: {bytes}]")]
+    Missing { bytes: u64 },
+    #[error("sha256 checksum mismatch: the snapshot is damaged")]
+    Mismatch,
+}
+
 /// An incomplete snapshot file, `<name>.part`. It is removed on drop.
 pub struct PartialFile {
     file: File,
@@ -37,7 +58,7 @@ impl PartialFile {
     ///
     /// # Errors
     /// When the file cannot be created; the message is etcdctl's.
-    pub fn create(whole: &Path) -> Result<Self, String> {
+    pub fn create(whole: &Path) -> Result<Self, CreateError> {
         let mut path = whole.as_os_str().to_owned();
         path.push(".part");
         let path = PathBuf::from(path);
@@ -50,10 +71,7 @@ impl PartialFile {
         };
         let file = backup::Owner::of(linux::files::directory_of(&path))
             .and_then(|owner| owner.run(create));
-        let file = file.map_err(|error| {
-            let (name, why) = (path.display(), without_errno(&error.to_string()).to_lowercase());
-            format!("could not open {name} (open {name}: {why})")
-        })?;
+        let file = file.map_err(|cause| CreateError::Open { path: path.clone(), cause })?;
         Ok(Self { file, path, whole: whole.to_owned() })
     }
 
@@ -65,7 +83,7 @@ impl PartialFile {
 
     /// Writes all chunks, verifies the checksum and renames the file. The inner error reports a missing or wrong
     /// checksum.
-    fn write(mut self, mut pieces: mpsc::Receiver<Bytes>) -> io::Result<Result<(), String>> {
+    fn write(mut self, mut pieces: mpsc::Receiver<Bytes>) -> io::Result<Result<(), ChecksumError>> {
         let (mut sum, mut bytes, mut begun) = (TrailingChecksum::default(), 0, 0);
         while let Some(piece) = pieces.blocking_recv() {
             self.file.write_all(&piece)?;
@@ -78,11 +96,10 @@ impl PartialFile {
             }
         }
         if bytes % BLOCK_BYTES != CHECKSUM_BYTES as u64 {
-            return Ok(Err(format!("sha256 checksum not found [bytes: {bytes}]")));
+            return Ok(Err(ChecksumError::Missing { bytes }));
         }
         if !sum.matches() {
-            let text = "sha256 checksum mismatch: the snapshot is damaged";
-            return Ok(Err(text.to_owned()));
+            return Ok(Err(ChecksumError::Mismatch));
         }
         self.file.sync_all()?;
         linux::files::rename(&self.path, &self.whole)?;
@@ -100,7 +117,7 @@ impl Drop for PartialFile {
 /// The handle for sending chunks to the writing thread.
 pub struct Writer {
     pieces: mpsc::Sender<Bytes>,
-    thread: JoinHandle<io::Result<Result<(), String>>>,
+    thread: JoinHandle<io::Result<Result<(), ChecksumError>>>,
 }
 
 impl Writer {
@@ -113,7 +130,7 @@ impl Writer {
     ///
     /// # Errors
     /// When the file cannot be written. The inner error reports a missing or wrong checksum.
-    pub async fn finish(self) -> io::Result<Result<(), String>> {
+    pub async fn finish(self) -> io::Result<Result<(), ChecksumError>> {
         drop(self.pieces);
         self.thread.await.map_err(io::Error::other)?
     }

@@ -76,7 +76,8 @@ impl Save {
             let endpoints = target.endpoints.join(" ");
             return Err(Failure::Interrupted(format!("{text} [{endpoints}] (see --endpoints)")));
         }
-        let part = PartialFile::create(path).map_err(Failure::Interrupted)?;
+        let part =
+            PartialFile::create(path).map_err(|error| Failure::Interrupted(error.to_string()))?;
         let session = log_in(&target).await?;
         // A snapshot has no timeout unless `--command-timeout` is given.
         let limit = context.global.command_timeout.unwrap_or(NO_TIMEOUT);
@@ -149,7 +150,10 @@ pub async fn fetch_with(
             break;
         }
     }
-    part.finish().await.map_err(written)?.map_err(Failure::Interrupted)?;
+    part.finish()
+        .await
+        .map_err(written)?
+        .map_err(|error| Failure::Interrupted(error.to_string()))?;
     bar.iter().for_each(|bar| bar.finish_and_clear());
     Ok(version)
 }

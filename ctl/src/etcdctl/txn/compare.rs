@@ -3,44 +3,57 @@
 use api::etcdserverpb::Compare;
 use api::etcdserverpb::compare::{CompareResult, CompareTarget, TargetUnion};
 
-use crate::flags::{decimal, hex};
+use crate::flags::{ValueError, decimal, hex};
 use crate::model::quote::{quoted, unquoted};
+
+/// Why a line is not a comparison.
+#[derive(Debug, thiserror::Error)]
+pub enum CompareError {
+    #[error("malformed comparison: {line} (example: mod(\"key\") > \"0\")")]
+    NoParenthesis { line: String },
+    /// Parsing stopped before the value. The parts that were not reached are empty.
+    #[error("malformed comparison: {line}; got {target}({}) {operator} \"\"", quoted(.key))]
+    Incomplete { line: String, target: String, key: Vec<u8>, operator: String },
+    #[error("malformed comparison: {line} (unknown operator {operator}: =, !=, < or >)")]
+    UnknownOperator { line: String, operator: String },
+    #[error("malformed comparison: {line} (unknown target {target})")]
+    UnknownTarget { line: String, target: String },
+    #[error("invalid txn compare request: {line} ({cause})")]
+    InvalidOperand { line: String, cause: ValueError },
+}
 
 /// Parses one comparison.
 ///
 /// # Errors
 /// When the line is malformed; the message shows the part that was parsed.
-pub fn read(line: &[u8]) -> Result<Compare, String> {
-    let shown = String::from_utf8_lossy(line);
+pub fn read(line: &[u8]) -> Result<Compare, CompareError> {
+    let shown = String::from_utf8_lossy(line).into_owned();
     let Some(open) = line.iter().position(|&byte| byte == b'(') else {
-        return Err(format!("malformed comparison: {shown} (example: mod(\"key\") > \"0\")"));
+        return Err(CompareError::NoParenthesis { line: shown });
     };
-    let target = String::from_utf8_lossy(&line[..open]);
+    let target = String::from_utf8_lossy(&line[..open]).into_owned();
     let parts = Parts::read(&line[open + 1..]);
     let Parts { key, operator, value: Some(value) } = &parts else {
-        let got = format!("{target}({}) {} {}", quoted(&parts.key), parts.operator, quoted(""));
-        return Err(format!("malformed comparison: {shown}; got {got}"));
+        let Parts { key, operator, .. } = parts;
+        return Err(CompareError::Incomplete { line: shown, target, key, operator });
     };
     let result = match operator.as_str() {
         "=" => CompareResult::Equal,
         "!=" => CompareResult::NotEqual,
         ">" => CompareResult::Greater,
         "<" => CompareResult::Less,
-        _ => {
-            let why = format!("unknown operator {operator}: =, !=, < or >");
-            return Err(format!("malformed comparison: {shown} ({why})"));
-        }
+        _ => return Err(CompareError::UnknownOperator { line: shown, operator: operator.clone() }),
     };
     let text = String::from_utf8_lossy(value);
-    let (target, operand) = match &*target {
+    let (target, operand) = match target.as_str() {
         "ver" | "version" => (CompareTarget::Version, decimal(&text).map(TargetUnion::Version)),
         "c" | "create" => (CompareTarget::Create, decimal(&text).map(TargetUnion::CreateRevision)),
         "m" | "mod" => (CompareTarget::Mod, decimal(&text).map(TargetUnion::ModRevision)),
         "val" | "value" => (CompareTarget::Value, Ok(TargetUnion::Value(value.clone().into()))),
         "lease" => (CompareTarget::Lease, hex(&text).map(TargetUnion::Lease)),
-        _ => return Err(format!("malformed comparison: {shown} (unknown target {target})")),
+        _ => return Err(CompareError::UnknownTarget { line: shown, target }),
     };
-    let operand = operand.map_err(|why| format!("invalid txn compare request: {shown} ({why})"))?;
+    let operand = operand.map_err(|cause| CompareError::InvalidOperand { line: shown, cause })?;
     Ok(Compare {
         result: result.into(),
         target: target.into(),
@@ -111,7 +124,7 @@ mod tests {
             (r#"mod("a") = "x""#, r#"invalid txn compare request: mod("a") = "x" (strconv"#),
         ];
         for (line, expected) in cases {
-            let text = read(line.as_bytes()).unwrap_err();
+            let text = read(line.as_bytes()).unwrap_err().to_string();
             assert!(text.starts_with(expected), "{text}");
         }
     }

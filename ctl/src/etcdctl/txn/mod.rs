@@ -130,12 +130,12 @@ impl<R: BufRead> Input<R> {
 }
 
 fn condition(line: &[u8]) -> Result<Compare, Failure> {
-    compare::read(line).map_err(Failure::Input)
+    compare::read(line).map_err(|error| Failure::Input(error.to_string()))
 }
 
 fn step(line: &[u8]) -> Result<RequestOp, Failure> {
     let shown: String = String::from_utf8_lossy(line).chars().take(SHOWN_CHARS_MAX).collect();
-    let words = words::split(line).map_err(Failure::Input)?;
+    let words = words::split(line).map_err(|error| Failure::Input(error.to_string()))?;
     if words.len() < 2 {
         return Err(Failure::Input(format!("invalid txn compare request: {shown}")));
     }

@@ -246,11 +246,8 @@ fn update(kind: &str, name: &str, field: &str, value: Value) -> Result<Request, 
 async fn existing(global: &Global, kind: &str, name: &str) -> Result<Connection, Error> {
     let mut connection = global.connect().await?;
     // Other errors are left to the update. etcd cannot show a user that was granted a missing role, for instance.
-    let missing = format!("{kind} {name} does not exist").to_lowercase();
     match connection.send(&request(Method::GET, kind, name)?).await {
-        Err(error) if error.to_string().to_lowercase().contains(&missing) => {
-            Err(Error::plain(error))
-        }
+        Err(error) if error.is_missing(kind, name) => Err(Error::plain(error)),
         _ => Ok(connection),
     }
 }

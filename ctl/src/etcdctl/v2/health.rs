@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::cli::Global;
 use super::members::{self, MemberInfo};
 use super::{Error, Words, say, until_interrupted};
-use crate::session::v2::Connection;
+use crate::session::v2::{Connection, EndpointError};
 
 /// Pause between two checks of `--forever`.
 const INTERVAL: Duration = Duration::from_secs(10);
@@ -21,6 +21,15 @@ pub struct ClusterHealth {
     /// Check every 10 seconds until interrupted
     #[arg(short, long)]
     forever: bool,
+}
+
+/// Why a member's health is unknown.
+#[derive(Debug, thiserror::Error)]
+enum HealthError {
+    #[error(transparent)]
+    Endpoint(EndpointError),
+    #[error("invalid JSON: {0}")]
+    InvalidJson(serde_json::Error),
 }
 
 impl ClusterHealth {
@@ -70,7 +79,7 @@ async fn check_all(connection: &Connection, members: &[MemberInfo]) -> Result<bo
 async fn check(connection: &Connection, member: &MemberInfo) -> Result<bool, Error> {
     let MemberInfo { id, client_urls, .. } = member;
     for url in client_urls {
-        match connection.get_at(url, "/health").await.and_then(|body| is_healthy(&body)) {
+        match is_healthy(connection, url).await {
             Ok(is_healthy) => {
                 let state = if is_healthy { "healthy" } else { "unhealthy" };
                 say(format!("member {id} is {state}: got {state} result from {url}"))?;
@@ -89,8 +98,8 @@ async fn check(connection: &Connection, member: &MemberInfo) -> Result<bool, Err
 }
 
 /// Releases of etcd differ in whether `health` is a string or a boolean.
-fn is_healthy(body: &[u8]) -> Result<bool, String> {
-    let body: Value =
-        serde_json::from_slice(body).map_err(|error| format!("invalid JSON: {error}"))?;
+async fn is_healthy(connection: &Connection, url: &str) -> Result<bool, HealthError> {
+    let body = connection.get_at(url, "/health").await.map_err(HealthError::Endpoint)?;
+    let body: Value = serde_json::from_slice(&body).map_err(HealthError::InvalidJson)?;
     Ok(body["health"] == "true" || body["health"] == true)
 }

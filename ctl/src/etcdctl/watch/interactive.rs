@@ -90,7 +90,7 @@ impl Running<'_> {
 
 /// Parses a `watch` line. For other commands, prints an error and returns `None`.
 fn order(line: &[u8]) -> Result<Option<WatchSpec>, Failure> {
-    let words = words::split(line).map_err(Failure::Input)?;
+    let words = words::split(line).map_err(|error| Failure::Input(error.to_string()))?;
     let invalid = |why| {
         complain(&format!("Invalid command {} ({why})", String::from_utf8_lossy(line.trim_ascii())))
     };

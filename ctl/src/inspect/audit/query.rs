@@ -8,6 +8,15 @@ use client::printable::unescape;
 const UNKNOWN_OUTCOMES: [&str; 5] =
     ["Canceled", "DeadlineExceeded", "Unavailable", "Unknown", "Internal"];
 
+/// Why `--since` cannot be parsed. The usage error adds the value.
+#[derive(Debug, thiserror::Error)]
+pub enum SinceError {
+    #[error(
+        "expected a duration such as 90m or 2d, a time such as 2026-01-02T03:04:05Z, or a date"
+    )]
+    UnknownFormat,
+}
+
 /// The flags of `audit` that select lines.
 #[derive(Debug, Default)]
 pub struct Query {
@@ -73,16 +82,13 @@ fn may_be_applied(line: &AuditLine<'_>) -> bool {
 /// Parses `--since`: a duration before `now`, an RFC 3339 time, or a date, which begins at midnight UTC.
 ///
 /// # Errors
-/// What was expected.
-pub fn parse_since(text: &str, now: DateTime<Utc>) -> Result<DateTime<Utc>, String> {
+/// When the text has none of these formats.
+pub fn parse_since(text: &str, now: DateTime<Utc>) -> Result<DateTime<Utc>, SinceError> {
     let ago = duration::parse(text).filter(|ago_ns| *ago_ns >= 0).map(TimeDelta::nanoseconds);
     ago.and_then(|ago| now.checked_sub_signed(ago))
         .or_else(|| Some(DateTime::parse_from_rfc3339(text).ok()?.to_utc()))
         .or_else(|| Some(text.parse::<NaiveDate>().ok()?.and_time(NaiveTime::MIN).and_utc()))
-        .ok_or_else(|| {
-            "expected a duration such as 90m or 2d, a time such as 2026-01-02T03:04:05Z, or a date"
-                .to_owned()
-        })
+        .ok_or(SinceError::UnknownFormat)
 }
 
 #[cfg(test)]

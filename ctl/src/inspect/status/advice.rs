@@ -308,17 +308,23 @@ fn releases(facts: &ClusterStatus) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use api::etcdserverpb::{AlarmMember, Member, StatusResponse};
+    use client::CallError;
     use client::details::{BackupReport, Details, ReportedFinding};
     use health::FindingKind;
 
     use super::*;
+    use crate::inspect::status::poller::PollError;
 
-    fn seen(id: u64, status: Option<Result<StatusResponse, String>>) -> MemberStatus {
+    fn timeout_after(last_error: &str) -> PollError {
+        PollError::Call(CallError::Late(last_error.to_owned()))
+    }
+
+    fn seen(id: u64, status: Option<Result<StatusResponse, PollError>>) -> MemberStatus {
         let member = Member { id, name: format!("m{id}"), ..Member::default() };
         MemberStatus { member, status, ..MemberStatus::default() }
     }
 
-    fn well(applied: u64) -> Option<Result<StatusResponse, String>> {
+    fn well(applied: u64) -> Option<Result<StatusResponse, PollError>> {
         let (leader, raft_applied_index) = (1, applied);
         Some(Ok(StatusResponse { leader, raft_applied_index, ..StatusResponse::default() }))
     }
@@ -345,7 +351,7 @@ mod tests {
     /// Three members, of which each that responds reports `findings` as kind and member ID.
     fn reporting(
         findings: &[(&str, u64)],
-        third: Option<Result<StatusResponse, String>>,
+        third: Option<Result<StatusResponse, PollError>>,
     ) -> ClusterStatus {
         let finding = |(kind, member): &(&str, u64)| ReportedFinding {
             kind: (*kind).to_owned(),
@@ -396,7 +402,7 @@ mod tests {
 
     #[test]
     fn impaired_member_that_does_not_respond_is_named_by_its_peers() {
-        let refused = || Some(Err("invalid auth token".to_owned()));
+        let refused = || Some(Err(timeout_after("invalid auth token")));
         let advice = advise(&reporting(&[("disk_full", 3)], refused()), 0);
         assert_eq!(
             advice,
@@ -413,7 +419,7 @@ mod tests {
 
     #[test]
     fn problem_that_the_client_sees_too_is_not_repeated() {
-        let cluster = reporting(&[("unreachable_voter", 3)], Some(Err("refused".to_owned())));
+        let cluster = reporting(&[("unreachable_voter", 3)], Some(Err(timeout_after("refused"))));
         assert_eq!(
             advise(&cluster, 0),
             ["m3 is unreachable: start it, or run member remove 3 (refused)"]
@@ -432,7 +438,7 @@ mod tests {
     #[test]
     fn failed_health_check_is_not_nothing_to_do() {
         let mut cluster = reporting(&[], well(9));
-        cluster.members[1].findings = Some(Err("timed out".to_owned()));
+        cluster.members[1].findings = Some(Err(timeout_after("timed out")));
         assert_eq!(
             advise(&cluster, 0),
             ["m2 did not complete its health check: see its log (timed out)"]
@@ -458,7 +464,7 @@ mod tests {
 
     #[test]
     fn most_urgent_advice_comes_first() {
-        let away = || Some(Err("Connection refused".to_owned()));
+        let away = || Some(Err(timeout_after("Connection refused")));
         let mut late = seen(3, well(1));
         late.certificate_end_s = Some(5 * DAY_S);
         let members = vec![seen(1, well(9_000)), seen(2, away()), late, seen(4, away())];
@@ -486,7 +492,8 @@ mod tests {
             let members = vec![seen(1, well(9)), seen(2, second), seen(3, None), learner];
             advise(&ClusterStatus { members, ..ClusterStatus::default() }, 0).concat()
         };
-        for (second, has_quorum) in [(well(9), true), (Some(Err("refused".to_owned())), false)] {
+        for (second, has_quorum) in [(well(9), true), (Some(Err(timeout_after("refused"))), false)]
+        {
             let text = advice(second);
             assert_eq!(text.contains("member remove"), has_quorum, "{text}");
             assert_eq!(text.contains("member promote"), has_quorum, "{text}");
@@ -519,7 +526,7 @@ mod tests {
     fn members_of_other_clusters_are_named_and_not_counted() {
         let other = |id, cluster| MemberStatus {
             other_cluster: Some(cluster),
-            ..seen(id, Some(Err(String::new())))
+            ..seen(id, Some(Err(PollError::OtherCluster)))
         };
         let members = vec![seen(1, well(9)), other(2, 0xb), other(3, 0xc)];
         let advice =
@@ -531,7 +538,7 @@ mod tests {
 
     /// Three members of `version`, of which the client reaches only the first, through a tunnel.
     fn tunnelled(version: &str, findings: &[(&str, u64)]) -> ClusterStatus {
-        let silent = || Some(Err("timed out".to_owned()));
+        let silent = || Some(Err(timeout_after("timed out")));
         let mut cluster = reporting(findings, silent());
         cluster.members[1] = seen(2, silent());
         cluster.members[0].is_forwarded = true;

@@ -67,7 +67,7 @@ pub struct MemberStatus {
     /// The member's entry in the member list.
     pub member: Member,
     /// The member's status response, or the request's error; `None` if the member has never started.
-    pub status: Option<Result<StatusResponse, String>>,
+    pub status: Option<Result<StatusResponse, PollError>>,
     /// The ID of the cluster that responds at the member's client URL, if it is another one. `status` is then an error.
     pub other_cluster: Option<u64>,
     /// The member responds at one of the `--endpoints` and not at its client URL. `member` then has that endpoint.
@@ -77,7 +77,19 @@ pub struct MemberStatus {
     /// What Quorate adds to the status; `None` from etcd and from earlier releases.
     pub details: Option<Details>,
     /// The member's own health findings, or the request's error; `None` if the member sent no `details`.
-    pub findings: Option<Result<Vec<ReportedFinding>, String>>,
+    pub findings: Option<Result<Vec<ReportedFinding>, PollError>>,
+}
+
+/// Why a member's status or findings are unknown.
+#[derive(Debug, thiserror::Error)]
+pub enum PollError {
+    #[error("no connection")]
+    NoConnection,
+    /// A member of another cluster responds at the client URL.
+    #[error("another cluster")]
+    OtherCluster,
+    #[error("{}", cause(.0))]
+    Call(CallError),
 }
 
 /// Polls a cluster's status, reusing its connections between polls.
@@ -160,8 +172,7 @@ impl<'a> StatusPoller<'a> {
         let (Some(session), Some(_)) = (session, &seen.details) else { return };
         let request = FindingsRequest { wants_findings: true };
         let answer = session.ask_within(&request, FINDINGS_TIMEOUT).await;
-        seen.findings =
-            Some(answer.map(|answer| answer.message.findings).map_err(|error| cause(&error)));
+        seen.findings = Some(answer.map(|answer| answer.message.findings).map_err(PollError::Call));
     }
 
     /// `None` if no member supports the call, or the user may read no key.
@@ -275,7 +286,7 @@ impl<'a> StatusPoller<'a> {
             None => {
                 return MemberStatus {
                     member,
-                    status: Some(Err("no connection".into())),
+                    status: Some(Err(PollError::NoConnection)),
                     ..MemberStatus::default()
                 };
             }
@@ -289,10 +300,10 @@ impl<'a> StatusPoller<'a> {
         let other_cluster =
             header.map(|it| it.cluster_id).filter(|id| *id != cluster && cluster != 0);
         if other_cluster.is_some() {
-            let status = Some(Err("another cluster".to_owned()));
+            let status = Some(Err(PollError::OtherCluster));
             return MemberStatus { member, status, other_cluster, ..MemberStatus::default() };
         }
-        let status = status.map_err(|error| cause(&error));
+        let status = status.map_err(PollError::Call);
         let mut certificate_end_s = None;
         if url.starts_with("https://") && status.is_ok() {
             let page = metrics::page(self.target, url).await.unwrap_or_default();

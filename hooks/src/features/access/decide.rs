@@ -180,7 +180,8 @@ impl Context<'_> {
             .map(|one| format!("etcd-client: application {}: {}", one.app, one.reason));
         let warning = warning(store, &state, &admission).map(|line| (Status::Active, line));
         steps.extend([Step::Publish(Some(state)), Step::Respond(refusals)]);
-        policy.problem.or(conflict).or(refused).and_then(blocked).or(locked_out).or(warning)
+        let invalid_policy = policy.problem.as_ref().map(ToString::to_string);
+        invalid_policy.or(conflict).or(refused).and_then(blocked).or(locked_out).or(warning)
     }
 
     /// The status while any member has not confirmed the certificates of `state`.

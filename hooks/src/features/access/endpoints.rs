@@ -2,6 +2,7 @@
 
 use juju::{Bag, Level, Scope};
 
+use crate::machine::ports::{self, OpenPortError};
 use crate::machine::relations::{listed, unless_gone, write_entries};
 use crate::machine::unit::Unit;
 use crate::model::agent::AgentStatus;
@@ -72,13 +73,17 @@ pub(crate) fn open_port(unit: &Unit, port: u16) -> Result<Option<String>, Error>
     for other in opened.iter().filter(|other| **other != port) {
         unit.tools.close_port(*other)?;
     }
-    match if opened.contains(&port) { Ok(()) } else { unit.tools.open_port(port) } {
-        Err(error) if error.to_string().contains("conflicts with") => {
+    if opened.contains(&port) {
+        return Ok(None);
+    }
+    match ports::open(unit, port) {
+        Ok(()) => Ok(None),
+        Err(OpenPortError::Conflict(error)) => {
             unit.log(Level::Warning, &error.to_string());
             Ok(Some(format!(
                 "port {port} is opened by another unit on this machine: change option port"
             )))
         }
-        result => Ok(result.map(|()| None)?),
+        Err(OpenPortError::Tool(error)) => Err(error.into()),
     }
 }

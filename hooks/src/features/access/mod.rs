@@ -77,8 +77,9 @@ pub(crate) fn reconcile(
     )?;
     let options = match AuthOptions::read(&facts.config, unit) {
         Ok(options) => options,
-        Err(line) => {
-            return Ok(AuthOutcome { status: Some((Status::Blocked, line)), is_changed: false });
+        Err(error) => {
+            let status = Some((Status::Blocked, error.to_string()));
+            return Ok(AuthOutcome { status, is_changed: false });
         }
     };
     let member = outcome.agent.as_ref().filter(|agent| is_serving(peer, agent));

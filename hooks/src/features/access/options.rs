@@ -5,7 +5,7 @@ use juju::{Config, SecretView};
 use crate::machine::secrets::foreign_secret;
 use crate::machine::unit::Unit;
 use crate::model::credentials::RedactedString;
-use crate::model::options::values::{boolean, text};
+use crate::model::options::values::{OptionTypeError, boolean, text};
 
 /// bcrypt's limit.
 const PASSWORD_BYTES_MAX: usize = 72;
@@ -28,18 +28,39 @@ pub(super) enum RootPassword {
     Invalid(String),
 }
 
+/// Why the options of authentication cannot be applied.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub(super) enum AuthOptionError {
+    /// The value has the wrong type.
+    #[error(transparent)]
+    WrongType(#[from] OptionTypeError),
+    #[error("option auth needs secrets: upgrade to Juju 3, or reset the option")]
+    SecretsUnsupported,
+}
+
+/// Why option `system-users` yields no password.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub(super) enum RootPasswordError {
+    #[error("use the URI that juju add-secret prints")]
+    NotASecretUri,
+    #[error("cannot read the secret: juju grant-secret it to this application")]
+    UnreadableSecret,
+    #[error("the secret has no key root: add it with juju update-secret")]
+    MissingKey,
+    #[error("root's password must be one line of 1 to 72 bytes")]
+    InvalidPassword,
+}
+
 impl AuthOptions {
-    pub(super) fn read(config: &Config, unit: &Unit) -> Result<Self, String> {
+    pub(super) fn read(config: &Config, unit: &Unit) -> Result<Self, AuthOptionError> {
         let is_on = boolean(config, "auth", false)?;
         if is_on && !unit.has_secrets() {
-            return Err(
-                "option auth needs secrets: upgrade to Juju 3, or reset the option".to_owned()
-            );
+            return Err(AuthOptionError::SecretsUnsupported);
         }
         let uri = text(config, "system-users", "")?;
         let root = if is_on && !uri.is_empty() {
             password(&uri, unit).map_or_else(
-                |remedy| RootPassword::Invalid(format!("option system-users: {remedy}")),
+                |error| RootPassword::Invalid(format!("option system-users: {error}")),
                 RootPassword::Given,
             )
         } else {
@@ -49,21 +70,21 @@ impl AuthOptions {
     }
 }
 
-fn password(uri: &str, unit: &Unit) -> Result<RedactedString, &'static str> {
+fn password(uri: &str, unit: &Unit) -> Result<RedactedString, RootPasswordError> {
     if !uri.starts_with("secret:") {
-        return Err("use the URI that juju add-secret prints");
+        return Err(RootPasswordError::NotASecretUri);
     }
     let secret = foreign_secret(unit, uri, SecretView::Refresh)
-        .ok_or("cannot read the secret: juju grant-secret it to this application")?;
-    checked(secret.get("root").ok_or("the secret has no key root: add it with juju update-secret")?)
+        .ok_or(RootPasswordError::UnreadableSecret)?;
+    checked(secret.get("root").ok_or(RootPasswordError::MissingKey)?)
 }
 
 /// A value that came from a file may have a byte order mark and a line end.
-pub(super) fn checked(value: &str) -> Result<RedactedString, &'static str> {
+pub(super) fn checked(value: &str) -> Result<RedactedString, RootPasswordError> {
     let password = value.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']);
     if (1..=PASSWORD_BYTES_MAX).contains(&password.len()) && !password.contains(char::is_control) {
         Ok(RedactedString(password.to_owned()))
     } else {
-        Err("root's password must be one line of 1 to 72 bytes")
+        Err(RootPasswordError::InvalidPassword)
     }
 }

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use juju::Config;
 
 use crate::model::auth::{AuthState, is_reserved};
-use crate::model::options::values::{shown, text};
+use crate::model::options::values::{OptionTypeError, shown, text};
 
 const ALL_KEYS: &str = "etcd-client-all-keys";
 const USERS: &str = "etcd-client-users";
@@ -18,8 +18,27 @@ pub(super) struct Policy {
     pub(super) all_keys: BTreeSet<String>,
     /// The application that each of these user names is assigned to.
     users: BTreeMap<String, String>,
-    /// The status message while an option is invalid. No new request is admitted then.
-    pub(super) problem: Option<String>,
+    /// Set while an option is invalid. No new request is admitted then.
+    pub(super) problem: Option<PolicyError>,
+}
+
+/// Why one of the two options is invalid.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub(super) enum PolicyError {
+    /// The value has the wrong type.
+    #[error(transparent)]
+    WrongType(#[from] OptionTypeError),
+    #[error("option {ALL_KEYS} has `{}`: use application names and commas", shown(entry))]
+    InvalidApplication { entry: String },
+    #[error("option {USERS} has `{}`: use APPLICATION=USER, separated by commas", shown(entry))]
+    InvalidAssignment { entry: String },
+    #[error(
+        "option {USERS} has `{}`: remove it, because the charm uses that name itself",
+        shown(entry)
+    )]
+    ReservedUser { entry: String },
+    #[error("option {USERS} has `{}`: assign each user once", shown(entry))]
+    DuplicateUser { entry: String },
 }
 
 impl Policy {
@@ -39,31 +58,27 @@ impl Policy {
     }
 }
 
-fn all_keys(config: &Config) -> Result<BTreeSet<String>, String> {
+fn all_keys(config: &Config) -> Result<BTreeSet<String>, PolicyError> {
     let list = text(config, ALL_KEYS, "")?;
     if let Some(bad) = entries(&list).find(|app| !is_application(app)) {
-        return Err(format!(
-            "option {ALL_KEYS} has `{}`: use application names and commas",
-            shown(bad)
-        ));
+        return Err(PolicyError::InvalidApplication { entry: bad.to_owned() });
     }
     Ok(entries(&list).map(str::to_owned).collect())
 }
 
-fn users(config: &Config) -> Result<BTreeMap<String, String>, String> {
+fn users(config: &Config) -> Result<BTreeMap<String, String>, PolicyError> {
     let mut users = BTreeMap::new();
     for entry in entries(&text(config, USERS, "")?) {
-        let invalid = |remedy: &str| format!("option {USERS} has `{}`: {remedy}", shown(entry));
         let (app, user) = entry.split_once('=').unwrap_or_default();
         let (app, user) = (app.trim(), user.trim());
         if !is_application(app) || user.is_empty() {
-            return Err(invalid("use APPLICATION=USER, separated by commas"));
+            return Err(PolicyError::InvalidAssignment { entry: entry.to_owned() });
         }
         if is_reserved(user) {
-            return Err(invalid("remove it, because the charm uses that name itself"));
+            return Err(PolicyError::ReservedUser { entry: entry.to_owned() });
         }
         if users.insert(user.to_owned(), app.to_owned()).is_some() {
-            return Err(invalid("assign each user once"));
+            return Err(PolicyError::DuplicateUser { entry: entry.to_owned() });
         }
     }
     Ok(users)

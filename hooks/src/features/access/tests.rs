@@ -349,7 +349,7 @@ fn disabling_waits_for_new_confirmations_only_after_a_requirer_was_trusted() {
 
 fn policy(all_keys: &str, users: &str) -> Result<Policy, String> {
     let policy = policy_in(&AuthState::default(), all_keys, users);
-    policy.problem.clone().map_or(Ok(policy), Err)
+    policy.problem.clone().map_or(Ok(policy), |error| Err(error.to_string()))
 }
 
 fn policy_in(state: &AuthState, all_keys: &str, users: &str) -> Policy {

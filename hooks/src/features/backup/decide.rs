@@ -10,6 +10,17 @@ use crate::model::stored_state::AwaitedRevision;
 /// Seconds that a backup may be overdue. Allows for the upload of a full backup.
 pub(super) const GRACE_S: u64 = 600;
 
+/// Why scheduled backups do not arrive in a reachable backup store.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ScheduleError {
+    #[error("the backup store is encrypted; {RECIPIENTS_REMEDY}")]
+    MissingRecipients,
+    #[error(
+        "no backup contains revision {revision} after {waited_min} min: see journalctl -u {service}"
+    )]
+    Overdue { revision: u64, waited_min: u64, service: String },
+}
+
 /// The problem with the backups, if any. Only the raft leader's unit reports overdue backups.
 pub(super) fn decide(
     backups: &[Backup],
@@ -18,9 +29,9 @@ pub(super) fn decide(
     facts: &Facts,
     agent: &AgentStatus,
     awaited: &mut Option<AwaitedRevision>,
-) -> Result<(), String> {
+) -> Result<(), ScheduleError> {
     if !has_encryption_option && backups.last().is_some_and(|newest| newest.encrypted) {
-        return Err(format!("the backup store is encrypted; {RECIPIENTS_REMEDY}"));
+        return Err(ScheduleError::MissingRecipients);
     } else if !agent.is_leader {
         return Ok(());
     }
@@ -30,11 +41,11 @@ pub(super) fn decide(
     if waited_s <= schedule.incremental_s.min(schedule.full_s) + GRACE_S {
         return Ok(());
     }
-    Err(format!(
-        "no backup contains revision {revision} after {} min: see journalctl -u {}",
-        waited_s / 60,
-        facts.paths.backup_service()
-    ))
+    Err(ScheduleError::Overdue {
+        revision,
+        waited_min: waited_s / 60,
+        service: facts.paths.backup_service(),
+    })
 }
 
 /// The oldest revision seen at a check that no backup of this cluster contains yet.

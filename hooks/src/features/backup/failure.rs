@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use json_types::quoratectl::{FailureKind, FailureReport, ReportedFailure};
 
-use super::BackupError;
 use super::bucket::Service;
 use crate::model::error::CommandError;
 
@@ -72,12 +71,6 @@ impl QuoratectlError {
     /// True if the member rejected the user or its permissions.
     pub(super) fn is_denied(&self) -> bool {
         matches!(self, Self::Reported { failure, .. } if failure.kind == FailureKind::Denied)
-    }
-}
-
-impl From<QuoratectlError> for BackupError {
-    fn from(error: QuoratectlError) -> Self {
-        Self::Failed(error.to_string())
     }
 }
 

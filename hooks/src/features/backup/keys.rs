@@ -2,6 +2,7 @@
 
 use juju::{Config, SecretView};
 
+use super::{BackupOptionError, RecipientsError};
 use crate::machine::secrets::foreign_secret;
 use crate::machine::unit::Unit;
 use crate::model::options::values::text;
@@ -23,7 +24,7 @@ const BECH32_GENERATOR: [u32; 5] =
 
 /// Reads `backup-encrypt-to` as one public key per line, or as [`NO_ENCRYPTION`]. A mistyped key is refused here, so
 /// that the service keeps running with its last good settings.
-pub(super) fn recipients(config: &Config) -> Result<Option<String>, String> {
+pub(super) fn recipients(config: &Config) -> Result<Option<String>, BackupOptionError> {
     let given = text(config, "backup-encrypt-to", "")?;
     let lines = given.lines().filter_map(|line| line.split('#').next());
     let words = lines.flat_map(|line| line.split([',', ' ', '\t'])).filter(|word| !word.is_empty());
@@ -31,33 +32,27 @@ pub(super) fn recipients(config: &Config) -> Result<Option<String>, String> {
     let is_post_quantum = |key: &&str| key.starts_with("age1pq1");
     let why = match keys[..] {
         [] if given.is_empty() => return Ok(None),
-        [] => "has no key",
+        [] => RecipientsError::Empty,
         [NO_ENCRYPTION] => return Ok(Some(NO_ENCRYPTION.to_owned())),
-        _ if !keys.iter().all(|key| is_public_key(key)) => "has an invalid key",
-        _ if keys.len() > RECIPIENTS_MAX => "has more than 16 keys",
+        _ if !keys.iter().all(|key| is_public_key(key)) => RecipientsError::InvalidKey,
+        _ if keys.len() > RECIPIENTS_MAX => RecipientsError::TooMany,
         _ if keys.iter().any(is_post_quantum) != keys.iter().all(is_post_quantum) => {
-            "mixes post-quantum and other keys"
+            RecipientsError::MixedKinds
         }
         _ => return Ok(Some(keys.join("\n"))),
     };
-    Err(format!(
-        "option backup-encrypt-to {why}: use public keys (age1...) from age-keygen, or none"
-    ))
+    Err(BackupOptionError::InvalidRecipients(why))
 }
 
 /// Reads the private keys in the secret that `backup-identity` names.
-pub(super) fn identity(config: &Config, unit: &Unit) -> Result<Option<String>, String> {
+pub(super) fn identity(config: &Config, unit: &Unit) -> Result<Option<String>, BackupOptionError> {
     let uri = text(config, "backup-identity", "")?;
     if uri.is_empty() {
         return Ok(None);
     }
     let secret = foreign_secret(unit, &uri, SecretView::Peek);
     let identity = secret.as_ref().and_then(|secret| secret.get("identity"));
-    identity.map(|keys| Some(keys.to_owned())).ok_or_else(|| {
-        "option backup-identity: use the URI of a secret with the key identity, and juju grant-secret it to this \
-         application"
-            .to_owned()
-    })
+    identity.map(|keys| Some(keys.to_owned())).ok_or(BackupOptionError::UnusableIdentitySecret)
 }
 
 /// Checks the prefix and the Bech32 checksum (BIP 173).
@@ -93,14 +88,16 @@ mod tests {
         assert_eq!(read("none"), Ok(Some("none".to_owned())));
         assert_eq!(read(&format!("# ops\r\n{KEY}, {KEY}\r\n")), Ok(Some(format!("{KEY}\n{KEY}"))));
         for bad in [&KEY[..61], "AGE-SECRET-KEY-1QQQ", "/etc/passwd", &format!("none {KEY}")] {
-            assert!(!read(bad).unwrap_err().contains(bad));
+            assert!(!read(bad).unwrap_err().to_string().contains(bad));
         }
     }
 
     #[test]
     fn a_private_key_is_accepted_only_in_a_secret() {
         let unit = crate::tests::fixture::scripted(|_| (1, String::new()));
-        let error = identity(&config("backup-identity", "AGE-SECRET-KEY-1QQQ"), &unit).unwrap_err();
+        let error = identity(&config("backup-identity", "AGE-SECRET-KEY-1QQQ"), &unit)
+            .unwrap_err()
+            .to_string();
         assert!(error.contains("grant-secret") && !error.contains("QQQ"));
     }
 }

@@ -5,9 +5,11 @@
 
 mod bucket;
 mod decide;
+mod error;
 mod execute;
 mod failure;
 mod keys;
+mod option_error;
 mod quoratectl;
 mod read;
 pub mod restore;
@@ -15,58 +17,17 @@ pub mod restore;
 use juju::{Hook, Status};
 
 use crate::machine::unit::Unit;
-use crate::model::error::{Error, FileError};
+use crate::model::error::Error;
 use crate::model::facts::Facts;
 use crate::model::plan::{Outcome, StatusMessage};
 use crate::model::stored_state::BackupState;
 use quoratectl::Login;
 use read::Schedule;
 
+pub use error::{BackupError, SettingError};
 pub use failure::QuoratectlError;
+pub use option_error::{BackupOptionError, RecipientsError};
 pub use quoratectl::{Backup, Quoratectl, RestorePoint};
-
-/// Why a backup cannot be created, listed or restored.
-#[derive(Debug, thiserror::Error)]
-pub enum BackupError {
-    /// No backup location is configured.
-    #[error(
-        "no backup location is configured: relate endpoint s3-credentials, azure-credentials or gcs-credentials, or \
-         set option backup-directory"
-    )]
-    NoStore,
-    /// The related application has not published a key yet.
-    #[error("waiting for {key} from relation {endpoint}")]
-    Incomplete {
-        /// The missing key of the databag or the secret.
-        key: &'static str,
-        /// This charm's endpoint of the relation.
-        endpoint: &'static str,
-    },
-    /// A problem that the operator must fix.
-    #[error("{0}")]
-    Failed(String),
-    /// An unexpected failure.
-    #[error(transparent)]
-    Hook(#[from] Error),
-}
-
-impl From<String> for BackupError {
-    fn from(line: String) -> Self {
-        Self::Failed(line)
-    }
-}
-
-impl From<FileError> for BackupError {
-    fn from(error: FileError) -> Self {
-        Self::Failed(error.to_string())
-    }
-}
-
-impl From<juju::Error> for BackupError {
-    fn from(error: juju::Error) -> Self {
-        Self::Hook(error.into())
-    }
-}
 
 /// Reconciles the backup service with the options and the relation. Returns the status to show, if any.
 pub(crate) fn reconcile(
@@ -89,9 +50,9 @@ pub(crate) fn reconcile(
         Err(error @ BackupError::Incomplete { .. }) => {
             Ok(Some((Status::Waiting, error.to_string())))
         }
-        // The service keeps running with the last good settings.
-        Err(BackupError::Failed(line)) => Ok(Some((Status::Blocked, line))),
         Err(BackupError::Hook(error)) => Err(error),
+        // The service keeps running with the last good settings.
+        Err(error) => Ok(Some((Status::Blocked, error.to_string()))),
     }
 }
 
@@ -125,23 +86,24 @@ fn run_schedule(
     // Probing an unresponsive backup store would delay every hook and action.
     let is_periodic = facts.hook == Hook::UpdateStatus && unit.environment.action.is_none();
     if !state.is_checked || is_periodic && (agent.is_leader || state.problem.is_some()) {
-        let decide = |backups: Vec<Backup>| {
-            decide::decide(
-                &backups,
-                quoratectl.encrypt_to.is_some(),
-                &schedule,
-                facts,
-                agent,
-                &mut state.awaited,
-            )
-        };
         let login = quoratectl.probe_member();
         let since_s = state.unavailable_since_s.unwrap_or(facts.now_s);
         state.unavailable_since_s = matches!(login, Login::Unavailable(_)).then_some(since_s);
         state.problem = match login {
-            Login::Accepted => {
-                quoratectl.probe_store().map_err(|error| error.to_string()).and_then(decide).err()
-            }
+            Login::Accepted => match quoratectl.probe_store() {
+                Ok(backups) => {
+                    let checked = decide::decide(
+                        &backups,
+                        quoratectl.encrypt_to.is_some(),
+                        &schedule,
+                        facts,
+                        agent,
+                        &mut state.awaited,
+                    );
+                    checked.err().map(|error| error.to_string())
+                }
+                Err(error) => Some(error.to_string()),
+            },
             Login::Denied(line) | Login::Unavailable(line) => Some(line),
         };
         state.is_checked = true;

@@ -105,22 +105,17 @@ impl<'a> Quoratectl<'a> {
         config: &Config,
         integrators: &[Integrator],
     ) -> Result<Self, BackupError> {
-        let two = |remedy: String| {
-            BackupError::Failed(format!("two backup locations are configured: {remedy}"))
-        };
         let Bucket { url: store, variables, file } = match (read::directory(config)?, integrators) {
             (None, []) => return Err(BackupError::NoStore),
             (Some(url), []) => Bucket { url, variables: Variables::new(), file: None },
             (None, [integrator]) => integrator.bucket(unit)?,
             (Some(_), [integrator, ..]) => {
                 let endpoint = integrator.service.endpoint();
-                return Err(two(format!(
-                    "reset option backup-directory, or remove relation {endpoint}"
-                )));
+                return Err(BackupError::DirectoryAndRelation { endpoint });
             }
             (None, [first, second, ..]) => {
                 let (first, second) = (first.service.endpoint(), second.service.endpoint());
-                return Err(two(format!("remove relation {first} or {second}")));
+                return Err(BackupError::TwoRelations { first, second });
             }
         };
         let mut this =

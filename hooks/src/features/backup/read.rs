@@ -5,9 +5,10 @@ use std::path::Path;
 
 use juju::{Config, SecretView};
 
+use super::BackupOptionError;
 use crate::machine::secrets::foreign_secret;
 use crate::machine::unit::Unit;
-use crate::model::options::values::{int, shown, text};
+use crate::model::options::values::{int, text};
 
 /// Longest interval, in seconds.
 const INTERVAL_S_MAX: u64 = 365 * 86_400;
@@ -25,13 +26,13 @@ pub(super) struct Schedule {
 
 impl Schedule {
     /// `None` when backups are created only on request.
-    pub(super) fn read(config: &Config) -> Result<Option<Self>, String> {
+    pub(super) fn read(config: &Config) -> Result<Option<Self>, BackupOptionError> {
         if ["", "0"].contains(&text(config, "backup-full-every", "24h")?.as_str()) {
             return Ok(None);
         }
         let keep = int(config, "backup-keep", 7)?;
         if !(1..=KEEP_MAX).contains(&keep) {
-            return Err(format!("option backup-keep is {keep}: use a number from 1 to {KEEP_MAX}"));
+            return Err(BackupOptionError::KeepOutOfRange { keep, keep_max: KEEP_MAX });
         }
         Ok(Some(Self {
             full_s: interval_s(config, "backup-full-every", "24h")?,
@@ -41,44 +42,36 @@ impl Schedule {
     }
 }
 
-fn interval_s(config: &Config, name: &str, default: &str) -> Result<u64, String> {
+fn interval_s(config: &Config, name: &str, default: &str) -> Result<u64, BackupOptionError> {
     let given = text(config, name, default)?;
     let seconds = duration::parse(&given).and_then(|ns| u64::try_from(ns / 1_000_000_000).ok());
-    seconds.filter(|s| (1..=INTERVAL_S_MAX).contains(s)).ok_or_else(|| {
-        format!(
-            "option {name} is `{}`: use a duration from 1s to 365d, such as 90m or 24h",
-            shown(&given)
-        )
-    })
+    seconds
+        .filter(|s| (1..=INTERVAL_S_MAX).contains(s))
+        .ok_or_else(|| BackupOptionError::InvalidInterval { name: name.to_owned(), given })
 }
 
 /// Reads `backup-directory`. The directory is never created here, because its absence may mean a missing mount.
-pub(super) fn directory(config: &Config) -> Result<Option<String>, String> {
+pub(super) fn directory(config: &Config) -> Result<Option<String>, BackupOptionError> {
     let given = text(config, "backup-directory", "")?;
     if given.is_empty() {
         return Ok(None);
     }
-    let invalid =
-        |remedy: &str| format!("option backup-directory is `{}`: {remedy}", shown(&given));
     // The path is written into a systemd unit file.
     let is_plain = |c: char| c.is_alphanumeric() || "/._-+".contains(c);
     if !given.starts_with('/') || given.contains("..") || !given.chars().all(is_plain) {
-        return Err(invalid("use an absolute path of letters, digits and ._-+"));
+        return Err(BackupOptionError::InvalidDirectory { given });
     }
     if !Path::new(&given).is_dir() {
-        return Err(invalid("create or mount that directory on this machine"));
+        return Err(BackupOptionError::MissingDirectory { given });
     }
     Ok(Some(given))
 }
 
 /// Reads `backup-user` as `name:password`. Error messages never include the value.
-pub(super) fn user(config: &Config, unit: &Unit) -> Result<Option<String>, String> {
+pub(super) fn user(config: &Config, unit: &Unit) -> Result<Option<String>, BackupOptionError> {
     let mut given = text(config, "backup-user", "")?;
     if given.starts_with("secret:") {
-        given = user_in_secret(&given, unit).ok_or(
-            "option backup-user: use a secret with the keys username and password, and juju grant-secret it \
-             to this application",
-        )?;
+        given = user_in_secret(&given, unit).ok_or(BackupOptionError::UnusableUserSecret)?;
     }
     if given.is_empty() {
         return Ok(None);
@@ -88,7 +81,7 @@ pub(super) fn user(config: &Config, unit: &Unit) -> Result<Option<String>, Strin
     if has_both && !given.contains(char::is_control) {
         Ok(Some(given))
     } else {
-        Err("option backup-user: use name:password, or the URI of a secret".to_owned())
+        Err(BackupOptionError::InvalidUser)
     }
 }
 
@@ -119,14 +112,20 @@ mod tests {
         assert_eq!(full("1h30m").unwrap().unwrap().full_s, 5400);
         assert_eq!(full("0"), Ok(None));
         for bad in ["24", "h", "-1h", "0s", "366d", "999999999999999999d", "0 3 * * *"] {
-            assert!(full(bad).unwrap_err().starts_with("option backup-full-every is"), "{bad}");
+            assert!(
+                full(bad).unwrap_err().to_string().starts_with("option backup-full-every is"),
+                "{bad}"
+            );
         }
-        assert!(Schedule::read(&config("backup-keep", 0)).unwrap_err().contains("from 1"));
+        assert!(
+            Schedule::read(&config("backup-keep", 0)).unwrap_err().to_string().contains("from 1")
+        );
     }
 
     #[test]
     fn backup_directory_must_be_absolute_and_exist() {
-        let refusal = |given| directory(&config("backup-directory", given)).unwrap_err();
+        let refusal =
+            |given| directory(&config("backup-directory", given)).unwrap_err().to_string();
         for bad in ["backups", "s3://bucket", "/a b", "/a\nUser=x", "/%h"] {
             assert!(refusal(bad).contains("absolute path"), "{bad}");
         }
@@ -144,9 +143,9 @@ mod tests {
             )
         };
         assert_eq!(user("root:a:b", 1), Ok(Some("root:a:b".to_owned())));
-        assert!(!user("hunter2", 1).unwrap_err().contains("hunter2"));
+        assert!(!user("hunter2", 1).unwrap_err().to_string().contains("hunter2"));
         let uri = "secret:cs0f2ovmp25c77tq1nk0";
-        assert!(user(uri, 1).unwrap_err().contains("grant-secret"));
+        assert!(user(uri, 1).unwrap_err().to_string().contains("grant-secret"));
         assert_eq!(user(uri, 0), Ok(Some("u:p".to_owned())));
     }
 }

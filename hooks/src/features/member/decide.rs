@@ -51,10 +51,14 @@ fn member_plan(facts: &Facts, location: &DataLocation) -> MemberPlan {
     };
     let (options, problem) = match (&facts.options, &facts.stored.options) {
         (Ok(options), _) => (options, None),
-        (Err(line), Some(last_good)) => (last_good, Some(line.clone())),
-        (Err(line), None) => return MemberPlan::Blocked(line.clone()),
+        (Err(error), Some(last_good)) => (last_good, Some(error.to_string())),
+        (Err(error), None) => return MemberPlan::Blocked(error.to_string()),
     };
-    let problem = problem.or(facts.extra_sans.clone().err()).or(facts.pause.clone().err());
+    let problem = problem.or(facts.extra_sans.as_ref().err().map(ToString::to_string)).or(facts
+        .pause
+        .as_ref()
+        .err()
+        .map(ToString::to_string));
     let Some(options) = &defaults::resolve(facts, location, options) else {
         return MemberPlan::Wait("waiting for the Juju leader to choose the quota".to_owned());
     };

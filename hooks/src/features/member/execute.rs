@@ -112,7 +112,7 @@ impl Executor<'_> {
         let (is_paused, problem) = (kept.is_some(), run.problem.clone().or(problem));
         let wanted = self.generation(&run.settings, kept.unwrap_or_else(|| id.clone()));
         let outcome = match self.change_verdict(&run.settings, &wanted)? {
-            ChangeVerdict::Try => {
+            ChangeVerdict::Proceed => {
                 if let Some(change) = self.stored.refused.take().and_then(|one| one.change) {
                     end_trial(&self.unit.agent(), &change);
                 }
@@ -162,7 +162,7 @@ impl Executor<'_> {
     pub(super) fn check(&self, settings: &Settings, release: &str) -> Result<ChangeVerdict, Error> {
         let releases = Releases::new(self.facts.paths.software());
         let Some(release) = releases.get(&ReleaseId::new(release)?)? else {
-            return Ok(ChangeVerdict::Try);
+            return Ok(ChangeVerdict::Proceed);
         };
         let mut command = Command::new(release.executable());
         command.arg("check").args(&settings.options.extra_args).env_clear();
@@ -170,7 +170,7 @@ impl Executor<'_> {
         // Port conflicts are detected when the member starts.
         command.env("QUORATE_CHECK_SOCKETS", "false");
         match self.unit.host.output(command, CHECK_MAX) {
-            Ok(finished) if finished.is_success() => Ok(ChangeVerdict::Try),
+            Ok(finished) if finished.is_success() => Ok(ChangeVerdict::Proceed),
             Ok(finished) => {
                 let reason = finished.reason();
                 let reason = reason.trim_start_matches("quorate: ");

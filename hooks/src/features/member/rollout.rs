@@ -16,7 +16,7 @@ use crate::model::trial::{self, TRIAL_TTL};
 
 /// Whether the member may be started with the wanted generation. If not, it keeps the last good one.
 pub(super) enum ChangeVerdict {
-    Try,
+    Proceed,
     /// A later hook decides. Carries the status message.
     Wait(String),
     /// The operator must act. Carries the status message.
@@ -43,7 +43,7 @@ impl Executor<'_> {
             return Ok(ChangeVerdict::Refuse(refused.message.clone()));
         }
         if self.stored.running.as_ref() == Some(wanted) {
-            return Ok(ChangeVerdict::Try);
+            return Ok(ChangeVerdict::Proceed);
         }
         if let Some(peer) = &self.facts.peer
             && let Some(change) = self.change(settings, wanted)

@@ -7,11 +7,12 @@ use release::{ReleaseId, Releases};
 use serde::Deserialize;
 
 use super::decide::Archive;
+use super::error::UnavailableRelease;
 use crate::machine::host::CommandOutput;
 use crate::machine::unit::Unit;
 use crate::model::error::{CommandError, Error};
 use crate::model::facts::Facts;
-use crate::model::options::source::{ETCD_RELEASE_ERROR, is_etcd_release};
+use crate::model::options::source::{SourceError, is_etcd_release};
 use crate::model::stored_state::{FailedSource, Fetched, StoredState};
 
 /// Timeout for fetching a release.
@@ -40,7 +41,7 @@ struct FetchOutput {
     id: String,
 }
 
-/// Fetches and unpacks the archive and returns the release ID. The inner `Err` is a message for the operator.
+/// Fetches and unpacks the archive and returns the release ID. The inner `Err` is a problem for the operator.
 ///
 /// # Errors
 ///
@@ -50,15 +51,15 @@ pub(super) fn provide(
     archive: &Archive,
     facts: &Facts,
     stored: &mut StoredState,
-) -> Result<Result<String, String>, Error> {
+) -> Result<Result<String, UnavailableRelease>, Error> {
     let releases = Releases::new(facts.paths.software());
     if let Some(fetched) = stored.fetched.as_ref().filter(|fetched| fetched.source == archive.key)
         && releases.get(&ReleaseId::new(fetched.id.as_str())?)?.is_some()
     {
         return Ok(Ok(fetched.id.clone()));
     }
-    if let Some(message) = failed_lately(archive, facts.now_s, stored) {
-        return Ok(Err(message));
+    if let Some(failed) = failed_lately(archive, facts.now_s, stored) {
+        return Ok(Err(UnavailableRelease::FetchFailed(failed)));
     }
     (stored.refused_source, stored.unreachable) = (None, None);
     let finished = fetch(unit, archive)?;
@@ -76,18 +77,18 @@ pub(super) fn provide(
         code => {
             let message = refusal(archive, code, &reason);
             let source = archive.key.clone();
-            let failed = FailedSource { source, message: message.clone(), at_s: facts.now_s };
+            let failed = FailedSource { source, message, at_s: facts.now_s };
             match code {
-                Some(CANNOT_FETCH) => stored.unreachable = Some(failed),
-                _ => stored.refused_source = Some(failed),
+                Some(CANNOT_FETCH) => stored.unreachable = Some(failed.clone()),
+                _ => stored.refused_source = Some(failed.clone()),
             }
-            Ok(Err(message))
+            Ok(Err(UnavailableRelease::FetchFailed(failed)))
         }
     }
 }
 
 /// The error from a recent attempt to fetch this archive, if any.
-fn failed_lately(archive: &Archive, now_s: u64, stored: &StoredState) -> Option<String> {
+fn failed_lately(archive: &Archive, now_s: u64, stored: &StoredState) -> Option<FailedSource> {
     let within = |pause_s| {
         move |failed: &&FailedSource| {
             failed.source == archive.key && now_s.abs_diff(failed.at_s) < pause_s
@@ -96,7 +97,7 @@ fn failed_lately(archive: &Archive, now_s: u64, stored: &StoredState) -> Option<
     let refused = stored.refused_source.as_ref().filter(within(REJECTED_RETRY_S));
     let failed =
         refused.or_else(|| stored.unreachable.as_ref().filter(within(UNREACHABLE_RETRY_S)))?;
-    Some(failed.message.clone())
+    Some(failed.clone())
 }
 
 fn fetch(unit: &Unit, archive: &Archive) -> Result<CommandOutput, CommandError> {
@@ -122,7 +123,7 @@ fn fetch(unit: &Unit, archive: &Archive) -> Result<CommandOutput, CommandError> 
 fn refusal(archive: &Archive, code: Option<i32>, reason: &str) -> String {
     let is_etcd_release = code == Some(ETCD) || is_etcd_release(&archive.location);
     match archive.is_resource {
-        false if is_etcd_release => ETCD_RELEASE_ERROR.to_owned(),
+        false if is_etcd_release => SourceError::EtcdRelease.to_string(),
         true if is_etcd_release => {
             "resource release is a release of etcd, but this charm runs Quorate, which is etcd-compatible: \
              reset source-sum"

@@ -2,6 +2,7 @@
 
 use juju::UnitName;
 
+use super::error::UnavailableRelease;
 use super::refresh::{PauseVerdict, pause_verdict};
 use crate::model::facts::Facts;
 use crate::model::options::source::Source;
@@ -16,12 +17,12 @@ pub(super) enum WantedRelease {
     Archive(Archive),
     /// A resource is or may be attached, but no checksum is configured.
     Unverified,
-    Nothing(String),
+    Nothing(UnavailableRelease),
 }
 
 pub(super) fn decide(facts: &Facts) -> WantedRelease {
     match (&facts.source, &facts.resource) {
-        (Err(line), _) => WantedRelease::Nothing(line.clone()),
+        (Err(error), _) => WantedRelease::Nothing(UnavailableRelease::InvalidSource(error.clone())),
         (Ok(Source::Url { address, sum }), _) => WantedRelease::Archive(Archive {
             location: address.clone(),
             sum: sum.clone(),
@@ -40,12 +41,11 @@ pub(super) fn decide(facts: &Facts) -> WantedRelease {
             WantedRelease::Unverified
         }
         (Ok(Source::Carried { sum: Some(_) }), Resource::Unknown(line)) => {
-            WantedRelease::Nothing(format!("resource release: {line}"))
+            WantedRelease::Nothing(UnavailableRelease::UnreadableResource { reason: line.clone() })
         }
-        (Ok(Source::Carried { sum: Some(_) }), Resource::None) => WantedRelease::Nothing(
-            "option source-sum is set without bin-source: set bin-source too, or reset source-sum"
-                .to_owned(),
-        ),
+        (Ok(Source::Carried { sum: Some(_) }), Resource::None) => {
+            WantedRelease::Nothing(UnavailableRelease::ChecksumWithoutArchive)
+        }
         (Ok(Source::Carried { sum: None }), Resource::None) => WantedRelease::Carried,
     }
 }

@@ -8,6 +8,7 @@ use release::{ReleaseId, Releases, digest};
 
 use super::archive;
 use super::decide::{FirstStartVerdict, WantedRelease, decide, first_start_verdict, pause, remedy};
+use super::error::UnavailableRelease;
 use super::refresh::PauseVerdict;
 use crate::machine::unit::Unit;
 use crate::model::error::{Error, FileError};
@@ -20,7 +21,7 @@ use crate::model::stored_state::{Carried, Resource, StoredState};
 const UNVERIFIED: (&str, &str) = ("resource ", " any");
 
 /// A release ID with a hint for the status, or the problem that the operator must fix.
-type Provided = Result<(String, Option<String>), String>;
+type Provided = Result<(String, Option<String>), UnavailableRelease>;
 
 /// Installs the wanted release if needed, also while the member cannot run yet.
 pub(crate) fn execute(
@@ -33,7 +34,8 @@ pub(crate) fn execute(
     let run = match plan {
         MemberPlan::Leave(_) | MemberPlan::StayStopped(_) => return Ok(ReleaseChoice::default()),
         MemberPlan::Wait(_) | MemberPlan::Blocked(_) => {
-            let problem = provide(unit, facts, &releases, stored)?.err();
+            let problem =
+                provide(unit, facts, &releases, stored)?.err().map(|error| error.to_string());
             return Ok(ReleaseChoice { problem, ..ReleaseChoice::default() });
         }
         MemberPlan::Run(run) => run,
@@ -50,7 +52,7 @@ pub(crate) fn execute(
             }
             FirstStartVerdict::Proceed => (Ok(id), hint),
         },
-        Err(line) => (Err(line), None),
+        Err(error) => (Err(error.to_string()), None),
     };
     let (id, problem) = match (id, current) {
         (Ok(id), _) => (id, None),
@@ -77,15 +79,15 @@ fn provide(
         (stored.refused_source, stored.unreachable) = (None, None);
     }
     let (id, hint) = match wanted {
-        WantedRelease::Nothing(line) => return Ok(Err(line)),
+        WantedRelease::Nothing(error) => return Ok(Err(error)),
         WantedRelease::Carried => (install_bundled(releases, &facts.paths, stored)?, None),
         WantedRelease::Unverified => unverified(facts, releases, stored)?,
         WantedRelease::Archive(archive) => match archive::provide(unit, &archive, facts, stored)? {
             Ok(id) => (id, None),
-            Err(line) => {
+            Err(error) => {
                 // A checksum is now set, so a release installed without one no longer counts.
                 stored.fetched.take_if(|fetched| is_unverified(&fetched.source));
-                return Ok(Err(line));
+                return Ok(Err(error));
             }
         },
     };

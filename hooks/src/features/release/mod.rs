@@ -2,6 +2,7 @@
 
 mod archive;
 mod decide;
+mod error;
 mod execute;
 mod read;
 pub mod refresh;

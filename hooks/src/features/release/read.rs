@@ -9,7 +9,7 @@ use juju::{Hook, Level};
 use release::digest;
 
 use crate::machine::unit::Unit;
-use crate::model::options::source::Source;
+use crate::model::options::source::{Source, SourceError};
 use crate::model::stored_state::{CachedResource, Resource, StoredState};
 
 /// Seconds before a failed transfer is retried.
@@ -19,7 +19,7 @@ const RETRY_S: u64 = 60;
 /// the new result.
 pub(crate) fn read(
     unit: &Unit,
-    source: &Result<Source, String>,
+    source: &Result<Source, SourceError>,
     now_s: u64,
     stored: &mut StoredState,
 ) -> Resource {

@@ -19,7 +19,7 @@ use crate::model::databag::{Entries, reported_status};
 use crate::model::error::Error;
 use crate::model::facts::Facts;
 use crate::model::health::{UnitView, judge};
-use crate::model::options::Pause;
+use crate::model::options::{OptionError, Pause};
 use crate::model::plan::Progress;
 
 const RELEASE: &str = "release";
@@ -46,7 +46,7 @@ pub(crate) fn pause_verdict(facts: &Facts, wanted: &str) -> PauseVerdict {
     }
     let kept = running.release.clone();
     match &facts.pause {
-        Err(line) => return PauseVerdict::Paused { kept, message: line.clone() },
+        Err(error) => return PauseVerdict::Paused { kept, message: error.to_string() },
         Ok(Pause::None) => return PauseVerdict::Proceed,
         Ok(Pause::First | Pause::All) => {}
     }
@@ -88,30 +88,54 @@ pub struct Resumption {
     from: u32,
 }
 
+/// Why a refresh cannot be resumed.
+#[derive(Debug, thiserror::Error)]
+pub enum ResumeError {
+    /// Option `pause-after-unit-refresh` is invalid.
+    #[error(transparent)]
+    InvalidOption(#[from] OptionError),
+    /// No unit waits for a release.
+    #[error("no refresh is paused: see juju status")]
+    NotPaused,
+    /// A unit neither runs the release nor waits for its turn.
+    #[error("{unit} does not run release {release} yet: see juju status, and try again")]
+    UnitBehind {
+        /// The first such unit.
+        unit: UnitName,
+        /// The release that the paused units wait for.
+        release: String,
+    },
+    /// The cluster is not known to be healthy.
+    #[error("{problem}; to continue anyway, set pause-after-unit-refresh=none")]
+    Unhealthy {
+        /// The worst problem, as action `pre-refresh-check` lists it.
+        problem: String,
+    },
+}
+
 impl Resumption {
     /// Decides which units continue.
     ///
     /// # Errors
     ///
     /// One line if nothing is paused, or the units that went first do not run the release in a healthy cluster.
-    pub fn decide(facts: &Facts) -> Result<Self, String> {
+    pub fn decide(facts: &Facts) -> Result<Self, ResumeError> {
         let pause = facts.pause.clone()?;
         let bags = staying(facts);
         let mut paused = bags.iter().filter_map(|(unit, bag)| Some((*unit, bag.get(PAUSED)?)));
-        let (next, release) = paused.next_back().ok_or("no refresh is paused: see juju status")?;
+        let (next, release) = paused.next_back().ok_or(ResumeError::NotPaused)?;
         for (unit, bag) in &bags {
             let runs_release = bag.get(RELEASE) == Some(release);
             let awaits_turn = unit.number() <= next.number() && bag.get(PAUSED) == Some(release);
             if !runs_release && !awaits_turn {
-                return Err(format!(
-                    "{unit} does not run release {release} yet: see juju status, and try again"
-                ));
+                return Err(ResumeError::UnitBehind {
+                    unit: (*unit).clone(),
+                    release: release.clone(),
+                });
             }
         }
         if let Some(problem) = cluster_problem(facts) {
-            return Err(format!(
-                "{problem}; to continue anyway, set pause-after-unit-refresh=none"
-            ));
+            return Err(ResumeError::Unhealthy { problem });
         }
         let mut units = vec![next.clone()];
         if pause == Pause::All {

@@ -4,6 +4,7 @@
 use juju::Config;
 use serde_json::{Map, Value, json};
 
+use super::OptionError;
 use super::values::{boolean, text};
 
 /// Options with another spelling: the earlier name, the current name, and the current option's default as JSON.
@@ -31,8 +32,8 @@ const REPLACED: [(&str, &str, &str); 6] = [
 /// One line that names the option as the operator spelled it.
 pub fn read_with<T>(
     config: &Config,
-    read: impl FnOnce(&Config) -> Result<T, String>,
-) -> Result<T, String> {
+    read: impl FnOnce(&Config) -> Result<T, OptionError>,
+) -> Result<T, OptionError> {
     refuse_replaced(config)?;
     let mut values: Map<String, Value> =
         config.names().map(|name| (name.to_owned(), json!(config.get(name)))).collect();
@@ -46,31 +47,33 @@ pub fn read_with<T>(
                 renamed.push((earlier, current));
             }
             Some(other) if is_set(&value) && other != value => {
-                return Err(format!(
-                    "options {earlier} and {current} are {} and {}: reset {earlier}",
-                    plain(value),
-                    plain(other)
-                ));
+                return Err(OptionError::ConflictingSpellings {
+                    earlier,
+                    current,
+                    earlier_value: plain(value),
+                    current_value: plain(other),
+                });
             }
             Some(_) => {}
         }
     }
-    read(&Config::from_config(values)).map_err(|line| {
-        renamed.iter().fold(line, |line, (earlier, current)| line.replace(current, earlier))
+    read(&Config::from_config(values)).map_err(|error| {
+        if renamed.is_empty() {
+            return error;
+        }
+        OptionError::EarlierSpelling { error: Box::new(error), renamed }
     })
 }
 
-fn refuse_replaced(config: &Config) -> Result<(), String> {
+fn refuse_replaced(config: &Config) -> Result<(), OptionError> {
     for (earlier, default, remedy) in REPLACED {
         let value = text(config, earlier, "")?;
         if !value.is_empty() && value != default {
-            return Err(format!("option {earlier} is not supported: reset it and {remedy}"));
+            return Err(OptionError::Replaced { earlier, remedy });
         }
     }
     if boolean(config, "bind_with_insecure_http", false)? {
-        Err("option bind_with_insecure_http is not supported: reset it; option tls decides \
-                     between http and https"
-            .to_owned())
+        Err(OptionError::InsecureHttp)
     } else {
         Ok(())
     }
@@ -86,7 +89,7 @@ mod tests {
     use super::*;
     use crate::model::options::Options;
 
-    fn read(json: &str) -> Result<Options, String> {
+    fn read(json: &str) -> Result<Options, OptionError> {
         Options::read(&Config::from_config(serde_json::from_str(json).unwrap()))
     }
 
@@ -119,7 +122,7 @@ mod tests {
             (r#"{"bind_with_insecure_http":true}"#, "option bind_with_insecure_http", "option tls"),
             (r#"{"peer-certificate-domain":"x"}"#, "option peer-", "certificate-extra-sans"),
         ] {
-            let line = read(json).unwrap_err();
+            let line = read(json).unwrap_err().to_string();
             assert!(line.starts_with(start) && line.contains(remedy), "{json}: {line}");
         }
     }

@@ -8,7 +8,7 @@ use std::net::IpAddr;
 
 use juju::{Config, UnitName};
 
-use super::values::{shown, text};
+use super::values::{OptionTypeError, shown, text};
 use crate::model::credentials::{CredentialStore, MEMBER, SubjectNames};
 
 const OPTION: &str = "certificate-extra-sans";
@@ -21,7 +21,27 @@ const NAME_CHARS_MAX: usize = 253;
 const LABEL_CHARS_MAX: usize = 63;
 
 /// The names in their canonical spelling, or what is wrong with the option.
-pub type ExtraSans = Result<BTreeSet<String>, String>;
+pub type ExtraSans = Result<BTreeSet<String>, ExtraSansError>;
+
+/// Why `certificate-extra-sans` is invalid.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum ExtraSansError {
+    /// The value has the wrong type.
+    #[error(transparent)]
+    WrongType(#[from] OptionTypeError),
+    /// The list exceeds its limit.
+    #[error("option {OPTION} has too many names: use at most {NAMES_MAX}")]
+    TooManyNames,
+    /// An entry is neither a DNS name nor an IP address.
+    #[error(
+        "option {OPTION} contains `{}`: use DNS names or IP addresses, without wildcard, scheme or port",
+        shown(name)
+    )]
+    InvalidName {
+        /// The first such entry.
+        name: String,
+    },
+}
 
 /// Reads the option, with `{unit}` replaced by the unit's number.
 ///
@@ -32,16 +52,11 @@ pub fn read(config: &Config, unit: &UnitName) -> ExtraSans {
     let list = text(config, OPTION, "")?;
     let words = list.split(|c: char| c == ',' || c.is_whitespace()).filter(|word| !word.is_empty());
     if words.clone().count() > NAMES_MAX {
-        return Err(format!("option {OPTION} has too many names: use at most {NAMES_MAX}"));
+        return Err(ExtraSansError::TooManyNames);
     }
     let name = |word: &str| {
-        canonical(&word.replace("{unit}", &unit.number().to_string())).ok_or_else(|| {
-            format!(
-                "option {OPTION} contains `{}`: use DNS names or IP addresses, without wildcard, scheme \
-                 or port",
-                shown(word)
-            )
-        })
+        canonical(&word.replace("{unit}", &unit.number().to_string()))
+            .ok_or_else(|| ExtraSansError::InvalidName { name: word.to_owned() })
     };
     words.map(name).collect()
 }
@@ -99,7 +114,7 @@ mod tests {
         let short =
             "*.example.com https://lb lb:2379 10.0.0.256 10.0.0.0/8 a..b -a {app} bücher . a\0";
         for list in short.split(' ').chain([long.as_str(), many.as_str()]) {
-            let line = of(list).unwrap_err();
+            let line = of(list).unwrap_err().to_string();
             assert!(line.starts_with("option certificate-extra-sans "), "{line}");
             assert!(!line.contains(char::is_control), "{line}");
         }

@@ -1,6 +1,7 @@
 //! Validates the charm's options. Each error is one line that names the option and the fix.
 
 mod earlier;
+mod error;
 pub mod extra_sans;
 pub mod source;
 pub(crate) mod values;
@@ -8,7 +9,10 @@ pub(crate) mod values;
 use juju::Config;
 use serde::{Deserialize, Serialize};
 
-use values::{boolean, int, shown, text};
+use values::{boolean, int, text};
+
+pub use error::OptionError;
+pub use values::OptionTypeError;
 
 /// The default of `auto-compaction-retention`.
 pub const AUTO: &str = "auto";
@@ -120,11 +124,11 @@ impl Options {
     /// # Errors
     ///
     /// One line for the first option that is wrong.
-    pub fn read(config: &Config) -> Result<Self, String> {
+    pub fn read(config: &Config) -> Result<Self, OptionError> {
         earlier::read_with(config, Self::read_current)
     }
 
-    fn read_current(config: &Config) -> Result<Self, String> {
+    fn read_current(config: &Config) -> Result<Self, OptionError> {
         let options = Self {
             port: port(config, "port", 2379)?,
             management_port: port(config, "management-port", 2380)?,
@@ -143,72 +147,46 @@ impl Options {
         options.check().map(|()| options)
     }
 
-    fn check(&self) -> Result<(), String> {
+    fn check(&self) -> Result<(), OptionError> {
         if self.port == self.management_port {
-            return Err(format!(
-                "options port and management-port are both {}: use different ports",
-                self.port
-            ));
+            return Err(OptionError::SamePorts { port: self.port });
         }
         let (low, high) = HEARTBEAT_MS;
         if !(low..=high).contains(&self.heartbeat_ms) {
             let given = self.heartbeat_ms;
-            return Err(format!(
-                "option heartbeat-interval is {given}: use a value from {low} to {high} milliseconds"
-            ));
+            return Err(OptionError::HeartbeatOutOfRange { given, low, high });
         }
         let least = self.heartbeat_ms * HEARTBEATS_PER_ELECTION;
         if !(least..=ELECTION_MS_MAX).contains(&self.election_ms) {
-            return Err(format!(
-                "option election-timeout is {}: use a value from {least} (5 times heartbeat-interval) to \
-                 {ELECTION_MS_MAX} milliseconds",
-                self.election_ms
-            ));
+            return Err(OptionError::ElectionTimeoutOutOfRange { given: self.election_ms, least });
         }
         if (1..QUOTA_BYTES_MIN).contains(&self.quota_bytes) {
-            return Err(format!(
-                "option quota-backend-bytes is {}: use at least {QUOTA_BYTES_MIN} bytes, such as 8589934592 \
-                 for 8 GiB",
-                self.quota_bytes
-            ));
+            return Err(OptionError::QuotaTooSmall { given: self.quota_bytes });
         }
         if !["periodic", "revision"].contains(&self.compaction_mode.as_str()) {
-            return Err(format!(
-                "option auto-compaction-mode is `{}`: use periodic or revision",
-                shown(&self.compaction_mode)
-            ));
+            return Err(OptionError::UnknownCompactionMode { given: self.compaction_mode.clone() });
         }
         let is_plain = |c: char| c.is_ascii_alphanumeric() || c == '.';
         let retention = &self.compaction_retention;
         if retention.is_empty() || retention.len() > 32 || !retention.chars().all(is_plain) {
-            return Err(format!(
-                "option auto-compaction-retention is `{}`: use a duration such as 1h, or a number",
-                shown(retention)
-            ));
+            return Err(OptionError::InvalidRetention { given: retention.clone() });
         }
         Ok(())
     }
 }
 
-fn extra_args(text: &str) -> Result<Vec<String>, String> {
+fn extra_args(text: &str) -> Result<Vec<String>, OptionError> {
     if text.len() > EXTRA_ARGS_BYTES_MAX {
-        return Err(format!(
-            "option extra-args has {} bytes: use at most {EXTRA_ARGS_BYTES_MAX}",
-            text.len()
-        ));
+        return Err(OptionError::ExtraArgsTooLong { bytes: text.len() });
     }
     // systemd splits the arguments at spaces and would interpret these characters.
     let is_bad = |c: &char| c.is_control() && !c.is_whitespace() || "'\"\\$`".contains(*c);
     if let Some(bad) = text.chars().find(is_bad) {
-        let bad = bad.escape_default();
-        return Err(format!("option extra-args contains {bad}: write flags without quotes"));
+        return Err(OptionError::SpecialCharacter { character: bad });
     }
     let words: Vec<String> = text.split_whitespace().map(str::to_owned).collect();
     if words.first().is_some_and(|word| !word.starts_with('-')) {
-        return Err(format!(
-            "option extra-args begins with `{}`: use flags, such as --snapshot-count=50000",
-            shown(&words[0])
-        ));
+        return Err(OptionError::NotAFlag { word: words[0].clone() });
     }
     let flags = words.iter().filter(|word| word.starts_with('-'));
     let name = |word: &String| {
@@ -217,14 +195,10 @@ fn extra_args(text: &str) -> Result<Vec<String>, String> {
     };
     for flag in flags.map(name) {
         if OWN_FLAGS.contains(&flag.as_str()) {
-            return Err(format!(
-                "option extra-args contains --{flag}, which the charm sets: remove it"
-            ));
+            return Err(OptionError::ReservedFlag { flag });
         }
-        if let Some((_, option)) = OPTION_FLAGS.iter().find(|(own, _)| *own == flag) {
-            return Err(format!(
-                "option extra-args contains --{flag}: use option {option} instead"
-            ));
+        if let Some(&(_, option)) = OPTION_FLAGS.iter().find(|(own, _)| *own == flag) {
+            return Err(OptionError::FlagHasOption { flag, option });
         }
     }
     Ok(words)
@@ -248,20 +222,18 @@ pub fn refusal(reason: &str, options: &Options) -> String {
     }
 }
 
-fn port(config: &Config, name: &str, default: u16) -> Result<u16, String> {
+fn port(config: &Config, name: &'static str, default: u16) -> Result<u16, OptionError> {
     let given = int(config, name, i64::from(default))?;
     u16::try_from(given)
         .ok()
         .filter(|port| *port > 0)
-        .ok_or_else(|| format!("option {name} is {given}: use a port from 1 to 65535"))
+        .ok_or(OptionError::PortOutOfRange { name, given })
 }
 
-fn grace(config: &Config) -> Result<u64, String> {
+fn grace(config: &Config) -> Result<u64, OptionError> {
     let given = int(config, "tls-grace", GRACE_S)?;
     let known = u64::try_from(given).ok().filter(|s| *s <= GRACE_S_MAX);
-    known.ok_or_else(|| {
-        format!("option tls-grace is {given}: use a value from 0 to {GRACE_S_MAX} seconds")
-    })
+    known.ok_or(OptionError::GraceOutOfRange { given })
 }
 
 /// Option `pause-after-unit-refresh`.
@@ -281,15 +253,12 @@ impl Pause {
     /// # Errors
     ///
     /// One line that names the option and its values.
-    pub fn read(config: &Config) -> Result<Self, String> {
+    pub fn read(config: &Config) -> Result<Self, OptionError> {
         match text(config, "pause-after-unit-refresh", "none")?.to_ascii_lowercase().as_str() {
             "none" => Ok(Self::None),
             "first" => Ok(Self::First),
             "all" => Ok(Self::All),
-            other => Err(format!(
-                "option pause-after-unit-refresh is `{}`: use none, first or all",
-                shown(other)
-            )),
+            other => Err(OptionError::UnknownPause { given: other.to_owned() }),
         }
     }
 }
@@ -360,7 +329,7 @@ mod tests {
             (r#"{"extra-args":"--x=$HOME"}"#, "extra-args", "without quotes"),
             (r#"{"extra-args":"snapshot"}"#, "extra-args", "use flags"),
         ] {
-            let line = Options::read(&config(json)).unwrap_err();
+            let line = Options::read(&config(json)).unwrap_err().to_string();
             assert!(line.contains(option) && line.contains(fix), "{json}: {line}");
             assert!(!line.contains('\n'), "{line}");
         }

@@ -1,13 +1,9 @@
 //! Which release the options ask for.
 
 use juju::Config;
-use release::Sum;
+use release::{Sum, SumError};
 
-use super::values::{shown, text};
-
-/// The error for a release of etcd, which bundles written for the earlier charm specify.
-pub const ETCD_RELEASE_ERROR: &str = "option bin-source names a release of etcd, but this charm runs Quorate, which is etcd-compatible: reset \
- bin-source and source-sum";
+use super::values::{OptionTypeError, shown, text};
 
 /// The configured release.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -26,13 +22,45 @@ pub enum Source {
     },
 }
 
+/// Why `bin-source` or `source-sum` is invalid.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum SourceError {
+    /// The value has the wrong type.
+    #[error(transparent)]
+    WrongType(#[from] OptionTypeError),
+    /// A release of etcd, which bundles written for the earlier charm specify.
+    #[error(
+        "option bin-source names a release of etcd, but this charm runs Quorate, which is etcd-compatible: \
+         reset bin-source and source-sum"
+    )]
+    EtcdRelease,
+    /// A download is never installed without a checksum.
+    #[error(
+        "option source-sum is empty while bin-source is set: set it to the SHA-1, SHA-256 or SHA-512 checksum \
+         of the archive"
+    )]
+    MissingChecksum,
+    /// `source-sum` does not contain exactly one checksum for the archive.
+    #[error(
+        "option source-sum {}: use 40 (SHA-1), 64 (SHA-256) or 128 (SHA-512) hexadecimal digits",
+        .0.why()
+    )]
+    InvalidChecksum(SumError),
+    /// `bin-source` is not a URL with a supported scheme.
+    #[error("option bin-source is `{}`: use an http://, https:// or file:// URL", shown(given))]
+    InvalidUrl {
+        /// The configured value.
+        given: String,
+    },
+}
+
 impl Source {
     /// Reads and checks `bin-source` and `source-sum`.
     ///
     /// # Errors
     ///
     /// One line that names the option.
-    pub fn read(config: &Config) -> Result<Self, String> {
+    pub fn read(config: &Config) -> Result<Self, SourceError> {
         let address = text(config, "bin-source", "")?;
         let sum = text(config, "source-sum", "")?;
         if address.is_empty() {
@@ -40,10 +68,8 @@ impl Source {
             return Ok(Self::Carried { sum });
         }
         match sum.as_str() {
-            "" if is_etcd_release(&address) => Err(ETCD_RELEASE_ERROR.to_owned()),
-            "" => Err("option source-sum is empty while bin-source is set: set it to the SHA-1, SHA-256 or SHA-512 \
-             checksum of the archive"
-                .to_owned()),
+            "" if is_etcd_release(&address) => Err(SourceError::EtcdRelease),
+            "" => Err(SourceError::MissingChecksum),
             _ => {
                 let sum = checked_sum(&sum, Some(file_name(&address)))?;
                 check_address(&address).map(|()| Self::Url { address, sum })
@@ -53,13 +79,8 @@ impl Source {
 }
 
 /// Parses the checksum option. If it lists several checksums, selects the one for `file`.
-fn checked_sum(text: &str, file: Option<&str>) -> Result<String, String> {
-    let sum = Sum::written(text, file).map_err(|error| {
-        format!(
-            "option source-sum {}: use 40 (SHA-1), 64 (SHA-256) or 128 (SHA-512) hexadecimal digits",
-            error.why()
-        )
-    })?;
+fn checked_sum(text: &str, file: Option<&str>) -> Result<String, SourceError> {
+    let sum = Sum::written(text, file).map_err(SourceError::InvalidChecksum)?;
     Ok(sum.as_str().to_owned())
 }
 
@@ -76,7 +97,7 @@ fn file_name(address: &str) -> &str {
     path.rsplit('/').next().unwrap_or(path)
 }
 
-fn check_address(address: &str) -> Result<(), String> {
+fn check_address(address: &str) -> Result<(), SourceError> {
     let schemes = ["http://", "https://", "file://"];
     let is_known = schemes.iter().any(|scheme| {
         address.len() > scheme.len() && address.to_ascii_lowercase().starts_with(scheme)
@@ -85,17 +106,14 @@ fn check_address(address: &str) -> Result<(), String> {
     if is_known && is_plain {
         return Ok(());
     }
-    Err(format!(
-        "option bin-source is `{}`: use an http://, https:// or file:// URL",
-        shown(address)
-    ))
+    Err(SourceError::InvalidUrl { given: address.to_owned() })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn read(address: &str, sum: &str) -> Result<Source, String> {
+    fn read(address: &str, sum: &str) -> Result<Source, SourceError> {
         let json = serde_json::json!({"bin-source": address, "source-sum": sum});
         Source::read(&Config::from_config(serde_json::from_value(json).unwrap()))
     }
@@ -117,7 +135,7 @@ mod tests {
             ("https://x/v2.0.11/etcd-v2.0.11-linux-amd64.tar.gz", "", "a release of etcd"),
             ("http://x/y", several.as_str(), "several sums"),
         ] {
-            let line = read(address, sum).unwrap_err();
+            let line = read(address, sum).unwrap_err().to_string();
             assert!(line.contains(why), "{line}");
         }
     }

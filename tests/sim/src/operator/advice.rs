@@ -6,7 +6,7 @@ use std::time::Duration;
 use agent::member::lifecycle::State;
 use raft::{Advice, RemovalReason};
 
-use super::{recovery, report, restore, succeed};
+use super::{record_success, recovery, report, restore};
 use crate::cluster::Cluster;
 use crate::damage::{Damage, LossKind};
 use crate::machine::image::Image;
@@ -34,7 +34,7 @@ impl Visit<'_> {
     pub fn follow_advice(mut self) -> Result<(), String> {
         if let Some((one, other)) = self.find_swapped_disks() {
             self.cluster.swap_disks(one, other);
-            succeed("swap-disks");
+            record_success("swap-disks");
             return Ok(());
         }
         for id in self.cluster.members() {
@@ -75,7 +75,7 @@ impl Visit<'_> {
         match advice {
             Advice::FreeDiskSpace => {
                 self.cluster.servers[id].hardware.disk.enlarge();
-                succeed("enlarge-disk");
+                record_success("enlarge-disk");
             }
             Advice::ReplaceMember => self.replace(id, message)?,
             Advice::RemoveMember => self.remove(id, message)?,
@@ -84,7 +84,7 @@ impl Visit<'_> {
             }
             Advice::Restart if may_stop => {
                 self.cluster.servers[id].terminate();
-                succeed("restart");
+                record_success("restart");
             }
             Advice::ResolveFork | Advice::Restart | Advice::Investigate => {}
             // These concern the whole cluster.
@@ -98,7 +98,7 @@ impl Visit<'_> {
         let server = &mut self.cluster.servers[id];
         server.replace_disk(&Image::default());
         (server.exit_error, server.has_seeds) = (None, true);
-        succeed("replace-member");
+        record_success("replace-member");
         Ok(())
     }
 

@@ -12,7 +12,7 @@ use raft::{
 };
 use store::MemberId;
 
-use super::{report, succeed};
+use super::{record_success, report};
 use crate::cluster::Cluster;
 use crate::events::{self, Event};
 use crate::machine::network::MachineId;
@@ -41,7 +41,7 @@ pub fn recover_running(cluster: &Cluster, is_retry: bool) {
             if lifecycle.waits().list().iter().any(|wait| wait.advice == Advice::ConfirmMove)
                 && member.node.confirm_move().await.is_ok_and(|was_held| was_held)
             {
-                return succeed("confirm-move");
+                return record_success("confirm-move");
             }
             // The plan is confirmed only if the members that it could not reach are really lost.
             let plan = member.node.recovery_plan().await;
@@ -69,7 +69,7 @@ pub fn recover_running(cluster: &Cluster, is_retry: bool) {
                 // The first attempt fails for lack of disk space, and must leave the data as it is.
                 if lacks_space && is_retry {
                     disk.enlarge();
-                    succeed("enlarge-disk");
+                    record_success("enlarge-disk");
                 }
                 report("recover", lifecycle.recover(REVISIONS_SKIPPED).await);
             }
@@ -101,7 +101,7 @@ pub fn recover_stopped(cluster: &mut Cluster) {
         let mut outcome = recover_offline(cluster, id);
         if let Err(RecoverError::NoDiskSpace { .. }) = outcome {
             cluster.servers[id].hardware.disk.enlarge();
-            succeed("enlarge-disk");
+            record_success("enlarge-disk");
             outcome = recover_offline(cluster, id);
         }
         let is_recovered = outcome.is_ok();

@@ -1,15 +1,14 @@
 //! Loads JWT keys from the configured files.
 
-use std::io;
 use std::path::{Path, PathBuf};
 
-use thiserror::Error;
 use tls::pem::{Block, blocks};
 use x509_parser::prelude::{FromDer, X509Certificate};
 use x509_parser::x509::SubjectPublicKeyInfo;
 use zeroize::Zeroizing;
 
 use super::algorithm::{SigningKey, VerifyingKey, shared_key};
+use super::error::{KeyError, KeyFileError};
 use crate::config::{JwtAlgorithm, JwtSettings};
 
 /// Maximum size of a key file.
@@ -17,37 +16,6 @@ const FILE_BYTES_MAX: u64 = 64 * 1024;
 
 /// Maximum number of verification keys. A key rotation needs two.
 const VERIFYING_MAX: usize = 8;
-
-/// Why the keys cannot be used.
-#[derive(Debug, Error)]
-pub enum KeyError {
-    /// A file cannot be read.
-    #[error("{option}: could not read {path}: {error}")]
-    Unreadable {
-        /// The `--auth-token` option that names the key file.
-        option: &'static str,
-        /// The file.
-        path: PathBuf,
-        /// The I/O error.
-        error: io::Error,
-    },
-    /// A file does not contain a usable key.
-    #[error("{option}: {path} {reason}")]
-    Unusable {
-        /// The `--auth-token` option that names the key file.
-        option: &'static str,
-        /// The file.
-        path: PathBuf,
-        /// Why the key is unusable.
-        reason: String,
-    },
-    /// No key is configured.
-    #[error("no key configured: set priv-key=<file>, or pub-key=<file> to verify only")]
-    Missing,
-    /// The signing key matches none of the public keys.
-    #[error("the key in priv-key matches none of the keys in pub-key")]
-    Mismatch,
-}
 
 /// The bytes of the key files.
 #[derive(PartialEq, Eq)]
@@ -72,7 +40,7 @@ const PRIVATE: &str = "priv-key";
 fn read(option: &'static str, path: &Path) -> Result<Vec<u8>, KeyError> {
     bounded::read_file(path, FILE_BYTES_MAX).map_err(|error| {
         if bounded::is_too_large(&error) {
-            let reason = format!("is too large for a key file: {error}");
+            let reason = KeyFileError::TooLarge(error);
             KeyError::Unusable { option, path: path.to_owned(), reason }
         } else {
             KeyError::Unreadable { option, path: path.to_owned(), error }
@@ -141,39 +109,37 @@ struct Private {
 }
 
 /// Every private key of the file.
-fn private_keys(algorithm: JwtAlgorithm, text: &[u8]) -> Result<Vec<Private>, String> {
+fn private_keys(algorithm: JwtAlgorithm, text: &[u8]) -> Result<Vec<Private>, KeyFileError> {
     let keys = read_blocks(text)?.into_iter().filter(|block| block.label.ends_with("PRIVATE KEY"));
     let keys: Vec<_> = keys.map(|block| private_key(algorithm, block)).collect::<Result<_, _>>()?;
     if keys.is_empty() {
-        return Err("contains no private key in PEM format".to_owned());
+        return Err(KeyFileError::NoPrivateKey);
     }
     bounded(keys)
 }
 
-fn private_key(algorithm: JwtAlgorithm, block: Block) -> Result<Private, String> {
+fn private_key(algorithm: JwtAlgorithm, block: Block) -> Result<Private, KeyFileError> {
     let line = block.line;
     if block.is_encrypted || block.label == "ENCRYPTED PRIVATE KEY" {
-        return Err(format!(
-            "contains an encrypted key at line {line}: remove the passphrase (openssl pkey)"
-        ));
+        return Err(KeyFileError::Encrypted { line });
     }
     SigningKey::from_der(algorithm, &Zeroizing::new(block.der))
         .map(|(signing, public)| Private { signing, public })
-        .ok_or_else(|| format!("contains no private key for {algorithm:?} at line {line}"))
+        .ok_or(KeyFileError::WrongPrivateKey { algorithm, line })
 }
 
 /// Every public key in the file, bare or in a certificate. Private keys are skipped.
-fn public_keys(algorithm: JwtAlgorithm, text: &[u8]) -> Result<Vec<Vec<u8>>, String> {
+fn public_keys(algorithm: JwtAlgorithm, text: &[u8]) -> Result<Vec<Vec<u8>>, KeyFileError> {
     let blocks = read_blocks(text)?.into_iter();
     let keys = blocks.filter_map(|block| public_key(algorithm, block).transpose());
     let keys: Vec<_> = keys.collect::<Result<_, _>>()?;
     if keys.is_empty() {
-        return Err("contains no public key in PEM format".to_owned());
+        return Err(KeyFileError::NoPublicKey);
     }
     bounded(keys)
 }
 
-fn public_key(algorithm: JwtAlgorithm, block: Block) -> Result<Option<Vec<u8>>, String> {
+fn public_key(algorithm: JwtAlgorithm, block: Block) -> Result<Option<Vec<u8>>, KeyFileError> {
     let Block { label, line, der, .. } = block;
     let key = match &*label {
         "PUBLIC KEY" => bare(&der),
@@ -181,30 +147,28 @@ fn public_key(algorithm: JwtAlgorithm, block: Block) -> Result<Option<Vec<u8>>, 
         "CERTIFICATE" => certified(&der),
         _ if label.ends_with("PRIVATE KEY") || label.ends_with("PARAMETERS") => return Ok(None),
         _ => {
-            return Err(format!(
-                "contains {label} at line {line}, which is not a public key: remove it"
-            ));
+            return Err(KeyFileError::UnexpectedBlock { label, line });
         }
     };
-    let key = key.ok_or_else(|| format!("contains a malformed public key at line {line}"))?;
+    let key = key.ok_or(KeyFileError::MalformedPublicKey { line })?;
     if VerifyingKey::from_public(algorithm, &key).is_some() {
         Ok(Some(key))
     } else {
-        Err(format!("contains a public key that is not for {algorithm:?} at line {line}"))
+        Err(KeyFileError::WrongPublicKey { algorithm, line })
     }
 }
 
-fn bounded<T>(keys: Vec<T>) -> Result<Vec<T>, String> {
+fn bounded<T>(keys: Vec<T>) -> Result<Vec<T>, KeyFileError> {
     match keys.len() {
         count if count > VERIFYING_MAX => {
-            Err(format!("contains {count} keys; the limit is {VERIFYING_MAX}"))
+            Err(KeyFileError::TooManyKeys { count, limit: VERIFYING_MAX })
         }
         _ => Ok(keys),
     }
 }
 
-fn read_blocks(text: &[u8]) -> Result<Vec<Block>, String> {
-    blocks(text).map_err(|why| format!("cannot be read: {why}"))
+fn read_blocks(text: &[u8]) -> Result<Vec<Block>, KeyFileError> {
+    blocks(text).map_err(KeyFileError::Pem)
 }
 
 fn bare(der: &[u8]) -> Option<Vec<u8>> {

@@ -7,6 +7,7 @@
 
 mod algorithm;
 mod compact;
+mod error;
 mod keys;
 #[cfg(test)]
 mod tests;
@@ -21,7 +22,7 @@ use parking_lot::RwLock;
 use serde::{Deserialize, Deserializer, Serialize};
 use tokio::time::Instant;
 
-pub use self::keys::KeyError;
+pub use self::error::{KeyError, KeyFileError};
 use self::keys::{Files, Keys};
 use crate::config::JwtSettings;
 

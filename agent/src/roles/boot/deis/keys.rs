@@ -28,7 +28,7 @@ const PAUSE_MAX: Duration = Duration::from_secs(5);
 /// # Errors
 /// When the token cannot be read, or the service has no address for it.
 pub fn make_token(config: &Config) -> anyhow::Result<()> {
-    let cluster = Cluster::of(&Variables::of_process()).map_err(anyhow::Error::msg)?;
+    let cluster = Cluster::of(&Variables::of_process())?;
     let Some(Cluster { token, size }) = cluster else { return Ok(()) };
     let Some(own) = config.urls.listen_client.iter().find(|url| url.scheme() == Scheme::Http)
     else {
@@ -48,7 +48,7 @@ async fn write_size(token: &Token, size: usize) {
     let mut pause = PAUSE_MIN;
     while let Err(error) = write().await {
         if pause == PAUSE_MAX {
-            tracing::warn!(error, "cannot create the discovery token yet");
+            tracing::warn!(error = error.to_string(), "cannot create the discovery token yet");
         }
         sleep(pause).await;
         pause = (2 * pause).min(PAUSE_MAX);
@@ -65,7 +65,7 @@ pub async fn write_status(token: &Token, lifecycle: &Lifecycle, timers: Timers) 
         if let Err(error) =
             status.put(&key, &[("value", lifecycle.name()), ("ttl", STATUS_TTL_S)]).await
         {
-            tracing::debug!(error, "cannot write the status key");
+            tracing::debug!(error = error.to_string(), "cannot write the status key");
         }
         sleep(timers.scaled(STATUS_EVERY)).await;
     }

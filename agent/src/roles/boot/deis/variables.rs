@@ -1,5 +1,6 @@
 //! The variables and the secret of a deis/etcd pod, as settings of a member.
 
+use std::io;
 use std::path::Path;
 
 use super::REGISTRY;
@@ -31,6 +32,19 @@ const OTHER_WAYS: [&str; 8] = [
     "ETCD_CONFIG_FILE",
 ];
 
+/// Why the variables or the secret of a deis/etcd pod are unusable.
+#[derive(Debug, thiserror::Error)]
+pub enum DeisError {
+    #[error("cannot read {TOKEN_FILE}: {0}; mount the secret, or set {TOKEN}")]
+    TokenFile(io::Error),
+    #[error("the token in {TOKEN} or {TOKEN_FILE} must be letters, digits and -_.=+")]
+    InvalidToken,
+    #[error("{SIZE} is {size:?}, not a number of members")]
+    InvalidSize { size: String },
+    #[error("{DISCOVERY_HOST} is not set: create the Service deis-etcd-discovery before the pods")]
+    NoDiscoveryService,
+}
+
 /// The discovery token and size of the cluster that the pods should form.
 pub struct Cluster {
     pub token: String,
@@ -39,33 +53,31 @@ pub struct Cluster {
 
 impl Cluster {
     /// `None` outside a pod of deis/etcd. Blocks.
-    pub fn of(variables: &Variables) -> Result<Option<Self>, String> {
+    pub fn of(variables: &Variables) -> Result<Option<Self>, DeisError> {
         let is_set = |name: &&str| variables.get(name).is_some();
         let is_meant =
             [TOKEN, SIZE, DISCOVERY_OWN_PORT].iter().any(is_set) || Path::new(TOKEN_FILE).exists();
         is_meant.then(|| Self::read(variables)).transpose()
     }
 
-    fn read(variables: &Variables) -> Result<Self, String> {
+    fn read(variables: &Variables) -> Result<Self, DeisError> {
         let token = match variables.get(TOKEN) {
             Some(token) => token.to_owned(),
-            None => read_text(Path::new(TOKEN_FILE), TOKEN_BYTES_MAX).map_err(|error| {
-                format!("cannot read {TOKEN_FILE}: {error}; mount the secret, or set {TOKEN}")
-            })?,
+            None => {
+                read_text(Path::new(TOKEN_FILE), TOKEN_BYTES_MAX).map_err(DeisError::TokenFile)?
+            }
         };
         let token = token.trim().to_owned();
         if token.is_empty()
             || !token.chars().all(|it| it.is_ascii_alphanumeric() || "-_.=+".contains(it))
         {
-            return Err(format!(
-                "the token in {TOKEN} or {TOKEN_FILE} must be letters, digits and -_.=+"
-            ));
+            return Err(DeisError::InvalidToken);
         }
         // Do not fall back to the default on a typo: a cluster of five would shrink to three.
         let size = variables.get(SIZE).unwrap_or("3");
         match size.parse() {
             Ok(size @ 1..) => Ok(Self { token, size }),
-            _ => Err(format!("{SIZE} is {size:?}, not a number of members")),
+            _ => Err(DeisError::InvalidSize { size: size.to_owned() }),
         }
     }
 }
@@ -74,7 +86,7 @@ impl Cluster {
 pub(in crate::roles::boot) fn complete(
     entry: Entry,
     container: &mut Container,
-) -> Result<(), String> {
+) -> Result<(), DeisError> {
     if entry == Entry::Boot && OTHER_WAYS.iter().any(|setting| container.has(setting)) {
         return Ok(());
     }
@@ -103,11 +115,13 @@ pub fn service_url(variables: &Variables) -> Option<String> {
     Some(format!("http://{host}:{}", peer_port(variables)))
 }
 
-fn member(container: &mut Container, given: &Variables, cluster: &Cluster) -> Result<(), String> {
+fn member(
+    container: &mut Container,
+    given: &Variables,
+    cluster: &Cluster,
+) -> Result<(), DeisError> {
     if !container.has("ETCD_DISCOVERY") {
-        let host = given.get(DISCOVERY_HOST).map(as_host).ok_or_else(|| {
-            format!("{DISCOVERY_HOST} is not set: create the Service deis-etcd-discovery before the pods")
-        })?;
+        let host = given.get(DISCOVERY_HOST).map(as_host).ok_or(DeisError::NoDiscoveryService)?;
         let port = given.get("DEIS_ETCD_DISCOVERY_SERVICE_PORT").unwrap_or(DISCOVERY_PORT);
         container
             .set("ETCD_DISCOVERY", &format!("http://{host}:{port}{REGISTRY}{}", cluster.token));

@@ -1,12 +1,13 @@
 //! `$NAME`, `${NAME}` and `$(NAME)` in a setting: a container has no shell to expand them.
 
 use super::as_host;
+use super::pod::VariableError;
 
 /// Expands each variable once, without recursion. A `$` that is not followed by a name is kept.
 pub fn expand(
     text: &str,
-    value: &dyn Fn(&str) -> Result<String, String>,
-) -> Result<String, String> {
+    value: &dyn Fn(&str) -> Result<String, VariableError>,
+) -> Result<String, VariableError> {
     let mut parts = text.split('$');
     let mut expanded = parts.next().unwrap_or_default().to_owned();
     for part in parts {

@@ -37,6 +37,14 @@ pub(super) struct Container {
     pub variables: Variables,
 }
 
+/// A setting refers to a variable that has no value.
+#[derive(Debug, thiserror::Error)]
+#[error("cannot expand {text:?}: {cause}")]
+struct ExpandError {
+    text: String,
+    cause: pod::VariableError,
+}
+
 /// Adds the settings that a deis/etcd pod expects, and expands variables such as `$MY_IP`. Blocks.
 ///
 /// # Errors
@@ -49,8 +57,9 @@ pub fn prepare(
     let variables = Variables(variables.iter().cloned().collect());
     let mut container = Container { args: args.to_vec(), variables };
     if !container.has_flag("ETCD_HELP") && !container.has_flag("ETCD_H") {
-        deis::complete(entry, &mut container).map_err(ConfigError::Rule)?;
-        container.expand().map_err(ConfigError::Rule)?;
+        deis::complete(entry, &mut container)
+            .map_err(|error| ConfigError::Rule(error.to_string()))?;
+        container.expand().map_err(|error| ConfigError::Rule(error.to_string()))?;
     }
     Ok((container.args, container.variables.0.into_iter().collect()))
 }
@@ -101,16 +110,16 @@ impl Container {
         self.args.iter().any(|arg| variable_of(arg).as_deref() == Some(variable))
     }
 
-    fn expand(&mut self) -> Result<(), String> {
+    fn expand(&mut self) -> Result<(), ExpandError> {
         let given = self.variables.clone();
         let expand = |setting: &str, text: &mut String| {
             if EXPANDED.contains(&setting)
                 || setting.starts_with("ETCD_") && setting.ends_with("_URLS")
             {
                 *text = expand::expand(text, &|name| pod::value(name, &given))
-                    .map_err(|reason| format!("cannot expand {text:?}: {reason}"))?;
+                    .map_err(|cause| ExpandError { text: text.clone(), cause })?;
             }
-            Ok::<(), String>(())
+            Ok::<(), ExpandError>(())
         };
         let mut setting = String::new();
         for arg in &mut self.args {

@@ -1,13 +1,27 @@
 //! The `MY_*` variables, which a container can derive by itself.
 
 use std::collections::BTreeMap;
+use std::io;
 use std::path::Path;
 
 use super::{Variables, address};
-use crate::roles::boot::kubernetes::{Api, Pod, Resource};
+use crate::roles::boot::kubernetes::{Api, ApiError, Pod, Resource};
+
+/// Why a variable has no value.
+#[derive(Debug, thiserror::Error)]
+pub enum VariableError {
+    #[error("the variable {name} is not set")]
+    Unset { name: String },
+    #[error("Kubernetes has no pod {name}; set POD_NAME")]
+    NoPod { name: String },
+    #[error(transparent)]
+    Api(#[from] ApiError),
+    #[error("{0}")]
+    Runtime(io::Error),
+}
 
 /// Returns the variable's value if it is set, and otherwise derives it. Blocks.
-pub fn value(name: &str, given: &Variables) -> Result<String, String> {
+pub fn value(name: &str, given: &Variables) -> Result<String, VariableError> {
     let get = |name: &str| given.get(name).map(str::to_owned);
     if let Some(value) = get(name) {
         return Ok(value);
@@ -29,19 +43,17 @@ pub fn value(name: &str, given: &Variables) -> Result<String, String> {
             _ => None,
         },
     };
-    found.ok_or_else(|| format!("the variable {name} is not set"))
+    found.ok_or_else(|| VariableError::Unset { name: name.to_owned() })
 }
 
-fn api(given: &Variables) -> Result<Api, String> {
+fn api(given: &Variables) -> Result<Api, ApiError> {
     Api::in_cluster(given, given.get("ETCD_KUBERNETES_SERVICE_ACCOUNT_DIR").map(Path::new))
 }
 
-fn own_pod(given: &Variables) -> Result<Pod, String> {
+fn own_pod(given: &Variables) -> Result<Pod, VariableError> {
     let (api, name) = (api(given)?, value("MY_NAME", given)?);
     let found = client::block_on(api.get(Resource::Pods, &name));
-    found
-        .map_err(|error| error.to_string())??
-        .ok_or_else(|| format!("Kubernetes has no pod {name}; set POD_NAME"))
+    found.map_err(VariableError::Runtime)??.ok_or(VariableError::NoPod { name })
 }
 
 /// `APP_KUBERNETES_IO_NAME` finds `app.kubernetes.io/name`.

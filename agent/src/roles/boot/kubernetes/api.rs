@@ -10,6 +10,7 @@ use serde_json::Value;
 use tls::ClientFiles;
 use tokio::time::timeout;
 
+use super::error::ApiError;
 use crate::config::read_text;
 use crate::roles::boot::environment::{Variables, as_host};
 use crate::roles::web_client::{Page, WebClient, encoded};
@@ -40,24 +41,14 @@ pub struct Api {
     account: PathBuf,
 }
 
-/// A failed request.
-#[derive(Debug)]
-pub struct ApiError {
-    /// One line that names the server.
-    pub line: String,
-    /// The server was unreachable or overloaded, so a retry may succeed.
-    pub is_transient: bool,
-}
-
 impl Api {
     /// Finds the server by the variables that every pod has. Blocks; sends nothing.
     ///
     /// # Errors
     /// Outside a pod, or in one without a service account.
-    pub fn in_cluster(variables: &Variables, account: Option<&Path>) -> Result<Self, String> {
+    pub fn in_cluster(variables: &Variables, account: Option<&Path>) -> Result<Self, ApiError> {
         let host = variables.get("KUBERNETES_SERVICE_HOST");
-        let host =
-            host.ok_or("KUBERNETES_SERVICE_HOST is not set: this works only inside a pod")?;
+        let host = host.ok_or(ApiError::OutsidePod)?;
         let port = variables.get("KUBERNETES_SERVICE_PORT").unwrap_or("443");
         let account = account.unwrap_or(Path::new(SERVICE_ACCOUNT)).to_owned();
         let namespace = match variables.get("POD_NAMESPACE") {
@@ -87,25 +78,13 @@ impl Api {
         &self,
         resource: Resource,
         name: &str,
-    ) -> Result<Option<T>, String> {
-        self.try_get(resource, name).await.map_err(|error| error.line)
-    }
-
-    /// As [`Self::get`], for a caller that retries.
-    pub async fn try_get<T: DeserializeOwned>(
-        &self,
-        resource: Resource,
-        name: &str,
     ) -> Result<Option<T>, ApiError> {
-        let page = self.send(&Method::GET, resource, &format!("/{}", encoded(name)), "").await;
-        let page = page.map_err(|line| ApiError { line, is_transient: true })?;
+        let page = self.send(&Method::GET, resource, &format!("/{}", encoded(name)), "").await?;
         // A 404 from a proxy in front of the API server does not mean that the object is missing.
         if page.status == StatusCode::NOT_FOUND && status(&page)["reason"] == "NotFound" {
             return Ok(None);
         }
-        let is_transient =
-            page.status.is_server_error() || page.status == StatusCode::TOO_MANY_REQUESTS;
-        self.decode(&page).map(Some).map_err(|line| ApiError { line, is_transient })
+        self.decode(&page).map(Some)
     }
 
     /// The objects with these labels.
@@ -113,7 +92,7 @@ impl Api {
         &self,
         resource: Resource,
         selector: &str,
-    ) -> Result<Vec<T>, String> {
+    ) -> Result<Vec<T>, ApiError> {
         #[derive(serde::Deserialize)]
         struct List<T> {
             items: Vec<T>,
@@ -125,7 +104,7 @@ impl Api {
 
     /// Updates an object that has a `resourceVersion`, or creates one that has none. Returns `false` on a
     /// conflict.
-    pub async fn save(&self, resource: Resource, object: &Value) -> Result<bool, String> {
+    pub async fn save(&self, resource: Resource, object: &Value) -> Result<bool, ApiError> {
         let metadata = &object["metadata"];
         let (method, rest) = match (metadata["resourceVersion"].as_str(), metadata["name"].as_str())
         {
@@ -145,32 +124,28 @@ impl Api {
         resource: Resource,
         rest: &str,
         body: &str,
-    ) -> Result<Page, String> {
+    ) -> Result<Page, ApiError> {
         let url = format!("{}{}{rest}", self.server, self.path(resource));
-        let url: Uri = url.parse().map_err(|_| format!("{url:?} is not a valid URL"))?;
+        let url: Uri = url.parse().map_err(|_| ApiError::InvalidUrl { url: url.clone() })?;
         let account = self.account.clone();
         let opened = tokio::task::spawn_blocking(move || credentials(&account)).await;
-        let (client, headers) = opened.map_err(|error| error.to_string())??;
+        let (client, headers) = opened.map_err(ApiError::CredentialsTask)??;
         let sent = timeout(ANSWER_MAX, client.send(method, &url, headers, body)).await;
-        let sent = sent.unwrap_or_else(|_| Err("timed out".to_owned()));
-        sent.map_err(|error| format!("Kubernetes at {} is unreachable ({error})", self.server))
+        let sent = sent.map_err(|_| ApiError::TimedOut { server: self.server.clone() })?;
+        sent.map_err(|cause| ApiError::Unreachable {
+            server: self.server.clone(),
+            cause: Box::new(cause),
+        })
     }
 
-    fn decode<T: DeserializeOwned>(&self, page: &Page) -> Result<T, String> {
-        let server = &self.server;
+    fn decode<T: DeserializeOwned>(&self, page: &Page) -> Result<T, ApiError> {
+        let server = self.server.clone();
         if page.status.is_success() {
-            return serde_json::from_slice(&page.body).map_err(|error| {
-                format!("Kubernetes at {server} returned an invalid response: {error}")
-            });
+            return serde_json::from_slice(&page.body)
+                .map_err(|cause| ApiError::InvalidResponse { server, cause });
         }
-        let mut line = format!("Kubernetes at {server} returned {}", page.status);
-        if let Some(message) = status(page)["message"].as_str() {
-            line += &format!(": {}", message.replace('\n', " "));
-        }
-        if page.status == StatusCode::FORBIDDEN {
-            line += "; allow it in the Role of the pod's service account";
-        }
-        Err(line)
+        let message = status(page)["message"].as_str().map(str::to_owned);
+        Err(ApiError::Rejected { server, status: page.status, message })
     }
 }
 
@@ -181,21 +156,20 @@ fn status(page: &Page) -> Value {
 
 /// Read for every request: the kubelet rotates the token every hour, and the CA certificate when it
 /// changes.
-fn credentials(account: &Path) -> Result<(WebClient, HeaderMap), String> {
+fn credentials(account: &Path) -> Result<(WebClient, HeaderMap), ApiError> {
     let bearer = HeaderValue::try_from(format!("Bearer {}", read(account, "token")?));
-    let mut bearer = bearer
-        .map_err(|_| format!("{}/token does not contain a valid token", account.display()))?;
+    let mut bearer = bearer.map_err(|_| ApiError::InvalidToken { account: account.to_owned() })?;
     bearer.set_sensitive(true);
     let files = ClientFiles { ca: Some(account.join("ca.crt")), ..ClientFiles::default() };
-    let client = WebClient::new(files, None).map_err(|error| format!("{error:#}"))?;
+    let client = WebClient::new(files, None).map_err(ApiError::CaCertificate)?;
     let headers =
         [(AUTHORIZATION, bearer), (ACCEPT, JSON), (CONTENT_TYPE, JSON), (USER_AGENT, AGENT)];
     Ok((client, headers.into_iter().collect()))
 }
 
-fn read(account: &Path, file: &str) -> Result<String, String> {
+fn read(account: &Path, file: &str) -> Result<String, ApiError> {
     let path = account.join(file);
-    read_text(&path, FILE_BYTES_MAX).map(|text| text.trim().to_owned()).map_err(|error| {
-        format!("cannot read {}: {error}; set automountServiceAccountToken: true", path.display())
-    })
+    let text =
+        read_text(&path, FILE_BYTES_MAX).map_err(|cause| ApiError::AccountFile { path, cause })?;
+    Ok(text.trim().to_owned())
 }

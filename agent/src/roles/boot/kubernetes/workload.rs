@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::time::Duration;
 
-use super::api::{Api, ApiError, Resource};
+use super::api::{Api, Resource};
+use super::error::{ApiError, WorkloadError};
 use super::pods::Pod;
 use super::stateful_set::{StatefulSet, ordinal};
 use crate::config::{InitialMember, Url};
@@ -41,14 +42,11 @@ impl Workload {
     ///
     /// # Errors
     /// If the member is not named after a pod of the StatefulSet, which would make it look scaled in.
-    pub fn new(api: Api, owner: Owner, own: InitialMember) -> Result<Self, String> {
+    pub fn new(api: Api, owner: Owner, own: InitialMember) -> Result<Self, WorkloadError> {
         if let Owner::StatefulSet(set) = &owner
             && ordinal(set, &own.name).is_none()
         {
-            return Err(format!(
-                "--name must be the pod's name, such as {set}-0, not {:?}",
-                own.name
-            ));
+            return Err(WorkloadError::NotPodName { set: set.clone(), name: own.name });
         }
         Ok(Self { api, owner, own })
     }
@@ -56,22 +54,20 @@ impl Workload {
     /// Asks whether the StatefulSet exists and no longer desires this pod.
     pub async fn is_scaled_in(&self) -> Result<bool, ApiError> {
         let Owner::StatefulSet(name) = &self.owner else { return Ok(false) };
-        let set: Option<StatefulSet> = self.api.try_get(Resource::StatefulSets, name).await?;
+        let set: Option<StatefulSet> = self.api.get(Resource::StatefulSets, name).await?;
         let desired = set.and_then(|set| set.desired_names());
         Ok(desired.is_some_and(|names| !names.contains(&self.own.name)))
     }
 
     /// Fetches only the StatefulSet, if the pods have one.
-    async fn stateful_set(&self) -> Result<Option<StatefulSet>, String> {
+    async fn stateful_set(&self) -> Result<Option<StatefulSet>, WorkloadError> {
         let Owner::StatefulSet(name) = &self.owner else { return Ok(None) };
         let found = self.api.get(Resource::StatefulSets, name).await?;
-        found
-            .map(Some)
-            .ok_or_else(|| format!("Kubernetes has no StatefulSet {name} in this namespace"))
+        found.map(Some).ok_or_else(|| WorkloadError::NoStatefulSet { name: name.clone() })
     }
 
     /// Fetches the StatefulSet and the pods.
-    pub async fn observe(&self) -> Result<Observed, String> {
+    pub async fn observe(&self) -> Result<Observed, WorkloadError> {
         let set = self.stateful_set().await?;
         let selector = match &self.owner {
             Owner::Labels(selector) => (*selector).to_owned(),
@@ -139,17 +135,13 @@ impl Workload {
         &self,
         observed: &Observed,
         has_witness: bool,
-    ) -> Result<Vec<InitialMember>, String> {
-        let mut names =
-            observed.desired_names().ok_or("the StatefulSet must have 1 to 99 replicas")?;
+    ) -> Result<Vec<InitialMember>, WorkloadError> {
+        let mut names = observed.desired_names().ok_or(WorkloadError::ReplicasOutOfRange)?;
         if names.len() > 1 && !observed.set.iter().all(StatefulSet::starts_in_parallel) {
             // The other pods start only once the first is ready, so it bootstraps alone. Without a witness
             // it cannot tell a first start from a lost disk.
             if !has_witness {
-                return Err(
-                    "bootstrap needs --witness, or podManagementPolicy: Parallel in the StatefulSet"
-                        .to_owned(),
-                );
+                return Err(WorkloadError::OrderedStartWithoutWitness);
             }
             names.truncate(1);
         }
@@ -165,7 +157,7 @@ impl Workload {
     }
 
     /// All pods have one template: a sibling's URLs are ours with its name or address.
-    fn member(&self, name: &str, observed: &Observed) -> Result<InitialMember, String> {
+    fn member(&self, name: &str, observed: &Observed) -> Result<InitialMember, WorkloadError> {
         if name == self.own.name {
             return Ok(self.own.clone());
         }
@@ -173,21 +165,19 @@ impl Workload {
             let host = if url.host().parse::<IpAddr>().is_ok() {
                 let address = observed.pod(name).and_then(|pod| pod.status.pod_ip.as_deref());
                 as_host(
-                    address
-                        .ok_or_else(|| format!("waiting for pod {name} to get an IP address"))?,
+                    address.ok_or_else(|| WorkloadError::NoPodAddress { pod: name.to_owned() })?,
                 )
             } else if url.host().contains(&self.own.name) {
                 url.host().replacen(&self.own.name, name, 1)
             } else {
-                return Err(format!(
-                    "{url} contains neither the pod's name nor its IP address: set --initial-cluster"
-                ));
+                return Err(WorkloadError::UrlWithoutPod { url: url.to_string() });
             };
             Url::parse(&url.as_str().replacen(
                 &url.authority(),
                 &format!("{host}:{}", url.port()),
                 1,
             ))
+            .map_err(WorkloadError::InvalidPeerUrl)
         };
         let peer_urls: BTreeSet<Url> =
             self.own.peer_urls.iter().map(sibling).collect::<Result<_, _>>()?;
@@ -220,7 +210,7 @@ mod tests {
         InitialMember::parse_list(text).unwrap()
     }
 
-    fn workload(own: &str) -> Result<Workload, String> {
+    fn workload(own: &str) -> Result<Workload, WorkloadError> {
         Workload::new(Api::default(), Owner::StatefulSet("q".into()), members(own).remove(0))
     }
 
@@ -238,14 +228,14 @@ mod tests {
             ("q-0=https://q-0.q-0s.svc:1", "q-1=https://q-1.q-0s.svc:1"),
             ("q-0=http://[fd00::1]:1", "q-1=http://[fd00::2]:1"),
         ] {
-            assert_eq!(initial_members(own), Ok(members(&format!("{own},{other}"))));
+            assert_eq!(initial_members(own).unwrap(), members(&format!("{own},{other}")));
         }
         for (own, expected) in [
             ("q-1=http://[fd00::2]:1", "waiting for pod q-0"),
             ("q-0=http://localhost:1", "set --initial-cluster"),
             ("default=http://q-0:1", "such as q-0"),
         ] {
-            assert!(initial_members(own).unwrap_err().contains(expected), "{own}");
+            assert!(initial_members(own).unwrap_err().to_string().contains(expected), "{own}");
         }
     }
 
@@ -260,7 +250,7 @@ mod tests {
     #[test]
     fn first_pod_bootstraps_alone_only_with_a_witness() {
         let (second, ordered) = (workload("q-1=http://q-1:1").unwrap(), observed("OrderedReady"));
-        assert_eq!(second.initial_members(&ordered, true), Ok(members("q-0=http://q-0:1")));
+        assert_eq!(second.initial_members(&ordered, true).unwrap(), members("q-0=http://q-0:1"));
         assert!(second.initial_members(&ordered, false).is_err());
     }
 

@@ -1,10 +1,10 @@
 //! A witness stored in one key of a ConfigMap. Compare-and-swap relies on the `resourceVersion`.
 
 use futures::future::BoxFuture;
-use raft::{Witness, WitnessReading};
+use raft::{ExternalError, Witness, WitnessReading};
 use serde_json::{Value, json};
 
-use crate::roles::boot::kubernetes::{Api, Resource};
+use crate::roles::boot::kubernetes::{Api, ApiError, Resource};
 
 const KEY: &str = "formed";
 
@@ -14,8 +14,16 @@ pub struct ConfigMapWitness {
     pub name: String,
 }
 
+#[derive(Debug, thiserror::Error)]
+enum ReadError {
+    #[error(transparent)]
+    Api(#[from] ApiError),
+    #[error("Kubernetes at {server} did not return a ConfigMap")]
+    NotAConfigMap { server: String },
+}
+
 impl ConfigMapWitness {
-    async fn object(&self) -> Result<Value, String> {
+    async fn object(&self) -> Result<Value, ReadError> {
         let Some(object) = self.api.get::<Value>(Resource::ConfigMaps, &self.name).await? else {
             return Ok(
                 json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": self.name}}),
@@ -25,7 +33,7 @@ impl ConfigMapWitness {
         {
             Ok(object)
         } else {
-            Err(format!("Kubernetes at {} did not return a ConfigMap", self.api.server()))
+            Err(ReadError::NotAConfigMap { server: self.api.server().to_owned() })
         }
     }
 }
@@ -39,7 +47,7 @@ impl Witness for ConfigMapWitness {
         true
     }
 
-    fn read(&self) -> BoxFuture<'_, Result<WitnessReading, String>> {
+    fn read(&self) -> BoxFuture<'_, Result<WitnessReading, ExternalError>> {
         Box::pin(async {
             Ok(WitnessReading { text: marker(&self.object().await?), ..Default::default() })
         })
@@ -49,7 +57,7 @@ impl Witness for ConfigMapWitness {
         &'a self,
         seen: &'a WitnessReading,
         text: &'a str,
-    ) -> BoxFuture<'a, Result<bool, String>> {
+    ) -> BoxFuture<'a, Result<bool, ExternalError>> {
         Box::pin(async move {
             // An update replaces the whole object, so fetch it to preserve its labels and other keys.
             let mut object = self.object().await?;
@@ -57,7 +65,7 @@ impl Witness for ConfigMapWitness {
                 return Ok(false);
             }
             object["data"][KEY] = text.into();
-            self.api.save(Resource::ConfigMaps, &object).await
+            Ok(self.api.save(Resource::ConfigMaps, &object).await?)
         })
     }
 }

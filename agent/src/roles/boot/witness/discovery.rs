@@ -6,9 +6,9 @@
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use raft::{Witness, WitnessReading};
+use raft::{ExternalError, Witness, WitnessReading};
 
-use crate::roles::discovery_token::Token;
+use crate::roles::discovery_token::{Token, TokenError};
 use crate::routes::v2::registry::FORMED;
 
 /// A key whose TTL counts down from [`UPTIME_TTL_S`]: its age by the service's own clock.
@@ -23,13 +23,13 @@ pub struct DiscoveryWitness {
 }
 
 /// Starts the token's uptime counter, unless it is already running.
-pub async fn start_uptime(token: &Token) -> Result<(), String> {
+pub async fn start_uptime(token: &Token) -> Result<(), TokenError> {
     let ttl = UPTIME_TTL_S.to_string();
     token.put(UPTIME, &[("value", &ttl), ("ttl", &ttl), ("prevExist", "false")]).await.map(drop)
 }
 
 impl DiscoveryWitness {
-    async fn uptime(&self) -> Result<Duration, String> {
+    async fn uptime(&self) -> Result<Duration, TokenError> {
         let Some(key) = self.token.get(UPTIME).await? else {
             return start_uptime(&self.token).await.map(|()| Duration::ZERO);
         };
@@ -42,12 +42,13 @@ impl Witness for DiscoveryWitness {
         format!("token {}", self.token.url())
     }
 
-    fn read(&self) -> BoxFuture<'_, Result<WitnessReading, String>> {
+    fn read(&self) -> BoxFuture<'_, Result<WitnessReading, ExternalError>> {
         Box::pin(async {
             let text = self.token.get(FORMED).await?.map(|key| key.value);
             // Read after the marker, so that a service wiped in between reports a short uptime.
             let volatile_uptime = if self.is_volatile { Some(self.uptime().await?) } else { None };
             let doubt = if text.is_none() { self.token.size().await.err() } else { None };
+            let doubt = doubt.map(|error| error.to_string());
             Ok(WitnessReading { text, doubt, volatile_uptime })
         })
     }
@@ -56,13 +57,14 @@ impl Witness for DiscoveryWitness {
         &'a self,
         seen: &'a WitnessReading,
         text: &'a str,
-    ) -> BoxFuture<'a, Result<bool, String>> {
+    ) -> BoxFuture<'a, Result<bool, ExternalError>> {
         Box::pin(async move {
-            match &seen.text {
+            let stored = match &seen.text {
                 // Compare by value, not by index: indexes restart in a wiped service.
                 Some(seen) => self.token.put(FORMED, &[("value", text), ("prevValue", seen)]).await,
                 None => self.token.create(FORMED, text).await,
-            }
+            };
+            Ok(stored?)
         })
     }
 }

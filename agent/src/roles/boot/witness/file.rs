@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use linux::files::{directory_of, rename};
-use raft::{Witness, WitnessReading};
+use raft::{ExternalError, Witness, WitnessReading};
 use rustix::fs::{FlockOperation, flock};
 use tokio::sync::Mutex;
 
@@ -36,14 +36,14 @@ impl FileWitness {
     async fn run<T: Send + 'static>(
         &self,
         work: impl FnOnce(&Path) -> io::Result<T> + Send + 'static,
-    ) -> Result<T, String> {
+    ) -> Result<T, ExternalError> {
         let working = async {
             let path = self.path.clone().lock_owned().await;
             host::task::spawn_blocking(move || work(&path)).await?
         };
         let outcome = tokio::time::timeout(ANSWER_MAX, working).await;
         let outcome = outcome.unwrap_or_else(|_| Err(ErrorKind::TimedOut.into()));
-        outcome.map_err(|error| error.to_string())
+        outcome.map_err(ExternalError::from)
     }
 }
 
@@ -52,7 +52,7 @@ impl Witness for FileWitness {
         self.place.clone()
     }
 
-    fn read(&self) -> BoxFuture<'_, Result<WitnessReading, String>> {
+    fn read(&self) -> BoxFuture<'_, Result<WitnessReading, ExternalError>> {
         Box::pin(self.run(|path| Ok(WitnessReading { text: read(path)?, ..Default::default() })))
     }
 
@@ -60,7 +60,7 @@ impl Witness for FileWitness {
         &'a self,
         seen: &'a WitnessReading,
         text: &'a str,
-    ) -> BoxFuture<'a, Result<bool, String>> {
+    ) -> BoxFuture<'a, Result<bool, ExternalError>> {
         let (seen, text) = (seen.text.clone(), text.to_owned());
         Box::pin(self.run(move |path| swap(path, seen.as_deref(), &text)))
     }
@@ -121,7 +121,9 @@ mod tests {
     async fn unreadable_file_is_an_error_not_absent() {
         let volume = tempfile::tempdir().unwrap();
         let unmounted = FileWitness::new(&volume.path().join("shared/formed"));
-        assert!(unmounted.read().await.unwrap_err().contains("mount the shared volume"));
+        assert!(
+            unmounted.read().await.unwrap_err().to_string().contains("mount the shared volume")
+        );
         assert!(unmounted.swap(&WitnessReading::default(), "a").await.is_err());
         assert!(FileWitness::new(volume.path()).read().await.is_err(), "a directory");
     }

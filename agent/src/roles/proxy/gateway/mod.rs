@@ -29,7 +29,7 @@ pub fn run(options: Options) -> ExitCode {
         options.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
         let listener = socket::listen(&options.listen).await?;
         let endpoints = options.discovery.members(options.endpoints).await?;
-        let endpoints = addresses::list(&endpoints).map_err(anyhow::Error::msg)?;
+        let endpoints = addresses::list(&endpoints)?;
         refuse_itself(&listener, &endpoints).await?;
         // etcd's exact log text, which other tools wait for.
         tracing::info!(?endpoints, "ready to proxy client requests");

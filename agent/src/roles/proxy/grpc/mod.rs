@@ -83,8 +83,7 @@ async fn start(options: Options) -> anyhow::Result<impl Future<Output = ()>> {
         Upstream::new(url, &security, speaks_tls).map(|upstream| upstream.pinged(keepalive))
     };
     let endpoints = options.discovery.members(options.endpoints.clone()).await?;
-    let upstreams: Result<Vec<_>, String> = endpoints.iter().map(|url| upstream(url)).collect();
-    let upstreams = upstreams.map_err(anyhow::Error::msg)?;
+    let upstreams = endpoints.iter().map(|url| upstream(url)).collect::<Result<Vec<_>, _>>()?;
     // Auto-sync must not move a proxy from TLS to plain text.
     let needs_tls = upstreams.iter().all(Upstream::uses_tls);
     let synced = move |url: &str| upstream(url).ok().filter(|new| new.uses_tls() || !needs_tls);

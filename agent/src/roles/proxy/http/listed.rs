@@ -3,13 +3,13 @@
 
 use std::time::Duration;
 
-use http::Method;
+use http::{Method, StatusCode};
 use serde::Deserialize;
 use tls::ClientFiles;
 use tokio::time::{sleep, timeout};
 
 use super::Proxy;
-use crate::roles::web_client::WebClient;
+use crate::roles::web_client::{WebClient, WebError};
 
 /// The path of the member list on a member's peer port.
 const PAGE: &str = "/members";
@@ -32,6 +32,23 @@ struct Member {
     peer_urls: Vec<String>,
     #[serde(default, rename = "clientURLs")]
     client_urls: Vec<String>,
+}
+
+/// Why no member list was obtained. `Unreachable` has one error per set of certificates.
+#[derive(Debug, thiserror::Error)]
+enum ListError {
+    #[error("no member URL is known")]
+    NoUrl,
+    #[error("{url} timed out")]
+    TimedOut { url: String },
+    #[error("{}", joined(.errors))]
+    Unreachable { errors: Vec<WebError> },
+    #[error("{url} returned {status}")]
+    Rejected { url: String, status: StatusCode },
+    #[error("{url}: {cause}")]
+    InvalidResponse { url: String, cause: serde_json::Error },
+    #[error("{url} lists no member with a client URL")]
+    NoClientUrl { url: String },
 }
 
 impl MemberListFetcher {
@@ -58,7 +75,7 @@ impl MemberListFetcher {
                     let asked = self.asked.join(",");
                     tracing::warn!(
                         asked,
-                        error,
+                        error = error.to_string(),
                         "cannot get the member list from any member; retrying"
                     );
                     has_complained = true;
@@ -71,8 +88,8 @@ impl MemberListFetcher {
 
     /// Returns the client URLs of all members from the first URL that responds, and keeps their peer URLs
     /// for the next query.
-    async fn ask(&mut self) -> Result<Vec<String>, String> {
-        let mut last = "no member URL is known".to_owned();
+    async fn ask(&mut self) -> Result<Vec<String>, ListError> {
+        let mut last = ListError::NoUrl;
         for url in &self.asked {
             match timeout(ANSWER_MAX, self.ask_one(url)).await {
                 Ok(Ok(members)) => {
@@ -84,32 +101,38 @@ impl MemberListFetcher {
                     return Ok(clients);
                 }
                 Ok(Err(error)) => last = error,
-                Err(_) => last = format!("{url} timed out"),
+                Err(_) => last = ListError::TimedOut { url: url.clone() },
             }
         }
         Err(last)
     }
 
-    async fn ask_one(&self, url: &str) -> Result<Vec<Member>, String> {
+    async fn ask_one(&self, url: &str) -> Result<Vec<Member>, ListError> {
         let page = format!("{}{PAGE}", url.trim_end_matches('/'));
         let mut errors = Vec::new();
         let mut clients = self.clients.iter();
         let page = loop {
-            let Some(client) = clients.next() else { return Err(errors.join("; ")) };
+            let Some(client) = clients.next() else {
+                return Err(ListError::Unreachable { errors });
+            };
             match client.ask(&Method::GET, &page, None).await {
                 Ok(page) => break page,
                 Err(error) => errors.push(error),
             }
         };
         if !page.status.is_success() {
-            return Err(format!("{url} returned {}", page.status));
+            return Err(ListError::Rejected { url: url.to_owned(), status: page.status });
         }
-        let members: Vec<Member> =
-            serde_json::from_slice(&page.body).map_err(|error| format!("{url}: {error}"))?;
+        let members: Vec<Member> = serde_json::from_slice(&page.body)
+            .map_err(|cause| ListError::InvalidResponse { url: url.to_owned(), cause })?;
         if members.iter().any(|member| !member.client_urls.is_empty()) {
             Ok(members)
         } else {
-            Err(format!("{url} lists no member with a client URL"))
+            Err(ListError::NoClientUrl { url: url.to_owned() })
         }
     }
+}
+
+fn joined(errors: &[WebError]) -> String {
+    errors.iter().map(WebError::to_string).collect::<Vec<_>>().join("; ")
 }

@@ -145,7 +145,13 @@ impl Proxy {
         let reached = urls.iter().filter_map(|url| {
             let upstream = Upstream::new(url, &self.security, false);
             upstream
-                .inspect_err(|error| tracing::warn!(url, error, "ignoring an unusable member URL"))
+                .inspect_err(|error| {
+                    tracing::warn!(
+                        url,
+                        error = error.to_string(),
+                        "ignoring an unusable member URL"
+                    )
+                })
                 .ok()
         });
         let members = Members::new(reached.collect::<Vec<_>>(), self.settings.failure_wait);

@@ -28,6 +28,7 @@ use transport::rpc::request_body::RequestBody;
 pub use self::calls::{CallAnswer, KeepAlive};
 use self::calls::{Calls, Refused};
 pub use self::identity::OwnCall;
+use super::addresses::AddressError;
 use super::members::Endpoint;
 use super::{addresses, socket};
 
@@ -101,14 +102,15 @@ impl Upstream {
     ///
     /// # Errors
     /// What is wrong with the URL, as a clause.
-    pub fn new(url: &str, security: &Security, is_secure: bool) -> Result<Self, String> {
+    pub fn new(url: &str, security: &Security, is_secure: bool) -> Result<Self, AddressError> {
         let address = addresses::host_and_port(url)?;
         let is_secure = match url.split_once("://") {
             Some((scheme, _)) => scheme.eq_ignore_ascii_case("https"),
             None => is_secure,
         };
-        let authority =
-            address.parse().map_err(|_| format!("{address:?} is not a valid host:port"))?;
+        let authority = address
+            .parse()
+            .map_err(|_| AddressError::InvalidAuthority { address: address.clone() })?;
         let (scheme, security) =
             if is_secure { (Scheme::HTTPS, Some(security.clone())) } else { (Scheme::HTTP, None) };
         let (keepalive, calls, connecting, spare) = Default::default();

@@ -15,6 +15,10 @@ pub(super) const WAITS: &str = "quorate_operator_waits";
 pub(super) const WAITS_HELP: &str =
     "Conditions that last until an operator acts; status and log have the remedy";
 
+/// Also on the page of a process that does not serve clients.
+pub(super) const HAS_LEADER: &str = "etcd_server_has_leader";
+pub(super) const HAS_LEADER_HELP: &str = "Whether a leader exists";
+
 /// Reads a member.
 pub struct MemberCollector(pub Arc<Member>);
 
@@ -41,7 +45,7 @@ fn consensus(member: &Member, encoder: &mut DescriptorEncoder<'_>) -> fmt::Resul
     let status = member.node.status();
     let metrics = &member.metrics;
     let e = encoder;
-    gauge(e, "etcd_server_has_leader", "Whether a leader exists", flag(status.leader.is_some()))?;
+    gauge(e, HAS_LEADER, HAS_LEADER_HELP, flag(status.leader.is_some()))?;
     gauge(e, "etcd_server_is_leader", "Whether this member is the leader", flag(status.is_leader))?;
     gauge(
         e,

@@ -8,7 +8,7 @@ use prometheus_client::encoding::DescriptorEncoder;
 use transport::rpc::response_body::Answer;
 
 use super::certificates::CertificateCollector;
-use super::member::{WAITS, WAITS_HELP};
+use super::member::{HAS_LEADER, HAS_LEADER_HELP, WAITS, WAITS_HELP};
 use super::process::ProcessCollector;
 use crate::member::lifecycle::{Lifecycle, State};
 use crate::metrics::gauge;
@@ -49,6 +49,6 @@ impl Collector for WaitingCollector {
         if is_no_member && self.waits == 0 {
             return Ok(());
         }
-        gauge(&mut encoder, "etcd_server_has_leader", "Whether a leader exists", 0.0)
+        gauge(&mut encoder, HAS_LEADER, HAS_LEADER_HELP, 0.0)
     }
 }

@@ -31,7 +31,7 @@ pub fn render_starting(name: &str, state: State) -> String {
         State::Joining => {
             ("Joining", "waits to join its cluster, or for the other initial members")
         }
-        State::Starting | State::Member => {
+        State::Starting | State::Member | State::Unknown => {
             ("Starting", "is loading its data, or waits for a quorum of members")
         }
         State::Leaving | State::Left => ("Not a member", "has left its cluster or is leaving it"),

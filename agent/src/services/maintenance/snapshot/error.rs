@@ -7,9 +7,23 @@ use storage::BackendError;
 use thiserror::Error;
 use tonic::Code;
 
+/// Why a snapshot stream on the admin socket ended before its checksum.
+#[derive(Debug, Error)]
+pub enum SnapshotFileError {
+    /// The member is stopping.
+    #[error(transparent)]
+    Stopped(api::Error),
+    /// The sending thread gave up waiting for the client.
+    #[error("the client stopped reading the snapshot")]
+    ClientStalled,
+    /// The snapshot cannot be made.
+    #[error(transparent)]
+    Failed(SnapshotError),
+}
+
 /// A snapshot cannot be made or sent.
 #[derive(Debug, Error)]
-pub(super) enum SnapshotError {
+pub enum SnapshotError {
     /// The scratch file would use disk space that the WAL and the database need. The snapshot is then sent without it.
     #[error("not enough disk space for the temporary snapshot file")]
     NoDiskSpace,

@@ -37,6 +37,7 @@ use tonic::Code;
 
 use self::blocks::{Block, BlockWriter};
 use self::error::SnapshotError;
+pub use self::error::SnapshotFileError;
 use self::scratch::Scratch;
 use super::v2_backup::v2_root;
 use crate::member::auth::{Access, Permit};
@@ -93,10 +94,10 @@ pub async fn snapshot(
 /// The snapshot with its checksum, for a caller that is already authorized. An error is one line and ends the stream.
 pub fn snapshot_file(
     member: Arc<Member>,
-) -> impl futures::Stream<Item = Result<Bytes, String>> + Send + 'static {
+) -> impl futures::Stream<Item = Result<Bytes, SnapshotFileError>> + Send + 'static {
     let scope = V2Scope { is_v2_root: true, is_v2_only: false, since: None };
     try_unfold((member, Stage::Asked(scope)), |(member, stage)| async move {
-        let stopped = |error: Error| error.to_string();
+        let stopped = SnapshotFileError::Stopped;
         let mut blocks = match stage {
             Stage::Asked(scope) => {
                 unless_stopped(&member, begin(member.clone(), scope)).await.map_err(stopped)?
@@ -105,8 +106,8 @@ pub fn snapshot_file(
             Stage::Complete => return Ok(None),
         };
         let made = unless_stopped(&member, blocks.recv()).await.map_err(stopped)?;
-        let made = made.ok_or_else(|| "the client stopped reading the snapshot".to_owned())?;
-        Ok(Some(match made.map_err(|error| error.to_string())? {
+        let made = made.ok_or(SnapshotFileError::ClientStalled)?;
+        Ok(Some(match made.map_err(SnapshotFileError::Failed)? {
             Block::Piece { bytes, .. } => (bytes, (member, Stage::Flowing(blocks))),
             Block::Digest(digest) => (digest, (member, Stage::Complete)),
         }))

@@ -27,26 +27,35 @@ pub struct V2Summary {
     pub has_auth: bool,
 }
 
+/// How the v2 data of a backup is damaged.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum V2ChangesError {
+    #[error(transparent)]
+    Malformed(#[from] Malformed),
+    #[error("the v2 data ends at index {found} instead of {expected}")]
+    WrongIndex { found: Index, expected: Index },
+}
+
 impl V2State {
     /// The state after the changes of a snapshot, which were read from `file`.
     pub fn of(file: &BackupFile, changes: Option<V2Changes>) -> Result<Self, ReadError> {
         let mut state = Self::default();
-        state.apply(changes).map_err(|what| ReadError::content(file.path(), what))?;
+        state.apply(changes).map_err(|error| ReadError::content(file.path(), error.to_string()))?;
         Ok(state)
     }
 
-    /// Advances to the next backup. The error describes damage.
-    pub fn apply(&mut self, changes: Option<V2Changes>) -> Result<(), String> {
+    /// Advances to the next backup.
+    pub fn apply(&mut self, changes: Option<V2Changes>) -> Result<(), V2ChangesError> {
         // A member that sends no v2 data does not show that authentication has been disabled.
         if changes.is_some() || self.gap != Some(V2Gap::Withheld) {
             self.gap = V2Gap::of(changes.as_ref());
         }
         let Some(changes) = changes.filter(|changes| !changes.is_withheld) else { return Ok(()) };
         let expected = changes.position.index;
-        self.load(changes).map_err(|error| error.to_string())?;
+        self.load(changes)?;
         match self.tree.index() {
             Index(found) if found == expected => Ok(()),
-            found => Err(format!("the v2 data ends at index {found} instead of {expected}")),
+            found => Err(V2ChangesError::WrongIndex { found, expected: Index(expected) }),
         }
     }
 

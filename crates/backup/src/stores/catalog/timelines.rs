@@ -73,8 +73,21 @@ impl Summary {
     }
 }
 
+/// Why the newest timeline, number `new`, may not continue the earlier timeline `old`.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum TimelineDoubt {
+    #[error("timelines {old} and {new} were written by two clusters at the same time")]
+    Concurrent { old: u64, new: u64 },
+    #[error(
+        "the newest timeline, {new}, has not passed the last revision of timeline {old}, as after a loss of data"
+    )]
+    NewestIsBehind { old: u64, new: u64 },
+    #[error("timelines {old} and {new} belong to different clusters")]
+    DifferentClusters { old: u64, new: u64 },
+}
+
 /// Why the last of `timelines` may not be the continuation of the others.
-pub fn doubt_about_order(timelines: &[Summary]) -> Option<String> {
+pub(crate) fn doubt_about_order(timelines: &[Summary]) -> Option<TimelineDoubt> {
     let (newest, earlier) = timelines.split_last()?;
     earlier.iter().rev().find_map(|other| {
         let (new, old) = (newest.number(), other.number());
@@ -86,20 +99,17 @@ pub fn doubt_about_order(timelines: &[Summary]) -> Option<String> {
         let ran_beside = newest.cluster() != other.cluster()
             && (start_ms..other.last.time_ms).contains(&newest.first.time_ms);
         if new == old || ran_beside {
-            Some(format!("timelines {old} and {new} were written by two clusters at the same time"))
+            Some(TimelineDoubt::Concurrent { old, new })
+        } else if is_behind {
+            Some(TimelineDoubt::NewestIsBehind { old, new })
         } else {
-            is_behind.then(|| {
-                format!(
-                    "the newest timeline, {new}, has not passed the last revision of timeline {old}, as after a \
-                     loss of data"
-                )
-            })
+            None
         }
     })
 }
 
 /// Why `timelines` may belong to more than one deployment.
-pub fn doubt_about_owner(timelines: &[Summary]) -> Option<String> {
+pub(crate) fn doubt_about_owner(timelines: &[Summary]) -> Option<TimelineDoubt> {
     let (newest, earlier) = timelines.split_last()?;
     let (mut family, mut others) = (vec![newest], Vec::from_iter(earlier));
     while let Some(at) = others.iter().position(|it| family.iter().any(|kin| kin.is_related_to(it)))
@@ -107,7 +117,7 @@ pub fn doubt_about_owner(timelines: &[Summary]) -> Option<String> {
         family.push(others.remove(at));
     }
     let (old, new) = (others.last()?.number(), newest.number());
-    Some(format!("timelines {old} and {new} belong to different clusters"))
+    Some(TimelineDoubt::DifferentClusters { old, new })
 }
 
 /// Describes `timelines` on one line.

@@ -11,7 +11,9 @@ use crate::stores::catalog::Catalog;
 use crate::stores::catalog::entry::Timeline;
 use crate::stores::catalog::provenance::{Member, Provenance, token_sha256};
 use crate::stores::catalog::selection::Selection;
-use crate::stores::catalog::timelines::{Summary, doubt_about_order, doubt_about_owner, list};
+use crate::stores::catalog::timelines::{
+    Summary, TimelineDoubt, doubt_about_order, doubt_about_owner, list,
+};
 use crate::stores::error::Error;
 use crate::stores::repository::store::Store;
 
@@ -37,6 +39,19 @@ enum Ownership {
     /// Other machines, and no token that tells the clusters apart.
     Unproven,
     Foreign,
+}
+
+/// Why no timeline can be restored without an operator.
+#[derive(Debug, thiserror::Error)]
+enum ChoiceError {
+    #[error("there is no timeline {0}")]
+    NoSuchTimeline(u64),
+    #[error("no backup is known to belong to this cluster")]
+    NoOwnTimeline,
+    #[error("timeline {0} may or may not be this cluster's")]
+    UncertainOwner(u64),
+    #[error(transparent)]
+    Doubt(TimelineDoubt),
 }
 
 /// Finds the timeline of `owner`. May download full backups of earlier releases into `directory` to read their members.
@@ -104,7 +119,7 @@ fn decide(timelines: &[Summary], owner: &BackupOwner) -> Choice {
 }
 
 /// The timelines of `owner`, at least one, if the last is the one to restore.
-fn candidates(timelines: &[Summary], owner: &BackupOwner) -> Result<Vec<Summary>, String> {
+fn candidates(timelines: &[Summary], owner: &BackupOwner) -> Result<Vec<Summary>, ChoiceError> {
     let with = |wanted: Ownership| {
         let all = timelines.iter().filter(|it| ownership(it, owner) == wanted);
         all.cloned().collect::<Vec<_>>()
@@ -113,7 +128,7 @@ fn candidates(timelines: &[Summary], owner: &BackupOwner) -> Result<Vec<Summary>
     if let Some(line) = owner.line {
         let chosen: Vec<_> = timelines.iter().filter(|it| it.number() == line).cloned().collect();
         let revision = chosen.iter().map(|it| it.last.revision).max();
-        let revision = revision.ok_or_else(|| format!("there is no timeline {line}"))?;
+        let revision = revision.ok_or(ChoiceError::NoSuchTimeline(line))?;
         // The flag may still be set at the next loss, so the timelines that continue the chosen one win.
         // The margin allows for backups that were added to the chosen timeline after its restore.
         let restored = revision.saturating_add(raft::REVISIONS_SKIPPED / 2);
@@ -131,15 +146,20 @@ fn candidates(timelines: &[Summary], owner: &BackupOwner) -> Result<Vec<Summary>
         own = with(Ownership::Unproven);
         own.retain(|it| !it.has_provenance || has_token(it));
         if own.len() < timelines.len() {
-            return Err("no backup is known to belong to this cluster".to_owned());
+            return Err(ChoiceError::NoOwnTimeline);
         }
-        doubt_about_owner(&own).map_or(Ok(()), Err)?;
+        if let Some(doubt) = doubt_about_owner(&own) {
+            return Err(ChoiceError::Doubt(doubt));
+        }
     } else if let Some(other) = timelines.iter().rfind(|it| may_continue(it, &own, owner))
         && own.iter().all(|it| it.number() <= other.number())
     {
-        return Err(format!("timeline {} may or may not be this cluster's", other.number()));
+        return Err(ChoiceError::UncertainOwner(other.number()));
     }
-    doubt_about_order(&own).map_or(Ok(own), Err)
+    if let Some(doubt) = doubt_about_order(&own) {
+        return Err(ChoiceError::Doubt(doubt));
+    }
+    Ok(own)
 }
 
 /// Whether `timeline` is not known to be the cluster's, but may continue one of `own`.

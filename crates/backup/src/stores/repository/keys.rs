@@ -12,6 +12,7 @@ use aws_lc_rs::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, Unb
 use aws_lc_rs::hmac;
 use base64::prelude::{BASE64_STANDARD, Engine};
 
+use super::key_error::{IdentityError, KeyFileError, RecipientError};
 use crate::stores::catalog::entry::Entry;
 use crate::stores::catalog::manifest::Manifest;
 use crate::stores::error::{Error, Problem};
@@ -41,7 +42,7 @@ pub struct Identities(Vec<(String, Arc<dyn age::Identity + Send + Sync>)>);
 impl Recipients {
     /// Reads the values of `--encrypt-to`. Each is a list of public keys, or the path of a file with one per line.
     pub fn parse(values: &[String]) -> Result<Self, Error> {
-        let refuse = |cause: String| {
+        let refuse = |cause: RecipientError| {
             key_error(
                 format!("--encrypt-to: {cause}"),
                 "pass public keys (age1...) as age-keygen -y prints them",
@@ -53,20 +54,19 @@ impl Recipients {
             let text = if is_list && !Path::new(value).is_file() {
                 value.clone()
             } else {
-                read_key_file(Path::new(value)).map_err(refuse)?
+                read_key_file(Path::new(value))
+                    .map_err(|error| refuse(RecipientError::File(error)))?
             };
             if words(&text).next().is_none() {
-                return Err(refuse(format!("{value} contains no key")));
+                return Err(refuse(RecipientError::EmptyFile(value.clone())));
             }
             words(&text).try_for_each(|word| this.add(word)).map_err(refuse)?;
         }
-        this.encryptor().map_err(|_| {
-            refuse("post-quantum keys (age1pq1...) cannot be combined with other keys".to_owned())
-        })?;
+        this.encryptor().map_err(|_| refuse(RecipientError::MixedKeyTypes))?;
         Ok(this)
     }
 
-    fn add(&mut self, word: &str) -> Result<(), String> {
+    fn add(&mut self, word: &str) -> Result<(), RecipientError> {
         #[allow(deprecated, reason = "age-keygen makes X25519 keys by default")]
         let key: Arc<dyn age::Recipient + Send + Sync> =
             if let Ok(key) = word.parse::<age::x25519::Recipient>() {
@@ -74,13 +74,13 @@ impl Recipients {
             } else if let Ok(key) = word.parse::<age::pq::Recipient>() {
                 Arc::new(key)
             } else if is_private(word) {
-                return Err("a private key was given".to_owned());
+                return Err(RecipientError::PrivateKey);
             } else {
-                return Err(format!("key {} is not an age public key", self.0.len() + 1));
+                return Err(RecipientError::Malformed { position: self.0.len() + 1 });
             };
         self.0.insert(word.to_owned(), key);
         if self.0.len() > RECIPIENTS_MAX {
-            Err(format!("more than {RECIPIENTS_MAX} keys were given"))
+            Err(RecipientError::TooMany { limit: RECIPIENTS_MAX })
         } else {
             Ok(())
         }
@@ -148,17 +148,17 @@ impl Identities {
         self.0.is_empty()
     }
 
-    fn add(&mut self, text: &str) -> Result<(), &'static str> {
-        words(text).next().ok_or("contains no key")?;
+    fn add(&mut self, text: &str) -> Result<(), IdentityError> {
+        words(text).next().ok_or(IdentityError::Empty)?;
         for word in words(text) {
             self.0.push(if let Ok(key) = word.parse::<age::x25519::Identity>() {
                 (key.to_public().to_string(), Arc::new(key))
             } else if let Ok(key) = word.parse::<age::pq::Identity>() {
                 (key.to_public().to_string(), Arc::new(key))
             } else if word.starts_with(PUBLIC_PREFIX) {
-                return Err("contains a public key instead of a private key");
+                return Err(IdentityError::PublicKey);
             } else {
-                return Err("is not an age private key (AGE-SECRET-KEY-...)");
+                return Err(IdentityError::Malformed);
             });
         }
         Ok(())
@@ -218,12 +218,12 @@ fn key_error(cause: String, remedy: &'static str) -> Error {
     Error::Key(Problem { cause, remedy })
 }
 
-fn read_key_file(path: &Path) -> Result<String, String> {
+fn read_key_file(path: &Path) -> Result<String, KeyFileError> {
     if is_private(&path.to_string_lossy()) {
-        return Err("a private key was given on the command line".to_owned());
+        return Err(KeyFileError::PrivateKeyAsPath);
     }
     let bytes = bounded::read_file(path, KEY_FILE_BYTES_MAX);
-    let bytes = bytes.map_err(|error| format!("cannot read {}: {error}", path.display()))?;
+    let bytes = bytes.map_err(|error| KeyFileError::Unreadable { path: path.to_owned(), error })?;
     // Keys are ASCII, so this also reads the UTF-16 files that PowerShell writes.
     Ok(bytes.into_iter().filter(|byte| (1..0x80).contains(byte)).map(char::from).collect())
 }

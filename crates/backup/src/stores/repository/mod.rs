@@ -2,6 +2,7 @@
 
 mod as_owner;
 pub(crate) mod codec;
+mod key_error;
 pub(crate) mod keys;
 pub(crate) mod read;
 pub(crate) mod store;

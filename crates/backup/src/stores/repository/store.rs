@@ -72,11 +72,11 @@ impl Store {
                 let prefix = Key::parse(prefix).map_err(|error| wrong(&error.to_string()))?;
                 let (bucket, objects) = Bucket::open(provider, bucket, prefix, access).map_err(
                     |error| match error {
-                        OpenError::Invalid(why) => wrong(&why),
                         OpenError::Unset(variable) => Error::Credentials(Problem {
                             cause: format!("backup store {name}: {variable} is not set"),
                             remedy: "set it, or pass --instance-credentials",
                         }),
+                        invalid => wrong(&invalid.to_string()),
                     },
                 )?;
                 let (name, identities) = (name.to_owned(), Identities::default());

@@ -9,13 +9,14 @@ use host::task::{blocking, spawn_blocking};
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
+use super::error::SourceError;
 use super::probe::SeedFailure;
 use crate::bootstrap::config::Config;
 use crate::bootstrap::start::initial_member_identity;
 use crate::model::marker::Marker;
 use crate::model::seeds::SeedSource;
 use crate::model::url::PeerAddress;
-use crate::model::witness::Witness;
+use crate::model::witness::{ExternalError, Witness};
 
 /// How long a recovery waits for the backup store to record a reservation.
 const RESERVE_TIMEOUT: Duration = Duration::from_secs(30);
@@ -52,28 +53,30 @@ impl BootSettings {
 
 /// The backup store may be slow and peers must get responses meanwhile, so it is called on another thread.
 impl BootSettings {
-    pub(super) async fn newest_backup(&self, owner: BackupOwner) -> Result<Option<Backup>, String> {
+    pub(super) async fn newest_backup(
+        &self,
+        owner: BackupOwner,
+    ) -> Result<Option<Backup>, SourceError> {
         let Some(backups) = self.backups.clone() else { return Ok(None) };
-        spawn_blocking(move || backups.newest(&owner)).await.map_err(|error| error.to_string())?
+        spawn_blocking(move || backups.newest(&owner)).await?.map_err(SourceError::Failed)
     }
 
     pub(super) async fn restore_backup(
         &self,
         owner: BackupOwner,
         to: PathBuf,
-    ) -> Result<Backup, String> {
-        let backups = self.backups.clone().ok_or("no backup store is configured")?;
-        spawn_blocking(move || backups.restore(&owner, &to))
-            .await
-            .map_err(|error| error.to_string())?
+    ) -> Result<Backup, SourceError> {
+        let backups = self.backups.clone().ok_or(SourceError::NoBackupStore)?;
+        spawn_blocking(move || backups.restore(&owner, &to)).await?.map_err(SourceError::Failed)
     }
 
     /// See [`Backups::reserve`]. Without a backup store, nothing higher than `revision` is known.
-    pub(super) async fn reserve(&self, revision: i64, skip: i64) -> Result<i64, String> {
+    pub(super) async fn reserve(&self, revision: i64, skip: i64) -> Result<i64, SourceError> {
         let Some(backups) = self.backups.clone() else { return Ok(revision.saturating_add(skip)) };
         let reserving = spawn_blocking(move || backups.reserve(revision, skip));
-        let outcome = timeout(RESERVE_TIMEOUT, reserving).await.map_err(|_| "timed out")?;
-        outcome.map_err(|error| error.to_string())?
+        let outcome =
+            timeout(RESERVE_TIMEOUT, reserving).await.map_err(|_| SourceError::TimedOut)?;
+        outcome?.map_err(SourceError::Failed)
     }
 
     /// What identifies this cluster's backups. `marker` must come from the witness.
@@ -115,14 +118,14 @@ pub trait RestoreSource: Send + Sync {
     /// A checksum that is the same on all members that have the same data. Called in every round, so it must be quick.
     ///
     /// # Errors
-    /// A one-line message, if the source cannot be read.
-    fn fingerprint(&self) -> Result<u32, String>;
+    /// If the source cannot be read.
+    fn fingerprint(&self) -> Result<u32, ExternalError>;
 
     /// Restores the data into `data_dir`, with this member as the only one.
     ///
     /// # Errors
-    /// A one-line message.
-    fn restore(&self, data_dir: &Path) -> Result<(), String>;
+    /// If the source cannot be read or `data_dir` cannot be written.
+    fn restore(&self, data_dir: &Path) -> Result<(), ExternalError>;
 }
 
 /// When a [`RestoreSource`] is restored.
@@ -142,20 +145,20 @@ pub trait Backups: Send + Sync {
     /// Returns the newest backup of `owner`; `None` if the store is empty.
     ///
     /// # Errors
-    /// A one-line message. An error never means that there is no backup. A doubtful choice is an error too.
-    fn newest(&self, owner: &BackupOwner) -> Result<Option<Backup>, String>;
+    /// An error never means that there is no backup. A doubtful choice is an error too.
+    fn newest(&self, owner: &BackupOwner) -> Result<Option<Backup>, ExternalError>;
 
     /// Restores the newest intact backup of `owner` into `data_dir` and returns which one that was.
     ///
     /// # Errors
-    /// A one-line message.
-    fn restore(&self, owner: &BackupOwner, data_dir: &Path) -> Result<Backup, String>;
+    /// If no backup can be restored.
+    fn restore(&self, owner: &BackupOwner, data_dir: &Path) -> Result<Backup, ExternalError>;
 
     /// Returns `skip` plus the highest of `revision` and the revisions that the store knows, and records the result.
     ///
     /// # Errors
-    /// A one-line message, for example if the store is read-only.
-    fn reserve(&self, revision: i64, skip: i64) -> Result<i64, String>;
+    /// If the result cannot be recorded, for example because the store is read-only.
+    fn reserve(&self, revision: i64, skip: i64) -> Result<i64, ExternalError>;
 }
 
 /// What tells a cluster's own backups from those of another cluster in the same store.

@@ -305,7 +305,9 @@ impl JoinProcedure<'_> {
         let Some(witness) = settings.witness.as_deref() else { return Default::default() };
         let (reading, marker) = match marker::read(witness, limit).await {
             Ok(read) => read,
-            Err(reason) => return (WitnessReading::default(), ClusterRecord::Unknown(reason)),
+            Err(error) => {
+                return (WitnessReading::default(), ClusterRecord::Unknown(error.to_string()));
+            }
         };
         if let Some(marker) = marker {
             return (reading, ClusterRecord::Formed(marker));

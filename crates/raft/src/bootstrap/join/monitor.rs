@@ -15,7 +15,7 @@ use crate::bootstrap::config::Config;
 use crate::bootstrap::new_cluster::BootstrapPolicy;
 use crate::consensus::Shared;
 use crate::model::controller_config::ControllerConfig;
-use crate::model::marker::{self, HexId, Marker, ProcessIdentity, WITNESS_TIMEOUT};
+use crate::model::marker::{self, HexId, Marker, MarkerError, ProcessIdentity, WITNESS_TIMEOUT};
 use crate::model::owner::tokens_differ;
 use crate::model::participation::Action;
 use crate::model::seeds::SeedSource;
@@ -100,6 +100,7 @@ impl BootMonitor {
             let current = (members.clone(), self.shared.local.may(Action::AcceptClients));
             if current != shown || now >= due {
                 let error = self.visit(witness, members, &mut missing_since).await.err();
+                let error = error.map(|error| error.to_string());
                 if error != complaint
                     && let Some(error) = &error
                 {
@@ -119,7 +120,7 @@ impl BootMonitor {
         witness: &dyn Witness,
         members: Option<Vec<ProcessIdentity>>,
         missing_since: &mut Option<tokio::time::Instant>,
-    ) -> Result<(), String> {
+    ) -> Result<(), MarkerError> {
         let (reading, known) = marker::read(witness, WITNESS_TIMEOUT).await?;
         let (was_missing, is_leader) = (known.is_none(), members.is_some());
         let updated = self.update(witness, &reading, known, members).await;
@@ -149,7 +150,7 @@ impl BootMonitor {
         reading: &WitnessReading,
         known: Option<Marker>,
         members: Option<Vec<ProcessIdentity>>,
-    ) -> Result<(), String> {
+    ) -> Result<(), MarkerError> {
         let local = &self.shared.local;
         if let Some(successor_cluster) = &known
             && successor_cluster.supersedes(local.cluster)
@@ -190,7 +191,7 @@ impl BootMonitor {
                     Ok(_) => reserved = revision,
                     Err(error) => {
                         tracing::debug!(
-                            error,
+                            error = error.to_string(),
                             "cannot reserve revisions in the backup store; will retry"
                         );
                         tokio::time::sleep(self.controller_config.timers.scaled(PUBLISH_EVERY))
@@ -307,7 +308,7 @@ impl BootMonitor {
 
 /// The marker that the leader of `own` writes over `known`. An unrelated cluster's marker is never replaced. A
 /// marker with our addresses belongs to a cluster that an operator has replaced with a backup.
-fn renewed(mut own: Marker, known: Option<&Marker>) -> Result<Marker, String> {
+fn renewed(mut own: Marker, known: Option<&Marker>) -> Result<Marker, MarkerError> {
     let Some(known) = known else { return Ok(own) };
     let urls: Vec<String> = known.peer_urls().collect();
     if known.cluster == own.cluster {
@@ -315,10 +316,7 @@ fn renewed(mut own: Marker, known: Option<&Marker>) -> Result<Marker, String> {
     } else if !own.supersedes(known.cluster.0)
         && !own.members.iter().any(|member| member.is_at(&urls))
     {
-        return Err(format!(
-            "the witness belongs to cluster {:x}; give each cluster its own witness",
-            known.cluster.0
-        ));
+        return Err(MarkerError::OtherCluster { cluster: known.cluster.0 });
     }
     // An initial member that has not started has not published its name.
     for member in own.members.iter_mut().filter(|member| member.name.is_empty()) {
@@ -341,7 +339,7 @@ mod tests {
     #[test]
     fn force_stays_consumed_under_a_leader_without_the_flag() {
         let known = Marker { is_forced: true, ..Marker::default() };
-        assert_eq!(renewed(Marker::default(), Some(&known)), Ok(known));
+        assert_eq!(renewed(Marker::default(), Some(&known)).unwrap(), known);
     }
 
     #[test]
@@ -352,9 +350,9 @@ mod tests {
             revision,
             ..Marker::default()
         };
-        assert_eq!(renewed(marker(3, &[], 1), None), Ok(marker(3, &[], 1)));
+        assert_eq!(renewed(marker(3, &[], 1), None).unwrap(), marker(3, &[], 1));
         let known = marker(2, &[1], 9);
-        assert_eq!(renewed(marker(3, &[2], 1), Some(&known)), Ok(marker(3, &[1, 2], 9)));
+        assert_eq!(renewed(marker(3, &[2], 1), Some(&known)).unwrap(), marker(3, &[1, 2], 9));
         assert!(renewed(marker(3, &[], 1), Some(&known)).is_err());
     }
 }

@@ -3,6 +3,7 @@
 use host::task::blocking;
 use storage::DataDir;
 
+use super::error::BackupCheckError;
 use super::probe::{PROBE_TIMEOUT, probe};
 use super::{Backup, BootSettings, JoinProcedure, PAUSE_MAX, RoundOutcome};
 use crate::bootstrap::recovery::{
@@ -10,7 +11,7 @@ use crate::bootstrap::recovery::{
 };
 use crate::bootstrap::start::StartError;
 use crate::model::fail_point::fail_point;
-use crate::model::marker::{self, Marker, WITNESS_TIMEOUT};
+use crate::model::marker::{self, Marker, MarkerError, WITNESS_TIMEOUT};
 use crate::model::waits::Advice;
 
 impl JoinProcedure<'_> {
@@ -44,7 +45,7 @@ impl JoinProcedure<'_> {
         }
         self.has_newer_backup(boot, found).await.unwrap_or_else(|error| {
             tracing::warn!(
-                error,
+                error = error.to_string(),
                 "recovering from this member's data, although a backup may be newer"
             );
             false
@@ -57,7 +58,7 @@ impl JoinProcedure<'_> {
         &self,
         boot: &BootSettings,
         found: &SurvivorSummary,
-    ) -> Result<bool, String> {
+    ) -> Result<bool, BackupCheckError> {
         let is_newer = |backup: Backup| {
             backup.cluster == found.cluster
                 && may_be_ahead(
@@ -80,11 +81,12 @@ impl JoinProcedure<'_> {
         }
         self.check_may_recreate(boot, found).await?;
         self.wait("verifying the newest backup".to_owned());
-        let directory = self.open().await.map_err(|error| error.to_string())?;
-        let clear = || blocking(|| directory.clear_scratch()).map_err(|error| error.to_string());
+        let directory = self.open().await?;
+        let clear = || blocking(|| directory.clear_scratch());
         let restored = boot.restore_backup(owner, clear()?).await;
         clear()?;
-        restored.map(|backup| is_newer(Backup { v2_index: backup.v2_index.or(Some(0)), ..backup }))
+        let backup = restored?;
+        Ok(is_newer(Backup { v2_index: backup.v2_index.or(Some(0)), ..backup }))
     }
 
     /// Fails if the backup could not be restored after this member's data has been archived.
@@ -92,21 +94,18 @@ impl JoinProcedure<'_> {
         &self,
         boot: &BootSettings,
         found: &SurvivorSummary,
-    ) -> Result<(), String> {
+    ) -> Result<(), BackupCheckError> {
         let config = self.config;
         let has_size = config.controller_config.platform.borrow().desired_size.is_some();
         if boot.witness.is_none() && (!has_size || config.bootstrap_fault.is_some()) {
-            return Err("an automatic restore needs --witness, or the list of initial members and --cluster-size".to_owned());
+            return Err(BackupCheckError::MembersUnknown);
         }
         let mut seeds = blocking(|| (self.settings.seeds)());
         seeds.extend(found.others.iter().flat_map(|member| member.peer_urls.clone()));
         let answers =
             probe(&self.dialer, &seeds, &config.advertise_peer_urls, None, PROBE_TIMEOUT).await;
         if let Some(peer) = answers.iter().find(|answer| answer.is_damaged()) {
-            return Err(format!(
-                "{} is keeping corrupt data until there is a quorum",
-                peer.address
-            ));
+            return Err(BackupCheckError::CorruptPeer { address: peer.address.clone() });
         }
         Ok(())
     }
@@ -151,7 +150,7 @@ impl JoinProcedure<'_> {
     }
 
     /// Returns the first revision after a recovery of `cluster`, and records it in the witness.
-    async fn reserve_after(&self, cluster: u64, reached: i64) -> Result<i64, String> {
+    async fn reserve_after(&self, cluster: u64, reached: i64) -> Result<i64, MarkerError> {
         let witness = self.settings.boot.as_ref().and_then(|boot| boot.witness.as_deref());
         let Some(witness) = witness else { return Ok(self.first_revision(reached, false).await) };
         let (reading, marker) = marker::read(witness, WITNESS_TIMEOUT).await?;
@@ -163,7 +162,7 @@ impl JoinProcedure<'_> {
         let revision = self.first_revision(reached.max(marker.revision), false).await;
         let is_stored = marker::swap(witness, &reading, &Marker { revision, ..marker }).await?;
         if !is_stored {
-            return Err("another member updated the witness first".to_owned());
+            return Err(MarkerError::Conflict);
         }
         Ok(revision)
     }

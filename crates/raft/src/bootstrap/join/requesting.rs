@@ -123,12 +123,16 @@ impl JoinProcedure<'_> {
             return advertised.clone();
         }
         let candidates = possibly_own_urls(&self.settings.name, answers);
-        let wait = DNS_WAIT.saturating_sub(self.started.elapsed());
-        let listed = match_urls(advertised, &candidates, wait).await;
+        let listed = match_urls(advertised, &candidates, self.dns_wait_left()).await;
         if let Ok(listed) = listed {
             return listed;
         }
         self.initial_spelling().await
+    }
+
+    /// All join requests of one start share [`DNS_WAIT`].
+    fn dns_wait_left(&self) -> Duration {
+        DNS_WAIT.saturating_sub(self.started.elapsed())
     }
 
     /// This member's URLs in `--initial-cluster` if they are another spelling of the advertised ones, else the latter.
@@ -243,10 +247,51 @@ fn possibly_own_urls(name: &str, answers: &[SeedResponse]) -> Vec<Vec<String>> {
 
 #[cfg(test)]
 mod tests {
+    use tokio::sync::watch;
+    use tokio::time::Instant;
+
     use super::*;
+    use crate::bootstrap::join::JoinSettings;
+    use crate::bootstrap::join::debounce::Debounce;
+    use crate::bootstrap::join::decide::PlainAction;
+    use crate::bootstrap::join::policy::StartPolicy;
+    use crate::harness::{self, Plan};
     use crate::model::url::PeerAddress;
-    use crate::peer::{Discovered, DiscoveredMember, DiskState, Presence, Running};
+    use crate::peer::{
+        Discovered, DiscoveredMember, DiscoveryServer, DiskState, Presence, Running,
+    };
     use crate::state_machine::Lineage;
+
+    /// A member in plain mode may wait long for its peers before it learns that the cluster was recovered. If that
+    /// time counted against the wait for DNS, the member could join under a second spelling of its peer URL.
+    #[tokio::test(start_paused = true)]
+    async fn time_in_plain_mode_does_not_shorten_the_wait_for_dns() {
+        let (listener, url) = harness::listeners(1).await.pop().unwrap();
+        let volume = tempfile::tempdir().unwrap();
+        let plan = Plan { initial_members: Vec::new(), join: false, snapshot_count: 1, catchup: 1 };
+        let config = harness::config(&plan, volume.path(), listener, &url);
+        let directory = DataDir::open(&config.data_dir).unwrap();
+        let (progress, _) = watch::channel(JoinProgress::Inspecting);
+        let mut procedure = JoinProcedure {
+            config: &config,
+            settings: &JoinSettings::from_initial_cluster(&config),
+            policy: StartPolicy::new(StartMode::Plain, &config),
+            progress: &progress,
+            dialer: config.dialer(),
+            discovery_server: &DiscoveryServer::new(),
+            debounce: Debounce::default(),
+            successor: None,
+            started: Instant::now(),
+            advice: Advice::Investigate,
+        };
+
+        tokio::time::advance(2 * DNS_WAIT).await;
+        procedure.execute_plain(PlainAction::JoinSuccessor, &directory).await.unwrap();
+        assert_eq!(procedure.dns_wait_left(), DNS_WAIT);
+
+        tokio::time::advance(DNS_WAIT).await;
+        assert_eq!(procedure.dns_wait_left(), Duration::ZERO);
+    }
 
     #[test]
     fn started_member_with_an_unknown_or_other_name_is_not_matched_by_dns() {

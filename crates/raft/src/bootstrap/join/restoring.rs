@@ -8,6 +8,7 @@ use rand::RngExt;
 use storage::{Backend, DataDir, StoredState};
 
 use super::decide::{BootInputs, JoinAction, decide, restored_cluster_id};
+use super::error::{FetchError, SourceError};
 use super::facts::JoinFacts;
 use super::probe::SeedResponse;
 use super::recovering::log_recovery;
@@ -49,7 +50,8 @@ impl JoinProcedure<'_> {
         action: JoinAction,
     ) -> Result<RoundOutcome, StartError> {
         let is_restore = action == JoinAction::Restore;
-        if let Err(reason) = self.fetch(&directory, earlier, is_restore).await? {
+        if let Err(error) = self.fetch(&directory, earlier, is_restore).await? {
+            let reason = error.to_string();
             blocking(|| directory.clear_scratch())?;
             return if is_restore {
                 Err(StartError::Restore(reason))
@@ -74,8 +76,8 @@ impl JoinProcedure<'_> {
         let restored = restored.unwrap_or_default();
         let marker = self.claim(&facts, &restored, is_restore).await;
         // From here on the old cluster never runs again, and no other member begins one while this member is silent.
-        if let Err(reason) = self.swap(&facts, &marker).await {
-            return Ok(RoundOutcome::after(reason));
+        if let Err(error) = self.swap(&facts, &marker).await {
+            return Ok(RoundOutcome::after(error.to_string()));
         }
         fail_point("recovery:fenced");
         let size = if is_restore { boot.desired_size() } else { boot.platform.admitted_size() };
@@ -110,15 +112,17 @@ impl JoinProcedure<'_> {
         directory: &DataDir,
         facts: &JoinFacts,
         is_restore: bool,
-    ) -> Result<Result<(), String>, StartError> {
+    ) -> Result<Result<(), FetchError>, StartError> {
         let (settings, boot) = self.under_boot(facts);
         let scratch = blocking(|| directory.clear_scratch())?;
         if is_restore && let Some(source) = settings.restore.clone() {
             let name = source.describe();
             self.wait(format!("restoring {name}"));
-            let restored = spawn_blocking(move || source.restore(&scratch)).await;
-            let restored = restored.unwrap_or_else(|error| Err(error.to_string()));
-            return Ok(restored.map_err(|error| format!("cannot start from {name}: {error}")));
+            let restored = match spawn_blocking(move || source.restore(&scratch)).await {
+                Ok(restored) => restored.map_err(SourceError::Failed),
+                Err(error) => Err(SourceError::Task(error)),
+            };
+            return Ok(restored.map_err(|cause| FetchError::RestoreSource { name, cause }));
         }
         if !boot.has_backup {
             return Ok(Ok(()));
@@ -127,7 +131,7 @@ impl JoinProcedure<'_> {
         let witnessed = if boot.is_backup_only { None } else { facts.marker() };
         let restored =
             settings.restore_backup(settings.backup_owner(self.config, witnessed), scratch).await;
-        Ok(restored.map(drop).map_err(|error| format!("cannot restore a backup: {error}")))
+        Ok(restored.map(drop).map_err(FetchError::NewestBackup))
     }
 
     /// The marker of the new cluster. It has the first revision, because the cluster may be lost before its leader
@@ -185,7 +189,10 @@ impl JoinProcedure<'_> {
             Ok(reserved) if boot.backups.is_some() => return reserved,
             Ok(_) => false,
             Err(error) => {
-                tracing::warn!(error, "cannot reserve revisions in the backup store");
+                tracing::warn!(
+                    error = error.to_string(),
+                    "cannot reserve revisions in the backup store"
+                );
                 true
             }
         };

@@ -16,7 +16,7 @@ use crate::bootstrap::start::StartError;
 use crate::bootstrap::start_fault::StartFault;
 use crate::model::fail_point::fail_point;
 use crate::model::ids::joining_member_id;
-use crate::model::marker::{self, HexId, InitialMember, Marker, ProcessIdentity};
+use crate::model::marker::{self, HexId, InitialMember, Marker, MarkerError, ProcessIdentity};
 
 /// How long a majority of the initial members waits for the rest.
 const LATE_MEMBERS_WAIT: Duration = Duration::from_secs(3);
@@ -54,16 +54,19 @@ impl JoinProcedure<'_> {
         };
         let swapped = self.swap(facts, &marker).await;
         fail_point("founder:proposed");
-        swapped.map_or_else(RoundOutcome::after, |()| RoundOutcome::AtOnce)
+        match swapped {
+            Ok(()) => RoundOutcome::AtOnce,
+            Err(error) => RoundOutcome::after(error.to_string()),
+        }
     }
 
-    /// Swaps in `marker` for the value read in this round, if there is a witness. Returns the reason on failure.
-    pub(super) async fn swap(&self, facts: &JoinFacts, marker: &Marker) -> Result<(), String> {
+    /// Swaps in `marker` for the value read in this round, if there is a witness.
+    pub(super) async fn swap(&self, facts: &JoinFacts, marker: &Marker) -> Result<(), MarkerError> {
         let witness = self.settings.boot.as_ref().and_then(|boot| boot.witness.as_deref());
         let Some(witness) = witness else { return Ok(()) };
         let is_stored = marker::swap(witness, &facts.reading, marker).await?;
         if !is_stored {
-            return Err("another member updated the witness first".to_owned());
+            return Err(MarkerError::Conflict);
         }
         Ok(())
     }

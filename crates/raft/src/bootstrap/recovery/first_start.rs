@@ -40,7 +40,7 @@ pub(crate) async fn check_parent(config: &Config) -> Result<(), StartError> {
             Ok(_) => {}
             // A manual recovery is the way out when the witness is lost too.
             Err(error) => tracing::warn!(
-                error,
+                error = error.to_string(),
                 "cannot check whether another member has recovered the cluster"
             ),
         }

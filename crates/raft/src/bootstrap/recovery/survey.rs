@@ -1,5 +1,6 @@
 //! Collects the facts of a [`RecoveryPlan`] on a running member.
 
+use std::io;
 use std::time::Duration;
 
 use futures::future::join_all;
@@ -17,7 +18,15 @@ use crate::peer::{Discovered, DiskState, Presence, survey};
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// What answered at one address, or why nothing did.
-type Response = Result<(Discovered, Option<Presence>), String>;
+type Response = Result<(Discovered, Option<Presence>), SurveyError>;
+
+#[derive(Debug, thiserror::Error)]
+enum SurveyError {
+    #[error("timed out")]
+    TimedOut,
+    #[error(transparent)]
+    Connection(io::Error),
+}
 
 impl Shared {
     /// See [`crate::Node::recovery_plan`].
@@ -61,7 +70,7 @@ impl Shared {
 
     async fn survey_at(&self, address: &PeerAddress) -> Response {
         let response = timeout(ANSWER_TIMEOUT, survey(&self.local.dialer, address, None)).await;
-        response.map_err(|_| "timed out".to_owned())?.map_err(|error| error.to_string())
+        response.map_err(|_| SurveyError::TimedOut)?.map_err(SurveyError::Connection)
     }
 
     fn own_condition(&self) -> MemberCondition {
@@ -110,7 +119,7 @@ fn of_running(presence: Option<&Presence>) -> MemberCondition {
 fn not_running(response: &Response, cluster: u64) -> MemberCondition {
     let (found, presence) = match response {
         Ok(response) => response,
-        Err(reason) => return MemberCondition::Unreachable(reason.clone()),
+        Err(error) => return MemberCondition::Unreachable(error.to_string()),
     };
     if found.lineage.is_recovered_from(cluster) {
         return MemberCondition::Recovered(found.cluster);

@@ -43,7 +43,7 @@ async fn follower_rejects_votes_again_once_its_leader_proves_alive() {
     let follower = members[0].node.shared();
     assert!(!follower.is_bound_again());
     let vote = follower.raft.metrics().borrow_watched().vote;
-    follower.succeed(vote).await;
+    follower.run_failover_round(vote).await;
     until("a heartbeat", || follower.is_bound_again()).await;
     assert!(leading.node.status().is_leader);
     // Use a pre-vote, because it has no effect even if a late heartbeat lets it succeed.

@@ -30,6 +30,29 @@ pub enum Verdict {
     Corrupt,
 }
 
+/// Why a header block is rejected. Each `name` is already escaped and truncated for the log.
+#[derive(Debug, thiserror::Error)]
+enum HeaderError {
+    #[error("the headers exceed {list_bytes_max} bytes")]
+    TooLarge { list_bytes_max: usize },
+    #[error("the request has no :method")]
+    NoMethod,
+    #[error("the request has no :path")]
+    NoPath,
+    #[error("the request has no valid :scheme")]
+    NoScheme,
+    #[error("the :path does not begin with a slash")]
+    RelativePath,
+    #[error("HTTP/2 forbids the header {name}")]
+    Forbidden { name: String },
+    #[error("the header {name} has an invalid name or value")]
+    Invalid { name: String },
+    #[error("the pseudo-header {name} follows a regular header")]
+    MisplacedPseudo { name: String },
+    #[error("the pseudo-header {name} is repeated")]
+    RepeatedPseudo { name: String },
+}
+
 /// The header blocks of one connection.
 #[derive(Debug)]
 pub struct Requests {
@@ -52,7 +75,7 @@ impl Requests {
         let mut fields = match self.decoder.decode(block, list_bytes_max) {
             Ok(fields) => fields,
             Err(DecodeError::TooLarge) => {
-                return self.reject(&format!("the headers exceed {list_bytes_max} bytes"), &[]);
+                return self.reject(&HeaderError::TooLarge { list_bytes_max }, &[]);
             }
             Err(DecodeError::Corrupt) => return Verdict::Corrupt,
         };
@@ -77,28 +100,28 @@ impl Requests {
 
     /// Logs the reason. The library resets the stream of an empty block with `PROTOCOL_ERROR`, as grpc-go does with a
     /// malformed one, and keeps the connection.
-    fn reject(&mut self, why: &str, fields: &[Field]) -> Verdict {
-        self.rejections.log(why, value_of(fields, ":path"));
+    fn reject(&mut self, why: &HeaderError, fields: &[Field]) -> Verdict {
+        self.rejections.log(&why.to_string(), value_of(fields, ":path"));
         self.has_diverged = true;
         Verdict::Replaced(Vec::new())
     }
 
-    fn check_request(&self, fields: &[Field]) -> Result<(), String> {
-        let method = value_of(fields, ":method").ok_or("the request has no :method")?;
-        let path = value_of(fields, ":path").ok_or("the request has no :path")?;
+    fn check_request(&self, fields: &[Field]) -> Result<(), HeaderError> {
+        let method = value_of(fields, ":method").ok_or(HeaderError::NoMethod)?;
+        let path = value_of(fields, ":path").ok_or(HeaderError::NoPath)?;
         if method == b"POST" && has(fields, FieldKind::GrpcContentType) {
             return Ok(());
         }
         // Only gRPC calls are exempt from the remaining rules of HTTP/2.
         if !has(fields, FieldKind::Scheme) {
-            return Err("the request has no valid :scheme".to_owned());
+            return Err(HeaderError::NoScheme);
         }
         if has(fields, FieldKind::RelativePath) {
-            return Err("the :path does not begin with a slash".to_owned());
+            return Err(HeaderError::RelativePath);
         }
         if let Some(field) = fields.iter().find(|field| field.kind == FieldKind::ConnectionSpecific)
         {
-            return Err(format!("HTTP/2 forbids the header {}", printable(&field.name)));
+            return Err(HeaderError::Forbidden { name: printable(&field.name) });
         }
         if str::from_utf8(path).ok().and_then(Method::from_path).is_some() {
             // The service responds with an HTTP error, which gRPC clients report without the cause.
@@ -114,21 +137,21 @@ impl Requests {
 }
 
 /// Checks the rules that grpc-go's server enforces too. An error never quotes a value, which may be a token.
-fn check_syntax(fields: &[Field]) -> Result<(), String> {
+fn check_syntax(fields: &[Field]) -> Result<(), HeaderError> {
     for (position, field) in fields.iter().enumerate() {
         let name = || printable(&field.name);
         if field.kind == FieldKind::Invalid {
-            return Err(format!("the header {} has an invalid name or value", name()));
+            return Err(HeaderError::Invalid { name: name() });
         }
         if !field.is_pseudo() {
             continue;
         }
         let earlier = &fields[..position];
         if earlier.last().is_some_and(|previous| !previous.is_pseudo()) {
-            return Err(format!("the pseudo-header {} follows a regular header", name()));
+            return Err(HeaderError::MisplacedPseudo { name: name() });
         }
         if earlier.iter().any(|other| other.name == field.name) {
-            return Err(format!("the pseudo-header {} is repeated", name()));
+            return Err(HeaderError::RepeatedPseudo { name: name() });
         }
     }
     Ok(())

@@ -7,7 +7,7 @@ use client::percent::encoded;
 use http::{HeaderValue, Method, StatusCode};
 
 use crate::data::migrate::side::{AttemptError, ClusterClient};
-use crate::session::v2::{Connection, KEYS, Reply, Request};
+use crate::session::v2::{Connection, EndpointError, KEYS, Reply, Request};
 
 /// The most that an error quotes of a response.
 const QUOTED_BYTES_MAX: usize = 300;
@@ -37,7 +37,7 @@ impl<'a> V2Api<'a> {
     }
 
     /// Sends a request, with each credential in turn while it is unauthorized. Fails if no endpoint responds.
-    pub async fn send(&mut self, request: &Request) -> Result<(StatusCode, Reply), String> {
+    pub async fn send(&mut self, request: &Request) -> Result<(StatusCode, Reply), EndpointError> {
         let mut left = self.credentials.len();
         loop {
             let response = self.connection.exchange(request, self.credentials[0].clone()).await?;
@@ -65,7 +65,7 @@ impl<'a> V2Api<'a> {
     /// Whether a key exists.
     pub async fn has_key(&mut self, path: &str) -> Result<bool, AttemptError> {
         let response = self.send(&key(Method::GET, path).query("quorum", "true")).await;
-        Ok(response.map_err(AttemptError::Retry)?.0.is_success())
+        Ok(response.map_err(|error| AttemptError::Retry(error.to_string()))?.0.is_success())
     }
 
     /// The error for a response with a failing status.

@@ -15,7 +15,7 @@ use crate::data::migrate::seed::download_with;
 use crate::data::migrate::side::AttemptError;
 use crate::data::migrate::{blocking, failed};
 use crate::process::now_s;
-use crate::session::v2::{DEADLINE_EXCEEDED, Request};
+use crate::session::v2::{EndpointError, Request};
 
 /// TTLs are whole seconds and are read at different times, so expiry times this close count as equal.
 const EXPIRY_TOLERANCE_S: u64 = 2;
@@ -178,13 +178,17 @@ impl Contents {
                     return Ok(Err(Unreadable::NoHttp(status.to_string())));
                 }
                 Ok((status, reply)) => return Err(api.refusal(status, &reply)),
-                Err(cause) if cause == DEADLINE_EXCEEDED => {
+                Err(EndpointError::Deadline) => {
                     let text = "listing the v2 keys timed out; raise --command-timeout";
                     return Err(AttemptError::fatal(format!("{}: {text}", api.side.name)));
                 }
                 // If the cluster itself is down, the attempt is retried.
                 Err(cause) => {
-                    return api.side.revision().await.map(|_| Err(Unreadable::NoHttp(cause)));
+                    return api
+                        .side
+                        .revision()
+                        .await
+                        .map(|_| Err(Unreadable::NoHttp(cause.to_string())));
                 }
             };
             contents.add(parse(&reply.body)?);

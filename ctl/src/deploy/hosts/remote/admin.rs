@@ -190,3 +190,51 @@ impl MemberEntry for MemberLog {
         &self.peer_urls
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    /// Checks that `response` is accepted with two complete members, and rejected if the second lacks any one field.
+    fn assert_requires_member_fields<T>(
+        parse: impl Fn(&str) -> serde_json::Result<T>,
+        mut response: Value,
+        member: &Value,
+    ) {
+        let error_of =
+            |response: &Value| parse(&response.to_string()).err().map(|error| error.to_string());
+        assert_eq!(error_of(&response).as_deref(), Some("missing field `members`"));
+        response["members"] = json!([member, member]);
+        assert_eq!(error_of(&response), None);
+        for field in member.as_object().unwrap().keys() {
+            let mut incomplete = response.clone();
+            incomplete["members"][1].as_object_mut().unwrap().remove(field);
+            assert_eq!(error_of(&incomplete), Some(format!("missing field `{field}`")));
+        }
+    }
+
+    #[test]
+    fn status_without_a_required_member_field_is_rejected() {
+        let status = json!({
+            "state": "member", "is_ready": true, "is_learner": false, "is_leader": true,
+            "revision": 7, "in_use_bytes": 4096,
+        });
+        let member = json!({
+            "id": "1", "name": "a", "peer_urls": ["https://a:2380"], "is_learner": false,
+        });
+        assert_requires_member_fields(parse_status, status, &member);
+    }
+
+    #[test]
+    fn recovery_plan_without_a_required_member_field_is_rejected() {
+        let plan = json!({"verdict": "recover-here", "advice": ""});
+        let member = json!({
+            "id": "1", "name": "a", "peer_urls": ["https://a:2380"], "is_learner": false,
+            "state": "running",
+        });
+        let parse = |text: &str| parse_requiring::<RecoveryPlan>(RECOVERY_PLAN_FIELDS, text);
+        assert_requires_member_fields(parse, plan, &member);
+    }
+}

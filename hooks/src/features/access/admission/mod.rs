@@ -4,6 +4,7 @@
 //! checked so that it gives no access to what belongs to somebody else. The earlier request keeps what it has.
 //! Only the operator's [`Policy`] gives more.
 
+mod error;
 mod prefixes;
 
 use std::collections::BTreeSet;
@@ -16,6 +17,7 @@ use super::users::{Change, StoreAuth, UserOwnership};
 use crate::model::auth::{AuthState, Grant, PrefixOwner, ROOT, is_reserved};
 use crate::model::options::values::shown;
 use crate::model::pem;
+use error::AdmissionError;
 
 /// Members send the subjects of all trusted certificates in each TLS handshake, which has room for 64 KiB.
 const GRANTS_MAX: usize = 64;
@@ -27,9 +29,6 @@ const CERTIFICATE_BYTES_MAX: usize = 8 << 10;
 /// Limits of [`AuthState::names`]: in all, and for one application.
 const NAMES_MAX: usize = 1024;
 const NAMES_PER_APP_MAX: usize = 64;
-
-/// Why no new name or prefix is granted: the invalid option may be meant to protect it.
-const INVALID_POLICY: &str = "an option of the provider is invalid: see its status";
 
 /// What requests are checked against.
 pub(super) struct Admission<'a> {
@@ -97,15 +96,17 @@ impl Admission<'_> {
                 && is_permitted
                 && open.any(|(requirer, request)| grant.is_for(requirer, request))
         });
-        let mut refusals: Vec<_> =
-            requirers.iter().filter_map(|one| Some(one.refusal(one.error.clone()?))).collect();
+        let mut refusals: Vec<_> = requirers
+            .iter()
+            .filter_map(|one| Some(one.refusal(one.error.as_ref()?.to_string())))
+            .collect();
         for (requirer, request) in requests() {
             let result = match &request.certificate {
                 Certificate::Absent => Ok(()),
-                Certificate::Unreadable(reason) => Err((*reason).to_owned()),
+                Certificate::Unreadable(error) => Err(AdmissionError::Unreadable(error.clone())),
                 Certificate::Pem(text) => self.grant(state, requirer, request, text),
             };
-            refusals.extend(result.err().map(|reason| requirer.refusal(reason)));
+            refusals.extend(result.err().map(|error| requirer.refusal(error.to_string())));
         }
         refusals
     }
@@ -133,11 +134,11 @@ impl Admission<'_> {
         requirer: &Requirer,
         request: &Request,
         text: &str,
-    ) -> Result<(), String> {
+    ) -> Result<(), AdmissionError> {
         let (certificate, user, not_after_s) = leaf(text, self.now_s)?;
         let place = state.grants.iter().position(|grant| grant.is_for(requirer, request));
         if place.is_none() && state.grants.len() >= GRANTS_MAX {
-            return Err(format!("there are already {GRANTS_MAX} users: remove a relation"));
+            return Err(AdmissionError::TooManyUsers);
         }
         self.check_name(state, &requirer.app, &user)?;
         let owner = PrefixOwner {
@@ -164,32 +165,23 @@ impl Admission<'_> {
         Ok(())
     }
 
-    fn check_name(&self, state: &AuthState, app: &str, name: &str) -> Result<(), String> {
+    fn check_name(&self, state: &AuthState, app: &str, name: &str) -> Result<(), AdmissionError> {
         let (owner, assignee) = (state.names.get(name), self.policy.owner_of(name));
         let is_taken = is_reserved(name)
             || owner.is_some_and(|owner| owner.app != app)
             || assignee.is_some_and(|assignee| assignee != app);
         if !is_taken && assignee.is_none() && self.store.is_adoptable(name) {
-            return Err(format!(
-                "user `{}` exists: if it belongs to this application, assign it in option etcd-client-users",
-                shown(name)
-            ));
+            return Err(AdmissionError::UserExists { name: name.to_owned() });
         }
         if is_taken || !(self.store.is_available(name) || self.may_adopt(app, name)) {
-            return Err(format!(
-                "common name `{}` belongs to another user: use another name",
-                shown(name)
-            ));
+            return Err(AdmissionError::NameTaken { name: name.to_owned() });
         }
         if owner.is_none() && self.policy.problem.is_some() {
-            return Err(INVALID_POLICY.to_owned());
+            return Err(AdmissionError::InvalidPolicy);
         }
         let own = state.names.values().filter(|owner| owner.app == app).count();
         if owner.is_none() && (own >= NAMES_PER_APP_MAX || state.names.len() >= NAMES_MAX) {
-            return Err(
-                "too many common names were used since the members started: use an earlier one"
-                    .to_owned(),
-            );
+            return Err(AdmissionError::TooManyNames);
         }
         Ok(())
     }
@@ -202,25 +194,23 @@ impl Grant {
 }
 
 /// The first certificate of `text` with its common name and expiry time, if members can safely trust it.
-fn leaf(text: &str, now_s: i64) -> Result<(String, String, i64), String> {
-    let unreadable = || "mtls-cert is not a PEM certificate".to_owned();
-    let certificate =
-        pem::blocks(text).ok().and_then(|all| all.into_iter().next()).ok_or_else(unreadable)?;
-    let fields = inspect(&certificate).map_err(|_| unreadable())?;
+fn leaf(text: &str, now_s: i64) -> Result<(String, String, i64), AdmissionError> {
+    let certificate = pem::blocks(text)
+        .ok()
+        .and_then(|all| all.into_iter().next())
+        .ok_or(AdmissionError::NotPem)?;
+    let fields = inspect(&certificate).map_err(|_| AdmissionError::NotPem)?;
     if certificate.len() > CERTIFICATE_BYTES_MAX || fields.subject_bytes > SUBJECT_BYTES_MAX {
-        return Err(format!(
-            "the certificate is too large: use at most {CERTIFICATE_BYTES_MAX} bytes, and {SUBJECT_BYTES_MAX} for its subject"
-        ));
+        return Err(AdmissionError::CertificateTooLarge);
     }
     if fields.is_ca || fields.may_issue {
-        return Err("mtls-cert is a CA certificate, or X.509 version 1: use a client certificate"
-            .to_owned());
+        return Err(AdmissionError::CaCertificate);
     }
     // This loads the certificate as the member does. One that it cannot load would invalidate the whole trust file.
     verify_chain(&certificate, &certificate, Usage::Client, now_s)
-        .map_err(|error| error.to_string())?;
+        .map_err(AdmissionError::Unverifiable)?;
     let name =
         fields.common_name.filter(|name| !name.is_empty() && !name.contains(char::is_control));
-    let name = name.ok_or("the certificate needs a common name without control characters")?;
+    let name = name.ok_or(AdmissionError::InvalidCommonName)?;
     Ok((certificate, name, fields.not_after))
 }

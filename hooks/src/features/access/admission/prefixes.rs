@@ -1,9 +1,9 @@
 //! Decides which keys a requirer gets, and reserves them against later requests.
 
-use super::{Admission, INVALID_POLICY};
+use super::Admission;
+use super::error::AdmissionError;
 use crate::features::access::users::UserOwnership;
 use crate::model::auth::{AuthState, PrefixOwner};
-use crate::model::options::values::shown;
 
 /// Bounds the peer databag.
 const PREFIX_BYTES_MAX: usize = 512;
@@ -22,7 +22,7 @@ impl Admission<'_> {
         &self,
         state: &mut AuthState,
         wanted: PrefixOwner,
-    ) -> Result<String, String> {
+    ) -> Result<String, AdmissionError> {
         if self.policy.all_keys.contains(&wanted.app) {
             return self.reserve_with_all_keys(state, wanted).map(|()| String::new());
         }
@@ -39,11 +39,11 @@ impl Admission<'_> {
                 is_reserved || is_inherited && self.policy.all_keys.contains(&other.app);
             if other.prefix.starts_with(&prefix) || prefix.starts_with(&other.prefix) && !was_first
             {
-                return Err(taken(&prefix));
+                return Err(AdmissionError::PrefixTaken { prefix });
             }
         }
         if self.overlaps_other_clients(&prefix) {
-            return Err(taken(&prefix));
+            return Err(AdmissionError::PrefixTaken { prefix });
         }
         self.record(state, wanted).map(|()| prefix)
     }
@@ -58,7 +58,7 @@ impl Admission<'_> {
         &self,
         state: &mut AuthState,
         mut wanted: PrefixOwner,
-    ) -> Result<(), String> {
+    ) -> Result<(), AdmissionError> {
         if check_form(&wanted.prefix).is_err() {
             return Ok(());
         }
@@ -73,11 +73,7 @@ impl Admission<'_> {
                 && (wanted.prefix.starts_with(&other.prefix) || is_inside_kubernetes)
         };
         if !state.prefixes.contains(&wanted) && state.prefixes.iter().any(is_exposed_by) {
-            return Err(format!(
-                "another application could read the keys in `{}`: remove its relation, or add it to option \
-                 etcd-client-all-keys",
-                shown(&wanted.prefix)
-            ));
+            return Err(AdmissionError::PrefixExposed { prefix: wanted.prefix.clone() });
         }
         // A reservation outlasts the option, so none is made on keys that are another application's.
         let is_inside = |other: &PrefixOwner| {
@@ -102,58 +98,46 @@ impl Admission<'_> {
         &self,
         wanted: &PrefixOwner,
         is_inherited: bool,
-    ) -> Result<(), String> {
+    ) -> Result<(), AdmissionError> {
         let prefix = wanted.prefix.as_str();
         for (user, prefixes) in &self.store.roles {
             let is_overlapping = prefixes.iter().any(|held| overlaps(held, prefix));
             if is_overlapping && self.store.is_adoptable(user) && !self.may_adopt(&wanted.app, user)
             {
-                return Err(format!(
-                    "prefix `{}` overlaps that of an existing user: use another prefix, or see option etcd-client-users",
-                    shown(prefix)
-                ));
+                return Err(AdmissionError::PrefixOfExistingUser { prefix: prefix.to_owned() });
             }
         }
         if is_known(prefix) && !is_inherited && !self.policy.all_keys.is_empty() {
-            return Err(format!("{}, or see option etcd-client-all-keys", taken(prefix)));
+            return Err(AdmissionError::WellKnownPrefix { prefix: prefix.to_owned() });
         }
         Ok(())
     }
 
-    fn record(&self, state: &mut AuthState, wanted: PrefixOwner) -> Result<(), String> {
+    fn record(&self, state: &mut AuthState, wanted: PrefixOwner) -> Result<(), AdmissionError> {
         if state.prefixes.contains(&wanted) {
             return Ok(());
         }
         if self.policy.problem.is_some() {
-            return Err(INVALID_POLICY.to_owned());
+            return Err(AdmissionError::InvalidPolicy);
         }
         let own = state.prefixes.iter().filter(|one| one.relation == wanted.relation).count();
         if own >= PREFIXES_PER_RELATION_MAX {
-            return Err(format!(
-                "the relation has used {PREFIXES_PER_RELATION_MAX} prefixes: use an earlier one, or relate again"
-            ));
+            return Err(AdmissionError::TooManyPrefixes { count_max: PREFIXES_PER_RELATION_MAX });
         }
         state.prefixes.insert(wanted);
         Ok(())
     }
 }
 
-fn check_form(prefix: &str) -> Result<(), String> {
+fn check_form(prefix: &str) -> Result<(), AdmissionError> {
     if prefix.is_empty() {
-        let remedy = "set one, or add the application to option etcd-client-all-keys";
-        return Err(format!("the request has no prefix: {remedy}"));
+        return Err(AdmissionError::MissingPrefix);
     }
     // The members' own keys begin with a zero byte.
     if prefix.len() > PREFIX_BYTES_MAX || prefix.contains(char::is_control) {
-        return Err(format!(
-            "the prefix must have 1 to {PREFIX_BYTES_MAX} bytes and no control character"
-        ));
+        return Err(AdmissionError::InvalidPrefix { bytes_max: PREFIX_BYTES_MAX });
     }
     Ok(())
-}
-
-fn taken(prefix: &str) -> String {
-    format!("prefix `{}` overlaps that of another application: use another prefix", shown(prefix))
 }
 
 fn is_known(prefix: &str) -> bool {

@@ -32,7 +32,7 @@ pub(crate) struct Requirer {
     pub(crate) key: Option<RedactedString>,
     pub(crate) requests: Vec<Request>,
     /// Why the databag is invalid. There are no requests then.
-    pub(crate) error: Option<String>,
+    pub(crate) error: Option<DatabagError>,
 }
 
 /// A request for one user.
@@ -50,8 +50,30 @@ pub(crate) struct Request {
 pub(crate) enum Certificate {
     /// It may come later.
     Absent,
-    Unreadable(&'static str),
+    Unreadable(UnreadableCertificate),
     Pem(String),
+}
+
+/// Why a requirer's list of requests is invalid.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum DatabagError {
+    #[error("key requests is not a JSON list of requests")]
+    NotAList,
+    #[error("there are {count} requests: use at most {REQUESTS_MAX}")]
+    TooManyRequests { count: usize },
+    #[error(
+        "each request needs its own request-id, and at most {ID_BYTES_MAX} bytes in it and in salt"
+    )]
+    InvalidIdOrSalt,
+}
+
+/// Why a request's certificate cannot be read.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum UnreadableCertificate {
+    #[error("cannot decrypt mtls-cert: use the key in encryption-secret")]
+    Undecryptable,
+    #[error("cannot read the secret in secret-mtls: grant it to the relation")]
+    SecretNotGranted,
 }
 
 /// Why a request is not granted. The requirer reads `reason`, so it names no other application.
@@ -135,12 +157,12 @@ fn version_0(bag: &BTreeMap<String, String>) -> Vec<RawRequest> {
     }]
 }
 
-fn version_1(bag: &BTreeMap<String, String>) -> Result<Vec<RawRequest>, String> {
+fn version_1(bag: &BTreeMap<String, String>) -> Result<Vec<RawRequest>, DatabagError> {
     let mut requests: Vec<RawRequest> =
         serde_json::from_str(bag.get("requests").map_or("[]", String::as_str))
-            .map_err(|_| "key requests is not a JSON list of requests".to_owned())?;
+            .map_err(|_| DatabagError::NotAList)?;
     if requests.len() > REQUESTS_MAX {
-        return Err(format!("there are {} requests: use at most {REQUESTS_MAX}", requests.len()));
+        return Err(DatabagError::TooManyRequests { count: requests.len() });
     }
     let mut ids = BTreeSet::new();
     for request in &mut requests {
@@ -152,9 +174,7 @@ fn version_1(bag: &BTreeMap<String, String>) -> Result<Vec<RawRequest>, String> 
             || request.salt.len() > ID_BYTES_MAX
             || !ids.insert(id.clone())
         {
-            return Err(format!(
-                "each request needs its own request-id, and at most {ID_BYTES_MAX} bytes in it and in salt"
-            ));
+            return Err(DatabagError::InvalidIdOrSalt);
         }
     }
     Ok(requests)
@@ -162,8 +182,7 @@ fn version_1(bag: &BTreeMap<String, String>) -> Result<Vec<RawRequest>, String> 
 
 fn certificate(unit: &Unit, request: &RawRequest, key: Option<&str>) -> Certificate {
     if let (Some(key), Some(token)) = (key, &request.mtls_cert) {
-        let unreadable =
-            Certificate::Unreadable("cannot decrypt mtls-cert: use the key in encryption-secret");
+        let unreadable = Certificate::Unreadable(UnreadableCertificate::Undecryptable);
         return fernet::decrypt(key, token).map_or(unreadable, Certificate::Pem);
     }
     let Some(uri) = &request.secret_mtls else { return Certificate::Absent };
@@ -172,9 +191,7 @@ fn certificate(unit: &Unit, request: &RawRequest, key: Option<&str>) -> Certific
         Some(secret) => secret
             .get("mtls-cert")
             .map_or(Certificate::Absent, |pem| Certificate::Pem(pem.to_owned())),
-        None => Certificate::Unreadable(
-            "cannot read the secret in secret-mtls: grant it to the relation",
-        ),
+        None => Certificate::Unreadable(UnreadableCertificate::SecretNotGranted),
     }
 }
 
@@ -182,7 +199,7 @@ fn certificate(unit: &Unit, request: &RawRequest, key: Option<&str>) -> Certific
 mod tests {
     use super::*;
 
-    fn parsed(requests: &str) -> Result<Vec<RawRequest>, String> {
+    fn parsed(requests: &str) -> Result<Vec<RawRequest>, DatabagError> {
         version_1(&[("requests".to_owned(), requests.to_owned())].into())
     }
 
@@ -204,7 +221,7 @@ mod tests {
             (format!(r#"[{{"salt":"{}"}}]"#, "s".repeat(65)), "at most 64 bytes"),
             (format!("[{}]", many.join(",")), "at most 16"),
         ] {
-            assert!(parsed(&text).unwrap_err().contains(reason), "{text}");
+            assert!(parsed(&text).unwrap_err().to_string().contains(reason), "{text}");
         }
     }
 }

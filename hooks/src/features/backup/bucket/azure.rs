@@ -1,7 +1,7 @@
 //! Interface `azure_storage`, as the azure-storage-integrator charm provides it.
 
 use super::settings::{Bucket, Settings};
-use crate::features::backup::BackupError;
+use crate::features::backup::{BackupError, SettingError};
 
 /// A request of version 0, which every provider serves. The provider needs `container` in the request, but responds
 /// with the container of its own configuration.
@@ -13,7 +13,7 @@ pub(super) fn parse(settings: &Settings) -> Result<Bucket, BackupError> {
     let container = settings.need("container")?;
     let url = |endpoint| {
         blob_service_url(endpoint, &container)
-            .ok_or_else(|| settings.refused("endpoint is not an https, wasbs or abfss URL"))
+            .ok_or_else(|| settings.refused(SettingError::AzureEndpoint))
     };
     let variables = [
         ("AZURE_STORAGE_ACCOUNT", Some(settings.need("storage-account")?)),

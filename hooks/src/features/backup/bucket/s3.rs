@@ -5,7 +5,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 
 use super::settings::{Bucket, Settings, SettingsFile};
-use crate::features::backup::BackupError;
+use crate::features::backup::{BackupError, SettingError};
 
 /// Entries that request the keys in a secret. A version 0 provider ignores them.
 const VERSION_1: [(&str, &str); 2] =
@@ -45,7 +45,7 @@ pub(super) fn parse(settings: &Settings) -> Result<Bucket, BackupError> {
     ];
     let mut bucket = settings.bucket("s3", &settings.need("bucket")?, &variables)?;
     let text = authorities(get("tls-ca-chain").unwrap_or("[]"))
-        .ok_or_else(|| settings.refused("tls-ca-chain is not a list of certificates"))?;
+        .ok_or_else(|| settings.refused(SettingError::S3CaChain))?;
     if !text.is_empty() {
         bucket.file = Some(SettingsFile { variable: "AWS_CA_BUNDLE", text });
     }
@@ -120,7 +120,7 @@ mod tests {
             let unit = crate::tests::fixture::scripted(move |_| (code, keys.into()));
             Settings::read(&unit, "s3-credentials", bag.clone().into())
         };
-        assert!(read(1).err().unwrap().contains("cannot read the secret"));
+        assert!(read(1).err().unwrap().to_string().contains("cannot read the secret"));
         assert_eq!(parse(&read(0).unwrap()).unwrap().variables["AWS_SECRET_ACCESS_KEY"], "s");
     }
 }

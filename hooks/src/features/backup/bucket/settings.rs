@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use juju::SecretView;
 
-use crate::features::backup::BackupError;
+use crate::features::backup::{BackupError, SettingError};
 use crate::machine::secrets::foreign_secret;
 use crate::machine::unit::Unit;
 use crate::model::settings::Variables;
@@ -38,11 +38,10 @@ impl Settings {
         unit: &Unit,
         endpoint: &'static str,
         mut values: Databag,
-    ) -> Result<Self, String> {
+    ) -> Result<Self, BackupError> {
         if let Some(uri) = values.get("secret-extra") {
-            let secret = foreign_secret(unit, uri, SecretView::Peek).ok_or_else(|| {
-                format!("relation {endpoint}: cannot read the secret with the keys: check the related application")
-            })?;
+            let secret = foreign_secret(unit, uri, SecretView::Peek)
+                .ok_or(BackupError::UnreadableSecret { endpoint })?;
             values.extend(secret.iter().map(|(key, value)| (key.to_owned(), value.to_owned())));
         }
         Ok(Self { endpoint, values })
@@ -59,8 +58,8 @@ impl Settings {
         self.get(key).map(str::to_owned).ok_or(missing)
     }
 
-    pub(super) fn refused(&self, what: &str) -> BackupError {
-        format!("relation {}: {what}: correct the related application", self.endpoint).into()
+    pub(super) fn refused(&self, error: SettingError) -> BackupError {
+        BackupError::InvalidSetting { endpoint: self.endpoint, error }
     }
 
     /// The location below `path` in the bucket `name`. Variables without a value are left out.
@@ -77,7 +76,7 @@ impl Settings {
         let prefix = self.get("path").unwrap_or_default().trim_matches('/');
         let url = format!("{scheme}://{}/{prefix}", name.trim_matches('/'));
         if variables.values().chain([&url]).any(|text| text.contains(char::is_control)) {
-            return Err(self.refused("a value has more than one line"));
+            return Err(self.refused(SettingError::ControlCharacter));
         }
         Ok(Bucket { url: url.trim_end_matches('/').to_owned(), variables, file: None })
     }

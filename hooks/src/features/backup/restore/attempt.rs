@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{READY_MAX, log_archived, stop_member, unused_archive};
+use super::{READY_MAX, RestoreError, log_archived, stop_member, unused_archive};
 use crate::features::backup::BackupError;
 use crate::features::backup::quoratectl::{Backup, Quoratectl, RestorePoint};
 use crate::machine::unit::Unit;
@@ -93,7 +93,8 @@ pub(super) fn replace_data<T>(
     let token = &facts.fresh_token;
     let source = stage(&Staging { data_dir: &staged, peer_url, token, revision_seen })?;
     let cluster_id = DataDir::read(staged.clone())?.cluster_id;
-    let cluster_id = cluster_id.ok_or_else(|| format!("no member in {}", staged.display()))?;
+    let cluster_id =
+        cluster_id.ok_or_else(|| RestoreError::NoStagedMember { path: staged.clone() })?;
     let mut attempt = RestoreAttempt {
         restore: Restore::next(peer, facts.now_s, cluster_id),
         archive: unused_archive(&data, facts.now_s),
@@ -103,12 +104,8 @@ pub(super) fn replace_data<T>(
 
     unit.show_progress("starting the member with the restored data");
     let revision = exchange(unit, &data, &staged, &attempt.archive)?;
-    attempt.restore.revision = revision.ok_or_else(|| {
-        format!(
-            "the restored member did not become ready: see journalctl -u {}",
-            unit.paths.service()
-        )
-    })?;
+    attempt.restore.revision =
+        revision.ok_or_else(|| RestoreError::NotReady { service: unit.paths.service() })?;
     attempt.restore.announce(unit, peer)?;
     Ok((source, attempt))
 }
@@ -160,29 +157,30 @@ fn is_announced(attempt: &RestoreAttempt, peer: &PeerRelation) -> bool {
 fn member_to_replace<'a>(
     facts: &'a Facts,
     plan: &MemberPlan,
-) -> Result<(&'a PeerRelation, &'a str, DataDir), String> {
+) -> Result<(&'a PeerRelation, &'a str, DataDir), RestoreError> {
     let data = match plan.clone() {
         MemberPlan::Run(run) => run.claim.data,
-        MemberPlan::Wait(line) | MemberPlan::Blocked(line) => return Err(line),
+        MemberPlan::Wait(status) | MemberPlan::Blocked(status) => {
+            return Err(RestoreError::MemberCannotRun { status });
+        }
         MemberPlan::Leave(_) | MemberPlan::StayStopped(_) => {
-            return Err("this unit has left the cluster: run the action on another one".to_owned());
+            return Err(RestoreError::UnitLeft);
         }
     };
-    let not_set_up = "this unit is not set up yet: see juju status, and try again".to_owned();
-    let Some(peer) = &facts.peer else { return Err(not_set_up) };
+    let Some(peer) = &facts.peer else { return Err(RestoreError::NotSetUp) };
     if peer.cluster_id().is_none() {
-        return Err(not_set_up);
+        return Err(RestoreError::NotSetUp);
     }
     let has_ever_started = facts.stored.running.is_some();
     if !has_ever_started {
-        return Err(not_set_up);
+        return Err(RestoreError::NotSetUp);
     }
     if let Some(earlier_attempt) = &facts.stored.restore_attempt
         && !is_announced(earlier_attempt, peer)
     {
-        return Err(not_set_up);
+        return Err(RestoreError::NotSetUp);
     }
-    let Some(peer_url) = peer.own.get("peer-url") else { return Err(not_set_up) };
+    let Some(peer_url) = peer.own.get("peer-url") else { return Err(RestoreError::NotSetUp) };
     Ok((peer, peer_url.as_str(), data))
 }
 

@@ -8,6 +8,7 @@
 //! next hook. Finishing it instead would let a machine that returns after a week roll the application back by a week.
 
 mod attempt;
+mod error;
 mod rebuild;
 mod snapshot;
 
@@ -27,6 +28,7 @@ use crate::model::restore::{RESTORE_KEY, Restore};
 use crate::model::stored_state::StoredState;
 
 pub use attempt::{Target, restore};
+pub use error::RestoreError;
 pub use rebuild::announce_rebuild;
 pub use snapshot::restore_snapshot;
 

@@ -8,6 +8,7 @@ use std::time::Duration;
 use json_types::quoratectl::{RestoreWarnings, SnapshotStatus};
 
 use super::attempt::{Staging, Target, replace_data};
+use super::error::{RestoreError, in_juju_terms};
 use crate::features::backup::{BackupError, QuoratectlError};
 use crate::machine::unit::Unit;
 use crate::model::restore::RestoreAttempt;
@@ -31,7 +32,7 @@ pub fn restore_snapshot(
 ) -> Result<(Vec<String>, RestoreAttempt), BackupError> {
     unit.show_progress("fetching resource snapshot");
     let file = attached(unit)?;
-    let stage = |staging: &Staging<'_>| {
+    let stage = |staging: &Staging<'_>| -> Result<Vec<String>, BackupError> {
         unit.show_progress("verifying and converting the snapshot");
         let (name, url) = (unit.paths.unit(), staging.peer_url);
         let bump = staging.bump_from(revision_of(unit, &file).unwrap_or(0));
@@ -42,8 +43,10 @@ pub fn restore_snapshot(
         command.args(["--initial-cluster-token", staging.token]);
         command.args(["--bump-revision", &bump.to_string(), "--mark-compacted"]);
         command.args(skips_hash_check.then_some("--skip-hash-check"));
-        let stdout = run(unit, command)
-            .map_err(|error| BackupError::Failed(in_juju_terms(&error.to_string(), &file)))?;
+        let stdout = run(unit, command).map_err(|error| RestoreError::Snapshot {
+            file: file.clone(),
+            error: Box::new(error),
+        })?;
         Ok(warnings(&stdout).iter().map(|line| in_juju_terms(line, &file)).collect::<Vec<_>>())
     };
     replace_data(unit, target, stage)
@@ -55,8 +58,7 @@ fn attached(unit: &Unit) -> Result<PathBuf, BackupError> {
     let file = unit.tools.resource_get(RESOURCE)?.filter(|path| !is_placeholder(path));
     file.ok_or_else(|| {
         let app = unit.environment.unit.app();
-        format!("resource snapshot is empty: run juju attach-resource {app} snapshot=FILE.gz")
-            .into()
+        RestoreError::NoSnapshot { app: app.to_owned() }.into()
     })
 }
 
@@ -88,12 +90,6 @@ fn run(unit: &Unit, command: Command) -> Result<String, QuoratectlError> {
 fn warnings(stdout: &str) -> Vec<String> {
     let last_line = stdout.lines().last().unwrap_or_default();
     serde_json::from_str::<RestoreWarnings>(last_line).unwrap_or_default().warnings
-}
-
-/// Replaces the path and the flag in quoratectl's message by the resource and the parameter.
-fn in_juju_terms(line: &str, file: &Path) -> String {
-    line.replace(&file.display().to_string(), "resource snapshot")
-        .replace("--skip-hash-check", "skip-hash-check=true")
 }
 
 #[cfg(test)]

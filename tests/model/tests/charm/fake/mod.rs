@@ -135,6 +135,7 @@ impl Simulation for Fake {
             .to_owned();
         let machine = Machine { hook, unit, world: self.world.clone() };
         actions::run(&Unit::new(variables, Arc::new(machine)).unwrap())
+            .map_err(|error| error.to_string())
     }
 
     fn systemctl(&self, root: &Path, args: &[String]) -> Answer {

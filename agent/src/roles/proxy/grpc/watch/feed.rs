@@ -140,7 +140,8 @@ impl Feed {
         let (requests, body) = mpsc::channel(REQUESTS_MAX);
         let _ = requests.try_send(create_frame(self.request.clone()));
         let request = forward::request(WATCH, self.credentials.headers(), RequestBody::Made(body));
-        let answer = forward::open(&self.watches.members, request).await.map_err(lost)?;
+        let answer = forward::open(&self.watches.members, request).await;
+        let answer = answer.map_err(|error| lost(error.to_string()))?;
         let (head, body) = answer.into_parts();
         let mut messages = Messages::responses(body);
         loop {

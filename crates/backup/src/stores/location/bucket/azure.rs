@@ -33,9 +33,7 @@ pub fn open(container: &str, access: Access) -> Result<MicrosoftAzure, OpenError
     }
     let is_set = |key: &Setting| builder.get_config_value(key).is_some();
     if !is_set(&Setting::AccountName) {
-        return Err("AZURE_STORAGE_ACCOUNT is not set; set it to the storage account"
-            .to_owned()
-            .into());
+        return Err(OpenError::NoAzureAccount);
     } else if !access.may_ask_instance && !CREDENTIALS.iter().any(|keys| keys.iter().all(is_set)) {
         return Err(OpenError::Unset("AZURE_STORAGE_KEY"));
     }

@@ -51,25 +51,33 @@ pub struct Bucket {
 }
 
 /// Why a client cannot be built.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Debug, thiserror::Error)]
 pub enum OpenError {
     /// There are no credentials; this is the usual variable for them.
+    #[error("{0} is not set")]
     Unset(&'static str),
-    /// A setting is invalid.
-    Invalid(String),
-}
-
-impl From<String> for OpenError {
-    fn from(why: String) -> Self {
-        Self::Invalid(why)
-    }
+    /// The endpoint is not an HTTP or HTTPS URL.
+    #[error("{variable} is {url:?}; expected https://host[:port]")]
+    InvalidEndpoint { variable: &'static str, url: String },
+    /// The switch for S3's virtual-hosted style is not a boolean.
+    #[error("AWS_VIRTUAL_HOSTED_STYLE_REQUEST must be true or false")]
+    InvalidHostStyle,
+    /// The bucket cannot be prepended to the endpoint's host, for example an IP address.
+    #[error("AWS_VIRTUAL_HOSTED_STYLE_REQUEST needs an endpoint with a host name")]
+    NoHostName,
+    /// Azure needs the account's name with every kind of credentials.
+    #[error("AZURE_STORAGE_ACCOUNT is not set; set it to the storage account")]
+    NoAzureAccount,
+    /// `object_store` rejected a setting.
+    #[error("{0}")]
+    Rejected(Box<dyn std::error::Error + Send + Sync>),
 }
 
 impl From<object_store::Error> for OpenError {
     fn from(error: object_store::Error) -> Self {
-        Self::Invalid(match error {
-            object_store::Error::Generic { source, .. } => source.to_string(),
-            error => error.to_string(),
+        Self::Rejected(match error {
+            object_store::Error::Generic { source, .. } => source,
+            error => Box::new(error),
         })
     }
 }
@@ -183,10 +191,10 @@ fn variable(name: &str) -> Option<String> {
 }
 
 /// Checks the URL in the variable `name`, because the clients panic on a malformed one.
-fn endpoint(name: &str, url: &str) -> Result<String, String> {
+fn endpoint(name: &'static str, url: &str) -> Result<String, OpenError> {
     let is_url = url.parse::<::http::Uri>().is_ok() && reqwest::Url::parse(url).is_ok();
     match url.split_once("://") {
         Some(("http" | "https", _)) if is_url => Ok(url.trim_end_matches('/').to_owned()),
-        _ => Err(format!("{name} is {url:?}; expected https://host[:port]")),
+        _ => Err(OpenError::InvalidEndpoint { variable: name, url: url.to_owned() }),
     }
 }

@@ -35,9 +35,7 @@ pub fn open(bucket: &str, access: Access) -> Result<AmazonS3, OpenError> {
     let is_virtual = match style.map(|text| text.to_lowercase()).as_deref() {
         None | Some("0" | "f" | "false") => false,
         Some("1" | "t" | "true") => true,
-        Some(_) => {
-            return Err("AWS_VIRTUAL_HOSTED_STYLE_REQUEST must be true or false".to_owned().into());
-        }
+        Some(_) => return Err(OpenError::InvalidHostStyle),
     };
     if let Some((name, url)) = ENDPOINT_VARIABLES.iter().find_map(|it| Some((it, variable(it)?))) {
         let url = with_bucket(&endpoint(name, &url)?, is_virtual.then_some(bucket))?;
@@ -66,12 +64,12 @@ fn require_credentials(is_set: impl Fn(&str) -> bool) -> Result<(), OpenError> {
 
 /// For virtual-hosted style, AWS's tools prepend the bucket to the host themselves, whereas `object_store` expects it
 /// in the URL.
-fn with_bucket(url: &str, host_bucket: Option<&str>) -> Result<String, String> {
+fn with_bucket(url: &str, host_bucket: Option<&str>) -> Result<String, OpenError> {
     let (scheme, host) = url.split_once("://").unwrap_or_default();
     let label = host_bucket.map(|bucket| format!("{bucket}.")).filter(|it| !host.starts_with(it));
     let endpoint = format!("{scheme}://{}{host}", label.unwrap_or_default());
     let named = reqwest::Url::parse(&endpoint).map(|_| endpoint);
-    named.map_err(|_| "AWS_VIRTUAL_HOSTED_STYLE_REQUEST needs an endpoint with a host name".into())
+    named.map_err(|_| OpenError::NoHostName)
 }
 
 #[cfg(test)]
@@ -82,9 +80,9 @@ mod tests {
     fn error_names_the_missing_credential_variable() {
         let with = |set: &[&str]| require_credentials(|name| set.contains(&name));
         let keys = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"];
-        assert_eq!(with(&keys[1..]), Err(OpenError::Unset(keys[0])));
-        assert_eq!(with(&keys[..1]), Err(OpenError::Unset(keys[1])));
-        assert_eq!(with(&keys), Ok(()));
+        assert!(matches!(with(&keys[1..]), Err(OpenError::Unset(name)) if name == keys[0]));
+        assert!(matches!(with(&keys[..1]), Err(OpenError::Unset(name)) if name == keys[1]));
+        assert!(with(&keys).is_ok());
         assert!(ROLE_VARIABLES.iter().all(|role| with(role).is_ok() && with(&role[1..]).is_err()));
     }
 
@@ -92,9 +90,9 @@ mod tests {
     fn bucket_is_prepended_to_the_host_once() {
         let built = |url, bucket| with_bucket(&endpoint("NAME", url)?, bucket);
         for url in ["https://s3.test/", "https://b.s3.test"] {
-            assert_eq!(built(url, Some("b")).as_deref(), Ok("https://b.s3.test"));
+            assert_eq!(built(url, Some("b")).unwrap(), "https://b.s3.test");
         }
-        assert_eq!(built("http://s3.test:9000", None).as_deref(), Ok("http://s3.test:9000"));
+        assert_eq!(built("http://s3.test:9000", None).unwrap(), "http://s3.test:9000");
         assert!(built("s3.test", None).is_err());
         assert!(built("http://127.0.0.1:9000", Some("b")).is_err());
     }

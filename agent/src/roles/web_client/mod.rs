@@ -1,6 +1,8 @@
 //! Requests to discovery services, Kubernetes and member lists: adds URLs, redirects and HTTP proxies to
 //! [`client::http1`], which says why the member does not use reqwest. Each request has its own connection.
 
+mod error;
+
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -12,6 +14,8 @@ use tls::{Alpn, Client, ClientFiles, Policy};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
+
+pub use self::error::{SendError, WebError};
 
 const CONNECT_MAX: Duration = Duration::from_secs(5);
 
@@ -41,7 +45,7 @@ pub struct Page {
 #[derive(Clone, Debug)]
 pub struct WebClient {
     /// A container may have no CA certificates at all, which is an error only for https.
-    tls: Result<Client, String>,
+    tls: Result<Client, tls::Error>,
     proxy: Option<Authority>,
 }
 
@@ -60,7 +64,7 @@ impl WebClient {
         });
         let policy = Policy { alpn: vec![Alpn::Http11], ..Policy::default() };
         let tls = if files == ClientFiles::default() {
-            Client::open(files, policy).map_err(|error| error.to_string())
+            Client::open(files, policy)
         } else {
             Ok(Client::open(files, policy)?)
         };
@@ -76,25 +80,25 @@ impl WebClient {
         method: &Method,
         url: &str,
         form: Option<&str>,
-    ) -> Result<Page, String> {
-        let mut url: Uri = url.parse().map_err(|_| format!("{url:?} is not a valid URL"))?;
+    ) -> Result<Page, WebError> {
+        let mut url: Uri = url.parse().map_err(|_| WebError::InvalidUrl { url: url.to_owned() })?;
         let headers: HeaderMap = form.map(|_| (CONTENT_TYPE, FORM)).into_iter().collect();
         for _ in 0..=REDIRECTS_MAX {
             let page = self.send(method, &url, headers.clone(), form.unwrap_or_default()).await;
             let page = page.map_err(|error| {
                 let authority = url.authority().map_or("", Authority::as_str);
                 let host = authority.rsplit_once('@').map_or(authority, |(_, host)| host);
-                format!("{host}: {error}")
+                WebError::Send { host: host.to_owned(), cause: Box::new(error) }
             })?;
             if !page.status.is_redirection() {
                 return Ok(page);
             }
             let Some(location) = page.headers.get(LOCATION) else { return Ok(page) };
             url = redirect_target(&url, location.as_bytes()).ok_or_else(|| {
-                format!("{url} redirects to {location:?}, which is not a valid URL")
+                WebError::InvalidRedirect { url: url.to_string(), location: location.clone() }
             })?;
         }
-        Err(format!("{url}: more than {REDIRECTS_MAX} redirects"))
+        Err(WebError::TooManyRedirects { url: url.to_string(), limit: REDIRECTS_MAX })
     }
 
     /// Sends a request and follows no redirect, so that credentials go to `url` alone.
@@ -107,15 +111,16 @@ impl WebClient {
         url: &Uri,
         headers: HeaderMap,
         body: &str,
-    ) -> Result<Page, String> {
+    ) -> Result<Page, SendError> {
         let is_secure = url.scheme() == Some(&Scheme::HTTPS);
-        let authority = url.authority().ok_or("the URL has no host")?;
+        let authority = url.authority().ok_or(SendError::NoHost)?;
         let port = authority.port_u16().unwrap_or(if is_secure { 443 } else { 80 });
         let address = format!("{}:{port}", authority.host());
         let at = self.proxy.as_ref().map_or(address.as_str(), Authority::as_str);
         let connected = timeout(CONNECT_MAX, transport::tcp::connect(at)).await;
-        let connected = connected.map_err(|_| format!("{at} does not accept connections"))?;
-        let mut stream = connected.map_err(|error| error.to_string())?;
+        let connected =
+            connected.map_err(|_| SendError::ConnectTimeout { address: at.to_owned() })?;
+        let mut stream = connected.map_err(SendError::Connect)?;
         // A proxy needs the absolute URL, unless it is tunnelling.
         let target = if self.proxy.is_some() && !is_secure {
             url.clone()
@@ -124,12 +129,12 @@ impl WebClient {
                 .map(PathAndQuery::as_str)
                 .unwrap_or("/")
                 .parse()
-                .map_err(|error: http::uri::InvalidUri| error.to_string())?
+                .map_err(SendError::InvalidPath)?
         };
         let mut request = Request::new(Bytes::from(body.to_owned()));
         *request.headers_mut() = headers;
         (*request.method_mut(), *request.uri_mut()) = (method.clone(), target);
-        let host = HeaderValue::from_str(authority.as_str()).map_err(|error| error.to_string())?;
+        let host = HeaderValue::from_str(authority.as_str()).map_err(SendError::InvalidHost)?;
         request.headers_mut().insert(HOST, host);
         if !is_secure {
             return exchange(tls::Stream::Plain(stream), request).await;
@@ -138,8 +143,8 @@ impl WebClient {
             pass_through(&mut stream, &address).await?;
         }
         let host = authority.host().trim_matches(['[', ']']);
-        let tls = self.tls.as_ref()?;
-        let stream = tls.connect(host, stream).await.map_err(|error| error.to_string())?;
+        let tls = self.tls.as_ref().map_err(|error| SendError::TlsSetup(error.clone()))?;
+        let stream = tls.connect(host, stream).await.map_err(SendError::Handshake)?;
         exchange(stream.into(), request).await
     }
 }
@@ -150,30 +155,29 @@ pub fn encoded(text: &str) -> String {
 }
 
 /// Opens a tunnel to `address` through a proxy with CONNECT.
-async fn pass_through(stream: &mut TcpStream, address: &str) -> Result<(), String> {
-    let text = |error: std::io::Error| format!("the proxy: {error}");
+async fn pass_through(stream: &mut TcpStream, address: &str) -> Result<(), SendError> {
     let question = format!("CONNECT {address} HTTP/1.1\r\nHost: {address}\r\n\r\n");
-    stream.write_all(question.as_bytes()).await.map_err(text)?;
+    stream.write_all(question.as_bytes()).await.map_err(SendError::ProxyIo)?;
     let mut answer = Vec::new();
     while !answer.ends_with(b"\r\n\r\n") {
         if answer.len() == PROXY_BYTES_MAX {
-            return Err("the proxy sent no valid response to CONNECT".to_owned());
+            return Err(SendError::ProxyResponseTooLong);
         }
         // Byte by byte: what follows belongs to the connection.
-        answer.push(stream.read_u8().await.map_err(text)?);
+        answer.push(stream.read_u8().await.map_err(SendError::ProxyIo)?);
     }
     let line = String::from_utf8_lossy(&answer);
     let line = line.lines().next().unwrap_or_default();
     match line.split(' ').nth(1) {
         Some("200") => Ok(()),
-        _ => Err(format!("the proxy rejected CONNECT: {line}")),
+        _ => Err(SendError::ProxyRejected { status_line: line.to_owned() }),
     }
 }
 
-async fn exchange(stream: tls::Stream, request: Request<Bytes>) -> Result<Page, String> {
-    let response = http1::send(stream, request).await.map_err(|error| error.to_string())?;
+async fn exchange(stream: tls::Stream, request: Request<Bytes>) -> Result<Page, SendError> {
+    let response = http1::send(stream, request).await.map_err(SendError::Http)?;
     let (head, body) = response.into_parts();
-    let body = http1::read_body(body, ANSWER_BYTES_MAX).await.map_err(|error| error.to_string())?;
+    let body = http1::read_body(body, ANSWER_BYTES_MAX).await.map_err(SendError::Body)?;
     Ok(Page { status: head.status, headers: head.headers, body })
 }
 
@@ -240,7 +244,10 @@ mod tests {
         let client = WebClient::new(ClientFiles::default(), Some(&format!("http://{address}/")));
         let client = client.expect("a client");
         let error = client.ask(&Method::GET, "https://registry.test/a", None).await.unwrap_err();
-        assert_eq!(error, "registry.test: the proxy rejected CONNECT: HTTP/1.1 403 Forbidden");
+        assert_eq!(
+            error.to_string(),
+            "registry.test: the proxy rejected CONNECT: HTTP/1.1 403 Forbidden"
+        );
         assert!(WebClient::new(ClientFiles::default(), Some("proxy")).is_err(), "without a port");
     }
 

@@ -1,15 +1,18 @@
 //! `--restore-from`: accesses a backup store by running `quoratectl`, which has the object store clients.
 
+mod error;
+
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use json_types::quoratectl::{FailureKind, FailureReport};
 use parking_lot::Mutex;
-use raft::{Backup, BackupOwner, Backups};
+use raft::{Backup, BackupOwner, Backups, ExternalError};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
+use self::error::BackupStoreError;
 use crate::config::{Config, StoreAccess};
 use crate::roles::member::settings::texts;
 
@@ -77,22 +80,25 @@ struct ListedBackup {
 }
 
 impl ListedBackup {
-    fn backup(&self) -> Result<Backup, String> {
-        let cluster =
-            u64::from_str_radix(&self.cluster_id, 16).map_err(|error| error.to_string())?;
+    fn backup(&self) -> Result<Backup, BackupStoreError> {
+        let cluster = u64::from_str_radix(&self.cluster_id, 16)
+            .map_err(BackupStoreError::InvalidClusterId)?;
         Ok(Backup { cluster, revision: self.revision, v2_index: self.v2_index })
     }
 }
 
 impl Choice {
     /// The number and cluster ID of the timeline; `None` if the store is empty.
-    fn timeline(self) -> Result<Option<(u64, String)>, String> {
-        self.doubt.map_or(Ok(self.line.zip(self.cluster_id)), Err)
+    fn timeline(self) -> Result<Option<(u64, String)>, BackupStoreError> {
+        if let Some(doubt) = self.doubt {
+            return Err(BackupStoreError::DoubtfulTimeline { doubt });
+        }
+        Ok(self.line.zip(self.cluster_id))
     }
 }
 
 impl Backups for BackupStore {
-    fn newest(&self, owner: &BackupOwner) -> Result<Option<Backup>, String> {
+    fn newest(&self, owner: &BackupOwner) -> Result<Option<Backup>, ExternalError> {
         let list: Vec<ListedBackup> = parsed(self.command("list").args(["-w", "json"]))?;
         let timeline_of = |it: &ListedBackup| (it.line, it.cluster_id.clone());
         let inputs = (owner.clone(), list.iter().map(timeline_of).collect());
@@ -103,21 +109,22 @@ impl Backups for BackupStore {
         *self.last_choice.lock() = Some((inputs, choice.clone()));
         let Some(timeline) = choice.timeline()? else { return Ok(None) };
         let newest = list.iter().rfind(|it| timeline_of(it) == timeline);
-        newest.ok_or("the backup store changed while it was read")?.backup().map(Some)
+        Ok(Some(newest.ok_or(BackupStoreError::Changed)?.backup()?))
     }
 
-    fn reserve(&self, revision: i64, skip: i64) -> Result<i64, String> {
-        parsed(
-            self.command("reserve")
-                .arg(RESERVE_RETRY)
-                .arg(format!("--revision={revision}"))
-                .arg(format!("--skip={skip}")),
-        )
+    fn reserve(&self, revision: i64, skip: i64) -> Result<i64, ExternalError> {
+        let mut command = self.command("reserve");
+        command
+            .arg(RESERVE_RETRY)
+            .arg(format!("--revision={revision}"))
+            .arg(format!("--skip={skip}"));
+        Ok(parsed(&mut command)?)
     }
 
-    fn restore(&self, owner: &BackupOwner, data_dir: &Path) -> Result<Backup, String> {
-        let (line, cluster) = self.choose(owner)?.timeline()?.ok_or("the backup store is empty")?;
-        self.restore_with(&[format!("--line={line}"), format!("--cluster-id={cluster}")], data_dir)
+    fn restore(&self, owner: &BackupOwner, data_dir: &Path) -> Result<Backup, ExternalError> {
+        let (line, cluster) = self.choose(owner)?.timeline()?.ok_or(BackupStoreError::Empty)?;
+        let flags = [format!("--line={line}"), format!("--cluster-id={cluster}")];
+        Ok(self.restore_with(&flags, data_dir)?)
     }
 }
 
@@ -131,7 +138,11 @@ impl BackupStore {
     }
 
     /// Runs `backup restore` with these flags. Blocks.
-    pub fn restore_with(&self, flags: &[String], data_dir: &Path) -> Result<Backup, String> {
+    pub fn restore_with(
+        &self,
+        flags: &[String],
+        data_dir: &Path,
+    ) -> Result<Backup, BackupStoreError> {
         let OnlyMember { name, list, token, peer_urls } = &self.member;
         let mut command = self.command("restore");
         command.args([
@@ -142,10 +153,12 @@ impl BackupStore {
         ]);
         let report = output(command.args(flags).args(["-w", "json", "--data-dir"]).arg(data_dir))?;
         tracing::warn!(report = String::from_utf8_lossy(&report).trim(), "restored a backup");
-        serde_json::from_slice::<ListedBackup>(&report).map_err(|error| error.to_string())?.backup()
+        serde_json::from_slice::<ListedBackup>(&report)
+            .map_err(BackupStoreError::InvalidOutput)?
+            .backup()
     }
 
-    fn choose(&self, owner: &BackupOwner) -> Result<Choice, String> {
+    fn choose(&self, owner: &BackupOwner) -> Result<Choice, BackupStoreError> {
         let owner = BackupOwner { line: self.line, ..owner.clone() };
         let mut command = self.command("choose");
         command
@@ -172,13 +185,12 @@ impl BackupStore {
     }
 }
 
-fn parsed<T: DeserializeOwned>(command: &mut Command) -> Result<T, String> {
-    serde_json::from_slice(&output(command)?).map_err(|error| error.to_string())
+fn parsed<T: DeserializeOwned>(command: &mut Command) -> Result<T, BackupStoreError> {
+    serde_json::from_slice(&output(command)?).map_err(BackupStoreError::InvalidOutput)
 }
 
-fn output(command: &mut Command) -> Result<Vec<u8>, String> {
-    let output =
-        host::run_program(command).map_err(|error| format!("cannot run {PROGRAM}: {error}"))?;
+fn output(command: &mut Command) -> Result<Vec<u8>, BackupStoreError> {
+    let output = host::run_program(command).map_err(BackupStoreError::Spawn)?;
     if output.status.success() {
         return Ok(output.stdout);
     }
@@ -188,15 +200,14 @@ fn output(command: &mut Command) -> Result<Vec<u8>, String> {
     let Some(FailureReport { error }) = report else {
         // An earlier release, or a crash.
         let said = String::from_utf8_lossy(&output.stderr);
-        return Err(said.lines().last().map_or_else(|| output.status.to_string(), str::to_owned));
+        return Err(match said.lines().last() {
+            Some(line) => BackupStoreError::Unreported { last_line: line.to_owned() },
+            None => BackupStoreError::SilentExit { status: output.status },
+        });
     };
     Err(match error.kind {
-        FailureKind::Key => {
-            format!("{}; pass the matching private key with --restore-identity-file", error.cause)
-        }
-        FailureKind::Credentials => {
-            format!("{}; set it, or pass --restore-instance-credentials", error.cause)
-        }
-        _ => error.message,
+        FailureKind::Key => BackupStoreError::Key { cause: error.cause },
+        FailureKind::Credentials => BackupStoreError::Credentials { cause: error.cause },
+        _ => BackupStoreError::Reported { message: error.message },
     })
 }
