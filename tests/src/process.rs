@@ -149,3 +149,9 @@ pub(crate) fn print_log_if_panicking(path: &Path) {
         eprintln!("---- end of {}\n{tail}----", path.display());
     }
 }
+
+/// The reason to skip a test that needs strace; `None` if strace is installed.
+pub fn lacks_strace() -> Option<String> {
+    let found = Command::new("strace").arg("--version").output();
+    found.is_err().then(|| "strace is not installed".to_owned())
+}

@@ -16,7 +16,6 @@ mod response;
 mod routes;
 mod server;
 mod snapshot_file;
-mod socket;
 mod status;
 
 pub use client::run;
@@ -24,5 +23,5 @@ pub use client::run;
 pub(crate) use command::definition;
 pub use command::{Command, Parsed, parse};
 pub use server::Server;
-pub(crate) use socket::listen;
+pub(crate) use server::listen;
 pub use status::status;

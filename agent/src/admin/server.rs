@@ -13,9 +13,12 @@ use tokio::net::{UnixListener, UnixStream};
 use tokio::sync::{Semaphore, watch};
 use tokio::task::{JoinHandle, JoinSet};
 
-use super::{routes, socket};
+use super::routes;
 use crate::member::lifecycle::Lifecycle;
-use transport::unix_socket::SocketFile;
+use transport::unix_socket::{self, Purpose, SocketFile};
+
+const PURPOSE: Purpose =
+    Purpose { name: "the admin socket", flag: "--admin-socket", mode: Some(0o600), backlog: 16 };
 
 /// Maximum concurrent connections, enough for a few hooks and operators. Others wait in the listen backlog.
 const CONNECTIONS_MAX: usize = 16;
@@ -45,7 +48,7 @@ impl Server {
     /// # Errors
     /// One line that names the path, what is wrong, and what to do.
     pub async fn open(path: &Path, lifecycle: Arc<Lifecycle>) -> anyhow::Result<Self> {
-        let (listener, file) = socket::listen(path).await?;
+        let (listener, file) = listen(path).await?;
         tracing::info!(path = %path.display(), "listening on the admin socket");
         let (stop, stopping) = watch::channel(false);
         let serving = host::task::spawn(serve(listener, lifecycle, stopping));
@@ -142,4 +145,12 @@ async fn connection(
         _ = stopping.wait_for(|stop| *stop) => connection.as_mut().graceful_shutdown(),
     }
     let _ = connection.await;
+}
+
+/// Listens at a path. Only root and the process's own user may connect.
+///
+/// # Errors
+/// One line that names the path and what to do.
+pub async fn listen(path: &Path) -> std::io::Result<(UnixListener, SocketFile)> {
+    unix_socket::listen(path, PURPOSE).await
 }

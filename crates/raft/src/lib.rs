@@ -59,7 +59,7 @@ pub use model::condition::Condition;
 pub use model::controller_config::{ControllerConfig, Platform};
 pub use model::durations::{DurationCounts, DurationHistogram};
 pub use model::fail_point::fail_point;
-pub use model::hooks::{CallFuture, Hooks};
+pub use model::hooks::{CallFuture, Hooks, SeedSource};
 pub use model::ids::{cluster_id, initial_member_id};
 pub use model::member_info::MemberInfo;
 pub use model::milestone::Milestone;
@@ -68,7 +68,6 @@ pub use model::operation::{
     Operation, OperationKind, RemovalReason, Tombstone, UnknownRemovalReason,
 };
 pub use model::participation::{Action, Restriction};
-pub use model::seeds::SeedSource;
 pub use model::stop_reason::StopReason;
 pub use model::timers::Timers;
 pub use model::url::each_address;

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use transport::http2::fuzzing::{repaired, serve};
 
-use crate::{Target, input, runtime};
+use crate::{Target, block_on, input};
 
 /// See the module.
 pub const TARGET: Target = Target { run, seeds };
@@ -41,7 +41,7 @@ fn run(input: &[u8]) -> bool {
     let Some((part_bytes, frames)) = input.split_first() else { return false };
     let part_bytes = PART_BYTES_MIN + usize::from(*part_bytes);
     let sent = connection(frames);
-    let received = runtime::block_on(async {
+    let received = block_on(async {
         let (whole, in_parts) =
             (repaired(&sent, sent.len()).await, repaired(&sent, part_bytes).await);
         let common = whole.len().min(in_parts.len());

@@ -7,7 +7,7 @@ use agent::routes::json::fuzzing::{read, write};
 use api::schema::{CALLS, Kind, Message};
 use serde_json::{Value, json};
 
-use crate::{Target, runtime};
+use crate::{Target, block_on};
 
 /// See the module.
 pub const TARGET: Target = Target { run, seeds };
@@ -21,7 +21,7 @@ fn run(input: &[u8]) -> bool {
     if *part_bytes == 0 {
         return write(schema, body).inspect(|json| assert_is_json(json)).is_some();
     }
-    runtime::block_on(check_body(schema, body, usize::from(*part_bytes)))
+    block_on(check_body(schema, body, usize::from(*part_bytes)))
 }
 
 async fn check_body(schema: &'static Message, body: &[u8], part_bytes: usize) -> bool {
@@ -56,7 +56,7 @@ fn seeds() -> Vec<Vec<u8>> {
         [vec![selector, 7], format!("{json}\n{{}}").into_bytes()].concat()
     };
     let mut seeds: Vec<_> = selectors.map(seed).collect();
-    let (messages, _) = runtime::block_on(read(schema(1), &seeds[1][2..], usize::MAX));
+    let (messages, _) = block_on(read(schema(1), &seeds[1][2..], usize::MAX));
     seeds.push([&[1, 0], &messages[0][..]].concat());
     seeds
 }

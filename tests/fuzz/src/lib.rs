@@ -15,7 +15,6 @@ pub mod peer_frames;
 pub mod raft_log;
 #[cfg(test)]
 mod replay;
-mod runtime;
 mod sample;
 pub mod snapshot;
 pub mod v2_requests;
@@ -42,4 +41,11 @@ impl Target {
             std::fs::write(path, seed).expect("QUORATE_FUZZ_SEEDS names a writable directory");
         }
     }
+}
+
+/// Runs `future` on a new runtime without I/O, and then drops the tasks that it has spawned.
+/// Time is simulated, so timeouts cost nothing.
+fn block_on<F: Future>(future: F) -> F::Output {
+    let mut builder = tokio::runtime::Builder::new_current_thread();
+    builder.enable_time().start_paused(true).build().expect("a runtime").block_on(future)
 }

@@ -6,13 +6,11 @@ mod add;
 mod list;
 mod promote;
 mod remove;
-mod response;
 mod update;
 mod urls;
 
 pub use add::{add, add_member};
-pub use list::list;
+pub use list::{list, member_message, members};
 pub use promote::promote;
 pub use remove::{remove, remove_member};
-pub use response::{member_message, members};
 pub use update::{update, update_member};

@@ -260,3 +260,10 @@ pub(super) fn refused(error: api::Error) -> Error {
         other => other.into(),
     }
 }
+
+/// The part of `path` before its first hidden name, with the final `/`; `None` if no name in it is hidden.
+///
+/// Hidden names begin with `_`. Listings omit them, so clients use them as secrets, such as discovery tokens.
+pub fn before_hidden_name(path: &str) -> Option<&str> {
+    path.find("/_").map(|separator| &path[..=separator])
+}

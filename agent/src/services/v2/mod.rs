@@ -6,14 +6,14 @@
 mod access;
 pub mod auth;
 mod first_index;
-mod hidden;
 mod read;
 mod watch;
 mod write;
 
-pub use access::{Permission, Principal, ReadScope, RequestedKeys, may_change_members};
+pub use access::{
+    Permission, Principal, ReadScope, RequestedKeys, before_hidden_name, may_change_members,
+};
 pub use first_index::reported_index;
-pub use hidden::before_hidden_name;
 pub use read::{Read, get};
 pub use watch::Watching;
 pub use write::{event_json, write};

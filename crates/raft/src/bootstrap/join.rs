@@ -60,7 +60,7 @@ use crate::bootstrap::config::Config;
 use crate::bootstrap::new_cluster::InitialClusterBootstrap;
 use crate::bootstrap::recovery;
 use crate::bootstrap::start::{StartError, peers};
-use crate::model::seeds::SeedSource;
+use crate::model::hooks::SeedSource;
 use crate::model::waits::Advice;
 use crate::peer::{Dialer, DiscoveryServer};
 

@@ -7,7 +7,7 @@ use futures::future::join_all;
 use super::Controller;
 use super::moves::seed_addresses;
 use crate::consensus::Shared;
-use crate::model::seeds::SeedSource;
+use crate::model::hooks::SeedSource;
 use crate::model::stop_reason::StopReason;
 use crate::peer::discover_at;
 

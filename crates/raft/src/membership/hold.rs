@@ -17,9 +17,9 @@ use super::moves::{
     ADDRESSES_MAX, AddressAnnouncement, AnnounceReply, SURVEY_TIMEOUT, WAIT, seed_addresses,
 };
 use super::relocation::{MoveDecision, MoveFacts, OldAddress, decide};
+use crate::model::hooks::SeedSource;
 use crate::model::owner::{Owner, tokens_differ};
 use crate::model::participation::{Action, Restriction};
-use crate::model::seeds::SeedSource;
 use crate::model::types::StoredMembership;
 use crate::model::url::PeerAddress;
 use crate::model::url_match::{DNS_PAUSE, DNS_WAIT, UrlMismatch, match_urls};

@@ -15,9 +15,9 @@ use super::Controller;
 use super::drive::new_operation;
 use super::relocation::OldAddress;
 use crate::model::codec::{DecodeError, Wire};
+use crate::model::hooks::SeedSource;
 use crate::model::join_request::{URL_BYTES_MAX, URLS_MAX};
 use crate::model::operation::{OpenOperation, OperationKind};
-use crate::model::seeds::SeedSource;
 use crate::model::url::{PeerAddress, each_address};
 use crate::peer::{Kind, ask};
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 use futures::future::join_all;
 
 use crate::consensus::Shared;
-use crate::model::seeds::SeedSource;
+use crate::model::hooks::SeedSource;
 use crate::model::stop_reason::StopReason;
 use crate::model::url::PeerAddress;
 use crate::peer::{BootstrapStatus, Discovered, InitialMemberIdentity, discover_as, successor_at};

@@ -2,6 +2,7 @@
 
 use std::future::Future;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::time::Duration;
 
 use api::Error;
@@ -12,6 +13,9 @@ use crate::model::stop_reason::StopReason;
 
 /// The future response to a [`Hooks::call`].
 pub type CallFuture<'a> = Pin<Box<dyn Future<Output = Result<Bytes, Error>> + Send + 'a>>;
+
+/// Returns the seed URLs. Called before every round, on a thread that may block on file I/O.
+pub type SeedSource = Arc<dyn Fn() -> Vec<String> + Send + Sync>;
 
 /// The agent's side of the consensus layer.
 pub trait Hooks: Send + Sync + 'static {

@@ -16,7 +16,6 @@ pub(crate) mod operation;
 pub(crate) mod owner;
 pub(crate) mod participation;
 pub(crate) mod runtime;
-pub(crate) mod seeds;
 pub(crate) mod stop_reason;
 pub(crate) mod timers;
 pub(crate) mod types;

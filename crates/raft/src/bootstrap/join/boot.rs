@@ -13,8 +13,8 @@ use super::error::SourceError;
 use super::probe::SeedFailure;
 use crate::bootstrap::config::Config;
 use crate::bootstrap::start::initial_member_identity;
+use crate::model::hooks::SeedSource;
 use crate::model::marker::Marker;
-use crate::model::seeds::SeedSource;
 use crate::model::url::PeerAddress;
 use crate::model::witness::{ExternalError, Witness};
 
