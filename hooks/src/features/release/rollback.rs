@@ -50,37 +50,47 @@ pub fn roll_back_release(unit: &Unit) -> Result<RollbackOutcome, Error> {
             "cannot restart without losing quorum, {fault}"
         )));
     }
+    let outcome = switch_or_return(unit, &releases, &current, &previous);
+    if lock == RestartLock::Held {
+        restart::release_lock(unit);
+    }
+    if let Ok(RollbackOutcome::Done { from, to }) = &outcome {
+        stored.held_back = Some(from.clone());
+        stored.is_proven = true;
+        if let Some(running) = &mut stored.running {
+            running.release.clone_from(to);
+        }
+        unit.save(&stored)?;
+    }
+    outcome
+}
+
+/// Starts `previous`. If that fails for any reason, starts `current` again.
+fn switch_or_return(
+    unit: &Unit,
+    releases: &Releases,
+    current: &Release,
+    previous: &Release,
+) -> Result<RollbackOutcome, Error> {
     let service = unit.service();
-    let run = |to: &Release| -> Result<bool, Error> {
+    let becomes_ready = |release: &Release| -> Result<bool, Error> {
         service.stop()?;
-        releases.switch(&to.id)?;
+        releases.switch(&release.id)?;
         service.start()?;
         let status = restart::wait_ready(unit, unit.limits.ready_max)?;
         Ok(is_ready(status.as_ref()))
     };
     let (from, to) = (current.id.to_string(), previous.id.to_string());
-    let is_ready = run(&previous)?;
-    if is_ready {
-        stored.held_back = Some(from.clone());
-        stored.is_proven = true;
-        if let Some(running) = &mut stored.running {
-            running.release.clone_from(&to);
-        }
-        unit.save(&stored)?;
-    } else {
-        run(&current)?;
-    }
-    if lock == RestartLock::Held {
-        restart::release_lock(unit);
-    }
-    Ok(if is_ready {
-        RollbackOutcome::Done { from, to }
-    } else {
-        RollbackOutcome::Refused(format!(
-            "release {to} did not become ready, {from} is running again: see journalctl -u {}",
-            unit.paths.service()
-        ))
-    })
+    let failure = match becomes_ready(previous) {
+        Ok(true) => return Ok(RollbackOutcome::Done { from, to }),
+        Ok(false) => "did not become ready".to_owned(),
+        Err(error) => format!("did not start ({error})"),
+    };
+    let state = if becomes_ready(current)? { "is running again" } else { "is not ready either" };
+    Ok(RollbackOutcome::Refused(format!(
+        "release {to} {failure}, {from} {state}: see journalctl -u {}",
+        unit.paths.service()
+    )))
 }
 
 fn postponed(obstacle: &str) -> RollbackOutcome {

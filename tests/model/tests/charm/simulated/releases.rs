@@ -25,6 +25,7 @@ pub fn add(suite: &mut Suite<'_>) {
         attached_release_runs_only_with_its_checksum_and_is_rarely_fetched,
         unverified_release_of_an_earlier_charm_keeps_running_with_a_hint,
         rolled_back_release_is_held_back_until_another_is_configured,
+        rollback_that_cannot_switch_leaves_the_member_running,
         release_that_failed_on_one_unit_is_tried_on_no_other
     );
 }
@@ -173,6 +174,21 @@ fn rolled_back_release_is_held_back_until_another_is_configured() {
     assert_eq!(etcd.calls("systemctl start"), 2);
     choose_bundled(&etcd);
     etcd.becomes_healthy();
+}
+
+fn rollback_that_cannot_switch_leaves_the_member_running() {
+    let etcd = healthy(1);
+    let roll_back = || etcd.model.run_action(UNIT, "rollback-release", &json!({})).unwrap();
+    choose(&etcd, WORKING);
+    // No new link can be created, as on a full disk.
+    let obstacle = etcd.path("opt/quorate/etcd-0/.current.new");
+    fs::create_dir(&obstacle).unwrap();
+    let message = roll_back().message;
+    assert!(message.contains(&format!("{OFFERED} is running again")), "{message}");
+    assert_eq!(running(&etcd), OFFERED);
+    etcd.store().put("key", "value");
+    fs::remove_dir(&obstacle).unwrap();
+    assert_eq!(roll_back().status, "completed");
 }
 
 /// The other units wait for the restart lock with databags that they read before the failure.
