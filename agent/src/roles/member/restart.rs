@@ -22,7 +22,18 @@ const PAUSE_MAX: Duration = Duration::from_secs(600);
 #[error("{reason}")]
 pub struct Restart {
     reason: String,
-    is_finding: bool,
+    kind: RestartKind,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+enum RestartKind {
+    /// The next process needs the reason for its startup decision.
+    Finding,
+    /// The next process finds the cause itself.
+    Plain,
+    /// An operator has caused the restart, so it cannot loop and needs no backoff. A member that backs off answers no
+    /// peer: the others would take it for lost, and offer a second recovery.
+    Requested,
 }
 
 impl Restart {
@@ -31,10 +42,10 @@ impl Restart {
         let error: &StartError = error.downcast_ref()?;
         let is_final = matches!(error, StartError::Refused { .. });
         if error.fault() == Some(StartFault::Corrupt) && !is_final {
-            return Some(Self { reason: error.to_string(), is_finding: true });
+            return Some(Self { reason: error.to_string(), kind: RestartKind::Finding });
         }
         if is_boot && matches!(error, StartError::Removed) {
-            return Some(Self { reason: error.to_string(), is_finding: false });
+            return Some(Self { reason: error.to_string(), kind: RestartKind::Plain });
         }
         None
     }
@@ -44,13 +55,13 @@ impl Restart {
     pub fn after_end(reason: &StopReason, is_boot: bool) -> Option<Self> {
         match reason {
             StopReason::QuorumLost | StopReason::Corrupt(_) => {
-                Some(Self { reason: reason.to_string(), is_finding: true })
+                Some(Self { reason: reason.to_string(), kind: RestartKind::Finding })
             }
             StopReason::Removed | StopReason::Superseded | StopReason::RolledBack => {
                 if !is_boot {
                     return None;
                 }
-                Some(Self { reason: reason.to_string(), is_finding: false })
+                Some(Self { reason: reason.to_string(), kind: RestartKind::Plain })
             }
             StopReason::Failed(_) => None,
         }
@@ -58,12 +69,15 @@ impl Restart {
 
     /// After a recovery through the admin socket, whether it succeeded or not.
     pub fn after_recovery() -> Self {
-        Self { reason: "the member was stopped for a recovery".to_owned(), is_finding: false }
+        Self {
+            reason: "the member was stopped for a recovery".to_owned(),
+            kind: RestartKind::Requested,
+        }
     }
 
     /// After a start that was refused for a disk, which is there now.
     pub fn after_mount() -> Self {
-        Self { reason: "the missing disk is back".to_owned(), is_finding: false }
+        Self { reason: "the missing disk is back".to_owned(), kind: RestartKind::Plain }
     }
 
     /// The environment variables of the next process, given how long this one has run; `None` unsets one.
@@ -74,9 +88,17 @@ impl Restart {
     ) -> [(&'static str, Option<String>); 2] {
         let before = if lived < timers.scaled(PAUSE_MAX) + pause(timers) { count() } else { 0 };
         [
-            (COUNT, Some(before.saturating_add(1).to_string())),
-            (FINDING, self.is_finding.then(|| self.reason.clone())),
+            (COUNT, Some(self.count_after(before).to_string())),
+            (FINDING, (self.kind == RestartKind::Finding).then(|| self.reason.clone())),
         ]
+    }
+
+    /// The number of consecutive restarts, including this one.
+    fn count_after(&self, before: u32) -> u32 {
+        if self.kind == RestartKind::Requested {
+            return 1;
+        }
+        before.saturating_add(1)
     }
 
     /// Re-executes the program. Returns only if `exec` fails.
@@ -107,10 +129,28 @@ pub fn finding() -> Option<RestartCause> {
 
 /// The backoff delay before this start.
 pub fn pause(timers: Timers) -> Duration {
-    let Some(doublings) = count().checked_sub(2) else { return Duration::ZERO };
-    timers.scaled(PAUSE_FIRST.saturating_mul(2u32.saturating_pow(doublings)).min(PAUSE_MAX))
+    timers.scaled(pause_after(count()))
+}
+
+fn pause_after(restarts: u32) -> Duration {
+    let Some(doublings) = restarts.checked_sub(2) else { return Duration::ZERO };
+    PAUSE_FIRST.saturating_mul(2u32.saturating_pow(doublings)).min(PAUSE_MAX)
 }
 
 fn count() -> u32 {
     host::variable(COUNT).and_then(|count| count.parse().ok()).unwrap_or(0)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn recovery_is_not_delayed_by_earlier_restarts() {
+        assert_eq!(pause_after(Restart::after_recovery().count_after(5)), Duration::ZERO);
+        let automatic = Restart::after_end(&StopReason::QuorumLost, true).unwrap();
+        assert_eq!(pause_after(automatic.count_after(0)), Duration::ZERO);
+        assert_eq!(pause_after(automatic.count_after(2)), 2 * PAUSE_FIRST);
+        assert_eq!(pause_after(automatic.count_after(u32::MAX)), PAUSE_MAX);
+    }
 }
