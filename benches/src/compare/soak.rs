@@ -5,7 +5,7 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
 use std::{io, thread};
 
-use anyhow::{Result, ensure};
+use anyhow::{Context as _, Result, ensure};
 
 use crate::compare::busy_cores::BusyCores;
 use crate::compare::cluster::Cluster;
@@ -89,8 +89,13 @@ pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<()> {
         for ((name, event), measures) in PERIODS.into_iter().zip(&mut measures) {
             bench.say(format!("{members} x {}: soak, period {name}", server.kind.label()));
             let started = Instant::now();
-            let (report, failed_others) =
-                period(&mut cluster, &loaded, event, &mut compactor, shedding.as_mut(), length)?;
+            let ended =
+                period(&mut cluster, &loaded, event, &mut compactor, shedding.as_mut(), length);
+            if ended.is_err() {
+                // The logs are deleted with the cluster.
+                print_log_lines(bench, &cluster)?;
+            }
+            let (report, failed_others) = ended.with_context(|| format!("soak, period {name}"))?;
             for (class, text) in &report.error_texts {
                 bench.tell(&format!("{} updates failed: {text}", report.errors[class]));
             }
@@ -112,12 +117,20 @@ pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<()> {
             }
             note("restarted member shed clients", counts.after_restart as f64);
         }
-        for line in cluster.log_lines_with(SHED_LOG_MESSAGE)? {
-            bench.tell(&line);
-        }
+        print_log_lines(bench, &cluster)?;
     }
     for ((name, _), measures) in PERIODS.into_iter().zip(measures) {
         measures.add_to(outcome, members, &format!("soak, period {name}"));
+    }
+    Ok(())
+}
+
+/// Prints why members have shed their clients or crashed.
+fn print_log_lines(bench: &Bench, cluster: &Cluster) -> Result<()> {
+    for text in [SHED_LOG_MESSAGE, "is stalled", "panic", "fatal error"] {
+        for line in cluster.log_lines_with(text)? {
+            bench.tell(&line);
+        }
     }
     Ok(())
 }
