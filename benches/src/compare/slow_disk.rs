@@ -13,10 +13,14 @@ use seccompiler::{
     SeccompRule,
 };
 
+/// strace stops a new thread at every system call until the thread makes a traced one. So it also traces the calls with
+/// which glibc's and Go's threads begin.
+const TRACED_CALLS: &str = "--trace=fsync,fdatasync,set_robust_list,sigaltstack";
+
 /// The command that runs `program` with slow syncs. The child process is the program itself, so it gets the signals.
 pub fn command(program: &Path, delay: Duration) -> Command {
     let mut strace = Command::new("strace");
-    strace.args(["-Dfqq", "-o/dev/null", "--seccomp-bpf", "--trace=fsync,fdatasync"]);
+    strace.args(["-Dfqq", "-o/dev/null", "--seccomp-bpf", TRACED_CALLS]);
     strace.arg(format!("--inject=fsync,fdatasync:delay_exit={}us", delay.as_micros())).arg(program);
     strace
 }
