@@ -128,7 +128,8 @@ impl<'a> Transaction<'a> {
         Ok(())
     }
 
-    pub fn commit(mut self) -> rusqlite::Result<Option<LogPosition>> {
+    /// `freed_bytes` is how much of the write-ahead file SQLite may truncate in this commit.
+    pub fn commit(mut self, freed_bytes: u64) -> rusqlite::Result<Option<LogPosition>> {
         assert!(!self.is_inside_batch, "rows are committed with the position of their batch");
         assert!(!self.connection.is_autocommit(), "rows and digests share one transaction");
         self.write_versions()?;
@@ -139,7 +140,7 @@ impl<'a> Transaction<'a> {
         if let Some(current) = self.current {
             schema::set_meta(self.connection, schema::META_CURRENT, current)?;
         }
-        self.progress.step();
+        self.progress.step_over(freed_bytes);
         self.connection.commit()?;
         Ok(self.position)
     }

@@ -299,11 +299,22 @@ impl Writer {
             }
             transaction.finish(batch)?;
         }
-        self.committed = transaction.commit()?;
+        self.committed = transaction.commit(self.truncatable_bytes())?;
         if let Some(membership) = batches.iter().rev().find_map(|batch| batch.membership.clone()) {
             self.shared.state.lock().membership = Some(membership);
         }
         Ok(())
+    }
+
+    /// The first commit after a complete checkpoint truncates a write-ahead file that a long read has made grow. On a
+    /// disk that discards blocks, that takes about a second for each gigabyte.
+    fn truncatable_bytes(&self) -> u64 {
+        let is_checkpoint_incomplete = self.checkpointed_pages > 0;
+        if is_checkpoint_incomplete {
+            return 0;
+        }
+        let wal_bytes = self.wal_pages.load(Ordering::Relaxed) * PAGE_BYTES;
+        wal_bytes.saturating_sub(schema::WAL_BYTES_KEPT.unsigned_abs())
     }
 
     /// The pages that were added to the write-ahead file since the last checkpoint.

@@ -14,9 +14,7 @@ pub(crate) mod table;
 pub(crate) mod tables;
 pub(crate) mod v2;
 
-#[cfg(test)]
-pub(crate) use connection::WAL_BYTES_KEPT;
-pub(crate) use connection::{BUSY_TIMEOUT, create, open_reader, open_writer};
+pub(crate) use connection::{BUSY_TIMEOUT, WAL_BYTES_KEPT, create, open_reader, open_writer};
 pub(crate) use meta::{meta, position, remove_meta, set_meta};
 #[cfg(test)]
 pub(crate) use names::KIND_PUT;

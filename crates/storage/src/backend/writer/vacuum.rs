@@ -63,6 +63,7 @@ impl Writer {
     }
 
     pub(super) fn release_pages(&mut self) -> Result<(), BackendError> {
+        self.shared.progress.step_over(self.truncatable_bytes());
         release_pages(&self.connection)
             .map_err(|error| BackendError::sqlite("vacuuming", &self.path, &error))?;
         self.sync_and_checkpoint()?;

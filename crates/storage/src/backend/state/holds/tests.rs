@@ -9,7 +9,7 @@ use crate::backend::files::wal_path;
 use crate::backend::schema::WAL_BYTES_KEPT;
 use crate::backend::state::hold_registry::{Holds, POSTPONED_MAX};
 use crate::backend::state::holds::FrozenVersions;
-use crate::backend::tests::{batch, flush, row, scan};
+use crate::backend::tests::{batch, flush, row, scan, until};
 use crate::{Backend, BackendError, BackendOptions, ExportedRow};
 
 const ROWS: i64 = 600;
@@ -77,6 +77,25 @@ fn wal_shrinks_after_a_snapshot_without_a_hold() {
     assert!(wal_bytes_after_writes(&backend, 2..40) > WAL_BYTES_KEPT as u64);
     drop(reader);
     assert!(wal_bytes_after_writes(&backend, 40..44) <= WAL_BYTES_KEPT as u64);
+}
+
+#[test]
+fn only_the_commit_that_truncates_a_long_wal_announces_a_long_step() {
+    let (_directory, backend) = filled();
+    // A small commit is not followed by a checkpoint, so it is the writer's last step.
+    let step_bytes_of_commit = |index: i64| {
+        backend.enqueue(batch(index.cast_unsigned(), vec![row(index * 1_000, 1)]));
+        until("the commit", || backend.pending_rows() == 0);
+        backend.writer_progress().step_bytes
+    };
+    let reader = backend.snapshot_holding(None).unwrap();
+    let excess_bytes = wal_bytes_after_writes(&backend, 2..40) - WAL_BYTES_KEPT as u64;
+    assert_eq!(step_bytes_of_commit(40), 0, "the reader prevents the truncation");
+    drop(reader);
+    backend.enqueue(batch(41, (41_000..41_500).map(|main| row(main, 4_000)).collect()));
+    flush(&backend);
+    assert!(step_bytes_of_commit(42) >= excess_bytes);
+    assert_eq!(step_bytes_of_commit(43), 0);
 }
 
 #[test]
