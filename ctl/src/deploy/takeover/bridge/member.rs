@@ -15,6 +15,7 @@ use futures::{StreamExt, TryStreamExt, stream};
 use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
+use transport::tcp;
 
 use super::leases::Leases;
 use crate::model::failure::Failure;
@@ -82,12 +83,10 @@ impl Member {
 
     /// A failure marks the member as down.
     pub async fn connect(&self) -> Option<TcpStream> {
-        let Ok(Ok(stream)) = timeout(CONNECT_TIMEOUT, TcpStream::connect(&self.address)).await
-        else {
+        let Ok(Ok(stream)) = timeout(CONNECT_TIMEOUT, tcp::connect(&self.address)).await else {
             self.enter(State::Down);
             return None;
         };
-        let _ = stream.set_nodelay(true);
         Some(stream)
     }
 
