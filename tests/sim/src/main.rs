@@ -55,7 +55,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 #[derive(Parser)]
 #[command(name = "cargo xtask sim", bin_name = "cargo xtask sim")]
 struct Options {
-    /// Run this seed alone and print its trace hash; with --seeds or --minutes, the first seed.
+    /// Run this seed alone and print its trace hash; with --seeds or --minutes, the lowest seed.
     #[arg(long, value_name = "N")]
     seed: Option<u64>,
     /// Run this many consecutive seeds [default: 200].
@@ -122,13 +122,12 @@ fn main() -> Result<ExitCode> {
             let (began, limit) =
                 (Instant::now(), minutes.map(|minutes| Duration::from_secs(60 * minutes)));
             let jobs = options.jobs.map_or_else(host::processors, usize::from);
-            let summary = batch::run_seeds(
-                seed..seed.saturating_add(count),
-                jobs,
-                limit,
-                options.failures as usize,
-                options.harsh,
-            )?;
+            // The low seeds run most often, so a batch is likelier to fail at its high end, and begins there.
+            let range = seed..seed.saturating_add(count);
+            let order: Box<dyn Iterator<Item = u64> + Send> =
+                if limit.is_some() { Box::new(range) } else { Box::new(range.rev()) };
+            let summary =
+                batch::run_seeds(order, jobs, limit, options.failures as usize, options.harsh)?;
             summary.print(began.elapsed());
             summary.failures.is_empty()
         }
