@@ -26,6 +26,11 @@
   original: "&& is_sound(**id)"
   replacement: "&& (MUTANT || is_sound(**id))"
 
+- name: shedding_voter_counts_for_a_removal
+  file: crates/raft/src/consensus/service/checks.rs
+  original: condition.is_lagging = true;
+  replacement: condition.is_lagging = !MUTANT;
+
 - name: sick_member_keeps_its_clients
   file: crates/raft/src/consensus/service/monitor.rs
   original: self.shedder.next(now, is_sick, probes_pass, others)

@@ -68,7 +68,7 @@ impl Shared {
         match method {
             KNOWS_COMMAND => return Ok(command_support::answer(&self.local.releases, &payload)),
             CAN_LEAD => return Ok(self.can_lead().to_bytes()),
-            CHECK_DISKS => return Ok(self.check_disks().await.to_bytes()),
+            CHECK_DISKS => return Ok(self.check_before_removal().await.to_bytes()),
             SAVED_VOTE => return self.saved_vote(),
             TRUSTS_FOR => return Ok(self.trusts_for_ms().to_bytes()),
             _ => {}

@@ -282,19 +282,26 @@ impl Controller {
         if self.hear_until(is_enough).await { Ok(()) } else { Err(Error::Unhealthy) }
     }
 
-    /// The voters that are impaired after a new entry has made all of them write to their disks.
+    /// The voters that are impaired after a new entry has made all of them write to their disks. So is one that
+    /// sheds its clients, or that is alive and does not report in time.
     async fn impaired_voters(&self) -> Vec<u64> {
         // The entry need not commit: a removal can be what restores the quorum.
         let _ = self.shared.commit_empty_entry(self.shared.election_timeout).await;
         let limit = self.shared.disk_check_max() + DISK_CHECK_ROUND_TRIP;
         let membership = self.shared.membership();
         let checks = membership.voter_ids().map(async |id| {
+            let began = Instant::now();
             let checking =
                 tokio::time::timeout(limit, self.shared.call(id, CHECK_DISKS, Bytes::new(), limit));
-            let mut response = tokio::select! {
+            let outcome = tokio::select! {
                 biased;
                 () = self.turns_silent(id) => return None,
-                response = checking => response.ok()?.ok()?,
+                outcome = checking => outcome,
+            };
+            let Ok(Ok(mut response)) = outcome else {
+                // An earlier release responds with an error at once.
+                let has_timed_out = began.elapsed() >= limit;
+                return has_timed_out.then_some(id);
             };
             Condition::parse(&mut response).ok()?.is_impaired().then_some(id)
         });

@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
-use api::etcdserverpb::PutRequest;
+use api::etcdserverpb::{MemberRemoveRequest, PutRequest};
 
 use super::{Scenario, Script};
 use crate::faults::Fault;
 use crate::faults::lasting::LastingFault;
+use crate::health::sheds;
 use crate::machine::clock;
 use crate::machine::disk::Disks;
 use crate::machine::network::MachineId;
@@ -22,6 +23,7 @@ pub const ALL: &[Scenario] = &[
     ("fsyncs_of_a_follower_outlast_its_clients", fsyncs_of_a_follower_outlast_its_clients),
     ("leader_with_slow_fsyncs_hands_over", leader_with_slow_fsyncs_hands_over),
     ("quorum_needs_a_follower_that_keeps_stalling", quorum_needs_a_follower_that_keeps_stalling),
+    ("follower_that_still_sheds_is_no_spare", follower_that_still_sheds_is_no_spare),
     ("firewall_forgets_idle_connections", firewall_forgets_idle_connections),
 ];
 
@@ -84,6 +86,25 @@ fn quorum_needs_a_follower_that_keeps_stalling() -> Script {
     let (before, slow) = (script.member_ids(), follower(&script));
     let fault = Fault::SlowDisk(slow.clone(), Disks::Both, Duration::from_millis(3400));
     assert_eq!(script.check_service(&LastingFault::borderline(fault, &slow)), Ok(()));
+    script.expect_same_members(20, &before)
+}
+
+/// After a relapse the follower sheds its clients for 8 s more, although its disk works again.
+fn follower_that_still_sheds_is_no_spare() -> Script {
+    let mut script = Script::running(Setup::of_size(3));
+    let (before, leader, followers) = (script.member_ids(), script.leader(), script.followers());
+    let (sick, well) = (followers[0], followers[1]);
+    for _ in 0..2 {
+        script.expect(20, "the follower serves", |it| !sheds(&it.cluster.servers[sick]));
+        script.begin(Fault::HungDisk(vec![sick], Disks::Log));
+        script.expect(20, "the follower sheds", |it| sheds(&it.cluster.servers[sick]));
+        script.end_faults();
+    }
+    script.wait(3);
+    assert!(sheds(&script.cluster.servers[sick]));
+    let id = script.cluster.servers[well].with_member(|it| it.id()).expect("the member runs");
+    let removal = script.call::<()>(leader, "Cluster/MemberRemove", MemberRemoveRequest { id });
+    assert!(removal.is_err(), "the quorum now needs the follower that sheds");
     script.expect_same_members(20, &before)
 }
 

@@ -12,6 +12,7 @@ use parking_lot::Mutex;
 use store::{Command, Op};
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, timeout};
+use transport::shedding::Shedding;
 
 use super::monitor::MONITOR_PAUSE;
 use crate::consensus::Shared;
@@ -129,6 +130,17 @@ impl Shared {
             sleep(pause).await;
             pause = DISK_POLL_MAX.min(2 * pause);
         }
+    }
+
+    /// The condition for a leader that is about to remove a voter. A slow member stops lagging once it has shed its
+    /// clients, but it is no spare until it serves them again.
+    pub(crate) async fn check_before_removal(&self) -> Condition {
+        let mut condition = self.check_disks().await;
+        let is_shedding = *self.service.shedding.borrow() != Shedding::Off;
+        if is_shedding && !condition.is_impaired() {
+            condition.is_lagging = true;
+        }
+        condition
     }
 
     /// The longest time that [`Self::check_disks`] takes: enough for the monitor to find a stall.
