@@ -1,7 +1,12 @@
 //! A member's reactions to its own condition: it abstains from elections, transfers leadership, or stops.
 //!
-//! One task reacts to restrictions. The detectors of a leader's stalled or slow log and of an applied removal have
-//! their own timing, and call their reaction directly, so that it never waits behind a transfer of that task.
+//! One task reacts to restrictions. The detectors of a leader's stalled or slow log, a removal, an abandoned join
+//! and quorum loss have their own timing, and call their reaction directly, so that it never waits behind a transfer
+//! of that task.
+//!
+//! `agent/src/background/fork_alarm.rs` stays outside the guard because it proposes an alarm about another member.
+//! Fatal errors stop the member where they occur. The `peer` layer is below the guard, and so stops a rolled-back or
+//! superseded member itself.
 //!
 //! The guard never touches the disk, because a restriction may be about that disk.
 
@@ -150,6 +155,22 @@ pub(crate) async fn stop_after_removal(shared: &Shared) {
     // Allow time to respond to the client, and for the peers to learn that the removal is committed.
     sleep(shared.election_timeout).await;
     shared.stopped(StopReason::Removed);
+}
+
+/// Stops a member at once when a seed reports its removal, or that the cluster was bootstrapped with its earlier disk.
+pub(crate) fn stop_for_reported_removal(shared: &Shared) {
+    shared.stopped(StopReason::Removed);
+}
+
+/// Stops a joining member whose cluster became unreachable before sending any data. The next start restores the
+/// previous member's archive.
+pub(crate) fn stop_for_abandoned_join(shared: &Shared) {
+    shared.stopped(StopReason::Removed);
+}
+
+/// Stops a self-healing member after a lasting quorum loss, so that its next start can recover the cluster.
+pub(crate) fn stop_for_quorum_loss(shared: &Shared) {
+    shared.stopped(StopReason::QuorumLost);
 }
 
 impl Shared {

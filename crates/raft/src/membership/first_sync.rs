@@ -7,8 +7,8 @@ use futures::future::join_all;
 use super::Controller;
 use super::moves::seed_addresses;
 use crate::consensus::Shared;
+use crate::consensus::guard::stop_for_abandoned_join;
 use crate::model::hooks::SeedSource;
-use crate::model::stop_reason::StopReason;
 use crate::peer::discover_at;
 
 /// The kind of the operator wait that this module reports.
@@ -46,7 +46,7 @@ pub(crate) async fn watch_first_sync(controller: Arc<Controller>, seeds: SeedSou
                  data"
             );
             local.learn_of_removal();
-            return controller.shared.stopped(StopReason::Removed);
+            return stop_for_abandoned_join(&controller.shared);
         }
         tokio::time::sleep(controller_config.timers.tick()).await;
     }

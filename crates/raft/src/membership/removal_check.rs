@@ -8,8 +8,8 @@ use std::time::Duration;
 use futures::future::join_all;
 
 use crate::consensus::Shared;
+use crate::consensus::guard::stop_for_reported_removal;
 use crate::model::hooks::SeedSource;
-use crate::model::stop_reason::StopReason;
 use crate::model::url::PeerAddress;
 use crate::peer::{BootstrapStatus, Discovered, InitialMemberIdentity, discover_as, successor_at};
 use storage::KnownCluster;
@@ -55,7 +55,7 @@ pub(crate) async fn ask_seeds_when_forgotten(shared: Arc<Shared>, seeds: SeedSou
         if is_rejected || answers.iter().any(|(_, found)| has_tombstone(&shared, found)) {
             shared.local.note_reported_removal();
             if shared.local.learn_of_removal() {
-                shared.stopped(StopReason::Removed);
+                stop_for_reported_removal(&shared);
             }
             return;
         }

@@ -14,12 +14,12 @@ use super::{BootSettings, PAUSE_MIN};
 use crate::bootstrap::config::Config;
 use crate::bootstrap::new_cluster::BootstrapPolicy;
 use crate::consensus::Shared;
+use crate::consensus::guard::stop_for_quorum_loss;
 use crate::model::controller_config::ControllerConfig;
 use crate::model::hooks::SeedSource;
 use crate::model::marker::{self, HexId, Marker, MarkerError, ProcessIdentity, WITNESS_TIMEOUT};
 use crate::model::owner::tokens_differ;
 use crate::model::participation::Action;
-use crate::model::stop_reason::StopReason;
 use crate::model::waits::Advice;
 use crate::model::witness::{Witness, WitnessReading};
 use crate::peer::{DiskState, Presence};
@@ -213,7 +213,7 @@ impl BootMonitor {
             let verdict = if self.shared.sees_quorum() { None } else { self.loss_verdict().await };
             let wait = match verdict {
                 Some(LossVerdict::Recover) if debounce.has_lasted("quorum loss", limit) => {
-                    return self.shared.stopped(StopReason::QuorumLost);
+                    return stop_for_quorum_loss(&self.shared);
                 }
                 Some(LossVerdict::Await(member)) if debounce.has_lasted(&member, limit) => {
                     Some(format!(
