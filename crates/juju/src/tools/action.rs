@@ -37,7 +37,7 @@ impl Tools {
         if results.is_empty() {
             return Ok(());
         }
-        check(results).map_err(|why| invalid("action-set", why))?;
+        check(results).map_err(|why| invalid("action-set", why.to_string()))?;
         let pairs =
             results.iter().map(|(key, value)| (format!("{key}={value}"), format!("{key}=…")));
         let call = self.call("action-set");
@@ -56,23 +56,39 @@ impl Tools {
     }
 }
 
-fn check(results: &BTreeMap<String, String>) -> std::result::Result<(), String> {
+/// Why an action's results cannot be passed to `action-set`.
+#[derive(Debug, thiserror::Error)]
+enum InvalidResults {
+    #[error("`{key}` is not a valid result key: use a-z, 0-9 and hyphens")]
+    MalformedKey { key: String },
+    #[error("`{key}` is reserved by Juju: use another key")]
+    ReservedKey { key: String },
+    #[error("`{key}` nests into `{parent}`, which already has a value")]
+    ParentHasValue { key: String, parent: String },
+    #[error("the results have {bytes} bytes, but the limit is {RESULT_BYTES_MAX}")]
+    TooLarge { bytes: usize },
+}
+
+fn check(results: &BTreeMap<String, String>) -> std::result::Result<(), InvalidResults> {
     for key in results.keys() {
         let mut words = key.split('.');
         if words.clone().any(|word| !is_word(word)) {
-            return Err(format!("`{key}` is not a valid result key: use a-z, 0-9 and hyphens"));
+            return Err(InvalidResults::MalformedKey { key: key.clone() });
         }
         if words.next().is_some_and(|first| RESERVED.contains(&first)) {
-            return Err(format!("`{key}` is reserved by Juju: use another key"));
+            return Err(InvalidResults::ReservedKey { key: key.clone() });
         }
         let parents = key.match_indices('.').map(|(dot, _)| &key[..dot]);
         if let Some(parent) = parents.into_iter().find(|parent| results.contains_key(*parent)) {
-            return Err(format!("`{key}` nests into `{parent}`, which already has a value"));
+            return Err(InvalidResults::ParentHasValue {
+                key: key.clone(),
+                parent: parent.to_owned(),
+            });
         }
     }
     let bytes: usize = results.iter().map(|(key, value)| key.len() + value.len() + 1).sum();
     if bytes > RESULT_BYTES_MAX {
-        return Err(format!("the results have {bytes} bytes, but the limit is {RESULT_BYTES_MAX}"));
+        return Err(InvalidResults::TooLarge { bytes });
     }
     Ok(())
 }
