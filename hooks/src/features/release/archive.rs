@@ -122,13 +122,13 @@ fn fetch(unit: &Unit, archive: &Archive) -> Result<CommandOutput, CommandError> 
 /// be inspected.
 fn refusal(archive: &Archive, code: Option<i32>, reason: &str) -> String {
     let is_etcd_release = code == Some(ETCD) || is_etcd_release(&archive.location);
-    match archive.is_resource {
-        false if is_etcd_release => SourceError::EtcdRelease.to_string(),
-        true if is_etcd_release => {
-            "resource release is a release of etcd, but this charm runs Quorate, which is etcd-compatible: \
-             reset source-sum"
-                .to_owned()
-        }
-        _ => format!("cannot install release: {reason}"),
+    if !is_etcd_release {
+        return format!("cannot install release: {reason}");
     }
+    if !archive.is_resource {
+        return SourceError::EtcdRelease.to_string();
+    }
+    "resource release is a release of etcd, but this charm runs Quorate, which is etcd-compatible: \
+     reset source-sum"
+        .to_owned()
 }
