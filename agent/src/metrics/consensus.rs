@@ -11,6 +11,11 @@ use prometheus_client::metrics::gauge::ConstGauge;
 
 use super::encode::{counter, gauge};
 
+/// Name of etcd's counter of promoted learners.
+pub const LEARNER_PROMOTE_SUCCESSES: &str = "etcd_server_learner_promote_successes";
+/// Name of etcd's counter of failed promotions, by reason.
+pub const LEARNER_PROMOTE_FAILURES: &str = "etcd_server_learner_promote_failures";
+
 /// Why a learner was not promoted, as etcd spells it.
 const REASONS: [&str; 4] = [
     "etcdserver: can only promote a learner member which is in sync with leader",
@@ -109,9 +114,9 @@ impl Collector for ConsensusMetrics {
         counter(e, "etcd_server_read_indexes_failed", help, failed)?;
         let promoted = self.promoted.load(Relaxed) as f64;
         let help = "Number of successful learner promotions requested through this member";
-        gauge(e, "etcd_server_learner_promote_successes", help, promoted)?;
+        gauge(e, LEARNER_PROMOTE_SUCCESSES, help, promoted)?;
         let help = "Number of failed learner promotions requested through this member";
-        let name = "etcd_server_learner_promote_failures";
+        let name = LEARNER_PROMOTE_FAILURES;
         let mut family = e.encode_descriptor(name, help, None, MetricType::Gauge)?;
         for (reason, count) in REASONS.iter().zip(&self.not_promoted) {
             let count = ConstGauge::new(count.load(Relaxed));

@@ -11,6 +11,11 @@ use prometheus_client::metrics::gauge::ConstGauge;
 
 use super::encode::gauge;
 
+/// Name of etcd's counter of successful requests for `/health`.
+pub const HEALTH_SUCCESS: &str = "etcd_server_health_success";
+/// Name of etcd's counter of failed requests for `/health`.
+pub const HEALTH_FAILURES: &str = "etcd_server_health_failures";
+
 /// The probes and their checks.
 const CHECKS: [(&str, &str); 7] = [
     ("livez", "serializable_read"),
@@ -64,9 +69,9 @@ impl Collector for HealthMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
         let e = &mut encoder;
         let healthy = self.successes.load(Relaxed) as f64;
-        gauge(e, "etcd_server_health_success", "Successful requests for /health", healthy)?;
+        gauge(e, HEALTH_SUCCESS, "Successful requests for /health", healthy)?;
         let unhealthy = self.failures.load(Relaxed) as f64;
-        gauge(e, "etcd_server_health_failures", "Failed requests for /health", unhealthy)?;
+        gauge(e, HEALTH_FAILURES, "Failed requests for /health", unhealthy)?;
         let help = "Result of the last run of each health check: 1 for success, 0 for failure";
         let mut family =
             e.encode_descriptor("etcd_server_healthcheck", help, None, MetricType::Gauge)?;

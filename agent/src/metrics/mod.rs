@@ -32,11 +32,13 @@ use tokio::time::Instant;
 pub use self::apply::ApplyMetrics;
 pub use self::client_versions::{ClientVersionMetrics, VERSION_HEADER};
 pub use self::compaction::CompactionMetrics;
-pub use self::consensus::{AbandonGuard, ConsensusMetrics};
+pub use self::consensus::{
+    AbandonGuard, ConsensusMetrics, LEARNER_PROMOTE_FAILURES, LEARNER_PROMOTE_SUCCESSES,
+};
 pub use self::disk::DiskMetrics;
 pub use self::encode::{counter, gauge};
 pub use self::grpc::GrpcMetrics;
-pub use self::health::HealthMetrics;
+pub use self::health::{HEALTH_FAILURES, HEALTH_SUCCESS, HealthMetrics};
 pub use self::http_requests::{HttpMetrics, MethodLabel};
 pub use self::latency_history::{Latency, SAMPLE_EVERY, Sample};
 use self::latency_history::{LatencyHistory, LatencyTotals};

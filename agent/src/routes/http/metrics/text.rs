@@ -2,6 +2,10 @@
 
 use std::borrow::Cow;
 
+use crate::metrics::{
+    HEALTH_FAILURES, HEALTH_SUCCESS, LEARNER_PROMOTE_FAILURES, LEARNER_PROMOTE_SUCCESSES,
+};
+
 /// Rewrites a page.
 pub fn prometheus(openmetrics: &str) -> String {
     let mut page = String::with_capacity(openmetrics.len() + 1024);
@@ -32,10 +36,10 @@ const BARE_COUNTERS: [&str; 8] = [
     "etcd_network_snapshot_receive_success",
     "etcd_network_snapshot_send_failures",
     "etcd_network_snapshot_send_success",
-    "etcd_server_health_failures",
-    "etcd_server_health_success",
-    "etcd_server_learner_promote_failures",
-    "etcd_server_learner_promote_successes",
+    HEALTH_FAILURES,
+    HEALTH_SUCCESS,
+    LEARNER_PROMOTE_FAILURES,
+    LEARNER_PROMOTE_SUCCESSES,
 ];
 
 /// The one of [`BARE_COUNTERS`] that a line declares.
