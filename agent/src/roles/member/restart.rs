@@ -153,4 +153,14 @@ mod tests {
         assert_eq!(pause_after(automatic.count_after(2)), 2 * PAUSE_FIRST);
         assert_eq!(pause_after(automatic.count_after(u32::MAX)), PAUSE_MAX);
     }
+
+    /// After a package upgrade, `exec` starts another release, whose `finding` compares this text. With different
+    /// wording, that release would treat quorum loss as corruption of the newest copy of the data.
+    #[test]
+    fn quorum_loss_keeps_the_wording_that_other_releases_compare() {
+        assert_eq!(
+            StopReason::QuorumLost.to_string(),
+            "quorum is lost: a majority of members lost their data, and this member has the newest copy"
+        );
+    }
 }
