@@ -6,7 +6,12 @@ use std::time::Duration;
 use clap::error::ErrorKind;
 use clap::{Parser, Subcommand, ValueEnum};
 use http::Method;
-use serde_json::{Value, json};
+use json_types::requests::{
+    ChangeRequest, CompactRequest, Empty, RecoverRequest, RemoveRequest, ResetRequest, TakeRequest,
+    UsageQuery,
+};
+use serde::Serialize;
+use serde_json::Value;
 
 use crate::config::{ConfigError, usage_error};
 
@@ -230,41 +235,38 @@ fn read_changes(path: &str) -> Result<Value, ChangesFileError> {
 }
 
 fn request(verb: AdminCommand) -> (Method, String, Option<Value>) {
-    let post = |path: &str, body| (Method::POST, path.to_owned(), Some(body));
     match verb {
         AdminCommand::Status => (Method::GET, "/v1/status".to_owned(), None),
         AdminCommand::Snapshot { .. } => (Method::GET, "/v1/snapshot".to_owned(), None),
-        AdminCommand::Usage { prefix, depth, limit, v2 } => post(
-            "/v1/usage",
-            json!({ "prefix": prefix.unwrap_or_default(), "depth": depth, "limit": limit, "v2": v2 }),
-        ),
-        AdminCommand::Leave => post("/v1/leave", json!({})),
+        AdminCommand::Usage { prefix, depth, limit, v2 } => {
+            post("/v1/usage", UsageQuery { prefix: prefix.unwrap_or_default(), depth, limit, v2 })
+        }
+        AdminCommand::Leave => post("/v1/leave", Empty {}),
         AdminCommand::Remove { member, reason } => {
-            post("/v1/remove", json!({ "member": member, "reason": reason.as_str() }))
+            post("/v1/remove", RemoveRequest { member, reason: reason.as_str().to_owned() })
         }
-        AdminCommand::Compact { revision: Some(revision), physical } => {
-            post("/v1/compact", json!({ "revision": revision, "physical": physical }))
+        AdminCommand::Compact { revision, physical } => {
+            post("/v1/compact", CompactRequest { revision, physical })
         }
-        AdminCommand::Compact { revision: None, physical } => {
-            post("/v1/compact", json!({ "physical": physical }))
-        }
-        AdminCommand::Defragment => post("/v1/defragment", json!({})),
-        AdminCommand::Disarm => post("/v1/alarms/disarm", json!({})),
+        AdminCommand::Defragment => post("/v1/defragment", Empty {}),
+        AdminCommand::Disarm => post("/v1/alarms/disarm", Empty {}),
         AdminCommand::ResetPassword { user, v2 } => {
-            post("/v1/reset-password", json!({ "user": user, "v2": v2 }))
+            post("/v1/reset-password", ResetRequest { user, v2 })
         }
         AdminCommand::Auth { changes: None } => (Method::GET, "/v1/auth".to_owned(), None),
-        AdminCommand::Auth { changes } => post("/v1/auth", json!({ "changes": changes })),
-        AdminCommand::ConfirmMove => post("/v1/confirm-move", json!({})),
+        AdminCommand::Auth { changes: Some(changes) } => {
+            post("/v1/auth", ChangeRequest { changes })
+        }
+        AdminCommand::ConfirmMove => post("/v1/confirm-move", Empty {}),
         AdminCommand::Recover { confirm: None, .. } => {
             (Method::GET, "/v1/recovery".to_owned(), None)
         }
-        AdminCommand::Recover { confirm, bump_revision } => {
-            post("/v1/recovery", json!({ "confirm": confirm, "bump_revision": bump_revision }))
+        AdminCommand::Recover { confirm: Some(confirm), bump_revision } => {
+            post("/v1/recovery", RecoverRequest { confirm, bump_revision })
         }
         // The path keeps the old name for locks, which every release understands.
         AdminCommand::Lock(Lock::Take { name, ttl_s }) => {
-            post("/v1/turn", json!({ "name": name, "ttl_s": ttl_s }))
+            post("/v1/turn", TakeRequest { name, ttl_s: ttl_s.into() })
         }
         AdminCommand::Lock(Lock::Release { name }) => {
             (Method::DELETE, format!("/v1/turn?name={name}"), None)
@@ -272,9 +274,15 @@ fn request(verb: AdminCommand) -> (Method, String, Option<Value>) {
     }
 }
 
+fn post(path: &str, body: impl Serialize) -> (Method, String, Option<Value>) {
+    let body = serde_json::to_value(body).expect("a request has only text keys");
+    (Method::POST, path.to_owned(), Some(body))
+}
+
 #[cfg(test)]
 mod tests {
     use clap::CommandFactory;
+    use serde_json::json;
 
     use super::*;
 
@@ -335,6 +343,12 @@ mod tests {
                 "POST",
                 "/v1/turn",
                 Some(json!({ "name": "restart", "ttl_s": 5 })),
+            ),
+            (
+                "usage",
+                "POST",
+                "/v1/usage",
+                Some(json!({ "prefix": "", "depth": null, "limit": null, "v2": false })),
             ),
             ("auth", "GET", "/v1/auth", None),
             ("confirm-move", "POST", "/v1/confirm-move", Some(json!({}))),

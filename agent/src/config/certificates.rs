@@ -9,6 +9,9 @@ use super::error::ConfigError;
 use super::types::Urls;
 use super::url::{Scheme, Url};
 
+/// Each TLS warning about a peer URL starts with `--` and this name. The HTTP proxy omits those warnings.
+pub const LISTEN_PEER_FLAG: &str = "listen-peer-urls";
+
 /// Where auto TLS keeps its certificates within the data directory, as in etcd.
 const AUTO_TLS_CLIENT_DIR: &str = "fixtures/client";
 const AUTO_TLS_PEER_DIR: &str = "fixtures/peer";
@@ -133,7 +136,7 @@ pub(super) fn certificates(
         ("listen-client-http-urls", &urls.listen_client_http),
         ("listen-metrics-urls", &urls.listen_metrics),
     ];
-    let peers = [("listen-peer-urls", &urls.listen_peer)];
+    let peers = [(LISTEN_PEER_FLAG, &urls.listen_peer)];
     let cipher_suites = cipher_suites(get, warnings)?;
     let mut reading = TlsFlagReader { get, warnings, years: years(get)?, cipher_suites };
     let alpn = vec![Alpn::H2, Alpn::Http11];

@@ -8,6 +8,8 @@ use std::collections::HashMap;
 use std::io;
 use std::path::Path;
 
+use json_types::phrases::UNRECOGNIZED_KEY;
+
 use super::ReadFile;
 use super::error::ConfigError;
 use super::flags::{self, Flag, Kind};
@@ -160,7 +162,7 @@ impl FileReader<'_> {
             let may_hint =
                 self.settings.warnings.len() < HINTS_MAX && name.len() <= HINTED_BYTES_MAX;
             let hint = if may_hint { hint(name) } else { String::new() };
-            self.settings.warnings.push(format!("unrecognized key {key} in {path}{hint}"));
+            self.settings.warnings.push(format!("{UNRECOGNIZED_KEY} {key} in {path}{hint}"));
             return Ok(());
         };
         let text = text(flag, value).ok_or_else(|| {

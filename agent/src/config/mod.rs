@@ -50,7 +50,7 @@ pub use self::auth::{AuthSettings, JwtSettings, RootPassword, TokenSettings};
 pub use self::bitnami::{IMAGE_CONFIG_FILE, ROOT_PASSWORD};
 pub use self::boot::{Boot, StoreAccess, WitnessLocation};
 pub use self::bootstrap::MemberListError;
-pub use self::certificates::{CertificateSource, Certificates, KeyPair, Side};
+pub use self::certificates::{CertificateSource, Certificates, KeyPair, LISTEN_PEER_FLAG, Side};
 pub use self::command_line::{help, version};
 pub use self::discovery::{Discovery, DiscoveryKeys};
 pub use self::error::ConfigError;

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use json_types::phrases::ENVIRONMENT_VARIABLE;
+
 use super::error::ConfigError;
 use super::flags::{self, Flag, Status};
 use super::value::{self, Value};
@@ -26,7 +28,7 @@ impl Source {
     fn describe(&self) -> String {
         match self {
             Self::Line(flag) => format!("flag --{flag}"),
-            Self::Variable(name) => format!("environment variable {name}"),
+            Self::Variable(name) => format!("{ENVIRONMENT_VARIABLE} {name}"),
             Self::Image(flag) => format!("the image's default for --{flag}"),
             Self::Key { key, path } => format!("key {key} in {path}"),
         }

@@ -13,9 +13,10 @@ use tokio::sync::Mutex;
 use tokio::task::LocalSet;
 use tokio::time::timeout;
 
+use crate::cause::{Cause, CauseKind, REFUSED};
 use crate::connect::open;
 use crate::credentials::Address;
-use crate::error::{AttemptError, REFUSED, is_unprocessed};
+use crate::error::{AttemptError, is_unprocessed};
 use crate::reply::receive;
 use crate::shared_connection::{ConnectionState, ResponseWait, SharedConnection};
 use crate::status::{check_head, check_trailers};
@@ -164,7 +165,8 @@ impl Channel {
             Ok(response) => read_reply(response, keep).await.map_err(AttemptError::Failed),
             Err(error) if is_unprocessed(&error) => {
                 let text = format!("{} {REFUSED}: {error}", self.address);
-                Err(AttemptError::Unprocessed(CallError::Transport(text)))
+                let cause = Cause { kind: CauseKind::Refused, text };
+                Err(AttemptError::Unprocessed(CallError::Transport(cause)))
             }
             Err(error) => Err(AttemptError::Failed(error.into())),
         }
@@ -209,7 +211,9 @@ impl Channel {
         let keepalive = self.keepalive.map(|keepalive| (keepalive, Arc::downgrade(&state.streams)));
         let sender = timeout(self.connect_max, open(&self.address, &self.credentials, keepalive))
             .await
-            .map_err(|_| CallError::Transport(format!("{}: connect timed out", self.address)))??;
+            .map_err(|_| {
+                CallError::Transport(format!("{}: connect timed out", self.address).into())
+            })??;
         let connection = SharedConnection { sender, state };
         *self.connection.borrow_mut() = Some(connection.clone());
         Ok(connection)

@@ -14,7 +14,7 @@ use tokio::time::{sleep, timeout};
 
 use crate::error::AttemptError;
 use crate::status::not_found_as_unimplemented;
-use crate::{Answer, CallError, Channel, Keep, Method, Request, Stream, encode};
+use crate::{Answer, CallError, Cause, Channel, Keep, Method, Request, Stream, encode};
 
 /// How long a connection attempt runs before the next endpoint is tried in parallel.
 const CONNECT_STAGGER: Duration = Duration::from_millis(250);
@@ -95,7 +95,7 @@ impl Client {
         request: &R,
         within: Duration,
     ) -> Result<Answer<R::Response>, CallError> {
-        let last = RefCell::new(String::new());
+        let last = RefCell::new(Cause::default());
         let awaited = Cell::new(None);
         let asking = self.ask_until(R::METHOD, R::READS, encode(request), &last, &awaited);
         let Ok(outcome) = timeout(within, asking).await else {
@@ -115,7 +115,7 @@ impl Client {
     /// # Errors
     /// As [`ask`](Self::ask).
     pub async fn stream(&self, method: Method, within: Duration) -> Result<Stream, CallError> {
-        let last = RefCell::new(String::new());
+        let last = RefCell::new(Cause::default());
         let opening = async {
             loop {
                 let place = self.connected_until(&last).await;
@@ -147,7 +147,7 @@ impl Client {
         method: Method,
         reads: bool,
         frame: Bytes,
-        last: &RefCell<String>,
+        last: &RefCell<Cause>,
         awaited: &Cell<Option<usize>>,
     ) -> Result<Bytes, CallError> {
         let (mut renewed, mut refusal_pause) = (false, RETRY_PAUSE);
@@ -202,10 +202,10 @@ impl Client {
         &self,
         place: usize,
         error: &CallError,
-        last: &RefCell<String>,
+        last: &RefCell<Cause>,
         pause: Duration,
     ) {
-        last.replace(reason(error));
+        last.replace(cause_of(error));
         self.move_past(place);
         sleep(pause).await;
     }
@@ -214,11 +214,11 @@ impl Client {
         self.current.set((place + 1) % self.channels.len());
     }
 
-    async fn connected_until(&self, last: &RefCell<String>) -> usize {
+    async fn connected_until(&self, last: &RefCell<Cause>) -> usize {
         loop {
             match self.connected().await {
                 Ok(place) => return place,
-                Err(error) => last.replace(reason(&error)),
+                Err(error) => last.replace(cause_of(&error)),
             };
             sleep(RETRY_PAUSE).await;
         }
@@ -229,7 +229,7 @@ impl Client {
         let count = self.channels.len();
         let mut places = (0..count).map(|step| (self.current.get() + step) % count);
         let mut attempts = FuturesUnordered::new();
-        let mut failure = CallError::Transport("no endpoint".to_owned());
+        let mut failure = CallError::Transport("no endpoint".into());
         loop {
             if let Some(place) = places.next() {
                 attempts.push(async move { self.channels[place].connect().await.map(|()| place) });
@@ -275,10 +275,11 @@ fn is_transient(error: &CallError) -> bool {
     error.is_transport() || matches!(error, CallError::Status { code: UNAVAILABLE, .. })
 }
 
-fn reason(error: &CallError) -> String {
+fn cause_of(error: &CallError) -> Cause {
     match error {
-        CallError::Transport(text) | CallError::Status { message: text, .. } => text.clone(),
-        other => other.to_string(),
+        CallError::Transport(cause) => cause.clone(),
+        CallError::Status { message, .. } => Cause::of_status(message),
+        other => other.to_string().into(),
     }
 }
 

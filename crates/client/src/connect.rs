@@ -11,7 +11,7 @@ use transport::http2::WriteCoalescer;
 use transport::tcp;
 
 use crate::credentials::Address;
-use crate::{CallError, Credentials, KeepAlive};
+use crate::{CallError, Cause, Credentials, KeepAlive};
 
 /// Window of one stream: a list of 1000 keys fits, so window updates stay rare.
 const STREAM_WINDOW_BYTES: u32 = 1 << 20;
@@ -28,7 +28,8 @@ pub(crate) async fn open(
     credentials: &Credentials,
     keepalive: KeepAliveState,
 ) -> Result<SendRequest<Bytes>, CallError> {
-    let transport = |error: std::io::Error| CallError::Transport(format!("{address}: {error}"));
+    let transport =
+        |error: std::io::Error| CallError::Transport(format!("{address}: {error}").into());
     match address {
         Address::Host(host) => {
             let socket = tcp::connect(host).await.map_err(transport)?;
@@ -54,7 +55,7 @@ where
     let stream = client.connect(address.server_name(), socket).await;
     stream
         .map(tls::Stream::from)
-        .map_err(|error| CallError::Transport(format!("{address}: {error}")))
+        .map_err(|error| CallError::Transport(Cause::of_handshake(address, &error)))
 }
 
 async fn start_http2<S>(

@@ -3,8 +3,7 @@
 use h2::Reason;
 use thiserror::Error;
 
-/// Follows the server's address in the error of a call that the server declined to process.
-pub const REFUSED: &str = "refused the request";
+use crate::cause::{Cause, CauseKind};
 
 /// The endpoint or the credentials cannot be used.
 #[derive(Debug, Error)]
@@ -33,10 +32,10 @@ pub enum CallError {
     },
     /// No endpoint responded in time. Holds the last error, or is empty.
     #[error("context deadline exceeded{}", because(.0))]
-    Late(String),
+    Late(Cause),
     /// No response: connecting, sending or receiving failed.
     #[error("transport: {0}")]
-    Transport(String),
+    Transport(Cause),
     /// The response is malformed or not what the request asked for.
     #[error("bad reply: {0}")]
     Reply(&'static str),
@@ -57,11 +56,16 @@ impl CallError {
     pub fn is_transport(&self) -> bool {
         matches!(self, Self::Transport(_))
     }
+
+    /// Whether the call timed out because the member sends its clients to the other members.
+    pub fn is_timeout_after_refusal(&self) -> bool {
+        matches!(self, Self::Late(Cause { kind: CauseKind::Refused, .. }))
+    }
 }
 
 impl From<h2::Error> for CallError {
     fn from(error: h2::Error) -> Self {
-        Self::Transport(error.to_string())
+        Self::Transport(Cause::of_http2(&error))
     }
 }
 
@@ -87,8 +91,8 @@ pub fn is_unprocessed(error: &h2::Error) -> bool {
     error.is_remote() && (error.is_go_away() || error.reason() == Some(Reason::REFUSED_STREAM))
 }
 
-fn because(reason: &str) -> String {
-    if reason.is_empty() { String::new() } else { format!(" ({reason})") }
+fn because(cause: &Cause) -> String {
+    if cause.text.is_empty() { String::new() } else { format!(" ({cause})") }
 }
 
 fn code_name(code: u32) -> &'static str {

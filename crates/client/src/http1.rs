@@ -148,5 +148,5 @@ where
 /// Reports the innermost cause: hyper's own text is only "connection error".
 fn failed(address: &Address, error: &(dyn Error + 'static)) -> CallError {
     let cause = std::iter::successors(Some(error), |&error| error.source()).last().unwrap_or(error);
-    CallError::Transport(format!("{address}: {cause}"))
+    CallError::Transport(format!("{address}: {cause}").into())
 }

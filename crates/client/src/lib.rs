@@ -15,6 +15,7 @@
 //! - [`password_change`]: Quorate's extension of the UserChangePassword RPC.
 
 pub mod audit;
+mod cause;
 mod channel;
 mod client;
 mod connect;
@@ -42,10 +43,11 @@ pub mod usage;
 pub mod v2;
 pub mod watch;
 
+pub use cause::{Cause, CauseKind, REFUSED};
 pub use channel::{Channel, block_on};
 pub use client::Client;
 pub use credentials::Credentials;
-pub use error::{CallError, REFUSED, SetupError, is_unprocessed};
+pub use error::{CallError, SetupError, is_unprocessed};
 pub use fields::{Fields, Value};
 pub use frame::{Frames, encode};
 pub use keepalive::KeepAlive;

@@ -56,7 +56,7 @@ pub fn not_found_as_unimplemented(error: CallError) -> CallError {
 }
 
 fn http_error(status: StatusCode) -> CallError {
-    CallError::Transport(format!("HTTP status {status}"))
+    CallError::Transport(format!("HTTP status {status}").into())
 }
 
 #[cfg(test)]

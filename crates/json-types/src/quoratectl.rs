@@ -3,6 +3,10 @@
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 
+/// The variable that describes the cluster to `backup choose`, in JSON. Not a flag, because the value holds the cluster
+/// token.
+pub const OWNER_VARIABLE: &str = "QUORATE_BACKUP_OWNER";
+
 /// One backup in the store.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Backup {
@@ -36,6 +40,33 @@ pub struct Restored {
     pub backup: Backup,
     /// Present if an older backup was restored in place of a damaged one.
     pub lost: Option<IgnoredAny>,
+}
+
+/// The part of an entry of `backup list`, or of the output of `backup restore`, that `quorate boot` reads.
+#[derive(Debug, Deserialize)]
+pub struct ListedBackup {
+    /// Number of the backup's timeline.
+    pub line: u64,
+    /// ID of the backed-up cluster, in hex without leading zeros.
+    pub cluster_id: String,
+    /// The last revision in the backup.
+    pub revision: i64,
+    /// The index of the v2 store. Only in the output of `backup restore`.
+    pub v2_index: Option<u64>,
+}
+
+/// The output of `backup choose`: `line` and `cluster_id`, or `doubt`, or no field for an empty store.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TimelineChoice {
+    /// ID of the timeline's cluster, in hex without leading zeros.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cluster_id: Option<String>,
+    /// Number of the timeline to restore.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub line: Option<u64>,
+    /// Why no timeline can be chosen automatically.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub doubt: Option<String>,
 }
 
 /// The part of the output of `snapshot status` that programs read. The format is etcdutl's.
@@ -101,4 +132,17 @@ pub enum FailureKind {
     #[default]
     #[serde(other)]
     Other,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn timeline_choice_omits_absent_fields() {
+        for text in ["{}", r#"{"cluster_id":"1f","line":2}"#, r#"{"doubt":"why"}"#] {
+            let choice: TimelineChoice = serde_json::from_str(text).unwrap();
+            assert_eq!(serde_json::to_string(&choice).unwrap(), text);
+        }
+    }
 }

@@ -3,10 +3,9 @@
 use std::io;
 
 use api::Error as Known;
-use client::{CallError, SetupError};
+use client::password_change::NO_PASSWORD_USER;
+use client::{CallError, Cause, CauseKind, SetupError};
 use thiserror::Error;
-
-use crate::model::timeout_cause::TimeoutCause;
 
 /// Why a command failed.
 #[derive(Debug, Error)]
@@ -76,7 +75,9 @@ impl Failure {
 
     /// Wraps an RPC error that occurred while connecting or authenticating.
     pub fn while_connecting(error: &CallError) -> Self {
-        if plain(error).contains("authentication failed") {
+        if let CallError::Status { message, .. } = error
+            && (message == Known::AuthFailed.text() || message == NO_PASSWORD_USER)
+        {
             return Self::LoginRejected(error.clone());
         }
         Self::Connection(explained(error))
@@ -105,10 +106,11 @@ pub fn is_unsupported(error: &CallError) -> bool {
 
 /// Formats an RPC error as etcdctl does, and appends a remedy if one is known.
 pub fn explained(error: &CallError) -> String {
-    if let CallError::Late(why) = error {
-        let why = without_errno(why);
+    if let CallError::Late(last) = error {
+        let why = without_errno(&last.text);
         let comma = if why.is_empty() { "" } else { "; " };
-        return CallError::Late(format!("{why}{comma}{}", timeout_remedy(&why))).to_string();
+        let remedy = timeout_remedy(last.kind, &why);
+        return CallError::Late(format!("{why}{comma}{remedy}").into()).to_string();
     }
     let text = plain(error);
     match remedy(&text) {
@@ -118,21 +120,21 @@ pub fn explained(error: &CallError) -> String {
 }
 
 /// The remedy for a call that timed out. `why` is the error of its last attempt, or empty.
-fn timeout_remedy(why: &str) -> &'static str {
-    match TimeoutCause::of(why) {
-        TimeoutCause::TlsRejected => {
+fn timeout_remedy(kind: CauseKind, why: &str) -> &'static str {
+    match kind {
+        CauseKind::TlsRejected => {
             "does the endpoint use TLS or require a client certificate? See --cacert, --cert and --key"
         }
-        TimeoutCause::Certificate => {
+        CauseKind::Certificate => {
             "check --cacert, --cert and --key, and that a SAN of the member's certificate matches the endpoint"
         }
-        TimeoutCause::Refused => {
+        CauseKind::Refused => {
             "the member cannot serve now, and sends its clients to the others: list all members in --endpoints"
         }
-        TimeoutCause::Server => remedy(why).unwrap_or(
+        CauseKind::Server => remedy(why).unwrap_or(
             "the member is reachable, but did not serve the request: see endpoint status",
         ),
-        TimeoutCause::Unknown => "is the cluster running, and is --endpoints correct?",
+        CauseKind::Unknown => "is the cluster running, and is --endpoints correct?",
     }
 }
 
@@ -155,10 +157,10 @@ pub fn plain(error: &CallError) -> String {
             let name = CODES.get(*code as usize).unwrap_or(&"Unknown");
             format!("rpc error: code = {name} desc = {message}")
         }
-        CallError::Transport(text) => {
-            format!("rpc error: code = Unavailable desc = {}", without_errno(text))
+        CallError::Transport(why) => {
+            format!("rpc error: code = Unavailable desc = {}", without_errno(&why.text))
         }
-        CallError::Late(text) => CallError::Late(without_errno(text)).to_string(),
+        CallError::Late(why) => CallError::Late(without_errno(&why.text).into()).to_string(),
         CallError::Reply(_) => error.to_string(),
     }
 }
@@ -166,7 +168,7 @@ pub fn plain(error: &CallError) -> String {
 /// As [`plain`], but for a timeout returns only the underlying cause, if known.
 pub fn cause(error: &CallError) -> String {
     match error {
-        CallError::Late(why) if !why.is_empty() => without_errno(why),
+        CallError::Late(why) if !why.text.is_empty() => without_errno(&why.text),
         _ => plain(error),
     }
 }
@@ -174,7 +176,7 @@ pub fn cause(error: &CallError) -> String {
 /// As [`plain`], but without the cause of a timeout, so that scripts can compare the text with etcd's.
 pub fn bare(error: &CallError) -> String {
     match error {
-        CallError::Late(_) => CallError::Late(String::new()).to_string(),
+        CallError::Late(_) => CallError::Late(Cause::default()).to_string(),
         _ => plain(error),
     }
 }
@@ -257,13 +259,13 @@ mod tests {
 
     #[test]
     fn a_remedy_names_the_actual_cause() {
-        for (why, expected) in [
-            ("a:1: invalid peer certificate: UnknownIssuer", "--cacert"),
-            (Known::NoLeader.text(), "a quorum of members"),
-            (Known::NotSupportedForLearner.text(), "a voting member"),
-            ("etcdserver: request timed out", "the member is reachable"),
+        for (kind, why, expected) in [
+            (CauseKind::Certificate, "a:1: invalid peer certificate: UnknownIssuer", "--cacert"),
+            (CauseKind::Server, Known::NoLeader.text(), "a quorum of members"),
+            (CauseKind::Server, Known::NotSupportedForLearner.text(), "a voting member"),
+            (CauseKind::Server, "etcdserver: request timed out", "the member is reachable"),
         ] {
-            let text = explained(&CallError::Late(why.to_owned()));
+            let text = explained(&CallError::Late(Cause { kind, text: why.to_owned() }));
             assert!(text.contains(expected) && !text.contains("is the cluster running"), "{text}");
         }
         let file =
@@ -272,8 +274,19 @@ mod tests {
     }
 
     #[test]
+    fn only_etcds_two_login_errors_are_a_rejected_login() {
+        let is_rejected = |message: &str| {
+            let error = CallError::Status { code: 2, message: message.to_owned() };
+            matches!(Failure::while_connecting(&error), Failure::LoginRejected(_))
+        };
+        assert!(is_rejected(Known::AuthFailed.text()));
+        assert!(is_rejected(NO_PASSWORD_USER));
+        assert!(!is_rejected("proxy authentication failed"));
+    }
+
+    #[test]
     fn timeout_error_includes_its_cause() {
-        let late = CallError::Late("a:1: Connection refused (os error 111)".to_owned());
+        let late = CallError::Late("a:1: Connection refused (os error 111)".into());
         let text = explained(&late);
         assert!(text.starts_with("context deadline exceeded (a:1: Connection refused; "), "{text}");
     }

@@ -3,5 +3,4 @@
 pub mod failure;
 pub mod quote;
 pub mod ranges;
-pub mod timeout_cause;
 pub mod words;

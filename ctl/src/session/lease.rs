@@ -73,7 +73,7 @@ impl<'a> SessionLease<'a> {
         let mut stream = None;
         while Instant::now() < until {
             let renewed = timeout(self.life / RENEWALS, self.renew(&mut stream)).await;
-            match renewed.unwrap_or_else(|_| Err(CallError::Transport("no response".to_owned()))) {
+            match renewed.unwrap_or_else(|_| Err(CallError::Transport("no response".into()))) {
                 Ok(0) => return,
                 Ok(_) => {
                     until = Instant::now() + self.life;

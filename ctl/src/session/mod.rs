@@ -109,7 +109,7 @@ impl Session {
     /// On a timeout, or when the stream fails.
     pub async fn next_of(&self, stream: &mut Stream) -> Result<Option<Bytes>, CallError> {
         let next = tokio::time::timeout(self.call_max, stream.next()).await;
-        next.unwrap_or_else(|_| Err(CallError::Late(String::new())))
+        next.unwrap_or_else(|_| Err(CallError::Late(client::Cause::default())))
     }
 
     /// Opens a stream within the command timeout.
@@ -137,7 +137,7 @@ impl Session {
             stream.finish()?;
             left -= 1;
             let first = tokio::time::timeout(within, stream.next()).await;
-            match first.unwrap_or_else(|_| Err(CallError::Late(String::new()))) {
+            match first.unwrap_or_else(|_| Err(CallError::Late(client::Cause::default()))) {
                 Err(error) if left > 0 && self.fail_over(&stream, &error) => {}
                 first => return Ok((stream, first?)),
             }

@@ -358,7 +358,9 @@ pub fn tls_client(files: &ClientFiles) -> Result<tls::Client, EndpointError> {
 fn cause(error: &CallError) -> String {
     match error {
         // In Go's spelling, which scripts search for.
-        CallError::Transport(text) => without_errno(text).replace("Connection r", "connection r"),
+        CallError::Transport(why) => {
+            without_errno(&why.text).replace("Connection r", "connection r")
+        }
         other => other.to_string(),
     }
 }

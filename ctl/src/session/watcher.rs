@@ -65,7 +65,7 @@ impl<'a> Watcher<'a> {
                 }
             }
         }
-        Err(CallError::Late("the connection was lost too many times".to_owned()))
+        Err(CallError::Late("the connection was lost too many times".into()))
     }
 
     /// Requests a progress notification, which arrives as a response without events.
@@ -92,7 +92,7 @@ impl<'a> Watcher<'a> {
                 Err(error) => return Err(error),
             }
         }
-        Err(CallError::Late("no member is reachable".to_owned()))
+        Err(CallError::Late("no member is reachable".into()))
     }
 }
 

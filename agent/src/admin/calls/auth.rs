@@ -9,7 +9,7 @@ use http::{Request, StatusCode};
 use hyper::body::Incoming;
 use json_types::auth::{Change, ChangeResponse, StoreAuth, StoreUser};
 use json_types::error_code;
-use serde::Deserialize;
+use json_types::requests::ChangeRequest;
 use store::{AuthOp, Op, PasswordHash};
 
 use super::member;
@@ -23,12 +23,6 @@ use crate::services::v2::auth as v2;
 
 /// Longest name of a user or role that this call creates, in bytes.
 const NAME_BYTES_MAX: usize = 1024;
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct ChangeRequest {
-    changes: Vec<Change>,
-}
 
 /// Lists users and roles, linearizably.
 ///
@@ -71,7 +65,7 @@ pub async fn change_auth(
     context: &mut RequestContext<'_>,
     request: Request<Incoming>,
 ) -> Result<ChangeResponse, AdminError> {
-    let ChangeRequest { changes } = request::json(request).await?;
+    let ChangeRequest { changes }: ChangeRequest<Vec<Change>> = request::json(request).await?;
     changes.iter().try_for_each(check)?;
     let member = member(lifecycle)?;
     member.node.read_index().await?;

@@ -7,7 +7,7 @@ use api::etcdserverpb::CompactionRequest;
 use http::Request;
 use hyper::body::Incoming;
 use json_types::operations::CompactResponse;
-use serde::Deserialize;
+use json_types::requests::CompactRequest;
 
 use super::member;
 use crate::admin::error::AdminError;
@@ -15,17 +15,6 @@ use crate::admin::request;
 use crate::member::lifecycle::Lifecycle;
 use crate::member::request::RequestContext;
 use crate::services::kv;
-
-/// The body of a compaction request.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct CompactRequest {
-    /// The revision to compact to; the current one if absent.
-    revision: Option<i64>,
-    /// Wait until the rows are gone from this member.
-    #[serde(default)]
-    physical: bool,
-}
 
 /// Compacts as the service does; at the current revision a second time is no error.
 ///

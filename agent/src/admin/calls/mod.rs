@@ -22,23 +22,18 @@ pub use defragment::defragment;
 pub use disarm::disarm;
 use http::StatusCode;
 use json_types::error_code;
+use json_types::requests::Empty;
 pub use leave::leave;
 pub use operator_lock::{release_lock, take_lock};
 pub use recovery::{plan_recovery, recover};
 pub use remove::remove;
 pub use reset_password::reset_password;
-use serde::Deserialize;
 pub use snapshot::snapshot;
 pub use usage::usage;
 
 use super::error::AdminError;
 use crate::member::Member;
 use crate::member::lifecycle::Lifecycle;
-
-/// An empty request body; any field is rejected.
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Empty {}
 
 /// Returns the running member, or an error if there is none.
 fn member(lifecycle: &Lifecycle) -> Result<Arc<Member>, AdminError> {

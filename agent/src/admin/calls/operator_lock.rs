@@ -5,29 +5,13 @@ use std::sync::Arc;
 use http::Request;
 use hyper::body::Incoming;
 use json_types::operations::{ReleaseResponse, TakeResponse};
-use serde::Deserialize;
+use json_types::requests::TakeRequest;
 
 use super::member;
 use crate::admin::error::AdminError;
 use crate::admin::request;
 use crate::member::lifecycle::Lifecycle;
 use crate::services::operator_lock::{self, TTL_S_MAX};
-
-/// The default TTL of a lock.
-const TTL_S_DEFAULT: i64 = 120;
-
-/// The lock's name and TTL.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct TakeRequest {
-    name: String,
-    #[serde(default = "ttl_s_default")]
-    ttl_s: i64,
-}
-
-fn ttl_s_default() -> i64 {
-    TTL_S_DEFAULT
-}
 
 /// Takes or renews a lock for this member.
 ///

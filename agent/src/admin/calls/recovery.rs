@@ -9,8 +9,8 @@ use json_types::recovery::{
     MemberLog, MemberName, PlanVerdict, PossibleLoss, Recovered, RecoveryPlan as PlanResponse,
     SurvivorState,
 };
+use json_types::requests::RecoverRequest;
 use raft::{MemberCondition, MemberInfo, REVISIONS_SKIPPED, RecoveryPlan, RecoveryVerdict};
-use serde::Deserialize;
 use store::MemberId;
 
 use super::member;
@@ -21,13 +21,6 @@ use crate::member::lifecycle::Lifecycle;
 
 /// The largest revision bump, as in `quorate recover`.
 const BUMP_REVISION_MAX: i64 = 1 << 52;
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct RecoverRequest {
-    confirm: String,
-    bump_revision: Option<i64>,
-}
 
 /// Asks the other members about their logs, and changes nothing.
 ///

@@ -6,8 +6,8 @@ use http::{Request, StatusCode};
 use hyper::body::Incoming;
 use json_types::error_code;
 use json_types::operations::RemoveResponse;
+use json_types::requests::RemoveRequest;
 use raft::{MemberInfo, RemovalReason};
-use serde::Deserialize;
 use store::MemberId;
 
 use super::member;
@@ -15,20 +15,6 @@ use crate::admin::error::AdminError;
 use crate::admin::request;
 use crate::member::lifecycle::Lifecycle;
 use crate::member::request::RequestContext;
-
-/// The member to remove, and the reason.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct RemoveRequest {
-    /// 16 hex digits, or a name.
-    member: String,
-    #[serde(default = "operator")]
-    reason: String,
-}
-
-fn operator() -> String {
-    RemovalReason::Operator.as_str().to_owned()
-}
 
 /// Removes a member if the cluster can safely do without it.
 ///
@@ -93,5 +79,11 @@ mod tests {
         assert_eq!(code("twin"), "bad-request");
         assert_eq!(code("etcd-9"), "not-found");
         assert_eq!(find(&[info(1, "")], "").unwrap_err().body.code, "not-found");
+    }
+
+    #[test]
+    fn reason_defaults_to_operator() {
+        let request: RemoveRequest = serde_json::from_str(r#"{"member":"a"}"#).unwrap();
+        assert_eq!(request.reason, RemovalReason::Operator.as_str());
     }
 }

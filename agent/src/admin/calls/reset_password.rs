@@ -8,8 +8,8 @@ use hyper::body::Incoming;
 use json_types::auth::RedactedString;
 use json_types::error_code;
 use json_types::operations::ResetResponse;
+use json_types::requests::ResetRequest;
 use rand::RngExt;
-use serde::Deserialize;
 use store::{AuthOp, Op, PasswordHash};
 
 use super::member;
@@ -21,15 +21,6 @@ use crate::member::lifecycle::Lifecycle;
 use crate::member::request::RequestContext;
 use crate::services::v2::Principal;
 use crate::services::v2::auth::{ROOT, User, is_enabled};
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct ResetRequest {
-    user: String,
-    /// The user is one of the v2 API.
-    #[serde(default)]
-    v2: bool,
-}
 
 /// Replaces the password, which also invalidates the user's tokens.
 ///

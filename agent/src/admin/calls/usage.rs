@@ -6,26 +6,14 @@ use client::printable::escape;
 use client::usage::{DEPTH_DEFAULT, LIMIT_DEFAULT, Usage, UsageRequest, UsageResponse};
 use http::Request;
 use hyper::body::Incoming;
+use json_types::requests::UsageQuery;
 use json_types::usage::{UsageReport, UsageRow};
-use serde::Deserialize;
 
 use super::member;
 use crate::admin::error::AdminError;
 use crate::admin::request;
 use crate::member::lifecycle::Lifecycle;
 use crate::services::diagnostics;
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct UsageQuery {
-    #[serde(default)]
-    prefix: String,
-    depth: Option<u32>,
-    limit: Option<u32>,
-    /// Report the keys of the v2 API.
-    #[serde(default)]
-    v2: bool,
-}
 
 /// Reports what `quoratectl usage` shows to root.
 ///

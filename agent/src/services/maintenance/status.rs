@@ -4,6 +4,7 @@ use api::etcdserverpb::{AlarmMember, AlarmType, DowngradeInfo, StatusResponse};
 use api::v2_backup::V2Request;
 use api::{ETCD_VERSION, Error};
 use bytes::Bytes;
+use json_types::phrases::OPERATOR_NEEDED;
 use prost::Message;
 use store::MemberId;
 
@@ -18,9 +19,6 @@ use transport::rpc::status::Failure;
 /// The database format that goes with the reported version, as etcd writes it: minor level. It
 /// follows the cluster version down, as etcd's does.
 const STORAGE_VERSION: &str = "3.7.0";
-
-/// Starts each entry of `errors` that is not one of etcd's; `quoratectl status` looks for it.
-const OPERATOR_NEEDED: &str = "operator needed: ";
 
 /// Answers a `StatusRequest`.
 ///

@@ -5,14 +5,11 @@ use std::path::PathBuf;
 use backup::stores::ownership::{Choice, choose};
 use backup::stores::reserve;
 use clap::Args;
-use serde_json::json;
+use json_types::quoratectl::{OWNER_VARIABLE, TimelineChoice};
 
 use super::flags::Origin;
 use crate::model::failure::Failure;
 use crate::session::context::Context;
-
-/// Describes the cluster in JSON. Not a flag, because it holds the cluster token.
-const OWNER_VARIABLE: &str = "QUORATE_BACKUP_OWNER";
 
 /// The flags of `backup choose`.
 #[derive(Args, Debug)]
@@ -42,14 +39,19 @@ impl Choose {
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         let owner = serde_json::from_str(&std::env::var(OWNER_VARIABLE).unwrap_or_default())
             .map_err(|error| Failure::Arguments(format!("{OWNER_VARIABLE}: {error}")))?;
-        let object = match choose(self.store.open()?, &owner, &self.spool_dir).await? {
-            Choice::Empty => json!({}),
-            Choice::Own(line) => {
-                json!({ "line": line.number, "cluster_id": format!("{:x}", line.cluster) })
+        let choice = match choose(self.store.open()?, &owner, &self.spool_dir).await? {
+            Choice::Empty => TimelineChoice::default(),
+            Choice::Own(line) => TimelineChoice {
+                cluster_id: Some(format!("{:x}", line.cluster)),
+                line: Some(line.number),
+                doubt: None,
+            },
+            Choice::Doubtful(doubt) => {
+                TimelineChoice { doubt: Some(doubt), ..TimelineChoice::default() }
             }
-            Choice::Doubtful(doubt) => json!({ "doubt": doubt }),
         };
-        Ok(context.printer.line(&object.to_string())?)
+        let json = serde_json::to_string(&choice).expect("numbers and text are JSON");
+        Ok(context.printer.line(&json)?)
     }
 }
 

@@ -12,7 +12,6 @@ use clap::Args;
 
 use super::flags::To;
 use crate::model::failure::{Failure, explained};
-use crate::model::timeout_cause::is_refused;
 use crate::output::Format;
 use crate::session::context::Context;
 use crate::session::target::Target;
@@ -145,7 +144,7 @@ async fn connect(target: &Target) -> Result<(Session, u64), Failure> {
     let session = Session::from(target.open().await?);
     let refusal = match cluster::header(&session).await {
         Ok(header) => return Ok((session, header.cluster_id)),
-        Err(error) if is_refused(&error) => error,
+        Err(error) if error.is_timeout_after_refusal() => error,
         Err(error) => return Err(error.into()),
     };
     let Some((others, cluster)) = other_members(target).await else { return Err(refusal.into()) };

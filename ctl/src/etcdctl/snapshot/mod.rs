@@ -84,7 +84,7 @@ impl Save {
         let version = timeout(limit, fetch(&session, part)).await;
         let version = version.unwrap_or_else(|_| {
             let text =
-                CallError::Late("the snapshot did not finish within --command-timeout".to_owned());
+                CallError::Late("the snapshot did not finish within --command-timeout".into());
             Err(Failure::Interrupted(text.to_string()))
         })?;
         let v2 = BackupFile::open(path).and_then(|file| file.v2_header());

@@ -5,14 +5,12 @@ use client::details::MIGRATION_ADVICE;
 use client::printable::escape;
 use client::usage;
 use health::{ClusterSize, Facts, Finding, Impairment, Progress, Quorum, QuotaUsage, Validity};
+use json_types::phrases::OPERATOR_NEEDED;
 
 use super::liveness::Liveness;
 use super::poller::{ClusterStatus, KeyUsage, MemberStatus};
 use super::reported;
 use crate::output::size;
-
-/// Starts each entry of a status's `errors` that describes a condition with its remedy.
-const OPERATOR_NEEDED: &str = "operator needed: ";
 
 const DAY_S: i64 = 24 * 3600;
 
@@ -316,7 +314,7 @@ mod tests {
     use crate::inspect::status::poller::PollError;
 
     fn timeout_after(last_error: &str) -> PollError {
-        PollError::Call(CallError::Late(last_error.to_owned()))
+        PollError::Call(CallError::Late(last_error.into()))
     }
 
     fn seen(id: u64, status: Option<Result<StatusResponse, PollError>>) -> MemberStatus {

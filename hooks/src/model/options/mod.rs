@@ -6,6 +6,7 @@ pub mod extra_sans;
 pub mod source;
 pub(crate) mod values;
 
+use json_types::phrases::ENVIRONMENT_VARIABLE;
 use juju::Config;
 use serde::{Deserialize, Serialize};
 
@@ -210,7 +211,7 @@ pub fn refusal(reason: &str, options: &Options) -> String {
     for (flag, option) in OPTION_FLAGS {
         let variable = format!("ETCD_{}", flag.to_ascii_uppercase().replace('-', "_"));
         if let Some((before, after)) =
-            reason.split_once(&format!("environment variable {variable}: "))
+            reason.split_once(&format!("{ENVIRONMENT_VARIABLE} {variable}: "))
         {
             return format!("{before}option {option}: {after}");
         }

@@ -6,10 +6,11 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use json_types::quoratectl::{FailureKind, FailureReport};
+use json_types::quoratectl::{
+    FailureKind, FailureReport, ListedBackup, OWNER_VARIABLE, TimelineChoice,
+};
 use parking_lot::Mutex;
 use raft::{Backup, BackupOwner, Backups, ExternalError};
-use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
 use self::error::BackupStoreError;
@@ -17,9 +18,6 @@ use crate::config::{Config, StoreAccess};
 use crate::roles::member::settings::texts;
 
 const PROGRAM: &str = "quoratectl";
-
-/// The variable in which `backup choose` expects the [`BackupOwner`].
-const OWNER_VARIABLE: &str = "QUORATE_BACKUP_OWNER";
 
 /// A waiting member asks again every round, and shows the error meanwhile.
 const LIST_RETRY: &str = "--retry-for=3s";
@@ -38,7 +36,7 @@ pub struct BackupStore {
     /// Where downloads go.
     data_dir: PathBuf,
     /// The last choice. A waiting member asks every round, and choosing may download full backups.
-    last_choice: Mutex<Option<(ChoiceInputs, Choice)>>,
+    last_choice: Mutex<Option<(ChoiceInputs, TimelineChoice)>>,
 }
 
 /// The flags that make this member the only one of a restored cluster.
@@ -62,41 +60,6 @@ impl OnlyMember {
 /// A choice is made again when the owner or the set of timelines changes.
 type ChoiceInputs = (BackupOwner, BTreeSet<(u64, String)>);
 
-/// The output of `backup choose`.
-#[derive(Clone, Deserialize)]
-struct Choice {
-    line: Option<u64>,
-    cluster_id: Option<String>,
-    doubt: Option<String>,
-}
-
-#[derive(Deserialize)]
-struct ListedBackup {
-    line: u64,
-    cluster_id: String,
-    revision: i64,
-    /// Only in the output of `backup restore`.
-    v2_index: Option<u64>,
-}
-
-impl ListedBackup {
-    fn backup(&self) -> Result<Backup, BackupStoreError> {
-        let cluster = u64::from_str_radix(&self.cluster_id, 16)
-            .map_err(BackupStoreError::InvalidClusterId)?;
-        Ok(Backup { cluster, revision: self.revision, v2_index: self.v2_index })
-    }
-}
-
-impl Choice {
-    /// The number and cluster ID of the timeline; `None` if the store is empty.
-    fn timeline(self) -> Result<Option<(u64, String)>, BackupStoreError> {
-        if let Some(doubt) = self.doubt {
-            return Err(BackupStoreError::DoubtfulTimeline { doubt });
-        }
-        Ok(self.line.zip(self.cluster_id))
-    }
-}
-
 impl Backups for BackupStore {
     fn newest(&self, owner: &BackupOwner) -> Result<Option<Backup>, ExternalError> {
         let list: Vec<ListedBackup> = parsed(self.command("list").args(["-w", "json"]))?;
@@ -107,9 +70,9 @@ impl Backups for BackupStore {
         let known = if list.is_empty() { None } else { known };
         let choice = known.map_or_else(|| self.choose(owner), |(_, choice)| Ok(choice))?;
         *self.last_choice.lock() = Some((inputs, choice.clone()));
-        let Some(timeline) = choice.timeline()? else { return Ok(None) };
+        let Some(timeline) = chosen_timeline(choice)? else { return Ok(None) };
         let newest = list.iter().rfind(|it| timeline_of(it) == timeline);
-        Ok(Some(newest.ok_or(BackupStoreError::Changed)?.backup()?))
+        Ok(Some(backup_of(newest.ok_or(BackupStoreError::Changed)?)?))
     }
 
     fn reserve(&self, revision: i64, skip: i64) -> Result<i64, ExternalError> {
@@ -122,7 +85,8 @@ impl Backups for BackupStore {
     }
 
     fn restore(&self, owner: &BackupOwner, data_dir: &Path) -> Result<Backup, ExternalError> {
-        let (line, cluster) = self.choose(owner)?.timeline()?.ok_or(BackupStoreError::Empty)?;
+        let (line, cluster) =
+            chosen_timeline(self.choose(owner)?)?.ok_or(BackupStoreError::Empty)?;
         let flags = [format!("--line={line}"), format!("--cluster-id={cluster}")];
         Ok(self.restore_with(&flags, data_dir)?)
     }
@@ -153,12 +117,12 @@ impl BackupStore {
         ]);
         let report = output(command.args(flags).args(["-w", "json", "--data-dir"]).arg(data_dir))?;
         tracing::warn!(report = String::from_utf8_lossy(&report).trim(), "restored a backup");
-        serde_json::from_slice::<ListedBackup>(&report)
-            .map_err(BackupStoreError::InvalidOutput)?
-            .backup()
+        let restored: ListedBackup =
+            serde_json::from_slice(&report).map_err(BackupStoreError::InvalidOutput)?;
+        backup_of(&restored)
     }
 
-    fn choose(&self, owner: &BackupOwner) -> Result<Choice, BackupStoreError> {
+    fn choose(&self, owner: &BackupOwner) -> Result<TimelineChoice, BackupStoreError> {
         let owner = BackupOwner { line: self.line, ..owner.clone() };
         let mut command = self.command("choose");
         command
@@ -183,6 +147,20 @@ impl BackupStore {
         }
         command
     }
+}
+
+fn backup_of(listed: &ListedBackup) -> Result<Backup, BackupStoreError> {
+    let cluster =
+        u64::from_str_radix(&listed.cluster_id, 16).map_err(BackupStoreError::InvalidClusterId)?;
+    Ok(Backup { cluster, revision: listed.revision, v2_index: listed.v2_index })
+}
+
+/// The number and cluster ID of the timeline; `None` if the store is empty.
+fn chosen_timeline(choice: TimelineChoice) -> Result<Option<(u64, String)>, BackupStoreError> {
+    if let Some(doubt) = choice.doubt {
+        return Err(BackupStoreError::DoubtfulTimeline { doubt });
+    }
+    Ok(choice.line.zip(choice.cluster_id))
 }
 
 fn parsed<T: DeserializeOwned>(command: &mut Command) -> Result<T, BackupStoreError> {

@@ -31,7 +31,7 @@ use self::metrics::Metrics;
 use super::members::Members;
 use super::upstream::{Security, Upstream};
 use super::{forward, process};
-use crate::config::{Config, ProxyMode, ProxySettings};
+use crate::config::{Config, LISTEN_PEER_FLAG, ProxyMode, ProxySettings};
 use crate::member::certificates::Certificates;
 use crate::metrics::MethodLabel;
 use crate::roles::bind::{self, http2};
@@ -80,7 +80,8 @@ async fn start(
     members: Option<Vec<String>>,
 ) -> anyhow::Result<impl Future<Output = ()> + use<>> {
     // A proxy has no peer listener.
-    let warnings = config.warnings.iter().filter(|text| !text.starts_with("--listen-peer-urls"));
+    let peer_flag = format!("--{LISTEN_PEER_FLAG}");
+    let warnings = config.warnings.iter().filter(|text| !text.starts_with(&peer_flag));
     warnings.for_each(|warning| tracing::warn!("{warning}"));
     outgoing::check(config)?;
     let urls = &config.urls;

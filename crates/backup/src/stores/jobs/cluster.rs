@@ -140,7 +140,7 @@ pub async fn next<M: Message + Default>(
     stream: &mut Stream,
     within: Duration,
 ) -> Result<Option<M>, CallError> {
-    let late = |_| CallError::Late("the member stopped sending the snapshot".to_owned());
+    let late = |_| CallError::Late("the member stopped sending the snapshot".into());
     let message = timeout(within, stream.next()).await.map_err(late)??;
     message.map(M::decode).transpose().map_err(|_| CallError::Reply("cannot decode the response"))
 }

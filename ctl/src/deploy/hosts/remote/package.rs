@@ -5,6 +5,8 @@ use std::io::Read;
 use std::path::Path;
 use std::time::Duration;
 
+use json_types::phrases::UNRECOGNIZED_KEY;
+
 use super::command::{Command, last_lines};
 use super::files::{Readers, in_etc, replace};
 use super::{DATA, Remote, SPARE_BYTES};
@@ -189,7 +191,7 @@ impl Remote {
         }
         // A member only warns about a misspelled setting.
         let mut lines = report.stderr.lines().chain(report.stdout.lines());
-        if let Some(warning) = lines.find(|line| line.contains("unrecognized key")) {
+        if let Some(warning) = lines.find(|line| line.contains(UNRECOGNIZED_KEY)) {
             return Err(self.failure(format!(
                 "{warning}\ncorrect the setting in cluster.yaml, or use a package of release 0.4 or later"
             )));
