@@ -65,6 +65,8 @@ pub fn run_child(args: &[String]) -> Result<Report> {
     command.arg("--run-in").arg(directory.path()).args(args).env_clear();
     // A run is short, and returning memory to the system only to fault it in again costs about 5% of it.
     command.env("MIMALLOC_PURGE_DELAY", "-1");
+    // SQLite uses the allocator of the C library. Its heap then keeps 64 MiB in reserve, and uses huge pages.
+    command.env("GLIBC_TUNABLES", "glibc.malloc.top_pad=67108864:glibc.malloc.hugetlb=1");
     let mut child = command.stdout(Stdio::piped()).spawn().context("cannot start a run")?;
     let (mut stdout, (sender, output)) = (child.stdout.take().expect("piped"), mpsc::channel());
     std::thread::spawn(move || {

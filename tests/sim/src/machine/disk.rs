@@ -14,10 +14,14 @@ use std::{fs, io};
 use host::files::{self, File, Fs};
 use parking_lot::Mutex;
 
+use super::image::without_trailing_zeros;
 use super::threads::{hang, wait_for_disk};
 
 /// The unit of an atomic write.
 const SECTOR_BYTES: u64 = 512;
+
+/// One read of this size usually gets all records of one fsync.
+const READ_AHEAD_BYTES: usize = 1024;
 
 /// The free space of a disk that is not full.
 const FREE_BYTES: u64 = 64 << 30;
@@ -62,21 +66,33 @@ struct State {
 pub struct SyncedFile {
     file: fs::File,
     handles: Vec<Arc<OpenFile>>,
+    /// Where the next read begins.
+    offset: u64,
 }
 
 impl SyncedFile {
-    /// `None` beyond the end of the file.
-    pub fn read(&self, offset: u64, length: usize) -> Option<Vec<u8>> {
-        let (mut bytes, end) = (vec![0; length], offset + length as u64);
-        self.file.read_exact_at(&mut bytes, offset).ok()?;
+    /// The reader has a buffer, so it is valid only until a process runs.
+    pub fn read_from(&mut self, offset: u64) -> io::BufReader<&mut Self> {
+        self.offset = offset;
+        io::BufReader::with_capacity(READ_AHEAD_BYTES, self)
+    }
+}
+
+impl io::Read for SyncedFile {
+    fn read(&mut self, bytes: &mut [u8]) -> io::Result<usize> {
+        let offset = self.offset;
+        let count = self.file.read_at(bytes, offset)?;
+        let end = offset + count as u64;
         for handle in &self.handles {
             for (at, sector) in handle.unsynced.lock().range(offset - offset % SECTOR_BYTES..end) {
-                for position in offset.max(*at)..end.min(at + sector.len() as u64) {
-                    bytes[(position - offset) as usize] = sector[(position - at) as usize];
-                }
+                let target = &mut bytes[at.saturating_sub(offset) as usize..count];
+                let durable = sector.get(offset.saturating_sub(*at) as usize..).unwrap_or_default();
+                let length = target.len().min(durable.len());
+                target[..length].copy_from_slice(&durable[..length]);
             }
         }
-        Some(bytes)
+        self.offset = end;
+        Ok(count)
     }
 }
 
@@ -196,7 +212,8 @@ impl Disk {
         let file = fs::File::open(path).ok()?;
         let inode = file.metadata().ok()?.ino();
         let open = state.open.iter().filter_map(Weak::upgrade);
-        Some(SyncedFile { file, handles: open.filter(|handle| handle.inode == inode).collect() })
+        let handles = open.filter(|handle| handle.inode == inode).collect();
+        Some(SyncedFile { file, handles, offset: 0 })
     }
 
     /// Reverts the files in `copy`, a copy of the database in `directory`, as a power cut would revert the originals.
@@ -372,12 +389,17 @@ impl File for OpenFile {
         if self.disk.0.lock().impairment(&self.path).rejects_overwrites {
             return Err(io::ErrorKind::StorageFull.into());
         }
-        let (end, length) = (offset + bytes.len() as u64, self.len()?);
-        self.disk.check_growth(&self.path, end.saturating_sub(length))?;
-        let first = offset - offset % SECTOR_BYTES;
-        let mut before =
-            vec![0; end.next_multiple_of(SECTOR_BYTES).min(length).saturating_sub(first) as usize];
-        self.file.read_at(&mut before, first)?;
+        let (first, end) = (offset - offset % SECTOR_BYTES, offset + bytes.len() as u64);
+        let mut before = vec![0; (end.next_multiple_of(SECTOR_BYTES) - first) as usize];
+        let existing_bytes = self.file.read_at(&mut before, first)?;
+        before.truncate(existing_bytes);
+        if first + (existing_bytes as u64) < end {
+            self.disk.check_growth(&self.path, end.saturating_sub(self.len()?))?;
+        }
+        // The zeros that preallocate a raft log segment become a hole.
+        if before.is_empty() && !bytes.is_empty() && without_trailing_zeros(bytes).is_empty() {
+            return self.file.write_at(&[0], end - 1);
+        }
         let mut unsynced = self.unsynced.lock();
         let offsets = (first..).step_by(SECTOR_BYTES as usize);
         for (at, sector) in offsets.zip(before.chunks(SECTOR_BYTES as usize)) {

@@ -106,7 +106,7 @@ impl Tree {
 }
 
 /// Most of a raft log segment is preallocated, and a hole is much cheaper to write than zeros.
-fn without_trailing_zeros(bytes: &[u8]) -> &[u8] {
+pub(super) fn without_trailing_zeros(bytes: &[u8]) -> &[u8] {
     const ZEROS: [u8; 4096] = [0; 4096];
     let blocks = bytes.rchunks_exact(ZEROS.len()).take_while(|block| **block == ZEROS).count();
     &bytes[..bytes.len() - blocks * ZEROS.len()]

@@ -35,7 +35,11 @@ impl LocalState {
 
     /// A snapshot may contain any earlier proposal. `replacements` counts [`REPLACEMENT_STEP`] on the member's machine.
     pub fn check_proposals(&mut self, member: &Member, replacements: u32) -> Result<(), String> {
-        let before = std::mem::replace(&mut self.retryable, member.node.retryable_proposals());
+        let before = std::mem::take(&mut self.retryable);
+        // Listing the proposals locks every shard of the waiters.
+        if member.node.proposals_pending() > 0 {
+            self.retryable = member.node.retryable_proposals();
+        }
         if std::mem::replace(&mut self.replacements, replacements) == replacements {
             return Ok(());
         }

@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
+use std::io::Read;
 use std::path::PathBuf;
 
 use bytes::Buf;
@@ -134,10 +135,11 @@ impl SyncedLog {
     /// Applies the records from `cursor` on. Returns the start of the next segment if this segment is sealed.
     fn read_segment(
         &mut self,
-        file: SyncedFile,
+        mut file: SyncedFile,
         mut cursor: Cursor,
     ) -> Result<Option<Cursor>, String> {
-        while let Some(record) = read_record(&file, cursor) {
+        let mut reader = file.read_from(cursor.offset);
+        while let Some(record) = read_record(&mut reader, cursor) {
             let is_first = cursor.previous.is_none();
             cursor = cursor.after(&record);
             self.cursor = Some(cursor);
@@ -146,6 +148,7 @@ impl SyncedLog {
                 return Ok(Some(cursor));
             }
         }
+        drop(reader);
         self.segment = Some(file);
         Ok(None)
     }
@@ -243,9 +246,10 @@ impl Cursor {
     }
 }
 
-/// `None` at the end of the durable records.
-fn read_record(file: &SyncedFile, cursor: Cursor) -> Option<Record> {
-    let header = file.read(cursor.offset, HEADER_BYTES)?;
+/// Consumes the record at `cursor` and its padding. `None` at the end of the durable records.
+fn read_record(reader: &mut impl Read, cursor: Cursor) -> Option<Record> {
+    let mut header = [0_u8; HEADER_BYTES];
+    reader.read_exact(&mut header).ok()?;
     let mut fields = &header[..];
     let [length, checksum, previous, _batch] = [(); 4].map(|()| fields.get_u32_le());
     let (position, kind, tag) = (take_position(&mut fields), fields.get_u8(), fields.get_u8());
@@ -253,7 +257,9 @@ fn read_record(file: &SyncedFile, cursor: Cursor) -> Option<Record> {
     if !is_chained || length as usize > PAYLOAD_BYTES_MAX {
         return None;
     }
-    let payload = file.read(cursor.offset + HEADER_BYTES as u64, length as usize)?;
+    let mut payload = vec![0_u8; (length as usize).next_multiple_of(ALIGNMENT)];
+    reader.read_exact(&mut payload).ok()?;
+    payload.truncate(length as usize);
     let covered: [&[u8]; 4] =
         [&cursor.sequence.to_le_bytes(), &header[..4], &header[8..], &payload];
     let is_intact = covered.into_iter().fold(0, crc32c::crc32c_append) == checksum;
