@@ -9,9 +9,13 @@ use anyhow::{Context, Result};
 use crate::step::{cargo, must, output, root, target_dir};
 
 /// Options of `compare` that exercise every request type, compaction, snapshots and a start.
-const TRAINING: &str = "--servers ours --rounds 1 --seconds 1 --keys 30000 --million-keys 300000 \
+const PLAIN_TRAINING: &str = "--plain --servers ours --rounds 1 --seconds 1 --keys 30000 --million-keys 300000 \
     --gigabytes 0.05 --soak-minutes 0.2 --cases put-1,put-100,put-1000,txn-100,get-1,get-100,get-serializable-100,\
     list-1000,mixed-100,keepalive-100,watch-latency,watch-fanout,put-offered,million,soak";
+
+/// Options of `compare` that add mTLS, authentication, the audit log and long values.
+const PRODUCTION_TRAINING: &str = "--servers ours --members 3 --rounds 1 --seconds 2 --keys 30000 \
+    --cases put-100,get-100,mixed-100,watch-latency,large-values,objects";
 
 const MERGER: &str = "llvm-profdata";
 
@@ -32,9 +36,11 @@ pub(crate) fn run(mut build_server: Command) -> Result<ExitCode> {
         fs::remove_dir_all(&raw).with_context(|| format!("cannot remove {}", raw.display()))?;
     }
 
-    let mut train = cargo(["run", "--release", "--locked", "--package", "quorate-benches"]);
-    train.args(["--bin", "compare", "--", "--ours"]).arg(server).args(TRAINING.split(' '));
-    must(train.env("LLVM_PROFILE_FILE", raw.join("%p.profraw")))?;
+    for options in [PLAIN_TRAINING, PRODUCTION_TRAINING] {
+        let mut train = cargo(["run", "--release", "--locked", "--package", "quorate-benches"]);
+        train.args(["--bin", "compare", "--", "--ours"]).arg(&server).args(options.split(' '));
+        must(train.env("LLVM_PROFILE_FILE", raw.join("%p.profraw")))?;
+    }
     must(Command::new(merger).args(["merge", "-o"]).arg(profile()).arg(raw))?;
     eprintln!("wrote {}; `charm`, `release`, `image` and `bench` now use it", profile().display());
     Ok(ExitCode::SUCCESS)

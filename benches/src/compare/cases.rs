@@ -4,12 +4,24 @@ use std::time::Duration;
 
 use crate::compare::bars::Bar;
 use crate::compare::options::Options;
-use crate::load::{Case, Keyspace, Limit, Order, Workload};
+use crate::load::{Case, Content, Keyspace, Limit, Order, Workload};
 
-/// The key size in all cases.
+/// The key size in all cases, without the user's prefix.
 const KEY_BYTES: usize = 8;
 /// The value size in most cases, with keys of [`KEY_BYTES`].
 pub const VALUE_BYTES: usize = 256;
+
+/// The total size of the live values of [`Dataset::Overwritten`].
+const OVERWRITTEN_BYTES: usize = 32 << 20;
+
+/// A loaded dataset of long values has `--keys` divided by this, but at least one namespace of the mixed load.
+const LONG_KEYS_DIVISOR: u64 = 10;
+const LONG_KEYS_MIN: u64 = 1000;
+
+/// Groups of cases that `--cases` accepts.
+const LARGE_VALUES: &str = "large-values";
+const OBJECTS: &str = "objects";
+const GROUPS: [&str; 2] = [LARGE_VALUES, OBJECTS];
 
 /// How long the load runs before measuring starts.
 const WARMUP: Duration = Duration::from_millis(300);
@@ -21,6 +33,22 @@ const CPU_STREAM: Option<Bar> = Some(Bar::new(1.0, 0.5));
 const THROUGHPUT: Option<Bar> = Some(Bar::new(1.5, 2.5));
 const NO_WORSE: Option<Bar> = Some(Bar::new(1.0, 1.0));
 const P99_OFFERED: Option<Bar> = Some(Bar::new(1.0, 0.5));
+const CPU_LONG_PUT: Option<Bar> = Some(Bar::new(0.285, 0.285));
+const CPU_KUBERNETES: Option<Bar> = Some(Bar::new(0.2, 0.2));
+const DISK_OBJECTS: Option<Bar> = Some(Bar::new(0.5, 0.5));
+
+/// The keys and values that a case works on. Neighbouring cases with the same dataset share their clusters.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Dataset {
+    /// Constant values of [`VALUE_BYTES`].
+    Small,
+    /// Random values of this many bytes that are never read, and so are not loaded first.
+    Overwritten(usize),
+    /// Random values of this many bytes.
+    Random(usize),
+    /// Kubernetes objects.
+    Objects,
+}
 
 /// One case.
 #[derive(Clone, Copy, Debug)]
@@ -37,7 +65,10 @@ pub struct Spec {
     listers: usize,
     /// Whether the first connection goes to a follower instead of the leader.
     is_on_follower: bool,
-    value_bytes: usize,
+    /// What the case reads and writes.
+    pub dataset: Dataset,
+    /// Disk bytes per byte of value.
+    pub disk: Option<Bar>,
     /// Server CPU per operation.
     pub cpu: Option<Bar>,
     /// Operations per second.
@@ -64,7 +95,8 @@ const BASE: Spec = Spec {
     rate: Rate::Closed,
     listers: 0,
     is_on_follower: false,
-    value_bytes: VALUE_BYTES,
+    dataset: Dataset::Small,
+    disk: None,
     cpu: CPU_WRITE,
     throughput: None,
     p50: None,
@@ -74,8 +106,14 @@ const BASE: Spec = Spec {
 const GET: Spec = Spec { case: Case::Get { serializable: false }, cpu: CPU_GET, ..BASE };
 const ONE: Spec = Spec { connections: 1, clients: 1, p50: NO_WORSE, ..BASE };
 const STREAM: Spec = Spec { cpu: CPU_STREAM, ..BASE };
+const LONG_PUT: Spec = Spec { cpu: CPU_LONG_PUT, disk: NO_WORSE, throughput: NO_WORSE, ..BASE };
+const RANDOM_4K: Spec = Spec { dataset: Dataset::Random(4 << 10), cpu: CPU_KUBERNETES, ..LONG_PUT };
+const OBJECT: Spec = Spec { dataset: Dataset::Objects, disk: DISK_OBJECTS, ..RANDOM_4K };
 
-const SPECS: [Spec; 17] = [
+const LIST_500: Case = Case::Range { keys: 500, serializable: false };
+const MIXED: Case = Case::Mixed { watchers: 10 };
+
+const SPECS: [Spec; 25] = [
     Spec { name: "put-1", label: "put 1 conn 1 client", p50: Some(Bar::new(1.0, 0.8)), ..ONE },
     Spec { name: "put-100", label: "put 10 conns 100 clients", throughput: THROUGHPUT, ..BASE },
     Spec {
@@ -110,15 +148,6 @@ const SPECS: [Spec; 17] = [
         ..ONE
     },
     Spec {
-        name: "put-64k",
-        label: "put of 64 KiB, 30 clients",
-        clients: 30,
-        value_bytes: 64 << 10,
-        cpu: None,
-        throughput: NO_WORSE,
-        ..BASE
-    },
-    Spec {
         name: "get-serializable-100",
         label: "get serializable 100 clients",
         case: Case::Get { serializable: true },
@@ -136,7 +165,7 @@ const SPECS: [Spec; 17] = [
     Spec {
         name: "mixed-100",
         label: "mixed (k8s-like) 100 clients",
-        case: Case::Mixed { watchers: 10 },
+        case: MIXED,
         throughput: THROUGHPUT,
         ..BASE
     },
@@ -179,6 +208,54 @@ const SPECS: [Spec; 17] = [
         p99: P99_OFFERED,
         ..BASE
     },
+    Spec {
+        name: "put-4k",
+        label: "put of 4 KiB, 100 clients",
+        dataset: Dataset::Overwritten(4 << 10),
+        ..LONG_PUT
+    },
+    Spec {
+        name: "put-16k",
+        label: "put of 16 KiB, 100 clients",
+        dataset: Dataset::Overwritten(16 << 10),
+        ..LONG_PUT
+    },
+    Spec {
+        name: "put-64k",
+        label: "put of 64 KiB, 30 clients",
+        dataset: Dataset::Overwritten(64 << 10),
+        clients: 30,
+        ..LONG_PUT
+    },
+    Spec {
+        name: "put-1m",
+        label: "put of 1 MiB, 10 clients",
+        dataset: Dataset::Overwritten(1 << 20),
+        clients: 10,
+        ..LONG_PUT
+    },
+    Spec {
+        name: "list-4k",
+        label: "range of 500 x 4 KiB, 20 clients",
+        case: LIST_500,
+        clients: 20,
+        ..RANDOM_4K
+    },
+    Spec {
+        name: "mixed-4k",
+        label: "mixed with 4 KiB values, 100 clients",
+        case: MIXED,
+        ..RANDOM_4K
+    },
+    Spec { name: "objects-put", label: "put of objects, 100 clients", ..OBJECT },
+    Spec {
+        name: "objects-list",
+        label: "range of 500 objects, 20 clients",
+        case: LIST_500,
+        clients: 20,
+        ..OBJECT
+    },
+    Spec { name: "objects-mixed", label: "mixed with objects, 100 clients", case: MIXED, ..OBJECT },
 ];
 
 /// The cases that are not rounds of load.
@@ -189,7 +266,7 @@ pub const ON_REQUEST: [&str; 4] = ["large", "soak", "restart-cold", "partial-fau
 
 /// What `--cases` may name.
 pub fn names() -> impl Iterator<Item = &'static str> {
-    SPECS.iter().map(|spec| spec.name).chain(OTHERS).chain(ON_REQUEST)
+    SPECS.iter().map(|spec| spec.name).chain(GROUPS).chain(OTHERS).chain(ON_REQUEST)
 }
 
 /// The case of load with this name.
@@ -200,10 +277,59 @@ pub fn named(name: &str) -> Option<Spec> {
 /// The cases of load that were asked for.
 pub fn selected(options: &Options) -> impl Iterator<Item = &'static Spec> {
     const ALL: &[Spec] = &SPECS;
-    ALL.iter().filter(|spec| options.wants(spec.name))
+    ALL.iter().filter(|spec| {
+        options.wants(spec.name) || spec.dataset.group().is_some_and(|group| options.wants(group))
+    })
+}
+
+impl Dataset {
+    /// The load that stores the dataset before the first round, if it needs one.
+    pub fn bulk(self, options: &Options, endpoints: Vec<String>) -> Option<Workload> {
+        if matches!(self, Self::Overwritten(_)) {
+            return None;
+        }
+        let Workload { endpoints, keyspace, value_bytes, content, .. } =
+            self.base(options, endpoints);
+        Some(Workload { value_bytes, content, ..bulk(endpoints, keyspace.count) })
+    }
+
+    fn base(self, options: &Options, endpoints: Vec<String>) -> Workload {
+        let long_keys = (options.keys / LONG_KEYS_DIVISOR).max(LONG_KEYS_MIN);
+        let (keys, content, value_bytes) = match self {
+            Self::Small => (options.keys, Content::Constant, VALUE_BYTES),
+            Self::Overwritten(bytes) => {
+                ((OVERWRITTEN_BYTES / bytes) as u64, Content::Random, bytes)
+            }
+            Self::Random(bytes) => (long_keys, Content::Random, bytes),
+            Self::Objects => (long_keys, Content::Objects, 0),
+        };
+        Workload { value_bytes, content, ..base(endpoints, keys) }
+    }
+
+    fn group(self) -> Option<&'static str> {
+        match self {
+            Self::Small => None,
+            Self::Overwritten(_) | Self::Random(_) => Some(LARGE_VALUES),
+            Self::Objects => Some(OBJECTS),
+        }
+    }
 }
 
 impl Spec {
+    /// Whether the load stores values.
+    pub fn writes(&self) -> bool {
+        !matches!(self.case, Case::Get { .. } | Case::Range { .. } | Case::LeaseKeepalive)
+    }
+
+    /// Whether the production set-up compacts while the load runs.
+    pub fn is_compacted_under_load(&self) -> bool {
+        // Watchers can fall far behind writers that have no rate, and a compaction would cancel their watches.
+        if matches!((self.case, self.rate), (Case::Watch { .. }, Rate::Closed)) {
+            return false;
+        }
+        self.writes()
+    }
+
     /// The unmeasured background load that runs alongside `measured`, if any.
     pub fn beside(&self, measured: &Workload) -> Option<Workload> {
         let case = Case::Range { keys: measured.keyspace.count, serializable: false };
@@ -213,13 +339,7 @@ impl Spec {
     /// This case's workload against `endpoints`.
     pub fn workload(&self, options: &Options, mut endpoints: Vec<String>) -> Workload {
         endpoints.rotate_left(usize::from(self.is_on_follower));
-        let mut base = base(endpoints, options.keys);
-        if self.value_bytes != VALUE_BYTES {
-            // Keys that the other cases do not read.
-            (base.keyspace.prefix, base.keyspace.count) = ("z".to_owned(), 100);
-        }
         Workload {
-            value_bytes: self.value_bytes,
             case: self.case,
             connections: self.connections,
             clients: self.clients,
@@ -229,7 +349,7 @@ impl Spec {
                 Rate::Fixed(rate) => Some(rate),
                 Rate::Offered => Some(options.offered),
             },
-            ..base
+            ..self.dataset.base(options, endpoints)
         }
     }
 }
@@ -261,7 +381,13 @@ pub fn bulk_by_size(mut endpoints: Vec<String>, gigabytes: f64, value_bytes: usi
 /// 100 clients that work on the keys that `loaded` has stored. For [`crate::load::run_during`].
 pub fn on_keys_of(loaded: &Workload, case: Case, endpoints: Vec<String>) -> Workload {
     let (value_bytes, limit) = (loaded.value_bytes, Limit::Duration(Duration::ZERO));
-    Workload { case, value_bytes, limit, ..base(endpoints, loaded.keyspace.count) }
+    Workload {
+        case,
+        value_bytes,
+        content: loaded.content,
+        limit,
+        ..base(endpoints, loaded.keyspace.count)
+    }
 }
 
 /// Puts `keys` keys one by one, 100 at a time in flight.
@@ -287,6 +413,7 @@ fn base(endpoints: Vec<String>, keys: u64) -> Workload {
             order: Order::Random,
         },
         value_bytes: VALUE_BYTES,
+        content: Content::Constant,
         rate: None,
         credentials: Default::default(),
     }
@@ -310,10 +437,32 @@ mod tests {
     }
 
     #[test]
+    fn a_group_selects_its_cases() {
+        let options = Options::parse_from(["compare", "--cases", "objects,put-1m"]);
+        let names: Vec<_> = selected(&options).map(|spec| spec.name).collect();
+        assert_eq!(names, ["put-1m", "objects-put", "objects-list", "objects-mixed"]);
+    }
+
+    #[test]
+    fn a_case_reads_only_what_was_loaded() {
+        let options = Options::parse_from(["compare", "--keys", "1000"]);
+        for spec in selected(&options) {
+            let workload = spec.workload(&options, vec!["127.0.0.1:1".into()]);
+            workload.check().unwrap();
+            match spec.dataset.bulk(&options, Vec::new()) {
+                Some(bulk) => {
+                    assert_eq!((bulk.keyspace, bulk.content), (workload.keyspace, workload.content))
+                }
+                None => assert_eq!(workload.case, Case::Put),
+            }
+        }
+    }
+
+    #[test]
     fn names_are_unique() {
         let mut all: Vec<_> = names().collect();
         all.sort_unstable();
         all.dedup();
-        assert_eq!(all.len(), SPECS.len() + OTHERS.len() + ON_REQUEST.len());
+        assert_eq!(all.len(), SPECS.len() + GROUPS.len() + OTHERS.len() + ON_REQUEST.len());
     }
 }

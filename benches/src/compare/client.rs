@@ -33,13 +33,14 @@ const MEMBERSHIP_MAX: Duration = Duration::from_secs(60);
 /// When `alive` fails or `max` elapses.
 pub fn wait_healthy(
     endpoints: &[String],
+    credentials: &Credentials,
     max: Duration,
     alive: &dyn Fn() -> Result<()>,
 ) -> Result<()> {
     let deadline = Instant::now() + max;
     block_on(async {
         for endpoint in endpoints {
-            let channel = Channel::new(endpoint, &Credentials::default())?;
+            let channel = Channel::new(endpoint, credentials)?;
             while !answers(&channel).await {
                 alive()?;
                 if Instant::now() > deadline {
@@ -56,12 +57,12 @@ pub fn wait_healthy(
 ///
 /// # Errors
 /// When no member reports itself as leader within 10 s.
-pub fn leader(endpoints: &[String]) -> Result<usize> {
+pub fn leader(endpoints: &[String], credentials: &Credentials) -> Result<usize> {
     let deadline = Instant::now() + Duration::from_secs(10);
     block_on(async {
         while Instant::now() < deadline {
             for (index, endpoint) in endpoints.iter().enumerate() {
-                if leads(&Channel::new(endpoint, &Credentials::default())?).await == Some(true) {
+                if leads(&Channel::new(endpoint, credentials)?).await == Some(true) {
                     return Ok(index);
                 }
             }
@@ -98,8 +99,9 @@ pub fn snapshot(endpoint: &str, sink: &mut dyn std::io::Write) -> Result<u64> {
 ///
 /// # Errors
 /// When the server refuses.
-pub fn revision(endpoint: &str) -> Result<i64> {
-    let response = call(endpoint, Method::Range, requests::get("health".into(), false))?;
+pub fn revision(endpoint: &str, credentials: &Credentials) -> Result<i64> {
+    let response =
+        call(endpoint, credentials, Method::Range, requests::get("health".into(), false))?;
     Ok(client::header_revision(&response)?)
 }
 
@@ -107,16 +109,23 @@ pub fn revision(endpoint: &str) -> Result<i64> {
 ///
 /// # Errors
 /// When the server refuses.
-pub fn compact(endpoint: &str, revision: i64, physical: bool) -> Result<()> {
-    call(endpoint, Method::Compact, encode(&CompactionRequest { revision, physical })).map(drop)
+pub fn compact(
+    endpoint: &str,
+    credentials: &Credentials,
+    revision: i64,
+    physical: bool,
+) -> Result<()> {
+    call(endpoint, credentials, Method::Compact, encode(&CompactionRequest { revision, physical }))
+        .map(drop)
 }
 
 /// Removes the member with this peer URL and adds a new one with the same URL.
 ///
 /// # Errors
 /// When the server keeps refusing.
-pub fn replace_member(endpoint: &str, peer_url: &str) -> Result<()> {
-    let list = call(endpoint, Method::MemberList, encode(&MemberListRequest::default()))?;
+pub fn replace_member(endpoint: &str, credentials: &Credentials, peer_url: &str) -> Result<()> {
+    let list =
+        call(endpoint, credentials, Method::MemberList, encode(&MemberListRequest::default()))?;
     let members = <MemberListResponse as prost::Message>::decode(list)?.members;
     let old = members.iter().find(|member| member.peer_ur_ls.iter().any(|url| url == peer_url));
     let remove = MemberRemoveRequest { id: old.context("the member is not listed")?.id };
@@ -125,7 +134,7 @@ pub fn replace_member(endpoint: &str, peer_url: &str) -> Result<()> {
     for (method, frame) in
         [(Method::MemberRemove, encode(&remove)), (Method::MemberAdd, encode(&add))]
     {
-        while let Err(error) = call(endpoint, method, frame.clone()) {
+        while let Err(error) = call(endpoint, credentials, method, frame.clone()) {
             if Instant::now() > deadline {
                 return Err(error);
             }
@@ -135,9 +144,18 @@ pub fn replace_member(endpoint: &str, peer_url: &str) -> Result<()> {
     Ok(())
 }
 
-fn call(endpoint: &str, method: Method, frame: Bytes) -> Result<Bytes> {
+/// One request on a new connection; returns the response message.
+///
+/// # Errors
+/// When the server rejects the request or does not respond in time.
+pub fn call(
+    endpoint: &str,
+    credentials: &Credentials,
+    method: Method,
+    frame: Bytes,
+) -> Result<Bytes> {
     let call = async {
-        let channel = Channel::new(endpoint, &Credentials::default())?;
+        let channel = Channel::new(endpoint, credentials)?;
         Ok(channel.ask(method, frame, Keep::Whole).await?.message)
     };
     let outcome = block_on(async { timeout(SNAPSHOT_MAX, call).await })?;

@@ -6,13 +6,16 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
+use ::client::Credentials;
 use anyhow::{Context as _, Result, bail};
 
 use crate::compare::distance::Forwarder;
 use crate::compare::options::Bench;
 use crate::compare::processes::Processes;
+use crate::compare::security::{PREFIX, Security};
 use crate::compare::server::Server;
 use crate::compare::{client, slow_disk};
+use crate::load::Workload;
 use crate::process::{self, Memory, Usage};
 
 /// The time allowed from start to healthy, even for a member that receives many gigabytes.
@@ -21,6 +24,11 @@ const HEALTHY_MAX: Duration = Duration::from_secs(900);
 /// The delay after resuming, so that the members exchange heartbeats again before anything is measured.
 const SETTLE: Duration = Duration::from_millis(500);
 
+/// A cluster is idle after a period in which its members used at most this much CPU time each, on average.
+const IDLE_PERIOD: Duration = Duration::from_millis(500);
+const IDLE_CPU_MAX: Duration = Duration::from_millis(20);
+const IDLE_PERIODS_MAX: usize = 60;
+
 /// etcd stops writes at 2 GiB unless told otherwise, and many rounds write more than that.
 const QUOTA: (&str, &str) = ("ETCD_QUOTA_BACKEND_BYTES", "8589934592");
 
@@ -28,6 +36,13 @@ const QUOTA: (&str, &str) = ("ETCD_QUOTA_BACKEND_BYTES", "8589934592");
 const LARGE_QUOTA: &str = "--quota-backend-bytes=1000000000000";
 const LARGE_OURS: &str = "--value-cache-bytes=536870912";
 const LARGE_ETCD: &str = "--snapshot-count=2000";
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Setup {
+    Plain,
+    /// mTLS, authentication, Quorate's audit log and distance between the members.
+    Production,
+}
 
 struct Member {
     arguments: Vec<String>,
@@ -41,6 +56,10 @@ struct Member {
 pub struct Cluster {
     /// The server program that the members run.
     pub server: Server,
+    /// The credentials for the benchmark's own requests, such as compactions.
+    pub root: Credentials,
+    /// `None` in a plain cluster.
+    security: Option<Security>,
     members: Vec<Member>,
     processes: Processes,
     sync_delay: Duration,
@@ -48,22 +67,22 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// Starts an empty cluster in a fresh directory and waits until it is healthy. Also returns how long that took.
+    /// Starts an empty plain cluster in a fresh directory and waits until it is healthy. Also returns how long that took.
     ///
     /// # Errors
     /// When a member cannot be started or does not become healthy.
     pub fn start(bench: &Bench, server: &Server, members: usize) -> Result<(Self, Duration)> {
-        let mut cluster = Self::new(bench, server, members)?;
+        let mut cluster = Self::new(bench, server, members, Setup::Plain)?;
         let took = cluster.start_members()?;
         Ok((cluster, took))
     }
 
-    /// Starts an empty cluster that will hold gigabytes.
+    /// Starts an empty plain cluster that will hold gigabytes.
     ///
     /// # Errors
     /// As [`start`](Self::start).
     pub fn start_large(bench: &Bench, server: &Server, members: usize) -> Result<Self> {
-        let mut cluster = Self::new(bench, server, members)?;
+        let mut cluster = Self::new(bench, server, members, Setup::Plain)?;
         let memory = if server.kind.is_etcd() { LARGE_ETCD } else { LARGE_OURS };
         for member in &mut cluster.members {
             member.arguments.extend([LARGE_QUOTA, memory].map(str::to_owned));
@@ -72,13 +91,31 @@ impl Cluster {
         Ok(cluster)
     }
 
-    fn new(bench: &Bench, server: &Server, members: usize) -> Result<Self> {
+    /// Starts an empty cluster for the load cases: in the production set-up, unless `--plain` is given.
+    ///
+    /// # Errors
+    /// As [`start`](Self::start), and when authentication cannot be enabled.
+    pub fn start_for_load(bench: &Bench, server: &Server, members: usize) -> Result<Self> {
+        let setup = if bench.options.plain { Setup::Plain } else { Setup::Production };
+        let mut cluster = Self::new(bench, server, members, setup)?;
+        cluster.start_members()?;
+        if let Some(security) = &cluster.security {
+            security.enable_authentication(&cluster.endpoints()?[0])?;
+        }
+        Ok(cluster)
+    }
+
+    fn new(bench: &Bench, server: &Server, members: usize, setup: Setup) -> Result<Self> {
         let directory = tempfile::Builder::new().prefix("cluster-").tempdir_in(&bench.directory)?;
         let directory = directory.keep(); // removed with the whole working directory
         let ports = free_ports(3 * members)?;
         let [client_ports, listen_ports, forwarder_ports] =
             [0, 1, 2].map(|part| &ports[part * members..][..members]);
-        let round_trip = Duration::from_millis(bench.options.round_trip_ms);
+        let (scheme, round_trip_ms) = match setup {
+            Setup::Plain => ("http", bench.options.plain_round_trip_ms()),
+            Setup::Production => ("https", bench.options.load_round_trip_ms()),
+        };
+        let round_trip = Duration::from_millis(round_trip_ms);
         let peer_ports = if round_trip.is_zero() { listen_ports } else { forwarder_ports };
         let peers = peer_ports.iter().copied().zip(listen_ports.iter().copied());
         let forwarded = peers.clone().filter(|(from, to)| from != to);
@@ -88,19 +125,57 @@ impl Cluster {
         let initial: Vec<String> = names
             .clone()
             .zip(peer_ports)
-            .map(|(name, port)| format!("{name}=http://127.0.0.1:{port}"))
+            .map(|(name, port)| format!("{name}={scheme}://127.0.0.1:{port}"))
             .collect();
         // A member logs why it sheds its clients as a warning.
         let log_level = if bench.options.busy_threads > 0 { "warn" } else { "error" };
         let members = names
             .zip(client_ports.iter().zip(peers))
             .map(|(name, (&client, peer))| {
-                Member::new(&directory, &name, client, peer, &initial.join(","), log_level)
+                Member::new(&directory, &name, scheme, client, peer, &initial.join(","), log_level)
             })
             .collect();
         let (server, processes) = (server.clone(), bench.processes.clone());
         let sync_delay = Duration::from_millis(bench.options.fsync_ms);
-        Ok(Self { server, members, processes, sync_delay, _forwarders })
+        let (root, security) = (Credentials::default(), None);
+        let mut cluster =
+            Self { server, root, security, members, processes, sync_delay, _forwarders };
+        if setup == Setup::Production {
+            cluster.secure(Security::create(&directory)?)?;
+        }
+        Ok(cluster)
+    }
+
+    fn secure(&mut self, security: Security) -> Result<()> {
+        for member in &mut self.members {
+            member.arguments.extend(security.member_flags());
+            if !self.server.kind.is_etcd() {
+                member.add_audit_log();
+            }
+        }
+        self.root = security.root()?;
+        self.security = Some(security);
+        Ok(())
+    }
+
+    /// Whether the cluster has the production set-up, in which turns also compact.
+    pub fn is_production(&self) -> bool {
+        self.security.is_some()
+    }
+
+    /// Moves a workload below its user's prefix and logs in, unless the cluster is plain. Call it for each turn: a
+    /// token can expire while the cluster is paused.
+    ///
+    /// # Errors
+    /// When the login fails.
+    pub fn authorize(&self, mut workload: Workload) -> Result<Workload> {
+        let Some(security) = &self.security else { return Ok(workload) };
+        workload.keyspace.prefix.insert_str(0, PREFIX);
+        workload.keyspace.key_bytes += PREFIX.len();
+        workload.credentials = security.log_in(&workload.endpoints[0])?;
+        // After a linearizable read, a member knows the token.
+        self.wait_healthy()?;
+        Ok(workload)
     }
 
     /// The client endpoints, the leader's first, so that a load with few connections goes to the leader.
@@ -109,7 +184,7 @@ impl Cluster {
     /// When no member leads.
     pub fn endpoints(&self) -> Result<Vec<String>> {
         let mut endpoints = self.all_endpoints();
-        let leader = client::leader(&endpoints)?;
+        let leader = client::leader(&endpoints, &self.root)?;
         endpoints.rotate_left(leader);
         Ok(endpoints)
     }
@@ -134,10 +209,7 @@ impl Cluster {
     pub fn enable_audit_log(&mut self) -> Result<()> {
         self.stop_members()?;
         for member in &mut self.members {
-            member.arguments.push(format!(
-                "--audit-log={}",
-                member.directory.with_extension("audit").display()
-            ));
+            member.add_audit_log();
         }
         self.start_members().map(drop)
     }
@@ -185,7 +257,7 @@ impl Cluster {
         for argument in member.arguments.iter_mut().filter(|argument| *argument == "new") {
             "existing".clone_into(argument);
         }
-        client::replace_member(through, &member.peer_url)
+        client::replace_member(through, &self.root, &member.peer_url)
     }
 
     /// The data directory of the member with this endpoint.
@@ -238,6 +310,22 @@ impl Cluster {
         Ok(())
     }
 
+    /// Waits until the members have finished their deferred work: for 1 s at least, and about 30 s at most.
+    ///
+    /// # Errors
+    /// When a member's process has exited.
+    pub fn wait_until_idle(&self) -> Result<()> {
+        std::thread::sleep(IDLE_PERIOD);
+        for _ in 0..IDLE_PERIODS_MAX {
+            let before = self.usage()?;
+            std::thread::sleep(IDLE_PERIOD);
+            if (self.usage()? - before).cpu <= IDLE_CPU_MAX * self.members.len() as u32 {
+                break;
+            }
+        }
+        Ok(())
+    }
+
     /// The total CPU time of all members since they started.
     ///
     /// # Errors
@@ -274,7 +362,7 @@ impl Cluster {
     }
 
     fn wait_healthy(&self) -> Result<()> {
-        client::wait_healthy(&self.all_endpoints(), HEALTHY_MAX, &|| self.check_alive())
+        client::wait_healthy(&self.all_endpoints(), &self.root, HEALTHY_MAX, &|| self.check_alive())
             .with_context(|| format!("{} did not become healthy", self.server.kind.label()))
     }
 
@@ -312,19 +400,20 @@ impl Member {
     fn new(
         directory: &Path,
         name: &str,
+        scheme: &str,
         client: u16,
         (peer, listen): (u16, u16),
         initial_cluster: &str,
         log_level: &str,
     ) -> Self {
         let endpoint = format!("127.0.0.1:{client}");
-        let (directory, peer_url) = (directory.join(name), format!("http://127.0.0.1:{peer}"));
+        let (directory, peer_url) = (directory.join(name), format!("{scheme}://127.0.0.1:{peer}"));
         let arguments = [
             ("--name", name.to_owned()),
             ("--data-dir", directory.display().to_string()),
-            ("--listen-client-urls", format!("http://{endpoint}")),
-            ("--advertise-client-urls", format!("http://{endpoint}")),
-            ("--listen-peer-urls", format!("http://127.0.0.1:{listen}")),
+            ("--listen-client-urls", format!("{scheme}://{endpoint}")),
+            ("--advertise-client-urls", format!("{scheme}://{endpoint}")),
+            ("--listen-peer-urls", format!("{scheme}://127.0.0.1:{listen}")),
             ("--initial-advertise-peer-urls", peer_url.clone()),
             ("--initial-cluster", initial_cluster.to_owned()),
             ("--initial-cluster-state", "new".to_owned()),
@@ -333,6 +422,11 @@ impl Member {
         ];
         let arguments = arguments.into_iter().flat_map(|(flag, value)| [flag.to_owned(), value]);
         Self { arguments: arguments.collect(), directory, endpoint, peer_url, pid: None }
+    }
+
+    fn add_audit_log(&mut self) {
+        let path = self.directory.with_extension("audit");
+        self.arguments.push(format!("--audit-log={}", path.display()));
     }
 
     fn log(&self) -> PathBuf {

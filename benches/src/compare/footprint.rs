@@ -12,8 +12,8 @@ use crate::compare::cluster::Cluster;
 use crate::compare::device;
 use crate::compare::options::Bench;
 use crate::compare::outcome::Outcome;
-use crate::compare::rounds::measure;
 use crate::compare::server::{Server, ServerKind};
+use crate::load;
 
 /// The pause between a load and reading memory usage, so that garbage collectors can run.
 pub const REST: Duration = Duration::from_secs(3);
@@ -81,7 +81,7 @@ fn one(bench: &Bench, server: &Server, members: usize, figures: &mut Figures) ->
     let workload = cases::puts(cluster.endpoints()?, bench.options.keys);
     let written = || device::written_bytes(bench.directory.path());
     let before = written()?;
-    let (report, _) = measure(&cluster, &workload)?;
+    let report = load::run(&workload, &mut |_| {})?;
     if let (Some(before), Some(after)) = (before, written()?) {
         let each = (after - before) as f64 / report.operations.max(1) as f64;
         push(&mut figures.written_bytes, each);

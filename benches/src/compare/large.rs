@@ -16,7 +16,8 @@ use crate::load::{self, Case, Workload};
 /// The size of every value.
 pub const VALUE_BYTES: usize = 4_096;
 
-const PUTS_PER_S: u64 = 1_000;
+/// The rate of the puts that run beside a step.
+pub const PUTS_PER_S: u64 = 1_000;
 
 /// The length of the quiet window.
 const QUIET: Duration = Duration::from_secs(22);
@@ -55,7 +56,7 @@ pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<()> {
         cluster.resume()?;
         let mut steps = Steps { bench, cluster, loaded, measures: &mut measures };
         steps.note("load, MB/s", rate);
-        let mut revision = client::revision(&steps.loaded.endpoints[0])?;
+        let mut revision = client::revision(&steps.loaded.endpoints[0], &steps.cluster.root)?;
         for _ in 0..bench.options.repeats() {
             revision += COMPACTED_ROWS;
             steps.compact(revision)?;
@@ -81,9 +82,10 @@ impl Steps<'_> {
             thread::sleep(QUIET.saturating_sub(AFTERMATH));
             Ok(())
         })?;
-        let took = self.beside(&endpoints, COMPACTION_MEASURES, |_| {
-            let (revision, started) = (revision.min(client::revision(leader)?), Instant::now());
-            client::compact(leader, revision, true).map(|()| started.elapsed())
+        let took = self.beside(&endpoints, COMPACTION_MEASURES, |cluster| {
+            let (revision, started) =
+                (revision.min(client::revision(leader, &cluster.root)?), Instant::now());
+            client::compact(leader, &cluster.root, revision, true).map(|()| started.elapsed())
         })?;
         self.note("compaction, s", took.as_secs_f64());
         Ok(())

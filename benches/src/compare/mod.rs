@@ -8,6 +8,7 @@ mod audit;
 mod bars;
 mod busy_cores;
 mod cases;
+mod chart;
 mod client;
 mod cluster;
 mod database_file;
@@ -30,12 +31,14 @@ mod partial_faults;
 mod processes;
 mod restart;
 mod rounds;
+mod security;
 mod server;
 mod shedding;
 mod signals;
 mod slow_disk;
 mod soak;
 mod table;
+mod turn;
 
 use std::io::Write as _;
 
@@ -76,6 +79,10 @@ pub fn main() -> Result<()> {
         std::fs::write(path, json).with_context(|| format!("cannot write {}", path.display()))?;
     }
     std::io::stdout().write_all(table::markdown(&outcome).as_bytes())?;
+    if let Some(path) = &options.chart {
+        let svg = chart::svg(&outcome)?;
+        std::fs::write(path, svg).with_context(|| format!("cannot write {}", path.display()))?;
+    }
     let has_results = !outcome.figures.is_empty() || !outcome.partial_faults.is_empty();
     ensure!(has_results, "no case was run: see --cases in --help");
     ensure!(outcome.failures.is_empty(), "{}", outcome.failures.join("; "));

@@ -14,11 +14,17 @@ use crate::compare::processes::Processes;
 use crate::compare::server::{Server, ServerKind};
 use crate::compare::{cases, partial_faults};
 
+/// The default round trip of the load cases: members in different zones of one region.
+const ZONES_ROUND_TRIP_MS: u64 = 2;
+
 /// Benchmark Quorate and two etcd releases alternately on this machine and print a table of ratios.
 ///
 /// Each server runs for --seconds per case and round, and the median over the rounds is reported. The other servers are
 /// paused meanwhile. All servers listen on free loopback ports. Their data is below --work-dir and is removed at the
 /// end.
+///
+/// The load cases (put-1 to objects-mixed) run with mTLS, authentication, Quorate's audit log, 2 ms between members and
+/// compaction. The resource and failure cases always run as with --plain.
 #[derive(Clone, Debug, Parser)]
 #[command(name = "compare", version, after_help = EXAMPLES)]
 pub struct Options {
@@ -40,23 +46,28 @@ pub struct Options {
     /// An earlier Quorate binary, shown in its own column with the ratio of --ours to it.
     #[arg(long)]
     pub earlier: Option<PathBuf>,
-    /// Load all servers at the same time, in the cases put-1 to put-offered. Under `taskset -c 0`, this shows small
-    /// differences in server CPU time between two builds.
+    /// Load all servers at the same time, in the load cases. Under `taskset -c 0`, this shows small
+    /// differences in server CPU time between two builds. Disk bytes are not reported.
     #[arg(long)]
     pub together: bool,
+    /// Run without TLS, authentication, audit log, compaction and distance. --round-trip-ms still applies.
+    #[arg(long)]
+    pub plain: bool,
     /// Cluster sizes, each measured by itself.
     #[arg(long, value_delimiter = ',', default_value = "1,3")]
     pub members: Vec<usize>,
-    /// Milliseconds added to every round trip between members. Clients are not delayed.
-    #[arg(long, default_value_t = 0, value_parser = clap::value_parser!(u64).range(..=200))]
-    pub round_trip_ms: u64,
+    /// Milliseconds added to every round trip between members. Clients are not delayed. Default: 2, or 0 for a plain cluster.
+    #[arg(long, value_parser = clap::value_parser!(u64).range(..=200))]
+    round_trip_ms: Option<u64>,
     /// Milliseconds added to every fsync of a server. Needs strace.
     #[arg(long, default_value_t = 0, value_parser = clap::value_parser!(u64).range(..=200))]
     pub fsync_ms: u64,
     /// Cases to run, by name; without it all: put-1, put-100, put-1000, txn-100, get-1, get-100,
-    /// put-follower-1, get-follower-1, put-64k,
+    /// put-follower-1, get-follower-1,
     /// get-serializable-100, list-1000, mixed-100, keepalive-100, watch-latency, watch-fanout,
-    /// watch-lists, put-offered, footprint, million, restart, put-snapshot, failover, audit.
+    /// watch-lists, put-offered, put-4k, put-16k, put-64k, put-1m, list-4k, mixed-4k,
+    /// objects-put, objects-list, objects-mixed, footprint, million, restart, put-snapshot, failover, audit.
+    /// Groups: large-values (put-4k to mixed-4k), objects.
     /// Only when named: large, soak, restart-cold, partial-faults.
     #[arg(long, value_delimiter = ',')]
     pub cases: Vec<String>,
@@ -64,9 +75,9 @@ pub struct Options {
     #[arg(long, default_value_t = 5)]
     pub rounds: usize,
     /// Seconds measured per round.
-    #[arg(long, default_value_t = 3.0)]
+    #[arg(long, default_value_t = 5.0)]
     pub seconds: f64,
-    /// Keys loaded before the rounds (8 B keys, 256 B values).
+    /// Keys loaded before the rounds (8 B keys, 256 B values). Cases that read 4 KiB values or use objects load a tenth.
     #[arg(long, default_value_t = 100_000)]
     pub keys: u64,
     /// Keys of the cases `million` and `put-snapshot`.
@@ -102,12 +113,17 @@ pub struct Options {
     /// Also write all results to this JSON file.
     #[arg(long)]
     pub json: Option<PathBuf>,
+    /// Also draw the throughput of the load cases into this SVG file.
+    #[arg(long)]
+    pub chart: Option<PathBuf>,
 }
 
 const EXAMPLES: &str = "Examples:
-  compare                                              all cases, up to an hour
+  compare                                              all cases, which takes hours
   compare --members 1 --cases put-100,get-100          two cases
-  compare --members 3 --round-trip-ms 2 --fsync-ms 2   zones and disks as in a cloud
+  compare --members 3 --fsync-ms 2                     zones and disks as in a cloud
+  compare --members 3 --cases large-values,objects     long values
+  compare --plain --cases put-100                      no TLS, users or distance
   compare --rounds 3 --seconds 2 --json figures.json
   compare --members 3 --cases large --gigabytes 10     compaction and replacement
   compare --cases partial-faults --faults hung-log     a lasting fault; needs root
@@ -160,6 +176,19 @@ impl Options {
     pub fn wants(&self, case: &str) -> bool {
         (self.cases.is_empty() && !cases::ON_REQUEST.contains(&case))
             || self.cases.iter().any(|wanted| wanted == case)
+    }
+
+    /// The round trip between members in the load cases.
+    pub fn load_round_trip_ms(&self) -> u64 {
+        if self.plain {
+            return self.plain_round_trip_ms();
+        }
+        self.round_trip_ms.unwrap_or(ZONES_ROUND_TRIP_MS)
+    }
+
+    /// The round trip between the members of a plain cluster.
+    pub fn plain_round_trip_ms(&self) -> u64 {
+        self.round_trip_ms.unwrap_or(0)
     }
 
     /// Seconds measured per round.
@@ -260,6 +289,19 @@ mod tests {
         assert_eq!(parse("").unwrap().kinds(), [Ours, Etcd34, Etcd35].into());
         let given = parse("--servers ours --other-etcd a --earlier b").unwrap();
         assert_eq!(given.kinds(), [Ours, Earlier, OtherEtcd].into());
+    }
+
+    #[test]
+    fn a_plain_cluster_has_distance_only_on_request() {
+        for (line, expected) in [
+            ("", (2, 0)),
+            ("--plain", (0, 0)),
+            ("--round-trip-ms 0", (0, 0)),
+            ("--plain --round-trip-ms 30", (30, 30)),
+        ] {
+            let options = parse(line).unwrap();
+            assert_eq!((options.load_round_trip_ms(), options.plain_round_trip_ms()), expected);
+        }
     }
 
     #[test]

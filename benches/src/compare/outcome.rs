@@ -18,8 +18,10 @@ use crate::load::Report;
 pub struct RoundResult {
     /// The load generator's report.
     pub report: Report,
-    /// Server CPU per operation, microseconds, all members.
+    /// Server CPU per operation, microseconds, all members, including deferred work.
     pub cpu_us_per_op: f64,
+    /// Per member; `None` if the case stores nothing, or the disk is shared or has no counter.
+    pub disk_bytes_per_value_byte: Option<f64>,
 }
 
 /// A case of load of one cluster size: all turns, in order.
@@ -34,6 +36,17 @@ pub struct CaseOutcome {
 }
 
 impl CaseOutcome {
+    /// Each server's values from the turns that counted disk writes.
+    pub fn disk_bytes_per_value_byte(&self) -> BTreeMap<ServerKind, Vec<f64>> {
+        let mut values = BTreeMap::<_, Vec<f64>>::new();
+        for (&kind, turns) in &self.turns {
+            for value in turns.iter().filter_map(|turn| turn.disk_bytes_per_value_byte) {
+                values.entry(kind).or_default().push(value);
+            }
+        }
+        values
+    }
+
     /// The median over the turns of each server.
     pub fn medians(&self, measure: impl Fn(&RoundResult) -> f64) -> BTreeMap<ServerKind, f64> {
         let turns = self.turns.iter();
@@ -54,8 +67,12 @@ pub struct Outcome {
     pub seconds: f64,
     /// Whether the servers had their turns at the same time.
     pub together: bool,
-    /// Added to every round trip between members.
+    /// The set-up of the load cases, in words.
+    pub setup: &'static str,
+    /// Added to every round trip between members in the load cases.
     pub round_trip_ms: u64,
+    /// The same in the resource and failure cases.
+    pub plain_round_trip_ms: u64,
     /// Added to every fsync of a server.
     pub fsync_ms: u64,
     /// Threads that spun during the case `soak`.
@@ -83,7 +100,13 @@ impl Outcome {
             rounds: bench.options.rounds,
             seconds: bench.options.seconds,
             together: bench.options.together,
-            round_trip_ms: bench.options.round_trip_ms,
+            setup: if bench.options.plain {
+                "plain"
+            } else {
+                "mTLS, authentication, compaction, Quorate's audit log"
+            },
+            round_trip_ms: bench.options.load_round_trip_ms(),
+            plain_round_trip_ms: bench.options.plain_round_trip_ms(),
             fsync_ms: bench.options.fsync_ms,
             busy_threads: bench.options.busy_threads,
             cases: Vec::new(),

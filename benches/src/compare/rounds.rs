@@ -1,15 +1,15 @@
 //! Runs the load cases: in each round, every server takes one turn per case.
 
-use anyhow::{Result, anyhow, ensure};
+use anyhow::{Context as _, Result, ensure};
 
 use crate::compare::bars::Better;
-use crate::compare::cases::{self, Spec};
+use crate::compare::cases::{self, Dataset, Spec};
 use crate::compare::cluster::Cluster;
 use crate::compare::figure::Figure;
 use crate::compare::options::Bench;
 use crate::compare::outcome::{CaseOutcome, Outcome, RoundResult};
-use crate::load::{self, WindowBoundary, Workload};
-use crate::process::Usage;
+use crate::compare::turn::Turn;
+use crate::load::{self, Workload};
 
 /// Measures every case that was asked for with clusters of this size.
 ///
@@ -17,10 +17,20 @@ use crate::process::Usage;
 /// When a cluster does not start or a turn cannot be made.
 pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<()> {
     let specs: Vec<_> = cases::selected(&bench.options).collect();
-    if specs.is_empty() {
-        return Ok(());
+    // Each dataset has its own clusters: etcd keeps recent values in memory, which would burden later cases.
+    for specs in specs.chunk_by(|one, next| one.dataset == next.dataset) {
+        run_on_dataset(bench, members, specs, outcome)?;
     }
-    let clusters = start(bench, members)?;
+    Ok(())
+}
+
+fn run_on_dataset(
+    bench: &Bench,
+    members: usize,
+    specs: &[&Spec],
+    outcome: &mut Outcome,
+) -> Result<()> {
+    let clusters = start(bench, members, specs[0].dataset)?;
     let mut measured: Vec<_> = specs.iter().map(|spec| empty(spec, members)).collect();
     let group_size = if bench.options.together { clusters.len() } else { 1 };
     for round in 0..bench.options.rounds {
@@ -38,20 +48,27 @@ pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<()> {
             }
         }
     }
-    for (spec, measured) in specs.into_iter().zip(measured) {
+    for (spec, measured) in specs.iter().zip(measured) {
         outcome.figures.extend(figures(spec, &measured));
+        let disk = measured.disk_bytes_per_value_byte();
+        if !disk.is_empty() {
+            outcome.add(members, spec.label, "disk bytes per value byte", disk, spec.disk);
+        }
         outcome.cases.push(measured);
     }
     Ok(())
 }
 
 /// Starts one cluster per server, loads its keys and suspends it.
-fn start(bench: &Bench, members: usize) -> Result<Vec<Cluster>> {
+fn start(bench: &Bench, members: usize, dataset: Dataset) -> Result<Vec<Cluster>> {
     let mut clusters = Vec::new();
     for server in &bench.servers {
         bench.say(format!("{members} x {}: starting, loading keys", server.kind.label()));
-        let (cluster, _) = Cluster::start(bench, server, members)?;
-        load_keys(&cluster, &cases::bulk(cluster.endpoints()?, bench.options.keys))?;
+        let cluster = Cluster::start_for_load(bench, server, members)?;
+        if let Some(bulk) = dataset.bulk(&bench.options, cluster.endpoints()?) {
+            load_keys(&cluster, &cluster.authorize(bulk)?)?;
+        }
+        cluster.wait_until_idle()?;
         cluster.pause();
         clusters.push(cluster);
     }
@@ -83,56 +100,22 @@ pub fn turns_together(
     clusters: &[&Cluster],
     spec: &Spec,
 ) -> Result<Vec<RoundResult>> {
+    let disk = (clusters.len() == 1).then_some(bench.directory.path());
     // All clusters are ready before any load starts, because one of them may need an election.
     let mut ready = Vec::new();
     for &cluster in clusters {
         cluster.resume()?;
-        ready.push((cluster, spec.workload(&bench.options, cluster.endpoints()?)));
+        let workload = cluster.authorize(spec.workload(&bench.options, cluster.endpoints()?))?;
+        ready.push(Turn { cluster, spec, workload, window: bench.options.window(), disk });
     }
     std::thread::scope(|scope| {
         let mut running = Vec::new();
-        for (cluster, workload) in &ready {
-            running.push(scope.spawn(move || turn(cluster, spec, workload)));
+        for turn in &ready {
+            let name = format!("{}: {}", turn.cluster.server.kind.label(), spec.label);
+            running.push(scope.spawn(move || turn.run().context(name)));
         }
         running.into_iter().map(|it| it.join().expect("a turn does not panic")).collect()
     })
-}
-
-/// Measures a running cluster, then suspends it.
-fn turn(cluster: &Cluster, spec: &Spec, workload: &Workload) -> Result<RoundResult> {
-    let (report, used) = std::thread::scope(|scope| {
-        let beside = spec.beside(workload);
-        let beside = beside.map(|beside| scope.spawn(move || load::run(&beside, &mut |_| {})));
-        let measured = measure(cluster, workload);
-        beside
-            .map(|beside| beside.join().expect("the thread returns errors and does not panic"))
-            .transpose()?;
-        measured
-    })?;
-    cluster.pause();
-    let label = cluster.server.kind.label();
-    ensure!(report.operations > 0, "{label}: {}: {:?}", spec.label, report.error_texts);
-    Ok(RoundResult {
-        cpu_us_per_op: used.cpu.as_secs_f64() * 1e6 / report.operations as f64,
-        report,
-    })
-}
-
-/// Runs the load, and returns its report and the servers' CPU time within the measurement window.
-///
-/// # Errors
-/// When the load cannot run or a member has exited.
-pub fn measure(cluster: &Cluster, workload: &Workload) -> Result<(load::Report, Usage)> {
-    let mut at: [Result<Usage>; 2] = [
-        Err(anyhow!("the measurement window was not recorded")),
-        Err(anyhow!("the measurement window was not recorded")),
-    ];
-    let report = load::run(workload, &mut |edge| match edge {
-        WindowBoundary::Start => at[0] = cluster.usage(),
-        WindowBoundary::End => at[1] = cluster.usage(),
-    })?;
-    let [before, after] = at;
-    Ok((report, after? - before?))
 }
 
 fn empty(spec: &Spec, members: usize) -> CaseOutcome {

@@ -5,6 +5,7 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
 use std::{io, thread};
 
+use ::client::Credentials;
 use anyhow::{Context as _, Result, ensure};
 
 use crate::compare::busy_cores::BusyCores;
@@ -62,8 +63,9 @@ impl Compactor {
             return Ok(());
         }
         self.due_at += self.interval;
-        let previous = self.previous.replace(client::revision(endpoint)?);
-        previous.map_or(Ok(()), |revision| client::compact(endpoint, revision, false))
+        let plain = Credentials::default();
+        let previous = self.previous.replace(client::revision(endpoint, &plain)?);
+        previous.map_or(Ok(()), |revision| client::compact(endpoint, &plain, revision, false))
     }
 }
 

@@ -35,8 +35,13 @@ fn write_head(text: &mut String, outcome: &Outcome) -> std::fmt::Result {
     for (kind, version) in &outcome.servers {
         writeln!(text, "- {}: {version}", kind.label())?;
     }
-    let Outcome { round_trip_ms, fsync_ms, .. } = outcome;
-    writeln!(text, "- added: {round_trip_ms} ms between members, {fsync_ms} ms to each fsync")?;
+    let Outcome { setup, round_trip_ms, plain_round_trip_ms, fsync_ms, .. } = outcome;
+    writeln!(text, "- load cases: {setup}, {round_trip_ms} ms between members")?;
+    writeln!(
+        text,
+        "- resource and failure cases: plain, {plain_round_trip_ms} ms between members"
+    )?;
+    writeln!(text, "- added to each fsync: {fsync_ms} ms")?;
     if outcome.busy_threads > 0 {
         writeln!(text, "- spinning during the soak: {} threads", outcome.busy_threads)?;
     }
@@ -144,7 +149,7 @@ fn ratio_cell(ratio: Option<f64>) -> String {
 }
 
 /// Formats a value with about three significant digits and thousands separators; a dash if it was not measured.
-fn cell(value: Option<f64>) -> String {
+pub fn cell(value: Option<f64>) -> String {
     match value {
         None => "-".to_owned(),
         Some(value) if value < 10.0 => trimmed(format!("{value:.2}")),

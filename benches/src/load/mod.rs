@@ -6,6 +6,7 @@
 
 mod cases;
 mod keys;
+pub(crate) mod objects;
 mod options;
 mod pacer;
 mod report;
@@ -13,6 +14,7 @@ pub(crate) mod requests;
 mod run;
 mod shared;
 mod tally;
+mod values;
 mod worker;
 mod workload;
 
@@ -23,6 +25,7 @@ use clap::Parser as _;
 pub use keys::{Keyspace, Order};
 pub use report::Report;
 pub use run::{WindowBoundary, run, run_during};
+pub use values::Content;
 pub use workload::{Case, Limit, Workload};
 
 /// The `load` program.

@@ -10,6 +10,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 use crate::load::keys::{Keyspace, Order};
 use crate::load::report::Report;
 use crate::load::run::WindowBoundary;
+use crate::load::values::Content;
 use crate::load::workload::{Case, Limit, Workload};
 use client::{Credentials, block_on};
 
@@ -32,6 +33,7 @@ const EXAMPLES: &str = "Examples:
   load bulk --key-count 100000                      fill 100,000 keys of 8 B with 256 B values
   load put --connections 10 --clients 100           closed loop, 100 puts in flight
   load put --clients 100 --rate 5000                open loop, p99 at 5,000 puts/s
+  load put --clients 100 --content objects          Kubernetes objects
   load get --serializable --clients 100 --seconds 10
   load list --keys 1000 --clients 20 --endpoints 127.0.0.1:2379,127.0.0.1:22379
   load put --cacert ca.pem --endpoints https://127.0.0.1:2379 --user root:secret
@@ -164,6 +166,9 @@ struct Common {
     /// Value length in bytes.
     #[arg(long, global = true, default_value_t = 256)]
     value_bytes: usize,
+    /// What the values consist of.
+    #[arg(long, global = true, value_enum, default_value_t = Content::Constant)]
+    content: Content,
     /// Print one line of JSON instead of the table.
     #[arg(long, global = true)]
     json: bool,
@@ -220,6 +225,7 @@ impl Options {
                 order: common.order,
             },
             value_bytes: common.value_bytes,
+            content: common.content,
             rate: common.rate,
             credentials: common.credentials()?,
         };
@@ -248,6 +254,7 @@ pub fn with_progress(
     bar.tick();
     let report = work(&mut |edge| {
         bar.set_message(match edge {
+            WindowBoundary::Ready => "warming up".to_owned(),
             WindowBoundary::Start => format!("measuring: {:?}", workload.limit),
             WindowBoundary::End => "collecting".to_owned(),
         });

@@ -15,6 +15,10 @@ pub struct Report {
     pub seconds: f64,
     /// Successes.
     pub operations: u64,
+    /// Successes including the warm-up and the calls in flight at the end of the window.
+    pub total_operations: u64,
+    /// Bytes of the values that were stored in the same time as `total_operations`.
+    pub total_value_bytes: u64,
     /// Successes per second.
     pub ops_per_s: f64,
     /// The median latency of successful operations.
@@ -40,6 +44,8 @@ impl Report {
         Self {
             seconds: window.as_secs_f64(),
             operations,
+            total_operations: tally.total_operations,
+            total_value_bytes: tally.total_value_bytes,
             ops_per_s: operations as f64 / window.as_secs_f64(),
             p50_us: tally.quantile_us(0.5),
             p99_us: tally.quantile_us(0.99),

@@ -16,8 +16,8 @@ pub fn put(key: Bytes, value: Bytes) -> Bytes {
 }
 
 /// Puts several values in one transaction.
-pub fn put_all(keys: impl Iterator<Item = Bytes>, value: &Bytes) -> Bytes {
-    let puts = keys.map(|key| op(Request::RequestPut(put_of(key, value.clone(), 0))));
+pub fn put_all(pairs: impl IntoIterator<Item = (Bytes, Bytes)>) -> Bytes {
+    let puts = pairs.into_iter().map(|(key, value)| op(Request::RequestPut(put_of(key, value, 0))));
     encode(&TxnRequest { success: puts.collect(), ..Default::default() })
 }
 

@@ -27,6 +27,8 @@ const END_MAX: Duration = Duration::from_secs(15);
 /// The boundaries of the measurement window, at which the caller can sample the servers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WindowBoundary {
+    /// The clients are set up, and the warm-up is about to begin.
+    Ready,
     /// Counting begins.
     Start,
     /// Counting has ended.
@@ -97,6 +99,7 @@ fn lead(
     }
     drop(sender);
     wait_until_ready(shared, expected)?;
+    edge(WindowBoundary::Ready);
 
     let pacer = pacer.map(|pacer| {
         let shared = Arc::clone(shared);

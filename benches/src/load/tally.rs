@@ -18,6 +18,10 @@ const DIGITS: u8 = 3;
 pub struct Tally {
     /// Successful operations: calls, or keys or events where one call carries several.
     pub operations: u64,
+    /// Successes including the warm-up and the calls in flight at the end of the window.
+    pub total_operations: u64,
+    /// Bytes of the values that were stored in the same time as `total_operations`.
+    pub total_value_bytes: u64,
     /// Nanoseconds.
     latency: Histogram<u64>,
     /// Failures by [`CallError::class`].
@@ -31,6 +35,8 @@ impl Default for Tally {
         let latency = Histogram::new_with_bounds(1, LATENCY_MAX.as_nanos() as u64, DIGITS);
         Self {
             operations: 0,
+            total_operations: 0,
+            total_value_bytes: 0,
             latency: latency.expect("the bounds are constants that fit"),
             errors: BTreeMap::new(),
             texts: BTreeMap::new(),
@@ -62,6 +68,8 @@ impl Tally {
     /// Adds what another worker counted.
     pub fn merge(&mut self, other: Self) {
         self.operations += other.operations;
+        self.total_operations += other.total_operations;
+        self.total_value_bytes += other.total_value_bytes;
         self.latency.add(&other.latency).expect("all tallies have the same bounds");
         for (class, times) in other.errors {
             self.count(class, times);

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
+use bytes::Bytes;
 use rand::SeedableRng as _;
 use rand::rngs::SmallRng;
 use tokio::sync::Mutex;
@@ -16,6 +17,7 @@ use tokio::time::timeout;
 use crate::load::cases;
 use crate::load::shared::{Phase, Shared};
 use crate::load::tally::Tally;
+use crate::load::values::ValueGenerator;
 use crate::load::workload::{Case, STAMP_BYTES, UPDATE_WATCHES_PER_STREAM, Workload};
 use client::{CallError, Channel};
 
@@ -72,8 +74,7 @@ pub struct Worker {
     pub workload: Workload,
     /// The state of the run.
     pub shared: Arc<Shared>,
-    /// The value of every put.
-    pub value: bytes::Bytes,
+    values: RefCell<ValueGenerator>,
     channels: Vec<Channel>,
     tally: RefCell<Tally>,
     pace: Option<Mutex<Receiver<Instant>>>,
@@ -145,14 +146,24 @@ impl Worker {
             .take(share.connections)
             .map(|endpoint| Channel::new(endpoint, &workload.credentials))
             .collect::<Result<_, _>>()?;
-        let value = vec![b'v'; workload.value_bytes].into();
+        let values = RefCell::new(ValueGenerator::new(workload.content, workload.value_bytes));
         let (tally, pace) = (RefCell::default(), pace.map(Mutex::new));
-        Ok(Self { workload, shared, value, channels, tally, pace })
+        Ok(Self { workload, shared, values, channels, tally, pace })
     }
 
     /// The connection of the client or watcher with this number.
     pub fn channel(&self, number: usize) -> &Channel {
         &self.channels[number % self.channels.len()]
+    }
+
+    /// The next value for the key with this number.
+    pub fn value(&self, number: u64) -> Bytes {
+        self.values.borrow_mut().generate(number)
+    }
+
+    /// Counts the values of an acknowledged write.
+    pub fn stored(&self, value_bytes: usize) {
+        self.tally.borrow_mut().total_value_bytes += value_bytes as u64;
     }
 
     /// Says that this task is set up, and waits until all are.
@@ -189,6 +200,9 @@ impl Worker {
         outcome: &Result<T, CallError>,
         operations: u64,
     ) {
+        if outcome.is_ok() {
+            self.tally.borrow_mut().total_operations += operations;
+        }
         let counts = self.shared.measuring();
         match outcome {
             Ok(_) if counts => {
@@ -208,10 +222,11 @@ impl Worker {
 
     /// Counts the delivery of an event whose value carries the time of its put.
     pub fn delivered(&self, value: &[u8]) {
+        let mut tally = self.tally.borrow_mut();
+        tally.total_operations += 1;
         if !self.shared.measuring() {
             return;
         }
-        let mut tally = self.tally.borrow_mut();
         match value.first_chunk::<STAMP_BYTES>() {
             Some(stamp) => {
                 let waited = self.shared.stamp_ns().saturating_sub(u64::from_le_bytes(*stamp));
@@ -249,7 +264,7 @@ impl Worker {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::load::{Keyspace, Limit, Order};
+    use crate::load::{Content, Keyspace, Limit, Order};
 
     fn workload(threads: usize, clients: usize, connections: usize) -> Workload {
         Workload {
@@ -267,6 +282,7 @@ mod tests {
                 order: Order::Random,
             },
             value_bytes: 16,
+            content: Content::Constant,
             rate: None,
             credentials: Default::default(),
         }

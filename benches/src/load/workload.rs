@@ -5,6 +5,7 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 
 use crate::load::keys::Keyspace;
+use crate::load::values::Content;
 use client::Credentials;
 
 /// Bytes at the beginning of a watched value that hold the time of the put.
@@ -87,8 +88,10 @@ pub struct Workload {
     pub warmup: Duration,
     /// The keys that the workload touches.
     pub keyspace: Keyspace,
-    /// Length of values put.
+    /// Length of values put, unless they are objects.
     pub value_bytes: usize,
+    /// What the values consist of.
+    pub content: Content,
     /// Operations per second to offer, regardless of the server's speed; `None` for as many as the server can handle.
     pub rate: Option<u64>,
     /// The clients' TLS settings and auth token.

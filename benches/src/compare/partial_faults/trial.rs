@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
+use ::client::Credentials;
 use anyhow::{Context as _, Result};
 
 use super::host::Process;
@@ -70,7 +71,7 @@ impl Trial<'_> {
             thread::sleep(links::FIREWALL_IDLE_MAX * 2);
         }
 
-        let leader = client::leader(&endpoints)?;
+        let leader = client::leader(&endpoints, &Credentials::default())?;
         let index = match self.row.role {
             Role::Leader => leader,
             Role::Follower => (leader + 1) % endpoints.len(),
@@ -109,13 +110,15 @@ impl Trial<'_> {
             let log = self.log(&format!("m{}", member.number))?;
             processes.push(lab.start(member, &self.server.program, log)?);
         }
-        client::wait_healthy(&lab.endpoints(), HEALTHY_MAX, &|| Ok(()))?;
+        client::wait_healthy(&lab.endpoints(), &Credentials::default(), HEALTHY_MAX, &|| Ok(()))?;
         if let Fault::FullDisk(disk) = self.row.fault {
             for (member, process) in lab.members.iter().zip(&processes) {
                 let _stopped = process.stop()?;
                 disks::release_preallocated_space(member, disk)?;
             }
-            client::wait_healthy(&lab.endpoints(), HEALTHY_MAX, &|| Ok(()))?;
+            client::wait_healthy(&lab.endpoints(), &Credentials::default(), HEALTHY_MAX, &|| {
+                Ok(())
+            })?;
         }
         Ok(processes)
     }

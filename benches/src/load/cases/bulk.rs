@@ -28,10 +28,15 @@ pub async fn client(worker: &Worker, number: usize, keys_per_txn: u64) {
 
 async fn put_range(worker: &Worker, number: usize, first: u64, end: u64) -> bool {
     let started = Instant::now();
-    let keys = (first..end).map(|key| worker.workload.keyspace.key(key));
-    let frame = requests::put_all(keys, &worker.value);
+    let pair = |key| (worker.workload.keyspace.key(key), worker.value(key));
+    let pairs: Vec<_> = (first..end).map(pair).collect();
+    let value_bytes: usize = pairs.iter().map(|(_, value)| value.len()).sum();
+    let frame = requests::put_all(pairs);
     let reply = worker.channel(number).call(Method::Txn, frame, Keep::Head).await;
     let outcome = reply.and_then(|reply| succeeded(&reply.message));
+    if outcome.is_ok() {
+        worker.stored(value_bytes);
+    }
     worker.settle_many(started, &outcome, end - first).await;
     outcome.is_ok()
 }

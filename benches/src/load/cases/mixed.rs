@@ -55,8 +55,8 @@ struct Actor<'a> {
     channel: &'a Channel,
     rng: SmallRng,
     lease: Lease,
-    /// What was read or written last, and its mod revision: the candidate for an update.
-    last: Option<(Bytes, i64)>,
+    /// The number of the key that was read or written last, and its mod revision: the candidate for an update.
+    last: Option<(u64, i64)>,
     /// Created by this client, oldest first.
     created: VecDeque<(Bytes, i64)>,
     creations: u64,
@@ -81,7 +81,7 @@ impl Actor<'_> {
     async fn act(&mut self) -> Result<(), CallError> {
         match Action::from_percent(self.rng.random_range(0..100)) {
             Action::Update => match self.last.take() {
-                Some((key, revision)) => self.update(key, revision).await,
+                Some((key_number, revision)) => self.update(key_number, revision).await,
                 None => self.get().await,
             },
             Action::Create if self.created.len() < CREATED_MAX => self.create().await,
@@ -97,22 +97,26 @@ impl Actor<'_> {
 
     async fn get(&mut self) -> Result<(), CallError> {
         let keyspace = &self.worker.workload.keyspace;
-        let key = keyspace.key(keyspace.random(&mut self.rng));
-        let frame = requests::get(key.clone(), false);
+        let key_number = keyspace.random(&mut self.rng);
+        let frame = requests::get(keyspace.key(key_number), false);
         let reply = self.channel.call(Method::Range, frame, Keep::Whole).await?;
         let kv = Fields::bytes(&reply.message, 2);
         let revision = kv.and_then(|kv| Fields::number(kv, MOD_REVISION));
         let revision = revision.ok_or(CallError::Reply("key not found: load keys first"))?;
-        self.last = Some((key, revision.cast_signed()));
+        self.last = Some((key_number, revision.cast_signed()));
         Ok(())
     }
 
     /// A conflict with another client counts as a success; the next update then starts with a read.
-    async fn update(&mut self, key: Bytes, revision: i64) -> Result<(), CallError> {
-        let value = self.worker.value.clone();
-        let frame = requests::put_if_unchanged(key.clone(), value, revision, 0);
+    async fn update(&mut self, key_number: u64, revision: i64) -> Result<(), CallError> {
+        let key = self.worker.workload.keyspace.key(key_number);
+        let value = self.worker.value(key_number);
+        let frame = requests::put_if_unchanged(key, value.clone(), revision, 0);
         let (written, revision) = self.txn(frame).await?;
-        self.last = written.then_some((key, revision));
+        if written {
+            self.worker.stored(value.len());
+        }
+        self.last = written.then_some((key_number, revision));
         Ok(())
     }
 
@@ -121,10 +125,11 @@ impl Actor<'_> {
         // The name sorts after the whole keyspace, so that lists and gets never see these keys.
         let name = format!("{}~{:04}/{:08}", keyspace.prefix, self.number, self.creations);
         self.creations += 1;
-        let (key, value) = (Bytes::from(name), self.worker.value.clone());
-        let frame = requests::put_if_unchanged(key.clone(), value, 0, self.lease.id);
+        let (key, value) = (Bytes::from(name), self.worker.value(self.rng.random()));
+        let frame = requests::put_if_unchanged(key.clone(), value.clone(), 0, self.lease.id);
         let (written, revision) = self.txn(frame).await?;
         if written {
+            self.worker.stored(value.len());
             self.created.push_back((key, revision));
         }
         Ok(())

@@ -28,13 +28,17 @@ pub async fn client(worker: &Worker, number: usize) {
     worker.ready().await;
     while let Some(started) = worker.next().await {
         let known = if hot.len() < HOT_KEYS { None } else { hot.pop_front() };
-        let (key, revision) =
-            known.unwrap_or_else(|| (keyspace.key(rng.random_range(own.clone())), UNKNOWN));
-        let outcome = update(channel, &key, &worker.value, revision).await;
+        let (key_number, revision) =
+            known.unwrap_or_else(|| (rng.random_range(own.clone()), UNKNOWN));
+        let value = worker.value(key_number);
+        let outcome = update(channel, &keyspace.key(key_number), &value, revision).await;
+        if outcome.is_ok() {
+            worker.stored(value.len());
+        }
         if let Ok(revision) = outcome
             && !rng.random_ratio(1, EXCHANGE_EVERY)
         {
-            hot.push_back((key, revision));
+            hot.push_back((key_number, revision));
         }
         worker.settle(started, &outcome).await;
     }

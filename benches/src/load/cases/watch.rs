@@ -24,10 +24,12 @@ pub async fn writer(worker: &Worker, number: usize) {
     let mut rng = worker.rng(number);
     worker.ready().await;
     while worker.next().await.is_some() {
-        let key = keyspace.key(keyspace.random(&mut rng));
-        let frame = requests::put(key, stamped(worker));
-        if let Err(error) = channel.call(Method::Put, frame, Keep::Head).await {
-            worker.broke(&error);
+        let key_number = keyspace.random(&mut rng);
+        let value = worker.value(key_number);
+        let frame = requests::put(keyspace.key(key_number), stamped(worker, &value));
+        match channel.call(Method::Put, frame, Keep::Head).await {
+            Ok(_) => worker.stored(value.len()),
+            Err(error) => worker.broke(&error),
         }
     }
 }
@@ -108,10 +110,10 @@ fn each_event(watch_response: &[u8], seen: &mut dyn FnMut(&[u8])) -> Result<(), 
     Ok(())
 }
 
-fn stamped(worker: &Worker) -> Bytes {
-    let mut value = BytesMut::with_capacity(worker.value.len());
+fn stamped(worker: &Worker, original: &[u8]) -> Bytes {
+    let mut value = BytesMut::with_capacity(original.len());
     value.put_u64_le(worker.shared.stamp_ns());
-    value.extend_from_slice(&worker.value[STAMP_BYTES..]);
+    value.extend_from_slice(&original[STAMP_BYTES..]);
     value.freeze()
 }
 

@@ -1,0 +1,77 @@
+//! The README's bar chart as SVG: Quorate's throughput beside that of one etcd.
+
+use anyhow::{Context as _, Result};
+
+use crate::compare::outcome::Outcome;
+use crate::compare::server::ServerKind;
+use crate::compare::table::cell;
+
+/// Lengths in pixels.
+const WIDTH: usize = 720;
+const HEAD_HEIGHT: usize = 46;
+const ROW_HEIGHT: usize = 33;
+const BAR_PITCH: usize = 14;
+const BARS_LEFT: usize = 280;
+const BAR_WIDTH_MAX: f64 = 300.0;
+
+const COLOURS: [&str; 2] = ["#1f6feb", "#9aa4af"];
+
+/// Draws the load cases of the last cluster size, beside the etcd of the last column.
+///
+/// # Errors
+/// When the run lacks Quorate, an etcd or a load case.
+pub fn svg(outcome: &Outcome) -> Result<String> {
+    let members = outcome.cases.last().context("--chart needs a load case")?.members;
+    let etcd = outcome.servers.iter().rfind(|(kind, _)| kind.is_etcd());
+    let (etcd, version) = etcd.context("--chart needs an etcd in --servers")?;
+    let etcd_name = version.replace(" Version:", "");
+    let (mut rows, mut height) = (String::new(), HEAD_HEIGHT);
+    for case in outcome.cases.iter().filter(|case| case.members == members) {
+        let rates = case.medians(|turn| turn.report.ops_per_s);
+        let ours = *rates.get(&ServerKind::Ours).context("--chart needs ours in --servers")?;
+        let names = if rows.is_empty() { ["Quorate", etcd_name.as_str()] } else { ["", ""] };
+        rows += &row(height, case.label, [ours, rates[etcd]], names);
+        height += ROW_HEIGHT;
+    }
+    let (round_trip_ms, cores, setup) =
+        (outcome.round_trip_ms, outcome.machine.cores, outcome.setup);
+    Ok(format!(
+        r#"<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{height}" font-family="sans-serif" font-size="12">
+<rect width="{WIDTH}" height="{height}" fill="white"/>
+<text x="10" y="18" font-weight="bold">Operations per second: cluster of {members}, {round_trip_ms} ms apart, on {cores} shared cores</text>
+<text x="10" y="34">Set-up: {setup}. Each case has its own scale.</text>
+{rows}</svg>
+"#
+    ))
+}
+
+fn row(top: usize, label: &str, rates: [f64; 2], names: [&str; 2]) -> String {
+    let (x, y) = (BARS_LEFT - 10, top + ROW_HEIGHT / 2);
+    let mut lines = vec![format!(r#"<text x="{x}" y="{y}" text-anchor="end">{label}</text>"#)];
+    for (index, rate) in rates.into_iter().enumerate() {
+        let width = (rate / rates[0].max(rates[1]) * BAR_WIDTH_MAX).round() as usize;
+        let (y, colour) = (top + index * BAR_PITCH, COLOURS[index]);
+        lines.push(format!(
+            r#"<rect x="{BARS_LEFT}" y="{y}" width="{width}" height="12" fill="{colour}"/>"#
+        ));
+        let (x, y) = (BARS_LEFT + width + 5, y + 10);
+        lines.push(format!(
+            r#"<text x="{x}" y="{y}">{} {}</text>"#,
+            cell(Some(rate)),
+            names[index]
+        ));
+    }
+    lines.join("\n") + "\n"
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn bars_are_scaled_to_the_faster_server() {
+        let row = row(0, "put", [1000.0, 3000.0], ["Quorate", "etcd"]);
+        assert!(row.contains(r#"y="0" width="100""#) && row.contains(r#"y="14" width="300""#));
+        assert!(row.contains(">1,000 Quorate<"), "{row}");
+    }
+}
