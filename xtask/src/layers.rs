@@ -93,7 +93,7 @@ const STORAGE_BACKEND: &Layers = &[
 ];
 
 const STORAGE_SQLITE: &Layers = &[
-    (&["system_calls", "read_ahead"], PeerImports::Forbidden),
+    (&["system_calls", "read_ahead", "merge"], PeerImports::Forbidden),
     (&["pwrite"], PeerImports::Forbidden),
     (&["pread"], PeerImports::Forbidden),
 ];

@@ -22,6 +22,7 @@ use super::read::revisions::Revisions;
 use super::schema;
 use super::schema::migration::Migration;
 use super::schema::tables::Tables;
+use super::sqlite::merge::{self, FirstFrame};
 use super::state::pending::{Batch, FlushDone, Received, Work, WriterRequest, weight_of};
 use super::state::shared::Shared;
 use super::transaction::Transaction;
@@ -154,13 +155,14 @@ impl Writer {
                 }
                 Work::Idle if self.shrinking.is_wanted() => self.shrink_step()?,
                 Work::Idle if self.housekeeping => {
+                    let begin = Instant::now();
                     self.housekeeping = self.tidy_step()?;
-                    self.vacuum.stepped(self.housekeeping, Instant::now());
+                    self.vacuum.stepped(self.housekeeping, begin.elapsed(), Instant::now());
                 }
                 Work::Idle => self.reclaim_space()?,
                 // SQLite checkpoints only when the last connection closes, and an idle reader may outlive the
                 // writer. The database file of a stopped member must be complete on its own.
-                Work::Close => return self.sync().and_then(|()| self.checkpoint()),
+                Work::Close => return self.sync().and_then(|()| self.checkpoint(None)),
             }
             self.shared.progress.complete();
         }
@@ -200,9 +202,9 @@ impl Writer {
             let count = self.free_space.fitting(batches);
             let begin = Instant::now();
             match self.transaction(&batches[..count]) {
-                Ok(()) => {
+                Ok(first_frame) => {
                     host::step("database committed");
-                    self.after_commit(&batches[..count], begin)?;
+                    self.after_commit(&batches[..count], begin, first_frame)?;
                     batches = &batches[count..];
                     is_log_short = false;
                 }
@@ -229,7 +231,12 @@ impl Writer {
     }
 
     /// Updates the writer's state after a transaction that started at `begin`.
-    fn after_commit(&mut self, batches: &[Batch], begin: Instant) -> Result<(), BackendError> {
+    fn after_commit(
+        &mut self,
+        batches: &[Batch],
+        begin: Instant,
+        first_frame: Option<FirstFrame>,
+    ) -> Result<(), BackendError> {
         if let Some(last) = last_row(batches) {
             self.shared.view.write().overlay.drop_through(last);
         }
@@ -241,7 +248,7 @@ impl Writer {
             pace.per_new_row(self.shared.allocated_bytes.load(Ordering::Relaxed), begin)
         };
         self.shared.queue.committed(size, removals_per_row);
-        self.sync_and_checkpoint()?;
+        self.sync_and_checkpoint(first_frame)?;
         self.note_size()?;
         self.check_free_space();
         // Resume a migration that a long read or a full disk has interrupted.
@@ -256,9 +263,9 @@ impl Writer {
         Ok(())
     }
 
-    fn transaction(&mut self, batches: &[Batch]) -> Result<(), Failure> {
-        match self.upgrade().and_then(|()| self.write(batches)) {
-            Ok(()) => Ok(()),
+    fn transaction(&mut self, batches: &[Batch]) -> Result<Option<FirstFrame>, Failure> {
+        match self.upgrade().and_then(|()| merge::transaction(|| self.write(batches))) {
+            Ok(first_frame) => Ok(first_frame),
             Err(error) => match self.undo(&error) {
                 BackendError::DiskFull { .. } => Err(Failure::Full),
                 error => Err(Failure::Fatal(error)),
@@ -327,12 +334,13 @@ impl Writer {
         pages - self.checkpointed_pages
     }
 
-    fn sync_and_checkpoint(&mut self) -> Result<(), BackendError> {
+    /// `newest` must be of the last commit. Without it, the checkpoint writes one page per call.
+    fn sync_and_checkpoint(&mut self, newest: Option<FirstFrame>) -> Result<(), BackendError> {
         let bytes_max =
             host::limit("database checkpoint bytes", CHECKPOINT_BYTES, 131_072..=524_288);
         if self.pages_to_checkpoint() * PAGE_BYTES >= bytes_max {
             self.sync()?;
-            self.checkpoint()?;
+            self.checkpoint(newest)?;
         }
         Ok(())
     }
@@ -361,10 +369,14 @@ impl Writer {
     /// Checkpoints the write-ahead file as far as readers allow. If all of it was copied and no reader uses it, the
     /// next transaction restarts the file. An open snapshot reader prevents that, and the file grows until it is
     /// closed.
-    fn checkpoint(&mut self) -> Result<(), BackendError> {
+    fn checkpoint(&mut self, newest: Option<FirstFrame>) -> Result<(), BackendError> {
         self.begin_checkpoint_step();
         let is_all = |row: &rusqlite::Row<'_>| Ok(row.get::<_, i64>(1)? == row.get::<_, i64>(2)?);
-        let outcome = self.connection.query_row("PRAGMA wal_checkpoint(PASSIVE)", [], is_all);
+        let copy = || self.connection.query_row("PRAGMA wal_checkpoint(PASSIVE)", [], is_all);
+        let outcome = match newest {
+            Some(newest) => merge::checkpoint(newest, copy),
+            None => copy(),
+        };
         self.checkpointed_pages = match outcome {
             Ok(true) => 0,
             _ => self.wal_pages.load(Ordering::Relaxed),

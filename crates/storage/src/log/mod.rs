@@ -378,9 +378,12 @@ impl Log {
 
     /// Bytes used on disk, including preallocated space and spare files.
     pub fn bytes_on_disk(&self) -> u64 {
-        let segments: u64 =
-            self.0.shared.view.read().segments.values().map(|segment| segment.capacity).sum();
-        segments + self.0.shared.spares.bytes()
+        self.bytes_in_segments() + self.0.shared.spares.bytes()
+    }
+
+    /// Like [`Self::bytes_on_disk`], without the spare files.
+    pub fn bytes_in_segments(&self) -> u64 {
+        self.0.shared.view.read().segments.values().map(|segment| segment.capacity).sum()
     }
 
     /// The directory.

@@ -18,7 +18,7 @@ use super::view::{MARK_DISTANCE_BYTES, Mark, Segment};
 use super::{FIRST_SEGMENT_BYTES, LogOptions, Shared, SyncObserver};
 use crate::position::LogPosition;
 
-/// The buffer is given back to the allocator when a batch made it longer than this, bytes.
+/// The buffer's capacity after a batch below this size, bytes.
 const BUFFER_BYTES_KEPT: usize = 1 << 20;
 
 /// A write of this many bytes is padded to the end of its last block. Shorter ones would fill segments with padding.
@@ -393,8 +393,12 @@ impl Writer {
         }
         self.blocks.advance(&self.buffer);
         self.active.written += self.buffer.len() as u64;
+        // After a long batch, the next one is likely to be long too, and would have to fault the memory in again.
+        let was_short = self.buffer.len() < BUFFER_BYTES_KEPT;
         self.buffer.clear();
-        self.buffer.shrink_to(BUFFER_BYTES_KEPT);
+        if was_short {
+            self.buffer.shrink_to(BUFFER_BYTES_KEPT);
+        }
         Ok(())
     }
 

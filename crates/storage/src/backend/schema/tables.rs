@@ -11,7 +11,7 @@ use super::digest::{self, Baseline, Digest, Digests};
 use super::names::META_LEASE_CLOCK;
 use super::table::Table;
 use crate::backend::error::damaged;
-use crate::backend::sqlite::pwrite;
+use crate::backend::sqlite::merge;
 
 /// The connection that writes. Rows change only between [`Self::begin`] and [`Self::commit`], and only through
 /// this type or [`super::rows`]: any other write would later be reported as damage.
@@ -127,7 +127,7 @@ impl DerefMut for Tables {
 /// # Errors
 /// If a write fails. SQLite has not rolled back then, so the file must be discarded.
 pub(crate) fn commit_merged(tables: &Tables) -> rusqlite::Result<()> {
-    pwrite::merging(|| tables.commit())
+    merge::new_database(|| tables.commit())
 }
 
 fn parameters(values: &[ValueRef<'_>]) -> impl rusqlite::Params {

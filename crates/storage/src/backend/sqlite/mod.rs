@@ -1,7 +1,8 @@
 //! Wrappers of SQLite's system calls: the member's only unsafe code.
 
+pub(crate) mod merge;
 pub(crate) mod pread;
-pub(crate) mod pwrite;
+mod pwrite;
 mod read_ahead;
 mod system_calls;
 

@@ -15,8 +15,8 @@ use std::sync::OnceLock;
 use rusqlite::ffi;
 use rustix::io::Errno;
 
-use super::system_calls::{SystemCall, replace};
-use super::{pwrite, read_ahead};
+use super::system_calls::{SystemCall, replace, set_errno};
+use super::{merge, read_ahead};
 
 type Pread = unsafe extern "C" fn(c_int, *mut c_void, usize, i64) -> isize;
 
@@ -56,7 +56,13 @@ pub(crate) fn unless_a_read_fails<T>(
 /// # Safety
 /// As for the C library's `pread`, and `file` must be open.
 unsafe extern "C" fn pread(file: c_int, buffer: *mut c_void, bytes: usize, offset: i64) -> isize {
-    pwrite::flush();
+    let pending =
+        merge::with_merger(|merger| merger.before_read(file, offset.cast_unsigned(), bytes as u64));
+    if let Some(Err(_)) = pending {
+        // The merger reports the cause.
+        set_errno(Errno::REMOTEIO);
+        return -1;
+    }
     // SAFETY: SQLite keeps the file open during its read.
     read_ahead::note_read(unsafe { BorrowedFd::borrow_raw(file) }, offset.cast_unsigned(), bytes);
     let original = ORIGINAL.get().expect("it is set before this function is installed");
@@ -77,7 +83,7 @@ fn note_failure(cause: Errno) {
     }
     // SQLite reports these three as SQLITE_CORRUPT, and every other as SQLITE_IOERR_READ.
     if matches!(cause, Errno::IO | Errno::NXIO | Errno::RANGE) {
-        errno::set_errno(errno::Errno(Errno::REMOTEIO.raw_os_error()));
+        set_errno(Errno::REMOTEIO);
     }
 }
 

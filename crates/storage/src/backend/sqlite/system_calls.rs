@@ -5,6 +5,7 @@
 use std::ffi::CStr;
 
 use rusqlite::ffi::sqlite3_vfs_find;
+use rustix::io::Errno;
 
 /// An entry of the table. Its real type depends on its name.
 pub(super) type SystemCall = unsafe extern "C" fn();
@@ -22,4 +23,9 @@ pub(super) unsafe fn replace(name: &CStr, wrap: impl FnOnce(SystemCall) -> Syste
         let Some(original) = get(vfs, name.as_ptr()) else { return };
         set(vfs, name.as_ptr(), Some(wrap(original)));
     }
+}
+
+/// Sets the error that SQLite reads after a call has returned -1.
+pub(super) fn set_errno(cause: Errno) {
+    errno::set_errno(errno::Errno(cause.raw_os_error()));
 }

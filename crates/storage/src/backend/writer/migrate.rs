@@ -30,7 +30,7 @@ impl Writer {
         if percent / PERCENT_PER_LINE > before / PERCENT_PER_LINE {
             tracing::info!(percent, "adding checksums to rows written by an earlier release");
         }
-        self.sync_and_checkpoint()?;
+        self.sync_and_checkpoint(None)?;
         self.note_size()?;
         Ok(true)
     }

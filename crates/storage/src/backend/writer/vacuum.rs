@@ -21,6 +21,9 @@ const QUIET: Duration = Duration::from_millis(500);
 /// Under load, vacuuming starts `REUSE_TIME` after a deletion and takes one step per `STEP_PAUSE`.
 const REUSE_TIME: Duration = Duration::from_secs(60);
 const STEP_PAUSE: Duration = Duration::from_millis(100);
+/// SQLite searches its whole list of free pages for each page that it releases, so with gigabytes free a step takes
+/// longer than `STEP_PAUSE`. The pause is then this many times the step, which leaves the writer to the commits.
+const PAUSE_PER_STEP_TIME: u32 = 10;
 
 /// When the next step is due.
 #[derive(Default)]
@@ -37,8 +40,9 @@ impl Schedule {
     }
 
     /// Schedules the next step, if `goes_on`.
-    pub fn stepped(&mut self, goes_on: bool, now: Instant) {
-        self.latest_at = goes_on.then_some(now + STEP_PAUSE);
+    pub fn stepped(&mut self, goes_on: bool, took: Duration, now: Instant) {
+        let pause = (took * PAUSE_PER_STEP_TIME).clamp(STEP_PAUSE, REUSE_TIME);
+        self.latest_at = goes_on.then_some(now + pause);
     }
 
     /// When the next step is due. `None` means immediately.
@@ -66,7 +70,7 @@ impl Writer {
         self.shared.progress.step_over(self.truncatable_bytes());
         release_pages(&self.connection)
             .map_err(|error| BackendError::sqlite("vacuuming", &self.path, &error))?;
-        self.sync_and_checkpoint()?;
+        self.sync_and_checkpoint(None)?;
         self.note_size()
     }
 }
@@ -89,7 +93,7 @@ mod tests {
         let (mut schedule, now) = (Schedule::default(), Instant::now());
         schedule.committed(now);
         assert_eq!(schedule.due_at(), Some(now + QUIET));
-        schedule.stepped(true, now + QUIET);
+        schedule.stepped(true, QUIET, now + QUIET);
         assert_eq!(schedule.due_at(), Some(now + QUIET));
     }
 
@@ -102,9 +106,11 @@ mod tests {
             now += REUSE_TIME;
             schedule.committed(now);
             assert_eq!(schedule.due_at(), Some(now));
-            schedule.stepped(true, now);
+            schedule.stepped(true, Duration::ZERO, now);
             assert_eq!(schedule.due_at(), Some(now + STEP_PAUSE));
-            schedule.stepped(false, now);
+            schedule.stepped(true, Duration::from_millis(40), now);
+            assert_eq!(schedule.due_at(), Some(now + Duration::from_millis(400)));
+            schedule.stepped(false, Duration::ZERO, now);
         }
     }
 }
