@@ -4,18 +4,23 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use parking_lot::RwLock;
-use rustls::ClientConfig;
 use rustls::client::Resumption;
+use rustls::{ClientConfig, ClientConnection};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::TlsConnector;
 
 use crate::contents::{Checksum, Contents};
 use crate::handshake::within;
 use crate::identity::Identity;
+use crate::read_ahead::ReadAhead;
 use crate::verifier::{Verifier, server_name};
 use crate::{
     ClientStream, Error, Expiry, HandshakeError, Policy, Reloaded, TrustedCertificate, sources,
 };
+
+/// Encrypted bytes that may wait for the socket, and so the size of one write. Higher than a server's limit, because
+/// outgoing connections are few and carry the raft log.
+const SEND_BYTES_MAX: usize = 256 << 10;
 
 /// A TLS client's files and verification settings. The files can be reloaded at run time.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -81,7 +86,10 @@ impl Client {
         let name = self.0.files.server_name.as_deref().unwrap_or(host);
         let name = server_name(name).map_err(|why| HandshakeError::Protocol(why.to_string()))?;
         let connector = TlsConnector::from(Arc::clone(&self.0.loaded.read().config));
-        within(self.0.policy.handshake_timeout, connector.connect(name, stream)).await
+        let set_limit =
+            |session: &mut ClientConnection| session.set_buffer_limit(Some(SEND_BYTES_MAX));
+        let timeout = self.0.policy.handshake_timeout;
+        within(timeout, connector.connect_with(name, ReadAhead::new(stream), set_limit)).await
     }
 
     /// Reads the files again; the next handshakes use them, open connections stay. Blocks.

@@ -54,6 +54,8 @@ pub mod pem;
 mod policy;
 mod provider;
 #[cfg(feature = "connections")]
+mod read_ahead;
+#[cfg(feature = "connections")]
 mod refusals;
 #[cfg(feature = "connections")]
 mod reload;
@@ -98,6 +100,8 @@ pub use peer::PeerCertificate;
 #[cfg(feature = "connections")]
 pub use policy::{Alpn, HANDSHAKE_TIMEOUT, Policy, Version};
 pub use provider::{install_provider, is_certificate_error};
+#[cfg(feature = "connections")]
+pub use read_ahead::ReadAhead;
 #[cfg(feature = "connections")]
 pub use reload::{RELOAD_INTERVAL, Reloaded, Reloader, Side};
 #[cfg(feature = "connections")]

@@ -2,6 +2,7 @@
 
 use std::sync::{Arc, LazyLock};
 
+use rustls::CipherSuite;
 use rustls::crypto::CryptoProvider;
 use rustls::crypto::aws_lc_rs::default_provider;
 
@@ -9,8 +10,15 @@ use rustls::crypto::aws_lc_rs::default_provider;
 pub(crate) const KEY_TYPES: &str =
     "ECDSA P-256, P-384 or P-521, Ed25519, or RSA of 2048 to 8192 bits";
 
-/// Prefers the key exchange X25519MLKEM768, as a client and as a server.
-static PROVIDER: LazyLock<Arc<CryptoProvider>> = LazyLock::new(|| Arc::new(default_provider()));
+/// Prefers the key exchange X25519MLKEM768, as a client and as a server. As a client, offers AES-128-GCM first, as
+/// etcd does: it takes 10 rounds for each block, and AES-256 takes 14. A server follows its client's order.
+static PROVIDER: LazyLock<Arc<CryptoProvider>> = LazyLock::new(|| {
+    let mut provider = default_provider();
+    provider
+        .cipher_suites
+        .sort_by_key(|suite| suite.suite() != CipherSuite::TLS13_AES_128_GCM_SHA256);
+    Arc::new(provider)
+});
 
 /// The crypto provider that this whole crate uses.
 pub(crate) fn provider() -> &'static Arc<CryptoProvider> {

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::RwLock;
-use rustls::ServerConfig;
 use rustls::server::NoServerSessionStorage;
+use rustls::{ServerConfig, ServerConnection};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::TlsAcceptor;
 
@@ -16,12 +16,17 @@ use crate::facts::subject;
 use crate::handshake::within;
 use crate::identity::Identity;
 use crate::policy::Alpn;
+use crate::read_ahead::ReadAhead;
 use crate::refusals::RejectionLog;
 use crate::verifier::Verifier;
 use crate::{
     AcceptedConnection, Error, Expiry, HandshakeError, PeerCertificate, Policy, Reloaded, Screened,
     ServerStream, TrustedCertificate, sources,
 };
+
+/// Encrypted bytes that may wait for the socket. With rustls' default of 64 KiB, four full HTTP/2 frames take a second
+/// system call for their last 36 bytes.
+const SEND_BYTES_MAX: usize = 68 << 10;
 
 /// A TLS server's files and client authentication mode. The files can be reloaded at run time.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -168,7 +173,11 @@ impl Server {
         S: AsyncRead + AsyncWrite + Unpin,
     {
         let acceptor = TlsAcceptor::from(config);
-        let handshake = within(self.0.policy.handshake_timeout, acceptor.accept(stream)).await;
+        let set_limit =
+            |session: &mut ServerConnection| session.set_buffer_limit(Some(SEND_BYTES_MAX));
+        let timeout = self.0.policy.handshake_timeout;
+        let handshake =
+            within(timeout, acceptor.accept_with(ReadAhead::new(stream), set_limit)).await;
         handshake.and_then(accepted).inspect_err(|_| {
             self.0.refused.fetch_add(1, Ordering::Relaxed);
         })

@@ -7,10 +7,12 @@ use std::task::{Context, Poll};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 
+use crate::read_ahead::ReadAhead;
+
 /// The accepted end of a TLS connection.
-pub type ServerStream<S> = tokio_rustls::server::TlsStream<S>;
+pub type ServerStream<S> = tokio_rustls::server::TlsStream<ReadAhead<S>>;
 /// The connecting end of a TLS connection.
-pub type ClientStream<S> = tokio_rustls::client::TlsStream<S>;
+pub type ClientStream<S> = tokio_rustls::client::TlsStream<ReadAhead<S>>;
 
 /// A connection with or without TLS. `tokio::io::split` divides it.
 #[derive(Debug)]
@@ -18,7 +20,7 @@ pub enum Stream<S = TcpStream> {
     /// A plaintext connection.
     Plain(S),
     /// A TLS connection, boxed because its state is many times the size of a socket.
-    Tls(Box<tokio_rustls::TlsStream<S>>),
+    Tls(Box<tokio_rustls::TlsStream<ReadAhead<S>>>),
 }
 
 impl<S> Stream<S> {
@@ -26,7 +28,7 @@ impl<S> Stream<S> {
     pub fn inner(&self) -> &S {
         match self {
             Self::Plain(stream) => stream,
-            Self::Tls(stream) => stream.get_ref().0,
+            Self::Tls(stream) => stream.get_ref().0.socket(),
         }
     }
 

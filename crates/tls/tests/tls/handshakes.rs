@@ -128,6 +128,15 @@ async fn versions_and_suites_are_those_of_the_policy() {
 }
 
 #[tokio::test]
+async fn default_cipher_suite_is_aes_128() {
+    let site = Site::new();
+    let server = Server::open(site.server_files(), Policy::default()).unwrap();
+    let (accepted, _connected) = joined(&server, &site.client()).await;
+    let suite = accepted.stream.get_ref().1.negotiated_cipher_suite().unwrap().suite();
+    assert_eq!(suite, rustls::CipherSuite::TLS13_AES_128_GCM_SHA256);
+}
+
+#[tokio::test]
 async fn one_peer_certificate_works_as_client_and_server() {
     let site = Site::new();
     let (cert, key) = site.install("member", &pair(&site.authority, "member", Usage::Both));

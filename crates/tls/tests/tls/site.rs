@@ -10,7 +10,7 @@ use tls::{
     Accepted, Client, ClientAuth, ClientFiles, ClientStream, HandshakeError, Policy, Server,
     ServerFiles,
 };
-use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, DuplexStream, duplex};
 
 /// Longer than any handshake's flight, so that neither side waits for the other to read.
 const PIPE_BYTES: usize = 1 << 16;
@@ -130,7 +130,7 @@ pub(crate) async fn joined(
 /// Sends bytes in both directions.
 pub(crate) async fn talk(
     accepted: &mut Accepted<DuplexStream>,
-    connected: &mut ClientStream<DuplexStream>,
+    connected: &mut (impl AsyncRead + AsyncWrite + Unpin),
 ) {
     let mut bytes = [0; 5];
     connected.write_all(b"there").await.unwrap();
