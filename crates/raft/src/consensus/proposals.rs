@@ -176,7 +176,8 @@ impl Shared {
             // If the connection's queue is full, the rejection is dropped and the client times out.
             let _ = replies.try_send(Frame::new(Kind::ProposeFailed, number, Bytes::new()));
         };
-        let Ok(command) = Command::decode(Bytes::copy_from_slice(&encoded)) else {
+        // A frame has its own allocation and carries one proposal, so the command pins no other data.
+        let Ok(command) = Command::decode(encoded) else {
             return refuse();
         };
         let proposal =

@@ -29,9 +29,9 @@ const SNAPSHOT_LIMIT: Duration = Duration::from_secs(4);
 /// members that do not report their position.
 const FOLLOWER_ENTRIES: u64 = 5_000;
 
-/// The margin of [`FOLLOWER_ENTRIES`] shrinks while the log takes more than this on disk, including its spare
-/// segments.
-const FOLLOWER_BYTES: u64 = 80 << 20;
+/// The margin of [`FOLLOWER_ENTRIES`] shrinks while the log's segments take more than this. The half that is then
+/// purged fits among the spare segments, so under load no file is deleted, and none has to be filled with zeros.
+const FOLLOWER_BYTES: u64 = 32 << 20;
 
 /// From this size of the database, a snapshot takes so long that the limits do not apply to a log below a quarter of it.
 const LARGE_DATABASE_BYTES: u64 = 1 << 30;
@@ -150,9 +150,16 @@ fn is_cheaper_than_snapshot(log_bytes: u64, free_bytes: u64, database_bytes: u64
 
 /// The older half of a log that takes more than `bytes_max`.
 fn by_bytes(shared: &Shared, bytes_max: u64) -> Option<u64> {
+    if shared.log.bytes_on_disk() <= bytes_max {
+        return None;
+    }
+    older_half(shared)
+}
+
+/// The index in the middle of the log.
+fn older_half(shared: &Shared) -> Option<u64> {
     let (purged, last) = shared.log.state();
-    let middle = purged.map_or(0, |position| position.index).midpoint(last?.index);
-    (shared.log.bytes_on_disk() > bytes_max).then_some(middle)
+    Some(purged.map_or(0, |position| position.index).midpoint(last?.index))
 }
 
 /// The connected followers of this member; none unless it leads.
@@ -189,6 +196,9 @@ fn needed_by_nobody(shared: &Shared) -> Option<u64> {
     // A new leader that lacked the other survivor's entries would have no quorum until a snapshot is installed.
     let lowest = own.min(shared.peer_progress.lowest_applied().unwrap_or(own));
     let before_margin = lowest.checked_sub(FOLLOWER_ENTRIES);
-    let over_size_limit = by_bytes(shared, FOLLOWER_BYTES).min(Some(lowest));
+    if shared.log.bytes_in_segments() <= FOLLOWER_BYTES {
+        return before_margin;
+    }
+    let over_size_limit = older_half(shared).min(Some(lowest));
     before_margin.max(over_size_limit)
 }

@@ -100,6 +100,9 @@ impl<'a> EntryLoader<'a> {
                 self.reader.read_without_gap(index, index + self.remaining.max(1))?.into();
         }
         self.remaining = self.remaining.saturating_sub(1);
+        if self.remaining == 0 {
+            self.reader.recent.lock().mark_applied(entry.log_id.index);
+        }
         Ok(self.read_ahead.pop_front().unwrap_or(entry))
     }
 }
@@ -268,9 +271,9 @@ mod tests {
                 Command::new(CommandId { member: MemberId(1), sequence: index }, Op::Put(put));
             Entry { log_id: log_id(1, index), payload: EntryPayload::Normal(command) }
         };
-        store.append((0..30).map(put), IOFlushed::noop()).await.expect("room");
+        store.append((0..40).map(put), IOFlushed::noop()).await.expect("room");
         let mut reader = store.get_log_reader().await;
-        for range in [0..25, 29..30] {
+        for range in [0..25, 39..40] {
             let held: Vec<_> =
                 reader.entries_stream(range.clone()).await.try_collect().await.expect("listed");
             assert_eq!(indexes(&held), Vec::from_iter(range));

@@ -10,14 +10,22 @@ use openraft::EntryPayload;
 use crate::model::codec::encode_payload;
 use crate::model::types::Entry;
 
-/// Maximum payload bytes in the cache. Older entries are evicted and then read from the segment log.
+/// Payload bytes above which applied entries are evicted. They are then read from the segment log.
 const RECENT_BYTES_MAX: usize = 1 << 20;
+
+/// Unapplied entries stay until the cache's memory is this many times [`RECENT_BYTES_MAX`]. An entry that is evicted
+/// earlier is read from disk and checksummed again for each follower, and once more to be applied.
+const UNAPPLIED_FACTOR_MAX: usize = 16;
 
 /// A contiguous run of entries that ends with the last one of the log.
 #[derive(Default)]
 pub(super) struct RecentEntries {
     entries: VecDeque<Entry>,
     bytes: usize,
+    /// Memory of the decoded commands, which for a transaction can be many times its payload.
+    memory_bytes: usize,
+    /// The index of the last entry that the state machine has taken.
+    applied: Option<u64>,
     /// Membership entries by index. They stay until they leave the log.
     memberships: BTreeMap<u64, Entry>,
 }
@@ -32,11 +40,15 @@ impl RecentEntries {
             self.memberships.insert(entry.log_id.index, entry.clone());
         }
         self.bytes += payload_bytes(&entry);
+        self.memory_bytes += memory_bytes(&entry);
         self.entries.push_back(entry);
-        let bytes_max = host::limit("entry cache bytes", RECENT_BYTES_MAX, 64..=16_384);
-        while self.bytes > bytes_max && self.entries.len() > 1 {
-            self.pop_front();
-        }
+        self.evict();
+    }
+
+    /// Records that the state machine has taken the entries up to and including `index`, which may now be evicted.
+    pub(super) fn mark_applied(&mut self, index: u64) {
+        self.applied = Some(index);
+        self.evict();
     }
 
     /// The entries `from..to`, as many as `bytes_max` allows but at least one; `None` when the
@@ -71,6 +83,7 @@ impl RecentEntries {
         self.memberships.retain(|index, _| Some(*index) <= last);
         while self.entries.back().is_some_and(|entry| Some(entry.log_id.index) > last) {
             let entry = self.entries.pop_back().expect("just seen");
+            self.memory_bytes -= memory_bytes(&entry);
             self.bytes -= payload_bytes(&entry);
         }
     }
@@ -83,8 +96,20 @@ impl RecentEntries {
         }
     }
 
+    fn evict(&mut self) {
+        let bytes_max = host::limit("entry cache bytes", RECENT_BYTES_MAX, 64..=16_384);
+        while self.bytes > bytes_max && self.entries.len() > 1 {
+            let is_applied = Some(self.entries[0].log_id.index) <= self.applied;
+            if !is_applied && self.memory_bytes <= UNAPPLIED_FACTOR_MAX * bytes_max {
+                break;
+            }
+            self.pop_front();
+        }
+    }
+
     fn pop_front(&mut self) {
         if let Some(entry) = self.entries.pop_front() {
+            self.memory_bytes -= memory_bytes(&entry);
             self.bytes -= payload_bytes(&entry);
         }
     }
@@ -92,6 +117,7 @@ impl RecentEntries {
     fn clear(&mut self) {
         self.entries.clear();
         self.bytes = 0;
+        self.memory_bytes = 0;
     }
 }
 
@@ -102,9 +128,18 @@ fn payload_bytes(entry: &Entry) -> usize {
     }
 }
 
+fn memory_bytes(entry: &Entry) -> usize {
+    match &entry.payload {
+        EntryPayload::Normal(command) => command.memory_bytes(),
+        _ => payload_bytes(entry),
+    }
+}
+
 #[cfg(test)]
 mod tests {
+    use api::etcdserverpb::PutRequest;
     use openraft::EntryPayload;
+    use store::{Command, CommandId, MemberId, Op};
 
     use super::*;
     use crate::model::codec::log_id;
@@ -143,5 +178,23 @@ mod tests {
         recent.push(Entry { log_id: log_id(1, 20), payload: EntryPayload::Blank });
         assert_eq!(indexes(&recent, 9, 21), None);
         assert_eq!(indexes(&recent, 20, 21), Some(vec![20]));
+    }
+
+    #[test]
+    fn large_entries_stay_until_they_are_applied_or_exceed_the_memory_limit() {
+        let put = PutRequest { value: vec![7; RECENT_BYTES_MAX].into(), ..PutRequest::default() };
+        let command = Command::new(CommandId { member: MemberId(1), sequence: 1 }, Op::Put(put));
+        let mut recent = RecentEntries::default();
+        for index in 0..20 {
+            let payload = EntryPayload::Normal(command.clone());
+            recent.push(Entry { log_id: log_id(1, index), payload });
+        }
+        assert_eq!(recent.entries.len(), UNAPPLIED_FACTOR_MAX - 1);
+        recent.mark_applied(16);
+        assert_eq!(indexes(&recent, 16, 20), None);
+        assert_eq!(indexes(&recent, 17, 20), Some(vec![17, 18, 19]));
+        recent.truncate_after(Some(18));
+        recent.mark_applied(18);
+        assert_eq!(recent.memory_bytes, command.memory_bytes());
     }
 }

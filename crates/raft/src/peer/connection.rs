@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use api::Error;
-use bytes::{Bytes, BytesMut};
+use bytes::{Buf, Bytes, BytesMut};
 use parking_lot::Mutex;
 use tokio::io::{AsyncWriteExt, BufReader};
 use tokio::sync::{Notify, mpsc, oneshot};
@@ -29,6 +29,9 @@ const QUEUE_FRAMES_MAX: usize = 1024;
 
 /// Frames joined into one write while the socket is busy.
 const WRITE_BYTES_MAX: usize = 256 << 10;
+
+/// A longer payload is written from its own allocation, without a copy into the write buffer.
+const COPIED_PAYLOAD_BYTES_MAX: usize = 64 << 10;
 
 /// Timeout for the peer to report how many proposals it accepted from a lost connection.
 const RECALL_TIMEOUT: Duration = Duration::from_secs(5);
@@ -291,13 +294,18 @@ impl State {
     }
 
     /// Adds a frame to the write buffer. A proposal that the peer would no longer accept is reported as not
-    /// proposed.
-    fn put(&self, frame: &Frame, buffer: &mut BytesMut) {
-        if !frame.kind.is_proposal() || self.proposals.note(frame.number) {
-            frame.put(buffer);
-        } else {
+    /// proposed. Returns a payload that is too long to copy, which must be written directly after the buffer.
+    fn put(&self, frame: Frame, buffer: &mut BytesMut) -> Option<Bytes> {
+        if frame.kind.is_proposal() && !self.proposals.note(frame.number) {
             (self.notices)(Notice::NotProposed(frame.number));
+            return None;
         }
+        if frame.payload.len() > COPIED_PAYLOAD_BYTES_MAX {
+            buffer.extend_from_slice(&frame.header());
+            return Some(frame.payload);
+        }
+        frame.put(buffer);
+        None
     }
 }
 
@@ -334,21 +342,29 @@ async fn write_all(mut socket: WriteHalf, frames: &mut mpsc::Receiver<Frame>, st
     let traffic = &state.traffic;
     let mut buffer = BytesMut::new();
     while let Some(frame) = frames.recv().await {
-        state.put(&frame, &mut buffer);
-        while buffer.len() < WRITE_BYTES_MAX {
+        let mut long_payload = state.put(frame, &mut buffer);
+        while long_payload.is_none() && buffer.len() < WRITE_BYTES_MAX {
             let Ok(frame) = frames.try_recv() else { break };
-            state.put(&frame, &mut buffer);
+            long_payload = state.put(frame, &mut buffer);
         }
-        state.unanswered_bytes.fetch_add(buffer.len() as u64, Ordering::Relaxed);
-        if written(&mut socket, &buffer).await.is_err() {
+        let bytes = buffer.len() + long_payload.as_ref().map_or(0, Bytes::len);
+        state.unanswered_bytes.fetch_add(bytes as u64, Ordering::Relaxed);
+        let outcome = match long_payload {
+            Some(payload) => write_gathered(&mut socket, &buffer, payload).await,
+            None => written(&mut socket, &buffer).await,
+        };
+        if outcome.is_err() {
             return traffic.send_failed();
         }
-        traffic.sent(buffer.len());
+        traffic.sent(bytes);
         buffer.clear();
-        if buffer.capacity() > 4 * WRITE_BYTES_MAX {
-            buffer = BytesMut::new();
-        }
     }
+}
+
+/// As [`written`], for `head` followed by `payload`.
+async fn write_gathered(socket: &mut WriteHalf, head: &[u8], payload: Bytes) -> io::Result<()> {
+    socket.write_all_buf(&mut Buf::chain(head, payload)).await?;
+    socket.flush().await
 }
 
 /// Writes and flushes `bytes`. TLS may buffer the end until the flush.
@@ -420,12 +436,11 @@ mod tests {
 
     use super::*;
 
-    #[tokio::test]
-    async fn unawaited_reply_counts_as_a_round_trip() {
+    async fn connected() -> (Connection, TcpStream, Arc<Traffic>) {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
         let address = listener.local_addr().expect("bound");
         let stream = TcpStream::connect(address).await.expect("connected");
-        let (mut peer, _) = listener.accept().await.expect("connected");
+        let (peer, _) = listener.accept().await.expect("connected");
         let traffic = Arc::new(Traffic::default());
         let opened = OpenedConnection {
             stream: Stream::Plain(Socket::Tcp(stream)),
@@ -435,6 +450,27 @@ mod tests {
         };
         let path = Path::default();
         let connection = Connection::start(opened, &path, Arc::new(|_| ()), traffic.clone());
+        (connection, peer, traffic)
+    }
+
+    #[tokio::test]
+    async fn long_and_short_frames_arrive_in_order() {
+        let (connection, mut peer, _) = connected().await;
+        let long = COPIED_PAYLOAD_BYTES_MAX + 1;
+        let payloads =
+            [3, long, 20 * long, 0, long - 1, 5].map(|length| Bytes::from(vec![7_u8; length]));
+        for payload in &payloads {
+            connection.notify(Kind::Append, 1, payload.clone()).await.expect("queued");
+        }
+        for payload in payloads {
+            let frame = frame::read(&mut peer).await.expect("valid").expect("a frame");
+            assert_eq!(frame.payload, payload);
+        }
+    }
+
+    #[tokio::test]
+    async fn unawaited_reply_counts_as_a_round_trip() {
+        let (connection, mut peer, traffic) = connected().await;
         drop(connection.send(Kind::Echo, Bytes::from_static(b"late")).await.expect("queued"));
         let waiting = connection.send(Kind::Append, Bytes::new()).await.expect("queued");
         for _ in 0..2 {

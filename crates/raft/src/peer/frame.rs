@@ -131,7 +131,8 @@ impl Frame {
         HEADER_BYTES + self.payload.len()
     }
 
-    fn header(&self) -> [u8; HEADER_BYTES] {
+    /// The bytes that precede the payload on the wire. Computes the checksum.
+    pub(super) fn header(&self) -> [u8; HEADER_BYTES] {
         let mut header = [0; HEADER_BYTES];
         header[..4].copy_from_slice(&(self.payload.len() as u32).to_le_bytes());
         header[8] = self.kind as u8;
@@ -181,17 +182,27 @@ pub(crate) async fn read_at_most(
             format!("a frame of {length} bytes is over the limit")
         }));
     }
-    let mut payload = BytesMut::zeroed(length);
-    stream.read_exact(&mut payload).await?;
+    let payload = read_payload(stream, length).await?;
     let frame = Frame {
         kind: Kind::from_byte(header[8])?,
         number: u64::from_le_bytes(header[9..].try_into().expect("eight bytes")),
-        payload: payload.freeze(),
+        payload,
     };
     if frame.header()[4..8] != header[4..8] {
         return Err(invalid("frame checksum mismatch".to_owned()));
     }
     Ok(Some(frame))
+}
+
+/// Reads `length` bytes into an allocation of that size, without filling it with zeros first.
+async fn read_payload(stream: &mut (impl AsyncRead + Unpin), length: usize) -> io::Result<Bytes> {
+    let mut payload = BytesMut::with_capacity(length).limit(length);
+    while payload.has_remaining_mut() {
+        if stream.read_buf(&mut payload).await? == 0 {
+            return Err(io::ErrorKind::UnexpectedEof.into());
+        }
+    }
+    Ok(payload.into_inner().freeze())
 }
 
 /// Whether an oversized header is the start of an HTTP/1 response, of a bare HTML error page, or of

@@ -140,7 +140,7 @@ async fn follower_keeps_a_smaller_margin_of_large_entries() {
     }
     until("a purge within the margin of entries", || {
         follower.snapshot_trigger.hurry();
-        follower.log.state().0.is_some() && follower.log.bytes_on_disk() <= FOLLOWER_BYTES
+        follower.log.state().0.is_some() && follower.log.bytes_in_segments() <= FOLLOWER_BYTES
     })
     .await;
 }
