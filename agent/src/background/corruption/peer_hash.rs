@@ -20,8 +20,10 @@ use tokio::sync::Semaphore;
 use crate::member::fault;
 use crate::member::peer_request::PeerRequest;
 
-/// Timeout for one member's hash, which requires reading all of the member's data.
+/// Timeout for one member's hash of a small database.
 pub const HASH_TIMEOUT: Duration = Duration::from_secs(300);
+/// A hash reads all of the member's data, so the timeout for a large database assumes this speed.
+const HASHED_BYTES_PER_S_MIN: u64 = 20_000_000;
 
 const REQUEST_BYTES: usize = 8;
 const RESPONSE_BYTES: usize = 4 + 8 + 8;
@@ -126,7 +128,12 @@ pub async fn of_member(
         Keyspace::V2 => PeerRequest::HashV2,
     };
     let question = Bytes::copy_from_slice(&revision.to_le_bytes());
-    decode(node.call_member(id, request as u8, question, HASH_TIMEOUT).await?)
+    let timeout = hash_timeout(node.backend().size_bytes());
+    decode(node.call_member(id, request as u8, question, timeout).await?)
+}
+
+fn hash_timeout(database_bytes: u64) -> Duration {
+    HASH_TIMEOUT.max(Duration::from_secs(database_bytes / HASHED_BYTES_PER_S_MIN))
 }
 
 fn encode(digest: HashKv) -> Bytes {
@@ -151,6 +158,12 @@ fn decode(mut answer: Bytes) -> Result<HashKv, Error> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_large_database_gets_more_time_for_its_hash() {
+        assert_eq!(hash_timeout(2 << 30), HASH_TIMEOUT);
+        assert_eq!(hash_timeout(30_000_000_000), Duration::from_secs(1500));
+    }
 
     #[tokio::test]
     async fn hash_round_trips_and_malformed_request_is_rejected() {

@@ -22,8 +22,11 @@ use crate::model::operation::{OpenOperation, Operation, OperationKind, Record, R
 use crate::model::types::Peer;
 use crate::peer::Kind;
 
-/// An operation that takes longer than this is rolled back.
+/// An operation that takes longer than this is rolled back. A join also gets the [`transfer_time`].
 const OPERATION_LASTS_MAX: Duration = Duration::from_secs(30 * 60);
+
+/// The slowest transfer of a large database with which a join still succeeds.
+const TRANSFER_BYTES_PER_S_MIN: u64 = 5_000_000;
 
 /// Maximum steps per call of `drive`: more than any operation takes between two waits.
 const STEPS_MAX: usize = 8;
@@ -305,6 +308,11 @@ impl Controller {
             .map(|_| Bytes::new())
             .map_err(change_error)
     }
+}
+
+/// The time that a joining member may take to receive a database of this size.
+pub(super) fn transfer_time(database_bytes: u64) -> Duration {
+    Duration::from_secs(database_bytes / TRANSFER_BYTES_PER_S_MIN)
 }
 
 /// Creates an operation that starts now.

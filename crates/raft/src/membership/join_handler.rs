@@ -8,7 +8,7 @@ use store::MemberId;
 
 use super::Controller;
 use super::admission::{AdmissionDecision, ClusterView, Liveness, MemberView, ProbeNeeded, decide};
-use super::drive::new_operation;
+use super::drive::{new_operation, transfer_time};
 use super::step::Step;
 use crate::model::join_request::{JoinRequest, JoinResponse, known_members};
 use crate::model::operation::{OpenOperation, OperationKind};
@@ -143,12 +143,13 @@ impl Controller {
     /// Starts a join or replace operation and drives it until the new member has been added.
     async fn admit(&self, replaces: Option<u64>, join_request: &JoinRequest) -> Result<u64, Error> {
         let kind = if replaces.is_some() { OperationKind::Replace } else { OperationKind::Join };
-        let operation = OpenOperation {
+        let mut operation = OpenOperation {
             replaces,
             incarnation: Some(join_request.incarnation.0),
             peer_urls: join_request.peer_urls.clone(),
             ..new_operation(kind, self.unused_id(&join_request.peer_urls), &join_request.name)
         };
+        operation.deadline_s += transfer_time(self.shared.pool.database_bytes()).as_secs();
         let member = operation.member;
         self.begin(operation).await?;
         self.drive().await?;

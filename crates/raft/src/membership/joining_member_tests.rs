@@ -66,6 +66,27 @@ fn is_member(controller: &Controller, id: u64) -> bool {
 async fn joining_member_silence_is_counted_from_its_admission() {
     let (member, controller) = leader_for_long().await;
     let (_listener, url) = listeners(1).await.pop().expect("an address");
+    admit(&controller, url).await;
+    assert!(member.node.operation().is_some());
+    member.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn join_deadline_grows_with_the_database() {
+    let (member, controller) = leader_for_long().await;
+    let value = "v".repeat(1 << 20);
+    for _ in 0..6 {
+        put(&member.node, "k", &value).await;
+    }
+    common::until("the commit", || member.node.backend().size_bytes() > 6 << 20).await;
+    let (_listener, url) = listeners(1).await.pop().expect("an address");
+    admit(&controller, url).await;
+    let operation = controller.shared.open_operation().expect("the join");
+    assert_eq!(operation.deadline_s - operation.started_s, 30 * 60 + 1);
+    member.node.shutdown().await;
+}
+
+async fn admit(controller: &Controller, url: String) {
     let join_request = JoinRequest {
         name: "new".to_owned(),
         peer_urls: vec![url],
@@ -78,8 +99,6 @@ async fn joining_member_silence_is_counted_from_its_admission() {
         controller.handle_join_request(&join_request).await
     };
     assert!(matches!(answer, JoinResponse::Granted { .. }), "{answer:?}");
-    assert!(member.node.operation().is_some());
-    member.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
