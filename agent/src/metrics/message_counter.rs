@@ -20,18 +20,31 @@ impl MessageCounter {
             let passed = self.bytes_left.min(chunk.len());
             self.bytes_left -= passed;
             bytes += passed;
-            let Some((byte, rest)) = chunk[passed..].split_first() else {
+            chunk = &chunk[passed..];
+            let Some([_, length @ ..]) = self.take_prefix(&mut chunk) else {
                 return (messages, bytes);
             };
-            chunk = rest;
-            self.prefix[self.prefix_len] = *byte;
-            self.prefix_len = (self.prefix_len + 1) % PREFIX_BYTES;
-            if self.prefix_len == 0 {
-                let [_, length @ ..] = self.prefix;
-                self.bytes_left = u32::from_be_bytes(length) as usize;
-                messages += 1;
-            }
+            self.bytes_left = u32::from_be_bytes(length) as usize;
+            messages += 1;
         }
+    }
+
+    /// Takes a prefix, or the rest of one, off the front of `chunk`; `None` if the chunk ends first.
+    fn take_prefix(&mut self, chunk: &mut &[u8]) -> Option<[u8; PREFIX_BYTES]> {
+        if self.prefix_len == 0
+            && let Some((prefix, rest)) = chunk.split_first_chunk::<PREFIX_BYTES>()
+        {
+            *chunk = rest;
+            return Some(*prefix);
+        }
+        while self.prefix_len < PREFIX_BYTES {
+            let (byte, rest) = chunk.split_first()?;
+            *chunk = rest;
+            self.prefix[self.prefix_len] = *byte;
+            self.prefix_len += 1;
+        }
+        self.prefix_len = 0;
+        Some(self.prefix)
     }
 }
 

@@ -132,6 +132,21 @@ impl LongRange {
         response_body::frames(try_unfold(sending, Sending::next))
     }
 
+    /// Like [`Self::make`], but copies cached rows on this thread, which then sends them from its own CPU cache.
+    async fn next_piece(mut self) -> Result<(Option<Bytes>, Self), Error> {
+        // Yielding with the permit limits how many pieces this thread sends before its other tasks get a turn.
+        let permit = self.long_reads.clone().acquire_owned().await;
+        tokio::task::yield_now().await;
+        let bytes_max = backlog::piece_bytes();
+        if let Pieces::Range(pieces) = &mut self.pieces
+            && let Some(piece) = pieces.next_quick(bytes_max)
+        {
+            return Ok((Some(piece), self));
+        }
+        drop(permit);
+        self.make(bytes_max).await
+    }
+
     /// The next piece, made on a blocking thread; `None` at the end.
     async fn make(mut self, bytes_max: usize) -> Result<(Option<Bytes>, Self), Error> {
         let permit = self.long_reads.clone().acquire_owned().await;
@@ -178,7 +193,7 @@ impl Sending {
             range.pace.wait(backlog::piece_bytes()).await;
         }
         let (message_bytes, applied_at) = (range.message_bytes, range.applied_at);
-        let made = range.make(backlog::piece_bytes()).await;
+        let made = range.next_piece().await;
         let (piece, range) = made.map_err(|error| failure(error, applied_at))?;
         let bytes = piece.unwrap_or_default();
         backlog::admit(bytes.len()).map_err(|error| failure(error, applied_at))?;

@@ -51,7 +51,7 @@ const NUMBER: u32 = WireType::Varint as u32;
 const BYTES: u32 = WireType::LengthDelimited as u32;
 
 impl Record {
-    /// Encodes a version of a key in one allocation of exactly the right size.
+    /// Encodes a version of a key into an allocation of exactly the right size.
     pub fn encode(view: &RecordView<'_>) -> Self {
         let mut bytes = Vec::with_capacity(view.encoded_len());
         view.write_to(&mut bytes);

@@ -1,6 +1,7 @@
 //! Encodes the items of an outbox as gRPC messages.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
@@ -76,6 +77,29 @@ impl LargeRevision {
         self.announced -= written;
         self.events_left -= written;
         written
+    }
+}
+
+/// Writes the response headers of one output buffer. Consecutive responses at one revision, as the watchers of a stream
+/// get for one write, copy the first one's encoding.
+struct HeaderEncoder<'a> {
+    /// Every field but the revision.
+    template: &'a ResponseHeader,
+    /// The revision of the last header encoded, and that header's position in the buffer.
+    last: Option<(i64, Range<usize>)>,
+}
+
+impl HeaderEncoder<'_> {
+    fn encode(&mut self, revision: i64, out: &mut Vec<u8>) {
+        if let Some((last_revision, position)) = &self.last
+            && *last_revision == revision
+        {
+            out.extend_from_within(position.clone());
+            return;
+        }
+        let start = out.len();
+        message::encode(TAG_HEADER, &ResponseHeader { revision, ..*self.template }, out);
+        self.last = Some((revision, start..out.len()));
     }
 }
 
@@ -188,8 +212,9 @@ impl Delivery {
         let dropped = self.drop_muted();
         let (mut items, mut bytes) = (0, 0);
         out.reserve(self.size_hint().min(bytes_goal));
+        let mut headers = HeaderEncoder { template: header, last: None };
         while out.len() < bytes_goal {
-            let Some(written) = self.encode_next(header, bytes_goal, out) else { break };
+            let Some(written) = self.encode_next(&mut headers, bytes_goal, out) else { break };
             items += written;
             bytes += self.items.by_ref().take(written).map(|item| item.cost()).sum::<usize>();
             // Watchers may have been muted meanwhile; the next call drops their events.
@@ -210,13 +235,13 @@ impl Delivery {
     /// Writes the next response, or the next piece of a large one, and returns the number of items.
     fn encode_next(
         &mut self,
-        header: &ResponseHeader,
+        headers: &mut HeaderEncoder<'_>,
         bytes_goal: usize,
         out: &mut Vec<u8>,
     ) -> Option<usize> {
         let items = self.items.as_slice();
         if let Item::Control(response) = items.first()? {
-            encode_control(header, response, out);
+            encode_control(headers.template, response, out);
             return Some(1);
         }
         if self.large.is_none() {
@@ -226,14 +251,17 @@ impl Delivery {
             self.outbox.count_sent(run.items);
             if run.bytes <= self.limits.fragment_bytes_max {
                 let revision = run.last_revision + empty_revisions(&items[run.items - 1]);
-                let header = ResponseHeader { revision, ..*header };
                 out.reserve(PREFIX_BYTES + RESPONSE_OVERHEAD_BYTES + run.bytes);
-                encode_response(&header, run.watch_id, &items[..run.items], out);
+                framed(out, 0, |out| {
+                    headers.encode(revision, out);
+                    put_varint(TAG_WATCH_ID, run.watch_id as u64, out);
+                    items[..run.items].iter().for_each(|item| encode_event(item, out));
+                });
                 return Some(run.items);
             }
             let fragment_bytes_max = self.limits.fragment_bytes_max - RESPONSE_OVERHEAD_BYTES;
             self.large = Some(LargeRevision {
-                header: ResponseHeader { revision: run.last_revision, ..*header },
+                header: ResponseHeader { revision: run.last_revision, ..*headers.template },
                 watch_id: run.watch_id,
                 message_bytes_max: if run.fragments { fragment_bytes_max } else { EVENT_BYTES_MAX },
                 events_left: run.items,
@@ -339,13 +367,6 @@ fn empty_revisions(item: &Item) -> i64 {
         Item::Event { empty_revisions, .. } => i64::from(*empty_revisions),
         Item::Control(_) => 0,
     }
-}
-
-fn encode_response(header: &ResponseHeader, watch_id: i64, events: &[Item], out: &mut Vec<u8>) {
-    framed(out, 0, |out| {
-        encode_head(header, watch_id, false, out);
-        events.iter().for_each(|item| encode_event(item, out));
-    });
 }
 
 fn encode_head(header: &ResponseHeader, watch_id: i64, fragment: bool, out: &mut Vec<u8>) {

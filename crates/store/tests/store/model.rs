@@ -224,7 +224,10 @@ proptest! {
         let mut whole = Vec::new();
         let puts: Vec<_> = ops.into_iter().filter(|op| matches!(op, Op::Put(_))).take(3).collect();
         prop_assert_eq!(pieces.bytes_left(), expected.len() as u64);
-        while let Some(piece) = pieces.next(piece_bytes_max).unwrap() {
+        loop {
+            // Both methods continue where the other has stopped.
+            let quick = if whole.len() % 2 == 0 { pieces.next_quick(piece_bytes_max) } else { None };
+            let Some(piece) = quick.or_else(|| pieces.next(piece_bytes_max).unwrap()) else { break };
             prop_assert!(!piece.is_empty());
             whole.extend_from_slice(&piece);
             prop_assert_eq!(pieces.bytes_left(), (expected.len() - whole.len()) as u64);

@@ -3,7 +3,7 @@
 use std::pin::Pin;
 use std::time::Duration;
 
-use bytes::{Buf, Bytes, BytesMut};
+use bytes::{Buf, Bytes};
 use http_body::Body;
 use tonic::Code;
 
@@ -14,9 +14,9 @@ use super::status::Failure;
 /// in the middle of a frame holds nothing longer than this.
 const ARRIVAL_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Initial buffer for a message that arrives in parts. The buffer grows with the bytes received, never with the
-/// announced length.
-const FIRST_RESERVE_BYTES: usize = 16 * 1024;
+/// The buffer of a message that arrives in parts is at most this many times the bytes received, so an announced length
+/// alone reserves nothing. Each growth copies the buffer, hence the large steps.
+const RESERVE_FACTOR_MAX: usize = 8;
 
 /// Reads one length-prefixed message.
 ///
@@ -68,21 +68,34 @@ async fn read_rest<B>(part: Bytes, body: &mut B, bytes_max: usize) -> Result<Byt
 where
     B: Body<Data = Bytes> + Unpin,
 {
-    let mut buffer = BytesMut::with_capacity(FIRST_RESERVE_BYTES);
-    buffer.extend_from_slice(&part);
+    let mut buffer = Vec::new();
+    append(&mut buffer, &part, bytes_max)?;
     loop {
         let Some(data) = next_data(body).await? else {
             return Err(truncated());
         };
-        buffer.extend_from_slice(&data);
+        append(&mut buffer, &data, bytes_max)?;
         if let Some(length) = announced(&buffer, bytes_max)?
             && buffer.len() >= PREFIX_BYTES + length
         {
-            buffer.advance(PREFIX_BYTES);
-            buffer.truncate(length);
-            return Ok(buffer.freeze());
+            return Ok(Bytes::from(buffer).slice(PREFIX_BYTES..PREFIX_BYTES + length));
         }
     }
+}
+
+/// Appends the next part of a message, and grows a full buffer towards the announced length.
+fn append(buffer: &mut Vec<u8>, data: &[u8], bytes_max: usize) -> Result<(), Failure> {
+    let received = buffer.len() + data.len();
+    let start = if buffer.is_empty() { data } else { buffer.as_slice() };
+    if received > buffer.capacity()
+        && let Some(length) = announced(start, bytes_max)?
+    {
+        let capacity =
+            (PREFIX_BYTES + length).clamp(received, received.saturating_mul(RESERVE_FACTOR_MAX));
+        buffer.reserve_exact(capacity - buffer.len());
+    }
+    buffer.extend_from_slice(data);
+    Ok(())
 }
 
 enum Split {
@@ -210,5 +223,16 @@ mod tests {
         let head = Bytes::from_static(&[1, 0, 0, 0, 0]);
         let failure = block_on(read(&mut Full::new(head), 10)).unwrap_err();
         assert_eq!(failure.code, Code::Unimplemented);
+    }
+
+    #[test]
+    fn buffer_grows_with_the_bytes_received_up_to_the_message_length() {
+        let (mut buffer, mut capacities) = (Vec::new(), Vec::new());
+        for part in framed(&[7; 995]).chunks(10) {
+            append(&mut buffer, part, 1000).expect("within the limit");
+            capacities.push(buffer.capacity());
+        }
+        capacities.dedup();
+        assert_eq!(capacities, [80, 720, 1000]);
     }
 }

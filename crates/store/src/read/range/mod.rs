@@ -140,6 +140,9 @@ fn encode<V: View>(
         if is_custom(request) {
             view.pin(main)?;
         } else {
+            if walk.is_known_to_exceed(store, bounds.bytes_max) {
+                return Err(Stop::NotQuick);
+            }
             let first_rows = walk.rows_left().min(CHUNK_ROWS_MAX as u64);
             output.expect_first_rows(first_rows, store.index.mean_record_bytes());
             walk.fill(store, CHUNK_ROWS_MAX, &mut output);

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use super::output::Output;
 use super::rows::Rows;
 use super::walk::Walk;
-use super::{Shared, Stop, View, readable_revision};
+use super::{CHUNK_ROWS_MAX, Shared, Stop, View, readable_revision};
 use crate::model::history::ReadError;
 use crate::state::pins::Pin;
 use crate::state::shared::SharedStore;
@@ -27,6 +27,8 @@ pub struct RangePieces {
     tail: Bytes,
     pin: Option<Pin>,
     bytes_left: u64,
+    /// [`Self::next_quick`] has failed once, and would probably copy more rows in vain.
+    is_slow: bool,
 }
 
 impl RangePieces {
@@ -49,7 +51,7 @@ impl RangePieces {
         tail.end(rows.more(), count);
         let bytes_left = (head.len() + tail.len()) as u64 + rows.encoded_len(&view)?;
         let (head, tail, pin) = (head.into_bytes(), tail.into_bytes(), view.into_pin());
-        Ok(Self { shared: shared.clone(), head, rows, tail, pin, bytes_left })
+        Ok(Self { shared: shared.clone(), head, rows, tail, pin, bytes_left, is_slow: false })
     }
 
     /// Bytes still to come.
@@ -74,6 +76,53 @@ impl RangePieces {
         piece.map(Some)
     }
 
+    /// Like [`Self::next`], but locks the store once and never waits for the history. Returns `None`, and consumes
+    /// nothing, unless that gives a whole piece. [`Self::next`] then reports the end or the error.
+    pub fn next_quick(&mut self, bytes_max: usize) -> Option<Bytes> {
+        if self.is_slow || self.bytes_left == 0 {
+            return None;
+        }
+        let Some((piece, walk)) = self.cached_piece(bytes_max) else {
+            self.is_slow = true;
+            return None;
+        };
+        self.head = Bytes::new();
+        self.rows = Rows::Index(walk);
+        self.bytes_left -= piece.len() as u64;
+        if self.bytes_left == 0 {
+            self.pin = None;
+        }
+        Some(piece)
+    }
+
+    /// The next piece and the position after it, if one batch of rows in memory fills or ends the piece.
+    fn cached_piece(&self, bytes_max: usize) -> Option<(Bytes, Walk)> {
+        let Rows::Index(walk) = &self.rows else { return None };
+        let (mut walk, pin) = (walk.clone(), self.pin.as_ref()?);
+        let mut output = Output::new(bytes_max);
+        output.expect(self.bytes_left.min(bytes_max as u64) as usize);
+        output.raw(&self.head);
+        self.shared
+            .read(|store| pin.holds().then(|| walk.fill(store, CHUNK_ROWS_MAX, &mut output)))?;
+        let is_last = walk.rows_left() == 0;
+        if output.has_cold() || !(is_last || output.is_full()) {
+            return None;
+        }
+        if is_last {
+            output.raw(&self.tail);
+        }
+        if !self.has_announced_length(&output, is_last) {
+            return None;
+        }
+        Some((output.into_bytes(), walk))
+    }
+
+    /// The response's length has already been sent, so any other length would corrupt the message framing.
+    fn has_announced_length(&self, piece: &Output, is_last: bool) -> bool {
+        let bytes = piece.len() as u64;
+        if is_last { bytes == self.bytes_left } else { bytes < self.bytes_left }
+    }
+
     fn piece(&mut self, bytes_max: usize) -> Result<Bytes, Stop> {
         let mut output = Output::new(bytes_max);
         output.expect(self.bytes_left.min(bytes_max as u64) as usize);
@@ -86,14 +135,10 @@ impl RangePieces {
         } else {
             self.pin = view.into_pin();
         }
-        // The length has already been announced, so any other length would corrupt the message framing.
-        let left = self.bytes_left.checked_sub(output.len() as u64);
-        match left {
-            Some(left) if (left == 0) == is_last => Ok(output.into_bytes()),
-            _ => {
-                let text = "etcdserver: row length differs from the index".to_owned();
-                Err(Error::Internal(text).into())
-            }
+        if !self.has_announced_length(&output, is_last) {
+            let text = "etcdserver: row length differs from the index".to_owned();
+            return Err(Error::Internal(text).into());
         }
+        Ok(output.into_bytes())
     }
 }

@@ -62,6 +62,28 @@ impl Walk {
         self.more
     }
 
+    /// Whether the remaining rows certainly overflow an [`Output`] of `bytes_max`, so that copying them would be wasted.
+    /// Visits the index only if the store's mean record size suggests so.
+    pub fn is_known_to_exceed(&self, store: &Store, bytes_max: usize) -> bool {
+        // An output accepts a single row of any size.
+        if self.keys_only || self.rows_left <= 1 {
+            return false;
+        }
+        if self.rows_left.saturating_mul(store.index.mean_record_bytes()) <= bytes_max as u64 {
+            return false;
+        }
+        let mut bytes = 0;
+        self.clone().advance(store, CHUNK_ROWS_MAX, |entry| {
+            bytes += match entry.at(self.main) {
+                At::Absent => return None,
+                At::Newest => entry.size() as usize,
+                At::Past { size, .. } => size as usize,
+            };
+            Some(if bytes > bytes_max { Taken::Nothing } else { Taken::Row })
+        });
+        bytes > bytes_max
+    }
+
     /// Acquires the lock and appends up to `rows_max` rows while `output` has capacity.
     pub fn fill_through<V: View>(
         &mut self,
