@@ -176,25 +176,30 @@ fn source(parameters: &Parameters) -> Result<RestoreSource, Failure> {
     let is_set = |name| parameters.bool(name).map(|value| value == Some(true));
     let line = parameters.int("line")?.map(i64::unsigned_abs);
     let (is_snapshot, skips_hash_check) = (is_set("snapshot")?, is_set("skip-hash-check")?);
-    let point = match (text("backup-id")?, parameters.int("revision")?, text("time")?, is_snapshot)
-    {
-        (None, None, None, true) if line.is_some() => {
-            return Err(Failure::new("parameter line does not apply to a snapshot: remove it"));
-        }
-        (None, None, None, true) => return Ok(RestoreSource::Snapshot { skips_hash_check }),
-        (Some(id), None, None, false) if !id.is_empty() => {
+    let (id, revision, time) = (text("backup-id")?, parameters.int("revision")?, text("time")?);
+    let not_exactly_one = || {
+        Failure::new(
+            "specify exactly one of backup-id, revision, time and snapshot=true; action list-backups \
+             shows the available backups",
+        )
+    };
+    let selects_backup = id.is_some() || revision.is_some() || time.is_some();
+    if is_snapshot && selects_backup {
+        return Err(not_exactly_one());
+    }
+    if is_snapshot && line.is_some() {
+        return Err(Failure::new("parameter line does not apply to a snapshot: remove it"));
+    }
+    if is_snapshot {
+        return Ok(RestoreSource::Snapshot { skips_hash_check });
+    }
+    let point = match (id, revision, time) {
+        (Some(id), None, None) if !id.is_empty() => {
             RestorePoint::Id(id.trim_start_matches(ID_PREFIX).to_owned())
         }
-        (None, Some(revision @ 1..), None, false) => {
-            RestorePoint::Revision(revision.unsigned_abs(), line)
-        }
-        (None, None, Some(time), false) if !time.is_empty() => RestorePoint::Time(time, line),
-        _ => {
-            return Err(Failure::new(
-                "specify exactly one of backup-id, revision, time and snapshot=true; action list-backups \
-                 shows the available backups",
-            ));
-        }
+        (None, Some(revision @ 1..), None) => RestorePoint::Revision(revision.unsigned_abs(), line),
+        (None, None, Some(time)) if !time.is_empty() => RestorePoint::Time(time, line),
+        _ => return Err(not_exactly_one()),
     };
     if skips_hash_check {
         Err(Failure::new("parameter skip-hash-check applies only to a snapshot: remove it"))

@@ -1,4 +1,6 @@
 //! The man page `deploy/quorate.1`, from the tables of flags and the definition of `quorate admin`.
+//!
+//! `ctl/src/cli/documents.rs` explains why `quoratectl` has its own writer.
 
 use clap::{Arg, Command};
 

@@ -1,4 +1,7 @@
 //! A histogram that is kept with relaxed atomics and encoded at the scrape.
+//!
+//! Unlike [`raft::DurationHistogram`], which only counts durations in doubling buckets, this histogram has the units,
+//! irregular bounds and Prometheus encoding that the metrics page needs.
 
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};

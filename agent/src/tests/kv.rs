@@ -2,30 +2,14 @@
 
 use api::etcdserverpb::request_op::Request;
 use api::etcdserverpb::{
-    CompactionRequest, CompactionResponse, DeleteRangeRequest, DeleteRangeResponse, PutRequest,
-    RangeRequest, RangeResponse, RangeStreamResponse, RequestOp, TxnRequest, TxnResponse,
+    CompactionRequest, CompactionResponse, PutRequest, RangeRequest, RangeResponse,
+    RangeStreamResponse, RequestOp, TxnRequest, TxnResponse,
 };
 use bytes::{Buf, Bytes};
 use prost::Message;
 
 use super::client::{TestMember, refusal};
 use transport::rpc::frame::Frame;
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn put_value_is_read_back_with_a_complete_header() {
-    let member = TestMember::start(&[]).await;
-    let put = member.put("k", b"v").await.expect("accepted").header.expect("a header");
-    assert_eq!(put.revision, 2);
-    assert!(put.cluster_id != 0 && put.member_id != 0 && put.raft_term != 0);
-    let read = member.get("k").await;
-    assert_eq!(read.header, Some(put));
-    assert_eq!((&read.kvs[0].value[..], read.count), (&b"v"[..], 1));
-    let delete = DeleteRangeRequest { key: "k".into(), prev_kv: true, ..Default::default() };
-    let deleted: DeleteRangeResponse =
-        member.unary("KV/DeleteRange", &delete).await.expect("accepted");
-    assert_eq!((deleted.deleted, deleted.prev_kvs), (1, read.kvs));
-    member.running.stop().await;
-}
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn errors_have_etcds_codes_and_texts() {

@@ -36,10 +36,10 @@ impl Cause {
     pub(crate) fn of_handshake(address: &impl fmt::Display, error: &HandshakeError) -> Self {
         let kind = match error {
             HandshakeError::Certificate { .. } => CauseKind::Certificate,
-            HandshakeError::TimedOut { .. } => CauseKind::Unknown,
-            HandshakeError::Refused(text)
-            | HandshakeError::Protocol(text)
-            | HandshakeError::Lost(text) => CauseKind::of_connection_error(text),
+            HandshakeError::Refused(alert) => CauseKind::of_connection_error(alert),
+            HandshakeError::TimedOut { .. }
+            | HandshakeError::Protocol(_)
+            | HandshakeError::Lost(_) => CauseKind::Unknown,
         };
         Self { kind, text: format!("{address}: {error}") }
     }
@@ -63,7 +63,8 @@ impl Cause {
 }
 
 impl CauseKind {
-    /// Classifies an error that has lost its type: h2 and [`HandshakeError`] keep only the text of a TLS alert.
+    /// Classifies an error that has lost its type: h2 and [`HandshakeError::Refused`] keep only the text of a TLS
+    /// alert, and a proxy relays only the text of its connection error.
     fn of_connection_error(text: &str) -> Self {
         // A rejected client certificate appears as either error, depending on whether the TLS alert is read before the
         // next write.
@@ -103,6 +104,8 @@ mod tests {
     fn the_host_name_does_not_affect_the_kind_of_a_handshake_error() {
         let kind = |error: HandshakeError| Cause::of_handshake(&"certificate:1", &error).kind;
         assert_eq!(kind(HandshakeError::Lost("eof".to_owned())), CauseKind::Unknown);
+        let invalid_host = HandshakeError::Protocol("certificate..a is no host name".to_owned());
+        assert_eq!(kind(invalid_host), CauseKind::Unknown);
         let expired = HandshakeError::Certificate { why: "expired".to_owned(), subject: None };
         assert_eq!(kind(expired), CauseKind::Certificate);
     }

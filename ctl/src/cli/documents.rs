@@ -1,5 +1,8 @@
 //! Generates the man page `deploy/quoratectl.1` and docs/reference/commands.md from the command definitions. Shell
 //! completions are generated on demand by `quoratectl completion`.
+//!
+//! The server's writer (`agent/src/cli/manual.rs`) is separate because the layouts differ: this page nests flags under a
+//! tree of commands, while `quorate.1` has a section for each flag group and role.
 
 use clap::{Arg, Args, Command};
 use clap_complete::{Shell, generate};

@@ -67,10 +67,12 @@ impl Del {
         if end.is_some() && (self.prefix || self.from_key) {
             return Err(range_end_conflict());
         }
-        let (key, range_end) = match (self.prefix, self.from_key) {
-            (true, _) => ranges::prefixed(key),
-            (_, true) => ranges::from(key),
-            _ => (key, end.unwrap_or_default()),
+        let (key, range_end) = if self.prefix {
+            ranges::prefixed(key)
+        } else if self.from_key {
+            ranges::from(key)
+        } else {
+            (key, end.unwrap_or_default())
         };
         Ok(DeleteRangeRequest { key, range_end, prev_kv: self.prev_kv })
     }

@@ -42,19 +42,21 @@ impl Elect {
             return Err(wrong(text));
         };
         context.printer.takes(MESSAGE)?;
-        match (proposal, self.listen) {
-            (None, false) => Err(wrong("no proposal argument but -l not set")),
-            (Some(_), true) => Err(wrong("proposal given but -l is set")),
-            (None, true) => observe(context, election).await,
-            (Some(proposal), false) => {
-                let session = context.session().await?;
-                let session_lease = SessionLease::begin(&session, TTL_S).await?;
-                let (name, value) = (election, proposal);
-                let request = CampaignRequest { name, lease: session_lease.lease, value };
-                let work = campaign(&session, &request, &mut context.printer);
-                session_lease.during(work, "elect: session expired", false).await
-            }
+        if self.listen && proposal.is_some() {
+            return Err(wrong("proposal given but -l is set"));
         }
+        if self.listen {
+            return observe(context, election).await;
+        }
+        let Some(proposal) = proposal else {
+            return Err(wrong("no proposal argument but -l not set"));
+        };
+        let session = context.session().await?;
+        let session_lease = SessionLease::begin(&session, TTL_S).await?;
+        let request =
+            CampaignRequest { name: election, lease: session_lease.lease, value: proposal };
+        let work = campaign(&session, &request, &mut context.printer);
+        session_lease.during(work, "elect: session expired", false).await
     }
 }
 

@@ -124,10 +124,12 @@ impl Get {
         if end.is_some() && (self.prefix || self.from_key) {
             return Err(range_end_conflict());
         }
-        (request.key, request.range_end) = match (self.prefix, self.from_key) {
-            (true, _) => ranges::prefixed(key),
-            (_, true) => ranges::from(key),
-            _ => (key, end.unwrap_or_default()),
+        (request.key, request.range_end) = if self.prefix {
+            ranges::prefixed(key)
+        } else if self.from_key {
+            ranges::from(key)
+        } else {
+            (key, end.unwrap_or_default())
         };
         Ok(request)
     }

@@ -53,13 +53,16 @@ impl Put {
     ) -> Result<PutRequest, Failure> {
         let mut words = self.words.into_iter().map(bytes);
         let key = words.next().ok_or_else(|| wrong(WORDS))?;
-        let value = match (self.ignore_value, words.next()) {
-            (true, None) => Bytes::new(),
-            (true, Some(_)) => {
-                return Err(wrong("put command needs only 1 argument when 'ignore-value' is set"));
-            }
-            (false, Some(value)) => value,
-            (false, None) => read()?.ok_or_else(|| wrong(WORDS))?,
+        let given = words.next();
+        if self.ignore_value && given.is_some() {
+            return Err(wrong("put command needs only 1 argument when 'ignore-value' is set"));
+        }
+        let value = if self.ignore_value {
+            Bytes::new()
+        } else if let Some(value) = given {
+            value
+        } else {
+            read()?.ok_or_else(|| wrong(WORDS))?
         };
         let lease = hex(&self.lease)
             .map_err(|why| wrong(format!("bad lease ID ({why}), expecting ID in Hex")))?;

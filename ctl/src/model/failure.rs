@@ -4,10 +4,14 @@ use std::io;
 
 use api::Error as Known;
 use client::password_change::NO_PASSWORD_USER;
+use client::redact::hide_passwords;
 use client::{CallError, Cause, CauseKind, SetupError};
 use thiserror::Error;
 
 /// Why a command failed.
+///
+/// A variant that holds only a string is a final message for the user, classified by its exit code. An error that a
+/// caller must distinguish from others with the same exit code has its own variant.
 #[derive(Debug, Error)]
 pub enum Failure {
     /// The command's arguments are invalid.
@@ -28,7 +32,24 @@ pub enum Failure {
     /// The operation was interrupted before it completed.
     #[error("{0}")]
     Interrupted(String),
-    /// Anything else.
+    /// ssh reached the host, but an operation there failed or its response is invalid.
+    #[error("{}", host_message(.host, .cause))]
+    OnHost {
+        /// The host, as messages name it.
+        host: String,
+        /// May contain passwords and control characters, which `Display` removes.
+        cause: String,
+    },
+    /// A listed member has no client URL. The caller puts the member's name before the message.
+    #[error("has never started")]
+    MemberNeverStarted,
+    /// A listed member does not respond. The caller puts the member's name before the message.
+    #[error(
+        "is unreachable at its client URL ({}); through a tunnel or NAT, pass --endpoints-only; otherwise start it",
+        hide_passwords(&cause(.0))
+    )]
+    MemberUnreachable(CallError),
+    /// Any other final message. No caller branches on this variant.
     #[error("{0}")]
     Other(String),
     /// A backup command failed.
@@ -52,7 +73,13 @@ impl Failure {
     /// etcdctl's exit code.
     pub fn code(&self) -> i32 {
         match self {
-            Self::Other(_) | Self::Backup(_) | Self::Call(_) | Self::AlreadyReported => 1,
+            Self::OnHost { .. }
+            | Self::MemberNeverStarted
+            | Self::MemberUnreachable(_)
+            | Self::Other(_)
+            | Self::Backup(_)
+            | Self::Call(_)
+            | Self::AlreadyReported => 1,
             Self::Connection(_) | Self::LoginRejected(_) => 2,
             Self::Input(_) => 3,
             Self::Feature(_) => 4,
@@ -200,6 +227,16 @@ pub fn without_errno(text: &str) -> String {
     text.split(" (os error").next().unwrap_or(text).to_owned()
 }
 
+fn host_message(host: &str, cause: &str) -> String {
+    printable(&format!("{host}: {cause}"))
+}
+
+/// Text from a host, without passwords and the characters that control a terminal.
+pub fn printable(text: &str) -> String {
+    let text = hide_passwords(text);
+    text.chars().filter(|letter| *letter == '\n' || !letter.is_control()).collect()
+}
+
 /// gRPC's codes as Go writes them.
 const CODES: [&str; 17] = [
     "OK",
@@ -282,6 +319,13 @@ mod tests {
         assert!(is_rejected(Known::AuthFailed.text()));
         assert!(is_rejected(NO_PASSWORD_USER));
         assert!(!is_rejected("proxy authentication failed"));
+    }
+
+    #[test]
+    fn a_host_error_is_printed_without_control_characters() {
+        let failure = Failure::OnHost { host: "a".to_owned(), cause: "disk\x07 full".to_owned() };
+        assert_eq!(failure.to_string(), "a: disk full");
+        assert_eq!(failure.code(), 1);
     }
 
     #[test]

@@ -13,6 +13,9 @@ use crate::model::failure::Failure;
 pub const FORMAT_VARIABLE: &str = "QUORATECTL_ERROR_FORMAT";
 
 /// The errors of a user that is unknown or lacks a permission.
+///
+/// etcd identifies these errors by their fixed texts. The whole message is searched because not every denial is a
+/// `CallError`: a canceled watch has only a reason, and commands that add context keep only the error's text.
 const DENIED: [Known; 4] =
     [Known::UserNotFound, Known::UserEmpty, Known::PermissionDenied, Known::AuthFailed];
 
@@ -59,5 +62,16 @@ mod tests {
         let denied = report(&Error::Cluster(denied).into());
         assert_eq!(denied["error"]["kind"], "denied");
         assert_eq!(denied["error"]["cause"], "etcdserver: permission denied");
+    }
+
+    #[test]
+    fn a_denial_is_recognized_without_a_grpc_status() {
+        let text = Known::PermissionDenied.text();
+        let canceled_watch = Failure::Backup(Error::Other(text.to_owned()));
+        assert_eq!(report(&canceled_watch)["error"]["kind"], "denied");
+        let with_context = Failure::Other(format!("cannot read the prefix: {text}"));
+        assert_eq!(report(&with_context)["error"]["kind"], "denied");
+        let file = Failure::Other("open db: permission denied".to_owned());
+        assert_eq!(report(&file)["error"]["kind"], "other");
     }
 }

@@ -172,9 +172,12 @@ impl Reply {
 impl Connection {
     /// A connection with the endpoints, certificates and request timeout of a v3 command.
     pub fn to(target: &Target) -> Self {
-        let url = |endpoint: &String| match (endpoint.contains("://"), target.is_tls(endpoint)) {
-            (false, true) => format!("https://{endpoint}"),
-            _ => endpoint.clone(),
+        let url = |endpoint: &String| {
+            if !endpoint.contains("://") && target.is_tls(endpoint) {
+                format!("https://{endpoint}")
+            } else {
+                endpoint.clone()
+            }
         };
         Self {
             endpoints: target.endpoints.iter().map(url).collect(),

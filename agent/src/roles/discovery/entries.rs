@@ -59,12 +59,16 @@ pub fn judge(size: usize, mut entries: Vec<Entry>, own: &str) -> RegistrationSta
     let is_listed = entries.iter().any(|entry| entry.id == own);
     let missing = size - entries.len();
     let texts = || entries.iter().map(|entry| entry.text.clone()).collect();
-    match (is_listed, missing) {
-        (true, 0) => RegistrationStatus::Complete(texts()),
-        (true, missing) => RegistrationStatus::Early { missing },
-        (false, 0) => RegistrationStatus::Closed(texts()),
-        (false, missing) => RegistrationStatus::Free { missing },
+    if is_listed && missing == 0 {
+        return RegistrationStatus::Complete(texts());
     }
+    if is_listed {
+        return RegistrationStatus::Early { missing };
+    }
+    if missing == 0 {
+        return RegistrationStatus::Closed(texts());
+    }
+    RegistrationStatus::Free { missing }
 }
 
 #[cfg(test)]

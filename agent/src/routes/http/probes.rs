@@ -177,11 +177,13 @@ pub async fn answer(member: &Member, probe: Probe, query: &Query<'_>) -> Respons
             }
         }
     }
-    match (healthy, query.has("verbose")) {
-        (false, _) => reply::error(StatusCode::SERVICE_UNAVAILABLE, &lines),
-        (true, true) => reply::text(StatusCode::OK, lines + "ok\n"),
-        (true, false) => reply::text(StatusCode::OK, "ok\n"),
+    if !healthy {
+        return reply::error(StatusCode::SERVICE_UNAVAILABLE, &lines);
     }
+    if query.has("verbose") {
+        return reply::text(StatusCode::OK, lines + "ok\n");
+    }
+    reply::text(StatusCode::OK, "ok\n")
 }
 
 /// Read limits for a single key.

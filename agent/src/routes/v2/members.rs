@@ -162,15 +162,14 @@ async fn change(
     } else {
         Access::open()
     };
-    match (id.map(MemberId), request.method() == Method::DELETE) {
-        (None, _) => {
-            let added = cluster::add_member(member, &access, &urls, false).await.map_err(told)?;
-            return Ok((StatusCode::CREATED, json(&ListedMember::from(added))));
-        }
-        (Some(id), true) => cluster::remove_member(member, &access, id).await.map_err(told)?,
-        (Some(id), false) => {
-            cluster::update_member(member, &access, id, &urls).await.map_err(told)?;
-        }
+    let Some(id) = id.map(MemberId) else {
+        let added = cluster::add_member(member, &access, &urls, false).await.map_err(told)?;
+        return Ok((StatusCode::CREATED, json(&ListedMember::from(added))));
+    };
+    if request.method() == Method::DELETE {
+        cluster::remove_member(member, &access, id).await.map_err(told)?;
+    } else {
+        cluster::update_member(member, &access, id, &urls).await.map_err(told)?;
     }
     Ok((StatusCode::NO_CONTENT, Answer::Empty))
 }

@@ -179,18 +179,32 @@ impl Principal {
     /// # Errors
     /// `Unauthorized`.
     pub fn check(&self, member: &Member, permission: Permission<'_>) -> Result<(), Error> {
-        let is_permitted = match (self, auth::is_enabled(member)) {
-            (Self::Operator, _) => true,
-            (Self::V3(access), false) => {
-                access.ask(member, |store, who| store.auth().check_admin(who)).is_ok()
-            }
-            (Self::Guest | Self::User { .. }, false) => !member.store.auth_is_enabled(),
-            (Self::V3(_) | Self::Guest, true) => guest_has(member, permission),
-            (Self::User { name, password_hash }, true) => User::find(member, name)
-                .filter(|user| user.password == *password_hash)
-                .is_some_and(|user| user_has(member, &user, permission)),
+        let is_permitted = if auth::is_enabled(member) {
+            self.is_permitted_by_v2_auth(member, permission)
+        } else {
+            self.is_permitted_without_v2_auth(member)
         };
         if is_permitted { Ok(()) } else { Err(unauthorized()) }
+    }
+
+    fn is_permitted_by_v2_auth(&self, member: &Member, permission: Permission<'_>) -> bool {
+        match self {
+            Self::Operator => true,
+            Self::V3(_) | Self::Guest => guest_has(member, permission),
+            Self::User { name, password_hash } => User::find(member, name)
+                .filter(|user| user.password == *password_hash)
+                .is_some_and(|user| user_has(member, &user, permission)),
+        }
+    }
+
+    fn is_permitted_without_v2_auth(&self, member: &Member) -> bool {
+        match self {
+            Self::Operator => true,
+            Self::V3(access) => {
+                access.ask(member, |store, who| store.auth().check_admin(who)).is_ok()
+            }
+            Self::Guest | Self::User { .. } => !member.store.auth_is_enabled(),
+        }
     }
 }
 

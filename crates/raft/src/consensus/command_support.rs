@@ -52,11 +52,13 @@ impl Shared {
             .machine
             .store
             .read(|store| (store.v2().index() > Index(0), store.downgrade_target().is_some()));
-        match (is_in_use, goes_down) {
-            (true, _) => Ok(()),
-            (false, true) => Err(Error::NotCapable),
-            (false, false) => Box::pin(self.confirm_v2_support()).await,
+        if is_in_use {
+            return Ok(());
         }
+        if goes_down {
+            return Err(Error::NotCapable);
+        }
+        Box::pin(self.confirm_v2_support()).await
     }
 
     async fn confirm_v2_support(&self) -> Result<(), Error> {

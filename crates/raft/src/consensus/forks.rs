@@ -20,10 +20,14 @@ impl Shared {
     /// Gives the fork detector this member's current role, and schedules a checkpoint if the terms have changed.
     pub(crate) fn refresh_fork_detector(&self) {
         let forks = &self.local.forks;
-        let role = match (self.leads_undisputed(), self.sees_quorum()) {
-            (true, _) => QuorumRole::Leader,
-            (false, true) => QuorumRole::Follower,
-            (false, false) => QuorumRole::None,
+        let leads_undisputed = self.leads_undisputed();
+        let sees_quorum = self.sees_quorum();
+        let role = if leads_undisputed {
+            QuorumRole::Leader
+        } else if sees_quorum {
+            QuorumRole::Follower
+        } else {
+            QuorumRole::None
         };
         *forks.role.lock() = role;
         let has_declined = forks.has_declined.fetch_and(role == QuorumRole::None, Ordering::AcqRel);

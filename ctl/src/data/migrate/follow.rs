@@ -218,10 +218,12 @@ impl Report {
         }
         let (lag, replayed) = (head - position, position - self.position);
         let rate = replayed as f64 / self.at.elapsed().as_secs_f64();
-        let advice = match (is_caught_up, self.is_finishing) {
-            (false, _) => "catching up",
-            (true, false) => "caught up; to switch, stop the clients and run this with --finish",
-            (true, true) => "caught up; waiting for writes to the source to stop",
+        let advice = if !is_caught_up {
+            "catching up"
+        } else if self.is_finishing {
+            "caught up; waiting for writes to the source to stop"
+        } else {
+            "caught up; to switch, stop the clients and run this with --finish"
         };
         if has_caught_up || lag > 0 || replayed > 0 {
             say(&format!("revision {position}, lag {lag}, {rate:.0} revisions/s: {advice}"))?;

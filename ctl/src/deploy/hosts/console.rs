@@ -1,6 +1,6 @@
 //! Progress, warnings and questions on the operator's terminal.
 
-use crate::model::failure::Failure;
+use crate::model::failure::{Failure, printable};
 use crate::process::confirmation;
 
 /// Prints at once. A closed output must not stop a change halfway.
@@ -41,10 +41,4 @@ pub fn all_succeeded<T>(outcomes: Vec<Result<T, Failure>>) -> Result<Vec<T>, Fai
     }
     refuse_if_any(&problems)?;
     Ok(values)
-}
-
-/// Text from a host, without passwords and the characters that control a terminal.
-pub fn printable(text: &str) -> String {
-    let text = client::redact::hide_passwords(text);
-    text.chars().filter(|letter| *letter == '\n' || !letter.is_control()).collect()
 }

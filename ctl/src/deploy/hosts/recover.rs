@@ -138,7 +138,7 @@ async fn choose(survivors: &[&Remote]) -> Result<Choice, Failure> {
             return Ok(Choice::HasQuorum);
         }
         let plan = match remote.recovery_plan().await {
-            Err(Failure::Other(why)) => return Ok(Choice::Undecided(why)),
+            Err(error @ Failure::OnHost { .. }) => return Ok(Choice::Undecided(error.to_string())),
             outcome => outcome?,
         };
         if plan.verdict == PlanVerdict::RecoverHere {

@@ -189,8 +189,8 @@ async fn change_membership(
     let mut deadline = Deadline::after(wait);
     loop {
         let outcome = remote.remove_member(removal).await;
-        let Err(Failure::Other(refusal)) = &outcome else { return outcome };
-        if !deadline.pause(refusal).await {
+        let Err(refusal @ Failure::OnHost { .. }) = &outcome else { return outcome };
+        if !deadline.pause(&refusal.to_string()).await {
             return outcome;
         }
     }

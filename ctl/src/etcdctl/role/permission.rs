@@ -61,19 +61,22 @@ impl Keys {
         let role = role.map_err(|_| wrong("role names must be valid UTF-8"))?;
         let mut keys = words.map(bytes);
         let (key, end) = (keys.next().expect("the argument count was checked"), keys.next());
-        let range = match (self.prefix, self.from_key) {
-            (true, true) => {
-                return Err(wrong("--from-key and --prefix flags are mutually exclusive"));
-            }
+        if self.prefix && self.from_key {
+            return Err(wrong("--from-key and --prefix flags are mutually exclusive"));
+        }
+        if (self.prefix || self.from_key) && end.is_some() && !key.is_empty() {
+            let flag = if self.prefix { "--prefix" } else { "--from-key" };
+            return Err(wrong(format!("unexpected endkey argument with {flag} flag")));
+        }
+        let range = if self.prefix {
+            ranges::prefixed(key)
+        } else if self.from_key {
+            ranges::from(key)
+        } else if key.is_empty() {
             // etcdctl reads the empty key as the smallest key, and ignores an end after it.
-            (false, false) if key.is_empty() => (Bytes::from_static(b"\0"), Bytes::new()),
-            (false, false) => (key, end.unwrap_or_default()),
-            (prefix, _) if end.is_some() && !key.is_empty() => {
-                let flag = if prefix { "--prefix" } else { "--from-key" };
-                return Err(wrong(format!("unexpected endkey argument with {flag} flag")));
-            }
-            (true, _) => ranges::prefixed(key),
-            (_, true) => ranges::from(key),
+            (Bytes::from_static(b"\0"), Bytes::new())
+        } else {
+            (key, end.unwrap_or_default())
         };
         Ok((role, range.0, range.1))
     }

@@ -84,10 +84,12 @@ fn row(seen: &MemberStatus, facts: &ClusterStatus, now_s: i64) -> [String; 9] {
             quorate,
         ];
     };
-    let role = match (status.leader == id, status.is_learner) {
-        (true, _) => "leader",
-        (_, true) => "learner",
-        _ => "follower",
+    let role = if status.leader == id {
+        "leader"
+    } else if status.is_learner {
+        "learner"
+    } else {
+        "follower"
     };
     let certificate = seen.certificate_end_s.map(|end| format!("{} days", (end - now_s) / DAY_S));
     [

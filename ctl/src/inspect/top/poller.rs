@@ -5,11 +5,10 @@ use std::collections::HashMap;
 use api::etcdserverpb::MemberListRequest;
 use api::v2_backup::V2Query;
 use client::printable::escape;
-use client::redact::hide_passwords;
 use client::top::{TopRequest, TopResponse};
 use futures::future::join_all;
 
-use crate::model::failure::{Failure, cause, is_unsupported};
+use crate::model::failure::{Failure, is_unsupported};
 use crate::session::Session;
 use crate::session::target::Target;
 
@@ -105,7 +104,7 @@ impl<'a> LoadPoller<'a> {
     ) -> (Option<Session>, Result<TopResponse, Failure>) {
         let session = match (session, url) {
             (Some(session), _) => session,
-            (None, None) => return (None, Err(Failure::Other("has never started".to_owned()))),
+            (None, None) => return (None, Err(Failure::MemberNeverStarted)),
             (None, Some(url)) => match self.target.at(url).open().await {
                 Ok(session) => session,
                 Err(failure) => return (None, Err(failure)),
@@ -115,10 +114,7 @@ impl<'a> LoadPoller<'a> {
             Ok(answer) => Ok(answer.message),
             Err(error) if is_unsupported(&error) => Err(Failure::Feature(UNSUPPORTED.to_owned())),
             Err(error @ client::CallError::Status { .. }) => Err(error.into()),
-            Err(error) => Err(Failure::Other(format!(
-                "is unreachable at its client URL ({}); through a tunnel or NAT, pass --endpoints-only; otherwise start it",
-                hide_passwords(&cause(&error))
-            ))),
+            Err(error) => Err(Failure::MemberUnreachable(error)),
         };
         (Some(session), report)
     }
@@ -127,7 +123,9 @@ impl<'a> LoadPoller<'a> {
 fn first_failure(reports: Vec<MemberReport>) -> Failure {
     match reports.into_iter().find_map(|(name, report)| Some((name, report.err()?))) {
         Some((name, Failure::Feature(text))) => Failure::Feature(format!("member {name} {text}")),
-        Some((name, Failure::Other(text))) => Failure::Other(format!("member {name} {text}")),
+        Some((name, failure @ (Failure::MemberNeverStarted | Failure::MemberUnreachable(_)))) => {
+            Failure::Other(format!("member {name} {failure}"))
+        }
         Some((_, failure)) => failure,
         None => Failure::Other("the endpoint lists no members; see --endpoints-only".to_owned()),
     }

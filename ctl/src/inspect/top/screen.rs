@@ -81,10 +81,12 @@ fn client_cells(client: &ClientName) -> [String; 5] {
 }
 
 fn prefix_cell(prefix: &PrefixName) -> String {
-    match (prefix.prefix.is_empty(), prefix.is_v2) {
-        (true, _) => NO_PREFIX.to_owned(),
-        (false, true) => format!("{} (v2)", escape(&prefix.prefix)),
-        (false, false) => escape(&prefix.prefix).into_owned(),
+    if prefix.prefix.is_empty() {
+        NO_PREFIX.to_owned()
+    } else if prefix.is_v2 {
+        format!("{} (v2)", escape(&prefix.prefix))
+    } else {
+        escape(&prefix.prefix).into_owned()
     }
 }
 

@@ -65,10 +65,12 @@ fn waiting(line: impl Into<String>) -> Option<StatusMessage> {
 impl Context<'_> {
     pub(super) fn decide(&self) -> Decision {
         let (state, mut steps) = (AuthState::read(&self.peer.app), Vec::new());
-        let status = match (self.facts.is_juju_leader, self.options.is_on) {
-            (false, _) => self.follow(state, &mut steps),
-            (true, true) => self.turn_on(state, &mut steps),
-            (true, false) => self.turn_off(state, &mut steps),
+        let status = if !self.facts.is_juju_leader {
+            self.follow(state, &mut steps)
+        } else if self.options.is_on {
+            self.turn_on(state, &mut steps)
+        } else {
+            self.turn_off(state, &mut steps)
         };
         Decision { steps, status }
     }
@@ -99,11 +101,13 @@ impl Context<'_> {
             let passwords = passwords.clone().for_store(&self.options.root, store);
             steps.push(Step::ChangeUsers(users::converge(store, &marker, state, &passwords)));
         }
-        match (&self.options.root, self.options.is_on, enabled) {
-            (RootPassword::Invalid(line), ..) => blocked(line),
-            (_, true, None) => waiting("enabling authentication"),
-            _ => None,
+        if let RootPassword::Invalid(line) = &self.options.root {
+            return blocked(line);
         }
+        if self.options.is_on && enabled.is_none() {
+            return waiting("enabling authentication");
+        }
+        None
     }
 
     fn turn_on(&self, state: Option<AuthState>, steps: &mut Vec<Step>) -> Option<StatusMessage> {

@@ -98,19 +98,19 @@ impl AppDatabag {
 
     /// Computes what the leader publishes next, except for certificates that still need signing.
     pub fn next_state(&self, view: &LeaderView<'_>) -> Self {
-        let step = match (view.is_before_bootstrap, view.has_missing_unit) {
-            (true, _) => PhaseStep { phase: view.target, announced_since_s: None },
-            (false, true) => {
-                PhaseStep { phase: self.phase, announced_since_s: self.announced_since_s }
-            }
-            (false, false) => phase::next(
+        let step = if view.is_before_bootstrap {
+            PhaseStep { phase: view.target, announced_since_s: None }
+        } else if view.has_missing_unit {
+            PhaseStep { phase: self.phase, announced_since_s: self.announced_since_s }
+        } else {
+            phase::next(
                 self.phase,
                 view.target,
                 view.databags.iter().chain(view.dying).map(UnitDatabag::confirmed),
                 self.announced_since_s,
                 view.now_s,
                 view.grace_s,
-            ),
+            )
         };
         let (trust, unneeded_since_s) = self.trust_for(view);
         let new_since_s = self.new_among(&trust, view);

@@ -40,6 +40,7 @@ fn wait_read(unit: &Unit, files: &[PathBuf], written_ms: u64) -> Result<ReloadRe
     });
     let Some(status) = last? else { return Ok(ReloadResult::Unknown) };
     let is_old = status.certificates_read_ms.is_some_and(|read_ms| read_ms <= written_ms);
+    // The member reports each problem as a message that contains the path. Only the path is matched.
     let has_problem = files.iter().any(|file| {
         status.certificate_problems.iter().any(|problem| problem.contains(&*file.to_string_lossy()))
     });

@@ -18,11 +18,16 @@ impl ProviderState {
     /// Returns the current issuer. A provider replaces the built-in CA when it first issues a certificate, not when it
     /// is related.
     pub fn issuer(self, is_own_wanted: bool) -> Option<Issuer> {
-        match (self, is_own_wanted) {
-            (Self::Issuing, _) | (Self::Silent, false) => Some(Issuer::Provider),
-            (Self::Silent | Self::None, true) => Some(Issuer::Own),
-            (Self::None, false) => None,
+        if self == Self::Issuing {
+            return Some(Issuer::Provider);
         }
+        if is_own_wanted {
+            return Some(Issuer::Own);
+        }
+        if self == Self::Silent {
+            return Some(Issuer::Provider);
+        }
+        None
     }
 
     /// Returns the target phase, given `current`. Before bootstrap no member runs, so members wait for a provider that

@@ -57,11 +57,13 @@ pub(super) fn read<'a>(
     }
     let is_client_cert_required = options.is_some_and(|one| one.is_client_cert_demanded);
     let dying: Vec<_> = dying_members(facts, peer).map(|(_, bag)| UnitDatabag::read(bag)).collect();
-    let built_in = match (facts.is_juju_leader, dying.is_empty()) {
+    let built_in = if facts.is_juju_leader {
         // A failed read must not be mistaken for a missing CA, or the leader would create a second one.
-        (true, _) => secrets.authority.read(unit, Some(peer))?,
-        (false, false) => unit.tolerate(secrets.authority.read(unit, Some(peer))).flatten(),
-        (false, true) => None,
+        secrets.authority.read(unit, Some(peer))?
+    } else if dying.is_empty() {
+        None
+    } else {
+        unit.tolerate(secrets.authority.read(unit, Some(peer))).flatten()
     };
     Ok(Some(Context {
         facts,

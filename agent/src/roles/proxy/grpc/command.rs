@@ -335,16 +335,22 @@ fn metrics_address(url: &str, has_tls: bool) -> Result<Option<MetricsAddress>, C
 
 /// The resolver prefix and TTL must be given together.
 fn directory(prefix: String, ttl_s: u32) -> Result<Option<Directory>, ConfigError> {
-    match (prefix.is_empty(), ttl_s) {
-        (true, 0) => Ok(None),
-        (false, 1..) => Ok(Some(Directory { prefix, ttl_s })),
-        (false, 0) => {
-            Err(invalid("resolver-ttl", "must be at least 1 with --resolver-prefix".to_owned()))
-        }
-        (true, _) => {
-            Err(invalid("resolver-prefix", "required with --resolver-ttl: set both".to_owned()))
-        }
+    if prefix.is_empty() && ttl_s == 0 {
+        return Ok(None);
     }
+    if prefix.is_empty() {
+        return Err(invalid(
+            "resolver-prefix",
+            "required with --resolver-ttl: set both".to_owned(),
+        ));
+    }
+    if ttl_s == 0 {
+        return Err(invalid(
+            "resolver-ttl",
+            "must be at least 1 with --resolver-prefix".to_owned(),
+        ));
+    }
+    Ok(Some(Directory { prefix, ttl_s }))
 }
 
 type Pair = Option<(PathBuf, PathBuf)>;

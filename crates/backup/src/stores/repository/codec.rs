@@ -56,21 +56,30 @@ impl EncodingChoice {
     /// The encoder for the backup after `head`, in a store whose newest backup has the encoding `newest`.
     pub fn encoder(&self, newest: Option<Encoding>, head: Option<&Head>) -> Result<Encoder, Error> {
         let newest = newest.max(head.map(|head| head.manifest.encoding));
-        let encoding = match (&self.recipients, self.is_compressed) {
-            (Some(Some(_)), _) => Encoding::ZstdAge,
-            // The keys are never taken from the store: whoever can write to it could add their own.
-            (None, _) if newest == Some(Encoding::ZstdAge) => {
-                return Err(Error::Key(Problem {
-                    cause: "the backup store is encrypted, and no public key was given".to_owned(),
-                    remedy: "pass --encrypt-to with the keys, or --encrypt-to none to stop encrypting",
-                }));
-            }
-            (_, Some(false)) => Encoding::Plain,
-            // An uncompressed store stays so, because earlier releases and scripts may read it.
-            (_, None) if newest == Some(Encoding::Plain) => Encoding::Plain,
-            _ => Encoding::Zstd,
-        };
+        let encoding = self.encoding_after(newest)?;
         Ok(Encoder { encoding, recipients: self.recipients.clone().flatten() })
+    }
+
+    fn encoding_after(&self, newest: Option<Encoding>) -> Result<Encoding, Error> {
+        let has_public_keys = matches!(self.recipients, Some(Some(_)));
+        if has_public_keys {
+            return Ok(Encoding::ZstdAge);
+        }
+        // The keys are never taken from the store: whoever can write to it could add their own.
+        if self.recipients.is_none() && newest == Some(Encoding::ZstdAge) {
+            return Err(Error::Key(Problem {
+                cause: "the backup store is encrypted, and no public key was given".to_owned(),
+                remedy: "pass --encrypt-to with the keys, or --encrypt-to none to stop encrypting",
+            }));
+        }
+        if self.is_compressed == Some(false) {
+            return Ok(Encoding::Plain);
+        }
+        // An uncompressed store stays so, because earlier releases and scripts may read it.
+        if self.is_compressed.is_none() && newest == Some(Encoding::Plain) {
+            return Ok(Encoding::Plain);
+        }
+        Ok(Encoding::Zstd)
     }
 }
 

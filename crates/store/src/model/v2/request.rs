@@ -100,12 +100,16 @@ impl Write {
 
     /// The write for a DELETE request.
     pub fn delete(path: Path, expected: Expected, dir: bool, recursive: bool) -> Self {
-        match (dir, recursive) {
-            _ if !expected.is_anything() => Self::CompareAndDelete(path, expected),
-            (_, true) => Self::Delete(path, DeleteScope::Subtree),
-            (true, false) => Self::Delete(path, DeleteScope::EmptyDirectory),
-            (false, false) => Self::Delete(path, DeleteScope::File),
+        if !expected.is_anything() {
+            return Self::CompareAndDelete(path, expected);
         }
+        if recursive {
+            return Self::Delete(path, DeleteScope::Subtree);
+        }
+        if dir {
+            return Self::Delete(path, DeleteScope::EmptyDirectory);
+        }
+        Self::Delete(path, DeleteScope::File)
     }
 
     /// Bytes it may add, for the quota check before it is proposed; 0 for what only removes.

@@ -25,9 +25,8 @@ use std::time::Duration;
 
 use serde::de::DeserializeOwned;
 
-use super::console::{failure, printable};
 use super::file::Host;
-use crate::model::failure::Failure;
+use crate::model::failure::{Failure, printable};
 use command::{Command, Output};
 use connection::Connection;
 pub use connection::host_of_alias;
@@ -116,7 +115,7 @@ impl Remote {
 
     /// An error that names this host.
     pub fn failure(&self, cause: impl Display) -> Failure {
-        failure(format!("{}: {cause}", self.host))
+        Failure::OnHost { host: self.host.to_string(), cause: cause.to_string() }
     }
 }
 

@@ -86,7 +86,7 @@ impl Remote {
             Failure::Other(format!("{path} is not Quorate's Debian package ({cause})"))
         };
         let fields = match self.run_with_bytes(&show, &header).await {
-            Err(Failure::Other(cause)) => return Err(wrong(&cause)),
+            Err(error @ Failure::OnHost { .. }) => return Err(wrong(&error.to_string())),
             outcome => outcome?,
         };
         let words: Vec<&str> = fields.split_whitespace().collect();

@@ -17,6 +17,7 @@ use crate::model::restore::{Restore, RestoreAttempt};
 use crate::model::stored_state::StoredState;
 
 /// How far the revision jumps past the highest known one. Lost members may have had higher revisions.
+/// Must equal `raft::REVISIONS_SKIPPED`, whose module explains why the charm has a copy.
 const REVISION_BUMP: u64 = 1_000_000_000;
 
 /// The unit whose data a restore replaces.

@@ -293,7 +293,7 @@ fn failed(error: reqwest::Error) -> HttpError {
     // A URL may contain a SAS token.
     let error = error.without_url();
     let cause = root_cause(&error);
-    if error.is_builder() || cause.contains("certificate") {
+    if error.is_builder() || tls::is_certificate_error(&error) {
         return permanent(cause);
     }
     transient(Transient { cause, response: None, is_unreachable: error.is_connect() })
