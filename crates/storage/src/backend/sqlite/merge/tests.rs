@@ -205,6 +205,9 @@ fn a_checkpoint_with_any_failed_write_loses_nothing() {
         let (is_complete, writes) = attempt(None);
         assert_eq!(is_complete.unwrap(), !is_limited_by_reader);
         assert!(writes > 0);
+        // A delay can go unnoticed below, if the last page happens to end a merged write.
+        let has_write_per_page = writes >= ROWS as usize * RECORD_BYTES / 4096;
+        assert_eq!(has_write_per_page, is_limited_by_reader, "{writes} writes");
         for number in 0..writes {
             assert_disk_full(attempt(Some((number, Some(Errno::NOSPC)))).0);
         }
