@@ -57,6 +57,62 @@ usage:
       description: |
         Count the keys of the v2 API.
   additionalProperties: false
+limit:
+  description: |
+    Set or remove the limit of one prefix, user or address. Values that you omit are kept, and -1
+    removes one value. Without parameters, list the limits with their usage on this unit.
+  params:
+    prefix:
+      type: string
+      description: |
+        The key prefix to limit.
+    user:
+      type: string
+      description: |
+        The name of the etcd user to limit.
+    address:
+      type: string
+      description: |
+        The client IP address to limit.
+    bytes:
+      type: integer
+      minimum: -1
+      description: |
+        For a prefix, the size of its live keys and values.
+    keys:
+      type: integer
+      minimum: -1
+      description: |
+        For a prefix, the number of its live keys.
+    calls-per-second:
+      type: integer
+      minimum: -1
+      description: |
+        For a user or address, the request rate on each member.
+    bytes-per-second:
+      type: integer
+      minimum: -1
+      description: |
+        For a user or address, the traffic on each member.
+    watches:
+      type: integer
+      minimum: -1
+      description: |
+        For a user or address, the open watches on each member.
+    leases:
+      type: integer
+      minimum: -1
+      description: |
+        For a user or address, the live leases granted through each member.
+    report-only:
+      type: boolean
+      description: |
+        Only count the requests above the limit; false enforces the limit.
+    remove:
+      type: boolean
+      description: |
+        Remove the whole limit.
+  additionalProperties: false
 alarm-list:
   description: |
     List the active alarms and the member that raised each: NOSPACE (the quota is exceeded) and

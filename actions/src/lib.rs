@@ -11,6 +11,7 @@ mod backups;
 mod certificates;
 mod credentials;
 mod health;
+mod limit;
 mod members;
 mod outcome;
 mod rebuild;

@@ -63,6 +63,7 @@ fn action(name: &str) -> Option<Action> {
         "create-backup" => crate::backups::create_backup,
         "defrag" => crate::space::defrag,
         "health" => crate::health::health,
+        "limit" => crate::limit::limit,
         "list-backups" => crate::backups::list_backups,
         "member-list" => crate::members::member_list,
         "package-client-credentials" => crate::credentials::package_client_credentials,

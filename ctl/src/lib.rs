@@ -13,7 +13,7 @@
 //! | `flags` | the global flags; flag syntax, value parsers and positional arguments |
 //! | `session` | connections: RPCs, v2 requests, metrics, and watches and leases that survive reconnects |
 //! | `etcdctl` | the commands of etcdctl and etcdutl, and the separate command set of `ETCDCTL_API=2` |
-//! | `inspect`, `data` | `status`, `top`, `usage`, `audit`; `backup`, `migrate`, `recover` |
+//! | `inspect`, `data` | `status`, `top`, `usage`, `audit`; `backup`, `limit`, `migrate`, `recover` |
 //! | `deploy` | `tls`, `cluster` (in `hosts`), `takeover` |
 //! | `cli` | the list of commands; parsing the command line and the environment |
 

@@ -61,6 +61,9 @@ _quorate() {
             quorate__subcmd__admin,leave)
                 cmd="quorate__subcmd__admin__subcmd__leave"
                 ;;
+            quorate__subcmd__admin,limit)
+                cmd="quorate__subcmd__admin__subcmd__limit"
+                ;;
             quorate__subcmd__admin,lock)
                 cmd="quorate__subcmd__admin__subcmd__lock"
                 ;;
@@ -81,6 +84,15 @@ _quorate() {
                 ;;
             quorate__subcmd__admin,usage)
                 cmd="quorate__subcmd__admin__subcmd__usage"
+                ;;
+            quorate__subcmd__admin__subcmd__limit,list)
+                cmd="quorate__subcmd__admin__subcmd__limit__subcmd__list"
+                ;;
+            quorate__subcmd__admin__subcmd__limit,remove)
+                cmd="quorate__subcmd__admin__subcmd__limit__subcmd__remove"
+                ;;
+            quorate__subcmd__admin__subcmd__limit,set)
+                cmd="quorate__subcmd__admin__subcmd__limit__subcmd__set"
                 ;;
             quorate__subcmd__admin__subcmd__lock,release)
                 cmd="quorate__subcmd__admin__subcmd__lock__subcmd__release"
@@ -946,7 +958,7 @@ _quorate() {
             return 0
             ;;
         quorate__subcmd__admin)
-            opts="-h --socket --timeout-s --help status snapshot leave remove compact defragment usage disarm reset-password auth confirm-move recover lock"
+            opts="-h --socket --timeout-s --help status snapshot leave remove compact defragment usage limit disarm reset-password auth confirm-move recover lock"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -1092,6 +1104,142 @@ _quorate() {
                 return 0
             fi
             case "${prev}" in
+                --socket)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --timeout-s)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        quorate__subcmd__admin__subcmd__limit)
+            opts="-h --socket --timeout-s --help list set remove"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                --socket)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --timeout-s)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        quorate__subcmd__admin__subcmd__limit__subcmd__list)
+            opts="-h --socket --timeout-s --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                --socket)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --timeout-s)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        quorate__subcmd__admin__subcmd__limit__subcmd__remove)
+            opts="-h --prefix --user --address --socket --timeout-s --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                --prefix)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --user)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --address)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --socket)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --timeout-s)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        quorate__subcmd__admin__subcmd__limit__subcmd__set)
+            opts="-h --prefix --user --address --bytes --keys --calls-per-s --bytes-per-s --watches --leases --report-only --socket --timeout-s --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                --prefix)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --user)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --address)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --bytes)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --keys)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --calls-per-s)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --bytes-per-s)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --watches)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --leases)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
                 --socket)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0

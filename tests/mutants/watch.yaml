@@ -78,8 +78,8 @@
 
 - name: compaction_during_a_turn_is_ignored
   file: agent/src/member/watch/hub.rs
-  original: .replay(replay, compacted)
-  replacement: .replay(replay, if MUTANT { 0 } else { compacted })
+  original: let inline_max =
+  replacement: let compacted = if MUTANT { 0 } else { compacted }; ORIGINAL
 
 - name: dropped_rows_cause_no_catch_up
   file: agent/src/member/watch/hub.rs

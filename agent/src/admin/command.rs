@@ -13,6 +13,7 @@ use json_types::requests::{
 use serde::Serialize;
 use serde_json::Value;
 
+use super::limit_command::LimitCommand;
 use crate::config::{ConfigError, usage_error};
 
 /// One request to a running member.
@@ -114,6 +115,9 @@ enum AdminCommand {
         #[arg(long)]
         v2: bool,
     },
+    /// List, set or remove limits on prefixes, users and addresses. Needs no credentials.
+    #[command(subcommand, disable_help_subcommand = true)]
+    Limit(LimitCommand),
     /// Clear all alarms.
     Disarm,
     /// Set a new random password for a user and print it. Use this if the root password is lost.
@@ -241,6 +245,11 @@ fn request(verb: AdminCommand) -> (Method, String, Option<Value>) {
         AdminCommand::Usage { prefix, depth, limit, v2 } => {
             post("/v1/usage", UsageQuery { prefix: prefix.unwrap_or_default(), depth, limit, v2 })
         }
+        AdminCommand::Limit(LimitCommand::List) => (Method::GET, "/v1/limits".to_owned(), None),
+        AdminCommand::Limit(LimitCommand::Set(limit)) => post("/v1/limits", limit.into_request()),
+        AdminCommand::Limit(LimitCommand::Remove(target)) => {
+            post("/v1/limits/remove", target.into_request())
+        }
         AdminCommand::Leave => post("/v1/leave", Empty {}),
         AdminCommand::Remove { member, reason } => {
             post("/v1/remove", RemoveRequest { member, reason: reason.as_str().to_owned() })
@@ -309,6 +318,19 @@ mod tests {
     fn every_command_maps_to_an_http_request() {
         for (line, method, path, body) in [
             ("status", "GET", "/v1/status", None),
+            ("limit list", "GET", "/v1/limits", None),
+            (
+                "limit set --user a --leases 0",
+                "POST",
+                "/v1/limits",
+                Some(json!({ "kind": "user", "name": "a", "leases": 0, "report_only": false })),
+            ),
+            (
+                "limit remove --prefix /a",
+                "POST",
+                "/v1/limits/remove",
+                Some(json!({ "kind": "prefix", "name": "/a" })),
+            ),
             ("leave", "POST", "/v1/leave", Some(json!({}))),
             (
                 "remove etcd-1",

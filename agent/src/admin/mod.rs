@@ -11,6 +11,7 @@ mod calls;
 mod client;
 mod command;
 mod error;
+mod limit_command;
 mod request;
 mod response;
 mod routes;

@@ -40,6 +40,9 @@ enum Call {
     PlanRecovery,
     Recover,
     Usage,
+    ListLimits,
+    SetLimit,
+    RemoveLimit,
 }
 
 impl Call {
@@ -51,6 +54,7 @@ impl Call {
             Self::PlanRecovery => ("PlanRecovery", Routine),
             Self::TakeLock => ("TakeLock", Routine),
             Self::ReleaseLock => ("ReleaseLock", Routine),
+            Self::ListLimits => ("LimitList", Routine),
             Self::ListAuth => ("ListAuth", Read),
             Self::Usage => ("Usage", Read),
             Self::Snapshot => ("Snapshot", Administration),
@@ -61,6 +65,8 @@ impl Call {
             Self::Disarm => ("Disarm", Administration),
             Self::ResetPassword => ("ResetPassword", Administration),
             Self::ChangeAuth => ("ChangeAuth", Administration),
+            Self::SetLimit => ("LimitSet", Administration),
+            Self::RemoveLimit => ("LimitRemove", Administration),
             Self::ConfirmMove => ("ConfirmMove", Administration),
             Self::Recover => ("Recover", Administration),
         }
@@ -81,6 +87,8 @@ const ROUTES: &[(&str, &[(Method, Call)])] = &[
     ("/v1/confirm-move", &[(Method::POST, Call::ConfirmMove)]),
     ("/v1/recovery", &[(Method::GET, Call::PlanRecovery), (Method::POST, Call::Recover)]),
     ("/v1/usage", &[(Method::POST, Call::Usage)]),
+    ("/v1/limits", &[(Method::GET, Call::ListLimits), (Method::POST, Call::SetLimit)]),
+    ("/v1/limits/remove", &[(Method::POST, Call::RemoveLimit)]),
     ("/v1/turn", &[(Method::POST, Call::TakeLock), (Method::DELETE, Call::ReleaseLock)]),
 ];
 
@@ -149,6 +157,9 @@ async fn dispatch(
         Call::PlanRecovery => response::of(calls::plan_recovery(lifecycle).await),
         Call::Recover => response::of(calls::recover(lifecycle, request).await),
         Call::Usage => response::of(calls::usage(lifecycle, request).await),
+        Call::ListLimits => response::of(calls::list_limits(lifecycle).await),
+        Call::SetLimit => response::of(calls::set_limit(lifecycle, context, request).await),
+        Call::RemoveLimit => response::of(calls::remove_limit(lifecycle, context, request).await),
         Call::TakeLock => response::of(calls::take_lock(lifecycle, request).await),
         Call::ReleaseLock => response::of(calls::release_lock(lifecycle, &request).await),
     }

@@ -5,9 +5,11 @@ pub mod audit;
 pub mod auth;
 pub mod backup_space;
 pub(crate) mod busy_poll;
+pub mod caller_limits;
 pub mod certificates;
 pub(crate) mod compaction_hashes;
 pub mod database_size;
+pub mod fairness;
 pub mod fault;
 pub mod health;
 pub(crate) mod http_rules;
@@ -15,8 +17,9 @@ pub mod largest_prefixes;
 pub mod last_backup;
 pub(crate) mod lessor;
 pub mod lifecycle;
-pub mod list_pace;
+pub mod limit_report;
 pub mod peer_request;
+pub mod prefix_limits;
 pub mod proposal;
 pub mod quota;
 pub mod readiness;
@@ -54,9 +57,8 @@ use crate::metrics::Metrics;
 use crate::metrics::request_stages::{self, Stage};
 use transport::rpc::status::Failure;
 
-/// Range requests and hashes that work through many rows at the same time, on blocking threads;
-/// the next ones wait.
-const LONG_READS_MAX: usize = 4;
+/// Hashes that work through the rows at the same time, on blocking threads; the next ones wait.
+const HASHES_MAX: usize = 4;
 
 /// How long [`Member::catch_up`] holds up a response.
 const CATCH_UP_MAX: Duration = Duration::from_secs(1);
@@ -80,17 +82,19 @@ pub struct Member {
     pub metrics: Arc<Metrics>,
     /// The storage quota.
     pub quota: Quota,
-    /// Bounds reads on blocking threads.
-    pub long_reads: Arc<Semaphore>,
-    /// Throttles large range responses while writes are pending.
-    pub list_pace: Arc<list_pace::ListPace>,
+    /// The writes in flight to limited prefixes, and their refusals.
+    pub prefix_limits: prefix_limits::PrefixLimits,
+    /// Shares writes and long reads between callers.
+    pub fairness: Arc<fairness::Fairness>,
+    /// Bounds hashes for clients.
+    pub hashes: Arc<Semaphore>,
     /// Bounds snapshots for clients.
     pub snapshots: Arc<Semaphore>,
     /// Lets one scan for `quoratectl usage` run at a time; the next ones wait.
     pub usage_scans: Arc<Semaphore>,
     /// The prefixes that the admin socket names while the quota is exceeded.
     pub largest_prefixes: largest_prefixes::LargestPrefixes,
-    /// Lets one report for `quoratectl top` run at a time. Separate from `long_reads`, whose load it must diagnose.
+    /// Lets one report for `quoratectl top` run at a time. Separate from `fairness`, whose load it must diagnose.
     pub top_reports: Arc<Semaphore>,
     /// Lets one status page survey the cluster at a time. Anyone may ask for the page, and a survey occupies the peers.
     pub page_surveys: Semaphore,
@@ -155,8 +159,9 @@ impl Member {
         Self {
             store: node.store().clone(),
             quota: Quota::new(limits.quota_bytes),
-            list_pace: Arc::default(),
-            long_reads: Arc::new(Semaphore::new(LONG_READS_MAX)),
+            prefix_limits: prefix_limits::PrefixLimits::default(),
+            fairness: Arc::default(),
+            hashes: Arc::new(Semaphore::new(HASHES_MAX)),
             snapshots: Arc::new(Semaphore::new(SNAPSHOTS_MAX)),
             usage_scans: Arc::new(Semaphore::new(1)),
             largest_prefixes: largest_prefixes::LargestPrefixes::default(),
@@ -226,7 +231,7 @@ impl Member {
 
     /// The number of long reads in progress.
     pub fn long_reads_under_way(&self) -> usize {
-        LONG_READS_MAX - self.long_reads.available_permits()
+        self.fairness.reads_under_way() + HASHES_MAX - self.hashes.available_permits()
     }
 
     /// Whether this member knows a leader.

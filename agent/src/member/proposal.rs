@@ -1,10 +1,11 @@
-//! The one path from a client's command into the raft log: quota, retries and the audit trail.
+//! The one path from a client's command into the raft log: the fair queue, limits, quota, retries and the audit trail.
 
 use api::Error;
 use store::{Command, Op, Outcome};
 
 use super::auth::Access;
-use super::{Member, quota};
+use super::fairness::WriteTurn;
+use super::{Member, prefix_limits, quota};
 
 /// Maximum number of attempts for a command that is rejected because the auth revision changed.
 const RENEWALS_MAX: usize = 5;
@@ -45,7 +46,8 @@ impl Member {
     /// and its permissions are rechecked.
     ///
     /// # Errors
-    /// Those of [`quota::admit`], the error from applying the command, and those of a proposal.
+    /// Those of the fair queue, [`prefix_limits::admit`] and [`quota::admit`],
+    /// the error from applying the command, and those of a proposal.
     pub fn propose(
         &self,
         access: &Access,
@@ -60,10 +62,23 @@ impl Member {
     /// As [`Self::propose`].
     pub async fn propose_through(
         &self,
+        submitter: impl Submit,
+        access: &Access,
+        command: Command,
+    ) -> Outcome {
+        let turn = WriteTurn::take(self, access.caller(), &command).await?;
+        let outcome = self.propose_in_turn(submitter, access, command).await;
+        turn.finish(&outcome);
+        outcome
+    }
+
+    async fn propose_in_turn(
+        &self,
         mut submitter: impl Submit,
         access: &Access,
         mut command: Command,
     ) -> Outcome {
+        let _reservation = prefix_limits::admit(self, command.op()).await?;
         quota::admit(self, command.op()).await?;
         if let (Some(trail), Op::LeaseRevoke(leases)) = (access.trail(), command.op()) {
             self.store.read(|store| trail.revoking(store, leases));

@@ -8,7 +8,7 @@ use std::time::Duration;
 use api::{ETCD_VERSION, Error};
 use bytes::Bytes;
 use client::member_version;
-use health::{BackupShortage, Impairment};
+use health::{BackupShortage, Impairment, LimitCounts};
 use raft::Condition;
 use serde::{Deserialize, Serialize};
 use store::MemberId;
@@ -61,6 +61,9 @@ pub struct Report {
     /// The lack of disk space that a backup job has reported to the member.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub backup_shortage: Option<BackupShortage>,
+    /// The limits that need attention on the member.
+    #[serde(skip_serializing_if = "LimitCounts::is_empty")]
+    pub limits: LimitCounts,
 }
 
 /// The outcome of requesting a member's report.
@@ -108,6 +111,7 @@ impl Report {
             certificate_ends_s: ends.min(),
             waits: super::health::conditions(member).into_iter().take(WAITS_MAX).collect(),
             backup_shortage: member.backup_space.shortage(member.last_backup.current(), now()),
+            limits: super::limit_report::counts(member),
         }
     }
 

@@ -25,9 +25,11 @@ pub enum Stage {
     Consensus,
     /// A long read on a blocking thread, including the wait for a permit.
     Read,
+    /// Waiting in the fair queue or for a rate limit.
+    Queue,
 }
 
-const STAGES: usize = 7;
+const STAGES: usize = 8;
 
 /// Time spent by stage, milliseconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -51,6 +53,8 @@ pub(crate) struct RequestTrace {
     pub(crate) spent: StageTimes,
     /// Whether the request is a transaction without writes.
     pub(crate) only_reads: bool,
+    /// Whether the request waited in the fair queue or for a rate limit, however briefly.
+    pub(crate) was_queued: bool,
 }
 
 /// A request under way.
@@ -70,8 +74,10 @@ impl StageClock {
 
 thread_local! {
     /// The clock of the request that this thread is polling. Outside a request, its value is ignored.
-    static CURRENT: Cell<StageClock> =
-        const { Cell::new(StageClock { trace: RequestTrace { spent: StageTimes([0; STAGES]), only_reads: false }, last_ms: 0 }) };
+    static CURRENT: Cell<StageClock> = const {
+        let trace = RequestTrace { spent: StageTimes([0; STAGES]), only_reads: false, was_queued: false };
+        Cell::new(StageClock { trace, last_ms: 0 })
+    };
 }
 
 /// The time since the last stage ended was spent on this one.
@@ -94,6 +100,16 @@ pub fn only_reads() {
         clock.trace.only_reads = true;
         current.set(clock);
     });
+}
+
+/// Marks the current request as slowed, and ends its [`Stage::Queue`]. Call it after the wait.
+pub fn queued() {
+    CURRENT.with(|current| {
+        let mut clock = current.get();
+        clock.trace.was_queued = true;
+        current.set(clock);
+    });
+    passed(Stage::Queue);
 }
 
 /// Runs a request and returns its output with its stage timings.
@@ -126,6 +142,17 @@ mod tests {
         while coarse_clock_ms() < end {
             std::hint::spin_loop();
         }
+    }
+
+    #[tokio::test]
+    async fn only_the_request_that_waited_is_marked_as_queued() {
+        let ((), trace) = timed(async {
+            pass_ms(1);
+            queued();
+        })
+        .await;
+        assert!(trace.was_queued && trace.spent.on(Stage::Queue).is_some(), "{trace:?}");
+        assert!(!timed(async {}).await.1.was_queued);
     }
 
     #[tokio::test]

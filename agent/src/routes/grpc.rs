@@ -12,6 +12,8 @@ use http::{Request, Response};
 use hyper::body::Incoming;
 
 use crate::member::auth::{Access, Credentials};
+use crate::member::caller_limits::{self, PacedBody};
+use crate::member::fairness::CallerId;
 use crate::member::request::{RequestContext, RequestResult, StreamContext};
 use crate::member::{Member, admission, auth as permissions, readiness};
 use crate::metrics::request_stages::{self, Stage};
@@ -20,7 +22,7 @@ use crate::routes::leader_loss::LeaderLoss;
 use crate::routes::{older_clients, shedding, unary_call, v2};
 use crate::services::reply::Reply;
 use crate::services::{
-    auth, cluster, diagnostics, election, health, kv, lease, lock, maintenance, watch,
+    auth, cluster, diagnostics, election, health, kv, lease, limits, lock, maintenance, watch,
 };
 use transport::rpc::caller::{Caller, Connection};
 use transport::rpc::frame::Frame;
@@ -124,8 +126,16 @@ async fn admit(
         Box::pin(readiness::admit_health_check(member)).await?;
     }
     let access = permissions::admit(member, method, caller, &mut context.client).await?;
+    if is_rate_limited(member, method, raw) {
+        Box::pin(caller_limits::admit(member, context)).await?;
+    }
     request_stages::passed(Stage::Admission);
+    let access = access.with_caller(CallerId::of(&context.client));
     Ok(context.audited(access))
+}
+
+fn is_rate_limited(member: &Member, method: Method, raw: &Bytes) -> bool {
+    caller_limits::exist(member) && !caller_limits::is_exempt(member, method, raw)
 }
 
 /// Handles the message of a unary call, from gRPC or from the JSON gateway.
@@ -177,7 +187,10 @@ async fn respond_rare(
 ) -> Result<Frame, Failure> {
     match method {
         Method::Compact => kv::compact(member, access, raw).await,
-        Method::LeaseGrant => lease::grant(member, access, raw).await,
+        Method::LeaseGrant | Method::Lock | Method::ElectionCampaign | Method::ElectionProclaim => {
+            let call = pin!(respond_granting(member, method, access, raw));
+            caller_limits::with_lease_owner(member, &context.client, call).await
+        }
         Method::LeaseRevoke => lease::revoke(member, access, raw).await,
         Method::LeaseTimeToLive => lease::time_to_live(member, access, raw).await,
         Method::LeaseLeases => lease::leases(member, access),
@@ -199,12 +212,12 @@ async fn respond_rare(
             diagnostics::usage_v2(member, context, &Credentials::of(caller), &login, raw).await
         }
         Method::Top => diagnostics::top(member, caller, raw).await,
+        Method::LimitSet => limits::set(member, caller, access, raw).await,
+        Method::LimitRemove => limits::remove(member, caller, access, raw).await,
+        Method::LimitList => limits::list(member, caller, access, raw).await,
         Method::HealthCheck => health::check(member, raw).await,
         Method::HealthList => Ok(health::list(member).await),
-        Method::Lock => lock::lock(member, access, raw).await,
         Method::Unlock => lock::unlock(member, access, raw).await,
-        Method::ElectionCampaign => election::campaign(member, access, raw).await,
-        Method::ElectionProclaim => election::proclaim(member, access, raw).await,
         Method::ElectionLeader => election::leader(member, access, raw).await,
         Method::ElectionResign => election::resign(member, access, raw).await,
         Method::AuthEnable => auth::switch::enable(member, access).await,
@@ -236,6 +249,22 @@ async fn respond_rare(
     }
 }
 
+/// Handles the calls that can grant a lease.
+async fn respond_granting(
+    member: &Member,
+    method: Method,
+    access: &Access,
+    raw: Bytes,
+) -> Result<Frame, Failure> {
+    match method {
+        Method::LeaseGrant => lease::grant(member, access, raw).await,
+        Method::Lock => lock::lock(member, access, raw).await,
+        Method::ElectionCampaign => election::campaign(member, access, raw).await,
+        Method::ElectionProclaim => election::proclaim(member, access, raw).await,
+        _ => unreachable!("this method grants no lease"),
+    }
+}
+
 async fn stream(
     member: &Arc<Member>,
     method: Method,
@@ -260,13 +289,19 @@ pub async fn open(
 ) -> Result<Frames, Failure> {
     let mut context = RequestContext::of_call(member, method, caller);
     let mut leader_loss = LeaderLoss::of(member, method, caller.headers);
-    let opened = {
+    let (opened, trace) = {
+        let clock = context.stage_clock();
         let opening = pin!(open_admitted(member, method, caller, &mut context, body));
-        leader_loss.ends_call(opening).await
+        request_stages::timed(clock, leader_loss.ends_call(opening)).await
     };
+    context.was_slowed |= trace.was_queued;
     let opened = opened.map_err(|failure| older_clients::adapt(failure, caller.headers));
     context.finish(RequestResult::of(&opened), 0);
-    let frames = leader_loss.ends_stream(opened?);
+    let mut frames = leader_loss.ends_stream(opened?);
+    if matches!(method, Method::Watch | Method::RangeStream | Method::ElectionObserve) {
+        // Outside `ends_stream`, which takes any pause for the end of a message.
+        frames = Box::pin(PacedBody::responses(member, &context.client, frames));
+    }
     Ok(Box::pin(CountedStream::new(StreamContext::of(&context), frames)))
 }
 
@@ -279,10 +314,14 @@ async fn open_admitted(
 ) -> Result<Frames, Failure> {
     admission::admit(member, method, metadata::requires_leader(caller.headers)).await?;
     let access = permissions::admit(member, method, caller, &mut context.client).await?;
+    let access = access.with_caller(CallerId::of(&context.client));
     if method.kind() == Kind::ServerStream {
         // The context needs the size and the keys, and the handler reads the message again.
         let raw = read_message::read(&mut body, member.limits.message_bytes_max()).await?;
         context.received(&raw);
+        if is_rate_limited(member, method, &raw) {
+            caller_limits::admit(member, context).await?;
+        }
         body = RequestBody::Whole(Frame::message(raw).into_bytes());
     }
     match method {

@@ -42,7 +42,8 @@ pub fn refuses_call(member: &Member, method: Method, headers: &HeaderMap) -> boo
         | Method::HealthList
         | Method::Usage
         | Method::UsageV2
-        | Method::Top => false,
+        | Method::Top
+        | Method::LimitList => false,
         // That operator may have to log in first, which works while the member applies entries.
         Method::Authenticate => {
             let condition = member.node.condition();

@@ -59,6 +59,7 @@ impl FinishedRequest<'_> {
             "response size" = self.answer_bytes,
             message_ms = spent.on(Stage::Message),
             admission_ms = spent.on(Stage::Admission),
+            queue_ms = spent.on(Stage::Queue),
             checks_ms = spent.on(Stage::Checks),
             quota_ms = spent.on(Stage::Quota),
             read_index_ms = spent.on(Stage::ReadIndex),

@@ -17,6 +17,7 @@ pub(crate) fn finish<M: Message>(
     let result = RequestResult::of(outcome);
     let answer_bytes = outcome.as_ref().map_or(0, Message::message_bytes);
     context.only_reads = trace.only_reads;
+    context.was_slowed |= trace.was_queued;
     let took = context.finish(result, answer_bytes);
     if !context.method().is_some_and(|method| method.waits_for_others()) {
         FinishedRequest { result, took, spent: trace.spent, answer_bytes }

@@ -11,6 +11,7 @@ pub mod election;
 pub mod health;
 pub mod kv;
 pub mod lease;
+pub mod limits;
 pub mod lock;
 pub mod maintenance;
 pub mod operator_lock;

@@ -15,6 +15,8 @@ use store::watch::WatchHistory;
 use crate::member::Member;
 use crate::member::audit::AuditClass;
 use crate::member::auth::{self, Access, Credentials};
+use crate::member::caller_limits::{self, PacedBody, WatchSlot};
+use crate::member::fairness::CallerId;
 use crate::member::request::{ClientIdentity, KeyExcerpt, RequestContext, RequestResult};
 use crate::member::traffic::WatchedKeys;
 use crate::member::watch::{Guard, Permissions, StorePast, WatchSource};
@@ -45,10 +47,12 @@ pub async fn open(
         client: client.detached(),
         credentials,
         access: OnceCell::new(),
+        slot: None,
     };
     let guard = Guard::new(Box::new(watching));
     let body = member.metrics.grpc.clone().count_requests(Method::Watch, body);
-    let mut stream = member.watch.open(guard, body);
+    let mut stream = member.watch.open(guard, PacedBody::requests(member, client, body));
+    stream.set_caller(member.fairness.clone(), CallerId::of(client));
     // The JSON gateway converts whole messages.
     if caller.entry == Entry::Grpc {
         stream.split_messages();
@@ -68,6 +72,8 @@ struct WatchPermissions {
     credentials: Credentials,
     /// The user, once authenticated.
     access: OnceCell<Access>,
+    /// Counts the watcher that is being created against the caller's limit.
+    slot: Option<WatchSlot>,
 }
 
 impl WatchPermissions {
@@ -105,8 +111,16 @@ impl Permissions for WatchPermissions {
         } else {
             Ok(())
         };
+        let outcome = outcome.and_then(|()| {
+            self.slot = Some(caller_limits::reserve_watch(&self.member, &self.client)?);
+            Ok(())
+        });
         self.record(key, range_end, &outcome);
         outcome
+    }
+
+    fn creation_ended(&mut self) {
+        self.slot = None;
     }
 
     fn may_still_watch(&self, key: &[u8], range_end: &[u8]) -> Result<(), Error> {

@@ -4,6 +4,7 @@
 //! both use its messages. `cargo xtask proto` regenerates `generated` from the crate's .proto files.
 
 mod error;
+pub mod limits;
 pub mod schema;
 pub mod v2_backup;
 mod version;

@@ -4,6 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::time::Duration;
 
 use api::etcdserverpb::AuthenticateRequest;
+use api::limits::REFUSAL_PREFIX;
 use api::{Error, Version};
 use bytes::Bytes;
 use futures::StreamExt;
@@ -33,6 +34,9 @@ const UNAVAILABLE: u32 = 14;
 /// Each call has a time limit. Within the limit, a call is retried at the next endpoint if it cannot have been executed
 /// or is harmless to repeat. Any other write with an unknown outcome is not retried. After a call has timed out, the
 /// next call starts at the next endpoint.
+///
+/// A refusal by a rate limit causes no failover, which would spread the excess load over all members. A read is retried
+/// at the same endpoint with backoff, and a write fails.
 pub struct Client {
     channels: Vec<Channel>,
     /// Index of the channel that is tried first.
@@ -131,10 +135,10 @@ impl Client {
     }
 
     /// Whether `stream` is worth reopening after `error`. If so, later calls start at the next endpoint: a learner or a
-    /// member without a leader accepts the connection, and would be chosen again.
+    /// member without a leader accepts the connection, and would be chosen again. A rate limit keeps the endpoint.
     pub fn fail_over(&self, stream: &Stream, error: &CallError) -> bool {
         let is_retried = is_transient(error) || self.is_learner_rejection(error);
-        if is_retried {
+        if is_retried && !is_rate_refusal(error) {
             self.move_past(stream.place());
         }
         is_retried
@@ -155,7 +159,6 @@ impl Client {
             let place = self.connected_until(last).await;
             awaited.set(Some(place));
             let outcome = self.channels[place].attempt(method, frame.clone(), Keep::Whole).await;
-            let may_be_unknown = matches!(method, Method::Usage | Method::UsageV2 | Method::Top);
             let error = match outcome {
                 Ok(reply) => return Ok(reply.message),
                 Err(AttemptError::Unprocessed(error)) => {
@@ -163,13 +166,18 @@ impl Client {
                     refusal_pause = REFUSAL_PAUSE_MAX.min(refusal_pause * 2);
                     continue;
                 }
-                Err(AttemptError::Failed(error)) if may_be_unknown => {
+                Err(AttemptError::Failed(error)) if method.is_own() => {
                     not_found_as_unimplemented(error)
                 }
                 Err(AttemptError::Failed(error)) => error,
             };
             if !renewed && self.renews_after(&error, place).await {
                 renewed = true;
+            } else if reads && is_rate_refusal(&error) {
+                last.replace(cause_of(&error));
+                awaited.set(None);
+                sleep(refusal_pause).await;
+                refusal_pause = REFUSAL_PAUSE_MAX.min(refusal_pause * 2);
             } else if self.retries(method, reads, &error) {
                 self.skip_endpoint(place, &error, last, RETRY_PAUSE).await;
             } else {
@@ -180,6 +188,9 @@ impl Client {
 
     /// Whether to repeat a unary call at the next endpoint.
     fn retries(&self, method: Method, reads: bool, error: &CallError) -> bool {
+        if is_rate_refusal(error) {
+            return false;
+        }
         // etcd's client repeats these writes too. At worst, a lease that nobody knows of expires unused.
         let is_repeatable = self.channels.len() > 1
             && matches!(method, Method::LeaseGrant | Method::LeaseRevoke | Method::Alarm);
@@ -275,6 +286,10 @@ fn is_transient(error: &CallError) -> bool {
     error.is_transport() || matches!(error, CallError::Status { code: UNAVAILABLE, .. })
 }
 
+fn is_rate_refusal(error: &CallError) -> bool {
+    matches!(error, CallError::Status { code: UNAVAILABLE, message } if message.starts_with(REFUSAL_PREFIX))
+}
+
 fn cause_of(error: &CallError) -> Cause {
     match error {
         CallError::Transport(cause) => cause.clone(),
@@ -297,6 +312,13 @@ mod tests {
 
     fn status(code: u32, error: Error) -> CallError {
         CallError::Status { code, message: error.text().to_owned() }
+    }
+
+    #[test]
+    fn a_call_that_a_rate_limit_refuses_is_not_sent_to_another_member() {
+        let refusal = status(UNAVAILABLE, Error::Unavailable(format!("{REFUSAL_PREFIX}user a")));
+        assert!(!client(2).retries(Method::Range, true, &refusal));
+        assert!(!client(2).retries(Method::LeaseGrant, false, &refusal));
     }
 
     #[test]

@@ -11,6 +11,7 @@
 //! - [`watch`]: the requests of a watch, and where it resumes. [`v2`]: the responses of the v2 API.
 //! - [`details`]: Quorate's extension of the Status RPC. [`member_version`]: how status shows a member's version.
 //! - [`usage`], [`top`]: the messages of Quorate's Diagnostics service. [`audit`]: a line of the audit log.
+//! - [`limits`]: the messages of Quorate's Limits service.
 //! - [`printable`]: keys and names as text that is safe in logs and terminals. [`redact`]: hides the passwords of URLs.
 //! - [`password_change`]: Quorate's extension of the UserChangePassword RPC.
 
@@ -27,6 +28,7 @@ mod fields;
 mod frame;
 pub mod http1;
 mod keepalive;
+pub mod limits;
 pub mod member_version;
 mod method;
 pub mod password_change;

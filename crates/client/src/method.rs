@@ -4,7 +4,7 @@ use http::uri::PathAndQuery;
 
 macro_rules! methods {
     ($($name:ident => $path:literal;)*) => {
-        /// A gRPC method of etcd's v3 API, or of Quorate's Diagnostics service.
+        /// A gRPC method of etcd's v3 API, or of Quorate's own services.
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
         #[allow(missing_docs)] // the names are etcd's
         pub enum Method {
@@ -75,6 +75,9 @@ methods! {
     Usage => "/quoratepb.Diagnostics/Usage";
     UsageV2 => "/quoratepb.Diagnostics/UsageV2";
     Top => "/quoratepb.Diagnostics/Top";
+    LimitSet => "/quoratepb.Limits/LimitSet";
+    LimitRemove => "/quoratepb.Limits/LimitRemove";
+    LimitList => "/quoratepb.Limits/LimitList";
 }
 
 impl Method {
@@ -83,7 +86,12 @@ impl Method {
         PathAndQuery::from_static(self.name())
     }
 
-    /// The descriptors of the method's request and response messages. Panics for the Diagnostics service.
+    /// Whether the method belongs to one of Quorate's own services, which etcd lacks.
+    pub(crate) fn is_own(self) -> bool {
+        self.name().starts_with("/quoratepb.")
+    }
+
+    /// The descriptors of the method's request and response messages. Panics for Quorate's own services.
     pub fn schema(self) -> &'static api::schema::Call {
         let (service, method) =
             self.name().trim_start_matches('/').split_once('/').expect("a service and a method");
@@ -99,8 +107,7 @@ mod tests {
     fn the_list_is_in_the_order_of_discriminants_and_known_to_the_schema() {
         for (index, method) in Method::ALL.iter().enumerate() {
             assert_eq!(*method as usize, index);
-            let is_own = method.name().starts_with("/quoratepb.");
-            assert!(is_own || !method.schema().response.name.is_empty());
+            assert!(method.is_own() || !method.schema().response.name.is_empty());
         }
     }
 }

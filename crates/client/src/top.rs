@@ -150,6 +150,9 @@ pub struct Load {
     /// Watches that are open now.
     #[prost(uint64, tag = "6")]
     pub watches: u64,
+    /// Requests that waited in the fair queue or for a rate limit; 0 from earlier releases.
+    #[prost(uint64, tag = "7")]
+    pub slowed: u64,
 }
 
 impl Request for TopRequest {
@@ -167,5 +170,6 @@ impl AddAssign for Load {
         self.sent_bytes = self.sent_bytes.saturating_add(other.sent_bytes);
         self.time_us = self.time_us.saturating_add(other.time_us);
         self.watches = self.watches.saturating_add(other.watches);
+        self.slowed = self.slowed.saturating_add(other.slowed);
     }
 }

@@ -1,8 +1,8 @@
 //! Facts for each kind of finding, with which a front end tests that it shows them all.
 
 use crate::{
-    BackupShortage, ClusterSize, Facts, FindingKind, Impairment, Progress, Quorum, QuotaUsage,
-    Validity,
+    BackupShortage, ClusterSize, Facts, FindingKind, Impairment, LimitCounts, Progress, Quorum,
+    QuotaUsage, Validity,
 };
 
 impl<M> Facts<M> {
@@ -47,6 +47,7 @@ impl<M> Facts<M> {
             FindingKind::Certificate => {
                 facts.certificates.push((member, Validity { not_before_s: None, not_after_s: 0 }));
             }
+            FindingKind::Limit => facts.limits.push((member, LimitCounts { exceeded: 1, near: 2 })),
             FindingKind::Promotable => {
                 facts.progress.push((member, Progress { entries_behind: 0, is_learner: true }));
             }

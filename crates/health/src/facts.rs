@@ -1,6 +1,6 @@
 //! What a front end has observed, and the thresholds that apply to single observations.
 
-use crate::{BackupShortage, Impairment};
+use crate::{BackupShortage, Impairment, LimitCounts};
 
 /// How many raft entries a member may lag. etcd rejects writes when its applied index is this far behind its commit
 /// index.
@@ -50,6 +50,8 @@ pub struct Facts<M> {
     pub progress: Vec<(M, Progress)>,
     /// For each member with TLS, the certificate that expires first.
     pub certificates: Vec<(M, Validity)>,
+    /// For each member that reported them, the limits that need attention.
+    pub limits: Vec<(M, LimitCounts)>,
     /// Seconds since the Unix epoch. Used only for `certificates`.
     pub now_s: i64,
 }
@@ -134,6 +136,7 @@ impl<M> Default for Facts<M> {
             impaired_learners: Vec::new(),
             progress: Vec::new(),
             certificates: Vec::new(),
+            limits: Vec::new(),
             now_s: 0,
         }
     }

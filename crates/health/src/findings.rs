@@ -5,7 +5,8 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    BackupShortage, ClusterSize, Expiry, Facts, FindingKind, Impairment, Quorum, QuotaUsage,
+    BackupShortage, ClusterSize, Expiry, Facts, FindingKind, Impairment, LimitCounts, Quorum,
+    QuotaUsage,
 };
 
 /// A problem that an operator should know of. The variants are ordered worst first.
@@ -57,6 +58,8 @@ pub enum Finding<M> {
         /// Whether the expiry has passed.
         expiry: Expiry,
     },
+    /// Limits are near or exceeded on the member. Only a warning, because a limit that refuses requests works as intended.
+    Limit(M, LimitCounts),
     /// The learner has caught up, and the cluster can commit its promotion.
     Promotable(M),
 }
@@ -119,6 +122,8 @@ pub fn findings<M: Clone + PartialEq>(mut facts: Facts<M>) -> Vec<Finding<M>> {
         let expiry = validity.warning(facts.now_s)?;
         Some(Finding::Certificate { member, not_after_s: validity.not_after_s, expiry })
     }));
+    facts.limits.retain(|(_, counts)| !counts.is_empty());
+    found.extend(facts.limits.into_iter().map(|(member, counts)| Finding::Limit(member, counts)));
     if facts.quorum == Quorum::Available {
         for (member, progress) in facts.progress {
             let is_impaired = facts.impaired_learners.iter().any(|(other, _)| *other == member);
@@ -170,6 +175,7 @@ impl<M> Finding<M> {
             Self::QuotaLow(..) => FindingKind::QuotaLow,
             Self::BackupShortage(_, shortage) => shortage.kind(),
             Self::Certificate { .. } => FindingKind::Certificate,
+            Self::Limit(..) => FindingKind::Limit,
             Self::Promotable(_) => FindingKind::Promotable,
         }
     }
@@ -194,6 +200,7 @@ impl<M> Finding<M> {
             | Self::QuotaLow(member, _)
             | Self::BackupShortage(member, _)
             | Self::Certificate { member, .. }
+            | Self::Limit(member, _)
             | Self::Promotable(member) => std::slice::from_ref(member),
         }
     }

@@ -56,6 +56,7 @@ kinds! {
     BackupsStopped = "backups_stopped", Healthy;
     BackupRetention = "backup_retention", Healthy;
     Certificate = "certificate", Healthy;
+    Limit = "limit", Healthy;
     Promotable = "promotable", Healthy;
 }
 

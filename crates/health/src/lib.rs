@@ -13,6 +13,7 @@ mod facts;
 mod findings;
 mod impairment;
 mod kind;
+mod limit_counts;
 mod stop;
 #[cfg(test)]
 mod tests;
@@ -22,4 +23,5 @@ pub use facts::{ClusterSize, Expiry, Facts, Progress, Quorum, QuotaUsage, Validi
 pub use findings::{Finding, Verdict, findings};
 pub use impairment::Impairment;
 pub use kind::FindingKind;
+pub use limit_counts::LimitCounts;
 pub use stop::{StopVerdict, VoterState, may_stop};

@@ -25,6 +25,7 @@ fn warnings() -> Facts<char> {
             ('n', progress(5_001, true)),
         ],
         certificates: vec![('a', Validity { not_before_s: None, not_after_s: 9 })],
+        limits: vec![('a', LimitCounts::default()), ('b', LimitCounts { exceeded: 1, near: 0 })],
         now_s: 2,
         ..Facts::default()
     }
@@ -40,6 +41,7 @@ fn warnings_leave_the_cluster_healthy() {
         Finding::RemoteCondition('b', "stop the copy".to_owned()),
         Finding::QuotaLow('a', usage(800)),
         Finding::Certificate { member: 'a', not_after_s: 9, expiry: Expiry::Soon { left_s: 7 } },
+        Finding::Limit('b', LimitCounts { exceeded: 1, near: 0 }),
         Finding::Promotable('m'),
     ];
     assert_eq!(found, expected);

@@ -9,6 +9,7 @@
 pub mod auth;
 pub mod error;
 pub mod error_code;
+pub mod limits;
 mod open_enum;
 pub mod operations;
 pub mod phrases;

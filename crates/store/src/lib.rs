@@ -11,7 +11,7 @@
 //! |---|---|
 //! | `model` | plain data and encodings: commands, changes, records; checks that need no state |
 //! | `index` | the ordered in-memory index of all keys |
-//! | `state` | the [`Store`] and its lock: leases, alarms, users and roles, the v2 tree, compaction, loading |
+//! | `state` | the [`Store`] and its lock: leases, alarms, users and roles, limits, the v2 tree, compaction, loading |
 //! | `read` | ranges, comparisons, hashes and responses |
 //! | `write` | applying commands |
 //! | [`watch`], [`v2`] | the watch hub; the v2 API's watchers and JSON encoding |
@@ -46,7 +46,9 @@ pub use state::auth::Auth;
 pub use state::lease::{LeaseInfo, RevokedLease};
 pub use state::lease_checkpoint::LeaseCheckpoints;
 pub use state::lessor::Lessor;
+pub use state::limits::{LimitTable, PrefixGrowth};
 pub use state::loader::Loader;
+pub use state::prefix_counters::PrefixUsage;
 pub use state::shared::SharedStore;
 pub use state::store::{Options, Store};
 pub use state::usage::KeyUsage;

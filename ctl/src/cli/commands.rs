@@ -3,7 +3,7 @@
 use clap::Subcommand;
 
 use super::tool;
-use crate::data::{backup, migrate, recover};
+use crate::data::{backup, limit, migrate, recover};
 use crate::deploy::{hosts, takeover, tls};
 use crate::etcdctl::{
     alarm, auth, check, compaction, defrag, del, downgrade, elect, endpoint, get, lease, lock,
@@ -76,6 +76,12 @@ pub enum Command {
     /// Adds up the last minute of all members. TIME is the sum of the requests' latencies. Needs the root role while
     /// authentication is enabled.
     Top(top::Top),
+    /// Limit the size of a prefix, or the load of a user or address
+    ///
+    /// Limits are stored in the cluster and apply without a restart. Needs the root role while authentication is
+    /// enabled.
+    #[command(subcommand)]
+    Limit(limit::LimitCommand),
     /// Search the members' audit logs, for example for who deleted a key
     ///
     /// Reads files written by --audit-log, also compressed ones, and prints the matching requests in order of time. Each
@@ -171,6 +177,7 @@ impl Command {
             Self::Cluster(command) => command.run(context).await,
             Self::Usage(command) => command.run(context).await,
             Self::Top(command) => command.run(context).await,
+            Self::Limit(command) => command.run(context).await,
             Self::Audit(command) => command.run(context),
             Self::Endpoint(command) => command.run(context).await,
             Self::Alarm(command) => command.run(context).await,

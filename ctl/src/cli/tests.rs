@@ -163,9 +163,16 @@ fn every_flag_of_etcds_tools_is_accepted_in_every_spelling_and_position() {
 
 #[test]
 fn abbreviations_of_etcdctl_are_not_made_ambiguous_by_our_commands() {
-    for line in
-        ["x s save f", "x t", "x u list", "x us list", "x r list", "x au status", "x comp 1"]
-    {
+    for line in [
+        "x s save f",
+        "x t",
+        "x u list",
+        "x us list",
+        "x r list",
+        "x au status",
+        "x comp 1",
+        "x li f",
+    ] {
         assert!(read(&Vec::from_iter(line.split(' '))).is_ok(), "{line}");
     }
 }

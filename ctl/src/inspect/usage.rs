@@ -4,6 +4,8 @@ use std::ffi::OsString;
 use std::os::unix::ffi::OsStringExt;
 
 use api::etcdserverpb::MemberListRequest;
+use api::limits::LimitTarget;
+use api::v2_backup::V2Query;
 use clap::{Args, value_parser};
 use client::CallError;
 use client::printable::escape;
@@ -11,10 +13,12 @@ use client::usage::{
     self, DEPTH_DEFAULT, DEPTH_MAX, LIMIT_DEFAULT, LIMIT_MAX, NO_PREFIX, UsageRequest,
     UsageResponse, UsageV2Request,
 };
+use json_types::limits::LimitRow;
+use serde::Serialize;
 
 use crate::model::failure::{Failure, is_unsupported};
 use crate::output::Align::{Left, Right};
-use crate::output::{Column, Format, REPORT, columns, complain, size};
+use crate::output::{Column, Format, REPORT, columns, complain, limits, size};
 use crate::session::Session;
 use crate::session::context::Context;
 use crate::session::target::Target;
@@ -50,6 +54,14 @@ pub struct Usage {
     v2: bool,
 }
 
+/// The output of `-w json`.
+#[derive(Serialize)]
+struct Report {
+    #[serde(flatten)]
+    response: UsageResponse,
+    near_limits: Vec<LimitRow>,
+}
+
 impl Usage {
     /// Asks one member for the usage and prints it.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
@@ -63,11 +75,33 @@ impl Usage {
         if self.depth > 0 {
             response.infer_unprefixed();
         }
-        match context.printer.format {
-            Format::Json => context.printer.json_line(&response)?,
-            _ => context.printer.line(show(&response).trim_end())?,
+        // Other calls would take the v2 login, which this session now sends, for an invalid token.
+        let session = if self.v2 { target.open().await? } else { session };
+        // A user who cannot read all keys is not root, and asking would put a denied request into the audit log.
+        let near_limits =
+            if response.is_partial { Vec::new() } else { self.near_limits(&session).await };
+        if context.printer.format == Format::Json {
+            return Ok(context.printer.json_line(&Report { response, near_limits })?);
+        }
+        context.printer.line(show(&response).trim_end())?;
+        if !near_limits.is_empty() {
+            context.printer.line("\nPrefixes near or at a limit:")?;
+            context.printer.line(limits::show(&near_limits).trim_end())?;
         }
         Ok(())
+    }
+
+    /// The nearly full prefixes that overlap the requested one.
+    async fn near_limits(&self, session: &Session) -> Vec<LimitRow> {
+        let requested = self.prefix.clone().unwrap_or_default().into_vec();
+        let mut near = session.near_limits(V2Query::with_login(session.v2_login.as_ref())).await;
+        near.retain(|limit| match limit.target.parse() {
+            Ok(LimitTarget::Prefix(prefix)) => {
+                prefix.starts_with(&requested) || requested.starts_with(&prefix)
+            }
+            _ => false,
+        });
+        near.iter().map(limits::row).collect()
     }
 
     async fn ask(&self, session: &Session) -> Result<UsageResponse, CallError> {

@@ -4,6 +4,7 @@ mod columns;
 pub mod failure_report;
 mod fields;
 mod json;
+pub mod limits;
 mod numbers;
 mod simple;
 mod table;

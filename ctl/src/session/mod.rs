@@ -9,8 +9,10 @@ pub mod watcher;
 
 use std::time::Duration;
 
+use api::v2_backup::V2Query;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use bytes::Bytes;
+use client::limits::{LimitListResponse, LimitStatus};
 use client::{Answer, CallError, Client, Method, Request, Stream};
 use http::HeaderValue;
 
@@ -101,6 +103,22 @@ impl Session {
             return Err(too_large(&format!("{bytes} vs. {max}")));
         }
         self.client.ask(request, within).await
+    }
+
+    /// Reads all limits, each page within the command timeout.
+    ///
+    /// # Errors
+    /// As [`Client::ask`].
+    pub async fn limits(&self, v2_login: V2Query) -> Result<LimitListResponse, CallError> {
+        client::limits::list(&self.client, v2_login, self.call_max).await
+    }
+
+    /// The limits that are nearly reached or exceeded, as an addition to another report. Empty after any error, so
+    /// that the report also works without the root role and with an earlier release.
+    pub async fn near_limits(&self, v2_login: V2Query) -> Vec<LimitStatus> {
+        let mut limits = self.limits(v2_login).await.unwrap_or_default().limits;
+        limits.retain(|limit| limit.usage.is_near || limit.usage.is_exceeded());
+        limits
     }
 
     /// Receives a stream's next message within the command timeout.

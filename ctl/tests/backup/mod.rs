@@ -10,6 +10,7 @@ mod fixture;
 mod full_member;
 mod history;
 mod into_cluster;
+mod limits;
 mod mock;
 mod model;
 mod races;
@@ -32,6 +33,7 @@ pub fn add(suite: &mut Suite) {
         suite.on_ours(None),
         history::a_compaction_does_not_hide_a_wipe,
         v2::v2_keys_and_users_are_restored_and_stay_protected,
+        limits::limits_are_restored_although_no_key_changed,
         v2::a_wiped_v2_cluster_begins_a_new_line,
         history::an_expired_time_takes_no_earlier_line,
         history::a_revoked_lease_is_restored_with_its_ttl,

@@ -41,7 +41,7 @@ pub fn add(suite: &mut Suite) {
 }
 
 /// Runs quoratectl against a member, in the cluster's directory.
-fn attempt(cluster: &Cluster, member: usize, line: &str) -> Output {
+pub fn attempt(cluster: &Cluster, member: usize, line: &str) -> Output {
     attempt_at(cluster, &cluster.members[member].client_url(), line)
 }
 
@@ -52,7 +52,7 @@ fn attempt_at(cluster: &Cluster, endpoints: &str, line: &str) -> Output {
     command.args(line.split(' ')).output().unwrap()
 }
 
-fn run(cluster: &Cluster, member: usize, line: &str) -> String {
+pub fn run(cluster: &Cluster, member: usize, line: &str) -> String {
     let output = attempt(cluster, member, line);
     assert!(output.status.success(), "{line}: {}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).unwrap()
@@ -209,6 +209,8 @@ async fn mixed(server: Server) {
         );
         assert!(note.contains(&instead), "{note}");
 
+        assert_eq!(texts(endpoint, "limit list").0, Some(4));
+
         let status = texts(endpoint, "status").1;
         assert!(status.contains("the largest prefixes are /app/"), "{status}");
     }
@@ -218,7 +220,14 @@ async fn mixed(server: Server) {
 
 async fn unsupported(server: Server) {
     let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
-    for line in ["usage", "usage --v2", "top --once"] {
+    for line in [
+        "usage",
+        "usage --v2",
+        "top --once",
+        "limit list",
+        "limit set user a --leases 1",
+        "limit remove user a",
+    ] {
         let output = attempt(&cluster, 0, line);
         let error = String::from_utf8_lossy(&output.stderr);
         assert!(

@@ -9,6 +9,7 @@ mod connections;
 mod diagnostics;
 mod fixture;
 mod input;
+mod limits;
 mod lines;
 mod older_member;
 mod running;
@@ -48,6 +49,7 @@ pub fn add(suite: &mut Suite) {
         connections::add,
         diagnostics::add,
         input::add,
+        limits::add,
         streams::add,
         surface::add,
         v2::add,

@@ -1,4 +1,4 @@
-//! Makes a member look like one of an earlier release: a gRPC front that lacks the Diagnostics service.
+//! Makes a member look like one of an earlier release: a gRPC front that lacks Quorate's own services.
 
 use http::{Request, Response, StatusCode};
 use http_body_util::{Either, Empty};
@@ -10,7 +10,7 @@ use tokio::net::{TcpListener, TcpStream};
 
 type Body = Either<Incoming, Empty<bytes::Bytes>>;
 
-/// Forwards to the member at `address` until the test's process exits, and returns the front's URL. Diagnostics calls
+/// Forwards to the member at `address` until the test's process exits, and returns the front's URL. Calls of those services
 /// get the HTTP status `status`; with 200, that is gRPC's `Unimplemented` as earlier releases send it.
 pub fn front(address: String, status: StatusCode) -> String {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
@@ -43,7 +43,7 @@ async fn answer(
     request: Request<Incoming>,
     status: StatusCode,
 ) -> hyper::Result<Response<Body>> {
-    if !request.uri().path().starts_with("/quoratepb.Diagnostics/") {
+    if !request.uri().path().starts_with("/quoratepb.") {
         return Ok(member.send_request(request).await?.map(Either::Left));
     }
     let mut response = Response::builder().status(status);

@@ -5,6 +5,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use json_types::auth::StoreAuth;
+use json_types::limits::{LimitChange, LimitList};
 use json_types::operations::{CompactResponse, DefragmentResponse, DisarmResponse};
 use json_types::recovery::{Recovered, RecoveryPlan};
 use json_types::usage::UsageReport;
@@ -128,6 +129,34 @@ impl Agent<'_> {
         words.extend(is_v2.then_some("--v2"));
         words.extend(["--", prefix]);
         parsed(self.ask(&words, MAINTENANCE_TIMEOUT)?)
+    }
+
+    /// Lists the limits with their usage on this member.
+    pub fn limits(&self) -> Result<LimitList, AgentError> {
+        parsed(self.ask(&["limit", "list"], REQUEST_TIMEOUT)?)
+    }
+
+    /// Replaces all values of a limit. `kind` and the resources in `values` are named as in [`Self::limits`].
+    pub fn set_limit(
+        &self,
+        kind: &str,
+        name: &str,
+        values: &[(&str, u64)],
+        is_report_only: bool,
+    ) -> Result<(), AgentError> {
+        let mut flags = vec![format!("--{kind}={name}")];
+        for (resource, limit) in values {
+            flags.push(format!("--{}={limit}", resource.replace('_', "-")));
+        }
+        let mut words = vec!["limit", "set"];
+        words.extend(flags.iter().map(String::as_str));
+        words.extend(is_report_only.then_some("--report-only"));
+        self.ask(&words, REQUEST_TIMEOUT).map(drop)
+    }
+
+    /// Removes a limit. A target without a limit is no error.
+    pub fn remove_limit(&self, kind: &str, name: &str) -> Result<LimitChange, AgentError> {
+        parsed(self.ask(&["limit", "remove", &format!("--{kind}={name}")], REQUEST_TIMEOUT)?)
     }
 
     /// Clears all alarms.

@@ -83,6 +83,9 @@ pub const CALLS: &[(&str, Rule, Message)] = &[
     ("Diagnostics/Usage", Owner, Empty),
     ("Diagnostics/UsageV2", V2Owner, Empty),
     ("Diagnostics/Top", Root, Empty),
+    ("Limits/LimitSet", Root, Empty),
+    ("Limits/LimitRemove", Root, Empty),
+    ("Limits/LimitList", Root, Empty),
 ];
 
 /// Where a plain HTTP route is served.
@@ -146,6 +149,8 @@ pub const PAGES: &[(&str, &str, Rule, Scope)] = &[
     ("POST", "/v1/confirm-move", AdminSocket, Scope::Clients),
     ("GET POST", "/v1/recovery", AdminSocket, Scope::Clients),
     ("POST", "/v1/usage", AdminSocket, Scope::Clients),
+    ("GET POST", "/v1/limits", AdminSocket, Scope::Clients),
+    ("POST", "/v1/limits/remove", AdminSocket, Scope::Clients),
     ("POST DELETE", "/v1/turn", AdminSocket, Scope::Clients),
 ];
 

@@ -75,6 +75,9 @@ async fn guide_for_three_hosts_runs_as_printed() {
     requires_a_user_with_permission(lab);
     assert_has(&lab.run(&guide.take("Scrape hosts")), &["etcd_server_has_leader 1"]);
     assert_has(&lab.run_as_root(&guide.take("Check the cluster")), &["app/", "3 of 3 members"]);
+    assert_has(&lab.run_as_root(&guide.take("Try a limit")), &["REFUSED", "report-only"]);
+    assert_has(&lab.run_as_root(&guide.take("Enforce or change")), &["200 (enforced)"]);
+    assert_has(&lab.run_as_root(&guide.take("Remove a limit")), &["removed"]);
     assert_has(&lab.run_on(HOSTS[0], &guide.take("Inspect a member")), &[r#""state":"member""#]);
 
     let before = fingerprint(lab);

@@ -2,6 +2,7 @@
 
 mod contents;
 mod interruptions;
+mod limits;
 mod refusals;
 mod round_trip;
 mod secured;
@@ -20,6 +21,7 @@ pub fn add(suite: &mut Suite) {
     );
     cases!(suite.on_references(|_| None), round_trip::a_busy_cluster_moves_to_ours_and_back);
     cases!(suite.on_each(), secured::a_target_with_tls_gets_users_and_passwords);
+    cases!(suite.on_each(), limits::limits_survive_a_restored_snapshot);
     let no_v2 = |etcd: &Server| etcd.at_least(3, 6).then(|| "etcd 3.6 has no v2 API".to_owned());
     cases!(suite.on_ours(None), v2::v2_keys_and_users_move_to_ours);
     cases!(
@@ -31,6 +33,7 @@ pub fn add(suite: &mut Suite) {
         suite.on_ours(None),
         interruptions::the_tool_and_either_side_are_killed,
         interruptions::leases_outlive_a_dead_tool_and_expire_after_the_switch,
+        limits::limits_move_without_refusing_the_replay,
         refusals::target_that_is_not_a_copy_of_the_source_is_rejected,
         refusals::unusable_snapshot_files_are_refused
     );

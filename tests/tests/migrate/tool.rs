@@ -76,20 +76,43 @@ pub fn single() -> ClusterConfig {
 /// A member that is restored from the source and not started yet, and the run that waits for it.
 pub async fn seeded(source: &Cluster, server: &Server) -> (Cluster, Run) {
     let target = Cluster::prepare(server, single());
-    let (directory, peer) = (target.members[0].data_dir(), target.members[0].peer_url());
-    let member = format!(
-        "--data-dir {} --name m1 --initial-cluster m1={peer} --initial-advertise-peer-urls {peer}",
-        directory.display()
-    );
+    let member = member_flags(&target);
     let is_ours = server.kind == Kind::Ours;
     let mut run = Run::migrate(source, &target, if is_ours { &member } else { "" });
     run.says("start the target").await;
     if !is_ours {
-        let etcdutl = Some(server.path.with_file_name("etcdutl")).filter(|it| it.is_file());
-        let tool = etcdutl.or_else(etcdctl).expect("etcd comes with a tool");
-        Run::of(&tool, &target, &format!("snapshot restore seed.db {member}")).succeeds().await;
+        restore_seed(&target, server).await;
     }
     (target, run)
+}
+
+/// A running member that is restored from a plain snapshot of the source.
+pub async fn restored(source: &Cluster, server: &Server) -> Cluster {
+    let mut target = Cluster::prepare(server, single());
+    ctl(source, &format!("snapshot save {}", target.directory().join("seed.db").display())).await;
+    restore_seed(&target, server).await;
+    start(&mut target).await;
+    target
+}
+
+/// Restores `seed.db` with the server's own tool.
+async fn restore_seed(target: &Cluster, server: &Server) {
+    let line = format!("snapshot restore seed.db {}", member_flags(target));
+    let run = if server.kind == Kind::Ours {
+        Run::ctl(target, &line)
+    } else {
+        let etcdutl = Some(server.path.with_file_name("etcdutl")).filter(|it| it.is_file());
+        Run::of(&etcdutl.or_else(etcdctl).expect("etcd comes with a tool"), target, &line)
+    };
+    run.succeeds().await;
+}
+
+fn member_flags(target: &Cluster) -> String {
+    let (directory, peer) = (target.members[0].data_dir(), target.members[0].peer_url());
+    format!(
+        "--data-dir {} --name m1 --initial-cluster m1={peer} --initial-advertise-peer-urls {peer}",
+        directory.display()
+    )
 }
 
 /// Starts the first member.

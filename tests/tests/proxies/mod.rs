@@ -5,6 +5,7 @@ mod flags;
 mod gateway;
 mod http;
 mod identity;
+mod limits;
 mod namespace;
 mod proxy;
 mod refusals;
@@ -23,4 +24,5 @@ pub fn add(suite: &mut Suite) {
     flags::add(suite);
     refusals::add(suite);
     users::add(suite);
+    limits::add(suite);
 }

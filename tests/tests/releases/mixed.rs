@@ -4,8 +4,8 @@ use std::process::Command;
 use std::time::Duration;
 
 use quorate_tests::{
-    Client, Cluster, ClusterConfig, Duplex, Kind, Member, Server, Suite, WebRequest, etcdctl,
-    eventually, fetch, pb, v2,
+    Client, Cluster, ClusterConfig, Duplex, Kind, Member, Server, Suite, WebRequest, cases,
+    etcdctl, eventually, fetch, pb, v2,
 };
 
 use super::{output, quoratectl, restore_into};
@@ -33,6 +33,7 @@ pub fn add(suite: &mut Suite) {
         "our_leader_changes_a_mixed_membership",
     ];
     in_both_directions(suite, names, no_release.clone(), membership_changes);
+    cases!(suite.on_ours(no_release.clone()), limit_is_refused_until_every_member_is_upgraded);
 
     let skip =
         no_release.or_else(|| etcdctl().is_none().then(|| "no etcdctl installed".to_owned()));
@@ -152,6 +153,49 @@ async fn remove(cluster: &mut Cluster, index: usize) {
     })
     .await;
     cluster.members[index].exits_within(WAIT_TIMEOUT).await;
+}
+
+/// Release 0.4 would store a limit without enforcing it.
+async fn limit_is_refused_until_every_member_is_upgraded(ours: Server) {
+    let mut cluster = Cluster::prepare(&ours, ClusterConfig::of(3));
+    cluster.members[2].run_as(&newest_release(&ours));
+    cluster.members.iter_mut().for_each(Member::start);
+    cluster.all_ready().await;
+    let mut set = quoratectl(&ours);
+    set.args(["--endpoints", &cluster.members[0].client_url()]);
+    set.args(["limit", "set", "prefix", "/app/", "--keys", "1"]);
+    let earlier_id = format!("{:x}", id_of(&cluster.members[2].client()).await);
+    let mut assert_refused = || {
+        let refused = set.output().unwrap();
+        let text = String::from_utf8_lossy(&refused.stderr);
+        assert!(!refused.status.success(), "{refused:?}");
+        assert!(text.contains("support limits") && text.contains(&earlier_id), "{text}");
+    };
+    for leader in [2, 0] {
+        make_leader(&cluster, leader).await;
+        assert_refused();
+    }
+    // A member that is down may return with the same release.
+    cluster.members[2].kill();
+    assert_refused();
+    for key in ["/app/a", "/app/b"] {
+        cluster.members[0].client().put(put(key, "1")).await.unwrap();
+    }
+
+    cluster.members[2].run_as(&ours);
+    cluster.members[2].start();
+    cluster.all_ready().await;
+    output(&mut set);
+    for client in cluster.clients() {
+        // After a linearizable read, the member has applied the limit.
+        client
+            .range(pb::RangeRequest { key: "/app/a".into(), ..Default::default() })
+            .await
+            .unwrap();
+        let full = client.put(put("/app/c", "1")).await.unwrap_err();
+        assert!(full.message().contains("limit exceeded"), "{full}");
+        client.put(put("other", "1")).await.unwrap();
+    }
 }
 
 /// A follower is down while the others purge their logs, so that only a snapshot can bring it up to date.

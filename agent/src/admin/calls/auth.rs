@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use api::authpb::Permission;
 use api::authpb::permission::Type;
+use api::limits::Limit;
 use http::{Request, StatusCode};
 use hyper::body::Incoming;
 use json_types::auth::{Change, ChangeResponse, StoreAuth, StoreUser};
@@ -19,6 +20,7 @@ use crate::member::Member;
 use crate::member::auth::passwords::Password;
 use crate::member::lifecycle::Lifecycle;
 use crate::member::request::RequestContext;
+use crate::services::limits;
 use crate::services::v2::auth as v2;
 
 /// Longest name of a user or role that this call creates, in bytes.
@@ -43,9 +45,11 @@ pub async fn list_auth(lifecycle: &Arc<Lifecycle>) -> Result<StoreAuth, AdminErr
             let entry = StoreUser { roles, no_password: user.no_password };
             (user.name.clone(), entry)
         });
-        let roles = auth.roles().map(|role| {
-            (role.name.clone(), role.permissions.iter().filter_map(prefix_of).collect())
-        });
+        // Thousands of limits would exceed the size of a response.
+        let roles =
+            auth.roles().filter(|role| Limit::from_role_name(&role.name).is_err()).map(|role| {
+                (role.name.clone(), role.permissions.iter().filter_map(prefix_of).collect())
+            });
         StoreAuth {
             enabled: auth.is_enabled(),
             users: users.collect(),
@@ -73,6 +77,9 @@ pub async fn change_auth(
     for change in changes {
         let Some(op) = operation(change, &member).await? else { continue };
         context.describe(|event| event.add_auth_change(&op));
+        if let AuthOp::RoleAdd { name } = &op {
+            limits::check_new_role(&member, name).await?;
+        }
         member.node.propose_op(Op::Auth(op.clone())).await?;
         tracing::info!(change = ?op, "changed users or roles through the admin socket");
         applied += 1;

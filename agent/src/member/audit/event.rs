@@ -3,8 +3,10 @@
 use std::collections::BTreeSet;
 use std::fmt::{Display, Write};
 
+use api::limits::LimitValues;
 use bytes::Bytes;
 use client::audit::KeyAction;
+use client::limits::{LimitUsage, TargetName};
 use client::redact::hide_passwords;
 use store::AuthOp;
 use store::v2::Path;
@@ -68,6 +70,7 @@ impl AuditClass {
             | Method::AuthStatus
             | Method::MemberList
             | Method::LeaseKeepAlive
+            | Method::LimitList
             | Method::Top => Self::Routine,
             // Each watcher of the stream is logged as a read of its own.
             Method::Watch => Self::Routine,
@@ -106,6 +109,8 @@ impl AuditClass {
             | Method::Snapshot
             | Method::MoveLeader
             | Method::Downgrade
+            | Method::LimitSet
+            | Method::LimitRemove
             | Method::AuthEnable
             | Method::AuthDisable
             | Method::UserAdd
@@ -164,6 +169,17 @@ impl AuditEvent {
                 self.add_target_range(key, range_end);
             }
             AuthOp::Authenticate { name, .. } => self.add_target("user", name),
+        }
+    }
+
+    /// Adds a limit and those of its `values` that are set to the target.
+    pub fn add_limit(&mut self, target: &TargetName, values: LimitValues) {
+        self.add_target(&target.kind, String::from_utf8_lossy(&target.name));
+        for (name, allowed, _) in LimitUsage::default().against(values) {
+            self.add_target(name, allowed);
+        }
+        if values.report_only {
+            self.add_target("mode", "report-only");
         }
     }
 

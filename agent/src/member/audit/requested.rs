@@ -7,9 +7,11 @@ use api::etcdserverpb::{
     AuthUserGrantRoleRequest, CompactionRequest, DeleteRangeRequest, DowngradeRequest,
     LeaseGrantRequest, MemberAddRequest, MemberUpdateRequest, RangeRequest, TxnRequest,
 };
+use api::limits::LimitValues;
 use api::v3electionpb::ResignRequest;
 use bytes::Bytes;
 use client::audit::KeyAction;
+use client::limits::{LimitRemoveRequest, LimitSetRequest};
 use prost::{DecodeError, Message};
 use transport::rpc::method::Method;
 
@@ -150,6 +152,13 @@ fn add_target(event: &mut AuditEvent, method: Method, message: Bytes) -> Result<
             event.add_target("revision", CompactionRequest::decode(message)?.revision)
         }
         Method::Usage => event.add_target("prefix", name()?),
+        Method::LimitSet => {
+            let request = LimitSetRequest::decode(message)?;
+            event.add_limit(&request.target, request.values);
+        }
+        Method::LimitRemove => {
+            event.add_limit(&LimitRemoveRequest::decode(message)?.target, LimitValues::default());
+        }
         Method::Downgrade => {
             let request = DowngradeRequest::decode(message)?;
             event.add_target(request.action().as_str_name(), &request.version);

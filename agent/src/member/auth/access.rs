@@ -9,6 +9,7 @@ use super::read_permit::Permit;
 use super::session::Session;
 use crate::member::Member;
 use crate::member::audit::WriteTrail;
+use crate::member::fairness::CallerId;
 
 /// An auth revision older than any real one, so that a command made with a revoked token fails on apply.
 const NEVER: u64 = 0;
@@ -19,6 +20,8 @@ pub struct Access {
     identity: Identity,
     /// Where the commands proposed with this identity are noted, if the request is audited.
     trail: Option<Arc<WriteTrail>>,
+    /// Whose share of a busy member the request uses.
+    caller: CallerId,
 }
 
 #[derive(Clone, Debug)]
@@ -52,7 +55,15 @@ impl Access {
     }
 
     fn of(identity: Identity) -> Self {
-        Self { identity, trail: None }
+        Self { identity, trail: None, caller: CallerId::default() }
+    }
+
+    pub(crate) fn with_caller(self, caller: CallerId) -> Self {
+        Self { caller, ..self }
+    }
+
+    pub(crate) fn caller(&self) -> CallerId {
+        self.caller
     }
 
     pub(crate) fn with_trail(self, trail: Arc<WriteTrail>) -> Self {
@@ -81,6 +92,7 @@ impl Access {
         let lasting = match &self.identity {
             Identity::Signed(info) => {
                 Self::of(Identity::Session(member.authenticator.session_of(&info.user)))
+                    .with_caller(self.caller)
             }
             _ => self.clone(),
         };

@@ -52,6 +52,9 @@ impl RequiredRole {
             }
             Method::Compact
             | Method::Top
+            | Method::LimitSet
+            | Method::LimitRemove
+            | Method::LimitList
             | Method::MemberAdd
             | Method::MemberRemove
             | Method::MemberUpdate

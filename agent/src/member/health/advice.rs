@@ -81,6 +81,7 @@ fn message(
         Finding::LocalCondition(line) => line.clone(),
         Finding::RemoteCondition(_, line) => format!("member {name}: {line}"),
         Finding::BackupShortage(_, shortage) => shortage.advice(name),
+        Finding::Limit(_, counts) => counts.advice(name),
         Finding::WrongSize(size) => wrong_size(*size),
         Finding::QuotaLow(_, usage) => format!(
             "database is at {}% of its quota: delete keys and compact, or raise --quota-backend-bytes",
@@ -189,6 +190,7 @@ mod tests {
                 FindingKind::BackupsStopped => ("member b have stopped", "add space"),
                 FindingKind::BackupRetention => ("member b have a shortened", "add space"),
                 FindingKind::Certificate => ("member b", "replace it"),
+                FindingKind::Limit => ("member b", "quoratectl limit list"),
                 FindingKind::Promotable => ("learner b", "member promote 2"),
             };
             let advice = of(&health::findings(Facts::example(kind, named(2, "b"))), &[]);

@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use api::limits::LimitTarget;
 use http::header::USER_AGENT;
 use http::{HeaderMap, HeaderValue};
 use transport::rpc::caller::Connection;
@@ -71,6 +72,12 @@ impl ClientIdentity {
     /// A copy for the lifetime of a stream. A plain clone would keep the connection's read buffer alive.
     pub fn detached(&self) -> Self {
         Self { user_agent: HeaderValue::from_bytes(self.user_agent()).ok(), ..self.clone() }
+    }
+
+    /// The targets whose limits apply to this sender: its user, then its address.
+    pub fn limit_targets(&self) -> impl Iterator<Item = LimitTarget> {
+        let user = self.user.as_deref().map(|name| LimitTarget::User(name.to_owned()));
+        user.into_iter().chain(self.address.map(|address| LimitTarget::address(address.ip())))
     }
 
     /// The user's name; empty if there is none.

@@ -30,6 +30,7 @@ pub use self::stream::StreamContext;
 use crate::member::Member;
 use crate::member::audit::{AuditClass, AuditEvent, PendingEvent};
 use crate::member::auth::Access;
+use crate::member::caller_limits::Charge;
 use crate::metrics::request_stages::StageClock;
 use crate::metrics::{CountedV2Request, GrpcMetrics, VERSION_HEADER};
 
@@ -43,6 +44,10 @@ pub struct RequestContext<'a> {
     pub received_bytes: usize,
     /// The request is a transaction without writes.
     pub only_reads: bool,
+    /// The request has waited for a rate limit or in the fair queue.
+    pub was_slowed: bool,
+    /// Set if the caller has a limit, to which [`Self::finish`] charges the response.
+    pub charge: Option<Box<Charge>>,
     /// Set once a request for v2 keys is found valid and authorized.
     pub v2_request: Option<CountedV2Request>,
     recorder: &'a Arc<RequestRecorder>,
@@ -70,6 +75,8 @@ impl<'a> RequestContext<'a> {
             keys: None,
             received_bytes: 0,
             only_reads: false,
+            was_slowed: false,
+            charge: None,
             v2_request: None,
             recorder,
             call: None,
@@ -157,6 +164,9 @@ impl<'a> RequestContext<'a> {
         if let (Some(request), RequestResult::Http(status)) = (self.v2_request.take(), result) {
             request.finish(status, took);
         }
+        if let Some(mut charge) = self.charge.take() {
+            charge.settle(sent_bytes as u64, self.started + took);
+        }
         let load = Load {
             requests: 1,
             errors: result.is_error().into(),
@@ -164,6 +174,7 @@ impl<'a> RequestContext<'a> {
             sent_bytes: sent_bytes as u64,
             time_us: u64::try_from(took.as_micros()).unwrap_or(u64::MAX),
             watches: 0,
+            slowed: self.was_slowed.into(),
         };
         let now_ms = self.started_ms.saturating_add(load.time_us / 1000);
         self.recorder.traffic.record(

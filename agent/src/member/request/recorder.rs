@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use crate::config::Config;
 use crate::member::audit::{AuditLog, AuditOpenError};
+use crate::member::caller_limits::CallerLimits;
 use crate::member::traffic::{OpenWatches, Traffic};
 
 /// Where finished requests are recorded. It does not refer to the member, so a request that stops the member can hold it.
@@ -13,6 +14,8 @@ pub struct RequestRecorder {
     pub traffic: Traffic,
     /// The open watches and their clients.
     pub watches: Arc<OpenWatches>,
+    /// The usage of the users and addresses that have a limit.
+    pub caller_limits: CallerLimits,
     /// `None` while the audit log is off.
     pub audit: Option<AuditLog>,
 }

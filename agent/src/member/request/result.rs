@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use api::Error;
+use api::limits::REFUSAL_PREFIX;
 use http::StatusCode;
 use tonic::Code;
 use transport::rpc::status::Failure;
@@ -54,6 +55,7 @@ impl<'a> RequestResult<'a> {
     /// Whether the request failed in a way that leaves open whether its write was applied.
     pub fn is_outcome_unknown(self) -> bool {
         match self {
+            Self::Grpc(_, text) if text.starts_with(REFUSAL_PREFIX) => false,
             Self::Grpc(code, _) => matches!(
                 code,
                 Code::Cancelled

@@ -1,9 +1,10 @@
 //! Which client each open watch belongs to.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use api::limits::LimitTarget;
 use parking_lot::Mutex;
 use store::watch::StreamId;
 
@@ -13,8 +14,17 @@ use crate::member::watch::Hub;
 /// The open v3 watch streams and v2 watches. The limits on those bound its size.
 #[derive(Default)]
 pub struct OpenWatches {
-    by_number: Mutex<BTreeMap<u64, Arc<(ClientIdentity, WatchedKeys)>>>,
+    table: Mutex<WatchTable>,
     next_number: AtomicU64,
+}
+
+type OpenWatch = Arc<(ClientIdentity, WatchedKeys)>;
+
+#[derive(Default)]
+struct WatchTable {
+    by_number: BTreeMap<u64, OpenWatch>,
+    /// An index of `by_number`. It is built on first use, so a cluster without limits does not maintain it.
+    by_target: Option<BTreeSet<(LimitTarget, u64)>>,
 }
 
 /// Where to find what a client watches.
@@ -40,13 +50,27 @@ impl OpenWatches {
     ) -> WatchRegistration {
         let number = self.next_number.fetch_add(1, Ordering::Relaxed);
         let watch = Arc::new((client.detached(), keys));
-        self.by_number.lock().insert(number, watch);
+        let mut table = self.table.lock();
+        table.by_number.insert(number, watch);
+        if let Some(index) = &mut table.by_target {
+            index.extend(index_entries(client, number));
+        }
         WatchRegistration { watches: self.clone(), number }
+    }
+
+    /// The number of watches of a user or address, and the number of streams and v2 requests that were examined.
+    pub fn count(&self, hub: &Hub, target: &LimitTarget) -> (u64, usize) {
+        let watches = self.table.lock().of_target(target);
+        let counts = watches.iter().map(|watch| match watch.1 {
+            WatchedKeys::Stream(stream) => hub.watcher_count(stream) as u64,
+            WatchedKeys::V2(_) => 1,
+        });
+        (counts.sum(), watches.len())
     }
 
     /// Calls `visit` with the client, the operation and the first key of every watch.
     pub(super) fn visit(&self, hub: &Hub, mut visit: impl FnMut(&ClientIdentity, &str, &[u8])) {
-        let watches: Vec<_> = self.by_number.lock().values().cloned().collect();
+        let watches: Vec<_> = self.table.lock().by_number.values().cloned().collect();
         for (client, keys) in watches.iter().map(Arc::as_ref) {
             match keys {
                 WatchedKeys::Stream(stream) => {
@@ -60,6 +84,27 @@ impl OpenWatches {
 
 impl Drop for WatchRegistration {
     fn drop(&mut self) {
-        self.watches.by_number.lock().remove(&self.number);
+        let mut table = self.watches.table.lock();
+        let removed = table.by_number.remove(&self.number);
+        if let (Some(watch), Some(index)) = (removed, &mut table.by_target) {
+            for entry in index_entries(&watch.0, self.number) {
+                index.remove(&entry);
+            }
+        }
     }
+}
+
+impl WatchTable {
+    fn of_target(&mut self, target: &LimitTarget) -> Vec<OpenWatch> {
+        let by_number = &self.by_number;
+        let index = self.by_target.get_or_insert_with(|| {
+            by_number.iter().flat_map(|(number, watch)| index_entries(&watch.0, *number)).collect()
+        });
+        let entries = index.range((target.clone(), 0)..=(target.clone(), u64::MAX));
+        entries.map(|(_, number)| by_number[number].clone()).collect()
+    }
+}
+
+fn index_entries(client: &ClientIdentity, number: u64) -> impl Iterator<Item = (LimitTarget, u64)> {
+    client.limit_targets().map(move |target| (target, number))
 }

@@ -10,6 +10,9 @@ pub trait Permissions: Send {
     /// The error to report to the client.
     fn may_watch(&mut self, key: &[u8], range_end: &[u8]) -> Result<(), Error>;
 
+    /// The hub has created or rejected the watcher that [`Self::may_watch`] allowed.
+    fn creation_ended(&mut self) {}
+
     /// Whether an existing watcher may continue. An expired token is accepted; a revoked one is not.
     ///
     /// # Errors
@@ -46,6 +49,13 @@ impl Guard {
         self.permissions.as_mut()?.may_watch(key, range_end).err().map(rendered)
     }
 
+    /// Must follow every create request that [`Self::refusal`] let pass, outside the hub's lock.
+    pub(super) fn creation_ended(&mut self) {
+        if let Some(permissions) = &mut self.permissions {
+            permissions.creation_ended();
+        }
+    }
+
     /// Why the caller may not go on watching these keys.
     pub(super) fn revocation(&self, key: &[u8], range_end: &[u8]) -> Option<String> {
         self.permissions.as_ref()?.may_still_watch(key, range_end).err().map(rendered)
@@ -61,7 +71,10 @@ impl Guard {
 
 fn rendered(error: Error) -> String {
     let error = match error {
-        Error::InvalidAuthToken | Error::AuthOldRevision | Error::UserEmpty => error,
+        Error::InvalidAuthToken
+        | Error::AuthOldRevision
+        | Error::UserEmpty
+        | Error::ResourceExhausted(_) => error,
         _ => Error::PermissionDenied,
     };
     format!("rpc error: code = {:?} desc = {}", error.code(), error.text())

@@ -12,9 +12,11 @@ use api::etcdserverpb::WatchCreateRequest;
 use super::inbox::Inbox;
 use super::source::WatchSource;
 
-/// Revisions offered under one hold of the lock; with a thousand watchers of each, a few
-/// milliseconds.
-const REVISIONS_PER_HOLD: i64 = 64;
+/// Rows and their matches that are handled under one hold of the lock, in about a millisecond.
+const WORK_PER_HOLD: usize = 16_384;
+
+/// With more watchers than this behind, a turn of catch-up would hold up raft, so it runs on a blocking thread.
+const INLINE_WATCHERS_MAX: usize = 1_024;
 
 /// Watch settings.
 #[derive(Clone, Copy, Debug)]
@@ -95,6 +97,11 @@ impl Hub {
         self.state.lock().watched_keys(stream).for_each(visit);
     }
 
+    /// The number of watchers of a stream.
+    pub fn watcher_count(&self, stream: StreamId) -> usize {
+        self.state.lock().watcher_count(stream)
+    }
+
     pub(super) fn close(&self, stream: StreamId) {
         let mut state = self.state.lock();
         state.close(stream);
@@ -153,9 +160,9 @@ impl Hub {
         self.state.lock().tick(stream);
     }
 
+    /// Leaves the work to the hub task, so that a connection's thread does not wait for the lock.
     pub(super) fn resume(&self, stream: StreamId) {
-        self.state.lock().resume(stream);
-        self.inbox.bell.notify_one();
+        self.inbox.resume(stream);
     }
 
     fn unwatch_if_idle(&self, state: &store::watch::Hub) {
@@ -164,7 +171,7 @@ impl Hub {
         }
     }
 
-    async fn serve(&self, source: &Arc<dyn WatchSource>) -> Result<(), HistoryError> {
+    async fn serve(self: &Arc<Self>, source: &Arc<dyn WatchSource>) -> Result<(), HistoryError> {
         loop {
             let applied = self.inbox.take();
             if applied.stopped {
@@ -177,8 +184,9 @@ impl Hub {
             if let Some(current) = applied.lost_up_to {
                 self.state.lock().resync(current);
             }
-            for rows in slices(&applied.rows) {
-                self.state.lock().feed(rows);
+            self.feed(&applied.rows).await;
+            for stream in applied.resumed {
+                self.state.lock().resume(stream);
             }
             busy |= self.catch_up(source).await?;
             if busy {
@@ -190,15 +198,37 @@ impl Hub {
         }
     }
 
+    async fn feed(&self, mut rows: &[Row]) {
+        let work_max = host::limit("watch work per hold", WORK_PER_HOLD, 1..=8);
+        while !rows.is_empty() {
+            let fed = self.state.lock().feed_some(rows, work_max);
+            rows = &rows[fed..];
+            if !rows.is_empty() {
+                tokio::task::yield_now().await;
+            }
+        }
+    }
+
     /// Runs one round of catch-up from history. Returns false if no watcher can make progress.
-    async fn catch_up(&self, source: &Arc<dyn WatchSource>) -> Result<bool, HistoryError> {
+    async fn catch_up(
+        self: &Arc<Self>,
+        source: &Arc<dyn WatchSource>,
+    ) -> Result<bool, HistoryError> {
         let compacted = source.past().compact_revision();
         let Some(turn) = self.state.lock().plan(compacted) else { return Ok(false) };
         host::step("watch catch-up planned").await;
         let replay = read(turn, source).await?;
         host::step("watch history read").await;
         let compacted = source.past().compact_revision();
-        self.state.lock().replay(replay, compacted);
+        let inline_max = host::limit("watchers replayed inline", INLINE_WATCHERS_MAX, 1..=2);
+        if self.state.lock().catching_up() <= inline_max {
+            self.state.lock().replay(replay, compacted);
+            return Ok(true);
+        }
+        let hub = self.clone();
+        let replaying =
+            host::task::spawn_blocking(move || hub.state.lock().replay(replay, compacted));
+        replaying.await.map_err(|error| HistoryError::Io(error.to_string()))?;
         Ok(true)
     }
 }
@@ -210,10 +240,4 @@ async fn read(turn: CatchUp, source: &Arc<dyn WatchSource>) -> Result<Replay, Hi
     let source = source.clone();
     let reading = host::task::spawn_blocking(move || turn.read(source.past()));
     reading.await.unwrap_or_else(|error| Err(HistoryError::Io(error.to_string())))
-}
-
-/// Splits rows into batches of whole revisions.
-fn slices(rows: &[Row]) -> impl Iterator<Item = &[Row]> {
-    let number = |row: &Row| row.revision.main / REVISIONS_PER_HOLD;
-    rows.chunk_by(move |a, b| number(a) == number(b))
 }

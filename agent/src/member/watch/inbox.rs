@@ -1,6 +1,7 @@
 //! Applied rows that have not been dispatched to watchers yet.
 
 use parking_lot::Mutex;
+use store::watch::StreamId;
 use store::{Change, Previous, Row};
 use tokio::sync::Notify;
 
@@ -26,6 +27,8 @@ struct Queue {
     lost: bool,
     /// While nobody watches, rows are not kept.
     watched: bool,
+    /// Streams whose outbox has space again. Each asks once, until the hub task parks its watchers again.
+    resumed: Vec<StreamId>,
     stopped: bool,
 }
 
@@ -35,6 +38,7 @@ pub(super) struct Applied {
     pub(super) rows: Vec<Row>,
     /// Set instead of `rows` if rows were dropped: the revision that the store has reached.
     pub(super) lost_up_to: Option<i64>,
+    pub(super) resumed: Vec<StreamId>,
     pub(super) stopped: bool,
 }
 
@@ -73,6 +77,11 @@ impl Inbox {
         }
     }
 
+    pub(super) fn resume(&self, stream: StreamId) {
+        self.queue.lock().resumed.push(stream);
+        self.bell.notify_one();
+    }
+
     pub(super) fn position(&self) -> i64 {
         self.queue.lock().position
     }
@@ -85,6 +94,7 @@ impl Inbox {
         Applied {
             rows: std::mem::take(&mut queue.rows),
             lost_up_to: lost.then_some(queue.position),
+            resumed: std::mem::take(&mut queue.resumed),
             stopped: queue.stopped,
         }
     }

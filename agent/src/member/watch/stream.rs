@@ -13,6 +13,7 @@ use futures::Stream;
 use http::HeaderMap;
 use http_body::{Body, Frame};
 use store::watch::{Delivery, StreamId};
+use tokio::task::JoinHandle;
 use tokio::time::{Instant, Sleep};
 use tonic::codec::{Codec, Streaming};
 use tonic::{Code, Status};
@@ -21,6 +22,7 @@ use tonic_prost::ProstCodec;
 use super::guard::Guard;
 use super::hub::Hub;
 use super::source::WatchSource;
+use crate::member::fairness::{CallerId, Fairness, Size};
 
 /// A response body chunk ends with the message that reaches this; one write of the connection.
 const CHUNK_BYTES: usize = 64 << 10;
@@ -41,6 +43,10 @@ pub struct WatchStream {
     delivery: Delivery,
     /// Runs once a watcher has asked for progress notifications.
     progress: Option<Progress>,
+    /// Where long chunks wait, and for whom.
+    share: Option<(Arc<Fairness>, CallerId)>,
+    /// The wait of the next chunk. It is a task, because a body that is no longer polled must not keep a turn.
+    wait: Option<JoinHandle<()>>,
     ended: bool,
 }
 
@@ -59,12 +65,28 @@ impl WatchStream {
         let bytes_max = Some(hub.options().request_bytes_max);
         let requests = Some(Streaming::new_request(decoder, body, None, bytes_max));
         let (id, delivery) = hub.open();
-        Self { hub, source, guard, id, requests, delivery, progress: None, ended: false }
+        Self {
+            hub,
+            source,
+            guard,
+            id,
+            requests,
+            delivery,
+            progress: None,
+            share: None,
+            wait: None,
+            ended: false,
+        }
     }
 
     /// The stream's ID in the hub.
     pub fn id(&self) -> StreamId {
         self.id
+    }
+
+    /// Makes long chunks wait for the caller's turn.
+    pub fn set_caller(&mut self, fairness: Arc<Fairness>, caller: CallerId) {
+        self.share = Some((fairness, caller));
     }
 
     /// Lets chunks of the body end in the middle of a large message.
@@ -96,6 +118,7 @@ impl WatchStream {
                     return self.hub.refuse(self.id, reason, source);
                 }
                 let created = self.hub.create(self.id, &request, source);
+                self.guard.creation_ended();
                 if created && request.progress_notify && self.progress.is_none() {
                     self.progress = Some(Progress::start(self.hub.options().progress_interval));
                 }
@@ -117,6 +140,7 @@ impl WatchStream {
     fn poll_chunk(&mut self, cx: &mut Context<'_>) -> Poll<Result<Bytes, Status>> {
         loop {
             std::task::ready!(self.delivery.poll_ready(cx))?;
+            std::task::ready!(self.poll_turn(cx));
             self.ask_again();
             let mut chunk = Vec::new();
             if self.delivery.encode(&self.source.header(), CHUNK_BYTES, &mut chunk).made_room {
@@ -126,6 +150,24 @@ impl WatchStream {
                 return Poll::Ready(Ok(Bytes::from(chunk)));
             }
         }
+    }
+
+    /// Ready when the next chunk may be encoded.
+    fn poll_turn(&mut self, cx: &mut Context<'_>) -> Poll<()> {
+        let Some((fairness, caller)) = &self.share else { return Poll::Ready(()) };
+        let bytes = self.delivery.ready_bytes().min(CHUNK_BYTES);
+        // The reader of this body takes a pause for the end of a message.
+        if !Fairness::is_long(bytes) || self.delivery.is_within_message() {
+            return Poll::Ready(());
+        }
+        let wait = self.wait.get_or_insert_with(|| {
+            let (fairness, caller) = (fairness.clone(), *caller);
+            tokio::spawn(async move { fairness.wait_to_send(caller, Size::Small, bytes).await })
+        });
+        // The task fails only when the runtime stops.
+        let _ = std::task::ready!(Pin::new(wait).poll(cx));
+        self.wait = None;
+        Poll::Ready(())
     }
 
     /// Cancels watchers that have lost their permission. Called once events are ready and before they are

@@ -282,7 +282,10 @@ mod tests {
 
     #[test]
     fn only_calls_without_an_effect_go_to_another_member() {
+        let limited = || api::limits::REFUSAL_PREFIX.to_owned();
         for (method, error, is_retried) in [
+            (RpcMethod::Range, Error::Unavailable(limited()), false),
+            (RpcMethod::Put, Error::ResourceExhausted(limited()), false),
             (RpcMethod::Put, Error::NotSupportedForLearner, true),
             (RpcMethod::Put, Error::NoLeader, true),
             (RpcMethod::Put, Error::Timeout, false),

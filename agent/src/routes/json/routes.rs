@@ -95,6 +95,9 @@ mod tests {
         Method::Usage,
         Method::UsageV2,
         Method::Top,
+        Method::LimitSet,
+        Method::LimitRemove,
+        Method::LimitList,
     ];
 
     #[test]

@@ -1,5 +1,6 @@
 //! v2 API responses, with the headers for the v2 index and the raft state.
 
+use api::limits::REFUSAL_PREFIX;
 use http::header::{ALLOW, CONTENT_TYPE};
 use http::{HeaderMap, HeaderName, HeaderValue, Response, StatusCode};
 use store::v2::{Error, ErrorCode, Index, json};
@@ -36,8 +37,14 @@ pub fn of_keys(
 
 /// An error response of the keys API.
 pub fn of_error(member: &Member, error: &Error) -> Response<Answer> {
-    let status = StatusCode::from_u16(error.code.http_status())
-        .expect("the error table has valid HTTP statuses");
+    // After a 5xx status, v2 clients drop the error's text and try the next member.
+    let status = if error.code == ErrorCode::RaftInternal && error.cause.starts_with(REFUSAL_PREFIX)
+    {
+        StatusCode::TOO_MANY_REQUESTS
+    } else {
+        StatusCode::from_u16(error.code.http_status())
+            .expect("the error table has valid HTTP statuses")
+    };
     // Only these errors can come from an unused tree. As in etcd, a request that never reaches the tree reports 0.
     let index = match error.code {
         ErrorCode::KeyNotFound | ErrorCode::RootIsReadOnly => reported_index(error.index),

@@ -7,10 +7,10 @@ use tonic::Status;
 
 use crate::services::v2::{Watching, event_json};
 use transport::rpc::frame::Frame;
-use transport::rpc::response_body::Answer;
+use transport::rpc::response_body::Frames;
 
 /// A line of JSON for each event. The next one is looked for when the client has taken the last.
-pub fn body(watching: Watching, goes_on: bool) -> Answer {
+pub fn body(watching: Watching, goes_on: bool) -> Frames {
     let events = stream::unfold(Some(watching), move |watching| async move {
         let mut watching = watching?;
         let event = watching.event().await?;
@@ -18,5 +18,5 @@ pub fn body(watching: Watching, goes_on: bool) -> Answer {
         let next = if goes_on { watching.after(&event) } else { None };
         Some((Ok::<_, Status>(BodyFrame::data(line)), next))
     });
-    Answer::Frames(Box::pin(StreamBody::new(events)))
+    Box::pin(StreamBody::new(events))
 }

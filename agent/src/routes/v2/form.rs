@@ -82,6 +82,11 @@ impl Form {
         Ok(())
     }
 
+    /// The length of all decoded names and values.
+    pub fn decoded_bytes(&self) -> usize {
+        self.0.iter().map(|(name, value)| name.len() + value.len()).sum()
+    }
+
     /// The first value under a name; empty when there is only the name.
     pub fn get(&self, name: &str) -> Option<&str> {
         self.0.iter().find(|(found, _)| found == name).map(|(_, value)| value.as_str())

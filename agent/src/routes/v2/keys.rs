@@ -13,6 +13,8 @@ use super::percent::{self, Plus};
 use super::{KEYS, answer, below, events, login};
 use crate::member::Member;
 use crate::member::auth::Credentials;
+use crate::member::caller_limits::PacedBody;
+use crate::member::fairness::CallerId;
 use crate::member::request::{ClientIdentity, KeyExcerpt, RequestContext};
 use crate::member::v2::now;
 use crate::routes::http::drain_body;
@@ -64,6 +66,8 @@ async fn respond(
     if puts == PutMode::Create {
         parameters.demand_creation();
     }
+    // A chunked body has announced no length.
+    context.received_bytes = context.received_bytes.max(form.decoded_bytes());
     drop(form);
     let key = below(KEYS, request.uri().path()).unwrap_or_default();
     let key = percent::decode(key.as_bytes(), Plus::Plus)
@@ -82,6 +86,7 @@ async fn respond(
     if auth::is_hidden(&path) {
         return Err(wrong(ErrorCode::KeyNotFound, path.as_str()));
     }
+    let caller_id = CallerId::of(&context.client);
     let outcome = match *method {
         Method::GET if parameters.waits() => {
             context.v2_request = Some(member.metrics.v2.watch_received());
@@ -92,7 +97,7 @@ async fn respond(
             let is_quorum_read = read.quorum;
             context.v2_request =
                 Some(member.metrics.v2.read_received(method, read.quorum, read.recursive));
-            let outcome = v2::get(member, read).await;
+            let outcome = v2::get(member, caller_id, read).await;
             if is_quorum_read {
                 // The member may have applied a revocation while it caught up.
                 principal.check(member, permission)?;
@@ -103,7 +108,7 @@ async fn respond(
             context.v2_request = Some(member.metrics.v2.write_received(method));
             let tells_values = !parameters.no_value_on_success;
             let write = parameters.into_write(method, path, now());
-            let outcome = v2::write(member, &principal, write, tells_values).await?;
+            let outcome = v2::write(member, &principal, caller_id, write, tells_values).await?;
             context.describe(|event| {
                 event.revision = i64::try_from(outcome.index.0).ok();
                 if let (Some(first), Some(path)) = (event.keys.first_mut(), &outcome.path) {
@@ -147,5 +152,6 @@ fn wait(
 ) -> Result<Response<Answer>, Error> {
     let watching = Watching::begin(member, client, principal, keys, parameters.wait_index)?;
     let index = watching.index();
-    Ok(answer::of_keys(member, StatusCode::OK, index, events::body(watching, parameters.stream)))
+    let events = PacedBody::responses(member, client, events::body(watching, parameters.stream));
+    Ok(answer::of_keys(member, StatusCode::OK, index, Answer::Frames(Box::pin(events))))
 }

@@ -117,6 +117,7 @@ pub async fn serve(
     };
     let result = RequestResult::Http(response.status());
     let answer_bytes = known_bytes(response.body());
+    context.was_slowed |= trace.was_queued;
     let took = context.finish(result, answer_bytes);
     FinishedRequest { result, took, spent: trace.spent, answer_bytes }
         .report_if_slow(member, &context);

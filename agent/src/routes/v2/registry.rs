@@ -18,6 +18,7 @@ use super::{KEYS, answer, login, parse_key};
 use crate::member::Member;
 use crate::member::audit::AuditClass;
 use crate::member::auth::Credentials;
+use crate::member::fairness::CallerId;
 use crate::member::request::RequestContext;
 use crate::member::v2::now;
 use crate::routes::http::{drain_body, reply};
@@ -176,9 +177,10 @@ async fn register(
     let place = directory.child("_config").child("size");
     let expires = now().after_s(LIFETIME_S);
     let lasting = New { directory: true, expires, ..New::default() };
-    v2::write(member, &principal, Write::Create(directory, lasting), false).await?;
+    let caller_id = CallerId::of(&context.client);
+    v2::write(member, &principal, caller_id, Write::Create(directory, lasting), false).await?;
     let value = New { value: size.to_string().into(), ..New::default() };
-    v2::write(member, &principal, Write::Create(place, value), false).await?;
+    v2::write(member, &principal, caller_id, Write::Create(place, value), false).await?;
     Ok(token)
 }
 

@@ -24,7 +24,7 @@ pub(super) fn check_name(name: &str) -> Result<(), Error> {
 ///
 /// # Errors
 /// The error from applying the change, and those of a proposal.
-pub(super) async fn propose(
+pub(in crate::services) async fn propose(
     member: &Member,
     access: &Access,
     op: AuthOp,

@@ -9,3 +9,4 @@ pub mod switch;
 pub mod users;
 
 pub use authenticate::authenticate;
+pub(super) use change::propose;

@@ -23,6 +23,7 @@ pub async fn delete_range(member: &Member, access: &Access, raw: Bytes) -> Resul
     };
     store::check_delete_range(request)?;
     access.check(member, |store, who| store.auth().check_delete_range(who, request)).await?;
-    let response = response::of_write(member, member.propose(access, command).await?);
+    let response =
+        response::of_write(member, access.caller(), member.propose(access, command).await?);
     response.await
 }

@@ -13,8 +13,8 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tonic::Code;
 
 use crate::member::Member;
+use crate::member::fairness::{CallerId, Fairness, Size};
 use crate::member::fault;
-use crate::member::list_pace::ListPace;
 use crate::metrics::request_stages::{self, Stage};
 use transport::backlog::{self, MemoryPermit};
 use transport::rpc::frame::Frame;
@@ -33,9 +33,9 @@ pub struct LongRange {
     /// The revision of the write that this responds to, if it is one.
     applied_at: Option<i64>,
     message_bytes: usize,
-    /// Limits concurrent long reads across all clients.
-    long_reads: Arc<Semaphore>,
-    pace: Arc<ListPace>,
+    fairness: Arc<Fairness>,
+    caller: CallerId,
+    size: Size,
     node: Node,
 }
 
@@ -65,11 +65,16 @@ impl LongRange {
     ///
     /// # Errors
     /// As a range; `ResourceExhausted` when the message would be longer than etcd's ever are.
-    pub async fn open(member: &Member, request: RangeRequest) -> Result<Self, Failure> {
+    pub async fn open(
+        member: &Member,
+        caller: CallerId,
+        request: RangeRequest,
+    ) -> Result<Self, Failure> {
         request_stages::passed(Stage::Checks);
+        let size = Size::of_range(&request);
         let (store, header) = (member.store.clone(), member.header());
         let open = move || Ok(Pieces::Range(Box::new(store.range_pieces(&request, &header)?)));
-        let range = Self::start(member, None, open).await?;
+        let range = Self::start(member, caller, size, None, open).await?;
         request_stages::passed(Stage::Read);
         Ok(range)
     }
@@ -77,31 +82,38 @@ impl LongRange {
     /// As [`Self::open`], for a transaction or a write.
     pub(super) async fn of_deferred(
         member: &Member,
+        caller: CallerId,
         deferred: Box<Deferred>,
         applied_at: Option<i64>,
     ) -> Result<Self, Failure> {
         let store = member.store.clone();
         let open = move || deferred.into_pieces(&store).map(Pieces::Deferred);
-        Self::start(member, applied_at, open).await.map_err(|error| failure(error, applied_at))
+        // The response to a compare-and-swap must not wait behind its caller's lists.
+        let size = if applied_at.is_some() { Size::Small } else { Size::Large };
+        Self::start(member, caller, size, applied_at, open)
+            .await
+            .map_err(|error| failure(error, applied_at))
     }
 
     async fn start(
         member: &Member,
+        caller: CallerId,
+        size: Size,
         applied_at: Option<i64>,
         open: impl FnOnce() -> Result<Pieces, ReadError> + Send + 'static,
     ) -> Result<Self, Error> {
-        let long_reads = member.long_reads.clone();
-        let permit = long_reads.clone().acquire_owned().await;
+        let turn = member.fairness.read_turn(caller, size).await;
         let pieces = host::task::spawn_blocking(move || {
-            let _permit = permit;
+            let _turn = turn;
             open()
         });
         let pieces = pieces.await.map_err(|_| Error::Stopped)?.map_err(fault::read)?;
         match pieces.bytes_left() {
             bytes @ ..=MESSAGE_BYTES_MAX => {
-                let (pace, node) = (member.list_pace.clone(), member.node.clone());
+                let (fairness, node) = (member.fairness.clone(), member.node.clone());
                 let message_bytes = bytes as usize;
-                Ok(Self { pieces, applied_at, message_bytes, long_reads, pace, node })
+                let size = if Fairness::is_long(message_bytes) { Size::Large } else { Size::Small };
+                Ok(Self { pieces, applied_at, message_bytes, fairness, caller, size, node })
             }
             bytes => Err(too_long(bytes)),
         }
@@ -134,24 +146,20 @@ impl LongRange {
 
     /// Like [`Self::make`], but copies cached rows on this thread, which then sends them from its own CPU cache.
     async fn next_piece(mut self) -> Result<(Option<Bytes>, Self), Error> {
-        // Yielding with the permit limits how many pieces this thread sends before its other tasks get a turn.
-        let permit = self.long_reads.clone().acquire_owned().await;
-        tokio::task::yield_now().await;
         let bytes_max = backlog::piece_bytes();
         if let Pieces::Range(pieces) = &mut self.pieces
             && let Some(piece) = pieces.next_quick(bytes_max)
         {
             return Ok((Some(piece), self));
         }
-        drop(permit);
         self.make(bytes_max).await
     }
 
     /// The next piece, made on a blocking thread; `None` at the end.
     async fn make(mut self, bytes_max: usize) -> Result<(Option<Bytes>, Self), Error> {
-        let permit = self.long_reads.clone().acquire_owned().await;
+        let turn = self.fairness.read_turn(self.caller, self.size).await;
         let made = host::task::spawn_blocking(move || {
-            let _permit = permit;
+            let _turn = turn;
             (self.pieces.next(bytes_max), self)
         });
         let (piece, range) = made.await.map_err(|_| Error::Stopped)?;
@@ -189,8 +197,11 @@ impl Sending {
             return Ok(None);
         }
         let place = ahead.clone().acquire_owned().await;
+        let bytes = backlog::piece_bytes().min(range.message_bytes);
         if has_begun && range.node.proposals_pending() > 0 {
-            range.pace.wait(backlog::piece_bytes()).await;
+            range.fairness.wait_to_send_beside_writes(range.caller, bytes).await;
+        } else if range.size == Size::Large {
+            range.fairness.wait_to_send(range.caller, range.size, bytes).await;
         }
         let (message_bytes, applied_at) = (range.message_bytes, range.applied_at);
         let made = range.next_piece().await;

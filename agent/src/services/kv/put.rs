@@ -21,6 +21,7 @@ pub async fn put(member: &Member, access: &Access, raw: Bytes) -> Result<Reply, 
     let Op::Put(request) = command.op() else { return Err(fault::mismatched_reply().into()) };
     store::check_put(request)?;
     access.check(member, |store, who| store.check_put_permitted(who, request)).await?;
-    let response = response::of_write(member, member.propose(access, command).await?);
+    let response =
+        response::of_write(member, access.caller(), member.propose(access, command).await?);
     response.await
 }

@@ -8,9 +8,10 @@ use tokio::time::Instant;
 
 use super::long_range::LongRange;
 use crate::member::auth::Access;
+use crate::member::fairness::{CallerId, Fairness, Size};
 use crate::member::fault;
 use crate::member::{Member, admission, decode};
-use crate::services::reply::Reply;
+use crate::services::reply::{Message, Reply};
 use transport::backlog;
 use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;
@@ -33,23 +34,35 @@ pub async fn range(member: &Member, access: &Access, raw: Bytes) -> Result<Reply
     let right = access.permit(member, |store, who| store.auth().check_range(who, &request))?;
     member.metrics.store.range();
     let begin = Instant::now();
-    let read = read(member, &request).await;
+    let read = read(member, access.caller(), &request).await;
     member.metrics.operations.ranged(read.is_ok(), begin.elapsed());
     let reply = read?;
     right.confirm(member)?;
     Ok(reply)
 }
 
-async fn read(member: &Member, request: &RangeRequest) -> Result<Reply, Failure> {
+async fn read(member: &Member, caller: CallerId, request: &RangeRequest) -> Result<Reply, Failure> {
     let quick = QuickReadLimits { rows_max: QUICK_ROWS_MAX, bytes_max: backlog::whole_bytes() };
     if let Some(encoded) =
         member.store.range_quick(request, &member.header(), quick).map_err(fault::read)?
     {
-        backlog::admit(encoded.len())?;
-        return Ok(Reply::Whole(Frame::message(encoded)));
+        let bytes = encoded.len();
+        backlog::admit(bytes)?;
+        let frame = Frame::message(encoded);
+        if Fairness::is_long(bytes) {
+            return Ok(Box::pin(in_turn(member, caller, Size::of_range(request), frame)).await);
+        }
+        return Ok(Reply::Whole(frame));
     }
-    let range = Box::pin(LongRange::open(member, request.clone())).await?;
+    let range = Box::pin(LongRange::open(member, caller, request.clone())).await?;
     Ok(Reply::Long(Box::new(range)))
+}
+
+/// Returns a long response once it may be sent.
+async fn in_turn(member: &Member, caller: CallerId, size: Size, frame: Frame) -> Reply {
+    let _unsent = backlog::UnsentBytes::count(frame.message_bytes());
+    member.fairness.wait_to_send(caller, size, frame.message_bytes()).await;
+    Reply::Whole(frame)
 }
 
 /// As [`range`], for callers that need the response in one buffer.

@@ -8,6 +8,7 @@ use futures::stream::try_unfold;
 use store::{AuthInfo, RangeChunks, Store};
 
 use crate::member::auth::{Access, Permit};
+use crate::member::fairness::{CallerId, Size};
 use crate::member::fault;
 use crate::member::{Member, admission, decode};
 use transport::backlog;
@@ -44,7 +45,12 @@ pub async fn range_stream(
     member.metrics.store.range();
     let chunks =
         member.store.range_stream(request, member.header(), member.limits.request_bytes_max);
-    let stream = Stream { member: member.clone(), right, chunks: chunks.map_err(fault::read)? };
+    let stream = Stream {
+        member: member.clone(),
+        caller: access.caller(),
+        right,
+        chunks: chunks.map_err(fault::read)?,
+    };
     Ok(frames(try_unfold(stream, Stream::next)))
 }
 
@@ -54,6 +60,7 @@ type PermissionCheck = Box<dyn Fn(&Store, Option<&AuthInfo>) -> Result<(), Error
 /// A stream in progress.
 struct Stream {
     member: Arc<Member>,
+    caller: CallerId,
     /// Confirmed for each chunk, because the permission may be revoked during the stream.
     right: Permit<PermissionCheck>,
     chunks: RangeChunks,
@@ -61,12 +68,12 @@ struct Stream {
 
 impl Stream {
     /// Encodes the next chunk only after the client has taken the previous one, so a slow client holds
-    /// neither a thread nor a long-read permit.
+    /// neither a thread nor a turn.
     async fn next(self) -> Result<Option<(Frame, Self)>, Failure> {
         let mut chunks = self.chunks;
-        let permit = self.member.long_reads.clone().acquire_owned().await;
+        let turn = self.member.fairness.read_turn(self.caller, Size::Large).await;
         let made = host::task::spawn_blocking(move || {
-            let _permit = permit;
+            let _turn = turn;
             (chunks.next(), chunks)
         });
         let (chunk, chunks) = made.await.map_err(|_| Error::Stopped)?;

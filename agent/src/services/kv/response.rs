@@ -9,6 +9,7 @@ use prost::Message;
 use store::{Deferred, Outcome, SharedStore};
 
 use super::long_range::LongRange;
+use crate::member::fairness::CallerId;
 use crate::member::{Member, fault};
 use crate::services::reply::Reply;
 use transport::rpc::frame::Frame;
@@ -21,6 +22,7 @@ use transport::rpc::status::Failure;
 // Not an `async fn`: the store's reply is large, and would become part of every write's future.
 pub(super) fn of_write(
     member: &Member,
+    caller: CallerId,
     reply: store::Reply,
 ) -> impl Future<Output = Result<Reply, Failure>> {
     let frame = match reply {
@@ -39,7 +41,7 @@ pub(super) fn of_write(
         store::Reply::Deferred(mut deferred) => {
             member.complete(deferred.header_mut());
             let applied_at = deferred.header_mut().map(|header| header.revision);
-            return Either::Right(Box::pin(of_deferred(member, deferred, applied_at)));
+            return Either::Right(Box::pin(of_deferred(member, caller, deferred, applied_at)));
         }
         _ => return Either::Left(ready(Err(fault::mismatched_reply().into()))),
     };
@@ -49,10 +51,11 @@ pub(super) fn of_write(
 /// A response that is encoded while it is sent; `applied_at` is the revision of a write.
 pub(super) async fn of_deferred(
     member: &Member,
+    caller: CallerId,
     deferred: Box<Deferred>,
     applied_at: Option<i64>,
 ) -> Result<Reply, Failure> {
-    Ok(Reply::Long(Box::new(LongRange::of_deferred(member, deferred, applied_at).await?)))
+    Ok(Reply::Long(Box::new(LongRange::of_deferred(member, caller, deferred, applied_at).await?)))
 }
 
 /// Turns a deferred reply into [`store::Reply::Txn`]. For the member's own transactions, which read

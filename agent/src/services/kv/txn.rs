@@ -7,6 +7,7 @@ use store::{Command, CommandKind, Op};
 
 use super::response;
 use crate::member::auth::Access;
+use crate::member::fairness::{CallerId, Size};
 use crate::member::fault;
 use crate::member::{Member, admission};
 use crate::metrics::request_stages::{self, Stage};
@@ -31,7 +32,8 @@ pub async fn txn(member: &Member, access: &Access, raw: Bytes) -> Result<Reply, 
         return Box::pin(read(member, access, command, serializable)).await;
     }
     access.check(member, |store, who| store.check_txn_permitted(who, request)).await?;
-    let response = response::of_write(member, member.propose(access, command).await?);
+    let response =
+        response::of_write(member, access.caller(), member.propose(access, command).await?);
     response.await
 }
 
@@ -64,9 +66,11 @@ async fn read(
         _ => unreachable!("checked by the caller"),
     })?;
     request_stages::passed(Stage::Checks);
-    let reply = match look(member, command).await? {
+    let reply = match look(member, access.caller(), command).await? {
         store::Reply::Txn(response) => Reply::Whole(Frame::encode(&response)),
-        store::Reply::Deferred(deferred) => response::of_deferred(member, deferred, None).await?,
+        store::Reply::Deferred(deferred) => {
+            response::of_deferred(member, access.caller(), deferred, None).await?
+        }
         _ => return Err(fault::mismatched_reply().into()),
     };
     request_stages::passed(Stage::Read);
@@ -74,12 +78,26 @@ async fn read(
     Ok(reply)
 }
 
-async fn look(member: &Member, command: Command) -> Result<store::Reply, Failure> {
-    let permit = member.long_reads.clone().acquire_owned().await;
+/// Small if a read-only transaction names only single keys.
+fn read_size(op: &Op) -> Size {
+    let Op::Txn(request) = op else { unreachable!("checked by the caller") };
+    let compares_range = request.compare.iter().any(|compare| !compare.range_end.is_empty());
+    let lists = request.success.iter().chain(&request.failure).any(|op| {
+        matches!(&op.request, Some(Request::RequestRange(range)) if !range.range_end.is_empty())
+    });
+    if compares_range || lists { Size::Large } else { Size::Small }
+}
+
+async fn look(
+    member: &Member,
+    caller: CallerId,
+    command: Command,
+) -> Result<store::Reply, Failure> {
+    let turn = member.fairness.read_turn(caller, read_size(command.op())).await;
     let (store, header) = (member.store.clone(), member.header());
     let metrics = member.metrics.store.clone();
     let response = host::task::spawn_blocking(move || {
-        let _permit = permit;
+        let _turn = turn;
         match command.op() {
             Op::Txn(request) => store
                 .txn_read_only(request, &header, backlog::whole_bytes())

@@ -4,24 +4,29 @@ use api::Error;
 use api::etcdserverpb::LeaseGrantRequest;
 use bytes::Bytes;
 use rand::RngExt;
-use store::{LEASE_TTL_S_MAX, Op, Reply};
+use store::{LEASE_TTL_S_MAX, LeaseId, Op, Reply};
 
 use crate::member::auth::Access;
 use crate::member::fault;
-use crate::member::{Member, decode};
+use crate::member::{Member, caller_limits, decode};
 use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;
 
 /// Answers a `LeaseGrantRequest`.
 ///
 /// # Errors
-/// `LeaseTtlTooLarge`, `LeaseExist`, `NoSpace`, those of [`Access::check_user`] and of a proposal.
+/// `LeaseTtlTooLarge`, `LeaseExist`, `NoSpace`, `ResourceExhausted` at the caller's limit, those of
+/// [`Access::check_user`] and of a proposal.
 pub async fn grant(member: &Member, access: &Access, raw: Bytes) -> Result<Frame, Failure> {
     let request = settle(decode(raw)?, member.limits.lease_ttl_min_s)?;
     // On apply, the store only checks that the user exists.
     access.check_user(member).await?;
+    let id = LeaseId(request.id);
     let command = member.command_of(access, Op::LeaseGrant(request))?;
-    match member.propose(access, command).await? {
+    let slot = caller_limits::reserve_lease(member, id)?;
+    let outcome = member.propose(access, command).await;
+    slot.finish(&outcome);
+    match outcome? {
         Reply::LeaseGrant(mut response) => {
             member.complete(&mut response.header);
             Ok(Frame::encode(&response))

@@ -33,7 +33,7 @@ pub async fn hash_kv(member: &Member, raw: Bytes) -> Result<Frame, Failure> {
 
 /// Works through the history on a blocking thread.
 pub(super) async fn digest(member: &Member, revision: i64) -> Result<HashKv, Failure> {
-    let permit = member.long_reads.clone().acquire_owned().await;
+    let permit = member.hashes.clone().acquire_owned().await;
     let store = member.store.clone();
     let digest = host::task::spawn_blocking(move || {
         let _permit = permit;

@@ -14,9 +14,9 @@ use std::borrow::Cow;
 use store::v2::{Error, ErrorCode, Index, Path};
 
 use super::auth::{self, BasicLogin, GUEST, ROOT, Role, User};
-use crate::member::Member;
 use crate::member::auth::{Access, Credentials, identify};
 use crate::member::request::RequestContext;
+use crate::member::{Member, caller_limits};
 
 /// etcd's cause.
 const INSUFFICIENT: &str = "Insufficient credentials";
@@ -97,10 +97,11 @@ impl ReadScope {
 }
 
 impl Principal {
-    /// Authenticates a request with the credentials that apply, and checks the permission.
+    /// Authenticates a request with the credentials that apply, and checks the permission. A request for keys is
+    /// subject to its caller's rates.
     ///
     /// # Errors
-    /// `Unauthorized`, and those of a linearizable read.
+    /// `Unauthorized`, those of [`caller_limits::admit`], and those of a linearizable read.
     pub async fn admit(
         member: &Member,
         context: &mut RequestContext<'_>,
@@ -109,6 +110,9 @@ impl Principal {
         permission: Permission<'_>,
     ) -> Result<Self, Error> {
         let principal = Self::identify(member, context, credentials, login).await?;
+        if matches!(permission, Permission::Key { .. }) && caller_limits::exist(member) {
+            Box::pin(caller_limits::admit(member, context)).await?;
+        }
         principal.check(member, permission)?;
         Ok(principal)
     }

@@ -7,6 +7,7 @@ use store::v2::{Error, Listing, Path, json};
 use transport::backlog::{self, MemoryPermit};
 
 use super::Answer;
+use crate::member::fairness::{CallerId, Size};
 use crate::member::v2::now;
 use crate::member::{Member, admission};
 
@@ -32,18 +33,18 @@ pub struct Read {
 /// # Errors
 /// `KeyNotFound`, `NotADirectory`; `RaftInternal` with those of a linearizable read, and when the member is
 /// corrupt.
-pub async fn get(member: &Arc<Member>, read: Read) -> Result<Answer, Error> {
+pub async fn get(member: &Arc<Member>, caller: CallerId, read: Read) -> Result<Answer, Error> {
     if read.quorum {
         admission::admit_read(member, false)?;
         member.read_index().await?;
     }
     admission::check_not_corrupt(member).await?;
-    let outcome = list(member, read).await;
+    let outcome = list(member, caller, read).await;
     member.metrics.v2.read(outcome.is_ok());
     outcome
 }
 
-async fn list(member: &Arc<Member>, read: Read) -> Result<Answer, Error> {
+async fn list(member: &Arc<Member>, caller: CallerId, read: Read) -> Result<Answer, Error> {
     let quick = member.store.read(|store| {
         let tree = store.v2();
         let is_quick = tree.nodes_total() <= QUICK_NODES_MAX || !tree.is_directory(&read.path);
@@ -53,18 +54,18 @@ async fn list(member: &Arc<Member>, read: Read) -> Result<Answer, Error> {
         |listing: &Listing| json::listing_bytes_max(listing, false) < backlog::whole_bytes();
     match quick.transpose()?.filter(is_short) {
         Some(listing) => Ok(answer(&listing, json::listing(&listing).into())),
-        None => Box::pin(list_long(member, read)).await,
+        None => Box::pin(list_long(member, caller, read)).await,
     }
 }
 
 /// Lists within the memory limit for responses.
-async fn list_long(member: &Arc<Member>, read: Read) -> Result<Answer, Error> {
+async fn list_long(member: &Arc<Member>, caller: CallerId, read: Read) -> Result<Answer, Error> {
     let mut reserved = None;
     for _ in 0..ATTEMPTS_MAX {
-        let place = member.long_reads.clone().acquire_owned().await;
+        let turn = member.fairness.read_turn(caller, Size::Large).await;
         let (member, read, permit) = (member.clone(), read.clone(), reserved.take());
         let attempt = host::task::spawn_blocking(move || {
-            let _place = place;
+            let _turn = turn;
             try_list(&member, &read, permit)
         });
         match attempt.await.map_err(|_| api::Error::Stopped)?? {

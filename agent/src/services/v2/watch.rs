@@ -6,9 +6,9 @@ use store::v2::{Error, Event, Index, Wait};
 
 use super::access::{Permission, Principal, RequestedKeys};
 use super::first_index::watch_start;
-use crate::member::Member;
 use crate::member::request::ClientIdentity;
 use crate::member::traffic::{WatchRegistration, WatchedKeys};
+use crate::member::{Member, caller_limits};
 
 /// Maximum concurrent v2 watches per member. Each takes a few hundred bytes here, plus the memory of an
 /// idle connection.
@@ -28,7 +28,7 @@ impl Watching {
     ///
     /// # Errors
     /// `EventIndexCleared` when events from `since` on are no longer kept; `RaftInternal` with
-    /// `TooManyRequests` beyond 16384 waiting clients, and when the member is corrupt.
+    /// `TooManyRequests` beyond 16384 waiting clients, at the caller's limit, and when the member is corrupt.
     pub fn begin(
         member: &Arc<Member>,
         client: &ClientIdentity,
@@ -43,6 +43,7 @@ impl Watching {
         if waiters.waiting() >= WATCHES_MAX {
             return Err(api::Error::TooManyRequests.into());
         }
+        let _slot = caller_limits::reserve_watch(member, client)?;
         let since = since.map(|since| watch_start(member, since));
         let (path, recursive) = (&keys.path, keys.recursive);
         let wait = waiters.wait(&member.store, path, recursive, since)?;

@@ -8,6 +8,7 @@ use transport::backlog::MemoryPermit;
 use super::access::{Principal, refused};
 use super::{Answer, first_index};
 use crate::member::auth::Access;
+use crate::member::fairness::CallerId;
 use crate::member::v2::now;
 use crate::member::{Member, admission, fault, quota};
 
@@ -22,14 +23,16 @@ const DIRECTORY_BYTES_MAX: usize = 512 << 10;
 pub async fn write(
     member: &Member,
     principal: &Principal,
+    caller: CallerId,
     write: Write,
     tells_values: bool,
 ) -> Result<Answer, Error> {
     admission::admit_voter(member).map_err(|error| member.unprocessed(error))?;
     admission::check_not_corrupt(member).await?;
     check_directories(member, &write)?;
-    let open = Access::open();
-    let access = if let Principal::V3(access) = principal { access } else { &open };
+    let access =
+        if let Principal::V3(access) = principal { access.clone() } else { Access::open() };
+    let access = &access.with_caller(caller);
     let command_of = |op: Op| match principal {
         Principal::V3(_) => member.command_of(access, op),
         // The state machine knows only v3 users. It would reject a v2 user's write as anonymous.

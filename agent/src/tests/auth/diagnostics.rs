@@ -2,11 +2,13 @@
 
 use client::top::{TopRequest, TopResponse};
 use client::usage::{Usage, UsageRequest, UsageResponse, UsageV2Request};
+use futures::FutureExt;
 use transport::rpc::caller::{Caller, Connection};
 use transport::rpc::method::Method;
 
 use super::v2::{basic, enable_v2, status};
 use super::world::{AuthFixture, Client, DENIED, text};
+use crate::member::fairness::{CallerId, Size};
 use crate::member::request::RequestContext;
 use crate::tests::client::{Refusal, TestMember, eventually};
 use crate::tests::v2::watch;
@@ -103,9 +105,8 @@ async fn top_counts_errors_and_open_watches() {
         let prefix = top.prefixes.iter().find(|it| it.prefix.prefix == b"r/").expect("her prefix");
         [client.load, prefix.load].map(|load| (load.errors, load.watches))
     };
-    let long_reads = &world.member.long_reads;
-    let all = u32::try_from(long_reads.available_permits()).expect("a few");
-    let busy = long_reads.acquire_many(all).await.expect("open");
+    let turn = || world.member.fairness.read_turn(CallerId::default(), Size::Large).now_or_never();
+    let busy: Vec<_> = std::iter::from_fn(turn).collect();
     let _: TopResponse = root.call(Method::Top, &TopRequest::default()).await.expect("no wait");
     drop(busy);
     alice.put("r/1").await.expect_err("read-only");

@@ -2,10 +2,14 @@
 
 mod advisories;
 mod audit;
+mod caller_limits;
 mod diagnostics;
+mod fairness;
 mod gap;
 mod keys;
 mod lagging;
+mod limit_enforcement;
+mod limit_service;
 mod login;
 mod methods;
 mod revoked_tokens;

@@ -121,7 +121,11 @@ async fn an_upgrade_does_not_open_keys_to_guests() {
     // The format that earlier releases stored.
     let switch = Path::root().child("_\u{1}auth").child("enabled");
     let old = Write::Set(switch, New { value: "true".into(), ..New::default() });
-    assert!(v2::write(&world.member, &Principal::Operator, old, false).await.is_ok());
+    assert!(
+        v2::write(&world.member, &Principal::Operator, Default::default(), old, false)
+            .await
+            .is_ok()
+    );
     assert_eq!(status(&world, ANONYMOUS, "PUT /keys/a?value=1", "").await, 201);
     enable_v3(&world).await;
     assert_eq!(status(&world, ANONYMOUS, "GET /keys/a", "").await, 401);

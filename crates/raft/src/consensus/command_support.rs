@@ -8,6 +8,8 @@
 //! this member may have joined later, or may have been down while that member was rolled back. A silent member that has
 //! never started is skipped: it is no different from a member that is added after the command.
 
+mod limits;
+
 use std::time::Duration;
 
 use api::Error;
@@ -28,6 +30,7 @@ const ANSWER_LIMIT: Duration = Duration::from_millis(500);
 pub(crate) fn answer(releases: &PeerReleases, question: &[u8]) -> Bytes {
     let answer = match question {
         [] => 0,
+        [limits::LIMITS, member @ ..] => limits::answer(releases, member),
         [kind] => u8::from(CommandKind::is_known(*kind)),
         [_, member @ ..] => <[u8; 8]>::try_from(member)
             .ok()

@@ -251,9 +251,9 @@ async fn accept_handshake(
     shared.local.check(Action::Connect)?;
     // Pinning a peer seen for the first time writes a file.
     let checked = host::task::blocking(|| shared.local.check_peer(&hello));
-    match checked.and_then(|()| shared.local.hear_log_summary(hello.from, payload)) {
+    match checked.and_then(|()| shared.local.hear_log_summary(hello.from, payload.clone())) {
         Ok(()) => {
-            shared.local.record_release(&hello);
+            shared.local.record_release(&hello, payload);
             let answer = shared.local.hello(hello.from);
             frame::write(stream, &Frame::new(Kind::Welcome, 0, answer)).await?;
             Ok(hello)

@@ -133,10 +133,12 @@ impl Opener {
                 let hello = Hello::parse(&mut payload).map_err(io::Error::other)?;
                 // Pinning a peer seen for the first time writes a file.
                 let checked = blocking(|| self.local.check_peer(&hello));
-                checked.and_then(|()| self.local.hear_log_summary(hello.from, payload)).map_err(
-                    |refusal| io::Error::new(io::ErrorKind::ConnectionRefused, refusal.text),
-                )?;
-                self.local.record_release(&hello);
+                checked
+                    .and_then(|()| self.local.hear_log_summary(hello.from, payload.clone()))
+                    .map_err(|refusal| {
+                        io::Error::new(io::ErrorKind::ConnectionRefused, refusal.text)
+                    })?;
+                self.local.record_release(&hello, payload);
                 Ok(hello)
             }
             Kind::Refused => {

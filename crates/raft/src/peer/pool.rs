@@ -253,7 +253,8 @@ impl LocalMember {
             to: target,
             answers_echo: true,
         };
-        [hello.to_bytes(), self.log_summary()].concat().into()
+        let supports_limits = true;
+        [hello.to_bytes(), self.log_summary(), supports_limits.to_bytes()].concat().into()
     }
 
     /// Where a member is reached.

@@ -1,16 +1,20 @@
-//! Which peers ran release 0.1 at their last handshake, so that the answer outlasts a peer's outage.
+//! Which peers ran release 0.1 or lacked limits at their last handshake, so that the answer outlasts a peer's outage.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use parking_lot::Mutex;
 use storage::Note;
 use tokio::sync::Notify;
 
+use super::forks::HistoryReport;
+use super::high_water::HighWaterMark;
 use super::message::Hello;
 use super::notes::{keep, read};
 use super::pool::LocalMember;
+use crate::model::codec::Wire;
 
 /// Peers remembered: far more than a cluster has members.
 const PEERS_MAX: usize = 64;
@@ -35,6 +39,8 @@ impl Release {
 #[derive(Default)]
 pub(crate) struct PeerReleases {
     releases: Mutex<BTreeMap<u64, Release>>,
+    /// Saved in lines of their own, which release 0.4 skips.
+    limit_support: Mutex<BTreeMap<u64, bool>>,
     changed: Notify,
 }
 
@@ -52,10 +58,27 @@ impl PeerReleases {
         }
     }
 
+    /// Whether the member enforced limits at its last handshake; `None` if that is not known.
+    pub(crate) fn supports_limits(&self, member: u64) -> Option<bool> {
+        self.limit_support.lock().get(&member).copied()
+    }
+
+    pub(crate) fn record_limit_support(&self, member: u64, is_supported: bool) {
+        let mut support = self.limit_support.lock();
+        let fits = support.len() < PEERS_MAX || support.contains_key(&member);
+        if fits && support.insert(member, is_supported) != Some(is_supported) {
+            self.changed.notify_one();
+        }
+    }
+
     fn lines(&self) -> String {
         let line =
             |(member, release): (&u64, &Release)| format!("{member:016x} {}\n", *release as u8);
-        self.releases.lock().iter().map(line).collect()
+        let mut lines: String = self.releases.lock().iter().map(line).collect();
+        for (member, is_supported) in self.limit_support.lock().iter() {
+            lines += &format!("{member:016x} limits={is_supported}\n");
+        }
+        lines
     }
 
     fn load(&self, lines: &str) {
@@ -67,16 +90,31 @@ impl PeerReleases {
             ))
         };
         self.releases.lock().extend(lines.lines().filter_map(parse).take(PEERS_MAX));
+        let parse = |line: &str| {
+            let (member, is_supported) = line.split_once(" limits=")?;
+            Some((u64::from_str_radix(member, 16).ok()?, is_supported.parse::<bool>().ok()?))
+        };
+        self.limit_support.lock().extend(lines.lines().filter_map(parse).take(PEERS_MAX));
     }
 }
 
 impl LocalMember {
     /// Records the release of a peer whose handshake was accepted, and forgets removed members.
-    pub(crate) fn record_release(&self, hello: &Hello) {
+    /// `rest` is the payload after `hello`.
+    pub(crate) fn record_release(&self, hello: &Hello, rest: Bytes) {
         self.releases.releases.lock().retain(|member, _| !self.machine.is_removed(*member));
         let release = if hello.answers_echo { Release::Later } else { Release::First };
         self.releases.record(hello.from, release);
+        self.releases.limit_support.lock().retain(|member, _| !self.machine.is_removed(*member));
+        self.releases.record_limit_support(hello.from, announces_limits(rest));
     }
+}
+
+/// Reads the flag that follows the log summary of a handshake. Releases 0.1 to 0.4 end before it.
+fn announces_limits(mut rest: Bytes) -> bool {
+    Vec::<HighWaterMark>::parse(&mut rest).is_ok()
+        && HistoryReport::parse(&mut rest).is_ok()
+        && bool::parse(&mut rest).unwrap_or(false)
 }
 
 /// Loads the saved releases immediately. The returned future saves them when they change, at most once per `pause`,
@@ -101,8 +139,12 @@ mod tests {
         let (saved, loaded) = (PeerReleases::default(), PeerReleases::default());
         (0..1000).for_each(|member| saved.record(member, Release::Later));
         saved.record(17, Release::First);
+        saved.record_limit_support(16, true);
+        saved.record_limit_support(17, false);
         loaded.load(&(saved.lines() + "damaged\n"));
         let found = [16, 17, 999].map(|member| loaded.of(member));
         assert_eq!(found, [Some(Release::Later), Some(Release::First), None]);
+        let support = [16, 17, 18].map(|member| loaded.supports_limits(member));
+        assert_eq!(support, [Some(true), Some(false), None]);
     }
 }

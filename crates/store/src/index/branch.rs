@@ -25,6 +25,8 @@ pub(super) struct Branch {
     heads: Heads,
     /// Keys whose newest version is a write.
     live: u64,
+    /// Total length of the newest records of the live keys.
+    live_bytes: u64,
     /// Main revision of the last key creation or deletion. `live` is the key count at this and all later revisions.
     changed: i64,
     /// Key counts at revisions before `changed`.
@@ -76,6 +78,13 @@ impl Node {
         }
     }
 
+    fn live_bytes(&self, from: Option<&[u8]>, to: Option<&[u8]>) -> u64 {
+        match self {
+            Self::Leaf(leaf) => leaf.live_bytes(from, to),
+            Self::Branch(branch) => branch.live_bytes(from, to),
+        }
+    }
+
     fn first_key(&self) -> Box<[u8]> {
         match self {
             Self::Leaf(leaf) => leaf.entries()[0].key().into(),
@@ -123,6 +132,7 @@ impl Branch {
     /// only once per several hundred thousand new keys.
     fn of(children: Vec<Child>, from: i64) -> Self {
         let live = children.iter().map(|child| child.node.live()).sum();
+        let live_bytes = children.iter().map(|child| child.node.live_bytes(None, None)).sum();
         let changed = children.iter().map(|child| child.node.changed()).max().unwrap_or(0);
         let mut turns = Vec::new();
         let mut over_leaves = true;
@@ -139,7 +149,14 @@ impl Branch {
         } else {
             KeyCountLog::new(changed, live)
         };
-        Self { heads: heads_of(&children), children, live, changed, tally: Box::new(tally) }
+        Self {
+            heads: heads_of(&children),
+            children,
+            live,
+            live_bytes,
+            changed,
+            tally: Box::new(tally),
+        }
     }
 
     /// Keys that exist now.
@@ -209,13 +226,17 @@ impl Branch {
         make: impl FnOnce(Option<&Entry>) -> NewVersion,
     ) -> SetOutcome {
         let position = self.position(key);
-        let mut outcome = self.children[position].node.set(key, make);
+        let child = &mut self.children[position].node;
+        self.live_bytes -= child.live_bytes(None, None);
+        let mut outcome = child.set(key, make);
+        self.live_bytes += child.live_bytes(None, None);
         if let Some(turn) = outcome.turn {
             self.tally.record(turn, self.live);
             self.live = turn.applied_to(self.live);
             self.changed = turn.main;
         }
         if let Some(node) = outcome.right.take() {
+            self.live_bytes += node.live_bytes(None, None);
             let from = node.first_key();
             assert!(self.children[position].from < from, "the index's separators are out of order");
             self.children.insert(position + 1, Child { from, node });
@@ -268,6 +289,21 @@ impl Branch {
         }
         let between: u64 = (first + 1..last).map(|position| count(position, None, None)).sum();
         count(first, from, None) + between + count(last, None, to)
+    }
+
+    /// Total length of the newest records of the live keys in `from..to`. Descends as [`Self::count`] does.
+    pub fn live_bytes(&self, from: Option<&[u8]>, to: Option<&[u8]>) -> u64 {
+        if from.is_none() && to.is_none() {
+            return self.live_bytes;
+        }
+        let first = from.map_or(0, |key| self.position(key));
+        let last = to.map_or(self.children.len() - 1, |key| self.position(key));
+        let bytes = |position: usize, from, to| self.children[position].node.live_bytes(from, to);
+        if first == last {
+            return bytes(first, from, to);
+        }
+        let between: u64 = (first + 1..last).map(|position| bytes(position, None, None)).sum();
+        bytes(first, from, None) + between + bytes(last, None, to)
     }
 
     /// Drops key counts for revisions below `main` from the branches on the path to `key`.
@@ -353,6 +389,8 @@ impl Branch {
         assert!((1..=CHILDREN_MAX).contains(&self.children.len()));
         assert!(self.children.is_sorted_by(|left, right| left.from < right.from));
         assert_eq!(self.live, self.children.iter().map(|child| child.node.live()).sum());
+        let live_bytes = self.children.iter().map(|child| child.node.live_bytes(None, None));
+        assert_eq!(self.live_bytes, live_bytes.sum::<u64>());
         let changed = self.changed.max(self.tally.from());
         assert_eq!(self.tally.at(changed), Some(self.live));
         assert_eq!(self.tally.at(i64::MAX), Some(self.live));

@@ -180,6 +180,11 @@ impl Entry {
         self.size.load(Ordering::Relaxed) & !READ
     }
 
+    /// Length of the newest record in bytes; 0 if the key is deleted.
+    pub fn live_bytes(&self) -> u64 {
+        if self.is_live() { self.size().into() } else { 0 }
+    }
+
     /// Returns the newest record if it is in memory, and marks it as recently read.
     pub fn read(&self) -> Option<&Record> {
         let size = self.size.load(Ordering::Relaxed);

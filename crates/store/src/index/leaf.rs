@@ -24,6 +24,8 @@ pub(crate) struct Leaf {
     heads: Heads,
     /// Keys whose newest version is a write.
     live: u32,
+    /// Total length of the newest records of the live keys.
+    live_bytes: u64,
     /// Keys whose newest record is in memory.
     hot: u32,
     /// Rows beyond one live version per key; compaction skips the leaf when 0.
@@ -155,6 +157,7 @@ impl Leaf {
     fn forget_totals(&mut self, position: usize) {
         let entry = &self.entries[position];
         self.live -= u32::from(entry.is_live());
+        self.live_bytes -= entry.live_bytes();
         self.hot -= u32::from(entry.record().is_some());
         self.spare_rows -= entry.spare_rows();
     }
@@ -162,6 +165,7 @@ impl Leaf {
     fn add_totals(&mut self, position: usize) {
         let entry = &self.entries[position];
         self.live += u32::from(entry.is_live());
+        self.live_bytes += entry.live_bytes();
         self.hot += u32::from(entry.record().is_some());
         self.spare_rows += entry.spare_rows();
         self.changed = self.changed.max(entry.changed());
@@ -170,6 +174,7 @@ impl Leaf {
     fn recount(&mut self) {
         self.renew_heads();
         (self.live, self.hot, self.spare_rows, self.changed) = (0, 0, 0, 0);
+        self.live_bytes = 0;
         (0..self.entries.len()).for_each(|position| self.add_totals(position));
     }
 
@@ -183,6 +188,16 @@ impl Leaf {
         }
         let was_there = |entry: &&Entry| entry.at(main) != At::Absent;
         self.entries[first..last].iter().filter(was_there).count() as u64
+    }
+
+    /// Total length of the newest records of the live keys in `from..to`.
+    pub fn live_bytes(&self, from: Option<&[u8]>, to: Option<&[u8]>) -> u64 {
+        if from.is_none() && to.is_none() {
+            return self.live_bytes;
+        }
+        let place = |key: &[u8]| self.position(key).unwrap_or_else(|position| position);
+        let (first, last) = (from.map_or(0, place), to.map_or(self.entries.len(), place));
+        self.entries[first..last].iter().map(Entry::live_bytes).sum()
     }
 
     /// Appends all key creations and deletions that have not been compacted, key by key.

@@ -17,6 +17,7 @@ pub(crate) use entry::{At, Entry, NewVersion, Replaced};
 use leaf::Leaf;
 
 use crate::model::ids::Revision;
+use crate::model::key_range::KeyRange;
 use crate::model::record::Record;
 
 /// All keys.
@@ -110,6 +111,15 @@ impl Index {
             return 0;
         }
         self.root.count(Some(&bounds.start), bounds.end.as_deref(), main)
+    }
+
+    /// The number of live keys in `range` and the total length of their newest records. Takes logarithmic time.
+    pub fn live_totals(&self, range: &KeyRange) -> (u64, u64) {
+        let (from, to) = (&range.start[..], range.end.as_deref());
+        if to.is_some_and(|to| to <= from) {
+            return (0, 0);
+        }
+        (self.root.count(Some(from), to, i64::MAX), self.root.live_bytes(Some(from), to))
     }
 
     /// Removes up to `rows_max` rows that compaction at `main` discards, resuming at `cursor`. Returns whether the end
@@ -271,6 +281,8 @@ mod tests {
                 leaf.spare_rows(),
                 leaf.entries().iter().map(Entry::spare_rows).sum::<u32>()
             );
+            let live_bytes: u64 = leaf.entries().iter().map(Entry::live_bytes).sum();
+            assert_eq!(leaf.live_bytes(None, None), live_bytes);
             live += u64::from(leaf.live());
         }
         assert_eq!((index.live(), index.hot_bytes()), (live, hot_bytes));

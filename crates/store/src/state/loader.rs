@@ -157,6 +157,7 @@ impl Loader {
     pub fn finish(mut self) -> Store {
         self.store.attach_leases();
         self.store.auth.refresh_all();
+        self.store.load_limits();
         self.store.ledger.compacted(self.store.compacted);
         self.store.begin_slice();
         self.store

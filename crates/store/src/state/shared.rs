@@ -24,6 +24,7 @@ pub struct SharedStore {
     compacted: AtomicI64,
     auth_enabled: AtomicBool,
     auth_revision: AtomicU64,
+    limits_version: AtomicU64,
     /// The history may already be that of a snapshot, while `store` is still the old one.
     is_replacing: AtomicBool,
     /// Held from [`Self::begin_replacement`] until the replacement has succeeded or failed.
@@ -38,6 +39,7 @@ impl SharedStore {
             compacted: AtomicI64::new(store.compacted),
             auth_enabled: AtomicBool::new(store.auth.is_enabled()),
             auth_revision: AtomicU64::new(store.auth.revision()),
+            limits_version: AtomicU64::new(store.limits.version()),
             store: RwLock::new(store),
             history,
             pins: Arc::default(),
@@ -51,6 +53,7 @@ impl SharedStore {
         self.current.store(store.current, Ordering::Release);
         self.compacted.store(store.compacted, Ordering::Release);
         self.auth_revision.store(store.auth.revision(), Ordering::Release);
+        self.limits_version.store(store.limits.version(), Ordering::Relaxed);
         self.auth_enabled.store(store.auth.is_enabled(), Ordering::Release);
     }
 
@@ -72,6 +75,12 @@ impl SharedStore {
     /// Goes up with every change of users and roles; takes no lock.
     pub fn auth_revision(&self) -> u64 {
         self.auth_revision.load(Ordering::Acquire)
+    }
+
+    /// 0 while there is no limit. Otherwise a number that is new after every change of [`Store::limits`] and after
+    /// [`Self::replace`]. Local to this process. Takes no lock; relaxed, because the table is read under the lock.
+    pub fn limits_version(&self) -> u64 {
+        self.limits_version.load(Ordering::Relaxed)
     }
 
     /// Calls `look` under the shared lock. Keep it short, because it blocks the apply path.
@@ -130,8 +139,9 @@ impl SharedStore {
     }
 
     /// Replaces the state with that of an installed snapshot. Ranges in progress fail with `Compacted`.
-    pub fn replace(&self, store: Store) {
+    pub fn replace(&self, mut store: Store) {
         let mut current = self.store.write();
+        store.limits.continue_versions_of(&current.limits);
         *current = store;
         self.pins.void_all();
         self.publish(&current);

@@ -17,6 +17,8 @@ use crate::state::compact::Trim;
 use crate::state::lease::{LeaseInfo, Leases};
 use crate::state::lease_checkpoint::LeaseCheckpoints;
 use crate::state::ledger::UsageLedger;
+use crate::state::limits::LimitTable;
+use crate::state::prefix_counters::PrefixCounters;
 use crate::state::skipped::SkippedValues;
 use crate::state::v2;
 
@@ -65,6 +67,10 @@ pub struct Store {
     pub(crate) lease_checkpoints: LeaseCheckpoints,
     pub(crate) alarms: Alarms,
     pub(crate) auth: Auth,
+    /// Derived from the names of the roles in `auth`.
+    pub(super) limits: LimitTable,
+    /// The v3 share of the usage of each limited prefix.
+    pub(super) prefixes: PrefixCounters,
     pub(crate) members: BTreeMap<MemberId, MemberAttributes>,
     pub(crate) cluster_version: Option<String>,
     /// The target version of the downgrade in progress.
@@ -95,6 +101,8 @@ impl Store {
             lease_checkpoints: LeaseCheckpoints::default(),
             alarms: Alarms::default(),
             auth: Auth::default(),
+            limits: LimitTable::default(),
+            prefixes: PrefixCounters::default(),
             members: BTreeMap::new(),
             cluster_version: None,
             downgrade: None,
@@ -162,6 +170,16 @@ impl Store {
         self.downgrade.as_deref()
     }
 
+    /// Whether the key exists at the current revision.
+    pub fn has_key(&self, key: &[u8]) -> bool {
+        self.live(key).is_some()
+    }
+
+    /// Whether the lease exists.
+    pub fn has_lease(&self, id: LeaseId) -> bool {
+        self.leases.contains(id)
+    }
+
     /// A lease with its keys.
     pub fn lease(&self, id: LeaseId) -> Option<LeaseInfo> {
         self.leases.info(id)
@@ -205,6 +223,8 @@ impl Store {
         let before = replaced.as_ref().map_or(LeaseId::NONE, |replaced| replaced.lease);
         self.leases.move_key(key, before, lease);
         self.count(size as u64, revision.main, deleted, replaced.as_ref());
+        let old_bytes = replaced.as_ref().map(|replaced| u64::from(replaced.size));
+        self.prefixes.record(key, old_bytes, (!deleted).then_some(size as u64));
         let kind = if deleted { RowKind::Delete } else { RowKind::Put };
         self.fresh.push((revision, kind, record.clone()));
         Written { record, replaced }

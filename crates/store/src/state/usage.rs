@@ -64,7 +64,7 @@ fn usage_of(entry: &Entry, compacted: i64) -> KeyUsage<'_> {
     let (history_rows, history_bytes) = entry.history(compacted);
     KeyUsage {
         key: entry.key(),
-        live_bytes: if entry.is_live() { entry.size().into() } else { 0 },
+        live_bytes: entry.live_bytes(),
         history_bytes,
         revisions: history_rows + u64::from(entry.is_live()),
         version: entry.version().unsigned_abs(),

@@ -1,9 +1,6 @@
 //! Where v2 users and roles are kept in the tree. Clients cannot access these paths.
 
-use crate::model::v2::{Path, Write};
-
-/// The directory of the v2 auth data. Its name begins with `_`, so lists and watches omit the directory.
-const DIRECTORY: &str = "_\u{1}auth";
+use crate::model::v2::{AUTH_DIRECTORY, Path, Write};
 
 /// The file that exists while v2 authentication is enabled.
 pub const ENABLED: &str = "enabled";
@@ -17,7 +14,7 @@ pub const SWITCH_VERSION: u32 = 2;
 
 /// The path of `parts` below the directory of all auth records.
 pub fn place(parts: &[&str]) -> Path {
-    parts.iter().fold(Path::root().child(DIRECTORY), |path, part| path.child(part))
+    parts.iter().fold(Path::root().child(AUTH_DIRECTORY), |path, part| path.child(part))
 }
 
 /// Whether `write` changes a user, a role or the switch.
@@ -29,7 +26,7 @@ pub fn is_changed_by(write: &Write) -> bool {
         | Write::Create(path, _)
         | Write::CompareAndSwap(path, ..)
         | Write::Delete(path, _) => {
-            path.as_str().strip_prefix('/').is_some_and(|name| name.starts_with(DIRECTORY))
+            path.as_str().strip_prefix('/').is_some_and(|name| name.starts_with(AUTH_DIRECTORY))
         }
         _ => false,
     }

@@ -127,7 +127,11 @@ impl Hub {
     }
 
     /// Resumes a stream's parked watchers once its outbox has space again ([`super::Encoded::made_room`]).
+    /// Does nothing if the stream is closed. A watcher that is resumed too early is parked again.
     pub fn resume(&mut self, stream: StreamId) {
+        if self.streams.get(stream.0).is_none() {
+            return;
+        }
         for slot in std::mem::take(&mut self.streams[stream.0].parked) {
             let watcher = &mut self.watchers[slot];
             let Progress::Parked(next) = watcher.progress else {

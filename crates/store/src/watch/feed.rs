@@ -14,7 +14,18 @@ impl Hub {
     /// [`Self::resync`] and are skipped; if a revision is missing before one, watchers catch up
     /// over the hole.
     pub fn feed(&mut self, rows: &[Row]) {
+        self.feed_some(rows, usize::MAX);
+    }
+
+    /// As [`Self::feed`], but stops after the revision with which rows and their matches reach `work_max`. Returns the
+    /// number of rows fed.
+    pub fn feed_some(&mut self, rows: &[Row], work_max: usize) -> usize {
+        let (mut fed, mut matches) = (0, 0);
         for revision in rows.chunk_by(|a, b| a.revision.main == b.revision.main) {
+            if fed + matches >= work_max {
+                break;
+            }
+            fed += revision.len();
             let main = revision[0].revision.main;
             if main <= self.position {
                 continue;
@@ -22,11 +33,12 @@ impl Hub {
             if main > self.position + 1 {
                 self.leave_behind(main - 1);
             }
-            self.offer(revision);
+            matches += self.offer(revision);
             self.position = main;
         }
         self.settle_bookmarks();
         self.publish();
+        fed
     }
 
     /// The store went to `current` without all rows being fed: a snapshot was installed, or the
@@ -63,7 +75,9 @@ impl Hub {
         self.recent.restart(current + 1);
     }
 
-    fn offer(&mut self, rows: &[Row]) {
+    /// Returns the number of pairs of a row and a matching watcher.
+    fn offer(&mut self, rows: &[Row]) -> usize {
+        let mut matches = 0;
         let cold = !rows.iter().all(Event::will_know_previous);
         let mut found = std::mem::take(&mut self.found);
         for row in rows {
@@ -72,11 +86,13 @@ impl Hub {
             self.synced.matching(row.record.view().key, &mut found);
             // Outboxes gather events per watcher by sorting; this makes it a pass over sorted runs.
             found.sort_unstable();
+            matches += found.len();
             for &slot in &found {
                 self.offer_to(slot, &event, cold);
             }
         }
         self.found = found;
+        matches
     }
 
     fn offer_to(&mut self, slot: u32, event: &Arc<Event>, cold: bool) {

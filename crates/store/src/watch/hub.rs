@@ -123,6 +123,16 @@ impl Hub {
         self.watchers.is_empty()
     }
 
+    /// The number of watchers of a stream; 0 if it is closed.
+    pub fn watcher_count(&self, stream: StreamId) -> usize {
+        self.streams.get(stream.0).map_or(0, |stream| stream.watchers.len())
+    }
+
+    /// The number of watchers that are behind and have outbox space.
+    pub fn catching_up(&self) -> usize {
+        self.ready.len()
+    }
+
     /// Opens a stream.
     pub fn open(&mut self) -> (StreamId, Delivery) {
         let outbox = Arc::new(Outbox::new(self.limits, self.counters.clone()));

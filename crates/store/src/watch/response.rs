@@ -145,6 +145,16 @@ impl Delivery {
         })
     }
 
+    /// Whether the last chunk ended in the middle of a message.
+    pub fn is_within_message(&self) -> bool {
+        self.large.is_some()
+    }
+
+    /// About how many bytes can be encoded before [`Self::poll_ready`] takes more.
+    pub fn ready_bytes(&self) -> usize {
+        self.bytes
+    }
+
     /// Drops the queued events of these watchers ([`super::Hub::revoke`]) up to their cancellation response, because
     /// the events may be newer than the loss of permission.
     pub fn mute(&mut self, revoked: Vec<i64>) {

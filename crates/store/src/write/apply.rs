@@ -161,6 +161,9 @@ impl Store {
     fn apply_auth(&mut self, op: &AuthOp, changes: &mut Vec<Change>) -> Result<Reply, Failure> {
         let mut done: Vec<AuthChange> = Vec::new();
         self.auth.apply(op, &mut done)?;
+        if let AuthOp::RoleAdd { name } | AuthOp::RoleDelete { name } = op {
+            self.refresh_limit(name);
+        }
         changes.extend(done.into_iter().map(Change::Auth));
         let auth_revision = self.auth.revision();
         Ok(Reply::Auth(AuthReply { header: header(self.current), auth_revision }))

@@ -9,6 +9,7 @@ mod compaction;
 mod concurrent;
 mod hashes;
 mod large;
+mod limits;
 mod model;
 mod permissions;
 mod responses;

@@ -131,13 +131,16 @@ methods! {
     Usage: Unary "quoratepb.Diagnostics" / "Usage";
     UsageV2: Unary "quoratepb.Diagnostics" / "UsageV2";
     Top: Unary "quoratepb.Diagnostics" / "Top";
+    LimitSet: Unary "quoratepb.Limits" / "LimitSet";
+    LimitRemove: Unary "quoratepb.Limits" / "LimitRemove";
+    LimitList: Unary "quoratepb.Limits" / "LimitList";
 }
 
 impl Method {
     /// Whether a learner may answer it, as in etcd; reads then check that they are serializable.
     pub fn served_by_learner(self) -> bool {
         matches!(self, Self::Range | Self::RangeStream | Self::Status | Self::Snapshot)
-            || matches!(self, Self::Usage | Self::UsageV2 | Self::Top)
+            || matches!(self, Self::Usage | Self::UsageV2 | Self::Top | Self::LimitList)
     }
 
     /// Whether a member may serve the method from local state, even while it is joining or leaving the cluster.

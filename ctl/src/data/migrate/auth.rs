@@ -13,6 +13,7 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use client::MIGRATION_ROLE;
 use tokio::try_join;
 
+use super::limits::is_limit;
 use super::seed::download;
 use super::side::{AttemptError, ClusterClient};
 use super::{blocking, failed, say};
@@ -95,7 +96,7 @@ pub async fn copy(
 
 async fn read(side: &ClusterClient, beside: &Path, suffix: &str) -> Result<State, AttemptError> {
     let roles = side.ask(&AuthRoleListRequest {}).await?.roles;
-    if roles.iter().all(|role| role == MIGRATION_ROLE)
+    if !roles.iter().any(|role| is_ordinary(role))
         && side.ask(&AuthUserListRequest {}).await?.users.is_empty()
     {
         return Ok(State::default());
@@ -106,12 +107,17 @@ async fn read(side: &ClusterClient, beside: &Path, suffix: &str) -> Result<State
 
 fn parse(snapshot: &Path) -> Result<State, ReadError> {
     let file = BackupFile::open(snapshot)?;
-    let roles = file.roles()?.into_iter().filter(|role| role.name != MIGRATION_ROLE);
+    let roles = file.roles()?.into_iter().filter(|role| is_ordinary(&role.name));
     Ok(State {
         is_enabled: file.auth()?.is_enabled,
         users: file.users()?.iter().map(|user| (user.name.clone(), user.to_message())).collect(),
         roles: roles.map(|role| (role.name, role.permissions)).collect(),
     })
+}
+
+/// Whether a role is about access. The marker and the limits are handled separately.
+fn is_ordinary(role: &str) -> bool {
+    role != MIGRATION_ROLE && !is_limit(role)
 }
 
 fn has_password(user: &User) -> bool {
@@ -188,7 +194,9 @@ async fn copy_user(
             .await?;
     }
     let roles = found.map_or(&[][..], |user| &user.roles);
-    for role in wanted.roles.iter().filter(|role| !roles.contains(role)).cloned() {
+    for role in
+        wanted.roles.iter().filter(|role| is_ordinary(role) && !roles.contains(role)).cloned()
+    {
         target.ask(&AuthUserGrantRoleRequest { user: name.into(), role }).await?;
     }
     for role in roles.iter().filter(|role| !wanted.roles.contains(role)).cloned() {

@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep};
 use super::marker::Marker;
 use super::replay::{Replay, moved};
 use super::side::{AttemptError, ClusterClient, SOURCE, TARGET};
-use super::{Migrate, auth, say, v2, verify};
+use super::{Migrate, auth, limits, say, v2, verify};
 use crate::model::failure::Failure;
 use crate::session::target::Target;
 
@@ -77,6 +77,7 @@ impl<'a> Migration<'a> {
         }
         let source = &ClusterClient::open(SOURCE, from).await?;
         check_distinct(source, target).await?;
+        limits::remove_if_marked(target).await?;
         let mut position = verify::position(source, target).await?;
         if self.marker.claim(target).await? {
             sleep(TAKEOVER).await;
@@ -84,6 +85,8 @@ impl<'a> Migration<'a> {
                 position = verify::position(source, target).await?;
             }
         }
+        // A target that was not started from this command's snapshot has the marker only now.
+        limits::remove_if_marked(target).await?;
         say(&format!(
             "the target matches the source at revision {position}; replaying from there"
         ))?;
@@ -165,11 +168,13 @@ impl<'a> Migration<'a> {
             return Ok(false);
         }
         let (leases, revision) = (replay.leases.renew_for_cutover().await?, replay.position);
-        let revisions = [source.revision().await?, target.revision().await?];
-        if replay.last_put > verified
-            || revisions != [revision; 2]
-            || self.marker.is_lost(target).await?
-        {
+        if replay.last_put > verified || target.revision().await? != revision {
+            return Ok(false);
+        }
+        limits::copy(source, target).await?;
+        // Checked last, so that a write during the copy is not lost.
+        if source.revision().await? != revision || self.marker.is_lost(target).await? {
+            limits::remove_if_marked(target).await?;
             return Ok(false);
         }
         self.marker.release(target).await?;

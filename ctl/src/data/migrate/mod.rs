@@ -9,6 +9,7 @@ mod flags;
 mod follow;
 mod large;
 mod leases;
+mod limits;
 mod marker;
 mod replay;
 mod revision;

@@ -9,6 +9,7 @@ use backup::{BackupFile, Restore, V2Gap};
 use client::MIGRATION_ROLE;
 use prost::Message;
 
+use super::limits::is_limit;
 use super::rewrite::{Edit, Temporary, check_disk_space, rewrite};
 use super::side::{AttemptError, ClusterClient};
 use super::{blocking, failed, say};
@@ -85,11 +86,12 @@ pub async fn download_with(
     Ok(file)
 }
 
-/// Adds the marker role to a snapshot that has leases. They must not expire from the moment the target starts, and this
-/// process may not be running then.
+/// Adds the marker role to a snapshot that has leases or limits. Leases must not expire from the moment the target
+/// starts, and this process may not be running then. Limits must be removed before the first comparison.
 fn marked(snapshot: Temporary) -> Result<Temporary, Failure> {
-    if BackupFile::open(snapshot.path()).and_then(|file| file.leases()).map_err(failed)?.is_empty()
-    {
+    let file = BackupFile::open(snapshot.path()).map_err(failed)?;
+    let has_limits = file.roles().map_err(failed)?.iter().any(|role| is_limit(&role.name));
+    if !has_limits && file.leases().map_err(failed)?.is_empty() {
         return Ok(snapshot);
     }
     let role = Role { name: MIGRATION_ROLE.into(), key_permission: Vec::new() };

@@ -130,8 +130,15 @@ impl Overview {
 
     fn check_view(&mut self, view: &Status) {
         self.cluster_id.clone_from(&view.cluster_id);
-        for line in view.advice.iter().chain(view.findings.iter().map(|finding| &finding.message)) {
+        for line in &view.advice {
             self.add(line.clone());
+        }
+        for finding in &view.findings {
+            if finding.kind == health::FindingKind::Limit.as_str() {
+                self.notes.push(finding.message.clone());
+            } else {
+                self.add(finding.message.clone());
+            }
         }
         let Some(LastBackup { revision, age_s, interval_s }) = view.last_backup else {
             return self.add(summary::NO_BACKUP.to_owned());

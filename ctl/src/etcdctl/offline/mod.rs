@@ -22,6 +22,8 @@ pub enum Offline {
     /// Print the hash of all buckets of a file in etcd's format
     Hash(Source),
     /// List the buckets of a file in etcd's format
+    // `limit` would make this abbreviation of etcdutl ambiguous.
+    #[command(alias = "li")]
     ListBucket(Source),
     /// Print the key-value pairs of a bucket in reverse order
     IterateBucket(IterateBucket),

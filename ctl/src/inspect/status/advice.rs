@@ -112,6 +112,7 @@ fn lines(finding: Finding<u64>, cluster: &ClusterStatus, now_s: i64) -> Vec<Stri
     let can_commit = quorum(cluster) == Quorum::Available;
     let when = if can_commit { "" } else { "once there is a leader, " };
     match finding {
+        Finding::Limit(id, counts) => vec![counts.advice(&name(id))],
         Finding::NoQuorum(_) => vec![no_quorum(cluster)],
         Finding::DifferentClusters(ids) => vec![different_clusters(&ids, cluster)],
         Finding::WrongSize(size) => vec![wrong_size(size, when)],

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use clap::Args;
 use client::redact::hide_passwords;
+use health::FindingKind;
 use tokio::time::sleep;
 
 use crate::flags::NoArgs;
@@ -55,7 +56,14 @@ impl Status {
             context.printer.out().write_all(format!("{home}{text}").as_bytes())?;
             context.printer.flush()?;
             if !self.watch {
-                let advice = advise(&found?, now_s());
+                let mut cluster = found?;
+                // A limit that takes effect is shown, but the cluster is healthy.
+                for findings in
+                    cluster.members.iter_mut().flat_map(|seen| seen.findings.iter_mut().flatten())
+                {
+                    findings.retain(|finding| finding.kind != FindingKind::Limit.as_str());
+                }
+                let advice = advise(&cluster, now_s());
                 return if advice.is_empty() { Ok(()) } else { Err(Failure::AlreadyReported) };
             }
             sleep(REFRESH_INTERVAL).await;

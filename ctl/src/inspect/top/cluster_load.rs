@@ -7,7 +7,7 @@ use clap::ValueEnum;
 use client::top::{ClientLoad, Load, OperationLoad, PrefixLoad};
 use serde::Serialize;
 
-use super::poller::MemberReport;
+use super::poller::{MemberLimit, MemberReport};
 
 /// The column by which the rows are sorted, highest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -17,6 +17,7 @@ pub enum SortKey {
     Time,
     Errors,
     Watches,
+    Slowed,
 }
 
 /// The load of all members that reported. This is the output of `-w json`.
@@ -38,6 +39,8 @@ pub struct ClusterLoad {
     pub operations: Vec<OperationLoad>,
     /// The members whose requests are missing from `operations`, because they run an earlier release.
     pub members_without_operations: Vec<String>,
+    /// The users and addresses that are near or at a limit, which holds on each member separately.
+    pub near_limits: Vec<MemberLimit>,
 }
 
 /// One member's part of the load.
@@ -113,6 +116,7 @@ impl SortKey {
             Self::Time => load.time_us,
             Self::Errors => load.errors,
             Self::Watches => load.watches,
+            Self::Slowed => load.slowed,
         }
     }
 }
@@ -130,6 +134,17 @@ mod tests {
             load: Load { requests, ..Load::default() },
         };
         Ok(TopResponse { clients: clients.iter().map(client).collect(), ..TopResponse::default() })
+    }
+
+    #[test]
+    fn slowed_column_appears_once_a_client_is_slowed() {
+        for slowed in [0, 7] {
+            let mut response = report(&[("a", 9)]).unwrap();
+            response.clients[0].load.slowed = slowed;
+            let load = ClusterLoad::of(vec![("m1".to_owned(), Ok(response))], SortKey::Slowed, 1);
+            let screen = crate::inspect::top::screen::show(&load);
+            assert_eq!(screen.contains("SLOWED"), slowed > 0, "{screen}");
+        }
     }
 
     #[test]

@@ -27,7 +27,7 @@ pub struct Top {
     /// The column to sort by
     #[arg(long, value_enum, default_value_t = SortKey::Requests)]
     sort: SortKey,
-    /// Show this many clients, prefixes and operations
+    /// Show this many rows of each table
     #[arg(long, value_name = "N", default_value_t = 10)]
     limit: usize,
     /// Ask the --endpoints instead of the members' advertised client URLs
@@ -60,7 +60,10 @@ impl Top {
     }
 
     async fn poll(&self, poller: &mut LoadPoller<'_>) -> Result<ClusterLoad, Failure> {
-        Ok(ClusterLoad::of(poller.poll().await?, self.sort, self.limit))
+        let reports = poller.poll().await?;
+        let mut near_limits = poller.near_limits(&reports).await;
+        near_limits.truncate(self.limit);
+        Ok(ClusterLoad { near_limits, ..ClusterLoad::of(reports, self.sort, self.limit) })
     }
 }
 

@@ -1,14 +1,19 @@
 //! Collects the load of all members concurrently.
 
+use std::cmp::Reverse;
 use std::collections::HashMap;
 
 use api::etcdserverpb::MemberListRequest;
+use api::limits::LimitTarget;
 use api::v2_backup::V2Query;
 use client::printable::escape;
 use client::top::{TopRequest, TopResponse};
 use futures::future::join_all;
+use json_types::limits::LimitRow;
+use serde::Serialize;
 
 use crate::model::failure::{Failure, is_unsupported};
+use crate::output::limits;
 use crate::session::Session;
 use crate::session::target::Target;
 
@@ -17,6 +22,15 @@ const UNSUPPORTED: &str =
 
 /// A member's name, and its load or the reason why there is none.
 pub type MemberReport = (String, Result<TopResponse, Failure>);
+
+/// The limit of a user or address, with its usage on one member.
+#[derive(Debug, Serialize)]
+pub struct MemberLimit {
+    /// As in [`MemberReport`].
+    pub member: String,
+    #[serde(flatten)]
+    pub limit: LimitRow,
+}
 
 /// Polls the members, reusing its connections between polls.
 pub struct LoadPoller<'a> {
@@ -75,6 +89,28 @@ impl<'a> LoadPoller<'a> {
             self.request = TopRequest::default();
         }
         Ok(reports)
+    }
+
+    /// The users and addresses that are near or at a limit, those with the most refused requests first. Asks the
+    /// members that responded in `reports`, the result of the last [`Self::poll`].
+    pub async fn near_limits(&self, reports: &[MemberReport]) -> Vec<MemberLimit> {
+        let responding = self.members.iter().zip(reports).filter(|(_, (_, report))| report.is_ok());
+        let asked = responding.filter_map(|((name, url), _)| {
+            let session = self.sessions.get(url.as_ref()?)?;
+            Some(async move { (name, session.near_limits(self.request.v2_login.clone()).await) })
+        });
+        let mut rows = Vec::new();
+        for (name, near) in join_all(asked).await {
+            let callers = near
+                .iter()
+                .filter(|limit| !matches!(limit.target.parse(), Ok(LimitTarget::Prefix(_))));
+            rows.extend(
+                callers
+                    .map(|limit| MemberLimit { member: name.clone(), limit: limits::row(limit) }),
+            );
+        }
+        rows.sort_by_key(|row| Reverse((row.limit.refused_recently, row.limit.slowed_recently)));
+        rows
     }
 
     /// Updates the members from one member's local state, so that it works without quorum. Keeps the last list if no

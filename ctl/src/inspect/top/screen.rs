@@ -5,19 +5,22 @@ use client::top::{ClientLoad, ClientName, Load, OperationLoad, PrefixLoad, Prefi
 use client::usage::NO_PREFIX;
 
 use super::cluster_load::ClusterLoad;
+use super::poller::MemberLimit;
 use crate::output::Align::{Left, Right};
-use crate::output::{Column, columns, size};
+use crate::output::{Column, columns, limits, size};
 
-const LOAD_COLUMNS: [Column; 6] = [
+const LOAD_COLUMNS: [Column; 7] = [
     ("REQUESTS", Right),
     ("ERRORS", Right),
     ("RECEIVED", Right),
     ("SENT", Right),
     ("TIME", Right),
     ("WATCHES", Right),
+    ("SLOWED", Right),
 ];
 const CLIENT_COLUMNS: [Column; 5] =
     [("API", Left), ("USER", Left), ("CERTIFICATE", Left), ("ADDRESS", Left), ("USER AGENT", Left)];
+const MEMBER_COLUMNS: [Column; 1] = [("MEMBER", Left)];
 const PREFIX_COLUMNS: [Column; 1] = [("PREFIX", Left)];
 const OPERATION_COLUMNS: [Column; 2] = [("OPERATION", Left), ("PREFIX", Left)];
 
@@ -52,7 +55,22 @@ pub fn show(load: &ClusterLoad) -> String {
     let operations: Vec<_> = load.operations.iter().map(operation_row).collect();
     let operations =
         columns(&[&LOAD_COLUMNS[..], &OPERATION_COLUMNS, &CLIENT_COLUMNS].concat(), &operations);
-    format!("{text}\n{clients}\n{prefixes}\n{operations}")
+    format!("{text}\n{clients}\n{prefixes}\n{operations}{}", near_limits(&load.near_limits))
+}
+
+fn near_limits(near: &[MemberLimit]) -> String {
+    if near.is_empty() {
+        return String::new();
+    }
+    let mut rows = Vec::new();
+    for MemberLimit { member, limit } in near {
+        for mut cells in limits::cells(limit) {
+            cells.push(member.clone());
+            rows.push(cells);
+        }
+    }
+    let table = columns(&[&limits::COLUMNS[..], &MEMBER_COLUMNS].concat(), &rows);
+    format!("\nClients near or at a limit:\n{table}")
 }
 
 fn client_row(ClientLoad { client, load }: &ClientLoad) -> Vec<String> {
@@ -90,7 +108,7 @@ fn prefix_cell(prefix: &PrefixName) -> String {
     }
 }
 
-fn cells(load: &Load) -> [String; 6] {
+fn cells(load: &Load) -> [String; 7] {
     [
         load.requests.to_string(),
         load.errors.to_string(),
@@ -98,5 +116,7 @@ fn cells(load: &Load) -> [String; 6] {
         size(load.sent_bytes),
         format!("{:.3} s", load.time_us as f64 / 1e6),
         load.watches.to_string(),
+        // A column of empty cells is left out.
+        if load.slowed == 0 { String::new() } else { load.slowed.to_string() },
     ]
 }

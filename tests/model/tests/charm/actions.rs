@@ -119,6 +119,25 @@ pub fn actions_reject_undeclared_parameters() {
     assert!(etcd.model.run_action("etcd/0", "no-such-action", &Value::Null).is_err());
 }
 
+/// Action `limit`.
+pub fn actions_set_list_and_remove_a_limit() {
+    let etcd = Etcd::healthy(64, 1);
+    let limit = |params: Value| done(&etcd, "etcd/0", "limit", params).results["output"].clone();
+    limit(json!({"user": "-app", "calls-per-second": 9, "leases": 2, "report-only": true}));
+    assert_eq!(
+        limit(json!({"user": "-app", "watches": 5, "leases": -1})),
+        "limit set: calls-per-second 9, watches 5 (report-only)"
+    );
+    limit(json!({"prefix": "/app/", "keys": 1}));
+    etcd.store().put("/app/a", "value");
+    failed(&etcd, "etcd/0", "limit", json!({"prefix": "/app/", "watches": 1}));
+    let listed = limit(json!({}));
+    assert!(listed.starts_with("prefix \"/app/\": keys 1 of 1 (enforced)"), "{listed}");
+    assert_eq!(limit(json!({"prefix": "/app/", "remove": true})), "limit removed");
+    etcd.store().put("/app/b", "value");
+    etcd.hooks_never_failed();
+}
+
 /// Option `audit-log` on a running unit, and action `usage`.
 pub fn config_audit_log_is_written_and_action_usage_answers() {
     let etcd = Etcd::healthy(64, 1);

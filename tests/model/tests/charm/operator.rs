@@ -15,6 +15,7 @@ pub fn add(suite: &mut Suite<'_>) {
         config::config_change_rolls_one_by_one_and_never_stops_writing,
         config::config_each_invalid_value_is_reported_with_its_fix,
         actions::config_audit_log_is_written_and_action_usage_answers,
+        actions::actions_set_list_and_remove_a_limit,
         config::config_bad_at_deploy_waits_for_a_good_one,
         config::config_extra_args_reach_the_member_or_change_nothing,
         config::config_new_ports_are_served_opened_and_published,

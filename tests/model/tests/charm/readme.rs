@@ -41,6 +41,7 @@ pub fn guide_juju_commands_run_as_printed() {
             .values()
             .any(|bag| bag.contains_key("config"))
     });
+    juju.run(&guide.take("limit.md"));
     find_a_deletion(&juju, &guide.take("audit.md"));
     juju.store().put("key", "value");
     undo_a_write(&juju, &mut guide);

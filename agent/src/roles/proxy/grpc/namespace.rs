@@ -78,8 +78,14 @@ const CALLS: [(&str, Rewrite, Rewrite); 14] = [
     ("/v3electionpb.Election/Leader", rewrite::<LeaderRequest>, rewrite::<LeaderResponse>),
 ];
 
-/// The methods whose responses name keys that cannot be limited to the namespace.
-const UNSUPPORTED: [&str; 2] = ["/quoratepb.Diagnostics/UsageV2", "/quoratepb.Diagnostics/Top"];
+/// The methods whose effects or responses cannot be limited to the namespace.
+const UNSUPPORTED: [&str; 5] = [
+    "/quoratepb.Diagnostics/UsageV2",
+    "/quoratepb.Diagnostics/Top",
+    "/quoratepb.Limits/LimitSet",
+    "/quoratepb.Limits/LimitRemove",
+    "/quoratepb.Limits/LimitList",
+];
 
 const OBSERVE: &str = "/v3electionpb.Election/Observe";
 const LEADER: &str = "/v3electionpb.Election/Leader";
@@ -145,7 +151,7 @@ impl Namespace {
         let path = match request.uri().path() {
             OBSERVE => LEADER,
             path if UNSUPPORTED.contains(&path) => {
-                let text = "grpc-proxy: this call reports keys outside the proxy's --namespace; connect to a member";
+                let text = "grpc-proxy: this call covers keys outside the proxy's --namespace; connect to a member";
                 return status::failure(Code::FailedPrecondition, text);
             }
             path => path,

@@ -44,7 +44,7 @@ use crate::routes::http::reply;
 const OWN_PAGE: &str = "/v2/config/local/proxy";
 
 /// Calls that change nothing, for `--proxy readonly`.
-const READS: [&str; 12] = [
+const READS: [&str; 13] = [
     "/etcdserverpb.KV/Range",
     "/etcdserverpb.KV/RangeStream",
     "/etcdserverpb.Watch/Watch",
@@ -57,6 +57,7 @@ const READS: [&str; 12] = [
     "/quoratepb.Diagnostics/Usage",
     "/quoratepb.Diagnostics/UsageV2",
     "/quoratepb.Diagnostics/Top",
+    "/quoratepb.Limits/LimitList",
 ];
 
 /// Threads beside the first one.

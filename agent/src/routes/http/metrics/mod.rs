@@ -4,6 +4,7 @@ mod backup;
 mod certificates;
 mod findings;
 mod identity;
+mod limits;
 mod member;
 mod peers;
 mod process;
@@ -67,6 +68,7 @@ fn collectors(member: &Arc<Member>) -> Vec<Box<dyn Collector>> {
         Box::new(metrics.maintenance.clone()),
         Box::new(identity::IdentityCollector(member.clone())),
         Box::new(backup::BackupCollector::of(member)),
+        Box::new(limits::LimitCollector::of(member)),
         Box::new(peers),
         Box::new(process::ProcessCollector),
         Box::new(certificates::CertificateCollector(member.certificates.clone())),

@@ -10,6 +10,7 @@ use store::v2::{DeleteScope, Error, ErrorCode, Expected, Index, New, Path, Write
 use super::{GUEST, ROOT, Refusal, Role, User};
 use crate::member::Member;
 use crate::member::auth::passwords::Password;
+use crate::member::fairness::CallerId;
 use crate::member::v2::now;
 use crate::services::v2::{Principal, write};
 
@@ -67,11 +68,13 @@ async fn put<T: Serialize>(
         None => Write::Create(path, new),
         Some(_) => Write::CompareAndSwap(path, Expected { value: None, modified: before }, new),
     };
-    write(member, by, change, false).await.map(drop)
+    write(member, by, CallerId::default(), change, false).await.map(drop)
 }
 
 async fn remove(member: &Arc<Member>, by: &Principal, path: Path) -> Result<(), Error> {
-    write(member, by, Write::Delete(path, DeleteScope::File), false).await.map(drop)
+    write(member, by, CallerId::default(), Write::Delete(path, DeleteScope::File), false)
+        .await
+        .map(drop)
 }
 
 /// Whether a write failed because of a conflicting earlier write.

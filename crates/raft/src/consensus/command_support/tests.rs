@@ -59,7 +59,7 @@ async fn first_v2_key_is_written_without_a_known_member_after_a_restart() {
     until("the releases on disk", || {
         members.iter().all(|member| {
             let note = member.node.shared().local.data_dir.note(Note::Releases);
-            note.is_ok_and(|lines| lines.lines().count() == 2)
+            note.is_ok_and(|lines| lines.lines().count() == 4)
         })
     })
     .await;
@@ -101,4 +101,34 @@ async fn rollback_that_another_member_has_seen_prevents_the_first_v2_key() {
     let refused = write_v2(&members[0]).await;
     assert!(matches!(refused, Err(Error::Unavailable(_))), "{refused:?}");
     assert_eq!(index(&members[0]), Index(0));
+}
+
+#[test]
+fn earlier_releases_deny_support_for_limits() {
+    let own = answer(&PeerReleases::default(), &[limits::LIMITS]);
+    assert_eq!(limits::own_support(Ok(own)), Some(true));
+    let as_command_kind = Bytes::from(vec![u8::from(CommandKind::is_known(limits::LIMITS))]);
+    assert_eq!(limits::own_support(Ok(as_command_kind)), Some(false));
+    let failed = |error| limits::own_support(Err(LinkError::Failed(error)));
+    assert_eq!(failed(Error::Internal("question 206 is not known".to_owned())), Some(false));
+    assert_eq!(failed(Error::Stopped), None);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn stopped_member_prevents_only_the_first_limit_and_only_after_a_rollback() {
+    let (_, mut members) = cluster(3, 100_000, 100_000).await;
+    introduce(&members).await;
+    let stopped = members.remove((leader(&members).await + 1) % 3);
+    stopped.node.kill().await;
+    let (node, id) = (&members[0].node, stopped.node.member_id().0);
+    put(node, "k", "v").await;
+    assert_eq!(node.check_limit_support().await, Ok(()));
+
+    members[1].node.shared().local.releases.record_limit_support(id, false);
+    let refused = node.check_limit_support().await.expect_err("rolled back");
+    assert!(refused.text().contains(&format!("({id:x})")), "{refused:?}");
+
+    let name = "quorate-limit/1/keys=1/prefix=a".to_owned();
+    node.propose_op(Op::Auth(store::AuthOp::RoleAdd { name })).await.expect("added");
+    assert_eq!(node.check_limit_support().await, Ok(()));
 }

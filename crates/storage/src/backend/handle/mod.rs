@@ -140,6 +140,11 @@ impl Backend {
         self.0.shared.queue.has_room_for(batch)
     }
 
+    /// Whether the writer is so far behind that more heavy writes would soon make `enqueue` block.
+    pub fn is_behind(&self) -> bool {
+        self.0.shared.queue.is_half_full()
+    }
+
     /// The position up to which the database is durable. The log may be purged up to it, never beyond. Advances
     /// after about 1 MiB of changes and with every flush.
     pub fn durable(&self) -> Option<LogPosition> {

@@ -44,15 +44,16 @@ impl Default for Batching {
 
 /// The default and the maximum of [`Batching::rows`].
 pub(crate) const COMMIT_ROWS: usize = 10_000;
-/// A transaction is due, and takes no further batch, with this many bytes of records.
-const COMMIT_BYTES: usize = 8 << 20;
+/// A transaction is due, and takes no further batch, with this many bytes of records. Raft log writes wait while the disk
+/// writes them.
+const COMMIT_BYTES: usize = 2 << 20;
 /// A transaction takes no further batch with this many rows to delete. Each may change a separate page, and raft log writes
 /// wait while the disk writes those.
 const COMMIT_REMOVALS: usize = 1_000;
 /// `enqueue` blocks when more rows than this would wait.
 const QUEUE_ROWS_MAX: usize = 4 * COMMIT_ROWS;
 /// `enqueue` blocks when more bytes of records than this would wait.
-const QUEUE_BYTES_MAX: usize = 2 * COMMIT_BYTES;
+const QUEUE_BYTES_MAX: usize = 16 << 20;
 /// `enqueue` blocks while more deletions than this wait. A flush or a shutdown waits for all of them, and each can take
 /// a millisecond however fast the previous ones were.
 pub(super) const QUEUE_REMOVALS_MAX: usize = 4 * COMMIT_REMOVALS;
@@ -293,6 +294,12 @@ impl Queue {
     pub fn has_room_for(&self, batch: &Batch) -> bool {
         let state = self.state.lock();
         state.closed || !state.is_full(BatchSize::of(batch))
+    }
+
+    /// Whether the queue is at least half full.
+    pub fn is_half_full(&self) -> bool {
+        let waiting = self.state.lock().waiting;
+        waiting.rows >= QUEUE_ROWS_MAX / 2 || waiting.bytes >= QUEUE_BYTES_MAX / 2
     }
 
     /// Queues an order. It runs after all batches that are queued now.

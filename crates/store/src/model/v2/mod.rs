@@ -16,5 +16,6 @@ pub use error::{Error, ErrorCode};
 pub use event::{Action, Event};
 pub use ids::{Index, UnixNanos};
 pub use node::{Content, Node};
+pub(crate) use path::AUTH_DIRECTORY;
 pub use path::Path;
 pub use request::{DeleteScope, Expected, New, Request, Write};

@@ -20,6 +20,9 @@ const AFTER_SEPARATOR: char = '\0';
 /// Names that begin with `_` are hidden from listings and from watches on their ancestors.
 const HIDDEN: &str = "/_";
 
+/// The directory of the v2 auth data. Its name begins with `_`, so lists and watches omit the directory.
+pub(crate) const AUTH_DIRECTORY: &str = "_\u{1}auth";
+
 const PIECE_BYTES: usize = 8;
 
 /// Maximum components of a path. Every directory stores its full path, so the memory that a single write can take grows
@@ -110,6 +113,17 @@ impl Path {
     /// The suffix after `place`, including its leading `/`. Empty if the paths are equal; `None` if unrelated.
     fn below(&self, place: &Self) -> Option<&str> {
         self.0.strip_prefix(&*place.0).filter(|rest| rest.is_empty() || rest.starts_with('/'))
+    }
+
+    /// Whether this is the directory of users and roles, or a path below that directory.
+    pub(crate) fn is_auth_record(&self) -> bool {
+        let rest = self.0.strip_prefix('/').and_then(|name| name.strip_prefix(AUTH_DIRECTORY));
+        rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+    }
+
+    /// A search bound, not normalized. The paths that start with `text` follow the bound without a gap.
+    pub(crate) fn lower_bound(text: &str) -> Self {
+        Self(text.into())
     }
 
     /// The smallest path that sorts after all descendants of this one.

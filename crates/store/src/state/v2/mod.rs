@@ -3,6 +3,7 @@
 mod digest;
 mod history;
 mod listing;
+mod prefixes;
 mod rebuild;
 mod tree;
 mod write;

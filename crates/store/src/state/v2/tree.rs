@@ -9,6 +9,7 @@ use super::history::History;
 use crate::model::v2::{
     Error, ErrorCode, Event, Index, Malformed, Node, Path, UnixNanos, Write, cost,
 };
+use crate::state::prefix_counters::PrefixCounters;
 use crate::state::usage::KeyUsage;
 
 /// All v2 keys and the most recent events. The root always exists and is not stored in `nodes`.
@@ -21,6 +22,8 @@ pub struct Tree {
     pub(super) history: History,
     bytes: u64,
     pub(super) digest: Digest,
+    /// The v2 share of the usage of each limited prefix.
+    pub(crate) prefixes: PrefixCounters,
 }
 
 impl Tree {
@@ -188,6 +191,9 @@ impl Tree {
         self.digest.add(&path, &node);
         let end = node.expires;
         self.bytes += cost(&path, &node);
+        if !path.is_auth_record() {
+            self.prefixes.record(path.as_str().as_bytes(), None, Some(cost(&path, &node)));
+        }
         if let Some(before) = self.nodes.insert(path.clone(), node) {
             self.forget(path.clone(), &before);
         }
@@ -214,6 +220,9 @@ impl Tree {
     fn forget(&mut self, path: Path, node: &Node) {
         self.digest.remove(&path, node);
         self.bytes -= cost(&path, node);
+        if !path.is_auth_record() {
+            self.prefixes.record(path.as_str().as_bytes(), Some(cost(&path, node)), None);
+        }
         if let Some(end) = node.expires {
             self.ends.remove(&(end, path));
         }

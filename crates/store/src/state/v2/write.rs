@@ -21,8 +21,7 @@ impl Tree {
             Write::Set(path, new) => self.set(path, new, at),
             Write::Create(path, new) => self.create(path.clone(), new, at),
             Write::CreateInOrder(directory, new) => {
-                let name = format!("{:020}", self.index().next().0);
-                self.create(directory.child(&name), new, at)
+                self.create(self.next_in_order(directory), new, at)
             }
             Write::Update(path, new) => self.update(path, new, at),
             Write::CompareAndSwap(path, expected, new) => self.swap(path, expected, new, at),
@@ -31,6 +30,11 @@ impl Tree {
             Write::Expire(count_max) => return Ok(self.expire(*count_max, at)),
         };
         applied.map(|applied| vec![applied])
+    }
+
+    /// The path that [`Write::CreateInOrder`] would create now.
+    pub(super) fn next_in_order(&self, directory: &Path) -> Path {
+        directory.child(&format!("{:020}", self.index().next().0))
     }
 
     fn set(&mut self, path: &Path, new: &New, at: UnixNanos) -> Result<Applied, Error> {

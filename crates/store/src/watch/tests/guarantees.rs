@@ -111,7 +111,8 @@ impl World {
     fn feed(&mut self, revisions: usize) {
         let count = revisions.min(self.not_fed.len());
         let rows: Vec<Row> = self.not_fed.drain(..count).flatten().collect();
-        self.hub.feed(&rows);
+        let fed = self.hub.feed_some(&rows, 3);
+        self.hub.feed(&rows[fed..]);
     }
 
     fn plan(&mut self) {

@@ -35,7 +35,7 @@ impl World {
             (["status"], _) => success(&self.status(member)),
             (["leave"], _) if member.state == State::Left => success(&json!({ "state": "left" })),
             // Like a member of release 0.1.
-            (["recover" | "usage", ..], _) => refusal("unknown-path"),
+            (["limit" | "recover" | "usage", ..], _) => refusal("unknown-path"),
             (_, Some(identity)) if member.state == State::Member => {
                 self.serve(&name.clone(), identity, words)
             }

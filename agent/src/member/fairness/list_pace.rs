@@ -21,8 +21,7 @@ impl Default for ListPace {
 }
 
 impl ListPace {
-    /// Waits until a chunk of `bytes` may be sent. Each response reserves one chunk at a time, so it waits
-    /// for at most one chunk of every other response.
+    /// Waits until a chunk of `bytes` may be sent. Callers hold a turn to send, so only a few wait here.
     pub async fn wait(&self, bytes: usize) {
         let now = Instant::now();
         let due = {

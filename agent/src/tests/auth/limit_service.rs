@@ -1,0 +1,132 @@
+//! Setting, listing and removing limits, and what others learn about them.
+
+use api::etcdserverpb::alarm_request::AlarmAction;
+use api::etcdserverpb::{AlarmRequest, AlarmType, AuthRoleAddRequest};
+use api::limits::{Limit, LimitTarget, LimitValues};
+use api::v2_backup::V2Query;
+use client::details::{FindingsRequest, FindingsResponse};
+use client::limits::{
+    LimitListRequest, LimitListResponse, LimitRemoveRequest, LimitRemoveResponse, LimitSetRequest,
+    LimitSetResponse, TargetName,
+};
+use futures::future::join_all;
+use transport::rpc::method::Method;
+
+use super::v2::enable_v2;
+use super::world::{AuthFixture, Client, Nothing};
+
+fn target() -> LimitTarget {
+    LimitTarget::Prefix(b"/secret/".to_vec())
+}
+
+fn keys(count: u64) -> Limit {
+    Limit { target: target(), values: LimitValues { keys: Some(count), ..LimitValues::default() } }
+}
+
+/// Returns the number of keys that was allowed before.
+async fn set(root: &Client<'_>, count: u64) -> Option<u64> {
+    let request = LimitSetRequest::from(&keys(count));
+    let response: LimitSetResponse = root.call(Method::LimitSet, &request).await.expect("set");
+    response.previous?.keys
+}
+
+async fn remove(root: &Client<'_>) -> Option<u64> {
+    let request = LimitRemoveRequest { target: TargetName::from(&target()) };
+    let response: LimitRemoveResponse =
+        root.call(Method::LimitRemove, &request).await.expect("removed");
+    response.previous?.keys
+}
+
+async fn list(root: &Client<'_>, request: LimitListRequest) -> LimitListResponse {
+    root.call(Method::LimitList, &request).await.expect("listed")
+}
+
+fn roles(world: &AuthFixture) -> Vec<(u64, String)> {
+    world.member.store.read(|store| store.limits().roles(&target()))
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn concurrent_and_interrupted_sets_leave_one_role() {
+    let world = AuthFixture::with_users(&[]).await;
+    let root = world.user("root").await;
+    assert_eq!(set(&root, 1).await, None);
+    let first = roles(&world);
+    assert_eq!((set(&root, 1).await, roles(&world)), (Some(1), first.clone()));
+    assert_eq!((remove(&root).await, remove(&root).await), (Some(1), None));
+    set(&root, 1).await;
+    assert_ne!(roles(&world), first, "a delayed deletion must not hit the new role");
+
+    join_all([2, 3, 3, 4].map(|count| set(&root, count))).await;
+    assert_eq!(roles(&world).len(), 1);
+    root.add_role(&keys(5).role_name(1000)).await;
+    assert_eq!((set(&root, 6).await, roles(&world).len()), (Some(5), 1));
+    root.put("/secret/a").await.expect("within the limit");
+    world.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn reserved_roles_are_validated_and_bounded_and_can_always_be_removed() {
+    let world = AuthFixture::start(&[]).await;
+    let root = world.nobody();
+    let refused =
+        async |name: String| root.refused(Method::RoleAdd, &AuthRoleAddRequest { name }).await;
+    assert!(refused("quorate-limit/x".to_owned()).await.contains("invalid limit"));
+    for age in 0..16 {
+        root.add_role(&keys(0).role_name(u64::MAX - age)).await;
+    }
+    assert!(refused(keys(0).role_name(1)).await.contains("already has 16 roles"));
+    let text = root.refused(Method::LimitSet, &LimitSetRequest::from(&keys(1))).await;
+    assert!(text.contains("remove the limit first"), "{text}");
+    assert_eq!(remove(&root).await, Some(0));
+    root.put("/secret/a").await.expect("no limit");
+    world.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn limits_change_during_a_nospace_alarm() {
+    let world = AuthFixture::start(&[]).await;
+    let root = world.nobody();
+    let alarm = async |action: AlarmAction| {
+        let request = AlarmRequest {
+            action: action.into(),
+            member_id: world.member.id(),
+            alarm: AlarmType::Nospace.into(),
+        };
+        root.call::<_, Nothing>(Method::Alarm, &request).await.expect("root");
+    };
+    alarm(AlarmAction::Activate).await;
+    assert_eq!((set(&root, 0).await, remove(&root).await), (None, Some(0)));
+    alarm(AlarmAction::Deactivate).await;
+    root.put("/secret/a").await.expect("no limit");
+    world.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn usage_is_for_root_and_the_finding_names_no_target() {
+    let world = AuthFixture::with_users(&[]).await;
+    let token = world.login("root", "root").await.expect("a token");
+    let (root, idle) = (world.with_token(&token), world.user("idle").await);
+    set(&root, 1).await;
+    root.put("/secret/a").await.expect("within the limit");
+    root.put("/secret/b").await.expect_err("the prefix is full");
+    let usage = list(&root, LimitListRequest::default()).await.limits[0].usage;
+    assert_eq!((usage.keys, usage.refused_recently, usage.is_near), (1, 1, true));
+    let after = Some(TargetName::from(&target()));
+    let next_page = list(&root, LimitListRequest { after, ..Default::default() }).await;
+    assert_eq!(next_page, LimitListResponse::default());
+
+    let request = FindingsRequest { wants_findings: true };
+    let status: FindingsResponse = idle.call(Method::Status, &request).await.expect("any user");
+    let finding = status.findings.iter().find(|finding| finding.kind == "limit").expect("found");
+    assert!(!finding.message.contains("secret"), "{finding:?}");
+    assert_eq!(crate::member::limit_report::counts(&world.member).exceeded, 1);
+
+    enable_v2(&world, &token).await;
+    for (password, expected) in [("root", (true, 0)), ("v2", (false, 1))] {
+        let v2_login = V2Query::with_login(Some(&("root".into(), password.into())));
+        let page = list(&root, LimitListRequest { v2_login, after: None }).await;
+        assert_eq!((page.is_v2_withheld, page.limits[0].usage.keys), expected);
+    }
+    root.put("/other").await.expect("another prefix");
+    world.stop().await;
+}
