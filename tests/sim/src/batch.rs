@@ -32,7 +32,7 @@ const STARTUP_ACTIONS: &str = "Resume Bootstrap Propose Begin Recreate Retire Su
     UsedToken Unrecoverable JoinRequest Archive StayOut Wait Refuse";
 const MEMBERSHIP_STEPS: &str =
     "settling removing adding promoting moving rolling-back giving-up closing";
-const CLIENT_OPERATIONS: [&str; 8] = [
+const CLIENT_OPERATIONS: [&str; 14] = [
     "put",
     "transaction",
     "linearizable read",
@@ -41,6 +41,12 @@ const CLIENT_OPERATIONS: [&str; 8] = [
     "watch event",
     "lease renewal",
     "lease revocation",
+    "limit set",
+    "limit changed",
+    "limit removed",
+    "put refused by a prefix limit",
+    "put refused by a rate limit",
+    "final check of the limits",
 ];
 
 #[derive(Default)]

@@ -95,6 +95,7 @@ pub fn run(is_harsh: bool) -> Result<Ending, String> {
         }
     }
     steps::set_delays(BTreeMap::new());
+    simulation.clients.stop_limit_clients();
     simulation.finish()
 }
 

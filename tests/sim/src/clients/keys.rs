@@ -124,7 +124,7 @@ fn new_key() -> String {
     format!("{WRITTEN_ONCE}{:x}", rand::random::<u64>())
 }
 
-fn record_put(shared: &Shared, write: usize, outcome: Result<PutResponse>) -> Result<()> {
+pub fn record_put(shared: &Shared, write: usize, outcome: Result<PutResponse>) -> Result<()> {
     let mut record = shared.record.borrow_mut();
     match &outcome {
         Ok(response) => {

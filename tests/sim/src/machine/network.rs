@@ -38,6 +38,9 @@ pub type MachineId = usize;
 /// The clients' machine. Servers are numbered from 0.
 pub const CLIENT_MACHINE: MachineId = MachineId::MAX;
 
+/// The machine of the client whose address may have a rate limit.
+pub const LIMITED_CLIENT_MACHINE: MachineId = MachineId::MAX - 1;
+
 /// The network; cloning shares it.
 #[derive(Clone, Default)]
 pub struct Network(Arc<Mutex<State>>);
@@ -355,7 +358,7 @@ impl State {
 }
 
 fn is_between_servers(ends: &[End; 2]) -> bool {
-    ends.iter().all(|end| end.machine != CLIENT_MACHINE)
+    ends.iter().all(|end| !matches!(end.machine, CLIENT_MACHINE | LIMITED_CLIENT_MACHINE))
 }
 
 impl End {

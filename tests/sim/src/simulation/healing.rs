@@ -69,6 +69,7 @@ impl Simulation {
         }
         if ending == Ok(Ending::Healed) {
             self.cluster.members().into_iter().try_for_each(|id| self.read_all(id))?;
+            self.check_limits()?;
         }
         self.clients.set_read_only(true);
         self.run_for(STEADY);
@@ -77,6 +78,15 @@ impl Simulation {
         });
         let data = health::compare_data(&self.cluster).and_then(|()| self.check_final_state());
         self.check_record().and(data).and(ending)
+    }
+
+    /// A fork or undetected disk damage may leave the members with different limits.
+    fn check_limits(&mut self) -> Result<(), String> {
+        if self.damage.may_have_forked() || !self.damage.is_sound() {
+            return Ok(());
+        }
+        let Some(check) = self.clients.check_limits(self.cluster.members()) else { return Ok(()) };
+        self.complete(check).map_err(|error| format!("in the final check of the limits: {error:#}"))
     }
 
     fn check_final_state(&mut self) -> Result<(), String> {

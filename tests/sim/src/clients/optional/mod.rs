@@ -3,6 +3,7 @@
 pub mod auth;
 mod lease_holders;
 mod lease_races;
+mod limits;
 mod locks;
 mod slow_range;
 mod v2;
@@ -14,6 +15,7 @@ const LEASE_HOLDERS_PROBABILITY: f64 = 0.6;
 const LEASE_RACES_PROBABILITY: f64 = 0.4;
 const LOCKS_PROBABILITY: f64 = 0.2;
 const SLOW_RANGE_PROBABILITY: f64 = 0.15;
+const LIMITS_PROBABILITY: f64 = 0.35;
 const V2_PROBABILITY: f64 = 0.3;
 const AUTH_PROBABILITY: f64 = 0.3;
 
@@ -37,6 +39,9 @@ impl Clients {
             auth::start(self);
         } else if is_chosen("the v2 API", V2_PROBABILITY) {
             v2::start(self);
+        }
+        if is_chosen("limits", LIMITS_PROBABILITY) {
+            limits::start(self);
         }
     }
 }
