@@ -261,8 +261,20 @@ const SPECS: [Spec; 25] = [
 /// The cases that are not rounds of load.
 const OTHERS: [&str; 6] = ["footprint", "million", "restart", "put-snapshot", "failover", "audit"];
 
-/// The cases that run only when they are named, because they need much time, much disk space or root.
-pub const ON_REQUEST: [&str; 4] = ["large", "soak", "restart-cold", "partial-faults"];
+/// The cases that run only when they are named, because they need much time, much memory or disk space, or root.
+pub const ON_REQUEST: [&str; 11] = [
+    "large",
+    "soak",
+    "restart-cold",
+    "partial-faults",
+    "greedy",
+    "greedy-idle",
+    "greedy-loaded",
+    "greedy-writers",
+    "greedy-large",
+    "greedy-lists",
+    "greedy-watches",
+];
 
 /// What `--cases` may name.
 pub fn names() -> impl Iterator<Item = &'static str> {

@@ -12,7 +12,7 @@ use anyhow::{Context as _, Result, bail};
 use crate::compare::distance::Forwarder;
 use crate::compare::options::Bench;
 use crate::compare::processes::Processes;
-use crate::compare::security::{PREFIX, Security};
+use crate::compare::security::{PREFIX, Security, USER};
 use crate::compare::server::Server;
 use crate::compare::{client, slow_disk};
 use crate::load::Workload;
@@ -96,8 +96,24 @@ impl Cluster {
     /// # Errors
     /// As [`start`](Self::start), and when authentication cannot be enabled.
     pub fn start_for_load(bench: &Bench, server: &Server, members: usize) -> Result<Self> {
+        Self::start_for_load_with(bench, server, members, &[])
+    }
+
+    /// As [`start_for_load`](Self::start_for_load), with additional flags for every member.
+    ///
+    /// # Errors
+    /// As [`start_for_load`](Self::start_for_load).
+    pub fn start_for_load_with(
+        bench: &Bench,
+        server: &Server,
+        members: usize,
+        flags: &[&str],
+    ) -> Result<Self> {
         let setup = if bench.options.plain { Setup::Plain } else { Setup::Production };
         let mut cluster = Self::new(bench, server, members, setup)?;
+        for member in &mut cluster.members {
+            member.arguments.extend(flags.iter().copied().map(str::to_owned));
+        }
         cluster.start_members()?;
         if let Some(security) = &cluster.security {
             security.enable_authentication(&cluster.endpoints()?[0])?;
@@ -169,13 +185,25 @@ impl Cluster {
     /// # Errors
     /// When the login fails.
     pub fn authorize(&self, mut workload: Workload) -> Result<Workload> {
-        let Some(security) = &self.security else { return Ok(workload) };
+        if !self.is_production() {
+            return Ok(workload);
+        }
         workload.keyspace.prefix.insert_str(0, PREFIX);
         workload.keyspace.key_bytes += PREFIX.len();
-        workload.credentials = security.log_in(&workload.endpoints[0])?;
+        workload.credentials = self.log_in(USER, &workload.endpoints[0])?;
+        Ok(workload)
+    }
+
+    /// The credentials of `user` with a new token, or empty credentials in a plain cluster.
+    ///
+    /// # Errors
+    /// When the login fails.
+    pub fn log_in(&self, user: &str, endpoint: &str) -> Result<Credentials> {
+        let Some(security) = &self.security else { return Ok(Credentials::default()) };
+        let credentials = security.log_in(user, endpoint)?;
         // After a linearizable read, a member knows the token.
         self.wait_healthy()?;
-        Ok(workload)
+        Ok(credentials)
     }
 
     /// The client endpoints, the leader's first, so that a load with few connections goes to the leader.
@@ -366,7 +394,11 @@ impl Cluster {
             .with_context(|| format!("{} did not become healthy", self.server.kind.label()))
     }
 
-    fn check_alive(&self) -> Result<()> {
+    /// Checks that no member has exited.
+    ///
+    /// # Errors
+    /// When a member has exited; the message has its last log lines.
+    pub fn check_alive(&self) -> Result<()> {
         for member in &self.members {
             if member.pid.is_some_and(|pid| !self.processes.alive(pid)) {
                 let log = fs::read_to_string(member.log()).unwrap_or_default();

@@ -20,6 +20,7 @@ mod failover;
 mod fetch;
 mod figure;
 mod footprint;
+mod greedy;
 mod large;
 mod large_member;
 mod machine;
@@ -52,7 +53,8 @@ use outcome::Outcome;
 ///
 /// # Errors
 /// When a server cannot be found or started, does not become healthy, or figures cannot be written.
-/// Also, after the results are printed, when Quorate has failed a check of `partial-faults` or `soak`.
+/// Also, after the results are printed, when Quorate has failed a check of `partial-faults` or `soak`, or has not
+/// finished a row of `greedy`.
 pub fn main() -> Result<()> {
     let options = Options::parse();
     options.check()?;
@@ -70,6 +72,7 @@ pub fn main() -> Result<()> {
         audit::run(&bench, members, &mut outcome)?;
         large::run(&bench, members, &mut outcome)?;
         large_member::run(&bench, members, &mut outcome)?;
+        greedy::run(&bench, members, &mut outcome);
         soak::run(&bench, members, &mut outcome)?;
         partial_faults::run(&bench, members, &mut outcome)?;
     }

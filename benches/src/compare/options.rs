@@ -68,7 +68,8 @@ pub struct Options {
     /// watch-lists, put-offered, put-4k, put-16k, put-64k, put-1m, list-4k, mixed-4k,
     /// objects-put, objects-list, objects-mixed, footprint, million, restart, put-snapshot, failover, audit.
     /// Groups: large-values (put-4k to mixed-4k), objects.
-    /// Only when named: large, soak, restart-cold, partial-faults.
+    /// Only when named: large, soak, restart-cold, partial-faults, and the group greedy: greedy-idle, greedy-loaded,
+    /// greedy-writers, greedy-large, greedy-lists, greedy-watches.
     #[arg(long, value_delimiter = ',')]
     pub cases: Vec<String>,
     /// Measurement rounds per case and server.
@@ -104,6 +105,9 @@ pub struct Options {
     /// Seconds that the client writes during each fault of the case `partial-faults`.
     #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u64).range(15..=3600))]
     pub fault_seconds: u64,
+    /// Seconds measured in each case of the group `greedy`, per server and repeat.
+    #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=3600))]
+    pub greedy_seconds: u64,
     /// Seconds over which idle CPU time is measured.
     #[arg(long, default_value_t = 10.0)]
     pub idle_seconds: f64,
@@ -126,6 +130,7 @@ const EXAMPLES: &str = "Examples:
   compare --plain --cases put-100                      no TLS, users or distance
   compare --rounds 3 --seconds 2 --json figures.json
   compare --members 3 --cases large --gigabytes 10     compaction and replacement
+  compare --members 3 --cases greedy --rounds 1        latency beside a greedy client
   compare --cases partial-faults --faults hung-log     a lasting fault; needs root
   compare --servers etcd34,etcd35                      without Quorate
   compare --servers ours --earlier ./quorate-old       against an earlier build

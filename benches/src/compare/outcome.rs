@@ -77,6 +77,8 @@ pub struct Outcome {
     pub fsync_ms: u64,
     /// Threads that spun during the case `soak`.
     pub busy_threads: u16,
+    /// The length of each case of the group `greedy`.
+    pub greedy_seconds: u64,
     /// The results of the load cases.
     pub cases: Vec<CaseOutcome>,
     /// All figures that are compared, those of the cases included.
@@ -109,6 +111,7 @@ impl Outcome {
             plain_round_trip_ms: bench.options.plain_round_trip_ms(),
             fsync_ms: bench.options.fsync_ms,
             busy_threads: bench.options.busy_threads,
+            greedy_seconds: bench.options.greedy_seconds,
             cases: Vec::new(),
             figures: Vec::new(),
             partial_faults: Vec::new(),

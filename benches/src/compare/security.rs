@@ -18,13 +18,14 @@ use rcgen::{
 
 use crate::compare::client::call;
 
-/// The keys that the load's user may read and write.
+/// The keys that [`USER`] and [`MODEST_USER`] may read and write.
 pub const PREFIX: &str = "/registry/";
 const PREFIX_END: &str = "/registry0";
 
-/// Common names and file names of the certificates. The first two are also users and roles.
+/// Common names and file names of the certificates. The first three are also users and roles.
 const ROOT: &str = "root";
-const USER: &str = "load";
+pub const USER: &str = "load";
+pub const MODEST_USER: &str = "modest";
 const MEMBER: &str = "member";
 
 const CA_FILE: &str = "ca.pem";
@@ -48,7 +49,7 @@ impl Security {
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign];
         let ca = CertifiedIssuer::self_signed(params, KeyPair::generate()?)?;
         fs::write(directory.join(CA_FILE), ca.pem())?;
-        for name in [ROOT, USER, MEMBER] {
+        for name in [ROOT, USER, MODEST_USER, MEMBER] {
             let mut params = CertificateParams::new(vec!["127.0.0.1".to_owned()])?;
             params.distinguished_name.push(DnType::CommonName, name);
             params.extended_key_usages =
@@ -93,7 +94,7 @@ impl Security {
         let send = |method: Method, frame| {
             call(endpoint, &root, method, frame).context(method.name()).map(drop)
         };
-        for name in [ROOT, USER] {
+        for name in [ROOT, USER, MODEST_USER] {
             let password = self.password.clone();
             let user = AuthUserAddRequest { name: name.into(), password, ..Default::default() };
             send(Method::UserAdd, encode(&user))?;
@@ -101,23 +102,25 @@ impl Security {
             let grant = AuthUserGrantRoleRequest { user: name.into(), role: name.into() };
             send(Method::UserGrantRole, encode(&grant))?;
         }
-        let prefix = Permission {
-            perm_type: permission::Type::Readwrite.into(),
-            key: PREFIX.into(),
-            range_end: PREFIX_END.into(),
-        };
-        let grant = AuthRoleGrantPermissionRequest { name: USER.into(), perm: Some(prefix) };
-        send(Method::RoleGrantPermission, encode(&grant))?;
+        for name in [USER, MODEST_USER] {
+            let prefix = Permission {
+                perm_type: permission::Type::Readwrite.into(),
+                key: PREFIX.into(),
+                range_end: PREFIX_END.into(),
+            };
+            let grant = AuthRoleGrantPermissionRequest { name: name.into(), perm: Some(prefix) };
+            send(Method::RoleGrantPermission, encode(&grant))?;
+        }
         send(Method::AuthEnable, encode(&AuthEnableRequest {}))
     }
 
-    /// The credentials of the load's user, with a new token.
+    /// The credentials of the user `name`, with a new token.
     ///
     /// # Errors
     /// When the server issues no token.
-    pub fn log_in(&self, endpoint: &str) -> Result<Credentials> {
-        let user = format!("{USER}:{}", self.password);
-        block_on(self.credentials(USER)?.authenticated(endpoint, &user))?
+    pub fn log_in(&self, name: &str, endpoint: &str) -> Result<Credentials> {
+        let user = format!("{name}:{}", self.password);
+        block_on(self.credentials(name)?.authenticated(endpoint, &user))?
             .with_context(|| format!("cannot log in to {endpoint}"))
     }
 

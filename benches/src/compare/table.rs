@@ -42,6 +42,9 @@ fn write_head(text: &mut String, outcome: &Outcome) -> std::fmt::Result {
         "- resource and failure cases: plain, {plain_round_trip_ms} ms between members"
     )?;
     writeln!(text, "- added to each fsync: {fsync_ms} ms")?;
+    if outcome.figures.iter().any(|figure| figure.case.starts_with("greedy-")) {
+        writeln!(text, "- greedy cases: {} s each, set up as load cases", outcome.greedy_seconds)?;
+    }
     if outcome.busy_threads > 0 {
         writeln!(text, "- spinning during the soak: {} threads", outcome.busy_threads)?;
     }

@@ -25,6 +25,7 @@ use clap::Parser as _;
 pub use keys::{Keyspace, Order};
 pub use report::Report;
 pub use run::{WindowBoundary, run, run_during};
+pub(crate) use tally::Tally;
 pub use values::Content;
 pub use workload::{Case, Limit, Workload};
 
