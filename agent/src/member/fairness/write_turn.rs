@@ -25,8 +25,11 @@ const BACKLOG_MAX: Backlog = Backlog { turns: 20_000, cost: 256 << 20 };
 /// etcd's default request timeout.
 const WAIT_MAX: Duration = Duration::from_secs(7);
 
+/// A write is heavy from this size, or if its caller has used up its share.
+const HEAVY_BYTES_MIN: usize = 256 << 10;
+
 /// A heavy write waits for the database's writer in at most this many pauses.
-const DATABASE_PAUSES_MAX: usize = 250;
+const DATABASE_PAUSES_MAX: usize = 50;
 const DATABASE_PAUSE: Duration = Duration::from_millis(2);
 
 /// A canceled write is still in raft, so it keeps its turn for this long. Otherwise short deadlines would defeat the window.
@@ -63,7 +66,7 @@ impl<'a> WriteTurn<'a> {
         if was_queued {
             Box::pin(wait(member, &mut turn)).await?;
         }
-        let is_heavy = was_queued || size == Size::Large;
+        let is_heavy = was_queued || command.encoded().len() >= HEAVY_BYTES_MIN;
         if is_heavy && member.node.backend().is_behind() {
             Box::pin(yield_to_database(member)).await;
             // The window was not the bottleneck, so it must not grow.

@@ -8,12 +8,12 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// The smallest window: about 200 small writes, which is enough for group commit.
-const BYTES_MIN: usize = 512 << 10;
+/// The smallest window: about 150 small writes, which is enough for group commit.
+const BYTES_MIN: usize = 384 << 10;
 const BYTES_MAX: usize = 32 << 20;
 
-/// The accepted queueing time, unless half of the latency without load is more.
-const QUEUEING_MAX: Duration = Duration::from_millis(6);
+/// The accepted queueing time, unless a quarter of the latency without load is more.
+const QUEUEING_MAX: Duration = Duration::from_millis(3);
 
 /// The shortest time between two changes of the window.
 const PERIOD_MIN: Duration = Duration::from_millis(25);
@@ -72,7 +72,7 @@ impl WriteWindow {
     fn next_bytes(&mut self) -> usize {
         self.base = self.base.min(self.period.quickest);
         let queueing = self.period.quickest - self.base;
-        if queueing > QUEUEING_MAX.max(self.base / 2) {
+        if queueing > QUEUEING_MAX.max(self.base / 4) {
             if self.bytes == self.bytes_min {
                 // This member's writes are not the cause: the disk or the network may have become slower.
                 self.base += queueing / 16;

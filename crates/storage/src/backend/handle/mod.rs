@@ -140,9 +140,9 @@ impl Backend {
         self.0.shared.queue.has_room_for(batch)
     }
 
-    /// Whether the writer is so far behind that more heavy writes would soon make `enqueue` block.
+    /// Whether heavy writes should pause, so that `enqueue` does not block later.
     pub fn is_behind(&self) -> bool {
-        self.0.shared.queue.is_half_full()
+        self.0.shared.queue.is_behind()
     }
 
     /// The position up to which the database is durable. The log may be purged up to it, never beyond. Advances

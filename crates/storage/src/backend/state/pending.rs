@@ -54,6 +54,9 @@ const COMMIT_REMOVALS: usize = 1_000;
 const QUEUE_ROWS_MAX: usize = 4 * COMMIT_ROWS;
 /// `enqueue` blocks when more bytes of records than this would wait.
 const QUEUE_BYTES_MAX: usize = 16 << 20;
+/// With this many bytes waiting, heavy writes pause. It is low, so that the member with the fastest writer does not fill
+/// the queues of the others.
+const BEHIND_BYTES: usize = COMMIT_BYTES;
 /// `enqueue` blocks while more deletions than this wait. A flush or a shutdown waits for all of them, and each can take
 /// a millisecond however fast the previous ones were.
 pub(super) const QUEUE_REMOVALS_MAX: usize = 4 * COMMIT_REMOVALS;
@@ -296,10 +299,10 @@ impl Queue {
         state.closed || !state.is_full(BatchSize::of(batch))
     }
 
-    /// Whether the queue is at least half full.
-    pub fn is_half_full(&self) -> bool {
+    /// Whether more is waiting than the writer needs to stay busy.
+    pub fn is_behind(&self) -> bool {
         let waiting = self.state.lock().waiting;
-        waiting.rows >= QUEUE_ROWS_MAX / 2 || waiting.bytes >= QUEUE_BYTES_MAX / 2
+        waiting.rows >= QUEUE_ROWS_MAX / 2 || waiting.bytes >= BEHIND_BYTES
     }
 
     /// Queues an order. It runs after all batches that are queued now.
