@@ -167,13 +167,23 @@ impl<'a> Migration<'a> {
         if source.revision().await? != verified && !self.follow(source, target, replay).await? {
             return Ok(false);
         }
-        let (leases, revision) = (replay.leases.renew_for_cutover().await?, replay.position);
-        if replay.last_put > verified || target.revision().await? != revision {
+        replay.leases.reconcile().await?;
+        let revision = replay.position;
+        if replay.last_put > verified
+            || target.revision().await? != revision
+            || self.marker.is_lost(target).await?
+        {
             return Ok(false);
         }
         limits::copy(source, target).await?;
+        let leases = replay.leases.renew_for_cutover().await?;
         // Checked last, so that a write during the copy is not lost.
-        if source.revision().await? != revision || self.marker.is_lost(target).await? {
+        let has_source_changed = source.revision().await? != revision;
+        if self.marker.is_lost(target).await? {
+            // The target's limits now belong to the other run.
+            return Ok(false);
+        }
+        if has_source_changed {
             limits::remove_if_marked(target).await?;
             return Ok(false);
         }

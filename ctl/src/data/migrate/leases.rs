@@ -97,9 +97,8 @@ impl<'a> Leases<'a> {
         .await
     }
 
-    /// Renews the source's leases on the target to their full TTL, and returns their number.
-    pub async fn renew_for_cutover(&mut self) -> Result<usize, AttemptError> {
-        self.reconcile().await?;
+    /// Renews the leases of the last [`Self::reconcile`] on the target to their full TTL, and returns their number.
+    pub async fn renew_for_cutover(&self) -> Result<usize, AttemptError> {
         let ids: Vec<_> = self.granted.iter().copied().collect();
         match renew(self.target, &ids).await?.iter().find(|lease| lease.ttl <= 0) {
             Some(lease) => {

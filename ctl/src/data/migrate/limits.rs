@@ -27,7 +27,7 @@ pub async fn remove_if_marked(target: &ClusterClient) -> Result<(), AttemptError
     Ok(())
 }
 
-/// Gives the target the source's limits. Only administrative requests, which are never limited, may follow.
+/// Gives the target the source's limits. Only administration and lease renewals, which are never limited, may follow.
 pub async fn copy(source: &ClusterClient, target: &ClusterClient) -> Result<(), AttemptError> {
     let roles = source.ask(&AuthRoleListRequest {}).await?.roles;
     for name in roles.into_iter().filter(|role| is_limit(role)) {
