@@ -1,8 +1,6 @@
 //! Which v3 calls are admitted regardless of the caller's rates.
 
 use api::etcdserverpb::{LeaseRevokeRequest, RangeRequest};
-use api::v3electionpb::ResignRequest;
-use api::v3lockpb::UnlockRequest;
 use bytes::Bytes;
 use prost::Message;
 use store::{LeaseId, QuickReadLimits};
@@ -13,18 +11,16 @@ use crate::member::{Member, readiness};
 /// A read of the key `health` with a larger request or response is an ordinary read.
 const HEALTH_CHECK_BYTES_MAX: usize = 1024;
 
-/// A larger request to release a lease or a lock is an ordinary write.
-const RELEASE_BYTES_MAX: usize = 4096;
+/// A larger request to revoke a lease is an ordinary write.
+const REVOCATION_BYTES_MAX: usize = 64;
 
 /// Whether a call with the message `raw` is admitted without a charge.
 pub fn is_exempt(member: &Member, method: Method, raw: &Bytes) -> bool {
     match method {
         Method::Range => is_small_health_check(member, raw),
         Method::LeaseKeepAlive => true,
-        // Other clients may be waiting for the lock.
-        Method::LeaseRevoke | Method::Unlock | Method::ElectionResign => {
-            raw.len() <= RELEASE_BYTES_MAX && releases_something(member, method, raw.clone())
-        }
+        // Other clients may be waiting for the lease's locks.
+        Method::LeaseRevoke => revokes_a_live_lease(member, raw),
         // The stream's messages are paced instead. etcd's clients take the refusal of a watcher as final.
         Method::Watch => true,
         Method::Compact => true,
@@ -35,18 +31,12 @@ pub fn is_exempt(member: &Member, method: Method, raw: &Bytes) -> bool {
     }
 }
 
-fn releases_something(member: &Member, method: Method, raw: Bytes) -> bool {
-    member.store.read(|store| match method {
-        Method::LeaseRevoke => LeaseRevokeRequest::decode(raw)
-            .is_ok_and(|request| store.has_lease(LeaseId(request.id))),
-        Method::Unlock => {
-            UnlockRequest::decode(raw).is_ok_and(|request| store.has_key(&request.key))
-        }
-        _ => {
-            let leader = ResignRequest::decode(raw).ok().and_then(|request| request.leader);
-            leader.is_some_and(|leader| store.has_key(&leader.key))
-        }
-    })
+fn revokes_a_live_lease(member: &Member, raw: &Bytes) -> bool {
+    if raw.len() > REVOCATION_BYTES_MAX {
+        return false;
+    }
+    let Ok(request) = LeaseRevokeRequest::decode(raw.clone()) else { return false };
+    member.store.read(|store| store.has_lease(LeaseId(request.id)))
 }
 
 fn is_small_health_check(member: &Member, raw: &Bytes) -> bool {

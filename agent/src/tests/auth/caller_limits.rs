@@ -5,7 +5,7 @@ use api::etcdserverpb::{
     AuthRoleDeleteRequest, LeaseRevokeRequest, WatchCancelRequest, WatchRequest,
 };
 use api::limits::{Limit, LimitTarget, LimitValues, REFUSAL_PREFIX};
-use api::v3lockpb::LockRequest;
+use api::v3lockpb::{LockRequest, UnlockRequest};
 use futures::FutureExt;
 use futures::future::join_all;
 use transport::rpc::method::Method;
@@ -45,6 +45,12 @@ async fn address_in_debt_is_refused_by_every_api_but_passes_small_health_checks(
     let (status, _, body) =
         world.test.http_with(http::Method::POST, "/v3/kv/range", &[], r#"{"key":"YQ=="}"#).await;
     assert!(status == 503 && body.contains(REFUSAL_PREFIX), "{status} {body}");
+    root.lease(1).await.expect("granted");
+    let revoke = LeaseRevokeRequest { id: 1 };
+    let _: Nothing = limited.call(Method::LeaseRevoke, &revoke).await.expect("a live lease");
+    assert!(limited.refused(Method::LeaseRevoke, &revoke).await.contains(REFUSAL_PREFIX));
+    let unlock = UnlockRequest { key: "health".into() };
+    assert!(limited.refused(Method::Unlock, &unlock).await.contains(REFUSAL_PREFIX));
     remove(&limited, &limit).await;
     limited.put("a").await.expect("no limit");
     world.stop().await;

@@ -170,11 +170,6 @@ impl Store {
         self.downgrade.as_deref()
     }
 
-    /// Whether the key exists at the current revision.
-    pub fn has_key(&self, key: &[u8]) -> bool {
-        self.live(key).is_some()
-    }
-
     /// Whether the lease exists.
     pub fn has_lease(&self, id: LeaseId) -> bool {
         self.leases.contains(id)
