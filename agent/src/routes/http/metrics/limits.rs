@@ -46,7 +46,7 @@ impl Collector for LimitCollector {
         gauge(e, "quorate_limits_exceeded", help, self.counts.exceeded as f64)?;
         let help = "Other limits at 80% or above, including exceeded limits that only report";
         gauge(e, "quorate_limits_near", help, self.counts.near as f64)?;
-        let help = "Requests that a rate limit delayed";
+        let help = "Requests and parts of streams that a rate limit delayed, once for each limit";
         counter(e, "quorate_limit_slowed_requests", help, self.slowed as f64)?;
         let help = "Requests that a limit refused";
         counter(e, "quorate_limit_refused_requests", help, self.refused as f64)?;
@@ -54,7 +54,7 @@ impl Collector for LimitCollector {
         counter(e, "quorate_limit_reported_requests", help, self.reported as f64)?;
         let help = "Requests that are waiting in the fair queues";
         gauge(e, "quorate_fair_queue_waiting_requests", help, self.waiting as f64)?;
-        let help = "Requests that had to wait in a fair queue";
+        let help = "Requests and parts of responses that had to wait in a fair queue";
         counter(e, "quorate_fair_queue_delayed_requests", help, self.delayed as f64)
     }
 }
