@@ -220,6 +220,14 @@ impl Connection {
         Ok(receiver)
     }
 
+    /// Queues an echo whose response is ignored. Does nothing for release 0.1, or if the queue is full or closed.
+    pub(super) fn probe(&self) {
+        if self.answers_echo {
+            let number = self.state.next.fetch_add(1, Ordering::Relaxed);
+            let _ = self.queue.try_send(Frame::new(Kind::Echo, number, Bytes::new()));
+        }
+    }
+
     /// Queues a message that has no reply.
     pub(crate) async fn notify(
         &self,

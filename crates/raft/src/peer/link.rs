@@ -25,6 +25,9 @@ const OPENING_KEPT: Duration = Duration::from_secs(5);
 /// After a failure no new attempt is made for this long: a dead peer costs no CPU.
 const RETRY_AFTER: Duration = Duration::from_millis(50);
 
+/// The time between probes of a connection that awaits the reply to a long request.
+const PROBE_INTERVAL: Duration = Duration::from_secs(5);
+
 /// A connection to a peer for one kind of traffic. Each kind has its own, so that bulk traffic never delays a
 /// heartbeat.
 pub(crate) struct Link {
@@ -181,6 +184,26 @@ impl Link {
     ) -> Result<Bytes, LinkError> {
         let receiver = self.send(kind, payload).await?;
         reply(receiver, limit).await
+    }
+
+    /// As [`Self::request`], for one that may take minutes. Keeps writing to the connection, so that a peer that has lost
+    /// power resets it once it is back.
+    pub(super) async fn long_request(
+        &self,
+        kind: Kind,
+        payload: Bytes,
+        limit: Duration,
+    ) -> Result<Bytes, LinkError> {
+        let answer = reply(self.send(kind, payload).await?, limit);
+        tokio::pin!(answer);
+        loop {
+            if let Ok(outcome) = timeout(PROBE_INTERVAL, &mut answer).await {
+                return outcome;
+            }
+            if let Some(connection) = &self.slot.lock().await.connection {
+                connection.probe();
+            }
+        }
     }
 
     /// Sends a request; its reply is awaited by the caller.

@@ -308,7 +308,7 @@ impl Network {
         }
         transfer.installing();
         let mut answer = link
-            .request(Kind::SnapshotEnd, Bytes::new(), SNAPSHOT_INSTALL_TIMEOUT)
+            .long_request(Kind::SnapshotEnd, Bytes::new(), SNAPSHOT_INSTALL_TIMEOUT)
             .await
             .map_err(rpc_error)?;
         let response = wire::take_snapshot_response(&mut answer).map_err(malformed)?;

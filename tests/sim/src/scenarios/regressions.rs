@@ -10,7 +10,8 @@ use crate::damage::LossKind;
 use crate::faults::Fault;
 use crate::machine::disk::Disks;
 use crate::machine::image::Image;
-use crate::machine::limits;
+use crate::machine::steps::{self, Hold};
+use crate::machine::{clock, limits};
 use crate::setup::{Platform, Setup};
 use crate::simulation::Simulation;
 
@@ -47,6 +48,10 @@ pub const ALL: &[Scenario] = &[
     (
         "late_initial_member_starts_next_to_a_lost_disk",
         late_initial_member_starts_next_to_a_lost_disk,
+    ),
+    (
+        "follower_loses_power_before_it_installs_a_snapshot",
+        follower_loses_power_before_it_installs_a_snapshot,
     ),
     ("first_leader_of_a_term_restarts", || {
         two_members_lead_one_term(|side, _| Fault::PowerCut(side))
@@ -125,6 +130,24 @@ fn survivor_waits_for_a_member_that_it_missed() -> Script {
     script.expect_no_writes(60);
     script.expect_wait(1, "the seed");
     script
+}
+
+/// The leader has nothing more to send, so no reset tells it that the connection is gone.
+fn follower_loses_power_before_it_installs_a_snapshot() -> Script {
+    const STEP: &str = "snapshot received";
+    let mut script = Script::running(Setup::of_size(3));
+    let (before, leader, follower) = (script.member_ids(), script.leader(), script.followers()[0]);
+    script.begin(Fault::Kill(vec![follower]));
+    script.wait(2);
+    let log = |it: &Simulation| it.cluster.servers[leader].with_member(|it| it.node.log().state());
+    let (_, last) = log(&script).expect("the leader runs");
+    script.expect(90, "the log is purged", |it| log(it).is_some_and(|(purged, _)| purged >= last));
+    let received = steps::count_on(follower, STEP);
+    steps::hold(Hold { step: STEP, exempt: leader, until: clock::now() + Duration::from_secs(20) });
+    script.end_faults();
+    script.expect(15, "the snapshot has arrived", |_| steps::count_on(follower, STEP) > received);
+    script.suffer(Fault::PowerCut(vec![follower]), 1);
+    script.expect_same_members(60, &before)
 }
 
 /// An append times out while megabytes are queued behind it.
