@@ -59,6 +59,11 @@ enum Objection {
     OtherData { name: String, other: u32, own: u32 },
     #[error("{0} has data that may be newer; see the status of that member")]
     PeerHasData(PeerAddress),
+    #[error(
+        "{0} is joining a cluster that was restored from this data already; start the members that are down, or if \
+         they are lost, stop the joining member and move its data away"
+    )]
+    PeerIsJoining(PeerAddress),
     #[error(transparent)]
     Veto(Veto),
     #[error("the cluster's size is unknown, because {fault}; set --cluster-size")]
@@ -248,6 +253,16 @@ fn check_agreement(
     let responding = names.len();
     if responding < needed {
         return Err(Objection::TooFewRespond { responding, listed, needed });
+    }
+    // A silent member may have restored already. It and the joining peer would then serve without this member.
+    let joins_restored_cluster = |peer: &&SeedResponse| {
+        let cluster = peer.found.cluster;
+        peer.running().is_some() && own.has_begun(cluster) && !now.is_over(cluster)
+    };
+    if responding < listed
+        && let Some(peer) = now.answers.iter().find(joins_restored_cluster)
+    {
+        return Err(Objection::PeerIsJoining(peer.address.clone()));
     }
     Ok(())
 }

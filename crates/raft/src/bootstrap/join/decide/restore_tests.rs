@@ -48,6 +48,15 @@ fn restore_needs_the_witness_record_or_a_majority() {
 }
 
 #[test]
+fn peer_that_joins_the_restored_cluster_prevents_a_second_restore() {
+    let mut joining = holder("b", DiskState::Running(Running::default()));
+    joining.found.cluster = restored_cluster_id(7, DATA);
+    let answers = [joining, empty("c")];
+    waits(&told(FILE, ClusterRecord::None, &answers[..1]), "restored from this data already");
+    assert_eq!(told(FILE, ClusterRecord::None, &answers), JoinAction::Restore);
+}
+
+#[test]
 fn sole_initial_member_waits_for_the_members_that_have_joined_since() {
     let with_silent_seed = |size| {
         decided(New, &[], |boot| {
