@@ -47,7 +47,10 @@ async fn watch_while_leading(shared: &Shared) {
     let mut ear = StallDetector::default();
     while shared.leadership.borrow().is_self {
         tokio::time::sleep(pause).await;
-        let silence = ear.listen(shared.write_progress.write_counts(), Instant::now(), pause);
+        let (completed, is_busy) = shared.write_progress.write_counts();
+        // One write can need several syncs, and a disk that completes them is slow but not stalled.
+        let progress = completed + shared.log.sync_count();
+        let silence = ear.listen((progress, is_busy), Instant::now(), pause);
         if silence >= limit {
             resign_for_stalled_log(shared, silence).await;
             tokio::time::sleep(PAUSE_AFTER.max(10 * limit)).await;

@@ -16,6 +16,7 @@ mod writer;
 
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -150,6 +151,7 @@ struct Shared {
     directory: PathBuf,
     /// The first damage that a read has found.
     damage: OnceLock<String>,
+    syncs: AtomicU64,
 }
 
 impl Log {
@@ -203,6 +205,7 @@ impl Log {
             spares: spares.clone(),
             directory: directory.clone(),
             damage: OnceLock::new(),
+            syncs: AtomicU64::new(0),
         });
         let mut writer = Writer::new(fs, shared.clone(), &options, &recovered);
         writer.start(recovered.end).map_err(at)?;
@@ -343,6 +346,11 @@ impl Log {
     pub fn state(&self) -> (Option<LogPosition>, Option<LogPosition>) {
         let view = self.0.shared.view.read();
         (view.purged, view.last)
+    }
+
+    /// The number of syncs that the writer has completed. A write that begins a segment needs three. Takes no lock.
+    pub fn sync_count(&self) -> u64 {
+        self.0.shared.syncs.load(Ordering::Relaxed)
     }
 
     /// Term and index of the entry `index`, or of the purged one when it is the last purged.

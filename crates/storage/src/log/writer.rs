@@ -5,6 +5,7 @@
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use host::Instant;
 use host::files::{BLOCK_BYTES, File, Fs, is_full};
@@ -345,6 +346,7 @@ impl Writer {
         let path = self.directory.join(segment_name(sequence, first_index));
         self.retry_while_full(|writer| writer.fs.rename(&spare.path, &path))?;
         self.fs.sync_dir(&self.directory)?;
+        self.shared.syncs.fetch_add(1, Ordering::Relaxed);
         self.active = Active {
             file: spare.file,
             path,
@@ -387,6 +389,7 @@ impl Writer {
             self.active.file.write_at(&self.buffer, self.active.written)?;
             self.active.file.sync()?;
         }
+        self.shared.syncs.fetch_add(1, Ordering::Relaxed);
         let took = begin.elapsed();
         if let Some(observer) = &self.sync_observer {
             observer(took);

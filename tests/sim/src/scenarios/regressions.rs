@@ -53,6 +53,7 @@ pub const ALL: &[Scenario] = &[
         "follower_loses_power_before_it_installs_a_snapshot",
         follower_loses_power_before_it_installs_a_snapshot,
     ),
+    ("new_log_segment_on_a_slow_disk_is_no_stall", new_log_segment_on_a_slow_disk_is_no_stall),
     ("first_leader_of_a_term_restarts", || {
         two_members_lead_one_term(|side, _| Fault::PowerCut(side))
     }),
@@ -148,6 +149,16 @@ fn follower_loses_power_before_it_installs_a_snapshot() -> Script {
     script.expect(15, "the snapshot has arrived", |_| steps::count_on(follower, STEP) > received);
     script.suffer(Fault::PowerCut(vec![follower]), 1);
     script.expect_same_members(60, &before)
+}
+
+/// The three syncs that begin a segment together take longer than the stall timeout.
+fn new_log_segment_on_a_slow_disk_is_no_stall() -> Script {
+    limits::set("log segment bytes", 65_536);
+    let mut script = Script::running(Setup { snapshot_count: 100_000, ..Setup::of_size(2) });
+    let (before, terms) = (script.member_ids(), script.terms());
+    script.suffer(Fault::SlowDisk(vec![0, 1], Disks::Log, Duration::from_millis(800)), 90);
+    assert_eq!(script.terms(), terms, "the leader stays");
+    script.expect_same_members(20, &before)
 }
 
 /// An append times out while megabytes are queued behind it.
