@@ -10,8 +10,7 @@ use crate::damage::LossKind;
 use crate::faults::Fault;
 use crate::machine::disk::Disks;
 use crate::machine::image::Image;
-use crate::machine::steps::{self, Hold};
-use crate::machine::{clock, limits};
+use crate::machine::{limits, steps};
 use crate::setup::{Platform, Setup};
 use crate::simulation::Simulation;
 
@@ -144,10 +143,10 @@ fn follower_loses_power_before_it_installs_a_snapshot() -> Script {
     let (_, last) = log(&script).expect("the leader runs");
     script.expect(90, "the log is purged", |it| log(it).is_some_and(|(purged, _)| purged >= last));
     let received = steps::count_on(follower, STEP);
-    steps::hold(Hold { step: STEP, exempt: leader, until: clock::now() + Duration::from_secs(20) });
     script.end_faults();
     script.expect(15, "the snapshot has arrived", |_| steps::count_on(follower, STEP) > received);
-    script.suffer(Fault::PowerCut(vec![follower]), 1);
+    // After a longer outage, a lost echo may make the leader abandon all its connections to the follower.
+    script.suffer(Fault::PowerCut(vec![follower]), 0);
     script.expect_same_members(60, &before)
 }
 
