@@ -134,8 +134,16 @@ fn survivor_waits_for_a_member_that_it_missed() -> Script {
 
 /// The leader has nothing more to send, so no reset tells it that the connection is gone.
 fn follower_loses_power_before_it_installs_a_snapshot() -> Script {
+    let mut script = Script::running(Setup { snapshot_count: 10, ..Setup::of_size(3) });
+    // Whether the leader notices by other means depends on the timing.
+    for _ in 0..10 {
+        script = cut_power_during_a_snapshot(script);
+    }
+    script
+}
+
+fn cut_power_during_a_snapshot(mut script: Script) -> Script {
     const STEP: &str = "snapshot received";
-    let mut script = Script::running(Setup::of_size(3));
     let (before, leader, follower) = (script.member_ids(), script.leader(), script.followers()[0]);
     script.begin(Fault::Kill(vec![follower]));
     script.wait(2);
@@ -145,7 +153,6 @@ fn follower_loses_power_before_it_installs_a_snapshot() -> Script {
     let received = steps::count_on(follower, STEP);
     script.end_faults();
     script.expect(15, "the snapshot has arrived", |_| steps::count_on(follower, STEP) > received);
-    // After a longer outage, a lost echo may make the leader abandon all its connections to the follower.
     script.suffer(Fault::PowerCut(vec![follower]), 0);
     script.expect_same_members(60, &before)
 }
