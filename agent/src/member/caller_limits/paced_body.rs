@@ -97,8 +97,10 @@ async fn pay(
     mut bytes: u64,
 ) {
     let values = account.values();
-    let enforced_rate = values.bytes_per_s.filter(|_| !values.report_only);
-    let part_bytes_max = enforced_rate.map_or(u64::MAX, |rate| (rate / PARTS_PER_S).max(1));
+    let part_bytes_max = match values.bytes_per_s {
+        Some(rate) if !values.report_only => (rate / PARTS_PER_S).max(1),
+        _ => u64::MAX,
+    };
     while (calls > 0 || bytes > 0) && member.store.limits_version() == version {
         let (part_calls, part_bytes) = (calls.min(1), bytes.min(part_bytes_max));
         let _turn = account.stream_turn.lock().await;

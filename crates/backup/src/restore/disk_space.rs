@@ -23,17 +23,17 @@ pub(crate) struct DiskSpaceShortage {
 }
 
 /// Compares the free space with the estimated database size. Scans the rows only if the quick bound is inconclusive.
-pub(crate) fn check(
+pub(crate) fn shortage(
     source: &Source<'_>,
     target: &Path,
     free_bytes: u64,
-) -> Result<Result<(), DiskSpaceShortage>, ReadError> {
+) -> Result<Option<DiskSpaceShortage>, ReadError> {
     // Incremental backups have no pages around their rows, so that ratio does not hold for them.
     if source.point.is_none()
         && free_bytes
             >= source.file.database_bytes().saturating_mul(WORST_RATIO) + WAL_RESERVE_BYTES
     {
-        return Ok(Ok(()));
+        return Ok(None);
     }
     let mut needed_bytes = WAL_RESERVE_BYTES;
     for row in source.rows()? {
@@ -42,9 +42,9 @@ pub(crate) fn check(
         }
     }
     if needed_bytes > free_bytes {
-        return Ok(Err(DiskSpaceShortage { path: target.to_owned(), needed_bytes, free_bytes }));
+        return Ok(Some(DiskSpaceShortage { path: target.to_owned(), needed_bytes, free_bytes }));
     }
-    Ok(Ok(()))
+    Ok(None)
 }
 
 #[cfg(test)]
@@ -76,10 +76,10 @@ mod tests {
         let file = BackupFile::open(&path).expect("a database");
 
         let source = Source::open(&file, None).expect("readable");
-        let checked = |free_mb: u64| check(&source, &path, free_mb << 20).expect("readable");
-        assert_eq!(checked(40), Ok(()));
-        assert_eq!(checked(22), Ok(()), "enough space, although less than twice the file size");
-        let error = checked(19).expect_err("10 MB of values plus the WAL do not fit");
+        let checked = |free_mb: u64| shortage(&source, &path, free_mb << 20).expect("readable");
+        assert_eq!(checked(40), None);
+        assert_eq!(checked(22), None, "enough space, although less than twice the file size");
+        let error = checked(19).expect("10 MB of values plus the WAL do not fit");
         assert!((19 << 20..21 << 20).contains(&error.needed_bytes), "{error:?}");
         assert!(bytes_free(&place.path().join("not/there")).expect("a disk") > 0);
         assert_eq!(bytes_free(Path::new("/proc")).expect("procfs"), u64::MAX, "it reports no size");

@@ -185,7 +185,10 @@ impl Restore {
     fn check_disk_space(&self, plan: &Plan<'_>) -> Result<(), RestoreError> {
         let pending_bytes = plan.etcd.as_ref().map_or(0, |(etcd, _)| etcd.pending_bytes());
         let free_bytes = free_space::bytes_free(&self.data_dir)?.saturating_sub(pending_bytes);
-        Ok(disk_space::check(&plan.source, &self.data_dir, free_bytes)??)
+        if let Some(shortage) = disk_space::shortage(&plan.source, &self.data_dir, free_bytes)? {
+            return Err(shortage.into());
+        }
+        Ok(())
     }
 
     fn write(&self, mut plan: Plan<'_>, staged: StagedDir) -> Result<Restored, RestoreError> {

@@ -124,7 +124,7 @@ pub(crate) fn decide(
     now: &ClusterView,
     probed: &ProbeResults,
 ) -> Result<AdmissionDecision, ProbeNeeded> {
-    if let Some(fault) = join_request.fault() {
+    if let Err(fault) = join_request.check() {
         return Ok(AdmissionDecision::Refuse(format!("invalid join request: {fault}")));
     }
     if !now.leads_for_certain {

@@ -37,23 +37,36 @@ pub(crate) struct JoinRequest {
     pub(crate) kind: JoinRequestKind,
 }
 
+/// Why a join request is invalid in any cluster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum InvalidJoinRequest {
+    #[error("the member name is empty or longer than {NAME_BYTES_MAX} bytes")]
+    Name,
+    #[error("there is no peer URL")]
+    NoPeerUrl,
+    #[error("there are more than {URLS_MAX} URLs, or one is longer than {URL_BYTES_MAX} bytes")]
+    Urls,
+}
+
 impl JoinRequest {
     /// Whether the request contains any of these peer URLs.
     pub(crate) fn is_at(&self, peer_urls: &[String]) -> bool {
         peer_urls.iter().any(|url| self.peer_urls.contains(url))
     }
 
-    /// Validates the request by itself, without regard to the membership. Returns the reason if it is invalid.
-    pub(crate) fn fault(&self) -> Option<&'static str> {
-        let urls = || self.peer_urls.iter().chain(&self.client_urls);
+    /// Validates the request by itself, without regard to the membership.
+    pub(crate) fn check(&self) -> Result<(), InvalidJoinRequest> {
         if self.name.is_empty() || self.name.len() > NAME_BYTES_MAX {
-            return Some("the member name is empty or longer than 256 bytes");
+            return Err(InvalidJoinRequest::Name);
         }
         if self.peer_urls.is_empty() {
-            return Some("there is no peer URL");
+            return Err(InvalidJoinRequest::NoPeerUrl);
         }
-        (urls().count() > URLS_MAX || urls().any(|url| url.len() > URL_BYTES_MAX))
-            .then_some("there are more than 32 URLs, or one is longer than 1024 bytes")
+        let urls = || self.peer_urls.iter().chain(&self.client_urls);
+        if urls().count() > URLS_MAX || urls().any(|url| url.len() > URL_BYTES_MAX) {
+            return Err(InvalidJoinRequest::Urls);
+        }
+        Ok(())
     }
 }
 
@@ -200,7 +213,7 @@ pub(crate) mod tests {
 
     #[test]
     fn join_request_without_name_or_url_or_over_the_limits_is_invalid() {
-        assert_eq!(join_request().fault(), None);
+        assert_eq!(join_request().check(), Ok(()));
         let url = "http://127.0.0.1:7".to_owned();
         for faulty in [
             JoinRequest { name: String::new(), ..join_request() },
@@ -209,7 +222,7 @@ pub(crate) mod tests {
             JoinRequest { client_urls: vec![url; URLS_MAX], ..join_request() },
             JoinRequest { peer_urls: vec!["u".repeat(URL_BYTES_MAX + 1)], ..join_request() },
         ] {
-            assert!(faulty.fault().is_some(), "{faulty:?}");
+            assert!(faulty.check().is_err(), "{faulty:?}");
         }
     }
 }

@@ -180,10 +180,19 @@ fn is_data_directory(path: &Path) -> bool {
 
 fn is_data_file(path: &Path, level: usize) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
-    MEMBER_FILES.contains(&&*name)
-        || DATA_SUFFIXES.iter().any(|suffix| name.ends_with(suffix))
-        || (level > 1 && path.parent().is_some_and(|parent| parent.ends_with(LOG) || parent.ends_with(DATABASE)))
-        || (name.starts_with("state-") && name.ends_with(".db"))
-        // The member list of a v2 proxy: etcd would start there as a proxy again.
-        || path.ends_with("proxy/cluster")
+    if MEMBER_FILES.contains(&&*name) {
+        return true;
+    }
+    if DATA_SUFFIXES.iter().any(|suffix| name.ends_with(suffix)) {
+        return true;
+    }
+    let is_in = |folder: &str| path.parent().is_some_and(|parent| parent.ends_with(folder));
+    if level > 1 && (is_in(LOG) || is_in(DATABASE)) {
+        return true;
+    }
+    if name.starts_with("state-") && name.ends_with(".db") {
+        return true;
+    }
+    // The member list of a v2 proxy: etcd would start there as a proxy again.
+    path.ends_with("proxy/cluster")
 }

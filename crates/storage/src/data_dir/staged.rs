@@ -218,13 +218,19 @@ fn check_may_stage(path: &Path) -> Result<(), DataDirError> {
 
 /// Whether the entry `name` of `directory` is a leftover, or a directory with nothing but leftovers.
 fn is_no_data(directory: &Path, name: &str, levels: usize) -> bool {
+    if is_harmless(name) || [UNFINISHED, LOCK, mounts::LIST].contains(&name) {
+        return true;
+    }
+    if name.strip_suffix(sealed::UNFINISHED_SUFFIX) == Some(JOURNAL) {
+        return true;
+    }
     let path = directory.join(name);
-    let is_empty =
-        |names: Vec<String>| names.iter().all(|entry| is_no_data(&path, entry, levels - 1));
-    is_harmless(name)
-        || [UNFINISHED, LOCK, mounts::LIST].contains(&name)
-        || name.strip_suffix(sealed::UNFINISHED_SUFFIX) == Some(JOURNAL)
-        || (levels > 0 && path.is_dir() && disk::names(&path).is_ok_and(is_empty))
+    if levels == 0 || !path.is_dir() {
+        return false;
+    }
+    // A directory that cannot be listed may hold data.
+    let Ok(entries) = disk::names(&path) else { return false };
+    entries.iter().all(|entry| is_no_data(&path, entry, levels - 1))
 }
 
 /// Removes what an interrupted attempt has left, unless one is under way.

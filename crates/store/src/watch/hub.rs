@@ -19,8 +19,6 @@ use super::watcher::{Progress, Watcher};
 
 /// The watch ID of responses that belong to no watcher: rejections, and bookmarks for a whole stream.
 pub(super) const NO_WATCHER: i64 = -1;
-const EMPTY_RANGE: &str = "mvcc: watcher range is empty";
-const DUPLICATE_ID: &str = "mvcc: duplicate watch ID provided on the WatchStream";
 
 /// Identifies a stream in the hub that opened it; valid until [`Hub::close`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -45,7 +43,26 @@ pub(super) struct Stream {
 }
 
 /// The ID and key range of a new watcher, or the reason for rejecting it.
-type Admission = Result<(i64, Span), String>;
+type Admission = Result<(i64, Span), Rejection>;
+
+/// Why a watcher is not created.
+#[derive(Clone, Copy)]
+enum Rejection {
+    NegativeRevision,
+    EmptyRange,
+    DuplicateId,
+}
+
+impl Rejection {
+    /// etcd's text for `cancel_reason`.
+    fn text(self) -> String {
+        match self {
+            Self::NegativeRevision => api::Error::Compacted.text().to_owned(),
+            Self::EmptyRange => "mvcc: watcher range is empty".to_owned(),
+            Self::DuplicateId => "mvcc: duplicate watch ID provided on the WatchStream".to_owned(),
+        }
+    }
+}
 
 impl Stream {
     /// Returns the requested watch ID, or the next free one if `asked` is 0. `None` if the ID is in use.
@@ -185,7 +202,7 @@ impl Hub {
 
     /// Rejects a create request that the client has no permission for; `current` is the store's revision.
     pub fn refuse(&mut self, stream: StreamId, reason: String, current: i64) {
-        self.control(stream.0, created_answer(&Err(reason), current));
+        self.control(stream.0, rejected_answer(reason, current));
         self.publish();
     }
 
@@ -269,10 +286,12 @@ impl Hub {
 
     fn admit(&mut self, stream: StreamId, request: &WatchCreateRequest) -> Admission {
         if request.start_revision < 0 {
-            return Err(api::Error::Compacted.text().to_owned());
+            return Err(Rejection::NegativeRevision);
         }
-        let span = Span::from_request(&request.key, &request.range_end).ok_or(EMPTY_RANGE)?;
-        let watch_id = self.streams[stream.0].assign_id(request.watch_id).ok_or(DUPLICATE_ID)?;
+        let span =
+            Span::from_request(&request.key, &request.range_end).ok_or(Rejection::EmptyRange)?;
+        let watch_id =
+            self.streams[stream.0].assign_id(request.watch_id).ok_or(Rejection::DuplicateId)?;
         Ok((watch_id, span))
     }
 
@@ -432,15 +451,21 @@ impl Hub {
 }
 
 fn created_answer(admitted: &Admission, current: i64) -> WatchResponse {
-    let answer = WatchResponse { created: true, ..at_revision(current) };
     match admitted {
-        Ok((watch_id, _)) => WatchResponse { watch_id: *watch_id, ..answer },
-        Err(reason) => WatchResponse {
-            watch_id: NO_WATCHER,
-            canceled: true,
-            cancel_reason: reason.clone(),
-            ..answer
-        },
+        Ok((watch_id, _)) => {
+            WatchResponse { watch_id: *watch_id, created: true, ..at_revision(current) }
+        }
+        Err(rejection) => rejected_answer(rejection.text(), current),
+    }
+}
+
+fn rejected_answer(cancel_reason: String, current: i64) -> WatchResponse {
+    WatchResponse {
+        watch_id: NO_WATCHER,
+        created: true,
+        canceled: true,
+        cancel_reason,
+        ..at_revision(current)
     }
 }
 

@@ -105,8 +105,11 @@ impl EtcdDir {
         }
         // Here and not in the import, so that `quorate check` reports it too.
         let free_bytes = free_space::bytes_free(path)?.saturating_sub(data.log.pending_bytes());
-        disk_space::check(&Source::open(&database, None)?, path, free_bytes)?
-            .map_err(RestoreError::from)?;
+        if let Some(shortage) =
+            disk_space::shortage(&Source::open(&database, None)?, path, free_bytes)?
+        {
+            return Err(RestoreError::from(shortage).into());
+        }
         data.warnings.extend(data.v2.finish(None));
         let version = database.storage_version()?.or(database.cluster_version()?);
         let members =

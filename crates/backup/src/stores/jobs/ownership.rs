@@ -194,7 +194,8 @@ fn ownership_without_witness(timeline: &Summary, owner: &BackupOwner) -> Ownersh
     let (cluster, provenance) = (timeline.cluster(), &timeline.provenance);
     if cluster == owner.bootstrap_id {
         return Ownership::Own;
-    } else if provenance.members.is_empty() {
+    }
+    if provenance.members.is_empty() {
         return Ownership::Possible;
     }
     let is_here = provenance.peer_urls().any(|url| owner.peer_urls.contains(url));
@@ -204,18 +205,20 @@ fn ownership_without_witness(timeline: &Summary, owner: &BackupOwner) -> Ownersh
     // While a cluster has its initial members, their IDs show which token it was bootstrapped with.
     let ids: Vec<MemberId> = provenance.members.iter().map(|it| MemberId(it.id)).collect();
     let is_initial = cluster_id(&ids) == cluster;
-    let has_other_token = match owner.token.as_deref() {
-        Some(token) => {
-            provenance.has_other_token_than(&token_sha256(token))
-                || is_initial && !has_token(token) && (is_here || !has_token(DEFAULT_TOKEN))
-        }
+    let token = owner.token.as_deref().unwrap_or(DEFAULT_TOKEN);
+    if provenance.has_other_token_than(&token_sha256(token)) {
         // At the cluster's addresses, this member may only lack the flag.
-        None if provenance.has_other_token_than(&token_sha256(DEFAULT_TOKEN)) => {
-            return if is_here { Ownership::Possible } else { Ownership::Foreign };
+        if owner.token.is_none() && is_here {
+            return Ownership::Possible;
         }
-        None => is_here && is_initial && !has_token(DEFAULT_TOKEN),
-    };
-    if has_other_token {
+        return Ownership::Foreign;
+    }
+    let ids_show_other_token = is_initial && !has_token(token);
+    if ids_show_other_token && is_here {
+        return Ownership::Foreign;
+    }
+    // Elsewhere, that counts only if both clusters have set a token.
+    if ids_show_other_token && owner.token.is_some() && !has_token(DEFAULT_TOKEN) {
         return Ownership::Foreign;
     }
     if is_here { Ownership::Own } else { Ownership::Unproven }

@@ -145,12 +145,21 @@ pub(super) fn of_superseded(now: &JoinInputs<'_>, successor_cluster: u64) -> Joi
 /// several copies, or a copy and a backup, an operator chooses.
 fn is_last_copy(now: &JoinInputs<'_>, successor_cluster: u64) -> bool {
     let Some((boot, marker)) = now.boot.zip(now.marker()) else { return false };
-    boot.recovers
-        && !boot.has_backup
-        && marker.cluster.0 == successor_cluster
-        && !now.answers.iter().any(SeedResponse::has_data)
-        && now.absentee(&marker.members, &boot.platform).is_none()
-        && absent_seed(boot.silent_seed.as_ref(), &boot.platform).is_none()
+    if !boot.recovers || boot.has_backup {
+        return false;
+    }
+    // Only the marker lists the members that must respond.
+    if marker.cluster.0 != successor_cluster {
+        return false;
+    }
+    if now.answers.iter().any(SeedResponse::has_data) {
+        return false;
+    }
+    // A member or a seed that does not respond may have data.
+    if now.absentee(&marker.members, &boot.platform).is_some() {
+        return false;
+    }
+    absent_seed(boot.silent_seed.as_ref(), &boot.platform).is_none()
 }
 
 /// Decides for a member whose cluster has been superseded.
