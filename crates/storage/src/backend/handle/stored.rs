@@ -80,16 +80,18 @@ impl Backend {
     /// resumes from an earlier revision, even one that this database never had, gets a compaction error.
     ///
     /// # Errors
-    /// When it cannot be written.
-    ///
-    /// # Panics
-    /// When the revision would go back.
+    /// When it cannot be written, or its revision is above `revision`.
     pub fn raise_revision(directory: &Path, revision: i64) -> Result<(), BackendError> {
         let Some((_, path)) = files::current_state(directory)? else { return Ok(()) };
         let at = |error: rusqlite::Error| BackendError::sqlite("writing", &path, &error);
         let connection = Tables::new(schema::open_writer(&path)?, Baseline::default());
         let current: Option<i64> = schema::meta(&connection, schema::META_CURRENT).map_err(at)?;
-        assert!(current.is_none_or(|current| current <= revision), "the revision never decreases");
+        if let Some(current) = current
+            && current > revision
+        {
+            let reason = format!("its revision {current} is already above {revision}");
+            return Err(BackendError::io("raising the revision of", &path, reason));
+        }
         Migration::begin(&connection).map_err(at)?;
         connection.begin().map_err(at)?;
         schema::set_meta(&connection, schema::META_CURRENT, revision).map_err(at)?;
@@ -151,6 +153,8 @@ mod tests {
         );
         Backend::copy(place.path(), copy.path()).unwrap();
         Backend::raise_revision(copy.path(), 1_000).unwrap();
+        let lowered = Backend::raise_revision(copy.path(), 999);
+        assert!(matches!(lowered, Err(BackendError::Io { .. })), "{lowered:?}");
         let again = Backend::look(place.path()).unwrap().unwrap();
         assert_eq!((again.revision, again.bytes), (3, found.bytes));
 
