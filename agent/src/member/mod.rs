@@ -90,8 +90,6 @@ pub struct Member {
     pub hashes: Arc<Semaphore>,
     /// Bounds snapshots for clients.
     pub snapshots: Arc<Semaphore>,
-    /// Lets one scan for `quoratectl usage` run at a time; the next ones wait.
-    pub usage_scans: Arc<Semaphore>,
     /// The prefixes that the admin socket names while the quota is exceeded.
     pub largest_prefixes: largest_prefixes::LargestPrefixes,
     /// Lets one report for `quoratectl top` run at a time. Separate from `fairness`, whose load it must diagnose.
@@ -163,7 +161,6 @@ impl Member {
             fairness: Arc::default(),
             hashes: Arc::new(Semaphore::new(HASHES_MAX)),
             snapshots: Arc::new(Semaphore::new(SNAPSHOTS_MAX)),
-            usage_scans: Arc::new(Semaphore::new(1)),
             largest_prefixes: largest_prefixes::LargestPrefixes::default(),
             top_reports: Arc::new(Semaphore::new(1)),
             page_surveys: Semaphore::new(1),

@@ -30,6 +30,17 @@ impl Submit for Inline {
     }
 }
 
+/// Proposes like [`Inline`] unless its check fails. For a permission that the state machine does not check, and that may
+/// be revoked while the command waits in the fair queue.
+pub struct Rechecked<F>(pub F);
+
+impl<F: Fn(&Member) -> Result<(), Error> + Send> Submit for Rechecked<F> {
+    async fn submit(&mut self, member: &Member, command: Command) -> Outcome {
+        (self.0)(member)?;
+        member.propose_once(command).await
+    }
+}
+
 impl<S: Submit> Submit for &mut S {
     fn submit(
         &mut self,

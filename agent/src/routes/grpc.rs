@@ -328,7 +328,7 @@ async fn open_admitted(
         Method::RangeStream => kv::range_stream(member, &access, body).await,
         Method::Snapshot => maintenance::snapshot(member, caller, &access, body).await,
         Method::HealthWatch => health::watch(member, body).await,
-        Method::ElectionObserve => election::observe(member, &access, body).await,
+        Method::ElectionObserve => election::observe(member, &context.client, &access, body).await,
         Method::LeaseKeepAlive => Ok(lease::keep_alive(member, access, body)),
         _ => Ok(watch::open(member, caller, &mut context.client, body).await),
     }

@@ -6,9 +6,12 @@ use prost::Message;
 use store::{LeaseId, QuickReadLimits};
 use transport::rpc::method::Method;
 
-use crate::member::{Member, readiness};
+use crate::member::Member;
 
-/// A read of the key `health` with a larger request or response is an ordinary read.
+/// etcdctl probes this key. Kubernetes, and a proxy with `--namespace`, put their prefix before it.
+const HEALTH_KEY: &[u8] = b"health";
+
+/// A read of [`HEALTH_KEY`] with a larger request or response is an ordinary read.
 const HEALTH_CHECK_BYTES_MAX: usize = 1024;
 
 /// A larger request to revoke a lease is an ordinary write.
@@ -40,12 +43,14 @@ fn revokes_a_live_lease(member: &Member, raw: &Bytes) -> bool {
 }
 
 fn is_small_health_check(member: &Member, raw: &Bytes) -> bool {
-    if raw.len() > HEALTH_CHECK_BYTES_MAX || !readiness::is_health_check(raw) {
+    if raw.len() > HEALTH_CHECK_BYTES_MAX {
         return false;
     }
     let Ok(request) = RangeRequest::decode(raw.clone()) else { return false };
-    // A message can repeat the key field, and then the last key is read.
-    if request.key != "health" || request.revision != 0 {
+    if !request.key.ends_with(HEALTH_KEY) || !request.range_end.is_empty() {
+        return false;
+    }
+    if request.serializable || request.revision != 0 {
         return false;
     }
     let small = QuickReadLimits { rows_max: 2, bytes_max: HEALTH_CHECK_BYTES_MAX };

@@ -1,7 +1,7 @@
 //! Shares a busy member between its callers (docs/design/decisions/0029).
 //!
-//! Writes, reads on blocking threads and long responses each wait in a `FairQueue`. Short reads from memory, lease
-//! renewals, health checks and administration pass through none.
+//! Writes, reads on blocking threads, usage scans and long responses each wait in a `FairQueue`. Short reads from memory,
+//! lease renewals, health checks and administration pass through none.
 
 mod caller;
 mod list_pace;
@@ -25,6 +25,9 @@ use crate::metrics::request_stages::{self, Stage};
 /// Reads that one caller can have on blocking threads at the same time.
 const READS_MAX: usize = 4;
 
+/// Scans for `quoratectl usage` that run at the same time.
+const USAGE_SCANS_MAX: usize = 1;
+
 /// Bytes of long responses that a thread sends before it polls its sockets and runs its other tasks.
 const SEND_BYTES_PER_THREAD: usize = 256 << 10;
 
@@ -37,6 +40,7 @@ pub struct Fairness {
     /// Locked before `writes`.
     write_window: Mutex<WriteWindow>,
     reads: FairQueue,
+    usage_scans: FairQueue,
     sends: FairQueue,
     list_pace: ListPace,
     delayed: AtomicU64,
@@ -49,6 +53,7 @@ impl Default for Fairness {
             writes: FairQueue::new(window.bytes()),
             write_window: Mutex::new(window),
             reads: FairQueue::new(READS_MAX),
+            usage_scans: FairQueue::new(USAGE_SCANS_MAX),
             sends: FairQueue::new(SEND_BYTES_PER_THREAD * host::processors()),
             list_pace: ListPace::default(),
             delayed: AtomicU64::new(0),
@@ -60,6 +65,13 @@ impl Fairness {
     /// Waits for the right to read on a blocking thread.
     pub async fn read_turn(&self, caller: CallerId, size: Size) -> Turn {
         let mut turn = self.reads.join(caller, size, 1);
+        self.wait(&mut turn).await;
+        turn
+    }
+
+    /// Waits for the right to scan keys for `quoratectl usage`. Any user may ask for a scan, so callers take turns.
+    pub async fn usage_scan_turn(&self, caller: CallerId) -> Turn {
+        let mut turn = self.usage_scans.join(caller, Size::Large, 1);
         self.wait(&mut turn).await;
         turn
     }
@@ -92,7 +104,8 @@ impl Fairness {
 
     /// The number of requests that are waiting for a turn.
     pub fn waiting(&self) -> usize {
-        self.writes.waiting() + self.reads.waiting() + self.sends.waiting()
+        let queues = [&self.writes, &self.reads, &self.usage_scans, &self.sends];
+        queues.into_iter().map(FairQueue::waiting).sum()
     }
 
     /// How often a request, or a part of a response, has had to wait.

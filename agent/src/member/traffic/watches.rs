@@ -5,13 +5,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use api::limits::LimitTarget;
+use bytes::Bytes;
 use parking_lot::Mutex;
 use store::watch::StreamId;
 
 use crate::member::request::ClientIdentity;
 use crate::member::watch::Hub;
 
-/// The open v3 watch streams and v2 watches. The limits on those bound its size.
+/// The open v3 watch streams, election observers and v2 watches. The limits on those bound its size.
 #[derive(Default)]
 pub struct OpenWatches {
     table: Mutex<WatchTable>,
@@ -31,6 +32,8 @@ struct WatchTable {
 pub enum WatchedKeys {
     /// The watchers of a v3 stream, which the hub knows.
     Stream(StreamId),
+    /// The prefix of an election that is observed.
+    Election(Bytes),
     /// One v2 path, with a final `/` if the watch is recursive.
     V2(String),
 }
@@ -63,7 +66,7 @@ impl OpenWatches {
         let watches = self.table.lock().of_target(target);
         let counts = watches.iter().map(|watch| match watch.1 {
             WatchedKeys::Stream(stream) => hub.watcher_count(stream) as u64,
-            WatchedKeys::V2(_) => 1,
+            WatchedKeys::Election(_) | WatchedKeys::V2(_) => 1,
         });
         (counts.sum(), watches.len())
     }
@@ -76,6 +79,7 @@ impl OpenWatches {
                 WatchedKeys::Stream(stream) => {
                     hub.visit_keys(*stream, |key| visit(client, "Watch", key))
                 }
+                WatchedKeys::Election(prefix) => visit(client, "Observe", prefix),
                 WatchedKeys::V2(path) => visit(client, "V2Get", path.as_bytes()),
             }
         }

@@ -108,7 +108,9 @@ async fn respond(
             context.v2_request = Some(member.metrics.v2.write_received(method));
             let tells_values = !parameters.no_value_on_success;
             let write = parameters.into_write(method, path, now());
-            let outcome = v2::write(member, &principal, caller_id, write, tells_values).await?;
+            let outcome =
+                v2::write(member, &principal, Some(permission), caller_id, write, tells_values)
+                    .await?;
             context.describe(|event| {
                 event.revision = i64::try_from(outcome.index.0).ok();
                 if let (Some(first), Some(path)) = (event.keys.first_mut(), &outcome.path) {

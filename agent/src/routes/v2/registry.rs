@@ -178,9 +178,18 @@ async fn register(
     let expires = now().after_s(LIFETIME_S);
     let lasting = New { directory: true, expires, ..New::default() };
     let caller_id = CallerId::of(&context.client);
-    v2::write(member, &principal, caller_id, Write::Create(directory, lasting), false).await?;
+    v2::write(
+        member,
+        &principal,
+        Some(permission),
+        caller_id,
+        Write::Create(directory, lasting),
+        false,
+    )
+    .await?;
     let value = New { value: size.to_string().into(), ..New::default() };
-    v2::write(member, &principal, caller_id, Write::Create(place, value), false).await?;
+    v2::write(member, &principal, Some(permission), caller_id, Write::Create(place, value), false)
+        .await?;
     Ok(token)
 }
 

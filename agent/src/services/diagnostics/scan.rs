@@ -8,6 +8,7 @@ use tokio::sync::oneshot;
 
 use super::tally::UsageTally;
 use crate::member::Member;
+use crate::member::fairness::CallerId;
 
 /// Rows read under one hold of the store's lock: some tens of microseconds.
 pub(super) const ROWS_PER_STEP: usize = 1024;
@@ -21,13 +22,14 @@ const PAUSE: Duration = Duration::from_micros(100);
 /// `Stopped`.
 pub(super) async fn run(
     member: &Member,
+    caller: CallerId,
     mut tally: UsageTally,
     mut step: impl FnMut(&Store, &mut UsageTally) -> bool + Send + 'static,
 ) -> Result<UsageTally, Error> {
-    let permit = member.usage_scans.clone().acquire_owned().await;
+    let turn = member.fairness.usage_scan_turn(caller).await;
     let (store, (sender, finished)) = (member.store.clone(), oneshot::channel());
     host::task::spawn_blocking(move || {
-        let _permit = permit;
+        let _turn = turn;
         let mut position = None;
         while !sender.is_closed() {
             let (has_more, now) = store.read(|store| {

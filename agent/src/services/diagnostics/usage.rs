@@ -11,6 +11,7 @@ use transport::rpc::status::Failure;
 use super::scan::{self, ROWS_PER_STEP};
 use super::tally::UsageTally;
 use crate::member::auth::Access;
+use crate::member::fairness::CallerId;
 use crate::member::{Member, decode};
 
 /// Answers a `UsageRequest` from the keys that the caller may read. No other key is looked at.
@@ -26,7 +27,7 @@ pub async fn usage(member: &Member, access: &Access, raw: Bytes) -> Result<Frame
         let is_unchanged = store.auth().readable(who, &asked)? == parts;
         if is_unchanged { Ok(()) } else { Err(api::Error::PermissionDenied) }
     })?;
-    let response = scan(member, tally, parts.clone()).await?;
+    let response = scan(member, access.caller(), tally, parts.clone()).await?;
     right.confirm(member)?;
     // No key is empty, so a permission from the zero byte on covers the first key.
     let is_whole = |part: &KeyRange| {
@@ -43,7 +44,8 @@ pub async fn usage_of_all(
     member: &Member,
     request: &UsageRequest,
 ) -> Result<UsageResponse, Failure> {
-    scan(member, UsageTally::new(request)?, vec![KeyRange::with_prefix(&request.prefix)]).await
+    let parts = vec![KeyRange::with_prefix(&request.prefix)];
+    scan(member, CallerId::default(), UsageTally::new(request)?, parts).await
 }
 
 fn readable(
@@ -61,6 +63,7 @@ fn readable(
 
 async fn scan(
     member: &Member,
+    caller: CallerId,
     tally: UsageTally,
     mut parts: Vec<KeyRange>,
 ) -> Result<UsageResponse, Failure> {
@@ -70,5 +73,5 @@ async fn scan(
         parts.extend(store.usage_step(&part, ROWS_PER_STEP, |key| tally.add_key(&key)));
         true
     };
-    Ok(scan::run(member, tally, step).await?.finish())
+    Ok(scan::run(member, caller, tally, step).await?.finish())
 }

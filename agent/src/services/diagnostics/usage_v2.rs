@@ -15,6 +15,7 @@ use transport::rpc::status::Failure;
 use super::scan::{self, ROWS_PER_STEP};
 use super::tally::UsageTally;
 use crate::member::auth::Credentials;
+use crate::member::fairness::CallerId;
 use crate::member::request::RequestContext;
 use crate::member::{Member, decode};
 use crate::services::v2::auth::{self, BasicLogin};
@@ -39,7 +40,7 @@ pub async fn usage_v2(
         return Err(Failure::new(Code::FailedPrecondition, text));
     }
     let UsageV2Request { query } = decode(raw)?;
-    let response = scan(member, &query, scope.clone()).await?;
+    let response = scan(member, CallerId::of(&context.client), &query, scope.clone()).await?;
     if principal.read_scope(member).map_err(failure)? != scope {
         return Err(Error::PermissionDenied.into());
     }
@@ -54,11 +55,12 @@ pub async fn usage_v2_of_all(
     member: &Member,
     request: &UsageRequest,
 ) -> Result<UsageResponse, Failure> {
-    scan(member, request, ReadScope::Everything).await
+    scan(member, CallerId::default(), request, ReadScope::Everything).await
 }
 
 async fn scan(
     member: &Member,
+    caller: CallerId,
     request: &UsageRequest,
     scope: ReadScope,
 ) -> Result<UsageResponse, Failure> {
@@ -78,7 +80,7 @@ async fn scan(
         next = nodes.next().map(|(path, ..)| path.clone());
         true
     };
-    Ok(UsageResponse { is_partial, ..scan::run(member, tally, step).await?.finish() })
+    Ok(UsageResponse { is_partial, ..scan::run(member, caller, tally, step).await?.finish() })
 }
 
 fn add(tally: &mut UsageTally, top: &Path, path: &Path, node: &Node, usage: KeyUsage<'_>) {

@@ -16,8 +16,10 @@ use futures::stream::try_unfold;
 use store::{AuthInfo, Store};
 
 use crate::member::auth::Access;
+use crate::member::request::ClientIdentity;
+use crate::member::traffic::{WatchRegistration, WatchedKeys};
 use crate::member::watch::Follower;
-use crate::member::{Member, decode};
+use crate::member::{Member, caller_limits, decode};
 use crate::services::concurrency::{self, Queue};
 use transport::rpc::frame::Frame;
 use transport::rpc::read_message;
@@ -29,21 +31,26 @@ use transport::rpc::status::Failure;
 /// ends it.
 ///
 /// # Errors
-/// Those of reading the request; `PermissionDenied` and other auth errors, with code `Unknown`. Later
-/// errors end the stream.
+/// Those of reading the request; `PermissionDenied` and other auth errors, with code `Unknown`;
+/// `ResourceExhausted` at the client's limit of watches. Later errors end the stream.
 pub async fn observe(
     member: &Arc<Member>,
+    client: &ClientIdentity,
     access: &Access,
     mut body: RequestBody,
 ) -> Result<Frames, Failure> {
     let raw = read_message::read(&mut body, member.limits.message_bytes_max()).await?;
     let LeaderRequest { name } = decode(raw)?;
     let queue = Queue::named(&name);
+    let access = begin(member, access, &queue).await.map_err(concurrency::unmapped)?;
+    let _slot = caller_limits::reserve_watch(member, client)?;
+    let watched = WatchedKeys::Election(queue.prefix.clone());
     let stream = Stream {
         member: member.clone(),
-        access: begin(member, access, &queue).await.map_err(concurrency::unmapped)?,
+        access,
         queue,
         state: State::Lookup { revision: 0 },
+        _registration: member.recorder.watches.register(client, watched),
     };
     Ok(frames(try_unfold(stream, Stream::next)))
 }
@@ -63,6 +70,7 @@ struct Stream {
     access: Access,
     queue: Queue,
     state: State,
+    _registration: WatchRegistration,
 }
 
 enum State {

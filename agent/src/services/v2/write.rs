@@ -5,10 +5,11 @@ use store::v2::{Error, ErrorCode, Event, Index, Request, Write, json};
 use store::{Op, Reply};
 use transport::backlog::MemoryPermit;
 
-use super::access::{Principal, refused};
+use super::access::{Permission, Principal, refused};
 use super::{Answer, first_index};
 use crate::member::auth::Access;
 use crate::member::fairness::CallerId;
+use crate::member::proposal::Rechecked;
 use crate::member::v2::now;
 use crate::member::{Member, admission, fault, quota};
 
@@ -16,13 +17,15 @@ use crate::member::{Member, admission, fault, quota};
 /// long, deep key takes up to 128 times its length.
 const DIRECTORY_BYTES_MAX: usize = 512 << 10;
 
-/// Answers a write; `tells_values` is false when the client wants none back.
+/// Answers a write; `tells_values` is false when the client wants none back. `permission` is the one with which the
+/// request was admitted, and is checked again after the wait in the fair queue.
 ///
 /// # Errors
-/// Those of the tree; `RaftInternal` with `RequestTooLarge`, `NoSpace` and those of a proposal.
+/// Those of the tree; `Unauthorized`; `RaftInternal` with `RequestTooLarge`, `NoSpace` and those of a proposal.
 pub async fn write(
     member: &Member,
     principal: &Principal,
+    permission: Option<Permission<'_>>,
     caller: CallerId,
     write: Write,
     tells_values: bool,
@@ -46,7 +49,17 @@ pub async fn write(
     if let Some(op) = reservation {
         Box::pin(member.propose(access, command_of(op)?)).await.map_err(refused)?;
     }
-    match member.propose(access, command).await.map_err(refused)? {
+    let is_still_permitted = |member: &Member| match permission {
+        Some(permission) => {
+            principal.check(member, permission).map_err(|_| api::Error::PermissionDenied)
+        }
+        None => Ok(()),
+    };
+    match member
+        .propose_through(Rechecked(is_still_permitted), access, command)
+        .await
+        .map_err(refused)?
+    {
         Reply::V2(outcome) => Ok(answer(&*outcome?, tells_values).await),
         _ => Err(fault::mismatched_reply().into()),
     }

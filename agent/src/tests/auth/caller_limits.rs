@@ -5,6 +5,7 @@ use api::etcdserverpb::{
     AuthRoleDeleteRequest, LeaseRevokeRequest, WatchCancelRequest, WatchRequest,
 };
 use api::limits::{Limit, LimitTarget, LimitValues, REFUSAL_PREFIX};
+use api::v3electionpb::LeaderRequest;
 use api::v3lockpb::{LockRequest, UnlockRequest};
 use futures::FutureExt;
 use futures::future::join_all;
@@ -40,6 +41,10 @@ async fn address_in_debt_is_refused_by_every_api_but_passes_small_health_checks(
     assert!(text(limited.get("health").await).contains("1 bytes per second"));
     root.put("health").await.expect("another caller is not limited");
     limited.get("health").await.expect("the value is small now");
+    limited.get("/registry/health").await.expect("the probe of a Kubernetes API server");
+    for (key, range_end) in [("/registry/healthy", ""), ("/registry/health", "/registry0")] {
+        assert!(text(limited.range(key, range_end).await).contains(REFUSAL_PREFIX), "{key}");
+    }
     let (status, _, body) = world.test.http(http::Method::GET, "/v2/keys/").await;
     assert!(status == 429 && body.contains(REFUSAL_PREFIX), "{status} {body}");
     let (status, _, body) =
@@ -76,6 +81,23 @@ async fn watches_count_from_before_the_limit_until_they_end() {
         assert!(second.watched().await.canceled);
     }
     drop(second);
+    world.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn election_observer_counts_as_a_watch() {
+    let world = AuthFixture::with_users(&[]).await;
+    let (root, alice) = (world.user("root").await, world.user("alice").await);
+    set(&root, user("alice"), LimitValues { watches: Some(1), ..LimitValues::default() }).await;
+    let election = LeaderRequest { name: "r".into() };
+    let observer = alice.observe(&election).await.expect("within the limit");
+    assert_eq!(caller_limits::usage(&world.member, &user("alice")).watches, 1);
+    assert!(text(alice.observe(&election).await.map(drop)).contains(REFUSAL_PREFIX));
+    let mut stream = alice.watch().await;
+    stream.create("a", "").await;
+    assert!(stream.watched().await.cancel_reason.contains(REFUSAL_PREFIX));
+    drop((observer, stream));
+    eventually("a free watch", async || alice.observe(&election).await.ok().map(drop)).await;
     world.stop().await;
 }
 

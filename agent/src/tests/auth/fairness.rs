@@ -1,15 +1,20 @@
 //! A flood from one user delays neither other users nor that user's small requests.
 
+use std::cell::Cell;
 use std::pin::pin;
 
 use api::etcdserverpb::{PutRequest, PutResponse};
+use client::usage::{UsageRequest, UsageResponse};
 use futures::future::{join_all, poll_immediate};
 use tokio::task::unconstrained;
 use transport::rpc::method::Method;
 
 use super::world::{AuthFixture, put};
+use crate::member::fairness::CallerId;
+use crate::tests::client::eventually;
 
 const FLOOD_WRITES: usize = 20;
+const FLOOD_SCANS: usize = 20;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn writes_overtake_a_flood_of_large_writes() {
@@ -35,5 +40,35 @@ async fn writes_overtake_a_flood_of_large_writes() {
     }
     assert_eq!(world.member.fairness.waiting(), 0);
     alice.put("w/next").await.expect("the next write");
+    world.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn usage_overtakes_another_users_flood_of_scans() {
+    let world = AuthFixture::with_users(&[]).await;
+    let (root, alice) = (world.user("root").await, world.user("alice").await);
+    let request = UsageRequest { prefix: "r/".into(), depth: 3, limit: 100 };
+    let fairness = &world.member.fairness;
+    let await_queue = async |length: usize| {
+        eventually("the scans wait", async || (fairness.waiting() == length).then_some(())).await;
+    };
+    let running_scan = fairness.usage_scan_turn(CallerId::default()).await;
+    let flood_finished = Cell::new(0);
+    let flood = join_all((0..FLOOD_SCANS).map(|_| async {
+        let _: UsageResponse = alice.call(Method::Usage, &request).await.expect("her prefix");
+        flood_finished.set(flood_finished.get() + 1);
+    }));
+    let scan_of_root = async {
+        await_queue(FLOOD_SCANS).await;
+        let _: UsageResponse = root.call(Method::Usage, &request).await.expect("any prefix");
+        flood_finished.get()
+    };
+    let end_of_running_scan = async {
+        await_queue(FLOOD_SCANS + 1).await;
+        drop(running_scan);
+    };
+    let (_, finished_earlier, ()) = tokio::join!(flood, scan_of_root, end_of_running_scan);
+    assert!(finished_earlier <= 2, "root waited for {finished_earlier} scans");
+    let _: UsageResponse = alice.call(Method::Usage, &request).await.expect("the next scan");
     world.stop().await;
 }

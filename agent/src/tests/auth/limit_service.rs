@@ -2,7 +2,7 @@
 
 use api::etcdserverpb::alarm_request::AlarmAction;
 use api::etcdserverpb::{AlarmRequest, AlarmType, AuthRoleAddRequest};
-use api::limits::{Limit, LimitTarget, LimitValues};
+use api::limits::{LIMITS_MAX, Limit, LimitTarget, LimitValues};
 use api::v2_backup::V2Query;
 use client::details::{FindingsRequest, FindingsResponse};
 use client::limits::{
@@ -10,6 +10,7 @@ use client::limits::{
     LimitSetResponse, TargetName,
 };
 use futures::future::join_all;
+use store::{AuthOp, Op};
 use transport::rpc::method::Method;
 
 use super::v2::enable_v2;
@@ -79,6 +80,33 @@ async fn reserved_roles_are_validated_and_bounded_and_can_always_be_removed() {
     assert!(text.contains("remove the limit first"), "{text}");
     assert_eq!(remove(&root).await, Some(0));
     root.put("/secret/a").await.expect("no limit");
+    world.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn full_table_refuses_a_new_limit_until_one_is_removed() {
+    let world = AuthFixture::start(&[]).await;
+    let root = world.nobody();
+    let numbered = |number: usize| Limit {
+        target: LimitTarget::Prefix(format!("/{number}/").into_bytes()),
+        ..keys(1)
+    };
+    set(&root, 1).await;
+    let others: Vec<Limit> = (1..LIMITS_MAX).map(numbered).collect();
+    for limits in others.chunks(500) {
+        let additions = limits.iter().map(|limit| {
+            world.member.node.propose_op(Op::Auth(AuthOp::RoleAdd { name: limit.role_name(1) }))
+        });
+        assert!(join_all(additions).await.iter().all(Result::is_ok));
+    }
+    let one_more = LimitSetRequest::from(&numbered(0));
+    let text = root.refused(Method::LimitSet, &one_more).await;
+    assert!(text.contains("the maximum of 10000 limits"), "{text}");
+    assert_eq!(set(&root, 2).await, Some(1), "an existing limit can change");
+    assert_eq!(remove(&root).await, Some(2));
+    let _: LimitSetResponse = root.call(Method::LimitSet, &one_more).await.expect("set");
+    root.put("/0/a").await.expect("within the limit");
+    root.put("/0/b").await.expect_err("the prefix is full");
     world.stop().await;
 }
 

@@ -1,15 +1,20 @@
 //! v2 and v3 authentication side by side: neither opens the other's keys or locks out their owner.
 
+use std::pin::pin;
+
 use api::etcdserverpb::{AuthEnableRequest, AuthEnableResponse};
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
+use futures::future::{join_all, poll_immediate};
 use http::{HeaderMap, Method};
-use store::v2::{New, Path, Write};
+use store::v2::{ErrorCode, New, Path, Write};
+use tokio::task::unconstrained;
 use transport::rpc::caller::{Caller, Connection, Entry};
 
 use super::world::AuthFixture;
 use crate::member::audit::AuditClass;
 use crate::member::auth::Credentials;
+use crate::member::fairness::CallerId;
 use crate::member::request::{Api, ClientIdentity, RequestContext};
 use crate::services::v2::auth::BasicLogin;
 use crate::services::v2::{self, Permission, Principal, RequestedKeys};
@@ -115,6 +120,45 @@ async fn a_v2_watch_ends_when_its_permission_is_revoked() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn queued_v2_write_is_refused_after_its_permission_is_revoked() {
+    let world = AuthFixture::start(&[]).await;
+    let owner = basic("root:v2");
+    enable_v2(&world, ANONYMOUS).await;
+    let write = async |number: usize| {
+        let path = Path::root().child(&number.to_string());
+        let keys =
+            RequestedKeys { path: path.clone(), has_trailing_slash: false, recursive: false };
+        let permission = Some(Permission::Key { keys: &keys, writes: true });
+        let set = Write::Set(path, New { value: "x".repeat(100_000).into(), ..New::default() });
+        v2::write(&world.member, &Principal::Guest, permission, CallerId::default(), set, false)
+            .await
+    };
+    {
+        let mut flood = pin!(unconstrained(join_all((0..20).map(&write))));
+        // The first writes keep their turns until the flood is polled again.
+        assert!(poll_immediate(&mut flood).await.is_none());
+        let queued = world.member.fairness.waiting();
+        assert!(queued > 0);
+        assert_eq!(status(&world, &owner, "PUT /auth/roles/guest", NO_GUESTS).await, 200);
+
+        let mut refused = 0;
+        for (number, outcome) in flood.await.into_iter().enumerate() {
+            let found = status(&world, &owner, &format!("GET /keys/{number}"), "").await;
+            match outcome {
+                Ok(_) => assert_eq!(found, 200),
+                Err(error) => {
+                    assert_eq!((error.code, found), (ErrorCode::Unauthorized, 404));
+                    refused += 1;
+                }
+            }
+        }
+        assert!(refused >= queued, "{refused} of {queued} queued writes were refused");
+    }
+    assert_eq!(status(&world, &owner, "PUT /keys/next?value=1", "").await, 201);
+    world.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_upgrade_does_not_open_keys_to_guests() {
     let world = AuthFixture::start(&[]).await;
     enable_v2(&world, ANONYMOUS).await;
@@ -122,7 +166,7 @@ async fn an_upgrade_does_not_open_keys_to_guests() {
     let switch = Path::root().child("_\u{1}auth").child("enabled");
     let old = Write::Set(switch, New { value: "true".into(), ..New::default() });
     assert!(
-        v2::write(&world.member, &Principal::Operator, Default::default(), old, false)
+        v2::write(&world.member, &Principal::Operator, None, CallerId::default(), old, false)
             .await
             .is_ok()
     );

@@ -68,11 +68,11 @@ async fn put<T: Serialize>(
         None => Write::Create(path, new),
         Some(_) => Write::CompareAndSwap(path, Expected { value: None, modified: before }, new),
     };
-    write(member, by, CallerId::default(), change, false).await.map(drop)
+    write(member, by, None, CallerId::default(), change, false).await.map(drop)
 }
 
 async fn remove(member: &Arc<Member>, by: &Principal, path: Path) -> Result<(), Error> {
-    write(member, by, CallerId::default(), Write::Delete(path, DeleteScope::File), false)
+    write(member, by, None, CallerId::default(), Write::Delete(path, DeleteScope::File), false)
         .await
         .map(drop)
 }
