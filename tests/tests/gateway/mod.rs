@@ -20,7 +20,11 @@ pub fn add(suite: &mut Suite) {
     suite.on_ours("as_etcd::web_sockets", skip, move |ours| async move {
         sockets::as_etcd(ours, reference.expect("skipped without one")).await;
     });
-    cases!(suite.on_ours(None), sockets::token_authenticates_a_web_socket);
+    cases!(
+        suite.on_ours(None),
+        sockets::token_authenticates_a_web_socket,
+        sockets::limit_of_watches_holds_on_a_web_socket
+    );
     cases!(suite.on_each(), certificates::common_name_gives_no_access);
     cases!(suite.on_ours(None), certificates::token_works_with_any_common_name);
     // etcd's HTTP/1 server reads a body to its end before it answers.

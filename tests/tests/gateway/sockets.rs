@@ -229,3 +229,24 @@ pub async fn token_authenticates_a_web_socket(server: Server) {
         assert_eq!(line["result"]["canceled"].is_null(), is_taken, "{line}");
     }
 }
+
+/// A limit is a role with a reserved name, so the gateway can set one.
+pub async fn limit_of_watches_holds_on_a_web_socket(server: Server) {
+    const LIMIT: &str = "quorate-limit/1/watches=1/address=127.0.0.1";
+    let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
+    let address = cluster.members[0].client_address();
+    let added = post(&address, "auth/role/add", format!(r#"{{"name":"{LIMIT}"}}"#)).await;
+    assert_eq!(added.status, StatusCode::OK, "{added:?}");
+    let mut page = Socket::open(&address, "watch", "").await;
+    let mut create = async || {
+        page.say(r#"{"create_request":{"key":"YQ=="}}"#).await;
+        page.line().await["result"]["cancel_reason"].as_str().map(str::to_owned)
+    };
+    assert_eq!(create().await, None);
+    let reason = create().await.expect("the second watch is refused");
+    assert!(reason.contains("etcdserver: limit exceeded: "), "{reason}");
+
+    let deleted = post(&address, "auth/role/delete", format!(r#"{{"role":"{LIMIT}"}}"#)).await;
+    assert_eq!(deleted.status, StatusCode::OK, "{deleted:?}");
+    assert_eq!(create().await, None);
+}

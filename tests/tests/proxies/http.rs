@@ -20,7 +20,7 @@ pub fn add(suite: &mut Suite) {
 }
 
 /// A cluster, and a proxy that is started with a member's flags.
-async fn proxied(server: &Server, mode: &str) -> (Cluster, usize) {
+pub async fn proxied(server: &Server, mode: &str) -> (Cluster, usize) {
     let mut cluster = Cluster::start_steady(server, ClusterConfig::of(3)).await;
     let proxy = cluster.joining_member("proxy");
     cluster.set_initial_cluster(proxy, &[0, 1, 2]);
@@ -37,7 +37,7 @@ async fn proxied(server: &Server, mode: &str) -> (Cluster, usize) {
     (cluster, proxy)
 }
 
-async fn ask(cluster: &Cluster, member: usize, method: Method, path: &str) -> Page {
+pub async fn ask(cluster: &Cluster, member: usize, method: Method, path: &str) -> Page {
     let address = cluster.members[member].client_address();
     fetch(WebRequest::get(&address, path).method(method)).await.unwrap()
 }
