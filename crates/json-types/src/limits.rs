@@ -65,6 +65,18 @@ pub struct LimitList {
     pub is_stale: bool,
 }
 
+/// The output of `quoratectl limit list`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct LimitListOutput {
+    /// All limits: prefixes, then users, then addresses.
+    pub limits: Vec<LimitRow>,
+    /// As in [`LimitList`].
+    pub is_stale: bool,
+    /// All usage is 0, because it includes v2 data and the caller is not the v2 root user.
+    pub is_v2_withheld: bool,
+}
+
 /// One limit, with the usage that one member sees.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]

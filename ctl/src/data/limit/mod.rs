@@ -8,8 +8,7 @@ use api::v2_backup::V2Query;
 use clap::Subcommand;
 use client::CallError;
 use client::limits::{LimitRemoveRequest, LimitSetRequest, LimitUsage, TargetName};
-use json_types::limits::LimitChange;
-use serde_json::json;
+use json_types::limits::{LimitChange, LimitListOutput};
 
 use self::flags::{TargetArgs, ValueFlags};
 use crate::flags::wrong;
@@ -97,11 +96,11 @@ async fn list(context: &mut Context) -> Result<(), Failure> {
     }
     let rows: Vec<_> = listed.limits.iter().map(limits::row).collect();
     if context.printer.format == Format::Json {
-        context.printer.json_line(&json!({
-            "limits": rows,
-            "is_stale": listed.is_stale,
-            "is_v2_withheld": listed.is_v2_withheld,
-        }))?;
+        context.printer.json_line(&LimitListOutput {
+            limits: rows,
+            is_stale: listed.is_stale,
+            is_v2_withheld: listed.is_v2_withheld,
+        })?;
     } else if rows.is_empty() {
         context.printer.line("No limits are set.")?;
     } else {
