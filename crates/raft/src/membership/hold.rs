@@ -458,7 +458,7 @@ impl Controller {
     }
 }
 
-/// Classifies the response from the old address of `member`.
+/// Classifies the response from the old address of `member`. `mover` is the ID of the process that asks to move it.
 fn classify(
     answer: io::Result<(Discovered, Option<Presence>)>,
     address: &PeerAddress,

@@ -18,7 +18,7 @@ use crate::model::types::{Peer, StoredMembership};
 const JOIN_RETRY_MS: u64 = 500;
 
 impl Controller {
-    /// Handles a join request. The caller holds `changing`.
+    /// Handles a join request. The caller holds the lock `changing`.
     pub(crate) async fn handle_join_request(&self, join_request: &JoinRequest) -> JoinResponse {
         let decision = self.decide_join_request(join_request).await;
         let granted = match decision {

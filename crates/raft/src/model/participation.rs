@@ -194,7 +194,8 @@ pub(crate) struct Participation {
 }
 
 impl Participation {
-    /// Whether every current restriction allows `action`. Without a restriction this is one atomic load.
+    /// Whether every current restriction allows `action`, and not only as a last resort. Without a restriction this is one
+    /// atomic load.
     pub(crate) fn may(&self, action: Action) -> bool {
         self.verdict(action) == Verdict::Allowed
     }

@@ -76,7 +76,8 @@ pub(super) fn check(path: &Path) -> Result<(), DataDirError> {
     Ok(())
 }
 
-/// Whether `directory` is an operator's link without a target. Opening the log reports a missing `--wal-dir`.
+/// Whether `directory` is an operator's link without a target. The link that we create for `--wal-dir` does not count,
+/// because opening the log reports that missing disk.
 fn is_dangling(directory: &Path) -> bool {
     directory.is_symlink()
         && !log_location::is_dedicated(directory)

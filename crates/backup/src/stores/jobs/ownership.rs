@@ -190,6 +190,7 @@ fn ownership(timeline: &Summary, owner: &BackupOwner) -> Ownership {
     }
 }
 
+/// Judges by the cluster ID, then the recorded token, then the token that the member IDs show, and last the addresses.
 fn ownership_without_witness(timeline: &Summary, owner: &BackupOwner) -> Ownership {
     let (cluster, provenance) = (timeline.cluster(), &timeline.provenance);
     if cluster == owner.bootstrap_id {
@@ -198,8 +199,8 @@ fn ownership_without_witness(timeline: &Summary, owner: &BackupOwner) -> Ownersh
     if provenance.members.is_empty() {
         return Ownership::Possible;
     }
-    let is_here = provenance.peer_urls().any(|url| owner.peer_urls.contains(url));
-    let has_token = |token: &str| {
+    let shares_an_address = provenance.peer_urls().any(|url| owner.peer_urls.contains(url));
+    let has_id_from_token = |token: &str| {
         provenance.members.iter().any(|it| initial_member_id(&it.peer_urls, token).0 == it.id)
     };
     // While a cluster has its initial members, their IDs show which token it was bootstrapped with.
@@ -208,20 +209,20 @@ fn ownership_without_witness(timeline: &Summary, owner: &BackupOwner) -> Ownersh
     let token = owner.token.as_deref().unwrap_or(DEFAULT_TOKEN);
     if provenance.has_other_token_than(&token_sha256(token)) {
         // At the cluster's addresses, this member may only lack the flag.
-        if owner.token.is_none() && is_here {
+        if owner.token.is_none() && shares_an_address {
             return Ownership::Possible;
         }
         return Ownership::Foreign;
     }
-    let ids_show_other_token = is_initial && !has_token(token);
-    if ids_show_other_token && is_here {
+    let ids_show_other_token = is_initial && !has_id_from_token(token);
+    if ids_show_other_token && shares_an_address {
         return Ownership::Foreign;
     }
-    // Elsewhere, that counts only if both clusters have set a token.
-    if ids_show_other_token && owner.token.is_some() && !has_token(DEFAULT_TOKEN) {
+    // At other addresses, the member IDs decide only if both clusters have set a token.
+    if ids_show_other_token && owner.token.is_some() && !has_id_from_token(DEFAULT_TOKEN) {
         return Ownership::Foreign;
     }
-    if is_here { Ownership::Own } else { Ownership::Unproven }
+    if shares_an_address { Ownership::Own } else { Ownership::Unproven }
 }
 
 impl Provenance {

@@ -178,8 +178,8 @@ pub(super) fn log_recovery(parent: u64, cluster: u64, last_revision: i64, revisi
     );
 }
 
-/// Whether `backup` has writes beyond a database at `revision` and `v2_index` with `entries` more in its log. An unknown
-/// v2 index may be ahead if the cluster uses the v2 API.
+/// Whether `backup` may have writes beyond a database at `revision` and `v2_index` with `entries` more in its log. An
+/// unknown v2 index may be ahead if the cluster uses the v2 API.
 fn may_be_ahead(backup: Backup, revision: i64, v2_index: u64, entries: u64) -> bool {
     if backup.revision > revision.saturating_add_unsigned(entries) {
         return true;

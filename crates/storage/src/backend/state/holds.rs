@@ -27,6 +27,7 @@ pub struct RowHold {
 /// Allows one batch of deletions to be enqueued.
 pub struct RemovalPermit<'a> {
     pub(in crate::backend) shared: &'a Shared,
+    /// The newest row that every reader had passed when the permit was issued.
     pub(in crate::backend) through: Revision,
 }
 

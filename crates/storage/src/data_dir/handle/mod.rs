@@ -266,7 +266,7 @@ impl DataDir {
         Ok((log, state))
     }
 
-    /// Whether the member's raft log was on a disk of its own, which is now empty or not mounted.
+    /// Whether the member's raft log is a link to a disk of its own, which is now empty or not mounted.
     pub fn has_lost_log_disk(&self) -> bool {
         self.identity().is_some_and(|identity| identity.has_log)
             && log_location::is_lost(&self.log_directory())
