@@ -18,6 +18,7 @@ use super::moves::{
 };
 use super::relocation::{MoveDecision, MoveFacts, OldAddress, decide};
 use crate::model::hooks::SeedSource;
+use crate::model::marker::ProcessIdentity;
 use crate::model::owner::{Owner, tokens_differ};
 use crate::model::participation::{Action, Restriction};
 use crate::model::types::StoredMembership;
@@ -42,8 +43,17 @@ struct ObservedMember {
 #[derive(Default)]
 struct Sightings {
     peers: Vec<ObservedMember>,
-    /// The members in whose place a process without usable data responds.
-    lost: BTreeSet<u64>,
+    /// The processes of this cluster that respond without usable data.
+    without_data: Vec<ProcessIdentity>,
+}
+
+impl ObservedMember {
+    /// The ID of the voter that this peer knows by `name`.
+    fn voter_named(&self, name: &str) -> Option<u64> {
+        let voter = self.running.voters.iter().find(|it| !name.is_empty() && it.name == name)?;
+        let listed = self.found.members.iter().find(|it| it.peer_urls == voter.peer_urls)?;
+        Some(listed.id)
+    }
 }
 
 /// What the search for this member's original needs.
@@ -316,8 +326,9 @@ impl Controller {
     async fn ask_peers(&self, facts: &mut MoveFacts, advertised: &[String], seeds: &SeedSource) {
         let seeds = seed_addresses(seeds).await;
         self.shared.local.held_hints.lock().insert(facts.member, advertised.to_vec());
-        let Sightings { peers, lost } = self.find_peers(&seeds).await;
-        facts.lost = lost;
+        let Sightings { peers, without_data } = self.find_peers(&seeds).await;
+        facts.lost =
+            without_data.iter().flat_map(|process| self.members_of(process, &peers)).collect();
         let at_seeds = || peers.iter().filter(|peer| seeds.contains(&peer.address));
         facts.is_among_copies = at_seeds().any(|peer| peer.running.is_copy)
             && !at_seeds().any(|peer| peer.running.has_quorum);
@@ -397,33 +408,45 @@ impl Controller {
         let responses = join_all(addresses.iter().map(|at| self.survey(at))).await;
         for (address, response) in addresses.into_iter().zip(responses) {
             let Ok((found, presence)) = response else { continue };
-            into.lost
-                .extend(presence.as_ref().and_then(|presence| self.lost_member(&found, presence)));
+            if let Some(presence) = &presence
+                && self.has_lost_its_data(&found, presence)
+            {
+                into.without_data.push(presence.agent.clone());
+            }
             into.peers.extend(self.running_member(address, found, presence));
         }
     }
 
-    /// The member whose process this is, if that process has no usable data. Addresses are reused, so only a member
-    /// without a known name is matched by address.
-    fn lost_member(&self, found: &Discovered, presence: &Presence) -> Option<u64> {
-        let is_lost = match presence.holding {
+    /// Whether the responding process belongs to this cluster and has no usable data.
+    fn has_lost_its_data(&self, found: &Discovered, presence: &Presence) -> bool {
+        let own_token = blocking(|| Owner::of(&self.shared.local.data_dir)).token;
+        if tokens_differ(presence.token.as_ref(), own_token.as_ref()) {
+            return false;
+        }
+        match presence.holding {
             DiskState::Empty { .. } => true,
             DiskState::Corrupt | DiskState::RolledBack { .. } | DiskState::Retired => {
                 found.cluster == self.shared.local.cluster
             }
             DiskState::Starting | DiskState::Running(_) => false,
-        };
-        let own_token = blocking(|| Owner::of(&self.shared.local.data_dir)).token;
-        if !is_lost || tokens_differ(presence.token.as_ref(), own_token.as_ref()) {
-            return None;
         }
-        let agent = &presence.agent;
+    }
+
+    /// The members in whose place `process` runs: one that this member knows, and one that has joined under that name
+    /// while this member was away. Addresses are reused, so only a member without a known name is matched by address.
+    fn members_of(&self, process: &ProcessIdentity, peers: &[ObservedMember]) -> Vec<u64> {
         // Not the applied membership: a voter counts from the moment that the log has it.
         let membership = self.shared.membership();
-        let found = membership.nodes().find(|(id, peer)| {
-            self.known_name(**id).map_or(agent.is_at(&peer.peer_urls), |name| name == agent.name)
+        let known = membership.nodes().find(|(id, peer)| match self.known_name(**id) {
+            Some(name) => name == process.name,
+            None => process.is_at(&peer.peer_urls),
         });
-        found.map(|(id, _)| *id)
+        let joined_since = peers
+            .iter()
+            .filter(|peer| !peer.running.is_copy)
+            .filter_map(|peer| peer.voter_named(&process.name))
+            .filter(|id| membership.get_node(id).is_none());
+        known.map(|(id, _)| *id).into_iter().chain(joined_since).collect()
     }
 
     /// The name that `member` has published, or with which it is joining.

@@ -96,10 +96,10 @@ pub(super) fn decide(facts: &MoveFacts) -> MoveDecision {
 }
 
 /// The voters without those that were removed while this member was away, which can never confirm. A new member may
-/// vote in their place, so they are left out only once every new member has confirmed.
+/// vote in their place, so they are left out only once every new member has confirmed or has lost its data.
 fn awaited_voters(facts: &MoveFacts) -> Vec<BTreeSet<u64>> {
     let is_accounted_for = |id: &u64| {
-        facts.confirmed.contains(id)
+        facts.is_apart(*id)
             || facts.removed.contains(id)
             || facts.voters.iter().any(|voters| voters.contains(id))
     };
@@ -186,6 +186,20 @@ mod tests {
         assert_eq!(without_3(&[1, 2, 4], &[2, 4]), Release);
         assert_ne!(without_3(&[1, 2, 4], &[2]), Release, "the original and 4 may be a quorum");
         assert_eq!(without_3(&[1, 2, 4], &[4]), Unconfirmed([2].into()));
+    }
+
+    #[test]
+    fn a_member_that_came_since_and_has_lost_its_disk_is_not_awaited() {
+        let with_lost_4 = |confirmed| {
+            decide(&MoveFacts {
+                listed_by_peers: [1, 2, 4].into(),
+                removed: [3].into(),
+                lost: [4].into(),
+                ..facts(3, OldAddress::Silent, confirmed)
+            })
+        };
+        assert_eq!(with_lost_4(&[2]), Release);
+        assert_eq!(with_lost_4(&[]), Unconfirmed([2].into()), "the original and 2 may be a quorum");
     }
 
     #[test]

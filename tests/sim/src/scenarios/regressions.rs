@@ -17,6 +17,10 @@ use crate::simulation::Simulation;
 pub const ALL: &[Scenario] = &[
     ("member_moves_after_missing_the_others_moves", member_moves_after_missing_the_others_moves),
     ("member_moves_after_missing_a_removal", member_moves_after_missing_a_removal),
+    (
+        "member_moves_after_missing_the_join_of_a_lost_member",
+        member_moves_after_missing_the_join_of_a_lost_member,
+    ),
     ("all_members_move_during_a_join", all_members_move_during_a_join),
     ("new_member_moves_before_it_has_data", new_member_moves_before_it_has_data),
     ("cluster_has_pinned_an_earlier_disk", cluster_has_pinned_an_earlier_disk),
@@ -251,6 +255,29 @@ fn member_moves_after_missing_a_removal() -> Script {
     script.expect_voters(20, 3);
     let remaining = script.member_ids();
     script.expect_same_members(30, &remaining)
+}
+
+/// The member's own membership has a voter that can never confirm the move, and lacks one that has lost its disk since.
+/// The other two need the member for a quorum.
+fn member_moves_after_missing_the_join_of_a_lost_member() -> Script {
+    let mut script = Script::running(Setup {
+        uses_names: false,
+        platform: Platform::Hosts,
+        ..Setup::of_size(4)
+    });
+    script.begin(Fault::NewAddress(vec![3]));
+    for whom in [2, 1] {
+        script.expect_writes();
+        let before = script.member_ids();
+        script.suffer(Fault::RemoveMember { whom, at: 0 }, 10);
+        script.expect_voters(60, 4);
+        assert_eq!(script.replaced_since(&before), 1);
+    }
+    script.wait(5);
+    script.begin(Fault::WipeDisk(vec![1]));
+    script.end_faults();
+    script.expect_healthy(120);
+    script
 }
 
 /// The logs have a third voter, which has no data and has published no name.
